@@ -220,8 +220,8 @@ func (c *watchedConn) closeIfSilent() {
 	if answered {
 		return // the answer has just come
 	}
+	c.pool.gaveUp(c.openedAt, heard) // first, because the pool may open the next connection at once
 	c.giveUp()
-	c.pool.gaveUp(c.openedAt, heard)
 	for _, other := range c.pool.silentSince(time.Now().Add(-limit / 2)) {
 		other.giveUp()
 	}
