@@ -38,7 +38,7 @@ func (c *call) attempt(ctx context.Context, permit *sendPermit, items []item) (s
 	a := &attempt{unanswered: len(items), answers: make([]clientAnswer, len(items)), done: make(chan struct{})}
 	permit.retain()
 	for i := range items {
-		c.client.Produce(work, items[i].record, func(r *kgo.Record, err error) {
+		c.client.Produce(items[i].partition.addTo(work), items[i].record, func(r *kgo.Record, err error) {
 			if a.answer(i, clientAnswer{arrived: true, err: err, partition: r.Partition, offset: r.Offset}) {
 				permit.release()
 			}
@@ -55,6 +55,9 @@ func (c *call) attempt(ctx context.Context, permit *sendPermit, items []item) (s
 		switch {
 		case got.arrived && got.err == nil:
 			c.results[it.index].BrokerID = brokerID(got.partition, got.offset)
+		case it.partition != nil && it.partition.missing.Load():
+			c.client.ForceMetadataRefresh() // the partition may be new
+			c.fail(it, answer.Rejected.Classify(fmt.Errorf("%s has no partition %d", errorPrefix(topic), it.partition.number), false))
 		case unanswered && down != nil:
 			c.fail(it, classify(fmt.Errorf("%s: %w", errorPrefix(topic), down), false))
 		case unanswered && ctx.Err() != nil:

@@ -55,6 +55,14 @@ type ConsumerConfig struct {
 	StopTimeout time.Duration
 	// Logger logs the errors of handlers and of Kafka. The default is slog.Default().
 	Logger *slog.Logger
+	// IDHeader names the header with the message's id, for records without a postrider-id.
+	// Debezium's is "id". An inbox handles only one record with each id. An id that is no UUID
+	// needs to be unique only within its topic.
+	//
+	// By default, a UUID in the header "id" counts only in Debezium's own topics, which begin with
+	// "outbox.event.". Elsewhere it could be the id of an order, not that of a message. The id of
+	// any other record follows from its topic, partition and offset.
+	IDHeader string
 }
 
 // These limits apply to each partition, from its first message that is not done. Messages

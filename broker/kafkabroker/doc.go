@@ -17,6 +17,9 @@
 // Empty fields have no header. The record's timestamp is the time of publishing. NotBefore,
 // Expires and CreatedAt belong to the outbox and are not sent.
 //
+// A table that `postrider adopt` has taken over from Debezium is the exception. Its messages have
+// the header postrider-debezium, and their records are those that Debezium would make.
+//
 // # Order
 //
 // Messages with the same key go to the same partition of a topic. The partition follows from

@@ -16,6 +16,7 @@ type lane struct {
 
 // start hands a record to its lane, behind earlier records of its key.
 func (s *session) start(e *entry) {
+	e.idHeader = s.cfg.IDHeader
 	var key any
 	if e.record.Key != nil {
 		key = lane{e.p, string(e.record.Key)}
@@ -23,7 +24,7 @@ func (s *session) start(e *entry) {
 	s.lanes.Add(key, e, 0)
 }
 
-func (e *entry) Message() (outbox.Message, error) { return decode(e.record) }
+func (e *entry) Message() (outbox.Message, error) { return decode(e.record, e.idHeader) }
 
 func (e *entry) Attrs() []any {
 	return []any{"topic", e.record.Topic, "partition", e.record.Partition, "offset", e.record.Offset}

@@ -31,6 +31,7 @@ const (
 //   - is an idempotent producer and waits for all in-sync replicas
 //   - can give up a record that was sent; otherwise a record without an answer would block
 //     its partition
+//   - uses the partition that a row of an adopted table names
 //   - sends at once and does not compress
 //   - tells the Publisher whether brokers can be reached
 //
@@ -50,6 +51,7 @@ func producerOptions(h *health) []kgo.Opt {
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.UnknownTopicRetries(unknownTopicRetries),
 		kgo.MetadataMinAge(metadataMinAge),
+		kgo.RecordPartitioner(partitioner{}),
 		kgo.WithHooks(h),
 	}
 }

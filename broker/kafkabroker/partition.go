@@ -33,7 +33,8 @@ type commit struct {
 type entry struct {
 	p          *partition
 	record     *kgo.Record
-	deliveries int // how often it was handled
+	idHeader   string // ConsumerConfig.IDHeader
+	deliveries int    // how often it was handled
 	done       bool
 }
 

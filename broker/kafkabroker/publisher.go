@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/postrider/postrider/internal/debezium"
 	"github.com/postrider/postrider/internal/destination"
 	"github.com/postrider/postrider/internal/waves"
 	"github.com/postrider/postrider/outbox"
@@ -97,12 +98,18 @@ func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox
 			c.results[i].Err = outbox.Permanent(fmt.Errorf("kafkabroker: %w", err))
 			continue
 		}
-		record, err := e.record(&msgs[i], topic)
+		var it item
+		if description, ok := msgs[i].Headers[debezium.Header]; ok {
+			it, err = debeziumItem(description, msgs[i].Payload, topic)
+		} else {
+			it.record, err = e.record(&msgs[i], topic)
+		}
 		if err != nil {
 			c.results[i].Err = outbox.Permanent(fmt.Errorf("kafkabroker: topic %q: %w", topic, err))
 			continue
 		}
-		items = append(items, item{index: i, record: record, key: msgs[i].Key})
+		it.index, it.key = i, msgs[i].Key
+		items = append(items, it)
 	}
 	waves.InOrder(c.results, items, errorPrefix, func(wave []item) { c.send(ctx, wave) })
 	c.confirmMissing(ctx)
@@ -120,6 +127,9 @@ type item struct {
 	key    string
 	record *kgo.Record
 	err    error // the error with which its batch was refused
+
+	partition *chosenPartition // nil unless the message names one
+	ownTime   bool             // the timestamp comes from the message, not from the clock
 }
 
 // Line implements waves.Item.

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/google/uuid"
@@ -76,12 +77,11 @@ func withRoom[T any](s []T, n, messages int) []T {
 
 // decode returns the message that a record holds.
 //
-// It also accepts records that other programs produced. If there is no postrider-id, it derives
-// the id from the topic, partition and offset, which are the same for every delivery. The
+// It also accepts records that other programs produced; see foreignID for their ids. The
 // record's key becomes the message's key, in base64 unless it is UTF-8. The record's topic
 // becomes the message's topic, and every header a header. If several headers have the same
 // name, the last one counts.
-func decode(r *kgo.Record) (outbox.Message, error) {
+func decode(r *kgo.Record, idHeader string) (outbox.Message, error) {
 	values := make(map[string]string, len(r.Headers))
 	for _, h := range r.Headers {
 		values[h.Key] = string(h.Value)
@@ -96,12 +96,27 @@ func decode(r *kgo.Record) (outbox.Message, error) {
 		}
 	}
 	if m.ID == uuid.Nil {
-		m.ID = uuid.NewSHA1(foreignIDs, fmt.Appendf(nil, "%s/%d/%d", r.Topic, r.Partition, r.Offset))
+		m.ID = foreignID(r, values, idHeader)
 	}
 	if m.Topic == "" {
 		m.Topic = r.Topic
 	}
 	return m, nil
+}
+
+// foreignID returns the id of a record without a postrider-id; see ConsumerConfig.IDHeader.
+func foreignID(r *kgo.Record, headers map[string]string, idHeader string) uuid.UUID {
+	if idHeader == "" && strings.HasPrefix(r.Topic, "outbox.event.") && uuid.Validate(headers["id"]) == nil {
+		idHeader = "id"
+	}
+	text := headers[idHeader]
+	if idHeader == "" || text == "" {
+		return uuid.NewSHA1(foreignIDs, fmt.Appendf(nil, "%s/%d/%d", r.Topic, r.Partition, r.Offset))
+	}
+	if id, err := uuid.Parse(text); err == nil {
+		return id
+	}
+	return uuid.NewSHA1(foreignIDs, []byte(r.Topic+":"+text))
 }
 
 // copyRecord returns a copy of r to be produced to the topic. The given headers replace headers

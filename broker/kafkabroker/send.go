@@ -64,7 +64,7 @@ func (c *call) alone(ctx context.Context, suspects []item) {
 func (c *call) checkClock(ctx context.Context, permit *sendPermit, suspects []item) (left []item) {
 	refused := map[string][]item{}
 	for _, it := range suspects {
-		if errors.Is(it.err, kerr.InvalidTimestamp) {
+		if errors.Is(it.err, kerr.InvalidTimestamp) && !it.ownTime {
 			refused[it.record.Topic] = append(refused[it.record.Topic], it)
 		} else {
 			left = append(left, it)
@@ -119,6 +119,9 @@ func (c *call) part(ctx context.Context, permit *sendPermit, items []item) {
 // refusal returns the error of a message that was refused alone.
 func refusal(it item, derived bool) error {
 	err := fmt.Errorf("%s refused the message: %w", errorPrefix(it.record.Topic), explain(it.err, it.record))
+	if it.ownTime && errors.Is(it.err, kerr.InvalidTimestamp) {
+		err = fmt.Errorf("%s refused the row's timestamp %s: %w", errorPrefix(it.record.Topic), it.record.Timestamp.UTC(), it.err)
+	}
 	if isTooLarge(it.err) {
 		err = fmt.Errorf("%w and max_batch_bytes, or store the payload elsewhere and send a reference", err)
 	}

@@ -31,6 +31,7 @@ const (
 
 	paramGroup       = "group"
 	paramDeadLetters = "dead_letters"
+	paramIDHeader    = "id_header"
 )
 
 // OpenPublisher creates a Publisher and its client from a URL. The returned function closes the
@@ -90,15 +91,15 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 //
 //	group         the consumer group
 //	dead_letters  the topic for failed messages
+//	id_header     the header with the id, in records of other programs
 //
-// The topics, the group and the dead letters may be in the URL or in cfg. cfg has everything
-// else.
+// The topics and these three may be in the URL or in cfg. cfg has everything else.
 func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, error) {
-	u, opts, err := parseURL(text, paramGroup, paramDeadLetters)
+	u, opts, err := parseURL(text, paramGroup, paramDeadLetters, paramIDHeader)
 	if err != nil {
 		return nil, nil, fmt.Errorf("kafkabroker: consumer: %w", err)
 	}
-	errs := []error{u.Fill(paramGroup, &cfg.Group), u.Fill(paramDeadLetters, &cfg.DeadLetters)}
+	errs := []error{u.Fill(paramGroup, &cfg.Group), u.Fill(paramDeadLetters, &cfg.DeadLetters), u.Fill(paramIDHeader, &cfg.IDHeader)}
 	switch {
 	case len(cfg.Topics) > 0 && u.Path != "":
 		errs = append(errs, errors.New("topics: name them in the URL or in the configuration, not in both"))
