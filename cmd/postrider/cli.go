@@ -13,6 +13,7 @@ import (
 type cli struct {
 	Relay   relayCommand   `cmd:"" help:"Send messages after their transactions commit, until you stop it."`
 	Migrate migrateCommand `cmd:"" help:"Create, update and check Postrider's tables."`
+	Adopt   adoptCommand   `cmd:"" help:"Take over the outbox table that you already have, without changing the application."`
 	Status  statusCommand  `cmd:"" help:"Show what is wrong, and the state of each route."`
 	Doctor  doctorCommand  `cmd:"" help:"Check the server, the role, the settings and the destinations, and show how to fix problems."`
 	List    listCommand    `cmd:"" help:"List messages by route, state, topic, key and time."`

@@ -64,6 +64,7 @@ var checks = []check{
 	{"relays", relays, checkRelays},
 	{"routes", relays, checkRoutes},
 	{"topics", relays, checkTopics},
+	{"adopted", relays | postgres, checkAdopted},
 	{"inboxes", destinations, checkInboxes},
 	{"destination", destinations, checkDestinations},
 }

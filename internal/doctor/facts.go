@@ -31,6 +31,7 @@ type facts struct {
 	slots        answer[[]pgstore.SlotFacts]
 	publication  answer[pgstore.PublicationFacts]
 	transactions answer[[]pgstore.OpenTransaction]
+	adopted      answer[[]adoptedTable]
 	sizes        answer[[]pgstore.TableFacts]
 
 	file   answer[sqlitestore.FileFacts]
@@ -118,6 +119,7 @@ func (f *facts) askPostgres(ctx context.Context) {
 		f.has |= relays
 		f.status = answered(pgstore.NewAdmin(pool, schema).Status(ctx, admin.StatusOptions{}))
 		f.topics = answered(d.Topics(ctx, s.Shards))
+		f.adopted = answered(askAdopted(ctx, pool, schema.Name()))
 	}
 }
 

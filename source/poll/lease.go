@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/adopted"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/stride"
 	"github.com/postrider/postrider/relay"
@@ -46,6 +47,7 @@ type lease struct {
 	cursor   *pgstore.Cursor
 	reader   *reader
 	logTable string
+	adopted  *adopted.Table // the table whose status column Settle writes, or nil
 
 	// Only Receive uses these fields.
 	ready           []relay.Delivery // read, but not handed out yet

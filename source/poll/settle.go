@@ -26,6 +26,9 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	if err := l.awaitVisible(ctx, outcomes); err != nil {
 		return err
 	}
+	if err := l.markAdopted(ctx, outcomes); err != nil {
+		return err
+	}
 	l.mu.Lock()
 	l.gaps.stopGrowing()
 	settled := settledRanges(outcomes)

@@ -177,7 +177,10 @@ func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	l := newLease(s, watch, claim, match, cursor)
 	l.reader.rowsHidden = &s.rowsHidden
 	l.reader.buildSQL(cursor.Log)
-	if err := l.checkTail(ctx); err != nil {
+	if err = l.checkTail(ctx); err == nil {
+		err = l.loadAdopted(ctx, claim.Route)
+	}
+	if err != nil {
 		return nil, errors.Join(err, l.Close(context.WithoutCancel(ctx)))
 	}
 	return l, nil

@@ -14,14 +14,15 @@ const maxWaitVisible = time.Second
 // awaitVisible waits until a SELECT shows the streamed messages that are to be parked.
 //
 // The write-ahead log contains a commit a moment before any statement sees it. Parking copies
-// the message from the table or refers to it there, so it must wait for that moment.
+// the message from the table or refers to it there, so it must wait for that moment. So must
+// the UPDATE that writes the status into an adopted table.
 //
 // If a message does not appear, or if somebody has deleted it, awaitVisible returns an error
 // and the lease ends. The next lease hands the message out again if it is there.
 func (l *lease) awaitVisible(ctx context.Context, outcomes []relay.Outcome) error {
 	var numbers []int64
 	for i := range outcomes {
-		if o := &outcomes[i]; o.Delivery.Streamed && o.Parks() {
+		if o := &outcomes[i]; o.Delivery.Streamed && (o.Parks() || l.adopted != nil) {
 			numbers = append(numbers, o.Delivery.Seq)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/adopted"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -79,6 +80,13 @@ func continueRoute(ctx context.Context, tx pgx.Tx, schema Schema, route, from st
 	owners, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil || len(owners) == 0 {
 		return false, err
+	}
+	table, err := adopted.OfRoute(ctx, tx, schema.Name(), from)
+	if err != nil {
+		return false, err
+	}
+	if table != nil { // its record has the route's name, and a relay may not change the record
+		return false, fmt.Errorf("it sends the rows of the adopted table %s, so it must keep its name", table.Source)
 	}
 	var owner string
 	if err := tx.QueryRow(ctx, schema.sql(servedBySQL), from).Scan(&owner); err != nil && !errors.Is(err, pgx.ErrNoRows) {

@@ -20,4 +20,5 @@ var finders = []finder{
 	findOverdue,
 	findLargeSlots,
 	findSequences,
+	findAdopted,
 }

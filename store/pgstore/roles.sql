@@ -31,8 +31,9 @@ BEGIN
 	-- Who has other tables or functions in the schema goes on as before.
 	FOR one IN
 		SELECT relowner::regrole::text AS owner FROM pg_class WHERE relnamespace = '{{.SchemaLiteral}}'::regnamespace
-			AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relname::text <> ALL (ARRAY[{{.Relations}}])
+			AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relname::text <> ALL (ARRAY[{{.Relations}}]) AND relname::text !~ '^adopted_'
 		UNION SELECT proowner::regrole::text FROM pg_proc WHERE pronamespace = '{{.SchemaLiteral}}'::regnamespace AND proname::text <> ALL (ARRAY[{{.Functions}}])
+			AND proname::text !~ '^adopted_'
 	LOOP
 		shared := true;
 		EXECUTE format('GRANT USAGE, CREATE ON SCHEMA %s TO %s', '{{.SchemaLiteral}}', one.owner);
@@ -101,6 +102,28 @@ GRANT INSERT (who, action, route, filter, count, note), UPDATE (count) ON {{.Sch
 
 -- A consumer that keeps its inbox here.
 GRANT SELECT, INSERT, DELETE ON {{.Schema}}.inbox TO {{.Consumer}};
+
+-- The trigger of an adopted table enqueues with the rights of the role that created it.
+-- Relays write the table's status column, and status and doctor look at it.
+DO $roles$
+DECLARE
+	one record;
+BEGIN
+	FOR one IN
+		SELECT format('%s.%s', pronamespace::regnamespace, left(proname, -length('trigger'))) AS prefix, proowner::regrole AS owner FROM pg_proc
+			WHERE pronamespace = '{{.SchemaLiteral}}'::regnamespace AND proname::text ~ '^adopted_[a-z0-9_]+_trigger$'
+	LOOP
+		IF NOT has_function_privilege(one.owner, '{{.SchemaLiteral}}.enqueue'::regproc, 'EXECUTE') THEN
+			EXECUTE format('GRANT %I TO %s', {{index .Literals 1}}, one.owner);
+		END IF;
+		IF to_regproc(one.prefix || 'mark') IS NOT NULL THEN
+			EXECUTE format('GRANT EXECUTE ON FUNCTION %smark TO %I', one.prefix, {{index .Literals 2}});
+		END IF;
+		EXECUTE format('GRANT SELECT ON %1$srefused TO %2$I, %3$I, %4$I; GRANT EXECUTE ON FUNCTION %1$sattached TO %2$I, %3$I, %4$I',
+			one.prefix, {{index .Literals 2}}, {{index .Literals 3}}, {{index .Literals 4}});
+	END LOOP;
+END
+$roles$;
 
 -- What a later migration adds can be read until this is run again.
 ALTER DEFAULT PRIVILEGES FOR ROLE {{.Owner}} IN SCHEMA {{.Schema}} GRANT SELECT ON TABLES TO {{.Relay}}, {{.Viewer}}, {{.Operator}};

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"os"
 	osexec "os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -18,31 +17,13 @@ import (
 
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/test/internal/npm"
 )
 
 const example = "../../examples/node"
 
 // patience bounds what one program may take.
 const patience = 3 * time.Minute
-
-// install copies the example and has npm install what its lock file names.
-func install(t *testing.T) (dir string) {
-	t.Helper()
-	dir = t.TempDir()
-	for _, name := range []string{"package.json", "package-lock.json", "order.js"} {
-		text, err := os.ReadFile(filepath.Join(example, name))
-		if err == nil {
-			err = os.WriteFile(filepath.Join(dir, name), text, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if out, err := program(t, dir, "", "npm", "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts"); err != nil {
-		t.Fatalf("npm ci (Debian: apt-get install npm; make tools does it): %v\n%s", err, out)
-	}
-	return dir
-}
 
 // program runs one in the folder.
 func program(t *testing.T, dir, db, name string, args ...string) (out string, err error) {
@@ -101,7 +82,7 @@ func shop(t *testing.T) (admin *pgxpool.Pool, of string) {
 
 // The order and its message are there together, or not at all.
 func TestAnOrderAndItsMessage(t *testing.T) {
-	dir := install(t)
+	dir := npm.Install(t, example)
 	admin, db := shop(t)
 	out, err := program(t, dir, db, "node", "order.js", "4711", `C:\101`, "4999")
 	if err != nil {
@@ -163,7 +144,7 @@ console.log(JSON.stringify(said));
 
 // What cannot be sent is refused with the reason.
 func TestErrorsSayWhatIsWrong(t *testing.T) {
-	dir := install(t)
+	dir := npm.Install(t, example)
 	_, db := shop(t)
 	out, err := program(t, dir, db, "node", "--input-type=module", "-e", wrong)
 	var said map[string]string

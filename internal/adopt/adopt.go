@@ -1,0 +1,100 @@
+// Package adopt makes an application's own outbox table a way into Postrider's message tables.
+//
+// Plan looks at the table. Install creates a trigger, which enqueues each new row, and a paused
+// route. The old relay still sends everything: this is the overlap. Switch starts the route when the
+// old relay has stopped. Move replaces the overlap if the old relay is dead. Undo takes it all back.
+//
+// Each step may be interrupted and run again. docs/adopt.md is the manual.
+package adopt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+// Adopter works on one database. All fields are required.
+type Adopter struct {
+	DB     pgstore.DB
+	Schema pgstore.Schema
+	Shards int
+	// Timeout is how long a step waits for locks, or for the relay.
+	Timeout time.Duration
+	// Waiting is called with the reason whenever a step has to wait.
+	Waiting func(why string)
+	// Command returns a whole command of postrider for its words. Errors contain such commands.
+	Command func(words string) string
+	// By is the operator's name, for the audit.
+	By string
+}
+
+// Refusal is an error that says why a step cannot be done as it was asked for.
+type Refusal struct{ Why, Next string }
+
+func (r *Refusal) Error() string { return r.Why }
+
+func refuse(next, format string, args ...any) error {
+	return &Refusal{Why: fmt.Sprintf(format, args...), Next: next}
+}
+
+// settingsSQL begins every transaction. While we wait for a lock, the application waits behind us.
+// With row_security off, a policy that would hide rows causes an error.
+const settingsSQL = `SET LOCAL lock_timeout = '250ms';
+SET LOCAL search_path = pg_catalog, pg_temp;
+SET LOCAL standard_conforming_strings = on;
+SET LOCAL row_security = off;
+`
+
+// ErrTimeout means that a step has waited for Adopter.Timeout.
+var ErrTimeout = errors.New("not done in time")
+
+// errDry makes inTx roll back work that was only tried.
+var errDry = errors.New("nothing is to be changed")
+
+// notYet is the error of an attempt that is worth repeating.
+type notYet struct{ error }
+
+// inTx runs work in a transaction. It tries again while locks are held or work returns notYet.
+func (a *Adopter) inTx(ctx context.Context, work func(pgx.Tx) error) error {
+	deadline := time.Now().Add(a.Timeout)
+	for pause := 250 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+		err := pgx.BeginTxFunc(ctx, a.DB, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+			if _, err := tx.Exec(ctx, settingsSQL+"SET LOCAL statement_timeout = 0; SET LOCAL synchronous_commit = on"); err != nil {
+				return err
+			}
+			return work(tx)
+		})
+		if errors.Is(err, errDry) {
+			return nil
+		}
+		if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code == "55P03" || e.Code == "40P01") { // lock_not_available, deadlock_detected
+			err = notYet{errors.New("other transactions hold locks on the tables")}
+		}
+		if _, again := errors.AsType[notYet](err); !again {
+			return err
+		}
+		if time.Until(deadline) < pause {
+			return fmt.Errorf("%w (%s): %w", ErrTimeout, a.Timeout, err)
+		}
+		a.Waiting(err.Error())
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pause):
+		}
+	}
+}
+
+// texts returns the only column of a query.
+func texts(ctx context.Context, tx pgx.Tx, sql string, args ...any) ([]string, error) {
+	rows, _ := tx.Query(ctx, sql, args...)
+	return pgx.CollectRows(rows, pgx.RowTo[string])
+}
+
+func literal(text string) string { return pgstore.Literal(text) }

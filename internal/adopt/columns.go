@@ -1,0 +1,168 @@
+package adopt
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/outbox"
+)
+
+// layoutSQL has the parts of the script that depend on the table's columns. The expressions use
+// the row r. None of them may fail, because that would fail the application's INSERT.
+type layoutSQL struct {
+	ID, Topic, Key, Type, Payload, ContentType, Headers string
+
+	State    string   // 'pending', 'sent', 'failed' or 'other'
+	Problems []string // WHEN clauses, each with the reason for which a row is refused
+	Parses   []string // the types of the columns that the function json has to read
+	Mark     []string // the statements of the function mark
+	IDColumn string
+	Salted   bool // the function salt is needed
+}
+
+// fromColumns plans the layout that --map and the names of the columns describe.
+func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
+	m, err := parseMapping(p.table, o.Map)
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{"id", "payload"} {
+		if m[name].none() {
+			return refuse("name it with --map "+name+"=COLUMN; "+p.table.columnNames(), "cannot tell which column of %s is the %s", p.Source, name)
+		}
+	}
+	if m["topic"].none() {
+		m["topic"] = source{constant: p.table.bare}
+	}
+	for _, name := range []string{"id", "topic", "key", "type", "payload", "headers"} {
+		if len(m[name].constant) > outbox.MaxTopic {
+			return refuse("use a shorter one", "--map %s: the constant has more than %d bytes", name, outbox.MaxTopic)
+		}
+		p.part(name, m[name])
+	}
+	p.setID(m["id"].column)
+	p.setPayload(m["payload"])
+	if err := p.decodePayload(m); err != nil {
+		return err
+	}
+	p.sql.Topic, p.sql.Key, p.sql.Type = p.text(m["topic"]), p.text(m["key"]), p.text(m["type"])
+	if s := m["content_type"]; !s.none() {
+		p.part("content_type", s)
+		p.sql.ContentType = fmt.Sprintf("coalesce(%s, %s)", p.text(s), p.sql.ContentType)
+	}
+	p.setHeaders(m)
+	if err := p.checkKey(ctx, tx, m); err != nil {
+		return err
+	}
+	return p.planStatus(ctx, tx, m, o.DeleteSent)
+}
+
+func (p *Plan) setID(c *column) {
+	p.id, p.sql.IDColumn, p.sql.ID = c, c.quoted(), c.sql()
+	if !c.is("uuid") {
+		p.sql.ID, p.sql.Salted = p.messageID(c.sql()+"::text"), true
+	}
+}
+
+// messageID returns the id of the message for a row's id, which is given as text. It is a hash, in
+// the form of a UUID of version 8, unless the text is a UUID. The salt makes sure that row 1 of two
+// databases does not get the same id, because an inbox would drop one of the two messages.
+func (p *Plan) messageID(text string) string {
+	hash := fmt.Sprintf("overlay(overlay(left(encode(sha256(convert_to(%s() || %s, 'UTF8')), 'hex'), 32) PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid", p.Object("salt"), text)
+	if !p.id.is(textTypes...) {
+		return hash
+	}
+	return fmt.Sprintf(`CASE WHEN %[1]s COLLATE "C" ~* '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$' THEN %[1]s::uuid ELSE %s END`, text, hash)
+}
+
+func (p *Plan) setPayload(s source) {
+	p.sql.Payload, p.sql.ContentType = "convert_to("+p.text(s)+", 'UTF8')", literal(outbox.DefaultContentType)
+	switch {
+	case len(s.path) > 0:
+		p.refuseRow(p.json(s)+" IS NULL", "there is no "+s.String())
+		if !s.column.is("jsonb") { // the function json would drop the character
+			p.refuseRow("position("+literal(`\u0000`)+" IN "+s.column.escaped()+") > 0", "column "+s.column.Name+" has a NUL character")
+		}
+	case s.column.is("bytea"):
+		p.sql.Payload, p.sql.ContentType = s.column.sql(), "'application/octet-stream'"
+	}
+}
+
+func (p *Plan) decodePayload(m mapping) error {
+	switch how := strings.ToLower(m["decode"].constant); how {
+	case "":
+	case "base64":
+		text := "(" + p.text(m["payload"]) + ")"
+		valid := fmt.Sprintf("(%[1]s ~ '^[A-Za-z0-9+/]*={0,2}$' AND length(%[1]s) %% 4 = 0)", text)
+		p.part("decode", how)
+		p.refuseRow("NOT "+valid, "the payload is not base64")
+		p.sql.Payload = fmt.Sprintf("CASE WHEN %s THEN decode(%s, 'base64') END", valid, text)
+	default:
+		return refuse("use base64", "--map decode: %q is not known", how)
+	}
+	return nil
+}
+
+func (p *Plan) setHeaders(m mapping) {
+	var objects []string
+	if s := m["headers"]; !s.none() {
+		value := p.json(s)
+		p.refuseRow("jsonb_typeof("+value+") NOT IN ('object', 'null')", "the headers are not a JSON object")
+		objects = append(objects, fmt.Sprintf("CASE WHEN jsonb_typeof(%[1]s) = 'object' THEN %[1]s ELSE '{}' END", value))
+	}
+	for _, part := range slices.Sorted(maps.Keys(m)) {
+		if name, ok := strings.CutPrefix(part, headerPart); ok && !m[part].none() {
+			p.part(part, m[part])
+			objects = append(objects, fmt.Sprintf("jsonb_strip_nulls(jsonb_build_object(%s, %s))", literal(name), p.text(m[part])))
+		}
+	}
+	if !p.id.is("uuid") {
+		objects = append(objects, fmt.Sprintf("jsonb_build_object('%s', %s::text)", adopted.IDHeader, p.id.sql()))
+	}
+	p.sql.Headers = "(" + cmp.Or(strings.Join(objects, " || "), "NULL") + ")::json"
+}
+
+// text returns a source as text.
+func (p *Plan) text(s source) string {
+	switch {
+	case s.column == nil:
+		return literal(s.constant)
+	case len(s.path) == 0:
+		return s.column.sql() + "::text"
+	}
+	return p.json(s) + " #>> '{}'"
+}
+
+// json returns a source as jsonb.
+func (p *Plan) json(s source) string {
+	value := s.column.sql()
+	if !s.column.is("jsonb") {
+		kind := "text"
+		if s.column.is("bytea") {
+			kind = "bytea"
+		}
+		if !slices.Contains(p.sql.Parses, kind) {
+			p.sql.Parses = append(p.sql.Parses, kind)
+		}
+		given := value + "::" + kind
+		value = p.Object("json") + "(" + given + ")"
+		p.refuseRow(given+" <> '' AND "+value+" IS NULL", "column "+s.column.Name+" is not valid JSON")
+	}
+	for _, name := range s.path {
+		value += " -> " + literal(name)
+	}
+	return value
+}
+
+func (p *Plan) refuseRow(when, reason string) {
+	if clause := "WHEN " + when + " THEN " + literal(reason); !slices.Contains(p.sql.Problems, clause) {
+		p.sql.Problems = append(p.sql.Problems, clause)
+	}
+}

@@ -1,0 +1,60 @@
+package adopt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/postrider/postrider/internal/adopted"
+)
+
+// earlierRows are the rows from before the trigger. Only the old relay or Move can send them.
+type earlierRows struct {
+	*adopted.Table
+	home   string // the table's schema
+	unsent string // the operator's condition for rows that are not sent; may be empty
+	later  string // a query for the message ids of the rows that the trigger has seen
+}
+
+// from returns FROM and WHERE for the earlier rows r that may be unsent.
+func (e earlierRows) from() string {
+	unsent := e.state() + " IN ('pending', 'other')"
+	if e.unsent != "" {
+		unsent = "(" + e.unsent + "\n) IS NOT FALSE"
+	}
+	return fmt.Sprintf("FROM %s AS r WHERE %s AND NOT EXISTS (SELECT FROM (%s) AS later (id) WHERE later.id = (%s(r.*)).id)", e.Source, unsent, e.later, e.Object("read"))
+}
+
+func (e earlierRows) state() string { return "(" + e.Object("read") + "(r.*)).state" }
+
+// count returns how many earlier rows are unsent. It refuses to guess if the table does not tell.
+func (e earlierRows) count(ctx context.Context, tx pgx.Tx) (n int64, err error) {
+	// The operator's condition may name other tables. Without nested loops, wrong statistics cannot
+	// make the time quadratic.
+	if _, err := tx.Exec(ctx, "SET LOCAL enable_nestloop = off; SET LOCAL jit = off; SET LOCAL search_path = pg_catalog, "+e.home+", pg_temp"); err != nil {
+		return 0, err
+	}
+	var other int64
+	err = tx.QueryRow(ctx, "SELECT count(*), count(*) FILTER (WHERE "+e.state()+" = 'other') "+e.from()).Scan(&n, &other)
+	const next = "say in SQL which of them are not sent: --unsent CONDITION. For none of them, use --unsent false"
+	switch {
+	case e.unsent != "":
+		return n, blame("--unsent", err)
+	case other > 0:
+		return 0, refuse(next, "the status of earlier rows (%d) is not pending, sent or failed", other)
+	case n > 0 && !e.HasStatus:
+		return 0, refuse(next, "%s does not show whether its earlier rows (%d) were sent", e.Source, n)
+	}
+	return n, err
+}
+
+// blame turns an error in the SQL of a flag into a Refusal.
+func blame(flag string, err error) error {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && (e.Code[:2] == "42" || e.Code[:2] == "22") { // syntax, names, data
+		return refuse("write SQL that uses the table's columns", "%s: %s", flag, e.Message)
+	}
+	return err
+}

@@ -1,0 +1,120 @@
+package adopt
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/adopted"
+)
+
+// MoveOptions say which rows Move sends, and in which order. Both are SQL on the table's columns.
+type MoveOptions struct {
+	Unsent string // by default the rows that are pending
+	Order  string // by default a number that counts the rows, or the time of their creation
+}
+
+// movePage is how many rows one transaction enqueues.
+const movePage = 2000
+
+const (
+	// collectSQL puts the earlier rows before those that the trigger has added, which count from 1.
+	// The rows of one transaction often have the same time. cmin counts its statements.
+	collectSQL = "INSERT INTO %s (n, r) SELECT row_number() OVER (ORDER BY %s\n, r.cmin::text::bigint, r.ctid) - (1::bigint << 62), (r.*)::%s %s"
+
+	// pageSQL enqueues in the order of n. PostgreSQL calls a volatile function after it has sorted.
+	pageSQL = `WITH page AS (DELETE FROM %[1]s WHERE n = ANY (ARRAY(SELECT n FROM %[1]s ORDER BY n LIMIT %[3]d)) RETURNING n, r)
+		SELECT %[2]s(r, n < 0) FROM page ORDER BY n`
+)
+
+// Order returns the order in which Move sends the earlier rows.
+func (t *Table) Order(o MoveOptions) (string, error) {
+	if o.Order != "" {
+		return o.Order, nil
+	}
+	for _, name := range []string{"id", "offset", "seq", "sequence", "position", "created_at", "inserted_at", "occurred_at", "created", "timestamp"} {
+		if c := t.like(name); c.is(integerTypes...) || c.is(timeTypes...) {
+			return c.quoted(), nil
+		}
+	}
+	return "", refuse("name a column with --order; "+t.columnNames(), "cannot tell in which order the rows of %s were written", t.Name)
+}
+
+// Move enqueues the rows from before the trigger, then the later ones, and starts the route. It
+// returns how many rows it took. The table must have been installed at the stage Moving.
+//
+// Meanwhile the trigger puts new rows into a table, where they wait. So they cannot overtake earlier
+// rows, and the application waits only while the last page is enqueued.
+func (a *Adopter) Move(ctx context.Context, t *Table, o MoveOptions) (moved int64, err error) {
+	if err := a.step(ctx, t, func(tx pgx.Tx) error { return a.collect(ctx, tx, t, o) }); err != nil {
+		return 0, err
+	}
+	page := fmt.Sprintf(pageSQL, t.Adopted.Object("waiting"), t.Adopted.Object("take"), movePage)
+	for n := int64(movePage); ; {
+		last := n < movePage
+		err := a.step(ctx, t, func(tx pgx.Tx) error {
+			if last {
+				if _, err := tx.Exec(ctx, "LOCK TABLE "+t.Name+" IN SHARE MODE"); err != nil {
+					return err
+				}
+			}
+			tag, err := tx.Exec(ctx, page)
+			if n = tag.RowsAffected(); err != nil || !last || n == movePage {
+				return err
+			}
+			return a.run(ctx, tx, "end move", t.at(adopted.Switched))
+		})
+		if moved += n; err != nil || last && n < movePage {
+			return moved, err
+		}
+	}
+}
+
+// collect adds the earlier rows to the waiting ones, unless an interrupted Move has done so.
+func (a *Adopter) collect(ctx context.Context, tx pgx.Tx, t *Table, o MoveOptions) error {
+	first, err := tx.Exec(ctx, `UPDATE `+a.Schema.Table("meta")+` SET value = value::jsonb || '{"collected": true}' WHERE name = $1 AND NOT value::jsonb ? 'collected'`, t.Adopted.Name)
+	if err != nil || first.RowsAffected() == 0 {
+		return err
+	}
+	statement, _, err := collectStatement(ctx, tx, t, t.Adopted, o)
+	if err == nil {
+		_, err = tx.Exec(ctx, statement)
+	}
+	return err
+}
+
+// collectStatement checks the options. It returns the statement, and how many rows it would collect.
+func collectStatement(ctx context.Context, tx pgx.Tx, t *Table, record *adopted.Table, o MoveOptions) (string, int64, error) {
+	order, err := t.Order(o)
+	if err != nil {
+		return "", 0, err
+	}
+	waiting := record.Object("waiting")
+	rows := earlierRows{record, t.schema, o.Unsent, fmt.Sprintf("SELECT (%s(w.r)).id FROM %s AS w", record.Object("read"), waiting)}
+	n, err := rows.count(ctx, tx)
+	if err != nil {
+		return "", 0, err
+	}
+	statement := fmt.Sprintf(collectSQL, waiting, order, t.Name, rows.from())
+	_, err = texts(ctx, tx, "EXPLAIN "+statement)
+	return statement, n, blame("--order", err)
+}
+
+// PlanMove changes a plan so that Move can follow its Install. It tries the options in a
+// transaction that it rolls back, so that a mistake in them leaves nothing half done.
+func (a *Adopter) PlanMove(ctx context.Context, p *Plan, o MoveOptions) error {
+	p.Stage = adopted.Moving
+	return a.inTx(ctx, func(tx pgx.Tx) error {
+		if err := a.run(ctx, tx, "functions", p); err != nil {
+			return err
+		}
+		_, n, err := collectStatement(ctx, tx, p.table, &p.Table, o)
+		if err != nil {
+			return err
+		}
+		order, _ := p.table.Order(o) // collectStatement has checked it
+		p.part("to move", fmt.Sprintf("the unsent rows (%d), ordered by %s", n, order))
+		return errDry
+	})
+}

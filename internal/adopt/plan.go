@@ -1,0 +1,111 @@
+package adopt
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/debezium"
+)
+
+// Options say how to adopt a table. The zero value finds everything by the columns.
+type Options struct {
+	Route      string              // the default is the table's name
+	Map        []string            // the values of --map
+	Connector  *debezium.Connector // instead of Map
+	AtCommit   bool                // read each row again when its transaction commits
+	DeleteSent bool                // the old relay deletes the rows that it has sent
+}
+
+// Plan says how a table is adopted.
+type Plan struct {
+	adopted.Table
+	// Parts names each part of a message, and where it comes from.
+	Parts [][2]string
+	// Notes are what the operator should know before the step.
+	Notes []string
+
+	table *Table
+	id    *column
+	sql   layoutSQL
+}
+
+// Plan looks at a table and changes nothing.
+func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err error) {
+	word := cmp.Or(strings.Trim(notInWord.ReplaceAllString(strings.ToLower(t.bare), "_"), "_"), "outbox")
+	sum := sha256.Sum256([]byte(a.Schema.Name() + "/" + t.Name))
+	record := adopted.Table{
+		Schema: a.Schema.Name(), Name: fmt.Sprintf("%s%.30s_%x", adopted.Prefix, word, sum[:3]), Source: t.Name,
+		Route: cmp.Or(o.Route, word), Stage: adopted.Overlap, AtCommit: o.AtCommit,
+	}
+	if !routeName.MatchString(record.Route) {
+		return nil, refuse("use up to 63 letters, digits, _, . and -, starting with a letter or digit", "--route: %.100q is not a name", record.Route)
+	}
+	if o.Connector == nil && len(o.Map) == 0 && !o.DeleteSent && t.isDebeziums() {
+		if o.Connector, err = debezium.ReadConnector("{}"); err != nil {
+			return nil, err
+		}
+	}
+	err = a.inTx(ctx, func(tx pgx.Tx) error {
+		p = &Plan{Table: record, table: t}
+		return a.plan(ctx, tx, p, o)
+	})
+	return p, err
+}
+
+var (
+	notInWord = regexp.MustCompile(`[^a-z0-9]+`)
+	routeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
+)
+
+func (a *Adopter) plan(ctx context.Context, tx pgx.Tx, p *Plan, o Options) error {
+	err := a.checkTable(ctx, tx, p.table)
+	switch {
+	case err != nil:
+	case o.Connector != nil:
+		err = p.fromDebezium(o.Connector)
+	default:
+		err = p.fromColumns(ctx, tx, o)
+	}
+	if err != nil {
+		return err
+	}
+	if p.AtCommit && !p.id.Unique {
+		return refuse("create a unique index on it", "--at-commit finds each row by column %s, which is not unique", p.id.Name)
+	}
+	routes, err := texts(ctx, tx, `SELECT DISTINCT route FROM `+a.Schema.Table("cursor")+` ORDER BY 1`)
+	for _, route := range routes {
+		if route == p.Route && p.table.Adopted == nil {
+			return refuse("choose another name with --route, or remove it: "+a.Command("route remove "+route), "route %s already exists", route)
+		}
+	}
+	if len(routes) > 0 {
+		p.note("Other routes exist, such as %s. If one takes the topics of this table, it sends the new rows at once.", routes[0])
+	}
+	return err
+}
+
+func (p *Plan) note(format string, args ...any) {
+	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+}
+
+func (p *Plan) part(name string, from any) {
+	p.Parts = append(p.Parts, [2]string{name, fmt.Sprint(from)})
+}
+
+// Script returns the SQL that Install runs, without BEGIN and COMMIT.
+func (a *Adopter) Script(p *Plan) (string, error) {
+	script, err := a.render("install", p)
+	return settingsSQL + script, err
+}
+
+// Install creates the trigger and the paused route, in one transaction. The overlap begins.
+func (a *Adopter) Install(ctx context.Context, p *Plan) error {
+	return a.inTx(ctx, func(tx pgx.Tx) error { return a.run(ctx, tx, "install", p) })
+}

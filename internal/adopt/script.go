@@ -1,0 +1,70 @@
+package adopt
+
+import (
+	"context"
+	_ "embed" // for script.sql
+	"encoding/json"
+	"strings"
+	"text/template"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/outbox"
+)
+
+//go:embed script.sql
+var scriptText string
+
+var scripts = template.Must(template.New("").Funcs(template.FuncMap{"literal": literal}).Parse(scriptText))
+
+// render returns one of the scripts in script.sql.
+func (a *Adopter) render(name string, p *Plan) (string, error) {
+	if strings.Contains(a.Schema.Name()+p.table.owner, "$body$") { // only these names stand within such quotes
+		return "", refuse("use another name", "the name of Postrider's schema or of the table's owner contains $body$")
+	}
+	record, err := json.Marshal(p.Table)
+	if err != nil {
+		return "", err
+	}
+	var b strings.Builder
+	err = scripts.ExecuteTemplate(&b, name, struct {
+		*adopted.Table
+		SQL                        layoutSQL
+		S, Home, Owner, Record, By string
+		Max                        map[string]int
+	}{&p.Table, p.sql, pgx.Identifier{a.Schema.Name()}.Sanitize(), p.table.schema, p.table.owner, string(record), a.By, map[string]int{
+		"topic": outbox.MaxTopic, "key": outbox.MaxKey, "type": outbox.MaxType, "content_type": outbox.MaxContentType, "payload": outbox.MaxPayload, "headers": outbox.MaxHeaders,
+	}})
+	return b.String(), err
+}
+
+func (a *Adopter) run(ctx context.Context, tx pgx.Tx, name string, p *Plan) error {
+	script, err := a.render(name, p)
+	if err == nil {
+		_, err = tx.Exec(ctx, script)
+	}
+	return err
+}
+
+// at returns a plan for the script that brings an adopted table to a stage.
+func (t *Table) at(stage adopted.Stage) *Plan {
+	p := &Plan{Table: *t.Adopted, table: t}
+	p.Stage = stage
+	return p
+}
+
+// step runs work in a transaction, if the table is still at the stage that we know. The lock on its
+// record makes two commands take turns.
+func (a *Adopter) step(ctx context.Context, t *Table, work func(pgx.Tx) error) error {
+	return a.inTx(ctx, func(tx pgx.Tx) error {
+		same, err := tx.Exec(ctx, `SELECT FROM `+a.Schema.Table("meta")+` WHERE name = $1 AND value::json ->> 'stage' = $2 FOR UPDATE`, t.Adopted.Name, string(t.Adopted.Stage))
+		if err != nil {
+			return err
+		}
+		if same.RowsAffected() == 0 {
+			return refuse(a.Command("status"), "another command has changed the adoption of %s", t.Name)
+		}
+		return work(tx)
+	})
+}

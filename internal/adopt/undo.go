@@ -1,0 +1,124 @@
+package adopt
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/adopted"
+)
+
+const (
+	// unsentSQL counts the messages up to a number that the route has still to send.
+	unsentSQL = `SELECT (SELECT count(*) FROM (
+				SELECT int8range(least(pos, $2), $2, '(]') FROM {s}.cursor WHERE route = $1 AND shard = {shard} UNION ALL
+				SELECT unnest(unsettled) FROM {s}.cursor WHERE route = $1 AND shard = {shard} UNION ALL
+				SELECT unnest(numbers) FROM {s}.gap WHERE route = $1 AND shard = {shard}) AS open (numbers)
+			JOIN {log} ON seq >= lower(numbers) AND seq < upper(numbers) AND seq <= $2)
+		+ (SELECT count(*) FROM {s}.parked WHERE route = $1 AND shard = {shard} AND seq <= $2 AND state IN ('pending', 'retrying', 'blocked'))`
+
+	// markStoredSQL follows the name of the function mark.
+	markStoredSQL = `(array_agg(id), array_agg(CASE WHEN strpos(headers::text, '\u0000') = 0 THEN headers ->> '` + adopted.IDHeader + `' END), array_agg(state = 'sent'))
+		FROM {s}.messages WHERE route = $1 AND shard = {shard} AND state IN ('sent', 'failed', 'discarded')`
+)
+
+// Undo gives the table back to the old relay. It drops the trigger, waits until a relay has sent
+// the last messages, and removes the functions. It returns what the operator should know.
+//
+// The route stays. If it were removed, a running relay would start it again at the oldest message.
+func (a *Adopter) Undo(ctx context.Context, t *Table) (notes []string, err error) {
+	p := t.at("undone")
+	if t.Adopted.Stage == adopted.Switched {
+		if err := a.createSlot(ctx, p); err != nil {
+			return nil, err
+		}
+		if err := a.step(ctx, t, func(tx pgx.Tx) error { return a.run(ctx, tx, "drop trigger", t.at(adopted.Undoing)) }); err != nil {
+			return p.Notes, err
+		}
+		t.Adopted.Stage = adopted.Undoing
+	}
+	if t.Adopted.Stage == adopted.Undoing {
+		if err := a.drain(ctx, t); err != nil {
+			return p.Notes, err
+		}
+		switch {
+		case p.RelayMarks || p.Slot != "":
+		case p.CanMark:
+			p.note("Rows stay pending if Postrider had already deleted their messages. The old relay sends them again.")
+		default:
+			p.note("The table does not show what Postrider has sent. The old relay sends these rows again, unless you delete them or move its position.")
+		}
+	}
+	var keep bool
+	refused := p.Object("refused")
+	err = a.step(ctx, t, func(tx pgx.Tx) error {
+		if err := a.run(ctx, tx, "remove", p); err != nil {
+			return err
+		}
+		if err := tx.QueryRow(ctx, "SELECT EXISTS (SELECT FROM "+refused+")").Scan(&keep); err != nil || keep {
+			return err
+		}
+		_, err := tx.Exec(ctx, "DROP TABLE "+refused)
+		return err
+	})
+	if keep {
+		p.note("The table %s stays, because it has rows that Postrider did not send.", refused)
+	}
+	return p.Notes, err
+}
+
+// createSlot makes sure that Debezium gets every row that the trigger no longer sees.
+func (a *Adopter) createSlot(ctx context.Context, p *Plan) error {
+	if p.Slot == "" {
+		return nil
+	}
+	var exists, published bool
+	err := a.inTx(ctx, func(tx pgx.Tx) error {
+		err := tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1::text AND database = current_database()),
+			EXISTS (SELECT FROM pg_publication WHERE pubname = $2::text)`, p.Slot, p.Publication).Scan(&exists, &published)
+		switch {
+		case err != nil || exists:
+			return err
+		case !published: // pgoutput fails at changes that are older than the publication
+			return refuse(fmt.Sprintf("create it first, in SQL: CREATE PUBLICATION %s FOR TABLE %s;", pgx.Identifier{p.Publication}.Sanitize(), p.Source), "Debezium's publication %s is missing", p.Publication)
+		}
+		create := "SELECT pg_create_logical_replication_slot(" + literal(p.Slot) + ", 'pgoutput')"
+		if _, err := tx.Exec(ctx, create); err != nil {
+			return fmt.Errorf("create Debezium's slot (%s): %w", create, err)
+		}
+		return nil
+	})
+	if exists {
+		p.note("Slot %s exists. Debezium sends all rows since its position, also those that Postrider has sent.", p.Slot)
+	} else {
+		p.note("Slot %s keeps the new rows for Debezium. Start the connector without its old offsets, and with snapshot.mode=no_data.", p.Slot)
+	}
+	return err
+}
+
+// drain waits until the route has an outcome for each row. It writes the statuses if no relay did.
+func (a *Adopter) drain(ctx context.Context, t *Table) error {
+	tails, err := a.finalTails(ctx)
+	if err != nil {
+		return err
+	}
+	record := t.Adopted
+	return a.step(ctx, t, func(tx pgx.Tx) error {
+		for shard, tail := range tails {
+			var n int64
+			if err := tx.QueryRow(ctx, a.Schema.LogSQL(unsentSQL, shard), record.Route, tail).Scan(&n); err != nil {
+				return err
+			}
+			if n > 0 {
+				return notYet{fmt.Errorf("the trigger is gone, but a relay has still to send the last messages of route %s", record.Route)}
+			}
+		}
+		for shard := 0; shard < a.Shards && record.CanMark && !record.RelayMarks; shard++ {
+			if _, err := tx.Exec(ctx, "SELECT "+record.Object("mark")+a.Schema.LogSQL(markStoredSQL, shard), record.Route); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

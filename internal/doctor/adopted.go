@@ -1,0 +1,50 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/adopted"
+)
+
+// adoptedTable is an adopted table, and the partitions that had unsent rows when they were attached.
+type adoptedTable struct {
+	*adopted.Table
+	attached answer[[]string]
+}
+
+func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables []adoptedTable, err error) {
+	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
+	defer cancel()
+	all, err := adopted.All(ctx, db, schema)
+	for _, t := range all {
+		if t.Source != "" {
+			rows, _ := db.Query(ctx, "SELECT "+t.Object("attached")+"()")
+			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string]))})
+		}
+	}
+	return tables, err
+}
+
+// checkAdopted reports rows that came into an adopted table without an INSERT. The check of the
+// routes reports disabled triggers and refused rows.
+func checkAdopted(f *facts) (found []Finding) {
+	if f.adopted.err != nil && f.status.err == nil {
+		return cannotTell(f.adopted.err)
+	}
+	for _, t := range f.adopted.is {
+		switch {
+		case t.attached.err != nil:
+			found = append(found, cannotTell(t.attached.err)...)
+		case len(t.attached.is) == 0:
+			found = append(found, fine("route "+t.Route+" takes the rows of "+t.Source)...)
+		}
+		for _, partition := range t.attached.is {
+			found = append(found, warning(fmt.Sprintf("partition %s had rows when it was attached to %s, and these did not become messages", partition, t.Source),
+				t.EnqueueSQL(partition))...)
+		}
+	}
+	return found
+}

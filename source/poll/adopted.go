@@ -1,0 +1,54 @@
+package poll
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// loadAdopted finds out whether the lease has to write the status column of an adopted table.
+func (l *lease) loadAdopted(ctx context.Context, route string) error {
+	t, err := adopted.OfRoute(ctx, l.store.cfg.Pool, l.store.cfg.Schema.Name(), route)
+	if err != nil {
+		return err
+	}
+	if l.adopted = nil; t != nil && t.RelayMarks {
+		l.adopted = t
+	}
+	return nil
+}
+
+// markAdopted writes the final outcomes into the adopted table. It comes before the settle, so that
+// no row is still pending once its message counts as sent.
+func (l *lease) markAdopted(ctx context.Context, outcomes []relay.Outcome) error {
+	t := l.adopted
+	if t == nil {
+		return nil
+	}
+	var ids, rowIDs []string
+	var sent []bool
+	for i := range outcomes {
+		if o := &outcomes[i]; o.State == outbox.StateSent || o.State == outbox.StateFailed || o.State == outbox.StateDiscarded {
+			m := &o.Delivery.Message
+			ids, rowIDs, sent = append(ids, m.ID.String()), append(rowIDs, m.Headers[adopted.IDHeader]), append(sent, o.State == outbox.StateSent)
+		}
+	}
+	if ids == nil {
+		return nil
+	}
+	// The commit need not wait for the disk. A crash that loses it also loses the later settle.
+	_, err := l.store.cfg.Pool.Exec(ctx, `SELECT set_config('synchronous_commit', 'off', true), `+t.Object("mark")+`($1::text[]::uuid[], $2::text[], $3::boolean[])`, ids, rowIDs, sent)
+	if _, answered := errors.AsType[*pgconn.PgError](err); !answered {
+		return err
+	}
+	if l.loadAdopted(ctx, t.Route) == nil && l.adopted == nil { // the adoption was undone
+		return nil
+	}
+	return &relay.ShardError{Err: fmt.Errorf("write the status of rows in %s: %w", t.Source, err)}
+}

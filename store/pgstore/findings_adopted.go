@@ -1,0 +1,89 @@
+package pgstore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/adopted"
+)
+
+// KindAdopted is the Kind of a Finding about a table that `postrider adopt` has taken over.
+const KindAdopted admin.Kind = "adopted"
+
+const (
+	// adoptedTriggerSQL also looks at the copies of the trigger on partitions.
+	adoptedTriggerSQL = `SELECT count(*) > 0, coalesce(bool_and(tgenabled IN ('A', 'O')), false), coalesce(has_table_privilege(to_regclass($2), 'SELECT'), false)
+		FROM pg_catalog.pg_trigger WHERE tgname = $1::text::name`
+	refusedRowsSQL = `SELECT count(*), coalesce(min(reason), '') FROM (SELECT reason FROM %s LIMIT %d) AS r`
+	maxRefusedRows = 10_000
+)
+
+// findAdopted looks for adopted tables whose rows do not all become messages, and for adoptions
+// that wait for their next step.
+func findAdopted(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOptions, s *admin.Status) error {
+	all, err := adopted.All(ctx, tx, schema.Name())
+	if err != nil {
+		return err
+	}
+	for _, t := range all {
+		found, err := adoptedFindings(ctx, tx, t)
+		if err != nil {
+			return err
+		}
+		for _, f := range found {
+			f.Kind, f.Route = KindAdopted, t.Route
+			s.Found = append(s.Found, f)
+		}
+	}
+	return nil
+}
+
+func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []admin.Finding, err error) {
+	if t.Source == "" {
+		return []admin.Finding{{Bad: true, Text: "its adopted table or a column of it was dropped, so each INSERT fails; end the adoption, and adopt the table again with --move",
+			Mend: t.RemoveSQL()}}, nil
+	}
+	add := func(bad bool, text, mend, flags string) {
+		f := admin.Finding{Bad: bad, Text: "table " + t.Source + " " + text, Mend: mend}
+		if flags != "" {
+			f.Next = "postrider " + t.Command(flags)
+		}
+		found = append(found, f)
+	}
+	refused := t.Object("refused")
+	var exists, enabled, readable bool
+	if err := tx.QueryRow(ctx, adoptedTriggerSQL, t.Trigger(), refused).Scan(&exists, &enabled, &readable); err != nil {
+		return nil, err
+	}
+	switch {
+	case t.Stage == adopted.Undoing:
+		add(true, "is not completely given back, and its new rows wait for the old relay", "", "--undo --yes")
+	case !exists:
+		add(true, "has lost its trigger, so its new rows are not sent", "", "--undo --yes    # then adopt it again with --move")
+	case !enabled:
+		add(true, "has a disabled trigger, so its new rows are not sent", "ALTER TABLE "+t.Source+" ENABLE ALWAYS TRIGGER "+t.Trigger(), "")
+		found[0].Next = "then: " + t.EnqueueSQL(t.Source)
+	case t.Stage == adopted.Moving:
+		add(true, "has rows that wait until the move is finished", "", "--move --yes    # if it is not running")
+	case t.Stage == adopted.Overlap:
+		add(false, "waits for the switch from its old relay", "", "--switch --yes    # after you have stopped the old relay")
+	}
+	if !readable {
+		add(false, "may have refused rows, which this role cannot read", "GRANT SELECT ON "+refused+" TO "+pgx.Identifier{tx.Conn().Config().User}.Sanitize(), "")
+		return found, nil
+	}
+	var count int
+	var reason string
+	if err := tx.QueryRow(ctx, fmt.Sprintf(refusedRowsSQL, refused, maxRefusedRows)).Scan(&count, &reason); err != nil || count == 0 {
+		return found, err
+	}
+	number := fmt.Sprint(count)
+	if count == maxRefusedRows {
+		number += " or more"
+	}
+	return append(found, admin.Finding{Bad: true, Text: fmt.Sprintf("table %s has refused rows (%s), which are not sent: %s", t.Source, number, reason),
+		Next: "look at them, in SQL: SELECT * FROM " + refused + ";\ninsert corrected rows into " + t.Source + ", and delete the refused ones from " + refused}), nil
+}

@@ -1,0 +1,155 @@
+package adopt_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+// leftovers lists all that an adoption creates.
+const leftovers = `SELECT name FROM (SELECT proname::text FROM pg_proc UNION SELECT typname::text FROM pg_type UNION SELECT tgname::text FROM pg_trigger
+	UNION SELECT name FROM postrider.meta) AS o (name) WHERE name ~ 'adopted'`
+
+func TestSwitchStartsAtTheFirstUnsentRow(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable+`INSERT INTO outbox (payload) VALUES ('early')`)
+	r.exec(`SELECT postrider.enqueue_text('other', 'older than the route')`)
+	r.run(0, "Nothing was changed", "adopt", "--table", "outbox")
+	r.run(0, "the unsent rows (1)", "adopt", "--table", "outbox", "--move")
+	r.await(leftovers, "")
+	r.refuses("not adopted yet", "--switch")
+	r.adopt()
+	r.refuses("already adopted", "--map", "key=")
+	b := r.relay()
+	r.exec(`INSERT INTO outbox (payload) VALUES ('a'), ('b'), ('c'), ('d'); UPDATE outbox SET status = 'sent' WHERE payload IN ('a', 'c')`)
+	r.run(0, "waits for the switch", "status")
+	r.refuses("not sent yet (1)", "--switch")
+	r.exec(`UPDATE outbox SET status = 'taken' WHERE payload = 'early'`)
+	r.refuses("is not pending, sent or failed", "--switch")
+	r.refuses(`column "nothing" does not exist`, "--switch", "--unsent", "nothing")
+	r.run(0, "starts with 3 messages", "adopt", "--table", "outbox", "--switch", "--unsent", "false")
+	r.await(`SELECT paused_at IS NOT NULL FROM postrider.route`, "t")
+	r.adopt("--switch", "--unsent", "false")
+	b.gets("b c d")
+	r.exec(`INSERT INTO outbox (payload) VALUES ('bad')`)
+	r.await(`SELECT status FROM outbox ORDER BY id`, "taken sent sent sent sent failed")
+	if _, err := pgstore.Continue(t.Context(), r.pool, "", "new", "outbox"); err == nil || !strings.Contains(err.Error(), "must keep its name") {
+		t.Errorf("the route is renamed: %v", err)
+	}
+}
+
+// Each step waits for a transaction that is open, and lets the other ones go on meanwhile.
+func TestOpenTransactionsAreNotMissed(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable)
+	whileOpen := func(payload string, flags ...string) {
+		tx := must(r.pool.Begin(t.Context()))(t)
+		defer tx.Rollback(t.Context())
+		must(tx.Exec(t.Context(), `INSERT INTO outbox (payload) VALUES ($1)`, payload))(t)
+		r.run(1, "other transactions hold locks", adoptArgs(append(flags, "--timeout", "0s")...)...)
+		var step sync.WaitGroup
+		step.Go(func() { r.adopt(flags...) })
+		r.await(`SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()`, "t")
+		r.exec(`INSERT INTO outbox (payload) VALUES ('next'); UPDATE outbox SET status = 'sent' WHERE payload = 'next'`)
+		must(0, tx.Commit(t.Context()))(t)
+		step.Wait()
+	}
+	whileOpen("early")
+	r.refuses("not sent yet (1)", "--switch")
+	r.exec(`UPDATE outbox SET status = 'sent'`)
+	whileOpen("late", "--switch")
+	r.relay().gets("late next")
+}
+
+func TestCleaningLeavesTheOverlap(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable)
+	r.adopt()
+	r.exec(`INSERT INTO outbox (payload) VALUES ('a')`)
+	other := programs.Start(t, r.env, programs.Postrider, "relay", "--to", "stdout:", "--route", "other")
+	r.await(`SELECT state FROM postrider.messages WHERE route = 'other'`, "sent")
+	other.Stop()
+	must(pgstore.NewCleaner(r.pool, "", 2).Clean(t.Context(), relay.Retention{Sent: 1, Failed: relay.Keep}))(t)
+	r.adopt("--switch")
+	r.relay().gets("a")
+}
+
+// The old relay is dead, and the application goes on. The move fails once in the middle.
+func TestMoveKeepsTheOrder(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable)
+	r.exec(`INSERT INTO outbox (id, payload) SELECT -n, -n FROM generate_series(1, $1::int) AS n`, testsize.PickOf(4500, 12_000, 200_000))
+	r.exec(`INSERT INTO outbox (payload, status) VALUES ('old', 'sent')`)
+	r.refuses("--order", "--move", "--order", "nothing")
+	r.await(leftovers, "")
+
+	writing, stop := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer stop()
+	writer.Go(func() {
+		for writing.Err() == nil {
+			r.exec(`INSERT INTO outbox (payload) SELECT 'new' || txid_current() FROM pg_sleep(0.002)`)
+		}
+	})
+	r.exec(`ALTER DOMAIN postrider.message_payload ADD CONSTRAINT interrupt CHECK (value <> '-7')`)
+	r.run(1, "interrupt", adoptArgs("--move")...)
+	r.run(1, "until the move is finished", "status", "--check")
+	r.refuses("until the move is finished", "--undo")
+	r.exec(`ALTER DOMAIN postrider.message_payload DROP CONSTRAINT interrupt`)
+	r.adopt("--move")
+	r.await(`SELECT max(id) > `+r.query(`SELECT max(id) + 2 FROM outbox`)+` FROM outbox`, "t")
+	stop()
+	writer.Wait()
+	r.relay().gets(r.query(`SELECT payload FROM outbox WHERE payload <> 'old' ORDER BY id`))
+}
+
+func TestUndo(t *testing.T) {
+	t.Parallel()
+	for name, table := range map[string]string{"unique id": plainTable, "no unique id": strings.Replace(plainTable, "PRIMARY KEY", "", 1)} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, table)
+			r.adopt()
+			r.exec(`INSERT INTO outbox (payload) VALUES ('a')`)
+			r.adopt("--undo")
+			r.await(leftovers, "")
+			r.refuses("route outbox already exists", "--move")
+			r.run(0, "", "route", "remove", "outbox", "--yes")
+
+			r.adopt("--move")
+			r.run(1, "has still to send", adoptArgs("--undo", "--timeout", "0s")...)
+			r.run(1, "not completely given back", "status", "--check")
+			r.exec(`INSERT INTO outbox (payload) VALUES ('for the old relay')`)
+			b := r.relay()
+			r.adopt("--undo")
+			r.await(`SELECT status FROM outbox ORDER BY id`, "sent pending")
+			r.await(leftovers, "")
+			r.exec(`SELECT postrider.enqueue_text('t', 'own', 'k')`)
+			b.gets("a own")
+		})
+	}
+}
+
+// A message does not count as sent before its row says so.
+func TestStatusIsWrittenBeforeTheSettle(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable)
+	r.adopt("--move")
+	r.exec(`ALTER TABLE outbox ADD CONSTRAINT never CHECK (status <> 'sent'); INSERT INTO outbox (payload) VALUES ('a')`)
+	b := r.relay()
+	r.await(`SELECT report::text LIKE '%write the status of rows in public.outbox%never%' FROM postrider.member`, "t")
+	r.await(`SELECT state FROM postrider.messages`, "pending")
+	r.exec(`ALTER TABLE outbox DROP CONSTRAINT never`)
+	b.gets("a")
+
+	// Another table's message names the id of one of our rows.
+	r.exec(`INSERT INTO outbox (status) VALUES ('failed'); SELECT postrider.enqueue_text('t', 'b', 'k', headers => '{"outbox-id": "2"}')`)
+	b.gets("a b")
+	r.await(`SELECT status FROM outbox ORDER BY id`, "sent failed")
+}
