@@ -8,7 +8,7 @@ import (
 
 // Inserter writes messages inside the caller's transaction. Tx is the transaction type of
 // one driver. So code that passes a connection pool does not compile. pgstore.Pgx,
-// pgstore.SQL, sqlitestore.SQL and memstore.Store implement it.
+// memstore.Store, and the types SQL and AnySQL of pgstore and sqlitestore implement it.
 type Inserter[Tx any] interface {
 	// Insert writes all messages, in order. After an error the caller must roll the
 	// transaction back. The messages are valid and have an ID.
@@ -24,7 +24,8 @@ type KeyLocker[Tx any] interface {
 
 // Writer enqueues messages. It is safe for concurrent use.
 type Writer[Tx any] struct {
-	inserter Inserter[Tx]
+	inserter   Inserter[Tx]
+	addHeaders *headerFunc // may be nil; a pointer keeps Writer comparable
 }
 
 // NewWriter returns a Writer that uses inserter, which must not be nil.
@@ -50,8 +51,10 @@ func (w *Writer[Tx]) Enqueue(ctx context.Context, tx Tx, msgs ...Message) error 
 	ready := make([]Message, len(msgs))
 	var errs []error
 	invalid := 0
+	added := w.headersFrom(ctx)
 	for i := range msgs {
 		m := msgs[i]
+		m.Headers = mergeHeaders(added, m.Headers)
 		if err := m.Validate(); err != nil {
 			if invalid++; invalid <= mostNamed {
 				errs = append(errs, fmt.Errorf("message %d: %w", i, err))
