@@ -224,12 +224,12 @@ func main() { _ = ` + tx + ` }
 	call := func(inserter, tx string) string {
 		return strings.NewReplacer("%", inserter, "#", tx).Replace(enqueue)
 	}
-	for _, good := range []string{call("Pgx{}", "pgxTx"), call("SQL{}", "sqlTx")} {
+	for _, good := range []string{call("Pgx{}", "pgxTx"), call("SQL{}", "sqlTx"), call("AnySQL{}", "sqlTx")} {
 		if out, err := build(good); err != nil {
 			t.Errorf("%s does not compile: %v\n%s", good, err, out)
 		}
 	}
-	for _, bad := range []string{call("Pgx{}", "pool"), call("Pgx{}", "conn"), call("SQL{}", "db"), call("SQL{}", "pgxTx")} {
+	for _, bad := range []string{call("Pgx{}", "pool"), call("Pgx{}", "conn"), call("SQL{}", "db"), call("SQL{}", "pgxTx"), call("AnySQL{}", "db")} {
 		if out, err := build(bad); err == nil || !strings.Contains(out, "cannot use") {
 			t.Errorf("%s: %v, want a compile error\n%s", bad, err, out)
 		}

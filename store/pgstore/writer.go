@@ -2,7 +2,6 @@ package pgstore
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -65,57 +64,6 @@ func (p Pgx) LockKeys(ctx context.Context, tx pgx.Tx, keys []string) error {
 	}
 	_, err = tx.Exec(ctx, p.Schema.sql(lockKeysSQL), string(list))
 	return err
-}
-
-// SQL enqueues messages in a *sql.Tx. It works with every PostgreSQL driver whose placeholders are
-// $1, $2 (pgx/stdlib, lib/pq). It implements outbox.Inserter and outbox.KeyLocker. The zero value
-// uses DefaultSchema. It is safe for concurrent use.
-type SQL struct{ Schema Schema }
-
-var (
-	_ outbox.Inserter[*sql.Tx]  = SQL{}
-	_ outbox.KeyLocker[*sql.Tx] = SQL{}
-)
-
-// Insert sends the messages one by one. The error wraps ErrNoSchema if the tables are missing.
-func (s SQL) Insert(ctx context.Context, tx *sql.Tx, msgs []outbox.Message) error {
-	statement := s.Schema.sql(enqueueSQL)
-	for i := range msgs {
-		args, err := enqueueArgs(&msgs[i])
-		if err != nil {
-			return err
-		}
-		if _, err := tx.ExecContext(ctx, statement, args...); err != nil {
-			return s.explain(err)
-		}
-	}
-	return nil
-}
-
-// explain adds ErrNoSchema to an error that means that the tables are missing. The errors of both
-// drivers have PostgreSQL's code. The two codes here mean that a schema or a function does not
-// exist.
-func (s SQL) explain(err error) error {
-	coded, ok := errors.AsType[interface {
-		error
-		SQLState() string
-	}](err)
-	if ok && (coded.SQLState() == "3F000" || coded.SQLState() == "42883") {
-		return fmt.Errorf("%w (schema %s): %w", ErrNoSchema, s.Schema.Name(), err)
-	}
-	return err
-}
-
-// LockKeys locks the keys until the transaction ends, with advisory locks.
-func (s SQL) LockKeys(ctx context.Context, tx *sql.Tx, keys []string) error {
-	list, err := json.Marshal(keys)
-	if err != nil {
-		return err
-	}
-	if _, err = tx.ExecContext(ctx, s.Schema.sql(lockKeysSQL), string(list)); err != nil {
-		return s.explain(err)
-	}
-	return nil
 }
 
 // enqueueArgs uses only types that every driver passes alike.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/shardkey"
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -17,9 +18,15 @@ import (
 // uses another SQLite library while this package has the same file open in this process.
 type SQL struct{}
 
+// AnySQL is like SQL, but also takes the transactions of sqlx, bun, GORM and ent; see outbox.SQLTx.
+// Insert also needs the method QueryContext of *sql.Tx, which all of them have.
+type AnySQL struct{}
+
 var (
-	_ outbox.Inserter[*sql.Tx]  = SQL{}
-	_ outbox.KeyLocker[*sql.Tx] = SQL{}
+	_ outbox.Inserter[*sql.Tx]       = SQL{}
+	_ outbox.KeyLocker[*sql.Tx]      = SQL{}
+	_ outbox.Inserter[outbox.SQLTx]  = AnySQL{}
+	_ outbox.KeyLocker[outbox.SQLTx] = AnySQL{}
 )
 
 const (
@@ -35,11 +42,24 @@ const (
 
 // Insert writes the messages, in this order.
 func (SQL) Insert(ctx context.Context, tx *sql.Tx, msgs []outbox.Message) error {
-	if err := checkLibrary(ctx, tx); err != nil {
+	return AnySQL{}.Insert(ctx, tx, msgs)
+}
+
+// Insert writes the messages, in this order.
+func (AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
+	tx, err := sqltx.Plain(tx)
+	if err != nil {
+		return fmt.Errorf("sqlitestore: %w", err)
+	}
+	reader, ok := tx.(sqltx.Querier)
+	if !ok {
+		return fmt.Errorf("sqlitestore: cannot read the number of shards: add the method QueryContext of *sql.Tx to %T", tx)
+	}
+	if err := checkLibrary(ctx, reader); err != nil {
 		return fmt.Errorf("sqlitestore: %w", err)
 	}
 	var shards int
-	if err := tx.QueryRowContext(ctx, shardsSQL).Scan(&shards); err != nil {
+	if err := sqltx.Value(ctx, reader, shardsSQL, &shards); err != nil {
 		if errors.Is(err, sql.ErrNoRows) {
 			return errors.New("sqlitestore: the store has no shards: run 'postrider migrate up'")
 		}
@@ -62,7 +82,7 @@ func (SQL) Insert(ctx context.Context, tx *sql.Tx, msgs []outbox.Message) error 
 	return nil
 }
 
-func insert(ctx context.Context, tx *sql.Tx, prepared map[int]*sql.Stmt, shard int, m *outbox.Message) error {
+func insert(ctx context.Context, tx outbox.SQLTx, prepared map[int]*sql.Stmt, shard int, m *outbox.Message) error {
 	headers, err := encodeHeaders(m.Headers)
 	if err != nil {
 		return err
@@ -73,13 +93,14 @@ func insert(ctx context.Context, tx *sql.Tx, prepared map[int]*sql.Stmt, shard i
 	}
 	query := fmt.Sprintf(insertSQL, shard)
 	args := []any{m.ID[:], m.Topic, m.Key, m.Type, payload, m.ContentType, headers, micros(m.NotBefore), micros(m.Expires)}
-	if prepared == nil {
+	preparer, ok := tx.(*sql.Tx)
+	if prepared == nil || !ok {
 		_, err = tx.ExecContext(ctx, query, args...)
 		return err
 	}
 	stmt := prepared[shard]
 	if stmt == nil {
-		if stmt, err = tx.PrepareContext(ctx, query); err != nil {
+		if stmt, err = preparer.PrepareContext(ctx, query); err != nil {
 			return err
 		}
 		prepared[shard] = stmt
@@ -90,7 +111,16 @@ func insert(ctx context.Context, tx *sql.Tx, prepared map[int]*sql.Stmt, shard i
 
 // LockKeys makes the transaction the only writer. All others have to wait for it, whatever their
 // keys are. A transaction that began with IMMEDIATE, as with DSN, is the only writer already.
-func (SQL) LockKeys(ctx context.Context, tx *sql.Tx, _ []string) error {
+func (SQL) LockKeys(ctx context.Context, tx *sql.Tx, keys []string) error {
+	return AnySQL{}.LockKeys(ctx, tx, keys)
+}
+
+// LockKeys makes the transaction the only writer; see SQL.LockKeys.
+func (AnySQL) LockKeys(ctx context.Context, tx outbox.SQLTx, _ []string) error {
+	tx, err := sqltx.Plain(tx)
+	if err != nil {
+		return fmt.Errorf("sqlitestore: %w", err)
+	}
 	if _, err := tx.ExecContext(ctx, becomeWriterSQL); err != nil {
 		return fmt.Errorf("sqlitestore: wait to write: %w", err)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"sync"
+
+	"github.com/postrider/postrider/internal/sqltx"
 )
 
 // librarySQL returns a text that tells the SQLite libraries of a process apart. It has the release,
@@ -27,7 +29,7 @@ var ownLibrary = sync.OnceValues(func() (own string, err error) {
 // package has open in the same process. When one library closes the file, the system drops the
 // locks of the other one, too. Then both may write at once
 // (https://www.sqlite.org/howtocorrupt.html, section 2.3).
-func checkLibrary(ctx context.Context, q querier) error {
+func checkLibrary(ctx context.Context, q sqltx.Querier) error {
 	if !openFiles.hasPools() {
 		return nil
 	}
@@ -37,10 +39,10 @@ func checkLibrary(ctx context.Context, q querier) error {
 	}
 	// Only another library can fail here, because it may lack the functions.
 	var other, path string
-	if err := q.QueryRowContext(ctx, librarySQL).Scan(&other); err == nil && other == own || ctx.Err() != nil {
+	if err := sqltx.Value(ctx, q, librarySQL, &other); err == nil && other == own || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if err := q.QueryRowContext(ctx, `SELECT file FROM pragma_database_list WHERE name = 'main'`).Scan(&path); err != nil {
+	if err := sqltx.Value(ctx, q, `SELECT file FROM pragma_database_list WHERE name = 'main'`, &path); err != nil {
 		return fmt.Errorf("find out which file is open: %w", err)
 	}
 	if info, err := os.Stat(path); err != nil || !openFiles.isOpen(info) {

@@ -1,0 +1,104 @@
+// Package sqltx has what the stores share for transactions of database/sql.
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// Plain returns the same transaction in a form that passes statements and their arguments to the
+// driver unchanged. It returns an error if tx is nil.
+//
+// Only bun needs another form. Its ExecContext fills in each "?" itself, and drops the arguments
+// for $1, $2. So Plain returns the *sql.Tx inside a bun.Tx.
+func Plain(tx outbox.SQLTx) (outbox.SQLTx, error) {
+	if inner, ok := insideBun(reflect.ValueOf(tx), mostWrappers); ok {
+		tx = inner
+	}
+	if v := reflect.ValueOf(tx); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
+		return nil, errors.New("the transaction is nil: begin one first (with GORM, enqueue inside DB.Transaction)")
+	}
+	return tx, nil
+}
+
+// mostWrappers limits the search in embedded fields, because they may form a cycle.
+const mostWrappers = 4
+
+// insideBun returns the *sql.Tx of a bun.Tx, or of a type that embeds a bun.Tx. It uses
+// reflection, so that applications without bun do not depend on it.
+func insideBun(v reflect.Value, depth int) (*sql.Tx, bool) {
+	if v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
+	if v = reflect.Indirect(v); v.Kind() != reflect.Struct || depth < 0 || v.Type() == reflect.TypeFor[sql.Tx]() {
+		return nil, false
+	}
+	for field, value := range v.Fields() {
+		if !field.Anonymous {
+			continue
+		}
+		if v.Type().PkgPath() == "github.com/uptrace/bun" && value.CanInterface() {
+			if tx, ok := reflect.TypeAssert[*sql.Tx](value); ok {
+				return tx, true
+			}
+		}
+		if tx, ok := insideBun(value, depth-1); ok {
+			return tx, true
+		}
+	}
+	return nil, false
+}
+
+// Querier reads rows. It has no QueryRowContext, because ent's transactions lack that method.
+type Querier interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+}
+
+// Value reads the only column of a query's first row. Without a row it returns sql.ErrNoRows.
+func Value(ctx context.Context, q Querier, query string, into any) error {
+	rows, err := q.QueryContext(ctx, query)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	if rows.Next() {
+		return rows.Scan(into)
+	}
+	if err := rows.Err(); err != nil {
+		return err
+	}
+	return sql.ErrNoRows
+}
+
+// Run runs fn in a transaction. It commits if fn returns nil, and otherwise rolls back. It
+// returns the error of fn unchanged. Its own errors begin with who.
+func Run(ctx context.Context, db *sql.DB, who string, fn func(*sql.Tx) error) error {
+	if db == nil {
+		return fmt.Errorf("%s: DB is nil", who)
+	}
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		return fmt.Errorf("%s: begin: %w", who, err)
+	}
+	defer func() { _ = tx.Rollback() }() // after a commit it does nothing
+	if err := fn(tx); err != nil {
+		return err
+	}
+	if err := tx.Commit(); err != nil {
+		return fmt.Errorf("%s: commit: %w", who, err)
+	}
+	return nil
+}
+
+// Affected turns the results of ExecContext into the number of changed rows.
+func Affected(result sql.Result, err error) (int64, error) {
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
+}

@@ -1,0 +1,73 @@
+package pgstore
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/outbox"
+)
+
+// SQL enqueues messages in a *sql.Tx. It works with every PostgreSQL driver whose placeholders are
+// $1, $2 (pgx/stdlib, lib/pq). It implements outbox.Inserter and outbox.KeyLocker. The zero value
+// uses DefaultSchema. It is safe for concurrent use.
+type SQL struct{ Schema Schema }
+
+// AnySQL is like SQL, but also takes the transactions of sqlx, bun, GORM and ent; see outbox.SQLTx.
+type AnySQL struct{ Schema Schema }
+
+var (
+	_ outbox.Inserter[*sql.Tx]       = SQL{}
+	_ outbox.KeyLocker[*sql.Tx]      = SQL{}
+	_ outbox.Inserter[outbox.SQLTx]  = AnySQL{}
+	_ outbox.KeyLocker[outbox.SQLTx] = AnySQL{}
+)
+
+// Insert sends the messages one by one. The error wraps ErrNoSchema if the tables are missing.
+func (s SQL) Insert(ctx context.Context, tx *sql.Tx, msgs []outbox.Message) error {
+	return AnySQL(s).Insert(ctx, tx, msgs)
+}
+
+// LockKeys locks the keys until the transaction ends, with advisory locks.
+func (s SQL) LockKeys(ctx context.Context, tx *sql.Tx, keys []string) error {
+	return AnySQL(s).LockKeys(ctx, tx, keys)
+}
+
+// Insert sends the messages one by one. The error wraps ErrNoSchema if the tables are missing.
+func (s AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
+	statement := s.Schema.sql(enqueueSQL)
+	for i := range msgs {
+		args, err := enqueueArgs(&msgs[i])
+		if err != nil {
+			return err
+		}
+		if err := s.call(ctx, tx, statement, args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// LockKeys locks the keys until the transaction ends, with advisory locks.
+func (s AnySQL) LockKeys(ctx context.Context, tx outbox.SQLTx, keys []string) error {
+	list, err := json.Marshal(keys)
+	if err != nil {
+		return err
+	}
+	return s.call(ctx, tx, s.Schema.sql(lockKeysSQL), string(list))
+}
+
+// call runs a statement that calls one of the schema's functions.
+func (s AnySQL) call(ctx context.Context, tx outbox.SQLTx, statement string, args ...any) error {
+	tx, err := sqltx.Plain(tx)
+	if err != nil {
+		return err
+	}
+	_, err = tx.ExecContext(ctx, statement, args...)
+	if code := sqlState(err); code == "3F000" || code == "42883" { // no such schema, no such function
+		return fmt.Errorf("%w (schema %s): %w", ErrNoSchema, s.Schema.Name(), err)
+	}
+	return err
+}
