@@ -28,6 +28,8 @@ type migrateUp struct {
 	Shards  *int          `placeholder:"N" help:"Number of shards, which relays share among themselves. You cannot change it later (4)."`
 	Timeout time.Duration `placeholder:"DURATION" default:"5m" help:"How long to try while other transactions hold locks on the tables (5m)."`
 
+	InboxOnly bool `help:"Create only the inbox's table, for a consumer that enqueues nothing. You can add the other tables later."`
+
 	directFlags
 }
 
@@ -95,6 +97,9 @@ func (m *migrateUp) run(p *process, ctx context.Context) (*config.Config, error)
 	if err != nil {
 		return nil, err
 	}
+	if m.InboxOnly && shards != 0 {
+		return nil, usage(errors.New("--shards does not work with --inbox-only: an inbox has no shards"), "leave --shards out")
+	}
 	c, db, err := openForMigration(p, ctx, &m.commonFlags, &m.directFlags, true)
 	if err != nil {
 		return c, err
@@ -114,7 +119,7 @@ func (m *migrateUp) run(p *process, ctx context.Context) (*config.Config, error)
 	if p, ok := db.(*postgres); ok {
 		warnOfNamesake(ctx, logger, p)
 	}
-	applied, err := db.Migrate(ctx, migrating{shards: shards, timeout: max(m.Timeout, time.Millisecond), waiting: func(w pgstore.Wait) {
+	applied, err := db.Migrate(ctx, migrating{shards: shards, inboxOnly: m.InboxOnly, timeout: max(m.Timeout, time.Millisecond), waiting: func(w pgstore.Wait) {
 		logger.Warn("waiting for locks on the tables", "held_by", w.HeldBy(), "next_attempt_in", w.Pause.Round(time.Millisecond), "giving_up_in", w.Left.Round(time.Millisecond))
 	}})
 	if errors.Is(err, pgstore.ErrLocked) {
@@ -129,6 +134,8 @@ func (m *migrateUp) run(p *process, ctx context.Context) (*config.Config, error)
 		}
 	}
 	switch {
+	case m.InboxOnly && len(applied) == 0:
+		return c, printLines(p.Stdout, "nothing to do: the inbox's table exists")
 	case before.Version > before.Known:
 		return c, printLines(p.Stdout, "nothing to do: the tables have a later version, which this program can use")
 	case len(applied) == 0:

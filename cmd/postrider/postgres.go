@@ -144,7 +144,12 @@ func (p *postgres) Migrate(ctx context.Context, o migrating) ([]string, error) {
 		defer direct.Close()
 		pool = direct.pool
 	}
-	applied, err := pgstore.Migrate(ctx, pool, pgstore.Options{Schema: p.schema, Shards: o.shards, Timeout: o.timeout, Waiting: o.waiting})
+	opts := pgstore.Options{Schema: p.schema, Shards: o.shards, Timeout: o.timeout, Waiting: o.waiting}
+	if o.inboxOnly {
+		applied, err := appliedInbox(pgstore.MigrateInbox(ctx, pool, opts))
+		return applied, p.session.explain(err)
+	}
+	applied, err := pgstore.Migrate(ctx, pool, opts)
 	return applied, p.session.explain(err)
 }
 

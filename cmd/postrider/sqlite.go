@@ -125,8 +125,13 @@ func (s *sqlite) Migrate(ctx context.Context, o migrating) ([]string, error) {
 	if err != nil {
 		return nil, cannotOpen(s.c, err)
 	}
+	applied := before.Missing
 	for end := time.Now().Add(o.timeout); ; {
-		err = sqlitestore.Migrate(ctx, db, sqlitestore.Options{Shards: o.shards})
+		if o.inboxOnly {
+			applied, err = appliedInbox(sqlitestore.MigrateInbox(ctx, db))
+		} else {
+			err = sqlitestore.Migrate(ctx, db, sqlitestore.Options{Shards: o.shards})
+		}
 		if !sqlitestore.IsBusy(err) || time.Now().After(end) {
 			break
 		}
@@ -134,7 +139,7 @@ func (s *sqlite) Migrate(ctx context.Context, o migrating) ([]string, error) {
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return before.Missing, db.Close()
+	return applied, db.Close()
 }
 
 func (s *sqlite) Store(ctx context.Context, _ *slog.Logger) (relay.Store, error) {

@@ -67,6 +67,16 @@ type migrating struct {
 	shards  int           // 0: the present number, or the default
 	timeout time.Duration // how long to try to get the locks
 	waiting func(pgstore.Wait)
+
+	inboxOnly bool // create only the inbox's table
+}
+
+// appliedInbox turns the results of a store's MigrateInbox into those of database.Migrate.
+func appliedInbox(created bool, err error) ([]string, error) {
+	if !created {
+		return nil, err
+	}
+	return []string{"inbox"}, err
 }
 
 // opening says what the database is opened for.

@@ -25,7 +25,7 @@ const DefaultMigrateTimeout = 5 * time.Minute
 // minServer is the first server with multirange types (PostgreSQL 14).
 const minServer = 140000
 
-// Options are for Migrate, Script and RolesScript. The zero value is ready to use.
+// Options are for Migrate, MigrateInbox, Script and RolesScript. The zero value is ready to use.
 type Options struct {
 	Schema Schema // DefaultSchema if empty
 	// Shards is the number of shards of a new store, from 1 to MaxShards. It cannot be changed
@@ -103,6 +103,11 @@ func Migrate(ctx context.Context, db DB, opts Options) ([]string, error) {
 }
 
 func (h history) migrate(ctx context.Context, db DB, opts Options) ([]string, error) {
+	return retryMigration(ctx, db, opts, h.attempt)
+}
+
+// retryMigration runs attempt in a transaction. It tries again while others hold the locks.
+func retryMigration(ctx context.Context, db DB, opts Options, attempt func(context.Context, pgx.Tx, Options) ([]string, error)) ([]string, error) {
 	if err := opts.validate(); err != nil {
 		return nil, err
 	}
@@ -117,7 +122,7 @@ func (h history) migrate(ctx context.Context, db DB, opts Options) ([]string, er
 		// At any other level, the statements after the wait for the lock would still see the old
 		// state.
 		err := pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) (err error) {
-			applied, err = h.attempt(ctx, tx, opts)
+			applied, err = attempt(ctx, tx, opts)
 			return err
 		})
 		if err == nil {
@@ -185,23 +190,30 @@ const (
 // lease at this moment waits for the lock of TRUNCATE. Then it finds that it may not do so.
 var endLeasesSQL = []string{`UPDATE {s}.cursor SET token = gen_random_uuid()`, `TRUNCATE {s}.mark, {s}.member`}
 
-// attempt runs all steps in one transaction.
-func (h history) attempt(ctx context.Context, tx pgx.Tx, opts Options) (applied []string, err error) {
+// beginAttempt checks the server, waits for other migrations, and reads the status. limit is the
+// session's statement_timeout.
+func (h history) beginAttempt(ctx context.Context, tx pgx.Tx, schema Schema) (status Status, limit string, err error) {
 	if _, err := tx.Exec(ctx, ownNamesSQL, pgx.QueryExecModeSimpleProtocol); err != nil {
-		return nil, err
+		return status, "", err
 	}
 	var server int
-	var limit, lock string
+	var lock string
 	if err := tx.QueryRow(ctx, beginAttemptSQL, milliseconds(lockWait)).Scan(&server, &limit, &lock); err != nil {
-		return nil, err
+		return status, "", err
 	}
 	if server < minServer {
-		return nil, fmt.Errorf("the server is PostgreSQL %d, but Postrider needs 14 or later", server/10000)
+		return status, "", fmt.Errorf("the server is PostgreSQL %d, but Postrider needs 14 or later", server/10000)
 	}
-	if _, err := tx.Exec(ctx, migrateLockSQL, opts.Schema.Name()); err != nil {
-		return nil, err
+	if _, err := tx.Exec(ctx, migrateLockSQL, schema.Name()); err != nil {
+		return status, "", err
 	}
-	status, err := h.status(ctx, tx, opts.Schema)
+	status, err = h.status(ctx, tx, schema)
+	return status, limit, err
+}
+
+// attempt runs all steps in one transaction.
+func (h history) attempt(ctx context.Context, tx pgx.Tx, opts Options) (applied []string, err error) {
+	status, limit, err := h.beginAttempt(ctx, tx, opts.Schema)
 	if err != nil {
 		return nil, err
 	}
@@ -213,6 +225,9 @@ func (h history) attempt(ctx context.Context, tx pgx.Tx, opts Options) (applied 
 		return nil, err
 	}
 	if err := ensureSchema(ctx, tx, opts.Schema); err != nil {
+		return nil, err
+	}
+	if _, err := tx.Exec(ctx, opts.Schema.sql(createMetaSQL)); err != nil {
 		return nil, err
 	}
 	steps := h[status.Version:]
@@ -283,18 +298,13 @@ func lockTables(ctx context.Context, tx pgx.Tx, steps history, schema Schema, sh
 
 func milliseconds(d time.Duration) string { return fmt.Sprintf("%dms", d.Milliseconds()) }
 
-// ensureSchema creates the schema and its table meta. It does not touch an existing schema,
+// ensureSchema creates the schema. It does not touch an existing schema,
 // because a role may own one without the right to create others.
 func ensureSchema(ctx context.Context, tx pgx.Tx, schema Schema) error {
 	var exists bool
-	if err := tx.QueryRow(ctx, `SELECT to_regnamespace($1) IS NOT NULL`, schema.quoted()).Scan(&exists); err != nil {
+	if err := tx.QueryRow(ctx, `SELECT to_regnamespace($1) IS NOT NULL`, schema.quoted()).Scan(&exists); err != nil || exists {
 		return err
 	}
-	if !exists {
-		if _, err := tx.Exec(ctx, schema.sql(createSchemaSQL)); err != nil {
-			return err
-		}
-	}
-	_, err := tx.Exec(ctx, schema.sql(createMetaSQL))
+	_, err := tx.Exec(ctx, schema.sql(createSchemaSQL))
 	return err
 }

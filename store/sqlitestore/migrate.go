@@ -71,6 +71,11 @@ func (h history) migrate(ctx context.Context, db *sql.DB, o Options) error {
 	if err := o.check(); err != nil {
 		return err
 	}
+	return inMigration(ctx, db, func(q querier) error { return h.apply(ctx, q, o) })
+}
+
+// inMigration runs change in a transaction that is the only writer.
+func inMigration(ctx context.Context, db *sql.DB, change func(querier) error) error {
 	conn, err := connect(ctx, db)
 	if err != nil {
 		return fmt.Errorf("sqlitestore: migrate: %w", err)
@@ -84,7 +89,7 @@ func (h history) migrate(ctx context.Context, db *sql.DB, o Options) error {
 	if _, err := conn.ExecContext(ctx, "BEGIN IMMEDIATE"); err != nil {
 		return fmt.Errorf("sqlitestore: migrate: %w", err)
 	}
-	if err := h.apply(ctx, conn, o); err != nil {
+	if err := change(conn); err != nil {
 		_, back := conn.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
 		return fmt.Errorf("sqlitestore: migrate: %w", errors.Join(err, back))
 	}

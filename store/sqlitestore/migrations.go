@@ -87,7 +87,7 @@ func (h history) compatibleFrom() (from int) {
 }
 
 func (m migration) script(shards int) string {
-	script := "-- " + m.name + "\n" + m.once
+	script := "-- " + m.name + "\n" + withOptionalInbox(m.once)
 	if m.perShard != "" {
 		for shard := range shards {
 			script += strings.ReplaceAll(m.perShard, "{shard}", strconv.Itoa(shard))
