@@ -47,8 +47,8 @@ type Consumer interface {
 	Consume(ctx context.Context, handle Handler) error
 }
 
-// Store records which messages a consumer has handled. pgstore.Inbox, sqlitestore.Inbox,
-// memstore.Inbox, dynamoinbox.Store and redisinbox.Store implement it.
+// Store records which messages a consumer has handled. pgstore.Inbox, pgstore.SQLInbox,
+// sqlitestore.Inbox, memstore.Inbox, dynamoinbox.Store and redisinbox.Store implement it.
 type Store[Tx any] interface {
 	// InTx runs fn in a transaction and commits it if fn returns nil.
 	InTx(ctx context.Context, fn func(Tx) error) error

@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/outbox"
@@ -43,11 +42,15 @@ var (
 // server shuts down, it lacks connections, memory or disk, or it is a standby and takes no
 // writes. Such an error has the class outbox.ClassUnavailable.
 func (i Inbox) InTx(ctx context.Context, fn func(pgx.Tx) error) error {
-	err := pgx.BeginFunc(ctx, i.DB, fn)
+	return classifyInboxError(pgx.BeginFunc(ctx, i.DB, fn))
+}
+
+// classifyInboxError gives errors about the server their class.
+func classifyInboxError(err error) error {
 	if _, classified := errors.AsType[*outbox.Error](err); classified {
 		return err
 	}
-	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && isServers(pgErr.Code) {
+	if isServers(sqlState(err)) {
 		// One message may be the cause, for example if its query takes all the memory.
 		return outbox.TimedOut(err)
 	}
@@ -66,23 +69,36 @@ func isServers(code string) bool {
 // error wraps ErrNoSchema if the table is missing.
 func (i Inbox) Record(ctx context.Context, tx pgx.Tx, consumer string, id uuid.UUID) (bool, error) {
 	tag, err := tx.Exec(ctx, i.Schema.sql(recordHandledSQL), consumer, id)
-	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && pgErr.Code == undefinedTable {
-		err = fmt.Errorf("%w (schema %s)", ErrNoSchema, i.Schema.Name())
+	return tag.RowsAffected() == 1, explainNoInbox(i.Schema, err)
+}
+
+// explainNoInbox turns the error about a missing table into ErrNoSchema.
+func explainNoInbox(schema Schema, err error) error {
+	if sqlState(err) == undefinedTable {
+		return fmt.Errorf("%w (schema %s)", ErrNoSchema, schema.Name())
 	}
-	return tag.RowsAffected() == 1, err
+	return err
 }
 
 // Forget deletes the consumer's records that are older than the given time. It returns how many
 // it deleted, also with an error. It needs the right to delete from the table. It implements
 // inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
-	for {
+	return forgetInPages(consumer, func() (int64, error) {
 		tag, err := i.DB.Exec(ctx, i.Schema.sql(forgetHandledSQL), consumer, older.Microseconds(), forgetPage)
+		return tag.RowsAffected(), err
+	})
+}
+
+// forgetInPages calls deletePage until a page is not full. It returns the sum of the pages.
+func forgetInPages(consumer string, deletePage func() (int64, error)) (n int64, err error) {
+	for {
+		deleted, err := deletePage()
 		if err != nil {
 			return n, fmt.Errorf("delete old inbox records of consumer %s: %w", consumer, err)
 		}
-		n += tag.RowsAffected()
-		if tag.RowsAffected() < forgetPage {
+		n += deleted
+		if deleted < forgetPage {
 			return n, nil
 		}
 	}

@@ -19,24 +19,29 @@ import (
 func TestInbox(t *testing.T) {
 	conformance.Inbox(t, func(t testing.TB) conformance.InboxHarness[pgx.Tx] {
 		pool := migrated(t, pgstore.Options{})
-		exec(t, pool, `CREATE TABLE effect (consumer text, id uuid)`)
-		return conformance.InboxHarness[pgx.Tx]{
-			Store: pgstore.Inbox{DB: pool},
-			Effect: func(ctx context.Context, tx pgx.Tx, consumer string, id uuid.UUID) error {
-				_, err := tx.Exec(ctx, `INSERT INTO effect VALUES ($1, $2)`, consumer, id)
-				return err
-			},
-			Effects: func(ctx context.Context, consumer string, id uuid.UUID) (n int, err error) {
-				err = pool.QueryRow(ctx, `SELECT count(*) FROM effect WHERE consumer = $1 AND id = $2`, consumer, id).Scan(&n)
-				return n, err
-			},
-			Guard: func(t testing.TB, id uuid.UUID) func() {
-				exec(t, pool, `CREATE FUNCTION guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION 'guarded'; END $$`)
-				exec(t, pool, `CREATE TRIGGER guard BEFORE DELETE ON postrider.inbox FOR EACH ROW WHEN (OLD.id = '`+id.String()+`') EXECUTE FUNCTION guard()`)
-				return func() { exec(t, pool, `DROP TRIGGER guard ON postrider.inbox`) }
-			},
-		}
+		return inboxHarness(t, pool, pgstore.Inbox{DB: pool}, pgx.Tx.Exec)
 	})
+}
+
+// inboxHarness counts effects in a table. run is the method of Tx that runs a statement.
+func inboxHarness[Tx, Result any](t testing.TB, pool *pgxpool.Pool, store inbox.Store[Tx], run func(Tx, context.Context, string, ...any) (Result, error)) conformance.InboxHarness[Tx] {
+	exec(t, pool, `CREATE TABLE effect (consumer text, id uuid)`)
+	return conformance.InboxHarness[Tx]{
+		Store: store,
+		Effect: func(ctx context.Context, tx Tx, consumer string, id uuid.UUID) error {
+			_, err := run(tx, ctx, `INSERT INTO effect VALUES ($1, $2)`, consumer, id)
+			return err
+		},
+		Effects: func(ctx context.Context, consumer string, id uuid.UUID) (n int, err error) {
+			err = pool.QueryRow(ctx, `SELECT count(*) FROM effect WHERE consumer = $1 AND id = $2`, consumer, id).Scan(&n)
+			return n, err
+		},
+		Guard: func(t testing.TB, id uuid.UUID) func() {
+			exec(t, pool, `CREATE FUNCTION guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION 'guarded'; END $$`)
+			exec(t, pool, `CREATE TRIGGER guard BEFORE DELETE ON postrider.inbox FOR EACH ROW WHEN (OLD.id = '`+id.String()+`') EXECUTE FUNCTION guard()`)
+			return func() { exec(t, pool, `DROP TRIGGER guard ON postrider.inbox`) }
+		},
+	}
 }
 
 // Who forgot the tables hears what makes them.

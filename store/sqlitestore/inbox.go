@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/sqltx"
 )
 
 // Inbox records what consumers have handled, in the transaction of the handler's effect. The
@@ -36,18 +37,7 @@ const forgetPage = 500
 // InTx runs fn in a transaction. It commits the transaction if fn returns nil, and otherwise rolls
 // it back.
 func (i Inbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
-	tx, err := i.DB.BeginTx(ctx, nil)
-	if err != nil {
-		return fmt.Errorf("sqlitestore: inbox: begin: %w", err)
-	}
-	defer func() { _ = tx.Rollback() }() // after a commit it does nothing
-	if err := fn(tx); err != nil {
-		return err
-	}
-	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("sqlitestore: inbox: commit: %w", err)
-	}
-	return nil
+	return sqltx.Run(ctx, i.DB, "sqlitestore: inbox", fn)
 }
 
 // Record notes in tx that the consumer handles the message. first is false if that was noted
@@ -57,11 +47,7 @@ func (Inbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UU
 	if err := checkLibrary(ctx, tx); err != nil {
 		return false, fmt.Errorf("sqlitestore: %w", err)
 	}
-	result, err := tx.ExecContext(ctx, recordHandledSQL, consumer, id[:])
-	if err != nil {
-		return false, fmt.Errorf("sqlitestore: record message %s: %w", id, err)
-	}
-	n, err := result.RowsAffected()
+	n, err := sqltx.Affected(tx.ExecContext(ctx, recordHandledSQL, consumer, id[:]))
 	if err != nil {
 		return false, fmt.Errorf("sqlitestore: record message %s: %w", id, err)
 	}
@@ -72,11 +58,7 @@ func (Inbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UU
 // deleted, also with an error. It implements inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
 	for {
-		result, err := i.DB.ExecContext(ctx, forgetHandledSQL, consumer, older.Microseconds(), forgetPage)
-		var deleted int64
-		if err == nil {
-			deleted, err = result.RowsAffected()
-		}
+		deleted, err := sqltx.Affected(i.DB.ExecContext(ctx, forgetHandledSQL, consumer, older.Microseconds(), forgetPage))
 		if err != nil {
 			return n, fmt.Errorf("sqlitestore: delete old inbox records of consumer %s: %w", consumer, err)
 		}

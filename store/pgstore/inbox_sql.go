@@ -1,0 +1,43 @@
+package pgstore
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/sqltx"
+)
+
+// SQLInbox is Inbox for database/sql. Both use the same table, so a consumer can change from one
+// to the other. DB is required. If Schema is empty, it is DefaultSchema. SQLInbox is safe for
+// concurrent use.
+type SQLInbox struct {
+	DB     *sql.DB
+	Schema Schema
+}
+
+var (
+	_ inbox.Store[*sql.Tx] = SQLInbox{}
+	_ inbox.Forgetter      = SQLInbox{}
+)
+
+// InTx runs fn in a transaction of its own; see Inbox.InTx.
+func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
+	return classifyInboxError(sqltx.Run(ctx, i.DB, "pgstore: inbox", fn))
+}
+
+// Record notes that the consumer has handled the message; see Inbox.Record.
+func (i SQLInbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (bool, error) {
+	n, err := sqltx.Affected(tx.ExecContext(ctx, i.Schema.sql(recordHandledSQL), consumer, id))
+	return n == 1, explainNoInbox(i.Schema, err)
+}
+
+// Forget deletes the consumer's records that are older than the given time; see Inbox.Forget.
+func (i SQLInbox) Forget(ctx context.Context, consumer string, older time.Duration) (int64, error) {
+	return forgetInPages(consumer, func() (int64, error) {
+		return sqltx.Affected(i.DB.ExecContext(ctx, i.Schema.sql(forgetHandledSQL), consumer, older.Microseconds(), forgetPage))
+	})
+}

@@ -1,0 +1,46 @@
+package pgstore_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/postrider/postrider/conformance"
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+func sqlInbox(t testing.TB, pool *pgxpool.Pool) pgstore.SQLInbox {
+	db := stdlib.OpenDBFromPool(pool)
+	t.Cleanup(func() { _ = db.Close() })
+	return pgstore.SQLInbox{DB: db}
+}
+
+func TestSQLInbox(t *testing.T) {
+	conformance.Inbox(t, func(t testing.TB) conformance.InboxHarness[*sql.Tx] {
+		pool := open(t)
+		mustAnswer[bool](t)(pgstore.MigrateInbox(t.Context(), pool, pgstore.Options{}))
+		return inboxHarness(t, pool, sqlInbox(t, pool), (*sql.Tx).ExecContext)
+	})
+}
+
+func TestSQLInboxExplainsErrors(t *testing.T) {
+	pool := open(t)
+	handle := inbox.Once(sqlInbox(t, pool), "billing", func(ctx context.Context, tx *sql.Tx, _ outbox.Message) error {
+		_, err := tx.ExecContext(ctx, `SELECT pg_terminate_backend(pg_backend_pid())`)
+		return err
+	})
+	if err := handle(t.Context(), outbox.Message{ID: uuid.New()}); !errors.Is(err, pgstore.ErrNoSchema) {
+		t.Errorf("without the table: %v", err)
+	}
+	mustAnswer[bool](t)(pgstore.MigrateInbox(t.Context(), pool, pgstore.Options{}))
+	if err := handle(t.Context(), outbox.Message{ID: uuid.New()}); err == nil || outbox.ClassOf(err) != outbox.ClassUnavailable {
+		t.Errorf("the server ends the session: %v, want an error of class unavailable", err)
+	}
+}
