@@ -49,6 +49,8 @@ var parts = map[string]part{
 	"telemetry": {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
 	"config":    {ours: []string{"outbox", "relay", "internal"}},
 
+	"outboxtest": {tests: true, ours: []string{"outbox", "inbox", "internal", "store/memstore", "store/pgstore"}},
+
 	"cmd":      {wires: true},
 	"examples": {wires: true},
 	"bench":    {wires: true},
@@ -80,13 +82,13 @@ var also = map[string][]string{
 
 // forTests are the packages that only tests may import, so that no test helper gets into the
 // product.
-var forTests = []string{"conformance", "internal/pgtest", "internal/testsize", "testing"}
+var forTests = []string{"conformance", "internal/pgtest", "internal/testsize", "outboxtest", "testing"}
 
 // servers is the package that starts server processes. The product itself never does.
 const servers = "internal/pgserver"
 
 // only lists modules that the root's go.mod must never list, not even indirectly. They are
-// rivals, emulators, servers or browser drivers, and belong to the nested modules. An entry
+// rivals, emulators, servers, browser drivers or ORMs, and belong to the nested modules. An entry
 // matches every module path that contains it.
 var only = []string{
 	"/kumo", "ncruces/go-sqlite3", "watermill", "riverqueue/", "pgoutbox", "chromedp", "blevesearch", "toxiproxy",

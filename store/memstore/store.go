@@ -107,10 +107,15 @@ func asStored(t time.Time) time.Time {
 func (s *Store) Messages() []outbox.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.messagesOf(func(tx *Tx) bool { return tx.state == txCommitted })
+}
+
+// messagesOf returns the messages of the chosen transactions. The caller holds s.mu.
+func (s *Store) messagesOf(chosen func(*Tx) bool) []outbox.Message {
 	var out []outbox.Message
 	for _, log := range s.shards {
 		for _, r := range log {
-			if r.tx.state == txCommitted {
+			if chosen(r.tx) {
 				out = append(out, r.message)
 			}
 		}
@@ -143,6 +148,18 @@ type Tx struct {
 
 // Begin starts a transaction. End it with Commit or Rollback.
 func (s *Store) Begin() *Tx { return &Tx{store: s, done: make(chan struct{})} }
+
+// Messages returns the messages that the transaction has enqueued, sorted by shard and then by
+// number. It returns ErrTxDone if the transaction has ended.
+func (tx *Tx) Messages() ([]outbox.Message, error) {
+	s := tx.store
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := tx.usable(s); err != nil {
+		return nil, err
+	}
+	return s.messagesOf(func(writer *Tx) bool { return writer == tx }), nil
+}
 
 // Commit makes everything that the transaction wrote visible at once. It returns ErrTxDone if the
 // transaction has ended before.

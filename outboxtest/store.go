@@ -1,0 +1,58 @@
+package outboxtest
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/memstore"
+)
+
+// consumer is the name under which Drain records messages in the inbox.
+const consumer = "outboxtest"
+
+// store is what Drain needs from a store.
+type store interface {
+	// committed returns messages by shard and then by number. It may leave out taken ones.
+	committed(ctx context.Context) ([]outbox.Message, error)
+	// take records a message. first is false if it was recorded before.
+	take(ctx context.Context, id uuid.UUID) (first bool, err error)
+}
+
+func (s Schema) open(ctx context.Context, db any) (store, error) {
+	if db, ok := db.(*memstore.Store); ok {
+		return memory{db}, nil
+	}
+	return s.openTables(ctx, db)
+}
+
+// enqueued returns the messages of an open transaction.
+func (s Schema) enqueued(ctx context.Context, tx any) ([]outbox.Message, error) {
+	switch tx := tx.(type) {
+	case *memstore.Tx:
+		return tx.Messages()
+	case pgx.Tx, outbox.SQLTx:
+		tables, err := s.openTables(ctx, tx)
+		if err != nil {
+			return nil, err
+		}
+		return tables.read(ctx, tables.ownRows)
+	}
+	return nil, fmt.Errorf("%T is not a transaction: pass the value that Enqueue got", tx)
+}
+
+type memory struct{ store *memstore.Store }
+
+func (m memory) committed(context.Context) ([]outbox.Message, error) { return m.store.Messages(), nil }
+
+func (m memory) take(ctx context.Context, id uuid.UUID) (first bool, err error) {
+	box := memstore.Inbox{Store: m.store}
+	err = box.InTx(ctx, func(tx *memstore.Tx) (err error) {
+		first, err = box.Record(ctx, tx, consumer, id)
+		return err
+	})
+	return first, err
+}

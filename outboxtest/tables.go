@@ -1,0 +1,105 @@
+package outboxtest
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+const (
+	shardsSQL   = `SELECT CAST(value AS integer) FROM %s WHERE name = 'shards'`
+	messagesSQL = `SELECT id, topic, key, type, content_type, CAST(headers AS text), payload, created_at, not_before, expires FROM %s WHERE %s ORDER BY seq`
+	notTakenSQL = `id NOT IN (SELECT id FROM %s WHERE consumer = '` + consumer + `')`
+	takeSQL     = `INSERT INTO %s (consumer, id) VALUES ('` + consumer + `', %s) ON CONFLICT DO NOTHING RETURNING 1`
+)
+
+// tables is a store in PostgreSQL or SQLite. The tables of both have the same columns.
+type tables struct {
+	query     queryFunc
+	name      func(table string) string // the table's name in SQL
+	idLiteral string                    // format for the bytes of an ID
+	ownRows   string                    // condition for the rows of the open transaction
+}
+
+// openTables finds out which database db is. It tries PostgreSQL first, because there a statement
+// that fails ends the transaction.
+func (s Schema) openTables(ctx context.Context, db any) (*tables, error) {
+	query, err := queryOf(db)
+	if err != nil {
+		return nil, err
+	}
+	ignore := func(rows) error { return nil }
+	if err = query(ctx, `SELECT pg_catalog.version()`, ignore); err == nil {
+		return &tables{query, pgstore.Schema(s).Table, `'%x'`, `xid = pg_catalog.pg_current_xact_id_if_assigned()`}, nil
+	}
+	if query(ctx, `SELECT sqlite_version()`, ignore) == nil {
+		name := func(table string) string { return "postrider_" + table }
+		return &tables{query, name, `x'%x'`, fmt.Sprintf(notTakenSQL, name("inbox"))}, nil
+	}
+	return nil, fmt.Errorf("ask which database this is: %w", err)
+}
+
+func (t *tables) committed(ctx context.Context) ([]outbox.Message, error) {
+	return t.read(ctx, fmt.Sprintf(notTakenSQL, t.name("inbox")))
+}
+
+func (t *tables) take(ctx context.Context, id uuid.UUID) (first bool, err error) {
+	err = t.query(ctx, fmt.Sprintf(takeSQL, t.name("inbox"), fmt.Sprintf(t.idLiteral, id[:])), func(rows) error {
+		first = true
+		return nil
+	})
+	return first, err
+}
+
+// read returns the messages that meet a condition, by shard and then by number.
+func (t *tables) read(ctx context.Context, condition string) (all []outbox.Message, err error) {
+	var shards int
+	if err := t.query(ctx, fmt.Sprintf(shardsSQL, t.name("meta")), func(r rows) error { return r.Scan(&shards) }); err != nil {
+		return nil, fmt.Errorf("read the number of shards (if the tables are missing, call your store's Migrate): %w", err)
+	}
+	for shard := range shards {
+		err := t.query(ctx, fmt.Sprintf(messagesSQL, t.name(pgstore.LogName(shard)), condition), func(r rows) error {
+			m, err := scanMessage(r)
+			all = append(all, m)
+			return err
+		})
+		if err != nil {
+			return nil, fmt.Errorf("read the messages of shard %d: %w", shard, err)
+		}
+	}
+	return all, nil
+}
+
+func scanMessage(r rows) (m outbox.Message, err error) {
+	var headers sql.NullString
+	err = r.Scan(&m.ID, &m.Topic, &m.Key, &m.Type, &m.ContentType, &headers, &m.Payload,
+		&storedTime{&m.CreatedAt}, &storedTime{&m.NotBefore}, &storedTime{&m.Expires})
+	if headers.Valid && headers.String != "{}" {
+		m.Headers = pgstore.Headers(headers.String)
+	}
+	return m, err
+}
+
+// storedTime reads a timestamp of PostgreSQL, or SQLite's microseconds since 1970.
+type storedTime struct{ into *time.Time }
+
+// Scan implements sql.Scanner.
+func (s *storedTime) Scan(value any) error {
+	switch value := value.(type) {
+	case nil:
+	case time.Time:
+		*s.into = value.UTC()
+	case int64:
+		*s.into = time.UnixMicro(value).UTC()
+	default:
+		return errors.New("the value is not a time")
+	}
+	return nil
+}
