@@ -49,6 +49,7 @@ var parts = map[string]part{
 	"telemetry": {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
 	"config":    {ours: []string{"outbox", "relay", "internal"}},
 
+	"pgrelay":    {adapter: true, ours: []string{"relay", "source/poll", "store/pgstore"}},
 	"outboxtest": {tests: true, ours: []string{"outbox", "inbox", "internal", "store/memstore", "store/pgstore"}},
 
 	"cmd":      {wires: true},

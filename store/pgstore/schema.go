@@ -1,6 +1,8 @@
 // Package pgstore keeps messages in PostgreSQL 14 or later. Applications enqueue into append-only
 // message tables, one for each shard. Relays and consumers have their cursors, parked messages and
 // inbox beside them.
+//
+// To run a relay inside your program, use [github.com/postrider/postrider/pgrelay.New].
 package pgstore
 
 import (

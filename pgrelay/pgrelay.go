@@ -1,0 +1,40 @@
+// Package pgrelay creates a relay for PostgreSQL that runs inside your own program.
+//
+// SQLite needs no such package: give relay.New the store that sqlitestore.Open returns.
+package pgrelay
+
+import (
+	"errors"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/source/poll"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+// New returns a relay that polls the tables in a schema. An empty schema means
+// pgstore.DefaultSchema. config needs at least one route, and its Store must be nil. New does not
+// connect and starts nothing: call Run. The error contains all problems of the arguments.
+//
+// The relay does not close the pool. If the application uses all connections of the pool,
+// messages wait. So give the relay of a busy application its own pool, and set that up with
+// pgstore.Watchful. poll.Config says what a pool needs behind a pooler.
+//
+// For other intervals, or for the write-ahead log, call poll.New and relay.New yourself.
+func New(pool *pgxpool.Pool, schema pgstore.Schema, config relay.Config) (*relay.Relay, error) {
+	var errs []error
+	if pool == nil {
+		errs = append(errs, errors.New("pgrelay: the pool is nil"))
+	}
+	if config.Store != nil {
+		errs = append(errs, errors.New("pgrelay: Config.Store is set: leave it out, or call relay.New"))
+	}
+	store, storeErr := poll.New(poll.Config{Pool: pool, Schema: schema})
+	config.Store = store
+	r, relayErr := relay.New(config)
+	if err := errors.Join(append(errs, storeErr, relayErr)...); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
