@@ -13,7 +13,7 @@ ARGS ?=#           for `make demo`
 BENCH_ARGS ?=#     for `make bench`: sections, then flags; -h lists them
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 
-MODULES := . examples/orders test bench
+MODULES := . examples/orders examples/stacks test bench
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 

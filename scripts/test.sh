@@ -31,12 +31,13 @@ run="go test -count=1 -vet=off -ldflags=-w -json -timeout 30m"
 # The race detector makes code four to ten times slower. The short sizes use it for the
 # product's own packages. The larger ones also use it for the programs that tests run, and for
 # all tests but those that only start these programs and look at what they do.
+# examples/stacks runs without it, because with cgo its libraries take long to compile.
 # What takes longest comes first, so that nobody waits for it alone in the end.
 raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./source/wal ./...)
 programs= cgo=0
 case ${POSTRIDER_TEST_SIZE:-} in middle | full)
 	programs=$RACE cgo=1
-	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/test/(browser|cli|deploy|docs|e2e|model|node|pooler|restore|services|years)$')
+	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(browser|cli|deploy|docs|e2e|model|node|pooler|restore|services|years)$')
 	;;
 esac
 plain=$(go list ./test/cli ./test/orders ./test/years ./test/browser ./test/e2e work | grep -vxF "$raced")

@@ -94,6 +94,7 @@ const servers = "internal/pgserver"
 var only = []string{
 	"/kumo", "ncruces/go-sqlite3", "watermill", "riverqueue/", "pgoutbox", "chromedp", "blevesearch", "toxiproxy",
 	"nats-server", "kfake", "miniredis", "testcontainers", "mailpit", "dynalite", "goaws",
+	"entgo.io/", "gorm.io/", "jmoiron/sqlx", "uptrace/bun",
 }
 
 // Check returns the violations of the import rules, in sorted order.

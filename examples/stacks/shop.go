@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"database/sql"
+	_ "embed"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/store/sqlitestore"
+)
+
+//go:embed schema.sql
+var createOrdersSQL string
+
+// shop has what all examples share.
+type shop struct {
+	db       *sql.DB
+	onSQLite bool
+	writer   *outbox.Writer[outbox.SQLTx]
+}
+
+// Order is a row of the table orders.
+type Order struct{ ID string }
+
+// orderCreated returns the message about a new order.
+func orderCreated(id string) outbox.Message {
+	return outbox.Message{Topic: "orders", Key: id, Type: "order.created", Payload: fmt.Appendf(nil, `{"orderId":%q}`, id)}
+}
+
+// openShop opens the database and creates the tables. The caller closes shop.db.
+func openShop(ctx context.Context, url string) (s *shop, err error) {
+	switch scheme, file, _ := strings.Cut(url, ":"); scheme {
+	case "postgres", "postgresql":
+		s, err = openPostgres(ctx, url)
+	case "sqlite":
+		s, err = openSQLite(ctx, file)
+	default:
+		err = errors.New("the database must begin with postgres:// or sqlite: (for example sqlite:shop.db)")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.db.ExecContext(ctx, createOrdersSQL); err != nil {
+		return nil, errors.Join(err, s.db.Close())
+	}
+	return s, nil
+}
+
+func openPostgres(ctx context.Context, url string) (*shop, error) {
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close(ctx)
+	if _, err := pgstore.Migrate(ctx, conn, pgstore.Options{}); err != nil {
+		return nil, err
+	}
+	writer := outbox.NewWriter(pgstore.AnySQL{})
+	return &shop{db: stdlib.OpenDB(*conn.Config()), writer: writer}, nil
+}
+
+func openSQLite(ctx context.Context, file string) (*shop, error) {
+	db, err := sqlitestore.OpenDB(sqlitestore.DSN(file))
+	if err != nil {
+		return nil, err
+	}
+	if err := sqlitestore.Migrate(ctx, db, sqlitestore.Options{}); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return &shop{db: db, onSQLite: true, writer: outbox.NewWriter(sqlitestore.AnySQL{})}, nil
+}

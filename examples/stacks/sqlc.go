@@ -1,0 +1,23 @@
+package main
+
+import (
+	"context"
+
+	"github.com/postrider/postrider/examples/stacks/sqlc"
+)
+
+func withSQLC(ctx context.Context, s *shop, id string) error {
+	queries := sqlc.New(s.db)
+	tx, err := s.db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback() // after the commit it does nothing
+	if err := queries.WithTx(tx).CreateOrder(ctx, id); err != nil {
+		return err
+	}
+	if err := s.writer.Enqueue(ctx, tx, orderCreated(id)); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
