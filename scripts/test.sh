@@ -37,7 +37,7 @@ raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./sour
 programs= cgo=0
 case ${POSTRIDER_TEST_SIZE:-} in middle | full)
 	programs=$RACE cgo=1
-	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(browser|cli|deploy|docs|e2e|model|node|pooler|restore|services|years)$')
+	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|model|node|pooler|restore|services|years)$')
 	;;
 esac
 plain=$(go list ./test/cli ./test/orders ./test/years ./test/browser ./test/e2e work | grep -vxF "$raced")
