@@ -56,7 +56,7 @@ func TestEveryContenderDrainsAll(t *testing.T) {
 }
 
 func TestEverySection(t *testing.T) {
-	tables := document(t, "slow", "depth", "sent", "held", "relays", "producers", "latency", "idle", "brokers",
+	tables := document(t, "slow", "depth", "sent", "held", "relays", "producers", "latency", "idle", "brokers", "kafka",
 		"--contenders", "select,postrider,postrider_wal", "--n", "300", "--depths", "400", "--sent", "500", "--connections", "2",
 		"--rate", "100", "--span", "300ms", "--idle", "500ms")
 	for title, want := range map[string][]string{
@@ -64,11 +64,12 @@ func TestEverySection(t *testing.T) {
 		"Depth of the backlog":                                       {"paged SELECT", "postrider"},
 		"Drain of 300 messages beside 500 published rows":            {"paged SELECT", "postrider"},
 		"Drain of 300 messages beside a transaction that stays open": {"postrider"},
-		"Two relays":                               {"postrider"},
-		"Producers":                                {"order alone", "order + bare table", "order + postrider's Writer", "order + postrider.enqueue()"},
-		"Commit to publish at 100 messages/s":      {"postrider, source wal", "postrider"},
-		"Idle: 2 messages/s":                       {"postrider", "postrider, source wal"},
-		"Publishers beside their client libraries": {"kafka", "nats", "rabbitmq", "redis", "sqs"},
+		"From PostgreSQL to Kafka":                                   {kafkaServer()},
+		"Two relays":                                                 {"postrider"},
+		"Producers":                                                  {"order alone", "order + bare table", "order + postrider's Writer", "order + postrider.enqueue()"},
+		"Commit to publish at 100 messages/s":                        {"postrider, source wal", "postrider"},
+		"Idle: 2 messages/s":                                         {"postrider", "postrider, source wal"},
+		"Publishers beside their client libraries":                   {"kafka", "nats", "rabbitmq", "redis", "sqs"},
 	} {
 		rows := tables[title]
 		if len(rows) != len(want)+1 {

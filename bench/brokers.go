@@ -50,7 +50,7 @@ func (b *bench) brokersSection(ctx context.Context) (err error) {
 
 func (b *bench) measureBroker(ctx context.Context, servers servers, broker measuredBroker, msgs []outbox.Message, t *table) (err error) {
 	start, server := broker.start, broker.name
-	if _, err := exec.LookPath("java"); server == "kafka" && err != nil {
+	if server == "kafka" && kafkaServer() != server {
 		server, broker.remark = "kfake", "kfake, in memory, since there is no Java"
 	}
 	if start == nil {
@@ -105,6 +105,14 @@ func (b *bench) measureBroker(ctx context.Context, servers servers, broker measu
 	}
 	t.add(broker.name, rates[0].rate(), rates[1].rate(), ratio.span(2), broker.remark)
 	return nil
+}
+
+// kafkaServer returns the name of the best Kafka that this machine can run.
+func kafkaServer() string {
+	if _, err := exec.LookPath("java"); err != nil {
+		return "kfake"
+	}
+	return "kafka"
 }
 
 // servers is the folder of the program that runs the brokers, which is in the module of

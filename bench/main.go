@@ -169,6 +169,7 @@ var sections = []section{
 	{"wal", (*bench).walSection},
 	{"retention", (*bench).retentionSection},
 	{"brokers", (*bench).brokersSection},
+	{"kafka", (*bench).kafkaSection},
 }
 
 func sectionNames() string {
