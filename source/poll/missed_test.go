@@ -94,3 +94,40 @@ func TestMessageMissedByABusyStream(t *testing.T) {
 		}
 	}
 }
+
+// With a stream, an idle lease polls five times a second. That still finds what the stream misses.
+func TestIdleStreamNeedsFewPolls(t *testing.T) {
+	t.Parallel()
+	pool, _ := migrated(t, pgstore.Options{Shards: 1})
+	db := &countingPool{Pool: pool}
+	store, err := poll.New(poll.Config{Pool: db, Stream: &handStream{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	receive := func(patience time.Duration) (messages int, polls int64) {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		got, err := lease.Receive(ctx, 1)
+		if err != nil && ctx.Err() == nil {
+			t.Fatal(err)
+		}
+		return len(got), db.polls.Swap(0)
+	}
+	for try := 0; ; try++ {
+		if _, polls := receive(time.Second); polls <= 8 {
+			break
+		} else if try == 20 {
+			t.Fatalf("%d polls in a second", polls)
+		}
+	}
+	if _, err := pool.Exec(t.Context(), `SELECT postrider.enqueue('t', '')`); err != nil {
+		t.Fatal(err)
+	}
+	if messages, _ := receive(maxWait); messages != 1 {
+		t.Error("no poll has found the message")
+	}
+}

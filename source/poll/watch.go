@@ -50,6 +50,7 @@ type watch struct {
 	args               []any // arguments of the statement; nil if the tokens have changed
 	argTokens          int   // how many tokens are in args
 	lastPollEnd        time.Time
+	lastMoved          time.Time     // when a poll last found that a sequence had moved
 	nextLookForParked  time.Time     // when to look for parked messages again
 	nextLookForChanges time.Time     // when to check again whether the leases can see every message
 	interval           time.Duration // the pause between two polls, adapted to the traffic
@@ -106,6 +107,9 @@ const (
 	// maxStreamSilence is how long the stream may be silent before a poll checks whether there
 	// is really nothing new.
 	maxStreamSilence = 4 * time.Millisecond
+	// idleAfter is how long after the last message the tables count as idle. Then, if the stream
+	// feeds all leases, idleInterval is the pause between two polls.
+	idleAfter, idleInterval = 2 * time.Second, 200 * time.Millisecond
 
 	shardSQL = `SELECT {shard}, ` + pgstore.TailColumn + `, pg_relation_filenode({seqname}::regclass)::bigint FROM {seq}`
 	marksSQL = ` UNION ALL SELECT -1, count(*), (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint FROM %s WHERE token = ANY ($1::text::uuid[])
@@ -257,6 +261,7 @@ func (w *watch) wakeConcerned(leader *lease, err error) (result shardResult, min
 // or longer while the stream feeds all leases that wait. Then the poll waits until the stream
 // has been silent for a moment (maxStreamSilence), or until a lease needs a poll. So messages
 // are hardly late when a server's stream stands still for a moment, as it does now and then.
+// Idle tables are polled less often.
 func (w *watch) untilNextPoll() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -264,6 +269,9 @@ func (w *watch) untilNextPoll() time.Duration {
 	w.nextPoll = soonest
 	if quiet := w.createdAt.Add(time.Duration(w.lastStreamed.Load()) + maxStreamSilence); quiet.After(soonest) {
 		w.nextPoll = quiet
+	}
+	if w.lastPollEnd.Sub(w.lastMoved) > idleAfter {
+		w.nextPoll = w.lastPollEnd.Add(idleInterval)
 	}
 	for _, l := range w.waiting {
 		if at := l.needsPollAt(); at.Before(w.nextPoll) {
@@ -301,6 +309,7 @@ func (w *watch) pollWhenDue(ctx context.Context, l *lease) error {
 	}
 	w.lastPollEnd = time.Now()
 	if moved {
+		w.lastMoved = w.lastPollEnd
 		w.interval = max(w.min, w.interval/intervalDivisor)
 	} else {
 		w.interval = min(w.max, 2*w.interval)
