@@ -49,3 +49,33 @@ func TestAParkedMessageThatIsHiddenIsNotGone(t *testing.T) {
 		t.Errorf("%d messages still wait, want 2", left)
 	}
 }
+
+// Cleaning deletes nothing while it cannot see the row which says that a message is still needed.
+func TestCleaningWhileRowsAreHidden(t *testing.T) {
+	pool := openPool(t)
+	for table, need := range map[string]string{
+		"gap":    `INSERT INTO {s}.gap VALUES ('route', 0, 1, '{[1,2)}')`,
+		"member": `INSERT INTO {s}.member (owner, routes, expires) VALUES ('b', '{new}', 'infinity')`,
+		"parked": `INSERT INTO {s}.parked (route, shard, seq, state, due_at, key, id, topic, created_at, type, content_type)
+			SELECT 'route', 0, seq, 'blocked', '-infinity', key, id, topic, created_at, type, content_type FROM {s}.log_0`,
+	} {
+		t.Run(table, func(t *testing.T) {
+			o := newOutboxRig(t, pool, "cleaning "+table, 1)
+			o.useOtherRole(table)
+			o.exec(`SELECT {s}.enqueue('t', 'x', key => 'k')`)
+			o.exec(`INSERT INTO {s}.cursor (route, shard, pos, token, owner, lease_until, topics, topics_from, started, seen)
+				VALUES ('route', 0, 1, gen_random_uuid(), 'a', '-infinity', '{**}', 0, 0, pg_current_xact_id())`)
+			cleanLeaves := func(want int) {
+				t.Helper()
+				_, err := pgstore.NewCleaner(o.relayPool, o.schema, 1).Clean(t.Context(), relay.Retention{Sent: time.Nanosecond, Failed: relay.Keep})
+				if left := o.count(`SELECT count(*) FROM {s}.log_0`); left != want {
+					t.Fatalf("%d messages are left, want %d: %v", left, want, err)
+				}
+			}
+			o.exec(need + `; ALTER TABLE {s}.` + table + ` ENABLE ROW LEVEL SECURITY`)
+			cleanLeaves(1)
+			o.exec(`DELETE FROM {s}.` + table + `; ALTER TABLE {s}.` + table + ` DISABLE ROW LEVEL SECURITY`)
+			cleanLeaves(0)
+		})
+	}
+}

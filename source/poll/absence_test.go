@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -76,11 +77,9 @@ func TestHiddenMessagesAreNotLost(t *testing.T) {
 			load := o.startLoad(3)
 			_, stop := o.startRelay(func(r *relay.Route) { r.Publisher = load })
 			o.awaitLong("messages flow", func() bool { return load.arrived() > 30 })
-			hidden := time.Now()
 			run(h.on...)
 			if h.relay != "" {
-				o.awaitLong("the relay says what is wrong", func() bool { return strings.Contains(o.log.String(), h.relay) })
-				t.Logf("the relay said so after %v", time.Since(hidden))
+				o.awaitComplaint(func() bool { return strings.Contains(o.log.String(), h.relay) })
 			}
 			if h.status != "" {
 				o.awaitLong("status says it", func() bool { return strings.Contains(o.status(), h.status) })
@@ -95,6 +94,17 @@ func TestHiddenMessagesAreNotLost(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// awaitComplaint waits until the relay says what is wrong. At full size it has 2 s for that.
+func (o *outboxRig) awaitComplaint(said func() bool) {
+	o.t.Helper()
+	began := time.Now()
+	o.awaitLong("the relay says what is wrong", said)
+	took := time.Since(began)
+	if o.t.Logf("the relay said so after %v", took); testsize.Full() && took > 2*time.Second {
+		o.t.Error("that is more than 2 s")
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 // lookForChangesEvery is the pause between two checks whether something hides messages from
 // leases that wait. A read that declares numbers dead makes this check itself.
-const lookForChangesEvery = time.Second
+const lookForChangesEvery = 500 * time.Millisecond
 
 var (
 	errIsolation = errors.New("this role's sessions do not run single statements at READ COMMITTED: set default_transaction_isolation to 'read committed'")
@@ -80,7 +80,7 @@ func (w *watch) logsChangedAt() time.Time {
 	return w.logsChanged
 }
 
-// lookForChanges checks once a second whether all leases that wait can still see every message. If
+// lookForChanges checks twice a second whether all leases that wait can still see every message. If
 // something has changed, these leases inspect their message tables at once.
 func (w *watch) lookForChanges(ctx context.Context) error {
 	now := time.Now()
