@@ -66,7 +66,7 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 				After string `json:"after,omitempty"`
 			}{page, formatAfter(page.Next)})
 		} else {
-			err = o.printPage(page, layout, l)
+			err = o.printPage(ctx, page, layout, l)
 			if err == nil && len(page.Messages) == 0 && page.Next == nil {
 				err = o.printNone(ctx, &f)
 			}
@@ -78,7 +78,7 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 	})
 }
 
-func (o *office) printPage(page admin.Page, layout admin.Layout, l *listCommand) error {
+func (o *office) printPage(ctx context.Context, page admin.Page, layout admin.Layout, l *listCommand) error {
 	if err := printNotFound(o.p.Stdout, page.NotFound); err != nil {
 		return err
 	}
@@ -98,14 +98,37 @@ func (o *office) printPage(page admin.Page, layout admin.Layout, l *listCommand)
 			return err
 		}
 	}
-	if page.Next == nil {
-		return nil
+	if err := printLines(o.p.Stdout, o.whyPending(ctx, page)...); err != nil || page.Next == nil {
+		return err
 	}
 	more := "there may be more"
 	if len(page.Messages) == 0 {
 		more = fmt.Sprintf("none of the first %d messages matches, but there are more", page.Looked)
 	}
 	return printLines(o.p.Stdout, more+": "+o.config.Command(l.next(page.Next)))
+}
+
+// whyPending returns what the relays report about the routes on which listed messages are pending.
+func (o *office) whyPending(ctx context.Context, page admin.Page) (lines []string) {
+	routes := map[string]bool{}
+	for i := range page.Messages {
+		if m := &page.Messages[i]; m.State == outbox.StatePending {
+			routes[m.Route] = true
+		}
+	}
+	if len(routes) == 0 {
+		return nil
+	}
+	status, err := o.Status(ctx, admin.StatusOptions{})
+	if err != nil { // the list itself has worked
+		return []string{"cannot tell why messages are pending: " + safe(texts.Error(err))}
+	}
+	for _, f := range status.Findings(0) {
+		if routes[f.Route] && (f.Kind == admin.KindAway || f.Kind == admin.KindStopped) {
+			lines = append(lines, safe("pending on route "+f.Route+": "+f.Text))
+		}
+	}
+	return lines
 }
 
 // whyUnknown explains the state admin.Unknown.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/test/internal/programs"
 )
 
 // However many routes and shards a relay has, its log has one line when the database goes
@@ -52,4 +53,18 @@ routes: [{name: "a`+to+`, {name: "b`+to+`, {name: "c`+to+`]`)
 	}
 	second.signal(syscall.SIGTERM)
 	second.wantExit(0)
+}
+
+// An operator who sees only the database learns why messages wait.
+func TestStatusAndListSayWhyMessagesWait(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, pgtest.Database(t))
+	s.enqueue(1)
+	s.world().start(t, "relay", "--db", s.db, "--to", "sqs://missing-queue", "--http", "off")
+	for _, command := range []string{"status", "list"} {
+		programs.Eventually(t, command+" has the relay's error", nil, func() error {
+			_, report, _ := strings.Cut(s.run(command), " reports: ")
+			return programs.Unless(strings.Contains(report, "missing-queue"), "it has %q", report)
+		})
+	}
 }
