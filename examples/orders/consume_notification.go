@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"github.com/postrider/postrider/examples/orders/inboxdb"
 	"github.com/postrider/postrider/examples/orders/notification"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/clean"
 )
 
 type notificationCommand struct {
@@ -76,25 +76,17 @@ const passwordVariable = "ORDERS_SMTP_PASSWORD"
 // server reads the settings that are in files.
 func (c *notificationCommand) server() (notification.Server, error) {
 	s := notification.Server{Addr: c.SMTP, TLS: notification.TLS(c.SMTPTLS), User: c.SMTPUser, Timeout: c.SMTPTimeout}
-	password, given := os.LookupEnv(passwordVariable)
-	if c.SMTPPasswordFile != "" {
-		if given && password != "" {
-			return s, errors.New("the mail server's password is in a file and also in " + passwordVariable + ": give one")
-		}
-		text, err := os.ReadFile(c.SMTPPasswordFile)
-		if err != nil {
-			return s, fmt.Errorf("read the mail server's password: %w", err)
-		}
-		password = string(bytes.TrimRight(text, "\r\n"))
+	s.Password, s.PasswordFile = config.NewSecret(clean.Trim(os.Getenv(passwordVariable))), c.SMTPPasswordFile
+	if s.PasswordFile != "" && !s.Password.IsZero() {
+		return s, errors.New("the mail server's password is in a file and also in " + passwordVariable + ": give one")
 	}
-	s.Password = config.NewSecret(password)
 	if c.SMTPCA != "" {
-		pem, err := os.ReadFile(c.SMTPCA)
+		pem, err := clean.ReadText(c.SMTPCA)
 		if err != nil {
 			return s, fmt.Errorf("read the certificates for the mail server: %w", err)
 		}
 		s.Roots = x509.NewCertPool()
-		if !s.Roots.AppendCertsFromPEM(pem) {
+		if !s.Roots.AppendCertsFromPEM([]byte(pem)) {
 			return s, fmt.Errorf("%s has no certificates in PEM", c.SMTPCA)
 		}
 	}

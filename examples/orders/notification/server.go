@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/clean"
 )
 
 // TLS says how the connection to the mail server is encrypted.
@@ -37,6 +38,8 @@ type Server struct {
 	// User and Password are for servers that ask for them. Empty: none.
 	User     string
 	Password config.Secret
+	// PasswordFile replaces Password. It is read again for each connection.
+	PasswordFile string
 	// Timeout bounds connecting, with TLS and logging in, and handing one mail
 	// over, each. Default: 30 s.
 	Timeout time.Duration
@@ -76,10 +79,13 @@ func newMailer(c Server) (*mailer, error) {
 	if c.Timeout < 0 {
 		wrong("the time-out %v is negative", c.Timeout)
 	}
-	if (c.User == "") != c.Password.IsZero() {
+	password, err := c.password()
+	if err != nil {
+		errs = append(errs, err)
+	} else if (c.User == "") != (password == "") {
 		wrong("the mail server needs both a user and a password: one is missing")
 	}
-	if !c.Password.IsZero() && c.TLS == NoTLS && !loopback(host) {
+	if password != "" && c.TLS == NoTLS && !loopback(host) {
 		wrong("without TLS the password would go to %s in clear text: use starttls or tls", host)
 	}
 	if err := errors.Join(errs...); err != nil {
@@ -91,4 +97,19 @@ func newMailer(c Server) (*mailer, error) {
 func loopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
+}
+
+// password returns the present password, or "" if there is none.
+func (c *Server) password() (password string, err error) {
+	if c.PasswordFile == "" {
+		return c.Password.Reveal(), nil
+	}
+	data, err := clean.ReadFile(c.PasswordFile)
+	if err == nil {
+		password, err = clean.Line(data)
+	}
+	if err != nil {
+		return "", fmt.Errorf("read the mail server's password from %s: %w", c.PasswordFile, err)
+	}
+	return password, nil
 }

@@ -3,6 +3,8 @@ package notification
 import (
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -154,6 +156,27 @@ func TestTLSAndPassword(t *testing.T) {
 				t.Errorf("%d mails", n)
 			}
 		})
+	}
+}
+
+// The password changes while the service runs, and PowerShell saves the new one.
+func TestPasswordFile(t *testing.T) {
+	r := newRig(t, "", mailcatcher.Options{User: "shop", Password: "pw"})
+	file := filepath.Join(t.TempDir(), "password")
+	save := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	save("old\n")
+	r.config.Server.Password, r.config.Server.PasswordFile = config.Secret{}, file
+	s := r.service()
+	if err := s.Handle(t.Context(), announce(t, newOrder())); !outbox.IsAlarm(err) {
+		t.Errorf("with the old password: %v", err)
+	}
+	save("\xff\xfep\x00w\x00\r\x00\n\x00")
+	if err := s.Handle(t.Context(), announce(t, newOrder())); err != nil {
+		t.Errorf("with the new password: %v", err)
 	}
 }
 

@@ -75,11 +75,13 @@ func (m *mailer) prepare(t *talk, conn net.Conn) (err error) {
 	if m.User == "" {
 		return nil
 	}
+	password, err := m.password()
 	switch {
+	case err != nil:
 	case t.client.SupportsAuth(sasl.Plain):
-		err = t.client.Auth(sasl.NewPlainClient("", m.User, m.Password.Reveal()))
+		err = t.client.Auth(sasl.NewPlainClient("", m.User, password))
 	case t.client.SupportsAuth(sasl.Login):
-		err = t.client.Auth(sasl.NewLoginClient(m.User, m.Password.Reveal()))
+		err = t.client.Auth(sasl.NewLoginClient(m.User, password))
 	default:
 		err = errors.New("the mail server offers neither PLAIN nor LOGIN")
 	}
