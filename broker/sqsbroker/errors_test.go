@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -269,6 +270,9 @@ func TestErrorsOfTransport(t *testing.T) {
 			for i, result := range publishTo(t, ctx, c.client, queueURL, 3) {
 				if result.Err == nil {
 					t.Fatal("acknowledged")
+				}
+				if c.name == "a line end in the key" && !strings.Contains(result.Err.Error(), "credentials contain a line break") {
+					t.Errorf("message %d: the error does not name the cause: %v", i, result.Err)
 				}
 				if got := classOf(result.Err); got != c.want {
 					t.Errorf("message %d: %+v, want %+v: %v", i, got, c.want, result.Err)

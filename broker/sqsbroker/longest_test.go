@@ -93,6 +93,30 @@ func TestTheLongestPause(t *testing.T) {
 	})
 }
 
+// The log says so if SQS refuses a pause all the same.
+func TestARefusedPauseIsLogged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, log := &strictQueue{}, &bytes.Buffer{}
+		consumer, err := sqsbroker.NewConsumer(sqsbroker.ConsumerConfig{
+			Client: clientFor("http://sqs.invalid", func(o *sqs.Options) { o.HTTPClient = q }), Queue: queueURL, Logger: slog.New(slog.NewTextHandler(log, nil)), Handlers: 1,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+		defer stop()
+		err = consumer.Consume(ctx, func(context.Context, outbox.Message) error {
+			q.mu.Lock()
+			defer q.mu.Unlock()
+			q.received = q.received.Add(-12 * time.Hour)
+			return errors.New("not now")
+		})
+		if err != nil || !strings.Contains(log.String(), "SQS refused to set when a message comes again") {
+			t.Errorf("%v; the log has:\n%s", err, log)
+		}
+	})
+}
+
 // A heartbeat never asks for more than SQS allows, so SQS does not refuse it, and nothing warns.
 func TestHeartbeatsWithTheLongestTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -20,3 +20,12 @@ func TestNextForARouteWithoutARelay(t *testing.T) {
 		t.Errorf("not in the settings: %q, want %q", got, want)
 	}
 }
+
+// Two statements that status prints can be pasted together.
+func TestSQLEndsWithASemicolon(t *testing.T) {
+	for _, next := range []string{"", "postrider doctor"} {
+		if got := Next(&config.Config{}, admin.Finding{Mend: "SELECT 1    -- why", Next: next}); got[0] != "as the tables' owner, in SQL: SELECT 1;    -- why" {
+			t.Errorf("%q", got)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/brokertest"
@@ -34,7 +35,8 @@ var brokers = map[string]func(t *testing.T, log *brokertest.Log) (outbox.Publish
 		}
 		return p, r.Consumer(sqsbroker.ConsumerConfig{Client: r.Queues, Queue: queue, VisibilityTimeout: 30 * time.Second, Logger: log.Logger()})
 	},
-	"kafka": other("kfake", kafkabroker.OpenPublisher, kafkabroker.OpenConsumer, func(log *brokertest.Log) kafkabroker.ConsumerConfig {
+	// Apache Kafka takes longer to start than the short outage lasts.
+	"kafka": other([]string{"kfake", "kafka"}[testsize.Pick(0, 1)], kafkabroker.OpenPublisher, kafkabroker.OpenConsumer, func(log *brokertest.Log) kafkabroker.ConsumerConfig {
 		return kafkabroker.ConsumerConfig{MaxDeliveries: 1, Logger: log.Logger()}
 	}),
 	"nats": other("nats", natsbroker.OpenPublisher, natsbroker.OpenConsumer, func(log *brokertest.Log) natsbroker.ConsumerConfig {

@@ -137,7 +137,7 @@ func TestNoOutputHasASecret(t *testing.T) {
 		for _, path := range []string{"/readyz", "/healthz", "/metrics"} {
 			_, all[path] = get(t, monitor+path)
 		}
-		for _, args := range [][]string{{"status"}, {"status", "--json"}, {"list", "--json"}} {
+		for _, args := range [][]string{{"status"}, {"status", "--json"}, {"list"}, {"list", "--json"}, {"doctor"}} {
 			c := s.world().run(t, append(args, "--config", settings)...)
 			all[strings.Join(args, " ")] = c.stdout.String() + c.stderr.String()
 		}
