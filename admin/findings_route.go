@@ -9,6 +9,9 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
+// PausedByAdopt is the PausedBy of a route that `postrider adopt` has created and not started yet.
+const PausedByAdopt = "postrider adopt"
+
 // findings returns what is wrong with the route, without the route's name. now is the
 // present time by the database's clock.
 func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Finding) {
@@ -26,6 +29,9 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 			note = " (" + r.PausedNote + ")"
 		}
 		add(KindPaused, late || age > maxAge && aside != "", "paused %s ago by %s, at %s%s; %s", Short(age), r.PausedBy, r.PausedAt.UTC().Format(time.RFC3339), note, waits+aside)
+		if r.PausedBy == PausedByAdopt {
+			all[0].Next = "do not resume it by hand: the old relay sends these messages until the switch"
+		}
 	case r.Orphaned && (!r.OldestPending.IsZero() || aside != ""):
 		add(KindOrphaned, true, "no relay serves it; %s", waits+aside)
 	case r.Orphaned:

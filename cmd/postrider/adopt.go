@@ -27,7 +27,7 @@ type adoptCommand struct {
 	Move   bool   `xor:"step" help:"The old relay is dead: adopt the table, enqueue its unsent rows, and switch."`
 	Undo   bool   `xor:"step" help:"Give the table back to the old relay."`
 	Print  bool   `xor:"step,act" help:"Print only the SQL, for a migration tool."`
-	Unsent string `placeholder:"SQL" help:"With --switch or --move: the condition for rows from before the trigger that are not sent (their status)."`
+	Unsent string `placeholder:"SQL" help:"With --switch or --move: which earlier rows still have to be sent, if their status does not tell."`
 	Order  string `placeholder:"SQL" help:"With --move: the order of the unsent rows (a numeric id, or created_at)."`
 
 	NoTransaction bool          `help:"With --print: leave out BEGIN and COMMIT."`
@@ -107,7 +107,7 @@ func (c *adoptCommand) options() (o adopt.Options, err error) {
 	case c.FromDebezium != "" && (len(c.Map) > 0 || c.DeleteSent):
 		wrong = "--map and --delete-sent do not work with --from-debezium"
 	case (c.Switch || c.Undo) && c.describesLayout():
-		wrong = "--map, --from-debezium, --route, --at-commit and --delete-sent are only for the first step"
+		wrong = "--map, --from-debezium, --route, --at-commit and --delete-sent are only for the step that creates the trigger"
 	case c.Unsent != "" && !c.Switch && !c.Move:
 		wrong = "--unsent works only with --switch or --move"
 	case c.Order != "" && !c.Move:

@@ -35,7 +35,7 @@ func (a *adoption) run(ctx context.Context) error {
 	case record == nil && f.Undo:
 		return a.say("Nothing to do: " + t.Name + " is not adopted.")
 	case record == nil && f.Switch:
-		return refuse("is not adopted yet", "--yes")
+		return refuse("is not adopted yet", "   # shows the plan")
 	case record == nil || f.Print:
 		return a.begin(ctx, t)
 	case record.Stage == adopted.Moving && f.Move && f.Yes:
@@ -137,7 +137,8 @@ func (a *adoption) undo(ctx context.Context, t *adopt.Table) error {
 	return a.say(append(notes, t.Name+" is given back. Next:",
 		"  1. Start the old relay, if it is not running.",
 		"  2. Stop Postrider's relay, or remove route "+route+" from its settings.",
-		"  3. "+a.Command("route remove "+route))...)
+		"  3. "+a.Command("route remove "+route+" --yes"),
+		"The table's messages stay stored. A new route would send them again, unless it has the setting \"start: now\".")...)
 }
 
 func (a *adoption) sayPlan(p *adopt.Plan) error {
@@ -155,7 +156,7 @@ func (a *adoption) sayOverlap(t *adopted.Table) error {
 	return a.say("The trigger enqueues the new rows of "+t.Source+". Route "+t.Route+" is paused, and the old relay still sends. Next:",
 		"  1. "+a.relayCommand(t),
 		"  2. "+a.Command(t.Command("--switch    # checks that the old relay has sent the earlier rows")),
-		"  3. Stop the old relay.",
+		"  3. Stop the old relay. Let it finish its batch, or Postrider sends that batch again.",
 		"  4. "+a.Command(t.Command("--switch --yes")))
 }
 

@@ -139,6 +139,7 @@ func relayMessages(ctx context.Context, c *config.Config, out io.Writer, logger 
 	announce(logger, c, db, s, listener)
 	if p, ok := db.(*postgres); ok {
 		p.report(logger)
+		p.warnOfAdopted(ctx, logger)
 	}
 	registry.MustRegister(telemetry.NewCollector(rl.Stats))
 	watch := newLogWatch(db, s.Shards, logger)

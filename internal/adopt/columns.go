@@ -19,6 +19,7 @@ import (
 type layoutSQL struct {
 	ID, Topic, Key, Type, Payload, ContentType, Headers string
 
+	Status   string   // the status column as text; may be empty
 	State    string   // 'pending', 'sent', 'failed' or 'other'
 	Problems []string // WHEN clauses, each with the reason for which a row is refused
 	Parses   []string // the types of the columns that the function json has to read
@@ -40,6 +41,9 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 	}
 	if m["topic"].none() {
 		m["topic"] = source{constant: p.table.bare}
+	}
+	if topic := m["topic"]; topic.unquoted {
+		p.note("There is no column %s, so this word is the topic of all messages.", topic.constant)
 	}
 	for _, name := range []string{"id", "topic", "key", "type", "payload", "headers"} {
 		if len(m[name].constant) > outbox.MaxTopic {

@@ -22,8 +22,8 @@ type earlierRows struct {
 // from returns FROM and WHERE for the earlier rows r that may be unsent.
 func (e earlierRows) from() string {
 	unsent := e.state() + " IN ('pending', 'other')"
-	if e.unsent != "" {
-		unsent = "(" + e.unsent + "\n) IS NOT FALSE"
+	if e.unsent != "" { // it decides only where the table does not tell
+		unsent += fmt.Sprintf(" AND (%t AND %s = 'pending' OR (%s\n) IS NOT FALSE)", e.HasStatus, e.state(), e.unsent)
 	}
 	return fmt.Sprintf("FROM %s AS r WHERE %s AND NOT EXISTS (SELECT FROM (%s) AS later (id) WHERE later.id = (%s(r.*)).id)", e.Source, unsent, e.later, e.Object("read"))
 }
@@ -38,13 +38,15 @@ func (e earlierRows) count(ctx context.Context, tx pgx.Tx) (n int64, err error) 
 		return 0, err
 	}
 	var other int64
-	err = tx.QueryRow(ctx, "SELECT count(*), count(*) FILTER (WHERE "+e.state()+" = 'other') "+e.from()).Scan(&n, &other)
-	const next = "say in SQL which of them are not sent: --unsent CONDITION. For none of them, use --unsent false"
+	var example string
+	err = tx.QueryRow(ctx, fmt.Sprintf("SELECT count(*), count(*) FILTER (WHERE %[1]s = 'other'), quote_nullable(min((%[2]s(r.*)).status) FILTER (WHERE %[1]s = 'other')) %[3]s",
+		e.state(), e.Object("read"), e.from())).Scan(&n, &other, &example)
+	const next = "say which of them still have to be sent: --unsent true for all, --unsent false for none, or a condition in SQL"
 	switch {
 	case e.unsent != "":
 		return n, blame("--unsent", err)
 	case other > 0:
-		return 0, refuse(next, "the status of earlier rows (%d) is not pending, sent or failed", other)
+		return 0, refuse(next, "the status of earlier rows (%d) is not pending, sent or failed, but for example %.100s", other, example)
 	case n > 0 && !e.HasStatus:
 		return 0, refuse(next, "%s does not show whether its earlier rows (%d) were sent", e.Source, n)
 	}

@@ -16,6 +16,7 @@ type source struct {
 	column   *column
 	path     []string
 	constant string
+	unquoted bool // the constant may be a mistyped column
 }
 
 // part is what may stand before the = in --map.
@@ -35,15 +36,15 @@ var (
 
 var parts = []part{
 	{name: "id", column: true, types: idTypes, usual: []string{"id", "uuid", "event_id", "message_id"}},
-	{name: "topic", column: true, fields: true, constant: true, usual: []string{"topic", "destination", "aggregate_type"}},
+	{name: "topic", column: true, fields: true, constant: true, usual: []string{"topic", "destination", "routing_key", "aggregate_type"}},
 	{name: "key", column: true, fields: true, constant: true, usual: []string{"key", "message_key", "partition_key", "aggregate_id"}},
-	{name: "type", column: true, fields: true, constant: true, usual: []string{"event_type", "type", "message_type"}},
+	{name: "type", column: true, fields: true, constant: true, usual: []string{"event_type", "type", "message_type", "event_name"}},
 	{name: "payload", column: true, fields: true, types: payloadTypes, usual: []string{"payload", "body", "data"}},
 	{name: "decode", constant: true},
 	{name: "content_type", column: true, fields: true, constant: true, usual: []string{"content_type"}},
 	{name: "headers", column: true, fields: true, types: documentTypes, usual: []string{"headers", "metadata"}},
 	{name: "status", column: true, types: slices.Concat(textTypes, integerTypes, []string{"enum", "bool"}),
-		usual: []string{"status", "state", "sent", "published", "processed", "dispatched"}},
+		usual: []string{"status", "state", "sent", "published", "processed", "dispatched", "is_sent", "is_published", "is_processed"}},
 	{name: "pending", constant: true},
 	{name: "sent", constant: true},
 	{name: "failed", constant: true},
@@ -123,7 +124,7 @@ func (p part) parse(t *Table, value string) (source, error) {
 	switch {
 	case s.column == nil && p.name == "topic":
 		// A shell removes the quotes of topic='orders'. The plan shows that it is a constant.
-		return source{constant: strings.Trim(value, `"`)}, nil
+		return source{constant: strings.Trim(value, `"`), unquoted: true}, nil
 	case s.column == nil && p.constant:
 		return s, refuse(t.columnNames()+`. For a constant write --map "`+p.name+`='TEXT'"`, "--map %s: there is no column %s", p.name, value)
 	case s.column == nil:

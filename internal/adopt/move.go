@@ -11,7 +11,7 @@ import (
 
 // MoveOptions say which rows Move sends, and in which order. Both are SQL on the table's columns.
 type MoveOptions struct {
-	Unsent string // by default the rows that are pending
+	Unsent string // for rows whose status does not tell
 	Order  string // by default a number that counts the rows, or the time of their creation
 }
 
@@ -114,7 +114,7 @@ func (a *Adopter) PlanMove(ctx context.Context, p *Plan, o MoveOptions) error {
 			return err
 		}
 		order, _ := p.table.Order(o) // collectStatement has checked it
-		p.part("to move", fmt.Sprintf("the unsent rows (%d), ordered by %s", n, order))
+		p.part("to move", fmt.Sprintf("the unsent rows (%d), ordered by %s; not those that are sent or failed", n, order))
 		return errDry
 	})
 }

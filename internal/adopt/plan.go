@@ -40,6 +40,9 @@ type Plan struct {
 func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err error) {
 	word := cmp.Or(strings.Trim(notInWord.ReplaceAllString(strings.ToLower(t.bare), "_"), "_"), "outbox")
 	sum := sha256.Sum256([]byte(a.Schema.Name() + "/" + t.Name))
+	if o.Route == "" && routeName.MatchString(t.bare) {
+		o.Route = t.bare
+	}
 	record := adopted.Table{
 		Schema: a.Schema.Name(), Name: fmt.Sprintf("%s%.30s_%x", adopted.Prefix, word, sum[:3]), Source: t.Name,
 		Route: cmp.Or(o.Route, word), Stage: adopted.Overlap, AtCommit: o.AtCommit,
@@ -86,7 +89,7 @@ func (a *Adopter) plan(ctx context.Context, tx pgx.Tx, p *Plan, o Options) error
 		}
 	}
 	if len(routes) > 0 {
-		p.note("Other routes exist, such as %s. If one takes the topics of this table, it sends the new rows at once.", routes[0])
+		p.note("Other routes exist, such as %s. A route sends every message whose topic it takes, and with --to it takes all topics. So first give each route its own topics in a settings file.", routes[0])
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/adopted"
 	"github.com/postrider/postrider/outbox"
 )
@@ -30,10 +31,10 @@ func (a *Adopter) render(name string, p *Plan) (string, error) {
 	var b strings.Builder
 	err = scripts.ExecuteTemplate(&b, name, struct {
 		*adopted.Table
-		SQL                        layoutSQL
-		S, Home, Owner, Record, By string
-		Max                        map[string]int
-	}{&p.Table, p.sql, pgx.Identifier{a.Schema.Name()}.Sanitize(), p.table.schema, p.table.owner, string(record), a.By, map[string]int{
+		SQL                                  layoutSQL
+		S, Home, Owner, Record, By, PausedBy string
+		Max                                  map[string]int
+	}{&p.Table, p.sql, pgx.Identifier{a.Schema.Name()}.Sanitize(), p.table.schema, p.table.owner, string(record), a.By, admin.PausedByAdopt, map[string]int{
 		"topic": outbox.MaxTopic, "key": outbox.MaxKey, "type": outbox.MaxType, "content_type": outbox.MaxContentType, "payload": outbox.MaxPayload, "headers": outbox.MaxHeaders,
 	}})
 	return b.String(), err

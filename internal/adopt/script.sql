@@ -10,7 +10,7 @@ $body$;
 GRANT EXECUTE ON FUNCTION {{.Object "salt"}} TO {{.Owner}};
 {{end}}
 CREATE TYPE {{.Object "message"}} AS (
-	id uuid, topic text, key text, type text, payload bytea, content_type text, headers json, state text, problem text);
+	id uuid, topic text, key text, type text, payload bytea, content_type text, headers json, status text, state text, problem text);
 {{- range .SQL.Parses}}
 -- NULL for text that is not JSON. The block writes nothing, so it needs no transaction id.
 CREATE FUNCTION {{$.Object "json"}}(value {{.}}) RETURNS jsonb LANGUAGE plpgsql STABLE STRICT SET standard_conforming_strings = on AS $body$
@@ -32,13 +32,15 @@ CREATE FUNCTION {{.Object "read"}}(r {{.Source}}) RETURNS {{.Object "message"}} 
 	coalesce({{.SQL.Payload}}, ''),
 	{{.SQL.ContentType}},
 	{{.SQL.Headers}},
+	{{or .SQL.Status "NULL"}},
 	{{.SQL.State}},
 	CASE WHEN coalesce(r.{{.SQL.IDColumn}}::text, '') = '' THEN 'the id is empty'{{range .SQL.Problems}}
 		{{.}}{{end}} END
 )::{{.Object "message"}};
 
 -- Enqueues a pending row. If it cannot become a message, the row is kept with the reason.
-CREATE TABLE IF NOT EXISTS {{.Object "refused"}} (at timestamptz NOT NULL DEFAULT clock_timestamp(), id uuid, reason text NOT NULL, content text NOT NULL);
+CREATE TABLE IF NOT EXISTS {{.Object "refused"}} (
+	n bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, at timestamptz NOT NULL DEFAULT clock_timestamp(), id uuid, reason text NOT NULL, content text NOT NULL);
 CREATE FUNCTION {{.Object "take"}}(r {{.Source}}, unsent boolean DEFAULT false) RETURNS void LANGUAGE plpgsql AS $body$
 DECLARE
 	m {{.Object "message"}} := {{.Object "read"}}(r);
@@ -150,7 +152,7 @@ BEGIN
 END
 $body$;
 DELETE FROM {{.S}}.route WHERE name = '{{.Route}}';
-INSERT INTO {{.S}}.route (name, paused_at, paused_by, paused_note) VALUES ('{{.Route}}', now(), 'postrider adopt', 'until the switch');
+INSERT INTO {{.S}}.route (name, paused_at, paused_by, paused_note) VALUES ('{{.Route}}', now(), {{literal .PausedBy}}, 'until the switch');
 INSERT INTO {{.S}}.meta VALUES ('{{.Name}}', {{literal .Record}}::jsonb || jsonb_build_object('lsn', pg_current_wal_insert_lsn()));
 {{template "audit" .}}
 {{end}}

@@ -23,7 +23,8 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping, deleteSent 
 		if err != nil {
 			return err
 		}
-		p.sql.State = "CASE " + status.sql() + "::text"
+		p.sql.Status = status.sql() + "::text"
+		p.sql.State = "CASE " + p.sql.Status
 		var described []string
 		for _, state := range states {
 			if v[state] != "" {

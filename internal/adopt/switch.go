@@ -31,8 +31,8 @@ const (
 
 // Switch ends the overlap. The route starts at the first message of each shard that the old relay
 // has not sent. Switch returns how many messages wait for the route. It refuses while a row from
-// before the trigger is unsent. unsent is a condition in SQL for these rows; by default the table
-// or Debezium's slot tells. With dry, Switch changes nothing.
+// before the trigger is unsent. unsent is a condition in SQL for rows whose status
+// does not tell. It also replaces the look at Debezium's slot. With dry, Switch changes nothing.
 func (a *Adopter) Switch(ctx context.Context, t *Table, unsent string, dry bool) (waiting int64, err error) {
 	tails, err := a.finalTails(ctx)
 	if err != nil {

@@ -59,7 +59,7 @@ var parts = map[string]part{
 
 	"conformance":         {tests: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
 	"internal":            {ours: []string{"outbox"}},
-	"internal/adopt":      {adapter: true, ours: []string{"outbox", "store/pgstore", "internal"}},
+	"internal/adopt":      {adapter: true, ours: []string{"admin", "outbox", "store/pgstore", "internal"}},
 	"internal/awsmsg":     {adapter: true, ours: []string{"outbox", "internal"}},
 	"internal/consume":    {ours: []string{"outbox", "inbox", "internal"}},
 	"internal/doctor":     {adapter: true, ours: []string{"admin", "config", "outbox", "relay", "source/wal", "store/pgstore", "store/sqlitestore", "internal", "internal/texts"}},

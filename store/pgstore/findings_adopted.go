@@ -15,7 +15,8 @@ const KindAdopted admin.Kind = "adopted"
 
 const (
 	// adoptedTriggerSQL also looks at the copies of the trigger on partitions.
-	adoptedTriggerSQL = `SELECT count(*) > 0, coalesce(bool_and(tgenabled IN ('A', 'O')), false), coalesce(has_table_privilege(to_regclass($2), 'SELECT'), false)
+	adoptedTriggerSQL = `SELECT count(*) > 0, coalesce(bool_and(tgenabled IN ('A', 'O')), false), coalesce(has_table_privilege(to_regclass($2), 'SELECT'), false),
+			EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = $3::text AND database = current_database() AND NOT active)
 		FROM pg_catalog.pg_trigger WHERE tgname = $1::text::name`
 	refusedRowsSQL = `SELECT count(*), coalesce(min(reason), '') FROM (SELECT reason FROM %s LIMIT %d) AS r`
 	maxRefusedRows = 10_000
@@ -54,8 +55,8 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 		found = append(found, f)
 	}
 	refused := t.Object("refused")
-	var exists, enabled, readable bool
-	if err := tx.QueryRow(ctx, adoptedTriggerSQL, t.Trigger(), refused).Scan(&exists, &enabled, &readable); err != nil {
+	var exists, enabled, readable, slotLeft bool
+	if err := tx.QueryRow(ctx, adoptedTriggerSQL, t.Trigger(), refused, t.Slot).Scan(&exists, &enabled, &readable, &slotLeft); err != nil {
 		return nil, err
 	}
 	switch {
@@ -70,6 +71,8 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 		add(true, "has rows that wait until the move is finished", "", "--move --yes    # if it is not running")
 	case t.Stage == adopted.Overlap:
 		add(false, "waits for the switch from its old relay", "", "--switch --yes    # after you have stopped the old relay")
+	case slotLeft:
+		add(true, "no longer needs Debezium's slot "+t.Slot+", for which the server keeps its write-ahead log", "SELECT pg_drop_replication_slot("+Literal(t.Slot)+")", "")
 	}
 	if !readable {
 		add(false, "may have refused rows, which this role cannot read", "GRANT SELECT ON "+refused+" TO "+pgx.Identifier{tx.Conn().Config().User}.Sanitize(), "")

@@ -90,6 +90,7 @@ func TestFromDebezium(t *testing.T) {
 	r.await(inserts, "2")
 	m.next()
 	_, drop, _ := strings.Cut(m.next(), "In SQL:")
+	r.run(1, "no longer needs Debezium's slot", "status", "--check")
 	r.exec(drop)
 	ids = append(ids, insert())
 	for i, got := range k.consume("", 2) {

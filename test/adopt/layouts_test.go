@@ -96,7 +96,7 @@ func TestRefusals(t *testing.T) {
 		"outbox --route a'b":           "not a name",
 		"outbox --unsent true":         "only with --switch or --move",
 		"outbox --from-debezium none":  "no such file",
-		"outbox --switch --map key=id": "only for the first step",
+		"outbox --switch --map key=id": "only for the step that creates",
 	} {
 		r.run(2, says, strings.Fields("adopt --yes --table "+args)...)
 	}

@@ -5,9 +5,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -29,9 +32,10 @@ func TestSwitchStartsAtTheFirstUnsentRow(t *testing.T) {
 	b := r.relay()
 	r.exec(`INSERT INTO outbox (payload) VALUES ('a'), ('b'), ('c'), ('d'); UPDATE outbox SET status = 'sent' WHERE payload IN ('a', 'c')`)
 	r.run(0, "waits for the switch", "status")
-	r.refuses("not sent yet (1)", "--switch")
+	r.run(0, "do not resume it by hand", "status")
+	r.refuses("not sent yet (1)", "--switch", "--unsent", "false")
 	r.exec(`UPDATE outbox SET status = 'taken' WHERE payload = 'early'`)
-	r.refuses("is not pending, sent or failed", "--switch")
+	r.refuses("is not pending, sent or failed, but for example 'taken'", "--switch")
 	r.refuses(`column "nothing" does not exist`, "--switch", "--unsent", "nothing")
 	r.run(0, "starts with 3 messages", "adopt", "--table", "outbox", "--switch", "--unsent", "false")
 	r.await(`SELECT paused_at IS NOT NULL FROM postrider.route`, "t")
@@ -74,6 +78,7 @@ func TestCleaningLeavesTheOverlap(t *testing.T) {
 	r.exec(`INSERT INTO outbox (payload) VALUES ('a')`)
 	other := programs.Start(t, r.env, programs.Postrider, "relay", "--to", "stdout:", "--route", "other")
 	r.await(`SELECT state FROM postrider.messages WHERE route = 'other'`, "sent")
+	other.Said("adopted for another route")
 	other.Stop()
 	must(pgstore.NewCleaner(r.pool, "", 2).Clean(t.Context(), relay.Retention{Sent: 1, Failed: relay.Keep}))(t)
 	r.adopt("--switch")
@@ -108,6 +113,15 @@ func TestMoveKeepsTheOrder(t *testing.T) {
 	stop()
 	writer.Wait()
 	r.relay().gets(r.query(`SELECT payload FROM outbox WHERE payload <> 'old' ORDER BY id`))
+}
+
+// --unsent decides only about rows whose status does not tell.
+func TestMoveAlwaysTakesPendingRows(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable+`INSERT INTO outbox (payload, status) SELECT s, s FROM unnest('{sent,taken,cancelled,pending}'::text[]) AS s`)
+	r.refuses("--unsent", "--move")
+	r.adopt("--move", "--unsent", "status IN ('taken', 'sent')")
+	r.relay().gets("taken pending")
 }
 
 func TestUndo(t *testing.T) {
@@ -152,4 +166,16 @@ func TestStatusIsWrittenBeforeTheSettle(t *testing.T) {
 	r.exec(`INSERT INTO outbox (status) VALUES ('failed'); SELECT postrider.enqueue_text('t', 'b', 'k', headers => '{"outbox-id": "2"}')`)
 	b.gets("a b")
 	r.await(`SELECT status FROM outbox ORDER BY id`, "sent failed")
+}
+
+// The stream can bring a message before any statement sees its row. An UPDATE would miss the row.
+func TestStatusWaitsForAStreamedRow(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable)
+	r.adopt("--move")
+	lease := must(must(poll.New(poll.Config{Pool: r.pool}))(t).Acquire(t.Context(), relay.Claim{Route: "outbox", Owner: "a", TTL: time.Hour, Topics: []string{"**"}}))(t)
+	err := lease.Settle(t.Context(), []relay.Outcome{{State: outbox.StateSent, Delivery: relay.Delivery{Seq: 1, Streamed: true}}})
+	if err == nil || !strings.Contains(err.Error(), "not in the message table") {
+		t.Errorf("settled without its row: %v", err)
+	}
 }

@@ -48,7 +48,8 @@ func TestTriggerSeesEveryInsert(t *testing.T) {
 func TestTriggerNeverFailsTheApplication(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, `CREATE TABLE outbox (id uuid UNIQUE DEFAULT gen_random_uuid(), topic text DEFAULT 't', type text, content_type text,
-		payload text DEFAULT '', meta text DEFAULT '{"k": "\u0000"}', headers jsonb, status text DEFAULT 'pending', created_at timestamp)`)
+		payload text DEFAULT '', meta text DEFAULT '{"k": "\u0000"}', headers jsonb, status text DEFAULT 'pending', created_at timestamp);
+		ALTER TABLE outbox REPLICA IDENTITY FULL; CREATE PUBLICATION everything FOR ALL TABLES`)
 	r.adopt("--move", "--map", "key=meta.k")
 	refused := r.query(`SELECT oid::regclass FROM pg_class WHERE relname LIKE '%refused'`)
 	for _, c := range [][3]string{

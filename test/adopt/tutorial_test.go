@@ -58,6 +58,7 @@ func TestFromAHomeMadePoller(t *testing.T) {
 	r.await(`SELECT count(*) FROM outbox WHERE status = 'pending' AND id NOT IN (SELECT id FROM postrider.messages)`, "0")
 	m.next()
 	shop.orderWhile(func() { old.Kill(); untilSwitch = r.query(`SELECT id FROM orders`); m.next() })
+	r.await(`SELECT count(*) FROM outbox WHERE status = 'pending'`, "0") // later the old relay would hide a loss
 	m = r.manual("Undo")
 	shop.orderWhile(func() { m.next(); node("relay.js") })
 	relay.Stop()
