@@ -100,6 +100,10 @@ func (p Postrider) Open(ctx context.Context, o Options, sink *Sink) (func(contex
 	if err != nil {
 		return nil, err
 	}
+	// Each round has a new route. It would first count what earlier ones have sent, to warn of repeats.
+	if _, err := db.Exec(ctx, `DELETE FROM postrider.cursor WHERE route <> $1`, o.Reader); err != nil {
+		return nil, err
+	}
 	config := poll.Config{Pool: db}
 	end := func(context.Context) error { return nil }
 	if p.WAL {
