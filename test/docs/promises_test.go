@@ -29,8 +29,8 @@ func TestEachPromiseNamesItsTests(t *testing.T) {
 			t.Errorf("%q names no test", title)
 		}
 	}
-	if promises != 11 {
-		t.Errorf("there are %d promises, want 10 and the upgrades", promises)
+	if promises != 12 {
+		t.Errorf("there are %d promises, want 11 and the upgrades", promises)
 	}
 }
 
