@@ -113,11 +113,7 @@ func TestLinkCutMidAnswer(t *testing.T) {
 	}
 	brokertest.Wants(t, p.Publish(t.Context(), msgs[:1]), brokertest.Unreached, "closed")
 	way.Stop()
-	proxys := []goleak.Option{ // it leaves something behind where it cuts
-		goleak.IgnoreAnyFunction("github.com/Shopify/toxiproxy/v2.(*ToxicLink).read"),
-		goleak.IgnoreAnyFunction("github.com/Shopify/toxiproxy/v2/toxics.(*ToxicStub).Run"),
-	}
-	if err := goleak.Find(append(proxys, before)...); err != nil {
+	if err := brokertest.Leaks(before); err != nil {
 		t.Error(err)
 	}
 }

@@ -67,7 +67,7 @@ func TestLinkCutMidConfirm(t *testing.T) {
 		t.Error(err)
 	}
 	way.Stop()
-	if err := goleak.Find(before); err != nil {
+	if err := brokertest.Leaks(before); err != nil {
 		t.Error(err)
 	}
 }

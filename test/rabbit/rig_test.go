@@ -17,7 +17,6 @@ import (
 
 	"github.com/google/uuid"
 	amqp "github.com/rabbitmq/amqp091-go"
-	"go.uber.org/goleak"
 
 	"github.com/postrider/postrider/broker/rabbitbroker"
 	"github.com/postrider/postrider/inbox"
@@ -87,7 +86,7 @@ func TestMain(m *testing.M) {
 					fmt.Fprintln(os.Stderr, err)
 				}
 			}
-			if err := goleak.Find(); err != nil && code == 0 {
+			if err := brokertest.Leaks(); err != nil && code == 0 {
 				fmt.Fprintln(os.Stderr, err)
 				code = 1
 			}

@@ -57,9 +57,6 @@ func TestKilledBeforeTheAnswer(t *testing.T) {
 	}
 }
 
-// proxyLeak is a goroutine that the proxy may leave behind when a connection ends.
-var proxyLeak = goleak.IgnoreAnyFunction("github.com/Shopify/toxiproxy/v2/toxics.(*NoopToxic).Pipe")
-
 // The link is cut in the middle of the answers: those that came count, the others are
 // unknown, and the client sends nothing again by itself.
 func TestLinkCutMidAnswer(t *testing.T) {
@@ -92,7 +89,7 @@ func TestLinkCutMidAnswer(t *testing.T) {
 		t.Error(err)
 	}
 	way.Stop()
-	if err := goleak.Find(before, proxyLeak); err != nil {
+	if err := brokertest.Leaks(before); err != nil {
 		t.Error(err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/Shopify/toxiproxy/v2"
 	"github.com/Shopify/toxiproxy/v2/toxics"
 	"github.com/rs/zerolog"
+	"go.uber.org/goleak"
 )
 
 // Proxy is a way to a server that tests make fail.
@@ -29,6 +30,14 @@ func NewProxy(t testing.TB, addr string) *Proxy {
 	}
 	t.Cleanup(p.Stop)
 	return &Proxy{p, t}
+}
+
+// Leaks is goleak.Find without the goroutines that a Proxy can leave behind when it cuts a connection.
+func Leaks(options ...goleak.Option) error {
+	for _, function := range []string{".(*ToxicLink).read", ".(*ToxicLink).write", "/toxics.(*ToxicStub).Run"} {
+		options = append(options, goleak.IgnoreAnyFunction("github.com/Shopify/toxiproxy/v2"+function))
+	}
+	return goleak.Find(options...)
 }
 
 // Swallow has nothing more come from the server, without a word, until end is called,
