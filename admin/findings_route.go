@@ -30,7 +30,7 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		}
 		add(KindPaused, late || age > maxAge && aside != "", "paused %s ago by %s, at %s%s; %s", Short(age), r.PausedBy, r.PausedAt.UTC().Format(time.RFC3339), note, waits+aside)
 		if r.PausedBy == PausedByAdopt {
-			all[0].Next = "do not resume it by hand: the old relay sends these messages until the switch"
+			all[0].Next = "do not resume it by hand: adopt starts it with --switch or --move"
 		}
 	case r.Orphaned && (!r.OldestPending.IsZero() || aside != ""):
 		add(KindOrphaned, true, "no relay serves it; %s", waits+aside)

@@ -161,7 +161,8 @@ func (a *adoption) sayOverlap(t *adopted.Table) error {
 }
 
 func (a *adoption) saySwitched(t *adopted.Table, done string) error {
-	lines := []string{done, "Route " + t.Route + " sends the rows of " + t.Source + " now. If its relay is not running:", "  " + a.relayCommand(t)}
+	lines := []string{done, "Route " + t.Route + " sends the rows of " + t.Source + " now. If its relay is not running:", "  " + a.relayCommand(t),
+		"Check that no row was refused:", "  " + a.Command("status")}
 	if t.Slot != "" {
 		lines = append(lines, "Drop Debezium's slot, or the write-ahead log fills the disk. In SQL:", "  SELECT pg_drop_replication_slot("+pgstore.Literal(t.Slot)+");")
 	}

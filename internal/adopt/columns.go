@@ -19,13 +19,15 @@ import (
 type layoutSQL struct {
 	ID, Topic, Key, Type, Payload, ContentType, Headers string
 
-	Status   string   // the status column as text; may be empty
-	State    string   // 'pending', 'sent', 'failed' or 'other'
-	Problems []string // WHEN clauses, each with the reason for which a row is refused
-	Parses   []string // the types of the columns that the function json has to read
-	Mark     []string // the statements of the function mark
-	IDColumn string
-	Salted   bool // the function salt is needed
+	NotBefore string   // may be empty
+	Renewed   string   // the condition on OLD and NEW for an UPDATE that asks to send the row; may be empty
+	Status    string   // the status column as text; may be empty
+	State     string   // 'pending', 'sent', 'failed' or 'other'
+	Problems  []string // WHEN clauses, each with the reason for which a row is refused
+	Parses    []string // the types of the columns that the function json has to read
+	Mark      []string // the statements of the function mark
+	IDColumn  string
+	Salted    bool // the function salt is needed
 }
 
 // fromColumns plans the layout that --map and the names of the columns describe.
@@ -60,6 +62,11 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 	if s := m["content_type"]; !s.none() {
 		p.part("content_type", s)
 		p.sql.ContentType = fmt.Sprintf("coalesce(%s, %s)", p.text(s), p.sql.ContentType)
+	}
+	if s := m["not_before"]; !s.none() {
+		p.part("not_before", s)
+		p.refuseRow(s.column.sql()+" > '2200-01-01'", "column "+s.column.Name+" is after the year 2200")
+		p.sql.NotBefore = fmt.Sprintf("CASE WHEN %[1]s > now() AND %[1]s <= '2200-01-01' THEN %[1]s::timestamptz END", s.column.sql())
 	}
 	p.setHeaders(m)
 	if err := p.checkKey(ctx, tx, m); err != nil {

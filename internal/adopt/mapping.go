@@ -43,6 +43,7 @@ var parts = []part{
 	{name: "decode", constant: true},
 	{name: "content_type", column: true, fields: true, constant: true, usual: []string{"content_type"}},
 	{name: "headers", column: true, fields: true, types: documentTypes, usual: []string{"headers", "metadata"}},
+	{name: "not_before", column: true, types: timeTypes, usual: []string{"not_before", "send_after", "available_at", "scheduled_at", "deliver_at"}},
 	{name: "status", column: true, types: slices.Concat(textTypes, integerTypes, []string{"enum", "bool"}),
 		usual: []string{"status", "state", "sent", "published", "processed", "dispatched", "is_sent", "is_published", "is_processed"}},
 	{name: "pending", constant: true},

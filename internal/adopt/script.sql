@@ -10,7 +10,8 @@ $body$;
 GRANT EXECUTE ON FUNCTION {{.Object "salt"}} TO {{.Owner}};
 {{end}}
 CREATE TYPE {{.Object "message"}} AS (
-	id uuid, topic text, key text, type text, payload bytea, content_type text, headers json, status text, state text, problem text);
+	id uuid, topic text, key text, type text, payload bytea, content_type text, headers json, not_before timestamptz,
+	status text, state text, problem text);
 {{- range .SQL.Parses}}
 -- NULL for text that is not JSON. The block writes nothing, so it needs no transaction id.
 CREATE FUNCTION {{$.Object "json"}}(value {{.}}) RETURNS jsonb LANGUAGE plpgsql STABLE STRICT SET standard_conforming_strings = on AS $body$
@@ -32,6 +33,7 @@ CREATE FUNCTION {{.Object "read"}}(r {{.Source}}) RETURNS {{.Object "message"}} 
 	coalesce({{.SQL.Payload}}, ''),
 	{{.SQL.ContentType}},
 	{{.SQL.Headers}},
+	{{or .SQL.NotBefore "NULL"}},
 	{{or .SQL.Status "NULL"}},
 	{{.SQL.State}},
 	CASE WHEN coalesce(r.{{.SQL.IDColumn}}::text, '') = '' THEN 'the id is empty'{{range .SQL.Problems}}
@@ -55,7 +57,7 @@ BEGIN
 		WHEN octet_length(m.{{$part}}{{if eq $part "headers"}}::text{{end}}) > {{$max}} THEN 'more than {{$max}} bytes in the {{$part}}'
 {{- end}} END);
 	IF m.problem IS NULL THEN
-		m.id := {{.S}}.enqueue(m.topic, m.payload, m.key, m.type, m.headers, m.content_type, NULL, NULL, m.id);
+		m.id := {{.S}}.enqueue(m.topic, m.payload, m.key, m.type, m.headers, m.content_type, m.not_before, NULL, m.id);
 	ELSE
 		INSERT INTO {{.Object "refused"}} (id, reason, content) VALUES (m.id, m.problem, r::text);
 	END IF;
@@ -132,6 +134,12 @@ CREATE TRIGGER {{.Trigger}} AFTER INSERT ON {{.Source}}
 {{- end}}
 	FOR EACH ROW EXECUTE FUNCTION {{.Object "trigger"}}();
 ALTER TABLE {{.Source}} ENABLE ALWAYS TRIGGER {{.Trigger}};
+{{- if .SQL.Renewed}}
+-- The old relay would send such a row. Consumers would drop a second message with its id.
+CREATE TRIGGER {{.Trigger}}_update AFTER UPDATE ON {{.Source}} FOR EACH ROW
+	WHEN ({{.SQL.Renewed}})
+	EXECUTE FUNCTION {{.Object "trigger"}}();
+{{- end}}
 
 -- A paused route that begins here. No relay deletes the messages that it has not sent.
 DO $body$
@@ -161,11 +169,15 @@ INSERT INTO {{.S}}.meta VALUES ('{{.Name}}', {{literal .Record}}::jsonb || jsonb
 {{- $row := "NEW"}}{{if .AtCommit}}{{$row = printf "%s(NEW)" (.Object "again")}}{{end}}
 CREATE OR REPLACE FUNCTION {{.Object "trigger"}}() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
 BEGIN
+	IF TG_OP = 'UPDATE' THEN
+		INSERT INTO {{.Object "refused"}} (reason, content) VALUES ('an UPDATE changed a pending row or made it pending again, but only an INSERT makes a message', NEW::text);
+	ELSE
 {{- if eq .Stage "moving"}}
-	INSERT INTO {{.Object "waiting"}} (r) VALUES ({{$row}});
+		INSERT INTO {{.Object "waiting"}} (r) VALUES ({{$row}});
 {{- else}}
-	PERFORM {{.Object "take"}}({{$row}});
+		PERFORM {{.Object "take"}}({{$row}});
 {{- end}}
+	END IF;
 	RETURN NULL;
 END
 $body$;
@@ -192,7 +204,7 @@ DROP TABLE {{.Object "waiting"}};
 {{end}}
 
 {{define "drop trigger"}}
-DROP TRIGGER IF EXISTS {{.Trigger}} ON {{.Source}};
+DROP FUNCTION IF EXISTS {{.Object "trigger"}} CASCADE;
 {{template "save" .}}
 {{end}}
 

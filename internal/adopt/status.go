@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,11 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping, deleteSent 
 			return err
 		}
 		p.sql.Status = status.sql() + "::text"
-		p.sql.State = "CASE " + p.sql.Status
+		null := nullValue
+		if status.is("bool") && status.Default == "" && v["pending"] == "false" {
+			null = "false"
+		}
+		p.sql.State = "CASE coalesce(" + p.sql.Status + ", '" + null + "')"
 		var described []string
 		for _, state := range states {
 			if v[state] != "" {
@@ -50,6 +55,7 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping, deleteSent 
 		sent = append(sent, sentAt.quoted()+" = now()")
 	}
 	p.HasStatus = true
+	p.setRenewed(cmp.Or(status, sentAt), m["payload"].column)
 	update := func(set []string) string { return "UPDATE " + p.Source + " AS r SET " + strings.Join(set, ", ") }
 	changes := [][2]string{{"m.sent", update(sent)}}
 	if deleteSent {
@@ -60,6 +66,21 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping, deleteSent 
 		changes = append(changes, [2]string{"NOT m.sent", update(failed)})
 	}
 	return p.planMark(ctx, tx, changes, deleteSent)
+}
+
+// setRenewed plans the trigger for UPDATEs. status is the column that the state depends on, or nil.
+func (p *Plan) setRenewed(status, payload *column) {
+	state := func(row string) string {
+		if status == nil {
+			return p.sql.State
+		}
+		return strings.Replace(p.sql.State, status.sql(), row+"."+status.quoted(), 1)
+	}
+	changed := state("OLD") + " IN ('sent', 'failed')"
+	if !p.AtCommit {
+		changed += fmt.Sprintf(" OR OLD.%[1]s::text IS DISTINCT FROM NEW.%[1]s::text", payload.quoted())
+	}
+	p.sql.Renewed = state("NEW") + " = 'pending'\n\t\tAND (" + changed + ")"
 }
 
 // planMark plans the function that relays call. Each change has a condition and a statement.
@@ -92,6 +113,9 @@ func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string, del
 	}
 	return nil
 }
+
+// nullValue stands for NULL in --map pending=NULL.
+const nullValue = "NULL"
 
 var states = []string{"pending", "sent", "failed"}
 
@@ -130,7 +154,9 @@ func (p *Plan) statusValues(ctx context.Context, tx pgx.Tx, m mapping) (map[stri
 		}
 		switch v := values[state]; {
 		case v == "" && state == "failed":
-		case v == "" || taken[v]:
+		case strings.EqualFold(v, nullValue) && state == "pending":
+			values[state] = nullValue
+		case v == "" || taken[v] || strings.EqualFold(v, nullValue):
 			return nil, refuse(next, "cannot tell which value of column %s means %s", c.Name, state)
 		case len(allowed) > 0 && !slices.Contains(allowed, v):
 			return nil, refuse(next, "column %s does not allow the value %s", c.Name, v)

@@ -114,7 +114,7 @@ func (a *Adopter) checkEarlier(ctx context.Context, tx pgx.Tx, t *Table, unsent 
 	}
 	n, err := earlierRows{t.Adopted, t.schema, unsent, strings.Join(later, " UNION ALL ")}.count(ctx, tx)
 	if err == nil && n > 0 {
-		err = refuse("let the old relay send them, and switch again. If it is dead, use --undo, and adopt the table again with --move", "rows from before the trigger are not sent yet (%d)", n)
+		err = refuse("let the old relay send them, and switch again. If it cannot, use --undo, remove the route, and adopt the table again with --move", "rows from before the trigger are not sent yet (%d)", n)
 	}
 	return err
 }

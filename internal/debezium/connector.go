@@ -78,6 +78,9 @@ func ReadConnector(text string) (*Connector, error) {
 		JSONValue: o.isJSON(c, "value.converter", binaryConverters...),
 	}
 	c.Topic, err = newTopic(o.take("route.topic.regex", "(?<routedByValue>.*)"), o.take("route.topic.replacement", "outbox.event.${routedByValue}"))
+	if c.Slot == "" || strings.Trim(c.Slot, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
+		o.refuse("slot.name", "%q is not the name of a slot, which has only lower case letters, digits and _", c.Slot)
+	}
 	o.checkRest()
 	return c, errors.Join(append(o.errs, err)...)
 }

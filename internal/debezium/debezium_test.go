@@ -19,6 +19,7 @@ func TestOptionsAreRefusedByName(t *testing.T) {
 		`"route.topic.regex": "(?<routedByValue>order|orders).*"`:      "route.topic.regex: ",
 		`"route.topic.regex": "(?=a)"`:                                 "route.topic.regex: ",
 		`"route.topic.replacement": "${other}"`:                        "route.topic.replacement: ",
+		`"slot.name": "${env:SLOT}"`:                                   "slot.name: ",
 		`"spec": {}`:                                                   "spec: ",
 		"\n":                                                           "line 2 is not valid JSON",
 	} {

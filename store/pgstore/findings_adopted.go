@@ -87,6 +87,6 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 	if count == maxRefusedRows {
 		number += " or more"
 	}
-	return append(found, admin.Finding{Bad: true, Text: fmt.Sprintf("table %s has refused rows (%s), which are not sent: %s", t.Source, number, reason),
-		Next: "look at them, in SQL: SELECT * FROM " + refused + ";\ninsert corrected rows into " + t.Source + ", and delete the refused ones from " + refused}), nil
+	return append(found, admin.Finding{Bad: true, Text: fmt.Sprintf("table %s has refused rows (%s), which are not sent; one reason: %s", t.Source, number, reason),
+		Next: "look at them, in SQL: SELECT * FROM " + refused + ";\ninsert corrected rows with new ids into " + t.Source + ", and delete the refused ones from " + refused}), nil
 }

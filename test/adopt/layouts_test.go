@@ -26,6 +26,10 @@ func TestLayouts(t *testing.T) {
 			`1, 'p', false, '{"h":"v"}', 'x'`, []string{"--map", `header.Tenant=a "b" $body$ %s`}, "no particular order", "outbox|||p|map[Tenant:x h:v outbox-id:1]", "(1,p,t,"},
 		{"numbers", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, status smallint DEFAULT 0)`,
 			`1, 'p'`, []string{"--map", "sent=2,topic=orders"}, "always 'orders'", "orders|||p|map[outbox-id:1]", "(1,p,2)"},
+		{"NULL is pending", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, status text CHECK (status = 'done'))`,
+			`1, 'p'`, []string{"--map", "pending=null"}, "sent='done'", "outbox|||p|map[outbox-id:1]", "(1,p,done)"},
+		{"a boolean without a default", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, is_sent bool)`,
+			`1, 'p'`, nil, "column is_sent", "outbox|||p|map[outbox-id:1]", "(1,p,t)"},
 		{"only a time", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, processed_at timestamptz)`,
 			`1, 'p'`, nil, "column processed_at", "outbox|||p|map[outbox-id:1]", `(1,p,"2`},
 		{"rows are deleted", `CREATE TABLE outbox (id int PRIMARY KEY, payload text)`,
@@ -49,6 +53,16 @@ func TestLayouts(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestScheduledRowsWait(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable+`ALTER TABLE outbox ADD send_after timestamp`)
+	r.adopt("--move")
+	r.exec(`INSERT INTO outbox (payload, send_after) VALUES ('later', now() + '2 days'), ('never', 'infinity'), ('a', '-infinity'), ('b', now()), ('c', NULL)`)
+	r.relay().gets("a b c")
+	r.await(`SELECT count(*) FROM postrider.messages WHERE state = 'scheduled'`, "1")
+	r.run(1, "send_after is after the year 2200", "status", "--check")
 }
 
 // An inbox would drop one of two messages with the same id.

@@ -77,6 +77,18 @@ func TestTriggerNeverFailsTheApplication(t *testing.T) {
 	r.run(0, "stays, because it has rows", adoptArgs("--undo")...)
 }
 
+// An UPDATE makes no message. If the old relay would have sent its row, status says so.
+func TestUpdatesAreNotMissedInSilence(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, plainTable)
+	r.adopt()
+	r.exec(`INSERT INTO outbox (payload) VALUES ('a'); UPDATE outbox SET status = 'taken'; UPDATE outbox SET status = 'pending', payload = 'a'`)
+	r.exec(`INSERT INTO outbox (id) VALUES (1) ON CONFLICT (id) DO UPDATE SET payload = 'b'`)
+	r.run(1, "has refused rows (1)", "status", "--check")
+	r.exec(`UPDATE outbox SET status = 'sent', payload = NULL; UPDATE outbox SET status = 'pending'`)
+	r.run(1, "has refused rows (2)", "status", "--check")
+}
+
 // doctor names each way around the trigger, and the SQL that it prints sends the rows.
 func TestDoctorFindsMissedRows(t *testing.T) {
 	t.Parallel()
