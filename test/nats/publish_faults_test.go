@@ -91,6 +91,11 @@ func TestLinkCutMidAnswer(t *testing.T) {
 	brokertest.Publish(t, p, brokertest.Orders(t, 1)...)
 	heal := way.Cut(10000)
 	msgs := brokertest.Orders(t, 200)
+	// The client may report the cut before the answers that came with it. With 20 keys, the first
+	// answers must have counted, or the next messages would not have been sent.
+	for i := range msgs {
+		msgs[i].Key = string(rune('a' + i%20))
+	}
 	results := p.Publish(t.Context(), msgs)
 	lost := brokertest.Failed(results)
 	if len(lost) == 0 || len(lost) == len(msgs) {
