@@ -272,6 +272,7 @@ func TestReadyzNamesTheShardThatStandsStill(t *testing.T) {
 	p, monitor := s.relay()
 	s.enqueue(100)
 	s.receive(100)
+	s.settled() // the relay could not record its progress afterwards, and would end with 4
 	await(t, monitor+"/readyz", 200, "ready\n")
 	execute(t, s.db, "TRUNCATE postrider.log_2 RESTART IDENTITY")
 	await(t, monitor+"/readyz", 503, "route default: the relay has not been able to read shard 2 since ")
