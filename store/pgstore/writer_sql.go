@@ -37,6 +37,10 @@ func (s SQL) LockKeys(ctx context.Context, tx *sql.Tx, keys []string) error {
 
 // Insert sends the messages one by one. The error wraps ErrNoSchema if the tables are missing.
 func (s AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
+	tx, err := sqltx.Plain(tx)
+	if err != nil {
+		return err
+	}
 	statement := s.Schema.sql(enqueueSQL)
 	for i := range msgs {
 		args, err := enqueueArgs(&msgs[i])
@@ -52,6 +56,10 @@ func (s AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Messa
 
 // LockKeys locks the keys until the transaction ends, with advisory locks.
 func (s AnySQL) LockKeys(ctx context.Context, tx outbox.SQLTx, keys []string) error {
+	tx, err := sqltx.Plain(tx)
+	if err != nil {
+		return err
+	}
 	list, err := json.Marshal(keys)
 	if err != nil {
 		return err
@@ -59,13 +67,9 @@ func (s AnySQL) LockKeys(ctx context.Context, tx outbox.SQLTx, keys []string) er
 	return s.call(ctx, tx, s.Schema.sql(lockKeysSQL), string(list))
 }
 
-// call runs a statement that calls one of the schema's functions.
+// call runs a statement that calls one of the schema's functions. tx comes from sqltx.Plain.
 func (s AnySQL) call(ctx context.Context, tx outbox.SQLTx, statement string, args ...any) error {
-	tx, err := sqltx.Plain(tx)
-	if err != nil {
-		return err
-	}
-	_, err = tx.ExecContext(ctx, statement, args...)
+	_, err := tx.ExecContext(ctx, statement, args...)
 	if code := sqlState(err); code == "3F000" || code == "42883" { // no such schema, no such function
 		return fmt.Errorf("%w (schema %s): %w", ErrNoSchema, s.Schema.Name(), err)
 	}
