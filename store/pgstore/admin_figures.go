@@ -2,12 +2,10 @@ package pgstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/admin"
 )
@@ -76,7 +74,4 @@ func (r *statusReader) figures(ctx context.Context, tx pgx.Tx, all []figure) err
 }
 
 // tookTooLong reports whether the server ended a statement at its time-out.
-func tookTooLong(err error) bool {
-	server, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && server.Code == queryCanceled
-}
+func tookTooLong(err error) bool { return sqlState(err) == queryCanceled }

@@ -75,7 +75,7 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 		add(true, "no longer needs Debezium's slot "+t.Slot+", for which the server keeps its write-ahead log", "SELECT pg_drop_replication_slot("+Literal(t.Slot)+")", "")
 	}
 	if !readable {
-		add(false, "may have refused rows, which this role cannot read", "GRANT SELECT ON "+refused+" TO "+pgx.Identifier{tx.Conn().Config().User}.Sanitize(), "")
+		add(false, "may have refused rows, which this role cannot read", "GRANT SELECT ON "+refused+" TO "+Identifier(tx.Conn().Config().User), "")
 		return found, nil
 	}
 	var count int

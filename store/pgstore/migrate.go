@@ -151,7 +151,7 @@ func retryMigration(ctx context.Context, db DB, opts Options, attempt func(conte
 
 // asBusy turns PostgreSQL's errors about locks into errBusy.
 func asBusy(err error) error {
-	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && (refusal.Code == lockNotAvailable || refusal.Code == deadlockDetected) {
+	if code := sqlState(err); code == lockNotAvailable || code == deadlockDetected {
 		return errBusy
 	}
 	return err
@@ -287,7 +287,7 @@ func lockTables(ctx context.Context, tx pgx.Tx, steps history, schema Schema, sh
 		return err
 	}
 	if _, err := tx.Exec(ctx, `LOCK TABLE `+strings.Join(tables, ", ")+` IN ACCESS EXCLUSIVE MODE`); err != nil {
-		if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == queryCanceled && ctx.Err() == nil {
+		if sqlState(err) == queryCanceled && ctx.Err() == nil {
 			return errBusy
 		}
 		return err

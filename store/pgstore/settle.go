@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
@@ -151,7 +150,7 @@ func (c *Cursor) sendSettle(ctx context.Context, statement string, args []any, p
 		c.queueParkedChanges(&batch, changes)
 	}
 	err := c.db.SendBatch(ctx, &batch).Close()
-	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && pgErr.Code == divisionByZero {
+	if sqlState(err) == divisionByZero {
 		return 0, relay.ErrFenced
 	}
 	if err != nil {

@@ -3,12 +3,10 @@ package pgstore
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/postrider/postrider/internal/shardkey"
@@ -50,7 +48,7 @@ func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error
 			pgtype.UUID{Bytes: m.ID, Valid: true}, m.Topic, m.Key, m.Type, payloadArg(m), m.ContentType, headers, timeArg(m.NotBefore), timeArg(m.Expires))
 	}
 	err = tx.SendBatch(ctx, &batch).Close()
-	if pgErr, ok := errors.AsType[*pgconn.PgError](err); ok && pgErr.Code == undefinedObject {
+	if sqlState(err) == undefinedObject {
 		p.forgetStatements(tx) // the tables were replaced
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/sqltx"
 )
 
 const (
@@ -35,11 +36,7 @@ func (a *Admin) SetPaused(ctx context.Context, route string, paused bool, entry 
 		if paused {
 			statement, args = pauseSQL, []any{route, entry.By, entry.Note}
 		}
-		result, err := tx.ExecContext(ctx, statement, args...)
-		if err != nil {
-			return err
-		}
-		n, err := result.RowsAffected()
+		n, err := sqltx.Affected(tx.ExecContext(ctx, statement, args...))
 		if changed = n > 0; err != nil || !changed {
 			return err
 		}
@@ -77,12 +74,8 @@ func (a *Admin) removeRoute(ctx context.Context, route string, force bool, entry
 	*entry = written
 	for n := int64(removePage); n == removePage; {
 		written := *entry
-		err := inTx(ctx, a.db, func(tx *sql.Tx) error {
-			result, err := tx.ExecContext(ctx, removeParkedSQL, route, removePage)
-			if err != nil {
-				return err
-			}
-			if n, err = result.RowsAffected(); err != nil {
+		err := inTx(ctx, a.db, func(tx *sql.Tx) (err error) {
+			if n, err = sqltx.Affected(tx.ExecContext(ctx, removeParkedSQL, route, removePage)); err != nil {
 				return err
 			}
 			return recordEntry(ctx, tx, &written, n)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/internal/stride"
 	"github.com/postrider/postrider/relay"
 )
@@ -244,11 +245,7 @@ func (l *lease) Close(ctx context.Context) error {
 	}
 	err := l.inTx(ctx, l.store.durableDB, func(ctx context.Context, tx *sql.Tx) error {
 		l.rowDeleted = false
-		result, err := tx.ExecContext(ctx, giveLeaseUpSQL, l.claim.Route, l.claim.Shard, l.token)
-		if err != nil {
-			return err
-		}
-		n, err := result.RowsAffected()
+		n, err := sqltx.Affected(tx.ExecContext(ctx, giveLeaseUpSQL, l.claim.Route, l.claim.Shard, l.token))
 		if err == nil && n == 0 {
 			_ = l.fencedError(ctx, tx) // it sets rowDeleted
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/internal/sweep"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -239,9 +240,5 @@ func (p *logPage) remove(ctx context.Context, tx *sql.Tx, shard int) (deleted in
 	if err != nil {
 		return 0, err
 	}
-	result, err := tx.ExecContext(ctx, `DELETE FROM `+logTable(shard)+` WHERE seq IN (SELECT value FROM json_each(?))`, string(list))
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
+	return sqltx.Affected(tx.ExecContext(ctx, `DELETE FROM `+logTable(shard)+` WHERE seq IN (SELECT value FROM json_each(?))`, string(list)))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -31,10 +32,7 @@ func (s *Store) cleanParked(ctx context.Context, keep relay.Retention) (deleted 
 	var rows, last, free int64
 	err = s.readDB.QueryRowContext(ctx, fill(countOldParkedSQL), args...).Scan(&rows, &last, &free)
 	if err == nil && free > 0 {
-		result, failed := s.settleDB.ExecContext(ctx, fill(deleteOldParkedSQL), args...)
-		if err = failed; err == nil {
-			deleted, err = result.RowsAffected()
-		}
+		deleted, err = sqltx.Affected(s.settleDB.ExecContext(ctx, fill(deleteOldParkedSQL), args...))
 	}
 	if err != nil {
 		c.parked.Fail()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -132,14 +133,11 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *sql.Tx, outcomes []relay
 		}
 	}
 	at.pos, at.unsettled = pos, encodeNumbers(unsettled)
-	result, err := tx.ExecContext(ctx, settleCursorSQL, pos, at.unsettled, leaseMicros(l.claim.TTL), l.survived, l.claim.Route, l.claim.Shard, l.token)
+	moved, err := sqltx.Affected(tx.ExecContext(ctx, settleCursorSQL, pos, at.unsettled, leaseMicros(l.claim.TTL), l.survived, l.claim.Route, l.claim.Shard, l.token))
 	if err != nil {
 		return false, fmt.Errorf("move the cursor: %w", err)
 	}
-	if n, err := result.RowsAffected(); err != nil || n == 0 {
-		if err != nil {
-			return false, fmt.Errorf("move the cursor: %w", err)
-		}
+	if moved == 0 {
 		return false, l.fencedError(ctx, tx)
 	}
 	var touched []string // keys whose parked messages changed, each once
@@ -172,11 +170,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *sql.Tx, outcomes []relay
 func (l *lease) recordOutcome(ctx context.Context, tx *sql.Tx, o *relay.Outcome) (twice bool, err error) {
 	d, route, shard := &o.Delivery, l.claim.Route, l.claim.Shard
 	exec := func(query string, args ...any) (int64, error) {
-		result, err := tx.ExecContext(ctx, query, append([]any{route, shard, d.Seq}, args...)...)
-		if err != nil {
-			return 0, err
-		}
-		return result.RowsAffected()
+		return sqltx.Affected(tx.ExecContext(ctx, query, append([]any{route, shard, d.Seq}, args...)...))
 	}
 	after, closes := o.RetryAfter.Microseconds(), o.Closes(l.claim.Hold)
 	parked := d.Parked
