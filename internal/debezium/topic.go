@@ -15,8 +15,8 @@ import (
 type Topic struct{ Pattern, Replacement string }
 
 // newTopic translates from Java. If a value can match in several ways, Java takes the first way and
-// PostgreSQL the longest one. So newTopic refuses lazy and nested repetitions, and alternatives of
-// which one begins with the other.
+// PostgreSQL the longest one. So newTopic refuses lazy and nested repetitions. It also refuses
+// alternatives such as order|orders, where one begins with the other.
 func newTopic(regex, replacement string) (t Topic, err error) {
 	parsed, err := syntax.Parse(regex, syntax.Perl)
 	if err == nil {
