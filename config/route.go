@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/routename"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -19,8 +20,6 @@ import (
 // DefaultRoute is the name of the route that --to creates, if --route does not set another
 // name.
 const DefaultRoute = "default"
-
-var routeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
 
 // routes reads the routes of the file, or creates one from --to.
 func (l *loader) routes(c *Config, leaseAt value) {
@@ -160,7 +159,7 @@ func (l *loader) checkContinued(c *Config) {
 		if v.text == "" {
 			continue // reported, or not set
 		}
-		if !routeName.MatchString(v.text) {
+		if !routename.Valid(v.text) {
 			l.bad(v, quote(v.shown)+" is not the name of a route", c.Command("route list    # shows all names"))
 		} else if at, ok := l.names[v.text]; ok {
 			l.bad(v, quote(v.shown)+" is the name of the route at "+at.String(), "give the route's old name, which must not be in any relay's settings")
@@ -174,8 +173,8 @@ func (l *loader) routeName(v value) string {
 	if name == "" {
 		return ""
 	}
-	if !routeName.MatchString(name) {
-		l.bad(v, quote(v.shown)+" is not a name", "use up to 63 letters, digits, _, . and -, starting with a letter or digit")
+	if !routename.Valid(name) {
+		l.bad(v, quote(v.shown)+" is not a name", routename.Mend)
 	}
 	if before, ok := l.names[name]; ok {
 		l.bad(v, quote(v.shown)+" is the name of the route at "+before.String()+" too", "give each route a name of its own: the route's position belongs to the name")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/postrider/postrider/internal/adopted"
 	"github.com/postrider/postrider/internal/debezium"
+	"github.com/postrider/postrider/internal/routename"
 )
 
 // Options say how to adopt a table. The zero value finds everything by the columns.
@@ -40,15 +41,15 @@ type Plan struct {
 func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err error) {
 	word := cmp.Or(strings.Trim(notInWord.ReplaceAllString(strings.ToLower(t.bare), "_"), "_"), "outbox")
 	sum := sha256.Sum256([]byte(a.Schema.Name() + "/" + t.Name))
-	if o.Route == "" && routeName.MatchString(t.bare) {
+	if o.Route == "" && routename.Valid(t.bare) {
 		o.Route = t.bare
 	}
 	record := adopted.Table{
 		Schema: a.Schema.Name(), Name: fmt.Sprintf("%s%.30s_%x", adopted.Prefix, word, sum[:3]), Source: t.Name,
 		Route: cmp.Or(o.Route, word), Stage: adopted.Overlap, AtCommit: o.AtCommit,
 	}
-	if !routeName.MatchString(record.Route) {
-		return nil, refuse("use up to 63 letters, digits, _, . and -, starting with a letter or digit", "--route: %.100q is not a name", record.Route)
+	if !routename.Valid(record.Route) {
+		return nil, refuse(routename.Mend, "--route: %.100q is not a name", record.Route)
 	}
 	if o.Connector == nil && len(o.Map) == 0 && !o.DeleteSent && t.isDebeziums() {
 		if o.Connector, err = debezium.ReadConnector("{}"); err != nil {
@@ -62,10 +63,7 @@ func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err e
 	return p, err
 }
 
-var (
-	notInWord = regexp.MustCompile(`[^a-z0-9]+`)
-	routeName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$`)
-)
+var notInWord = regexp.MustCompile(`[^a-z0-9]+`)
 
 func (a *Adopter) plan(ctx context.Context, tx pgx.Tx, p *Plan, o Options) error {
 	err := a.checkTable(ctx, tx, p.table)

@@ -12,6 +12,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/adopted"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 //go:embed script.sql
@@ -34,7 +35,7 @@ func (a *Adopter) render(name string, p *Plan) (string, error) {
 		SQL                                  layoutSQL
 		S, Home, Owner, Record, By, PausedBy string
 		Max                                  map[string]int
-	}{&p.Table, p.sql, pgx.Identifier{a.Schema.Name()}.Sanitize(), p.table.schema, p.table.owner, string(record), a.By, admin.PausedByAdopt, map[string]int{
+	}{&p.Table, p.sql, pgstore.Identifier(a.Schema.Name()), p.table.schema, p.table.owner, string(record), a.By, admin.PausedByAdopt, map[string]int{
 		"topic": outbox.MaxTopic, "key": outbox.MaxKey, "type": outbox.MaxType, "content_type": outbox.MaxContentType, "payload": outbox.MaxPayload, "headers": outbox.MaxHeaders,
 	}})
 	return b.String(), err

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Table is the application's table.
@@ -160,7 +161,7 @@ var (
 
 func (c *column) is(types ...string) bool { return c != nil && slices.Contains(types, c.Type) }
 
-func (c *column) quoted() string { return pgx.Identifier{c.Name}.Sanitize() }
+func (c *column) quoted() string { return pgstore.Identifier(c.Name) }
 
 // sql returns the column of the row r.
 func (c *column) sql() string { return "r." + c.quoted() }

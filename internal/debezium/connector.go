@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/slotname"
 )
 
 // Connector holds the options of a connector that decide what its records look like.
@@ -78,8 +79,8 @@ func ReadConnector(text string) (*Connector, error) {
 		JSONValue: o.isJSON(c, "value.converter", binaryConverters...),
 	}
 	c.Topic, err = newTopic(o.take("route.topic.regex", "(?<routedByValue>.*)"), o.take("route.topic.replacement", "outbox.event.${routedByValue}"))
-	if c.Slot == "" || strings.Trim(c.Slot, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
-		o.refuse("slot.name", "%q is not the name of a slot, which has only lower case letters, digits and _", c.Slot)
+	if !slotname.Valid(c.Slot) {
+		o.refuse("slot.name", "%q is not the name of a slot, which has up to 63 lower case letters, digits and _", c.Slot)
 	}
 	o.checkRest()
 	return c, errors.Join(append(o.errs, err)...)
