@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -114,6 +115,52 @@ func TestSlowServerGetsMoreTime(t *testing.T) {
 	if len(limits) < 2 || !strings.HasPrefix(limits[0], "500ms") {
 		t.Errorf("the statement failed with the limits %q, want 500ms first, and at least one more", limits)
 	}
+}
+
+// The exact limits need fake time: with a real server, a slow connect adds an error.
+func TestLimitsForASlowServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config, err := pgxpool.ParseConfig("postgres://h/d")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var server net.Conn
+		config.ConnConfig.DialFunc = func(context.Context, string, string) (client net.Conn, _ error) {
+			client, server = net.Pipe()
+			return client, nil
+		}
+		pgstore.Watchful(config, 500*time.Millisecond)
+		const slow, never = 1200 * time.Millisecond, time.Hour
+		for i, step := range []struct {
+			pause, answerAfter time.Duration
+			limit              string // empty if the answer comes in time
+		}{
+			{0, slow, "500ms"}, {1, slow, "500ms"}, {1, slow, "1s"}, {1, slow, ""},
+			{1, never, "2s"}, {1, never, "2s"}, {time.Minute + 1, slow, "500ms"},
+		} {
+			time.Sleep(step.pause)
+			conn, err := config.ConnConfig.DialFunc(t.Context(), "tcp", "h:5432")
+			if err != nil {
+				t.Fatal(err)
+			}
+			read := func(server net.Conn, after time.Duration) error {
+				defer time.AfterFunc(after, func() { _, _ = server.Write([]byte{1}) }).Stop()
+				_, err := conn.Read(make([]byte, 1))
+				return err
+			}
+			if err := read(server, 0); err != nil {
+				t.Fatalf("connection %d, the login: %v", i, err)
+			}
+			got := ""
+			if err := read(server, step.answerAfter); err != nil {
+				got = strings.TrimPrefix(err.Error(), "the server has not answered for ")
+			}
+			if got != step.limit {
+				t.Errorf("connection %d failed after %q, want %q", i, got, step.limit)
+			}
+			_ = conn.Close()
+		}
+	})
 }
 
 // One that works is left alone, however long its statement takes while rows
