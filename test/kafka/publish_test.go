@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -195,6 +196,13 @@ func TestCompactedTopic(t *testing.T) {
 	r.once(topic, append(msgs[:7:7], msgs[8:]...)...)
 }
 
+// throttled notes that a broker has told the client to wait for a second or more.
+type throttled struct{ atomic.Bool }
+
+func (l *throttled) OnBrokerThrottle(_ kgo.BrokerMetadata, wait time.Duration, _ bool) {
+	l.CompareAndSwap(false, wait >= time.Second)
+}
+
 // A producer that exceeds its quota waits, and loses nothing.
 func TestQuota(t *testing.T) {
 	t.Parallel()
@@ -202,13 +210,20 @@ func TestQuota(t *testing.T) {
 	r := newRig(t)
 	topic := r.topic(1, nil)
 	// Kafka counts over ten seconds. The third call exceeds the quota, so the fourth waits.
+	// The broker applies the quota a moment after the controller has answered. So sometimes
+	// more calls are needed.
 	if err := r.Limit(t.Context(), r.name, 11_000); err != nil {
 		t.Fatal(err)
 	}
-	p := r.publisher(topic, kgo.ClientID(r.name))
+	var limit throttled
+	p := r.publisher(topic, kgo.ClientID(r.name), kgo.WithHooks(&limit))
 	var all []outbox.Message
 	started := time.Now()
-	for range 4 {
+	for call, waited := 0, false; !waited; call++ {
+		if call == 200 {
+			t.Fatal("there is no limit")
+		}
+		waited = limit.Load()
 		msgs := orders(t, 10)
 		for i := range msgs {
 			msgs[i].Payload = bytes.Repeat([]byte("x"), 5000)
