@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/adopt"
 	"github.com/postrider/postrider/internal/adopted"
 	"github.com/postrider/postrider/internal/texts"
@@ -76,7 +77,7 @@ func (a *adoption) begin(ctx context.Context, t *adopt.Table) error {
 		_, err := io.WriteString(a.out, script)
 		return err
 	case !a.flags.Yes: // the plan comes last, so that it stays on the screen
-		return errors.Join(printLines(a.out, escape(script, "\n\t")), a.sayPlan(plan), a.say(addYes))
+		return errors.Join(printLines(a.out, admintext.Escape(script, "\n\t")), a.sayPlan(plan), a.say(addYes))
 	}
 	if err := a.sayPlan(plan); err != nil {
 		return err
@@ -132,7 +133,7 @@ func (a *adoption) undo(ctx context.Context, t *adopt.Table) error {
 	}
 	notes, err := a.Undo(ctx, t)
 	if err != nil {
-		return err
+		return errors.Join(err, a.say(notes...)) // the next run does not repeat the notes
 	}
 	return a.say(append(notes, t.Name+" is given back. Next:",
 		"  1. Start the old relay, if it is not running.",

@@ -84,7 +84,7 @@ func TestFromDebezium(t *testing.T) {
 	m.next()
 	r.run(0, "Debezium's outbox event router", "adopt", "--table", "outbox")
 	m.next()
-	m.start()
+	relay := m.start()
 	ids := []uuid.UUID{insert()}
 	m.notYet("has not confirmed")
 	r.await(inserts, "2")
@@ -98,6 +98,10 @@ func TestFromDebezium(t *testing.T) {
 			t.Errorf("row %s came as %+v", ids[i], got)
 		}
 	}
+	relay.Stop()
+	insert() // no relay sends it, so the first run of --undo cannot finish
+	r.run(1, "keeps the new rows for Debezium", adoptArgs("--undo", "--timeout", "0s")...)
+	r.relay()
 	r.adopt("--undo")
 	insert()
 	r.await(inserts, "1")
