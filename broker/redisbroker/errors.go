@@ -2,6 +2,7 @@ package redisbroker
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -56,13 +57,15 @@ var textMeanings = []struct {
 	{"unknown command", answer.Refused}, // Redis is too old, or the command was renamed there
 	{"The stream has exhausted the last possible ID", answer.Missing},
 	{"Elements are too large to be stored", answer.Invalid},
-	{protocolError + "invalid bulk length", answer.Invalid},      // a value above proto-max-bulk-len
+	{tooLarge, answer.Invalid},
 	{protocolError + "invalid multibulk length", answer.Invalid}, // more than 1,048,576 fields and values
 }
 
 const (
 	// protocolError begins the errors after which Redis closes the connection.
 	protocolError = "Protocol error: "
+	// tooLarge is the error for a value above proto-max-bulk-len.
+	tooLarge = protocolError + "invalid bulk length"
 	// unauthenticated replaces NOAUTH if a client that is not logged in sends a large request.
 	unauthenticated = protocolError + "unauthenticated"
 )
@@ -145,6 +148,9 @@ func endsConnection(err error) bool {
 // message. Then a missing stream is the fault of this message alone, and the error is
 // permanent.
 func classify(err error, derived bool) error {
+	if reply, ok := errors.AsType[redis.Error](err); ok && reply.Error() == "ERR "+tooLarge {
+		err = fmt.Errorf("%w: the message is larger than the server's proto-max-bulk-len", err)
+	}
 	unsent := isUnsent(err)
 	if err = meaningOf(err).Classify(err, derived); unsent {
 		return outbox.Unsent(err)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -82,5 +83,11 @@ func TestClasses(t *testing.T) {
 		if got := outbox.IsUnsent(classify(err, false)); got != c.unsent {
 			t.Errorf("%s: unsent is %t", c.name, got)
 		}
+	}
+}
+
+func TestTooLargeIsSaidPlainly(t *testing.T) {
+	if err := classify(reply("ERR Protocol error: invalid bulk length"), false); !strings.Contains(err.Error(), "is larger than") {
+		t.Error(err)
 	}
 }

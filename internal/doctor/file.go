@@ -13,7 +13,7 @@ func checkFile(f *facts) []Finding {
 	if f.file.err != nil {
 		return cannotTell(f.file.err)
 	}
-	return fine(texts.MiB(f.file.is.Bytes) + " on the disk, with " + texts.MiB(f.file.is.Free) + " free for new data")
+	return fine(texts.MiB(f.file.is.Bytes) + " on the disk, of which " + texts.MiB(f.file.is.Free) + " are unused")
 }
 
 func checkJournal(f *facts) []Finding {
