@@ -154,6 +154,9 @@ type Route struct {
 	// the lease by at least 1 s, or by a tenth of a lease that is shorter than 10 s. The
 	// default is half of the lease.
 	PublishTimeout time.Duration
+	// Receipts stores where each sent message is at the broker, if the store is a ReceiptKeeper.
+	// It costs one row for each message. The default is false.
+	Receipts bool
 }
 
 // RetryPolicy describes exponential backoff. The wait after attempt n is

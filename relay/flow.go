@@ -247,6 +247,8 @@ type settler struct {
 	fenced     bool      // the store refused a write: another relay has the lease
 	lastDanger time.Time // when a dangerous message was in flight last
 	survived   bool      // the store counts crashes from zero again
+
+	receiptsFailed time.Time
 }
 
 // settleLoop commits outcomes soon after they come up, and renews the lease. It returns
@@ -329,6 +331,7 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 	for _, c := range e.done {
 		close(c)
 	}
+	s.keepReceipts(e.outcomes)
 	w.ledger.restore(e)
 	w.settled(&e)
 	return true, nil

@@ -145,7 +145,7 @@ func (w *worker) retry(it *item, err error) {
 		return
 	}
 	w.refused(it, Outcome{
-		State: outbox.StateRetrying, Attempts: attempts, Error: describe(err),
+		State: outbox.StateRetrying, Attempts: attempts, Error: describe(err), Class: outbox.ClassOf(err).String(),
 		RetryAfter: w.r.Retry.wait(attempts, rand.Float64()),
 	}, nil)
 }
@@ -153,7 +153,7 @@ func (w *worker) retry(it *item, err error) {
 // fail ends a message as failed.
 func (w *worker) fail(it *item, err error) {
 	d := it.delivery
-	o := Outcome{State: outbox.StateFailed, Attempts: d.Attempts + 1, Error: describe(err)}
+	o := Outcome{State: outbox.StateFailed, Attempts: d.Attempts + 1, Error: describe(err), Class: outbox.ClassOf(err).String()}
 	w.r.failed.add(w.shard, d, o)
 	w.refused(it, o, nil)
 }

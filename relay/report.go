@@ -19,12 +19,14 @@ type Reporter interface {
 	Report(ctx context.Context, owner string, r Report) error
 }
 
-// Report lists the troubles of a relay. It is stored as JSON.
+// Report lists the troubles and the traffic of a relay. It is stored as JSON.
 type Report struct {
 	// At is when the report was made. All times in it are by the relay's clock.
 	At time.Time `json:"at"`
 	// Troubles are the relay's present troubles. It is empty if there are none.
 	Troubles []Trouble `json:"troubles"`
+	// Traffic has the first 100 routes of the relay.
+	Traffic []Traffic `json:"traffic,omitempty"`
 }
 
 // Trouble is a series of errors from one destination, or from the store about one shard.
@@ -54,11 +56,13 @@ type Trouble struct {
 const ClassStore = "store"
 
 const (
-	// reportEvery is the minimum time between two reports.
+	// reportEvery is the minimum time between two reports that new troubles cause.
 	reportEvery = 2 * time.Second
 	// repeatEvery is how often a report is repeated while only its counts and times change.
 	// Repeating also restores a report that was lost in a crash of the database.
 	repeatEvery = 10 * time.Second
+	// repeatQuiet is how often a report without troubles is repeated.
+	repeatQuiet = time.Minute
 	// mostReportedError is the maximum number of bytes of an error in a report.
 	mostReportedError = 400
 )
@@ -88,9 +92,10 @@ func (r *route) troubles(now time.Time) (all []Trouble) {
 // reporter writes the relay's troubles into the store. It is not safe for concurrent use.
 type reporter struct {
 	relay *Relay
-	store Reporter  // nil: the store keeps no reports
-	said  []Trouble // the last report; nil if it failed
-	at    time.Time // time of the last report
+	store Reporter // nil: the store keeps no reports
+	meter trafficMeter
+	said  Report    // the last report; zero if it failed
+	next  time.Time // no report is made before this time
 	fails int       // failed reports in a row
 	noted bool      // the log has a warning about them
 }
@@ -104,7 +109,7 @@ func newReporter(r *Relay) *reporter {
 // report makes a report if anything has changed.
 func (p *reporter) report(ctx context.Context) {
 	now := time.Now()
-	if p.store == nil || now.Sub(p.at) < reportEvery {
+	if p.store == nil || now.Before(p.next) {
 		return
 	}
 	troubles := []Trouble{}
@@ -114,24 +119,28 @@ func (p *reporter) report(ctx context.Context) {
 	for i := range troubles {
 		troubles[i].Error = cut(troubles[i].Error, mostReportedError)
 	}
-	same := slices.EqualFunc(troubles, p.said, sameTrouble)
-	if same && (len(troubles) == 0 || now.Sub(p.at) < repeatEvery) {
+	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now)}
+	switch age := now.Sub(p.said.At); {
+	case !slices.EqualFunc(troubles, p.said.Troubles, sameTrouble):
+		p.next = now.Add(reportEvery)
+	case len(troubles) == 0 && p.relay.backoff.away(): // traffic is not worth another connect
+		return
+	case slices.Equal(report.Traffic, p.said.Traffic) && (age < repeatEvery || len(troubles) == 0 && age < repeatQuiet):
 		return
 	}
-	p.at = now
 	ctx, cancel := context.WithTimeout(ctx, p.relay.config.Lease/3)
 	defer cancel()
-	err := p.store.Report(ctx, p.relay.config.Owner, Report{At: now, Troubles: troubles})
+	err := p.store.Report(ctx, p.relay.config.Owner, report)
 	if err != nil {
 		// After one failure the whole store may be away, and the log shows that anyway.
 		if p.fails++; p.fails > 1 && !p.noted && ctx.Err() == nil && !p.relay.backoff.away() {
 			p.relay.config.Logger.Warn("cannot save this relay's problems in the store, so status does not show them", "error", describe(err))
 			p.noted = true
 		}
-		p.said = nil
+		p.said, p.next = Report{}, now.Add(reportEvery)
 		return
 	}
-	p.fails, p.noted, p.said = 0, false, troubles
+	p.fails, p.noted, p.said = 0, false, report
 }
 
 // sameTrouble ignores the fields that change with every further error.

@@ -199,6 +199,9 @@ type Outcome struct {
 	RetryAfter time.Duration
 	// Error is the reason, for people. It is empty for Sent.
 	Error string
+	// Class is the text of the error's outbox.Class, if the outcome comes from an attempt that the
+	// broker refused. Otherwise it is empty.
+	Class string
 	// BrokerID is the ID that the broker gave the message, for Sent.
 	BrokerID string
 }

@@ -1,0 +1,77 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// ReceiptKeeper is an optional interface of a Store. Routes with Receipts need it. It is safe for
+// concurrent use.
+type ReceiptKeeper interface {
+	// KeepReceipts stores receipts of one shard of a route. A receipt replaces the one whose
+	// number is the same modulo ReceiptSlots.
+	KeepReceipts(ctx context.Context, route string, shard int, receipts []Receipt) error
+}
+
+// ReceiptSlots is the maximum number of receipts for each shard of a route.
+const ReceiptSlots = 100_000
+
+// Receipt says where a sent message is at the broker.
+type Receipt struct {
+	Seq int64
+	ID  uuid.UUID
+	// Destination is the destination's name as people write it.
+	Destination string
+	// BrokerID is the BrokerID of the outbox.Result.
+	BrokerID string
+}
+
+// receiptPause is how long a worker stores no receipts after an error.
+const receiptPause = time.Minute
+
+// keepReceipts stores the receipts of outcomes that are committed. Receipts are only for people,
+// so an error must not stop the messages.
+func (s *settler) keepReceipts(outcomes []Outcome) {
+	r := s.w.r
+	if !r.Receipts || time.Since(s.receiptsFailed) < receiptPause {
+		return
+	}
+	keeper, ok := capability[ReceiptKeeper](r.relay.config.Store)
+	if !ok {
+		return
+	}
+	receipts := r.receiptsOf(outcomes)
+	if receipts == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.relay.recording, r.relay.config.Lease/6)
+	defer cancel()
+	if err := keeper.KeepReceipts(ctx, r.Name, s.w.shard, receipts); err != nil {
+		s.receiptsFailed = time.Now()
+		r.log.Warn("cannot store receipts: messages are sent without them for a minute", "shard", s.w.shard, "error", describe(err))
+	}
+}
+
+func (r *route) receiptsOf(outcomes []Outcome) (receipts []Receipt) {
+	labels := map[string]string{}
+	for i := range outcomes {
+		o := &outcomes[i]
+		if o.State != outbox.StateSent {
+			continue
+		}
+		name := ""
+		if r.resolver != nil {
+			name = r.resolver.Destination(&o.Delivery.Message)
+		}
+		if _, known := labels[name]; !known {
+			labels[name] = describeName(cmp.Or(name, r.To))
+		}
+		receipts = append(receipts, Receipt{o.Delivery.Seq, o.Delivery.Message.ID, labels[name], o.BrokerID})
+	}
+	return receipts
+}
