@@ -44,6 +44,8 @@ type Request struct {
 	// and failed ones for Discard, and sent ones for Replay. Messages that are enqueued
 	// after the call began are left out. At least one field is required.
 	Filter Filter
+	// Wide allows a Filter that is empty, or has only States. The default is false.
+	Wide bool
 	// DryRun finds the messages but changes nothing. The default is false.
 	DryRun bool
 	// Among limits the action to the messages that an earlier dry run found. So it changes
@@ -58,6 +60,10 @@ type Request struct {
 	// Each is called for every message that fits, before Act returns. The default is nil:
 	// nothing is called.
 	Each func(Touched)
+	// Progress is called between the transactions, with the result so far. If it returns an error,
+	// Act stops and returns that error. The Result is then exact. After the end of the context it
+	// may lack the last transaction. The default is nil: nothing is called.
+	Progress func(Result) error
 }
 
 // Touched is a message that fits a Request.
@@ -142,9 +148,12 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	var failed error
 	missing, err := a.walk(ctx, r.Filter, nil, func() int { return MaxOperation }, func(route string, shard int, w Window) bool {
 		failed = a.change(ctx, &r, &result, entry, &layout, route, shard, w.Items)
+		if result.AuditID = entry.ID; failed == nil && r.Progress != nil {
+			failed = r.Progress(result)
+		}
 		return failed == nil
 	})
-	result.AuditID, result.NotFound = entry.ID, missing
+	result.NotFound = missing
 	if failed != nil {
 		err = failed
 	}
@@ -154,7 +163,7 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 // narrow checks the filter, and fills in the usual states and the end time.
 func (r *Request) narrow(all, usual []outbox.State, now time.Time) error {
 	f := &r.Filter
-	if f.Route == "" && f.Topic == "" && f.Key == nil && f.Type == "" && f.Since.IsZero() && f.Until.IsZero() {
+	if f.Route == "" && f.Topic == "" && f.Key == nil && f.Type == "" && f.Since.IsZero() && f.Until.IsZero() && !f.byError() && !r.Wide {
 		return ErrTooWide
 	}
 	if len(f.States) == 0 {
@@ -275,14 +284,4 @@ func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, by, n
 		return Removed{}, err
 	}
 	return a.store.RemoveRoute(ctx, route, force, &Entry{By: by, Action: "remove", Route: route, Note: note})
-}
-
-// Audit returns what operators did, the newest entry first. It returns entries with an ID
-// below before, or the newest ones if before is 0. The default of limit is DefaultLimit,
-// and the maximum is MaxLimit.
-func (a *Admin) Audit(ctx context.Context, before int64, limit int) ([]Entry, error) {
-	if limit <= 0 {
-		limit = DefaultLimit
-	}
-	return a.store.Audit(ctx, before, min(limit, MaxLimit))
 }

@@ -17,6 +17,8 @@ var (
 	ErrServed = errors.New("a relay serves the route")
 	// ErrNotFound means that the message does not exist.
 	ErrNotFound = errors.New("there is no such message")
+	// ErrNoEntry means that the audit entry does not exist.
+	ErrNoEntry = errors.New("there is no such audit entry")
 )
 
 // Action is an operator's action on messages.

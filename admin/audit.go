@@ -1,6 +1,10 @@
 package admin
 
-import "time"
+import (
+	"context"
+	"fmt"
+	"time"
+)
 
 // Entry is the record of one operator's action.
 type Entry struct {
@@ -23,4 +27,23 @@ type Entry struct {
 	Count int64 `json:"count"`
 	// Note is the reason, in the operator's words.
 	Note string `json:"note,omitempty"`
+}
+
+// Audit returns what operators did, the newest entry first. It returns entries with an ID
+// below before, or the newest ones if before is 0. The default of limit is DefaultLimit,
+// and the maximum is MaxLimit.
+func (a *Admin) Audit(ctx context.Context, before int64, limit int) ([]Entry, error) {
+	return a.store.Audit(ctx, before, pageSize(limit))
+}
+
+// Entry returns one entry of the audit. The error is ErrNoEntry if there is none with this ID.
+func (a *Admin) Entry(ctx context.Context, id int64) (Entry, error) {
+	entries, err := a.store.Audit(ctx, id+1, 1)
+	if err != nil {
+		return Entry{}, err
+	}
+	if len(entries) == 0 || entries[0].ID != id {
+		return Entry{}, fmt.Errorf("%w: %d", ErrNoEntry, id)
+	}
+	return entries[0], nil
 }

@@ -76,6 +76,11 @@ type Filter struct {
 	// that was set back by up to an hour.
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
+	// Error is a part of the last error's text. Upper and lower case count as the same. Pending
+	// messages fit Error and Cause only if States names them.
+	Error string `json:"error,omitempty"`
+	// Cause is the cause of the last error, as Standing.Cause and Group name it.
+	Cause string `json:"cause,omitempty"`
 }
 
 // Validate returns an error if no message can fit the filter.
@@ -85,7 +90,10 @@ func (f *Filter) Validate() error {
 			return fmt.Errorf("%q is not a state: the states are %s", s, join(States))
 		}
 	}
-	texts := []string{f.Route, f.Topic, f.Type}
+	if f.Cause != "" && !isCause(f.Cause) {
+		return fmt.Errorf("%q is not a cause: take one from the groups of failures, such as 3f9a1c07be52", f.Cause)
+	}
+	texts := []string{f.Route, f.Topic, f.Type, f.Error}
 	if f.Key != nil {
 		texts = append(texts, *f.Key)
 	}
@@ -98,6 +106,14 @@ func (f *Filter) Validate() error {
 		return fmt.Errorf("the time range is empty: %s is not before %s", f.Since.Format(time.RFC3339), f.Until.Format(time.RFC3339))
 	}
 	return nil
+}
+
+// byError reports whether the filter looks at errors. Admin does that, and not the store. Otherwise
+// a store that does not know these fields would let an action change too many messages.
+func (f *Filter) byError() bool { return f.Error != "" || f.Cause != "" }
+
+func (f *Filter) fitsError(s *Standing) bool {
+	return (f.Error == "" || strings.Contains(strings.ToLower(s.Error), strings.ToLower(f.Error))) && (f.Cause == "" || f.Cause == s.Cause())
 }
 
 // ParkedOnly reports whether only parked messages can fit. In that case a store does not need to

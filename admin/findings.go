@@ -35,6 +35,11 @@ type Finding struct {
 	// Text describes the finding for people. It can contain text from the database, so
 	// escape it.
 	Text string `json:"text"`
+	// Since is when the problem began, or when the oldest message was enqueued that has it. It is
+	// zero if that is not known.
+	Since time.Time `json:"since,omitzero"`
+	// Error has the words of the broker or the database. Text ends with them. It may be empty.
+	Error string `json:"error,omitempty"`
 	// Mend is the SQL statement that fixes the problem. It is empty if there is none.
 	Mend string `json:"mend,omitempty"`
 	// Next lists other things to do, for people: first settings, then commands, each on its

@@ -16,7 +16,10 @@ const PausedByAdopt = "postrider adopt"
 // present time by the database's clock.
 func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Finding) {
 	add := func(kind Kind, bad bool, format string, args ...any) {
-		all = append(all, Finding{Kind: kind, Bad: bad, Text: fmt.Sprintf(format, args...)})
+		all = append(all, Finding{Kind: kind, Bad: bad, Text: fmt.Sprintf(format, args...), Since: r.since(kind)})
+		if kind == KindFailed || kind == KindRetrying {
+			all[len(all)-1].Error = r.LastError
+		}
 	}
 	waits, aside := r.waits(now)
 	stopped := r.stopped(now, maxAge, waits)
@@ -73,6 +76,31 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		add(KindRetrying, age > maxAge, "%s; the latest error: %s", text, orUnknown(r.LastError))
 	}
 	return all
+}
+
+// since returns the Since of a Finding.
+func (r *RouteStatus) since(kind Kind) time.Time {
+	switch kind {
+	case KindPaused:
+		return r.PausedAt
+	case KindFailed:
+		return r.oldest(outbox.StateFailed)
+	case KindRetrying:
+		return r.oldest(outbox.StateRetrying)
+	case KindMixed:
+		return time.Time{}
+	}
+	return r.OldestWaiting()
+}
+
+// OldestWaiting returns since when the oldest message waits that is pending, retrying, blocked or
+// overdue. It is zero if none waits.
+func (r *RouteStatus) OldestWaiting() time.Time {
+	all := slices.DeleteFunc([]time.Time{r.OldestPending, r.OldestDue, r.oldest(outbox.StateRetrying), r.oldest(outbox.StateBlocked)}, time.Time.IsZero)
+	if len(all) == 0 {
+		return time.Time{}
+	}
+	return slices.MinFunc(all, time.Time.Compare)
 }
 
 // waits describes the messages that wait. waits is about those without an outcome. aside is

@@ -42,7 +42,7 @@ func (r *RouteStatus) stopped(now time.Time, maxAge time.Duration, waits string)
 		if t.Alarm {
 			text = "action needed: " + text
 		}
-		all = append(all, Finding{Kind: KindAway, Bad: t.Alarm || Age(t.Since, now) > maxAge, Text: text,
+		all = append(all, Finding{Kind: KindAway, Bad: t.Alarm || Age(t.Since, now) > maxAge, Text: text, Since: t.Since, Error: t.Error,
 			Next: "fix what the error says; the relay then sends the messages by itself"})
 	}
 	if len(shards) > 0 {
@@ -57,7 +57,7 @@ func (r *RouteStatus) stopped(now time.Time, maxAge time.Duration, waits string)
 		if len(numbers) > 1 {
 			word = "shards "
 		}
-		all = append(all, Finding{Kind: KindStopped, Bad: Age(first.Since, now) > maxAge, Text: fmt.Sprintf("%s%s could not be read for %s; %s; %s reports: %s",
+		all = append(all, Finding{Kind: KindStopped, Since: first.Since, Error: first.Error, Bad: Age(first.Since, now) > maxAge, Text: fmt.Sprintf("%s%s could not be read for %s; %s; %s reports: %s",
 			word, strings.Join(numbers, ", "), Short(Age(first.Since, now)), waits, first.Relay, first.Error)})
 	}
 	return all

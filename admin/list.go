@@ -9,10 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/postrider/postrider/internal/shardkey"
-	"github.com/postrider/postrider/outbox"
 )
 
 // Admin works on the messages and routes of one store. It is safe for concurrent use.
@@ -28,7 +25,7 @@ const (
 	MaxLimit     = 10_000
 	// DefaultLook is the default of Query.Look.
 	DefaultLook = 2_000_000
-	// window is how many messages one statement looks at.
+	// window is the maximum number of messages that one statement looks at.
 	window = 20_000
 )
 
@@ -74,13 +71,10 @@ func (a *Admin) List(ctx context.Context, q Query) (Page, error) {
 	if err := q.Filter.Validate(); err != nil {
 		return Page{}, err
 	}
-	if q.Limit <= 0 {
-		q.Limit = DefaultLimit
-	}
 	if q.Look <= 0 {
 		q.Look = DefaultLook
 	}
-	limit := min(q.Limit, MaxLimit)
+	limit := pageSize(q.Limit)
 	page := Page{Messages: []Item{}}
 	missing, err := a.walk(ctx, q.Filter, q.After, func() int { return limit - len(page.Messages) }, func(route string, shard int, w Window) bool {
 		page.Messages = append(page.Messages, w.Items...)
@@ -93,6 +87,14 @@ func (a *Admin) List(ctx context.Context, q Query) (Page, error) {
 	}
 	page.Next, page.NotFound = nil, missing
 	return page, err
+}
+
+// pageSize applies the default and the maximum to a limit.
+func pageSize(limit int) int {
+	if limit <= 0 {
+		return DefaultLimit
+	}
+	return min(limit, MaxLimit)
 }
 
 var errStopped = errors.New("stopped")
@@ -109,6 +111,10 @@ func (a *Admin) walk(ctx context.Context, f Filter, after *Ref, limit func() int
 	if len(f.IDs) > 0 || len(f.Places) > 0 {
 		return a.walkPlaces(ctx, f, layout, routes, after, each)
 	}
+	if f.byError() && len(f.States) == 0 { // spares the sent messages, which have no error
+		f.States = parkedStates
+	}
+	look := limit() // grows while few messages fit
 	first, end := 0, layout.Shards
 	if f.Key != nil && *f.Key != "" { // all messages of a key are on one shard
 		first = shardkey.Shard(*f.Key, layout.Shards)
@@ -126,12 +132,16 @@ func (a *Admin) walk(ctx context.Context, f Filter, after *Ref, limit func() int
 				}
 			}
 			for more := true; more; {
-				w, err := a.scan(ctx, Scan{Route: route, Shard: shard, After: from, Filter: f, Look: window, Limit: limit()})
+				want := limit()
+				w, err := a.scan(ctx, Scan{Route: route, Shard: shard, After: from, Filter: f, Look: look, Limit: want})
 				if err != nil {
 					return nil, err
 				}
 				if !each(route, shard, w) {
 					return nil, errStopped
+				}
+				if w.More && len(w.Items) < want {
+					look = min(4*look, window)
 				}
 				from, more = w.Last, w.More
 			}
@@ -141,7 +151,17 @@ func (a *Admin) walk(ctx context.Context, f Filter, after *Ref, limit func() int
 }
 
 func (a *Admin) scan(ctx context.Context, s Scan) (Window, error) {
+	want := s.Limit
+	if s.Filter.byError() {
+		s.Limit = s.Look
+	}
 	w, err := a.store.Scan(ctx, s)
+	if s.Filter.byError() {
+		w.Items = slices.DeleteFunc(w.Items, func(m Item) bool { return !s.Filter.fitsError(&m.Standing) })
+		if len(w.Items) > want {
+			w.Items, w.Last, w.More = w.Items[:want], w.Items[want-1].Seq, true
+		}
+	}
 	for i := range w.Items {
 		m := &w.Items[i]
 		writable(&m.CreatedAt, &m.NotBefore, &m.Expires, &m.DueAt, &m.ChangedAt)
@@ -274,68 +294,6 @@ func noRoute(name string, known []string) error {
 		return fmt.Errorf("%w: %q (no relay has served a route yet)", ErrNoRoute, name)
 	}
 	return fmt.Errorf("%w: %q (known routes: %q)", ErrNoRoute, name, known)
-}
-
-// Detail is everything that the store knows about one message.
-type Detail struct {
-	Place   Place
-	Message outbox.Message
-	// InLog means that the message is still in its message table. Only then can it be sent again.
-	InLog bool
-	// Routes are the routes that take the message, with its state on each.
-	Routes []RouteStanding
-}
-
-// RouteStanding is the state of a message on one route.
-type RouteStanding struct {
-	Route string `json:"route"`
-	Standing
-}
-
-// Show returns everything about the messages with this ID. Nearly always there is only one.
-// The error is ErrNotFound if there is none.
-func (a *Admin) Show(ctx context.Context, id uuid.UUID) ([]Detail, error) {
-	return a.show(ctx, Filter{IDs: []uuid.UUID{id}})
-}
-
-// ShowPlace returns everything about the message at this place. The error is ErrNotFound if
-// there is none.
-func (a *Admin) ShowPlace(ctx context.Context, at Place) (Detail, error) {
-	all, err := a.show(ctx, Filter{Places: []Place{at}})
-	if err != nil {
-		return Detail{}, err
-	}
-	return all[0], nil
-}
-
-func (a *Admin) show(ctx context.Context, f Filter) ([]Detail, error) {
-	layout, err := a.store.Layout(ctx)
-	if err != nil {
-		return nil, err
-	}
-	places, _, err := a.places(ctx, f, layout)
-	if err != nil {
-		return nil, err
-	}
-	var all []Detail
-	for _, p := range places {
-		d := Detail{Place: p, Routes: []RouteStanding{}}
-		if d.Message, d.InLog, err = a.store.Message(ctx, p); err != nil {
-			return nil, err
-		}
-		writable(&d.Message.CreatedAt, &d.Message.NotBefore, &d.Message.Expires)
-		_, err = a.walkPlaces(ctx, Filter{Places: []Place{p}}, layout, layout.Routes, nil, func(route string, _ int, w Window) bool {
-			for _, item := range w.Items {
-				d.Routes = append(d.Routes, RouteStanding{route, item.Standing})
-			}
-			return true
-		})
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, d)
-	}
-	return all, nil
 }
 
 // Layout returns the number of shards, the routes that the store knows, and the time by the

@@ -84,6 +84,9 @@ type Standing struct {
 	Attempts int `json:"attempts"`
 	// Error is the text of the last error.
 	Error string `json:"error,omitempty"`
+	// Class is the class of the last error, such as "permanent" or "retryable". It is empty if the
+	// error did not come from an attempt, or if its class was not recorded.
+	Class string `json:"class,omitempty"`
 	// DueAt is when the message is sent or tried again. It is zero if this does not depend
 	// on the time.
 	DueAt time.Time `json:"due_at,omitzero"`

@@ -51,6 +51,8 @@ type Status struct {
 	// Unrouted lists topics of recent messages that no route takes.
 	Unrouted []Unrouted `json:"unrouted"`
 	Stored   Stored     `json:"stored"`
+	// Slots are the relays' replication slots on PostgreSQL.
+	Slots []Slot `json:"slots,omitempty"`
 	// Log lists harmful changes that were made to the message tables by hand.
 	Log []LogProblem `json:"log,omitempty"`
 	// Unknown names the figures that took too long to read. They are zero or too low.
@@ -75,6 +77,27 @@ const (
 // Knows reports whether the figure could be read.
 func (s *Status) Knows(f Figure) bool { return !slices.Contains(s.Unknown, f) }
 
+// Route returns the route with this name, or nil.
+func (s *Status) Route(name string) *RouteStatus {
+	for i := range s.Routes {
+		if s.Routes[i].Name == name {
+			return &s.Routes[i]
+		}
+	}
+	return nil
+}
+
+// Tails returns the highest number in use of each shard that a route has begun.
+func (s *Status) Tails() map[int]int64 {
+	all := map[int]int64{}
+	for i := range s.Routes {
+		for _, shard := range s.Routes[i].Shards {
+			all[shard.Shard] = max(all[shard.Shard], shard.Tail)
+		}
+	}
+	return all
+}
+
 // Stored is the size and age of the stored messages, sent ones included.
 type Stored struct {
 	// Bytes is the size of the messages on the disk. If they share a file with other data,
@@ -83,6 +106,15 @@ type Stored struct {
 	// Oldest is when the oldest message in the message tables was enqueued. It is zero if they are
 	// empty.
 	Oldest time.Time `json:"oldest_at,omitzero"`
+}
+
+// Slot is a replication slot.
+type Slot struct {
+	Name string `json:"name"`
+	// Active means that a program reads it.
+	Active bool `json:"active"`
+	// Retained is how many bytes of its write-ahead log the server keeps for the slot.
+	Retained int64 `json:"retained_bytes"`
 }
 
 // LogProblem is a harmful change that somebody has made to a shard's message table by hand.
@@ -135,6 +167,8 @@ type RouteStatus struct {
 	// Troubles are the troubles that the route's relays report. Those of one relay follow
 	// each other, the oldest first.
 	Troubles []Trouble `json:"troubles,omitempty"`
+	// Traffic is what each of the route's relays sends. Older relays do not report it.
+	Traffic []Traffic `json:"traffic,omitempty"`
 }
 
 // ShardStatus is the state of one shard of a route.

@@ -36,6 +36,19 @@ type Trouble struct {
 // Stops reports whether the trouble makes messages wait.
 func (t *Trouble) Stops() bool { return t.Class == "unavailable" || t.Class == "store" }
 
+// Traffic says how much one relay sends on a route.
+type Traffic struct {
+	Relay string `json:"relay"`
+	// To is the route's destination as people write it. It may be empty.
+	To string `json:"to,omitempty"`
+	// Sent is the number of messages that the relay has sent since it started.
+	Sent uint64 `json:"sent"`
+	// Rate is the number of messages a second, during the last few seconds.
+	Rate float64 `json:"rate"`
+	// At is the time of the report, by the database's clock.
+	At time.Time `json:"at"`
+}
+
 // AddReport adds a relay's report to the routes of the Status. report is a relay.Report as
 // JSON. at is when the store received it, by the database's clock. AddReport ignores a
 // report that it cannot read, because the relay writes the next one within seconds. Stores
@@ -47,6 +60,10 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 			Route string `json:"route"`
 			Trouble
 		} `json:"troubles"`
+		Traffic []struct {
+			Route string `json:"route"`
+			Traffic
+		} `json:"traffic"`
 	}
 	if json.Unmarshal(report, &r) != nil {
 		return
@@ -54,10 +71,14 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 	ahead := at.Sub(r.At) // how far the database's clock is ahead of the relay's
 	for _, t := range r.Troubles {
 		t.Relay, t.Since, t.LastAt = owner, t.Since.Add(ahead), t.LastAt.Add(ahead)
-		for i := range s.Routes {
-			if s.Routes[i].Name == t.Route {
-				s.Routes[i].Troubles = append(s.Routes[i].Troubles, t.Trouble)
-			}
+		if route := s.Route(t.Route); route != nil {
+			route.Troubles = append(route.Troubles, t.Trouble)
+		}
+	}
+	for _, t := range r.Traffic {
+		t.Relay, t.At = owner, at
+		if route := s.Route(t.Route); route != nil {
+			route.Traffic = append(route.Traffic, t.Traffic)
 		}
 	}
 }

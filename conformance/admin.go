@@ -71,7 +71,33 @@ func (r *storeRig[Tx]) lists(f admin.Filter, want ...string) []admin.Item {
 			first = items
 		}
 	}
+	if len(f.IDs)+len(f.Places) == 0 {
+		r.findsBackwards(f, first)
+	}
 	return first
+}
+
+// findsBackwards checks that Newest finds the same messages as List.
+func (r *storeRig[Tx]) findsBackwards(f admin.Filter, want []admin.Item) {
+	r.tb.Helper()
+	missing := slices.Clone(want)
+	for q := (admin.NewestQuery{Filter: f, Limit: 2}); ; {
+		page, err := r.admin().Newest(r.ctx, q)
+		r.ok("newest", err)
+		for _, m := range page.Messages {
+			i := slices.IndexFunc(missing, func(w admin.Item) bool { return w.Ref == m.Ref })
+			if i < 0 || slices.ContainsFunc(missing, func(w admin.Item) bool { return w.Shard == m.Shard && w.Seq > m.Seq }) {
+				r.tb.Fatalf("%+v: the search finds %+v, want the newest of %+v", f, m, missing)
+			}
+			missing = slices.Delete(missing, i, i+1)
+		}
+		if q.From = page.Next; q.From == nil {
+			break
+		}
+	}
+	if len(missing) > 0 {
+		r.tb.Fatalf("%+v: the search misses %+v", f, missing)
+	}
 }
 
 // standings checks the state of each message on each route. A line of want is "route type

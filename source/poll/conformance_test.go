@@ -59,6 +59,8 @@ func TestRetention(t *testing.T) { conformance.Retention(t, pgxHarness(openPool(
 
 func TestAdmin(t *testing.T) { conformance.Admin(t, pgxHarness(openPool(t), noStream)) }
 
+func TestAdminHistory(t *testing.T) { conformance.AdminHistory(t, pgxHarness(openPool(t), noStream)) }
+
 // streaming makes the stream for a schema; nil: none.
 type streaming func(t testing.TB, schema pgstore.Schema) source.Stream
 

@@ -28,3 +28,8 @@ func (s *Store) Leave(ctx context.Context, owner string) error {
 func (s *Store) Report(ctx context.Context, owner string, r relay.Report) error {
 	return pgstore.Report(ctx, s.cfg.Pool, s.cfg.Schema, owner, r)
 }
+
+// KeepReceipts stores where sent messages are at the broker. It implements relay.ReceiptKeeper.
+func (s *Store) KeepReceipts(ctx context.Context, route string, shard int, receipts []relay.Receipt) error {
+	return pgstore.KeepReceipts(ctx, s.cfg.Pool, s.cfg.Schema, route, shard, receipts)
+}

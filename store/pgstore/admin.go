@@ -86,6 +86,11 @@ func (a *Admin) Layout(ctx context.Context) (admin.Layout, error) {
 	return layout, nil
 }
 
+// Tails returns the highest number in use, by shard. It implements admin.TailReader.
+func (a *Admin) Tails(ctx context.Context, shards int) (map[int]int64, error) {
+	return Tails(ctx, a.db, a.schema, shardsUpTo(shards))
+}
+
 // valueOrZero returns the value of a column, or the zero value where the column is null.
 func valueOrZero[T any](p *T) (v T) {
 	if p != nil {

@@ -32,6 +32,12 @@ func (a *Admin) write(ctx context.Context, fn func(tx pgx.Tx) error) error {
 	})
 }
 
+// MayAct reports whether the role may write audit entries, which each action needs.
+func (a *Admin) MayAct(ctx context.Context) (may bool, err error) {
+	err = a.db.QueryRow(ctx, `SELECT has_any_column_privilege($1::text, 'INSERT')`, a.schema.Table("audit")).Scan(&may)
+	return may, err
+}
+
 // Change does the operation and records it, in one transaction. It returns the numbers of the
 // messages that it changed. It implements admin.Changer.
 func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Entry) (changed []int64, err error) {
@@ -40,7 +46,10 @@ func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Ent
 		if changed, err = a.schema.Operate(ctx, tx, op); err != nil || len(changed) == 0 {
 			return err
 		}
-		return a.recordEntry(ctx, tx, &written, int64(len(changed)))
+		if err := a.recordEntry(ctx, tx, &written, int64(len(changed))); err != nil {
+			return err
+		}
+		return a.recordPart(ctx, tx, written.ID, op, changed)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s messages of shard %d of route %s: %w", op.Action, op.Shard, op.Route, err)

@@ -22,17 +22,17 @@ const (
 			AND ($11::timestamptz IS NULL OR created_at >= $11) AND ($12::timestamptz IS NULL OR created_at < $12)`
 
 	scanResultSQL = ` SELECT i.looked, i.last, f.* FROM (SELECT count(*) AS looked, max(seq) AS last FROM looked) AS i LEFT JOIN LATERAL (
-			SELECT seq, id, topic, key, type, created_at, not_before, expires, state, attempts, error, due_at, changed_at, holds, replay
+			SELECT seq, id, topic, key, type, created_at, not_before, expires, state, attempts, error, due_at, changed_at, holds, replay, error_class
 			FROM found WHERE ` + scanFilterSQL + ` ORDER BY seq LIMIT $6) AS f ON true ORDER BY f.seq`
 
 	parkedColumnsSQL = `p.seq, p.id, p.topic, p.key, p.type, p.created_at, p.not_before, p.expires, p.state, p.attempts, p.error,
-			CASE WHEN p.state IN ('failed', 'expired', 'discarded') THEN NULL WHEN p.due_at = '-infinity' THEN p.changed_at WHEN isfinite(p.due_at) THEN p.due_at END AS due_at, p.changed_at, p.state = 'failed' AND p.closes AND p.due_at IS NULL AS holds, p.replay`
+			CASE WHEN p.state IN ('failed', 'expired', 'discarded') THEN NULL WHEN p.due_at = '-infinity' THEN p.changed_at WHEN isfinite(p.due_at) THEN p.due_at END AS due_at, p.changed_at, p.state = 'failed' AND p.closes AND p.due_at IS NULL AS holds, p.replay, p.error_class`
 
 	// scanParkedSQL reads only parked messages. It takes one state after the other, each in
-	// the order of its index.
+	// the order of its index. parkedOfStateSQL explains "= ANY".
 	scanParkedSQL = `WITH found AS MATERIALIZED (
 			SELECT ` + parkedColumnsSQL + ` FROM unnest($7::text[]) AS s (state) CROSS JOIN LATERAL (
-				SELECT * FROM {s}.parked WHERE route = $1 AND state = s.state AND shard = $2 AND seq > $3 AND seq <= $4 ORDER BY seq LIMIT $5) AS p
+				SELECT * FROM {s}.parked WHERE route = $1 AND state = ANY (ARRAY[s.state]) AND shard = $2 AND seq > $3 AND seq <= $4 ORDER BY state, seq LIMIT $5) AS p
 			ORDER BY p.seq LIMIT $5),
 		looked AS (SELECT seq FROM found)` + scanResultSQL
 
@@ -59,7 +59,7 @@ const (
 					WHEN l.seq > c.pos OR coalesce((SELECT numbers FROM waiting) @> l.seq, false) THEN 'pending'
 					WHEN l.seq > c.topics_from THEN 'sent' ELSE 'unknown' END AS state,
 				coalesce(p.attempts, 0) AS attempts, coalesce(p.error, '') AS error, p.due_at, p.changed_at,
-				coalesce(p.holds, false) AS holds, coalesce(p.replay, 0) AS replay
+				coalesce(p.holds, false) AS holds, coalesce(p.replay, 0) AS replay, coalesce(p.error_class, '') AS error_class
 			FROM {s}.cursor AS c CROSS JOIN fitting AS l LEFT JOIN LATERAL (
 				SELECT ` + parkedColumnsSQL + ` FROM {s}.parked AS p WHERE p.route = $1 AND p.shard = $2 AND p.seq = l.seq OFFSET 0) AS p ON true
 			WHERE c.route = $1 AND c.shard = $2
@@ -140,8 +140,9 @@ func scanItem(row pgx.Row, looked *int) (item *admin.Item, last int64, err error
 		attempts                       *int
 		replay                         *int64
 		holds                          *bool
+		class                          *string
 	)
-	err = row.Scan(looked, &maxSeq, &seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &attempts, &reason, &due, &changed, &holds, &replay)
+	err = row.Scan(looked, &maxSeq, &seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &attempts, &reason, &due, &changed, &holds, &replay, &class)
 	if err != nil || seq == nil {
 		return nil, valueOrZero(maxSeq), err
 	}
@@ -149,7 +150,7 @@ func scanItem(row pgx.Row, looked *int) (item *admin.Item, last int64, err error
 		ID: *id, Topic: *topic, Key: *key, Type: *typ, CreatedAt: *created, NotBefore: valueOrZero(notBefore), Expires: valueOrZero(expires),
 		Standing: admin.Standing{
 			State: outbox.State(*state), Attempts: *attempts, Error: *reason, DueAt: valueOrZero(due), ChangedAt: valueOrZero(changed),
-			Holds: *holds, Replay: *replay,
+			Holds: *holds, Replay: *replay, Class: *class,
 		},
 	}
 	item.Seq = *seq

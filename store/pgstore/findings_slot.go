@@ -13,16 +13,17 @@ import (
 const KindSlot admin.Kind = "slot"
 
 // The name of a relay's slot begins with postrider_, unless wal.slot says otherwise.
-const largeSlotsSQL = `SELECT slot_name::text, active, pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn)::bigint
+const relaySlotsSQL = `SELECT slot_name::text, active, pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn)::bigint
 	FROM pg_catalog.pg_replication_slots
-	WHERE database = current_database() AND plugin = '` + StreamPlugin + `' AND (slot_name = $2 OR starts_with(slot_name::text, 'postrider_'))
-		AND pg_wal_lsn_diff(pg_current_wal_lsn(), restart_lsn) > $1::bigint
+	WHERE database = current_database() AND plugin = '` + StreamPlugin + `' AND (slot_name = $1 OR starts_with(slot_name::text, 'postrider_'))
+		AND restart_lsn IS NOT NULL
 	ORDER BY slot_name`
 
 // findLargeSlots looks for slots of relays that make the server keep much of its write-ahead log:
-// more than half of what o.MaxRetained allows. The write-ahead log may fill the disk.
+// more than half of what o.MaxRetained allows. The write-ahead log may fill the disk. It also
+// sets s.Slots.
 func findLargeSlots(ctx context.Context, tx pgx.Tx, _ Schema, o admin.StatusOptions, s *admin.Status) error {
-	rows, err := tx.Query(ctx, largeSlotsSQL, o.MaxRetained/2, o.Slot)
+	rows, err := tx.Query(ctx, relaySlotsSQL, o.Slot)
 	if err != nil {
 		return err
 	}
@@ -30,6 +31,10 @@ func findLargeSlots(ctx context.Context, tx pgx.Tx, _ Schema, o admin.StatusOpti
 	var active bool
 	var kept int64
 	_, err = pgx.ForEachRow(rows, []any{&name, &active, &kept}, func() error {
+		s.Slots = append(s.Slots, admin.Slot{Name: name, Active: active, Retained: kept})
+		if kept <= o.MaxRetained/2 {
+			return nil
+		}
 		f := admin.Finding{Kind: KindSlot, Bad: true, Text: fmt.Sprintf("the server keeps %d MiB of its write-ahead log for slot %s, and its disk may fill up", kept>>20, name)}
 		if active {
 			f.Next = "postrider doctor    # shows why the slot does not advance"

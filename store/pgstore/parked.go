@@ -34,12 +34,16 @@ var errHidden = errors.New("cannot read a parked message: this role may not see 
 const goneFromLogText = "the message was deleted from the message table before it could be sent"
 
 const (
+	// attemptSQL is what the outcome o adds to a message's history: one attempt, or none.
+	attemptSQL = `CASE WHEN o.class = '' THEN '[]'::jsonb
+		ELSE jsonb_build_array(jsonb_build_object('number', o.attempts, 'at', clock_timestamp(), 'class', o.class, 'error', left(o.error, 400))) END`
+
 	// parkFromLogSQL parks messages from the message table. Somebody may have deleted a message
 	// there while it was in flight. Then the message fails, and its row has what the relay knows of
 	// it. If the statement may not see all of the message table, the state is null. The table
 	// parked refuses that, so the message stays as it was.
 	parkFromLogSQL = `INSERT INTO {s}.parked AS p (route, shard, seq, state, closes, due_at, attempts, error, key, id, topic,
-			created_at, not_before, expires, type, content_type, headers, payload, arrival)
+			created_at, not_before, expires, type, content_type, headers, payload, arrival, error_class, history)
 		SELECT $1, $2, o.seq, CASE WHEN l.seq IS NOT NULL THEN o.state WHEN ` + seesAllRowsSQL + ` THEN 'failed' END, o.closes,
 			CASE WHEN l.seq IS NULL THEN CASE WHEN o.closes THEN '-infinity'::timestamptz END
 				WHEN o.state IN ('retrying', 'pending') THEN clock_timestamp() + o.delay * interval '1 microsecond'
@@ -48,13 +52,13 @@ const (
 			o.attempts, CASE WHEN l.seq IS NULL THEN $10 ELSE o.error END, o.key, o.id, o.topic,
 			coalesce(l.created_at, clock_timestamp()), l.not_before, l.expires, coalesce(l.type, ''), coalesce(l.content_type, ''),
 			CASE WHEN o.state <> 'blocked' THEN l.headers END, CASE WHEN o.state <> 'blocked' THEN l.payload END,
-			greatest(nextval($14::text::regclass), $15::bigint + o.ord)
-		FROM unnest($3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[], $11::text[], $12::text[]::uuid[], $13::text[])
-			WITH ORDINALITY AS o (seq, state, closes, delay, attempts, error, heard, key, id, topic, ord)
+			greatest(nextval($14::text::regclass), $15::bigint + o.ord), o.class, ` + attemptSQL + `
+		FROM unnest($3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[], $11::text[], $12::text[]::uuid[], $13::text[], $16::text[])
+			WITH ORDINALITY AS o (seq, state, closes, delay, attempts, error, heard, key, id, topic, class, ord)
 		LEFT JOIN LATERAL (SELECT * FROM {log} WHERE seq = o.seq OFFSET 0) AS l ON true
 		ORDER BY o.ord
 		ON CONFLICT (route, shard, seq) DO UPDATE SET state = excluded.state, closes = excluded.closes, due_at = excluded.due_at,
-			attempts = excluded.attempts, error = excluded.error, changed_at = clock_timestamp(), headers = excluded.headers, payload = excluded.payload
+			attempts = excluded.attempts, error = excluded.error, error_class = excluded.error_class, changed_at = clock_timestamp(), headers = excluded.headers, payload = excluded.payload
 		RETURNING xmax <> 0, arrival`
 
 	// parkAgainSQL changes messages that were parked already. A message keeps its place in its key.
@@ -64,11 +68,11 @@ const (
 	// discarded message becomes due once more if the lease counts it. Some messages were handed out
 	// only to tell the lease of the operator's change (heard). Their other columns stay, too.
 	//
-	// The state is null in the same case as in parkFromLogSQL.
+	// The state is null in the same case as in parkFromLogSQL. The history keeps 20 attempts.
 	parkAgainSQL = `WITH o AS MATERIALIZED (
 			SELECT u.*, CASE WHEN u.state = 'blocked' THEN greatest(nextval($10::text::regclass), $11::bigint + u.ord) END AS place
-			FROM unnest($3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[])
-				WITH ORDINALITY AS u (seq, state, closes, delay, attempts, error, heard, ord)
+			FROM unnest($3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[], $12::text[])
+				WITH ORDINALITY AS u (seq, state, closes, delay, attempts, error, heard, class, ord)
 			ORDER BY u.ord)
 		UPDATE {s}.parked AS p SET
 			state = CASE WHEN o.heard OR p.state = 'discarded' THEN p.state
@@ -82,6 +86,8 @@ const (
 				WHEN o.state = 'blocked' AND NOT o.closes THEN '-infinity' END,
 			attempts = CASE WHEN o.heard THEN p.attempts ELSE o.attempts END,
 			error = CASE WHEN o.heard OR o.state = 'blocked' THEN p.error ELSE o.error END,
+			error_class = CASE WHEN o.heard OR o.state = 'blocked' THEN p.error_class ELSE o.class END,
+			history = CASE WHEN o.class = '' THEN p.history ELSE (p.history - (-20)) || ` + attemptSQL + ` END,
 			arrival = CASE WHEN p.state = 'scheduled' AND o.state = 'blocked' THEN o.place ELSE p.arrival END,
 			changed_at = CASE WHEN o.heard THEN p.changed_at ELSE clock_timestamp() END,
 			headers = CASE WHEN p.payload IS NULL THEN l.headers ELSE p.headers END,
@@ -148,7 +154,7 @@ func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges) {
 	}
 	sequence := c.schema.Table("parked_arrival_seq")
 	if r := &p.fromLog; r.seqs != nil {
-		queue(parkFromLogSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, goneFromLogText, r.keys, r.ids, r.topics, sequence, c.lastState.lastArrival).
+		queue(parkFromLogSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, goneFromLogText, r.keys, r.ids, r.topics, sequence, c.lastState.lastArrival, r.classes).
 			Query(func(rows pgx.Rows) error {
 				var parkedTwice bool
 				var arrival int64
@@ -162,7 +168,7 @@ func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges) {
 	}
 	if r := &p.fromParked; r.seqs != nil {
 		lastArrival := c.lastState.lastArrival + int64(len(p.fromLog.seqs))
-		queue(parkAgainSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, sequence, lastArrival).
+		queue(parkAgainSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, sequence, lastArrival, r.classes).
 			Query(func(rows pgx.Rows) error {
 				var arrival int64
 				_, err := pgx.ForEachRow(rows, []any{&arrival}, func() error { c.noteArrival(arrival); return nil })

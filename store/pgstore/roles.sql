@@ -80,7 +80,7 @@ GRANT USAGE ON SEQUENCE {{.SequenceList}} TO {{.Writer}};
 --   ALTER ROLE relay REPLICATION; -- the one that logs in
 --   CREATE PUBLICATION {{.Schema}} FOR TABLE {{.LogList}} WITH (publish = 'insert');
 GRANT SELECT, DELETE ON {{.LogList}} TO {{.Relay}};
-GRANT SELECT, INSERT, UPDATE ON {{.Schema}}.cursor, {{.Schema}}.retention TO {{.Relay}};
+GRANT SELECT, INSERT, UPDATE ON {{.Schema}}.cursor, {{.Schema}}.retention, {{.Schema}}.receipt TO {{.Relay}};
 GRANT SELECT, INSERT, UPDATE, DELETE ON {{.Schema}}.gap, {{.Schema}}.mark, {{.Schema}}.parked, {{.Schema}}.member TO {{.Relay}};
 GRANT SELECT ON {{.Schema}}.meta, {{.Schema}}.route TO {{.Relay}};
 GRANT SELECT ON SEQUENCE {{.SequenceList}} TO {{.Relay}};
@@ -99,6 +99,7 @@ GRANT INSERT, UPDATE, DELETE ON {{.Schema}}.route TO {{.Operator}};
 GRANT UPDATE (token, lease_until), DELETE ON {{.Schema}}.cursor TO {{.Operator}};
 GRANT DELETE ON {{.Schema}}.gap, {{.Schema}}.mark TO {{.Operator}};
 GRANT INSERT (who, action, route, filter, count, note), UPDATE (count) ON {{.Schema}}.audit TO {{.Operator}};
+GRANT INSERT ON {{.Schema}}.audit_part TO {{.Operator}};
 
 -- A consumer that keeps its inbox here.
 GRANT SELECT, INSERT, DELETE ON {{.Schema}}.inbox TO {{.Consumer}};

@@ -177,7 +177,7 @@ type parkedRows struct {
 	states                     []string
 	closesKey, operatorSettled []bool
 	attempts                   []int32
-	errors                     []string
+	errors, classes            []string
 
 	// These are only for messages from the message table.
 	keys, topics []string
@@ -193,6 +193,7 @@ func (r *parkedRows) add(o *relay.Outcome, hold bool) {
 	r.delays = append(r.delays, o.RetryAfter.Microseconds())
 	r.attempts = append(r.attempts, int32(min(o.Attempts, 1<<30)))
 	r.errors = append(r.errors, errorText(o.Error))
+	r.classes = append(r.classes, o.Class)
 	if !d.Parked {
 		r.keys = append(r.keys, d.Message.Key)
 		r.topics = append(r.topics, d.Message.Topic)

@@ -3,7 +3,6 @@ package sqlitestore
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -54,6 +53,16 @@ func eachRow(ctx context.Context, q querier, query string, args []any, each func
 	return rows.Err()
 }
 
+// collect runs a query and returns one value for each row.
+func collect[T any](ctx context.Context, q querier, read func(scan func(...any) error, into *T) error, query string, args ...any) ([]T, error) {
+	all := []T{}
+	err := eachRow(ctx, q, query, args, func(scan func(...any) error) error {
+		all = append(all, *new(T))
+		return read(scan, &all[len(all)-1])
+	})
+	return all, err
+}
+
 const routesSQL = `SELECT route FROM postrider_cursor UNION SELECT name FROM postrider_route
 	UNION SELECT j.value FROM postrider_member AS m, json_each(m.routes) AS j WHERE m.expires > ` + nowSQL + ` ORDER BY 1`
 
@@ -101,6 +110,19 @@ func readLayout(ctx context.Context, tx *sql.Tx, layout *admin.Layout) error {
 		layout.InboxRetention[name] = time.Duration(d)
 		return err
 	})
+}
+
+// Tails returns the highest number in use, by shard. It implements admin.TailReader.
+func (a *Admin) Tails(ctx context.Context, shards int) (map[int]int64, error) {
+	tails := map[int]int64{}
+	for shard := range shards {
+		var tail int64
+		if err := a.db.QueryRowContext(ctx, lastNumberSQL, logTable(shard)).Scan(&tail); err != nil {
+			return nil, fmt.Errorf("sqlitestore: read the last number of shard %d: %w", shard, err)
+		}
+		tails[shard] = tail
+	}
+	return tails, nil
 }
 
 const (
@@ -198,83 +220,4 @@ func scanMessage(row *sql.Row) (m outbox.Message, err error) {
 	}
 	m.NotBefore, m.Expires, m.CreatedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(created)
 	return m, nil
-}
-
-const (
-	addAuditSQL   = `INSERT INTO postrider_audit (at, who, action, route, filter, count, note) VALUES (` + nowSQL + `, ?, ?, ?, ?, ?, ?) RETURNING id, at`
-	raiseAuditSQL = `UPDATE postrider_audit SET count = count + ? WHERE id = ?`
-	auditSQL      = `SELECT id, at, who, action, route, filter, count, note FROM postrider_audit WHERE ?1 = 0 OR id < ?1 ORDER BY id DESC LIMIT ?2`
-)
-
-// Change does the operation and records it, in one transaction. It returns the numbers of the
-// messages that it changed. It implements admin.Changer.
-func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Entry) (changed []int64, err error) {
-	written := *entry
-	err = inTx(ctx, a.db, func(tx *sql.Tx) error {
-		if changed, err = Operate(ctx, tx, op); err != nil || len(changed) == 0 {
-			return err
-		}
-		return recordEntry(ctx, tx, &written, int64(len(changed)))
-	})
-	if err != nil {
-		return nil, fmt.Errorf("sqlitestore: %s messages of shard %d of route %q: %w", op.Action, op.Shard, op.Route, err)
-	}
-	*entry = written
-	return changed, nil
-}
-
-// recordEntry adds the entry. If the entry has an ID already, it raises the count instead.
-func recordEntry(ctx context.Context, tx *sql.Tx, entry *admin.Entry, count int64) error {
-	entry.Count += count
-	if entry.ID != 0 {
-		result, err := tx.ExecContext(ctx, raiseAuditSQL, count, entry.ID)
-		if err != nil {
-			return err
-		}
-		if n, err := result.RowsAffected(); err != nil || n == 0 {
-			return errors.Join(errors.New("the audit entry of this action was deleted"), err)
-		}
-		return nil
-	}
-	var filter sql.NullString
-	if entry.Filter != nil {
-		text, err := json.Marshal(entry.Filter)
-		if err != nil {
-			return err
-		}
-		filter = sql.NullString{String: string(text), Valid: true}
-	}
-	var at int64
-	err := tx.QueryRowContext(ctx, addAuditSQL, entry.By, entry.Action, entry.Route, filter, count, entry.Note).Scan(&entry.ID, &at)
-	entry.At = time.UnixMicro(at).UTC()
-	return err
-}
-
-// Audit returns what operators did, the newest entry first. It implements admin.Auditor.
-func (a *Admin) Audit(ctx context.Context, before int64, limit int) ([]admin.Entry, error) {
-	entries := []admin.Entry{}
-	err := a.read(ctx, func(tx *sql.Tx) error {
-		return eachRow(ctx, tx, auditSQL, []any{before, limit}, func(scan func(...any) error) error {
-			var e admin.Entry
-			var at int64
-			var filter sql.NullString
-			if err := scan(&e.ID, &at, &e.By, &e.Action, &e.Route, &filter, &e.Count, &e.Note); err != nil {
-				return err
-			}
-			e.At = time.UnixMicro(at).UTC()
-			if filter.Valid {
-				e.Filter = new(admin.Filter)
-				// A later version may have written a filter that this version does not know.
-				if json.Unmarshal([]byte(filter.String), e.Filter) != nil {
-					e.Filter = nil
-				}
-			}
-			entries = append(entries, e)
-			return nil
-		})
-	})
-	if err != nil {
-		return nil, fmt.Errorf("sqlitestore: read the audit entries: %w", err)
-	}
-	return entries, nil
 }

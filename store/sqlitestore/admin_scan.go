@@ -21,16 +21,23 @@ import (
 const (
 	// If a blocked message has no copy, its columns come from the message table.
 	scanColumns = ` n.seq, coalesce(l.id, p.id), coalesce(l.topic, p.topic), coalesce(l.key, p.key), coalesce(l.type, p.type), coalesce(l.created_at, p.created_at),
-	coalesce(l.not_before, p.not_before), coalesce(l.expires, p.expires), p.state, coalesce(p.attempts, 0), coalesce(p.error, ''), p.due, p.changed_at, coalesce(p.state = 'failed' AND p.closes AND p.due IS NULL, 0), coalesce(p.replay, 0) `
+	coalesce(l.not_before, p.not_before), coalesce(l.expires, p.expires), p.state, coalesce(p.attempts, 0), coalesce(p.error, ''), p.due, p.changed_at, coalesce(p.state = 'failed' AND p.closes AND p.due IS NULL, 0), coalesce(p.replay, 0), coalesce(p.error_class, '') `
 
 	scanJoins = ` LEFT JOIN {log} AS l ON l.seq = n.seq LEFT JOIN postrider_parked AS p ON p.route = ?1 AND p.shard = ?2 AND p.seq = n.seq ORDER BY n.seq`
 
 	// scanLogSQL reads a message table, and the parked messages that are not in it any more. ?1 is
 	// the route and ?2 the shard. It begins after number ?3, ends with ?4, and returns up to ?5
 	// messages.
-	scanLogSQL = `SELECT` + scanColumns + `FROM (
-	SELECT seq FROM {log} WHERE seq > ?3 AND seq <= ?4 UNION
-	SELECT seq FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND seq > ?3 AND seq <= ?4 ORDER BY seq LIMIT ?5) AS n` + scanJoins
+	scanLogSQL  = `SELECT` + scanColumns + `FROM (` + scanNumbers + `) AS n` + scanJoins
+	scanNumbers = `SELECT seq FROM {log} WHERE seq > ?3 AND seq <= ?4 UNION
+	SELECT seq FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND seq > ?3 AND seq <= ?4 ORDER BY seq LIMIT ?5`
+
+	// lookSQL counts the messages of scanLogSQL, and returns the last number. scanNamedSQL returns
+	// those that may have the key ?5 and the type ?6. Reading each row in Go is much slower.
+	lookSQL      = `SELECT count(*), coalesce(max(seq), ?3) FROM (` + scanNumbers + `)`
+	scanNamedSQL = `SELECT` + scanColumns + `FROM (
+	SELECT seq FROM {log} WHERE ` + isNamed + ` UNION SELECT seq FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND ` + isNamed + `) AS n` + scanJoins
+	isNamed = `seq > ?3 AND seq <= ?4 AND (?5 IS NULL OR key = ?5) AND (?6 = '' OR type = ?6)`
 
 	// scanParkedSQL reads only parked messages, of the state ?6.
 	scanParkedSQL = `SELECT` + scanColumns + `FROM (
@@ -118,19 +125,20 @@ func scanWindow(ctx context.Context, tx *sql.Tx, s admin.Scan, p *position, fits
 	if from >= to {
 		return nil
 	}
-	items, err := scanRows(ctx, tx, s, p, from, to)
+	items, err := scanRows(ctx, tx, s, p, from, to, w)
 	if err != nil {
 		return err
 	}
-	w.Looked, w.More = len(items), len(items) >= s.Look
+	w.Looked = max(w.Looked, len(items))
+	w.More = w.Looked >= s.Look
 	for _, item := range items {
-		w.Last = item.Seq
+		w.Last = max(w.Last, item.Seq)
 		if item.State == "" || !fits(&item) {
 			continue
 		}
 		w.Items = append(w.Items, item)
 		if len(w.Items) == s.Limit {
-			w.More = true
+			w.Last, w.More = item.Seq, true
 			break
 		}
 	}
@@ -138,8 +146,8 @@ func scanWindow(ctx context.Context, tx *sql.Tx, s admin.Scan, p *position, fits
 }
 
 // scanRows reads up to s.Look messages. If the route does not take a message, its item has no
-// state.
-func scanRows(ctx context.Context, tx *sql.Tx, s admin.Scan, p *position, from, to int64) (items []admin.Item, err error) {
+// state. If it leaves messages out, it sets w.Looked and w.Last.
+func scanRows(ctx context.Context, tx *sql.Tx, s admin.Scan, p *position, from, to int64, w *admin.Window) (items []admin.Item, err error) {
 	each := func(scan func(...any) error) error {
 		item, err := scanItem(scan, p)
 		if err != nil {
@@ -148,6 +156,12 @@ func scanRows(ctx context.Context, tx *sql.Tx, s admin.Scan, p *position, from, 
 		item.Route, item.Shard = s.Route, s.Shard
 		items = append(items, item)
 		return nil
+	}
+	if f := &s.Filter; !f.ParkedOnly() && (f.Key != nil || f.Type != "") {
+		if err = tx.QueryRowContext(ctx, logSQL(lookSQL, s.Shard), s.Route, s.Shard, from, to, s.Look).Scan(&w.Looked, &w.Last); err == nil {
+			err = eachRow(ctx, tx, logSQL(scanNamedSQL, s.Shard), []any{s.Route, s.Shard, from, w.Last, f.Key, f.Type}, each)
+		}
+		return items, err
 	}
 	if !s.Filter.ParkedOnly() {
 		err = eachRow(ctx, tx, logSQL(scanLogSQL, s.Shard), []any{s.Route, s.Shard, from, to, s.Look}, each)
@@ -167,7 +181,7 @@ func scanItem(scan func(...any) error, p *position) (item admin.Item, err error)
 	var id []byte
 	var topic, key, typ, state sql.NullString
 	var created, notBefore, expires, due, changed sql.NullInt64
-	err = scan(&item.Seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &item.Attempts, &item.Error, &due, &changed, &item.Holds, &item.Replay)
+	err = scan(&item.Seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &item.Attempts, &item.Error, &due, &changed, &item.Holds, &item.Replay, &item.Class)
 	if err != nil {
 		return item, err
 	}

@@ -94,7 +94,7 @@ func (r *statusReader) read() []error {
 			return []error{err}
 		}
 	}
-	errs := []error{r.stored()}
+	errs := []error{r.stored(), r.disk()}
 	for i := range r.status.Routes {
 		errs = append(errs, r.parked(&r.status.Routes[i]))
 	}

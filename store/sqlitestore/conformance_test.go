@@ -23,6 +23,8 @@ func TestRetention(t *testing.T) { conformance.Retention(t, harness) }
 
 func TestAdmin(t *testing.T) { conformance.Admin(t, harness) }
 
+func TestAdminHistory(t *testing.T) { conformance.AdminHistory(t, harness) }
+
 func TestInbox(t *testing.T) { conformance.Inbox(t, inboxHarness) }
 
 // open opens a store for the length of a test.

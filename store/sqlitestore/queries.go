@@ -32,11 +32,11 @@ const (
 	ORDER BY j.key`
 
 	// parkFromLogSQL parks a message from the message table. The row gets a copy of it. ?1 route,
-	// ?2 shard, ?3 number, ?4 state, ?5 retry after, ?6 attempts, ?7 error, ?8 closes.
+	// ?2 shard, ?3 number, ?4 state, ?5 retry after, ?6 attempts, ?7 error, ?8 closes, ?9 class.
 	parkFromLogSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at,
-		id, topic, type, payload, content_type, headers, not_before, expires, created_at)
+		id, topic, type, payload, content_type, headers, not_before, expires, created_at, error_class, history)
 	SELECT ?1, ?2, seq, key, ?4, ?8, CASE WHEN ?4 IN ('retrying', 'pending') THEN {now} + ?5 WHEN ?4 = 'scheduled' THEN coalesce(not_before, 0) END, ?6, ?7, {now},
-		id, topic, type, payload, content_type, headers, not_before, expires, created_at
+		id, topic, type, payload, content_type, headers, not_before, expires, created_at, ?9, CASE ?9 WHEN '' THEN '[]' ELSE json_array(` + attemptSQL + `) END
 	FROM {log} WHERE seq = ?3`
 
 	// discardSQL discards a parked message. If the row has only the number, fillCopySQL adds the

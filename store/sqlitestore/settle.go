@@ -26,10 +26,12 @@ const (
 	parkDeletedSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at, id, topic, type, created_at)
 	VALUES (?1, ?2, ?3, ?4, 'failed', ?7, CASE WHEN ?7 THEN 0 END, ?5, ?6, ` + nowSQL + `, ?8, ?9, ?10, ` + nowSQL + `)`
 	unparkSQL = `DELETE FROM postrider_parked WHERE route = ? AND shard = ? AND seq = ?`
+	// attemptSQL is an attempt in a message's history. It has the parameters of parkAgainSQL.
+	attemptSQL = `json_object('number', ?6, 'at', strftime('%Y-%m-%dT%H:%M:%fZ'), 'class', ?9, 'error', substr(?7, 1, 400))`
 	// parkAgainSQL changes a parked row. A scheduled message that finds its key closed takes its
 	// place only now. If an operator discarded a message while it was in flight, it stays
 	// discarded. It becomes due once more if the lease counts it. ?1 route, ?2 shard, ?3 number, ?4
-	// state, ?5 retry after, ?6 attempts, ?7 error, ?8 closes.
+	// state, ?5 retry after, ?6 attempts, ?7 error, ?8 closes, ?9 class. The history keeps 20 attempts.
 	parkAgainSQL = `UPDATE postrider_parked SET
 		arrival = CASE WHEN state = 'scheduled' AND ?4 = 'blocked' THEN (SELECT max(arrival) + 1 FROM postrider_parked) ELSE arrival END,
 		state = CASE state WHEN 'discarded' THEN state ELSE ?4 END,
@@ -38,7 +40,9 @@ const (
 			WHEN ?4 IN ('retrying', 'pending') THEN ` + nowSQL + ` + ?5
 			WHEN ?4 = 'scheduled' THEN coalesce(not_before, 0)
 			WHEN ?4 = 'blocked' AND NOT ?8 THEN 0 END,
-		attempts = ?6, error = CASE ?4 WHEN 'blocked' THEN error ELSE ?7 END, changed_at = ` + nowSQL + `
+		attempts = ?6, error = CASE ?4 WHEN 'blocked' THEN error ELSE ?7 END, changed_at = ` + nowSQL + `,
+		error_class = CASE ?4 WHEN 'blocked' THEN error_class ELSE ?9 END,
+		history = CASE ?9 WHEN '' THEN history ELSE json_insert(json_remove(history, '$[#-20]'), '$[#]', ` + attemptSQL + `) END
 	WHERE route = ?1 AND shard = ?2 AND seq = ?3`
 	// operatorSettledSQL is for a message that an operator has settled, once the lease knows of
 	// that. The other columns stay as the operator left them.
@@ -186,14 +190,14 @@ func (l *lease) recordOutcome(ctx context.Context, tx *sql.Tx, o *relay.Outcome)
 	case d.Changed():
 		_, err = exec(operatorSettledSQL)
 	case parked:
-		if _, err = exec(parkAgainSQL, o.State, after, o.Attempts, o.Error, closes); err == nil && o.State != outbox.StateBlocked {
+		if _, err = exec(parkAgainSQL, o.State, after, o.Attempts, o.Error, closes, o.Class); err == nil && o.State != outbox.StateBlocked {
 			_, err = exec(l.queries.fillCopy)
 		}
 	case o.State == outbox.StateBlocked:
 		_, err = exec(parkBlockedSQL, d.Message.Key, o.Attempts, o.Error, closes)
 	default:
 		var n int64
-		if n, err = exec(l.queries.park, o.State, after, o.Attempts, o.Error, closes); err == nil && n == 0 {
+		if n, err = exec(l.queries.park, o.State, after, o.Attempts, o.Error, closes, o.Class); err == nil && n == 0 {
 			m := &d.Message
 			_, err = exec(parkDeletedSQL, m.Key, o.Attempts, errGoneFromLog.Error(), closes, m.ID[:], m.Topic, m.Type)
 		}

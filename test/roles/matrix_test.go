@@ -38,6 +38,7 @@ relay
   meta: SELECT
   parked: SELECT, INSERT every, UPDATE every, DELETE, LOCK
   parked_arrival_seq: nextval
+  receipt: SELECT, INSERT every, UPDATE every, LOCK
   retention: SELECT, INSERT every, UPDATE every, LOCK
   route: SELECT
   takes_topic: EXECUTE
@@ -45,6 +46,7 @@ relay
 viewer
   audit: SELECT
   audit_id_seq: SELECT
+  audit_part: SELECT
   cursor: SELECT
   gap: SELECT
   inbox: SELECT
@@ -56,6 +58,7 @@ viewer
   meta: SELECT
   parked: SELECT
   parked_arrival_seq: SELECT
+  receipt: SELECT
   retention: SELECT
   route: SELECT
   shard_of: EXECUTE
@@ -64,6 +67,7 @@ viewer
 operator
   audit: SELECT, INSERT (who action route filter count note), UPDATE (count)
   audit_id_seq: SELECT
+  audit_part: SELECT, INSERT every
   cursor: SELECT, UPDATE (token lease_until), DELETE, LOCK
   gap: SELECT, DELETE, LOCK
   inbox: SELECT
@@ -75,6 +79,7 @@ operator
   meta: SELECT
   parked: SELECT, INSERT every, UPDATE (state due_at attempts changed_at expires headers payload), DELETE, LOCK
   parked_arrival_seq: SELECT, nextval
+  receipt: SELECT
   retention: SELECT
   route: SELECT, INSERT every, UPDATE every, DELETE, LOCK
   shard_of: EXECUTE

@@ -2,6 +2,7 @@ package trouble
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"os"
 	"os/exec"
@@ -10,7 +11,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // The disk of the database's tables is full: first an application's insert
@@ -31,6 +34,29 @@ func TestDiskFull(t *testing.T) {
 		w.start(w.gate.URL)
 		w.suffer([]trouble{{"disk full", func(w *world) func() { return w.fill(disk) }, "able to read shard.*No space left on device"}})
 	})
+}
+
+// On SQLite a relay cannot report a full disk, so the status looks for itself.
+func TestStatusSeesAFullDiskOfSQLite(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can make a small file system")
+	}
+	disk := smallDisk(t)
+	db, err := sql.Open("sqlite", sqlitestore.DSN(filepath.Join(disk, "shop.db")))
+	if err == nil {
+		defer db.Close()
+		err = sqlitestore.Migrate(t.Context(), db, sqlitestore.Options{})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, size := range []int{40 << 20, 0} {
+		full := errors.Is(os.WriteFile(filepath.Join(disk, "junk"), make([]byte, size), 0o600), syscall.ENOSPC)
+		s, err := sqlitestore.NewAdmin(db).Status(t.Context(), admin.StatusOptions{})
+		if found := s.Findings(0); err != nil || (size > 0) != (len(found) == 1 && found[0].Kind == sqlitestore.KindDisk) {
+			t.Errorf("full: %v, findings: %+v, %v", full, found, err)
+		}
+	}
 }
 
 // fill fills the disk, and the room that is left in the pages of the cursors.

@@ -1,0 +1,118 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// MaxGroups is the maximum number of groups in Groups.
+const MaxGroups = 1000
+
+// Group describes the messages of one route that have the same state and the same cause.
+type Group struct {
+	Route string       `json:"route"`
+	State outbox.State `json:"state"`
+	// Cause is the value for Filter.Cause. See Standing.Cause.
+	Cause string `json:"cause"`
+	Class string `json:"class,omitempty"`
+	// Text is the error, with "#" for ids and numbers.
+	Text  string `json:"text"`
+	Count int64  `json:"count"`
+	// First and Last are when the first and the last message got the state.
+	First time.Time `json:"first_at,omitzero"`
+	Last  time.Time `json:"last_at,omitzero"`
+	// Latest is the last of the messages, and Error is its whole error.
+	Latest Place  `json:"latest"`
+	Error  string `json:"error"`
+}
+
+// Filter returns the filter that selects the group's messages.
+func (g *Group) Filter() Filter {
+	return Filter{Route: g.Route, States: []outbox.State{g.State}, Cause: g.Cause}
+}
+
+// Groups are messages by cause.
+type Groups struct {
+	// Groups has the largest group first.
+	Groups []Group `json:"groups"`
+	// Messages is the number of messages that were counted.
+	Messages int64 `json:"messages"`
+	// Other is how many of them are in no group, because there are more than MaxGroups causes.
+	Other int64 `json:"other"`
+	// Partial means that not all messages were counted.
+	Partial bool `json:"partial"`
+}
+
+// Groups counts the messages that fit by route, state and cause. Without Filter.States it counts
+// failed and retrying messages.
+//
+// It reads each of these messages. So it calls progress now and then with a partial result, and
+// stops if that returns false. progress may be nil. The errors are those of List.
+func (a *Admin) Groups(ctx context.Context, f Filter, progress func(Groups) bool) (Groups, error) {
+	if err := f.Validate(); err != nil {
+		return Groups{}, err
+	}
+	if len(f.States) == 0 {
+		f.States = []outbox.State{outbox.StateFailed, outbox.StateRetrying}
+	}
+	c := groupCounter{index: map[groupKey]int{}}
+	_, err := a.walk(ctx, f, nil, func() int { return groupPage }, func(_ string, _ int, w Window) bool {
+		for i := range w.Items {
+			c.add(&w.Items[i])
+		}
+		return progress == nil || !w.More || progress(c.result(true))
+	})
+	if errors.Is(err, errStopped) {
+		return c.result(true), nil
+	}
+	return c.result(err != nil), err
+}
+
+// groupPage is how many messages Groups reads at once.
+const groupPage = 2500
+
+type groupKey struct {
+	route       string
+	state       outbox.State
+	class, text string
+}
+
+type groupCounter struct {
+	all   Groups
+	index map[groupKey]int
+}
+
+func (c *groupCounter) add(m *Item) {
+	c.all.Messages++
+	key := groupKey{m.Route, m.State, m.Class, withoutNumbers(m.Error)}
+	i, known := c.index[key]
+	if !known {
+		if i = len(c.index); i == MaxGroups {
+			c.all.Other++
+			return
+		}
+		c.index[key] = i
+		c.all.Groups = append(c.all.Groups, Group{Route: m.Route, State: m.State, Cause: m.Cause(), Class: m.Class, Text: key.text, First: m.ChangedAt})
+	}
+	g := &c.all.Groups[i]
+	g.Count++
+	if m.ChangedAt.Before(g.First) {
+		g.First = m.ChangedAt
+	}
+	if !m.ChangedAt.Before(g.Last) {
+		g.Last, g.Latest, g.Error = m.ChangedAt, m.Place, m.Error
+	}
+}
+
+// result returns a sorted copy of what was counted.
+func (c *groupCounter) result(partial bool) Groups {
+	all := c.all
+	all.Groups, all.Partial = append([]Group{}, all.Groups...), partial
+	slices.SortStableFunc(all.Groups, func(a, b Group) int { return cmp.Compare(b.Count, a.Count) })
+	return all
+}

@@ -1,0 +1,90 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+)
+
+// Historian is an optional interface of a Store that records what happens to single messages.
+type Historian interface {
+	// History returns what the store has recorded about the message with this place and ID.
+	History(ctx context.Context, at Place, id uuid.UUID) (History, error)
+	// Changed returns at most limit messages that the action with this audit entry has changed.
+	// They are sorted by route, shard and number, and come after the given one.
+	Changed(ctx context.Context, entry int64, after Ref, limit int) ([]Ref, error)
+}
+
+// History is what has happened to a message.
+type History struct {
+	// CommittedAt is when the message's transaction committed. It is zero if the database does
+	// not record that. PostgreSQL does with track_commit_timestamp = on.
+	CommittedAt time.Time `json:"committed_at,omitzero"`
+	// Attempts has the last 20 refused attempts on each route, the oldest first. The store
+	// forgets them when the route has sent the message.
+	Attempts []Attempt `json:"attempts,omitempty"`
+	// Receipts come from the routes that keep receipts.
+	Receipts []Receipt `json:"receipts,omitempty"`
+	// Actions has the last 20 actions of operators that changed the message, the newest first.
+	Actions []Entry `json:"actions,omitempty"`
+}
+
+// Attempt is an attempt to send a message that the broker refused.
+type Attempt struct {
+	Route string `json:"route"`
+	// Number counts from 1, and begins again after an operator's retry.
+	Number int       `json:"number"`
+	At     time.Time `json:"at"`
+	Class  string    `json:"class"`
+	// Error has the first 400 characters of the error.
+	Error string `json:"error"`
+}
+
+// Receipt says where a sent message is at the broker.
+type Receipt struct {
+	Route       string    `json:"route"`
+	At          time.Time `json:"at"`
+	Destination string    `json:"destination"`
+	// BrokerID is the broker's name for the message, such as Kafka's partition/offset. It is empty
+	// if the broker gives none.
+	BrokerID string `json:"broker_id"`
+}
+
+// Change is a message that an action has changed.
+type Change struct {
+	Ref
+	// Now is the message in its present state. It is nil if the message is no longer stored.
+	Now *Item `json:"now,omitempty"`
+}
+
+var errNoHistory = fmt.Errorf("this store keeps no history of messages: %w", errors.ErrUnsupported)
+
+// History returns what has happened to a message that Show or ShowPlace has returned. The error is
+// errors.ErrUnsupported if the store is no Historian.
+func (a *Admin) History(ctx context.Context, d *Detail) (History, error) {
+	historian, ok := a.store.(Historian)
+	if !ok {
+		return History{}, errNoHistory
+	}
+	return historian.History(ctx, d.Place, d.Message.ID)
+}
+
+// Changed returns one page of the messages that an action has changed. entry is the ID of its audit
+// entry. after is the last message of the previous page, or the zero Ref. limit works as in Query.
+// The error is errors.ErrUnsupported if the store is no Historian.
+func (a *Admin) Changed(ctx context.Context, entry int64, after Ref, limit int) ([]Change, error) {
+	historian, ok := a.store.(Historian)
+	if !ok {
+		return nil, errNoHistory
+	}
+	refs, err := historian.Changed(ctx, entry, after, pageSize(limit))
+	changes := make([]Change, len(refs))
+	for i := 0; i < len(refs) && err == nil; i++ {
+		changes[i].Ref = refs[i]
+		changes[i].Now, err = a.item(ctx, refs[i])
+	}
+	return changes, err
+}

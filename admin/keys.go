@@ -1,0 +1,76 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// KeyReader is an optional interface of a Store.
+type KeyReader interface {
+	// BlockedKeys returns the keys that have blocked messages. The key that was blocked first
+	// comes first. Of each Head, only the Ref is set.
+	BlockedKeys(ctx context.Context, q KeyQuery) (BlockedKeys, error)
+}
+
+// KeyQuery asks for blocked keys. The zero value asks for the first ones of all routes.
+type KeyQuery struct {
+	// Route and Key limit the result, unless they are empty.
+	Route, Key string
+	// Limit is the maximum number of keys, at most MaxLimit. The default is DefaultLimit.
+	Limit int
+}
+
+// BlockedKeys is the answer to a KeyQuery.
+type BlockedKeys struct {
+	Keys []BlockedKey `json:"keys"`
+	// Total is the number of keys that fit, whatever the limit is.
+	Total int64 `json:"total"`
+}
+
+// BlockedKey is a key whose messages wait for an earlier one.
+type BlockedKey struct {
+	Route string `json:"route"`
+	Key   string `json:"key"`
+	// Waiting is the number of blocked messages.
+	Waiting int64 `json:"waiting"`
+	// Since is when the first of them was enqueued.
+	Since time.Time `json:"since,omitzero"`
+	// Head is the message that they wait for. It is nil if they only wait for a relay.
+	Head *Item `json:"head,omitempty"`
+}
+
+// BlockedKeys returns the keys whose messages wait for an earlier message. The error is ErrNoRoute
+// if the store does not know the route, and errors.ErrUnsupported if it is no KeyReader.
+func (a *Admin) BlockedKeys(ctx context.Context, q KeyQuery) (BlockedKeys, error) {
+	reader, ok := a.store.(KeyReader)
+	if !ok {
+		return BlockedKeys{}, fmt.Errorf("this store cannot list blocked keys: %w", errors.ErrUnsupported)
+	}
+	if err := (&Filter{Route: q.Route, Key: &q.Key}).Validate(); err != nil {
+		return BlockedKeys{}, err
+	}
+	if _, _, err := a.routes(ctx, q.Route); err != nil {
+		return BlockedKeys{}, err
+	}
+	q.Limit = pageSize(q.Limit)
+	all, err := reader.BlockedKeys(ctx, q)
+	for i := 0; i < len(all.Keys) && err == nil; i++ {
+		k := &all.Keys[i]
+		writable(&k.Since)
+		if k.Head != nil {
+			k.Head, err = a.item(ctx, k.Head.Ref)
+		}
+	}
+	return all, err
+}
+
+// item returns a message on a route, or nil if it is not there.
+func (a *Admin) item(ctx context.Context, at Ref) (*Item, error) {
+	w, err := a.scan(ctx, Scan{Route: at.Route, Shard: at.Shard, After: at.Seq - 1, UpTo: at.Seq, Look: 1, Limit: 1})
+	if err != nil || len(w.Items) == 0 {
+		return nil, err
+	}
+	return &w.Items[0], nil
+}

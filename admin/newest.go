@@ -1,0 +1,175 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/postrider/postrider/internal/shardkey"
+)
+
+// TailReader is an optional interface of a Store. With it, Newest works even if Status fails.
+type TailReader interface {
+	// Tails returns the highest number in use, by shard. shards is their number.
+	Tails(ctx context.Context, shards int) (map[int]int64, error)
+}
+
+// ReadTails asks a TailReader, and the Status of any other store. Wrappers of stores use it.
+func ReadTails(ctx context.Context, store Reader, shards int) (map[int]int64, error) {
+	if reader, ok := store.(TailReader); ok {
+		return reader.Tails(ctx, shards)
+	}
+	status, err := store.Status(ctx, StatusOptions{CountUpTo: 1, LookBack: 1})
+	return status.Tails(), err
+}
+
+// NewestQuery asks for one page of a search from the ends of the message tables.
+type NewestQuery struct {
+	// Filter selects the messages. It must not have IDs or Places.
+	Filter Filter
+	// From is NewestPage.Next of the previous page. The default is nil: the first page.
+	From []Place
+	// Limit works as in Query. A page has all routes of its last message, so it may be a little longer.
+	Limit int
+	// Progress is called now and then with what was found so far. It may be nil.
+	Progress func(NewestPage)
+}
+
+// NewestPage is the answer to a NewestQuery.
+type NewestPage struct {
+	Messages []Item
+	// Next has the highest number of each shard that is still to be searched. It is nil on the last page.
+	Next []Place
+	// Looked is the number of messages that Newest has looked at. A page ends at about DefaultLook.
+	Looked int
+}
+
+// Newest is like List, but begins with the newest messages of all routes. Each shard is in order, and
+// so is each page. But a page may have a message of a quiet shard that is older than some on the next
+// page. For parked and pending messages List is much faster, because it has an index.
+func (a *Admin) Newest(ctx context.Context, q NewestQuery) (NewestPage, error) {
+	shards, routes, err := a.beginSearch(ctx, &q)
+	if err != nil {
+		return NewestPage{}, err
+	}
+	limit, looked := pageSize(q.Limit), 0
+	for {
+		for i := range shards {
+			n, err := a.searchBack(ctx, &shards[i], routes, q.Filter)
+			if err != nil {
+				return NewestPage{}, err
+			}
+			looked += n
+		}
+		page := mergeShards(slices.Clone(shards), limit)
+		if page.Looked = looked; len(page.Messages) >= limit || page.Next == nil || looked >= DefaultLook {
+			return page, nil
+		}
+		if q.Progress != nil {
+			q.Progress(page)
+		}
+	}
+}
+
+// shardSearch is the state of a search in one shard.
+type shardSearch struct {
+	Place        // the highest number that is still to be searched
+	low   int64  // no message up to this number fits
+	step  int64  // how many numbers the next window has
+	found []Item // the highest number first
+}
+
+func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shardSearch, routes []string, err error) {
+	f := q.Filter
+	if len(f.IDs)+len(f.Places) > 0 {
+		return nil, nil, errors.New("a search for the newest messages cannot name messages")
+	}
+	if err := f.Validate(); err != nil {
+		return nil, nil, err
+	}
+	layout, routes, err := a.routes(ctx, f.Route)
+	if err != nil {
+		return nil, nil, err
+	}
+	tails, err := ReadTails(ctx, a.store, layout.Shards)
+	if err != nil {
+		return nil, nil, err
+	}
+	for shard, tail := range tails {
+		if q.From != nil {
+			i := slices.IndexFunc(q.From, func(p Place) bool { return p.Shard == shard })
+			if i < 0 {
+				continue
+			}
+			tail = min(tail, q.From[i].Seq)
+		}
+		if f.Key != nil && *f.Key != "" && shard != shardkey.Shard(*f.Key, layout.Shards) {
+			continue
+		}
+		s := shardSearch{Place: Place{shard, tail}, low: tail, step: int64(pageSize(q.Limit))}
+		for _, route := range routes { // where would List begin?
+			w, err := a.store.Scan(ctx, Scan{Route: route, Shard: shard, Filter: f, Look: 1, Limit: 1})
+			if err != nil {
+				return nil, nil, err
+			}
+			if w.Looked > 0 {
+				s.low = min(s.low, w.Last-1)
+			}
+		}
+		shards = append(shards, s)
+	}
+	slices.SortFunc(shards, func(a, b shardSearch) int { return cmp.Compare(a.Shard, b.Shard) })
+	return shards, routes, nil
+}
+
+// searchBack searches the next window of a shard. Windows grow, and without a limit where old messages
+// were deleted. If a window then has too many messages, the next call tries a smaller one.
+func (a *Admin) searchBack(ctx context.Context, s *shardSearch, routes []string, f Filter) (looked int, err error) {
+	if s.Seq <= s.low {
+		return 0, nil
+	}
+	after, most := max(s.Seq-s.step, s.low), 0
+	var found []Item
+	for _, route := range routes {
+		w, err := a.scan(ctx, Scan{Route: route, Shard: s.Shard, After: after, UpTo: s.Seq, Filter: f, Look: window, Limit: window})
+		if err != nil || w.More && w.Last < s.Seq {
+			s.step = max(s.step/4, 1)
+			return looked + w.Looked, err
+		}
+		found, looked, most = append(found, w.Items...), looked+w.Looked, max(most, w.Looked)
+	}
+	slices.SortStableFunc(found, func(a, b Item) int { return cmp.Compare(b.Seq, a.Seq) })
+	s.found, s.Seq = append(s.found, found...), after
+	if most <= window/2 {
+		s.step *= 2
+	}
+	return looked, nil
+}
+
+// mergeShards takes the newest messages that were found. It changes shards.
+func mergeShards(shards []shardSearch, limit int) NewestPage {
+	page := NewestPage{Messages: []Item{}}
+	for len(page.Messages) < limit {
+		var newest *shardSearch
+		for i, s := range shards {
+			if len(s.found) > 0 && (newest == nil || s.found[0].CreatedAt.After(newest.found[0].CreatedAt)) {
+				newest = &shards[i]
+			}
+		}
+		if newest == nil {
+			break
+		}
+		for seq := newest.found[0].Seq; len(newest.found) > 0 && newest.found[0].Seq == seq; newest.found = newest.found[1:] {
+			page.Messages = append(page.Messages, newest.found[0])
+		}
+	}
+	for _, s := range shards {
+		if len(s.found) > 0 {
+			page.Next = append(page.Next, s.found[0].Place)
+		} else if s.Seq > s.low {
+			page.Next = append(page.Next, s.Place)
+		}
+	}
+	return page
+}
