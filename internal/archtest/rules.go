@@ -47,6 +47,7 @@ var parts = map[string]part{
 	"broker/*":  {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
 	"inbox/*":   {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
 	"telemetry": {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
+	"dashboard": {adapter: true, ours: []string{"outbox", "relay", "admin", "internal", "internal/admintext"}},
 	"config":    {ours: []string{"outbox", "relay", "internal"}},
 
 	"pgrelay":    {adapter: true, ours: []string{"relay", "source/poll", "store/pgstore"}},
@@ -59,6 +60,7 @@ var parts = map[string]part{
 
 	"conformance":         {tests: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
 	"internal":            {ours: []string{"outbox"}},
+	"internal/admintext":  {adapter: true, ours: []string{"admin", "outbox"}},
 	"internal/adopt":      {adapter: true, ours: []string{"admin", "outbox", "store/pgstore", "internal"}},
 	"internal/awsmsg":     {adapter: true, ours: []string{"outbox", "internal"}},
 	"internal/consume":    {ours: []string{"outbox", "inbox", "internal"}},

@@ -1,0 +1,149 @@
+package dashboard
+
+import (
+	"cmp"
+	"crypto/subtle"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// MinToken is the minimum length of a token, in bytes.
+const MinToken = 16
+
+// nameHeader is the header in which a program gives its name for the audit.
+const nameHeader = "Postrider-User"
+
+// User is somebody who may use the dashboard.
+type User struct {
+	// Name is recorded with each action.
+	Name string
+	// Operator means that the user may act. Other users are viewers.
+	Operator bool
+}
+
+// Access says who may use the dashboard. Without Identify, a token or UserHeader, only requests from
+// this machine to a loopback address are served, and they may act. With any of them, requests from
+// this machine must identify themselves, too.
+type Access struct {
+	// Identify returns the user whom your own authentication has found. ok is false if there is none.
+	Identify func(*http.Request) (user User, ok bool)
+
+	// Token is the secret of operators, and ViewerToken that of viewers. People enter it in a form.
+	// Programs send the header "Authorization: Bearer TOKEN". Each has at least MinToken bytes.
+	Token, ViewerToken string
+
+	// UserHeader is the header in which a proxy sends the user's name. It counts only in requests
+	// that come from Proxies.
+	UserHeader string
+	Proxies    []netip.Prefix
+	// Operators are the names in UserHeader that may act. "*" stands for all. The others are viewers.
+	Operators []string
+
+	// LocalName is the name of users who need no identification. The default is "dashboard".
+	LocalName string
+}
+
+func (a *Access) validate() error {
+	var errs []error
+	if a.Token != "" && len(a.Token) < MinToken || a.ViewerToken != "" && len(a.ViewerToken) < MinToken {
+		errs = append(errs, fmt.Errorf("a token needs at least %d bytes", MinToken))
+	}
+	if a.Token != "" && a.Token == a.ViewerToken {
+		errs = append(errs, errors.New("operators and viewers need different tokens"))
+	}
+	if (a.UserHeader == "") != (len(a.Proxies) == 0) || a.UserHeader == "" && len(a.Operators) > 0 {
+		errs = append(errs, errors.New("UserHeader and Proxies need each other, and Operators needs both"))
+	}
+	return errors.Join(errs...)
+}
+
+func (a *Access) hasTokens() bool { return a.Token != "" || a.ViewerToken != "" }
+
+var errNoToken = refuse(http.StatusUnauthorized, "the token is missing or wrong: send the header Authorization: Bearer TOKEN")
+
+// authorize returns the user of a request. Only operators may use other methods than GET and HEAD.
+func (d *Dashboard) authorize(r *http.Request) (User, error) {
+	user, err := d.identify(r)
+	if err != nil {
+		return User{}, err
+	}
+	user.Operator = user.Operator && !d.config.ReadOnly
+	switch {
+	case user.Operator || r.Method == http.MethodGet || r.Method == http.MethodHead:
+		return user, nil
+	case d.config.ReadOnly:
+		return user, refuse(http.StatusForbidden, "this dashboard is read-only")
+	}
+	return user, refuse(http.StatusForbidden, "you are a viewer: only operators may act")
+}
+
+func (d *Dashboard) identify(r *http.Request) (User, error) {
+	a := &d.config.Access
+	for _, way := range []func(*http.Request) (User, bool){a.Identify, a.fromProxy, a.fromBearer, d.fromCookie} {
+		if way == nil {
+			continue
+		}
+		if user, ok := way(r); ok {
+			return user, nil
+		}
+	}
+	switch {
+	case a.hasTokens():
+		return User{}, errNoToken
+	case a.Identify != nil || a.UserHeader != "":
+		return User{}, refuse(http.StatusForbidden, "you are not logged in: open the dashboard through the site that logs you in")
+	case !isLocal(r):
+		return User{}, refuse(http.StatusForbidden, "this dashboard has no token, so it answers only on its own machine, as localhost or 127.0.0.1, and not through a proxy")
+	}
+	return User{cmp.Or(r.Header.Get(nameHeader), a.LocalName, "dashboard"), true}, nil
+}
+
+// fromProxy accepts only one name. With two, the proxy may have added its header to the client's.
+func (a *Access) fromProxy(r *http.Request) (User, bool) {
+	names := r.Header.Values(a.UserHeader)
+	if len(names) != 1 || names[0] == "" || !slices.ContainsFunc(a.Proxies, func(p netip.Prefix) bool { return p.Contains(peer(r)) }) {
+		return User{}, false
+	}
+	return User{names[0], slices.Contains(a.Operators, names[0]) || slices.Contains(a.Operators, "*")}, true
+}
+
+func (a *Access) fromBearer(r *http.Request) (User, bool) {
+	scheme, given, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	operator, ok := a.match(strings.TrimSpace(given), itself)
+	return User{cmp.Or(r.Header.Get(nameHeader), "api"), operator}, ok && strings.EqualFold(scheme, "Bearer")
+}
+
+// match reports whether the given text is the proof of a token, and whether that is the operators'.
+func (a *Access) match(given string, proof func(token string) string) (operator, ok bool) {
+	is := func(token string) bool {
+		return token != "" && subtle.ConstantTimeCompare([]byte(given), []byte(proof(token))) == 1
+	}
+	operator = is(a.Token)
+	return operator, operator || is(a.ViewerToken)
+}
+
+func itself(token string) string { return token }
+
+// peer returns the address that the connection comes from. It is the zero Addr if there is none.
+func peer(r *http.Request) netip.Addr {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return from.Addr().Unmap().WithZone("")
+}
+
+// isLocal reports whether somebody on this machine has made the request. The peer alone does not
+// show that. It may be a proxy, or a browser with a foreign page whose name resolves to loopback.
+func isLocal(r *http.Request) bool {
+	for _, header := range []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"} {
+		if r.Header.Get(header) != "" {
+			return false
+		}
+	}
+	host := (&url.URL{Host: r.Host}).Hostname()
+	address, _ := netip.ParseAddr(host)
+	return peer(r).IsLoopback() && (address.IsLoopback() || strings.EqualFold(host, "localhost"))
+}

@@ -1,0 +1,250 @@
+package dashboard
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+)
+
+// An action goes through these states. Only the step from ready to running changes messages, and it
+// can happen only once. So a request that arrives twice does no harm.
+//
+//	counting → ready → running → done
+//	    └────────┴────────┴────→ stopped, failed
+const (
+	counting = "counting"
+	ready    = "ready"
+	running  = "running"
+	done     = "done"
+	stopped  = "stopped"
+	failed   = "failed"
+)
+
+const (
+	// maxActions is how many actions the dashboard remembers. The audit keeps what they did.
+	maxActions = 50
+	// confirmWithin is how long the count of an action is valid.
+	confirmWithin = 15 * time.Minute
+	// maxExamples and maxSkipped limit the messages that an action lists.
+	maxExamples, maxSkipped = 5, 100
+	maxNote                 = 1000
+)
+
+// order says what an action is to do.
+type order struct {
+	Action admin.Action `json:"action"`
+	Filter admin.Filter `json:"filter"`
+	Force  bool         `json:"force"`
+}
+
+// action is an action on messages. actions.mu guards it, so others get copies.
+type action struct {
+	ID string `json:"id"`
+	order
+	State string `json:"state"`
+	// Matched is the number of messages that were counted. The action changes no others.
+	Matched   int64           `json:"matched"`
+	Forgotten int64           `json:"forgotten"`
+	Changed   int64           `json:"changed"`
+	AuditID   int64           `json:"audit_id,omitempty"`
+	By        string          `json:"by,omitempty"`
+	Error     string          `json:"error,omitempty"`
+	Examples  []admin.Item    `json:"examples,omitempty"`
+	Skipped   []admin.Touched `json:"skipped,omitempty"`
+
+	found    *admin.Found
+	readyAt  time.Time
+	started  bool
+	stopping bool
+	err      error
+}
+
+// Busy reports whether the action is counting or changing messages.
+func (a action) Busy() bool { return a.State == counting || a.State == running }
+
+// Started reports whether somebody has confirmed the action.
+func (a action) Started() bool { return a.started }
+
+// ShouldMatchNone reports whether a message that matches after the action shows a new failure.
+func (a action) ShouldMatchNone() bool {
+	return a.State == done && a.Action == admin.Retry && !slices.Contains(a.Filter.States, outbox.StateRetrying)
+}
+
+// Unchanged is how many of the counted messages were not changed.
+func (a action) Unchanged() int64 { return a.Matched - a.Changed }
+
+// actions are the last actions, the newest first.
+type actions struct {
+	mu  sync.Mutex
+	all []*action
+}
+
+func (s *actions) add(a *action) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := len(s.all) - 1; len(s.all) >= maxActions; i-- {
+		if i < 0 {
+			return refuse(http.StatusTooManyRequests, "%d actions are under way: wait for one, or stop one", maxActions)
+		}
+		if !s.all[i].Busy() {
+			s.all = slices.Delete(s.all, i, i+1)
+		}
+	}
+	s.all = slices.Insert(s.all, 0, a)
+	return nil
+}
+
+// update calls change with the lock held, and returns a copy of the action.
+func (s *actions) update(id string, change func(*action) error) (action, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, a := range s.all {
+		if a.ID == id {
+			err := change(a)
+			return *a, err
+		}
+	}
+	return action{}, refuse(http.StatusNotFound, "this dashboard does not know the action, perhaps because it has restarted: the audit shows what was done")
+}
+
+func (s *actions) get(id string) (action, error) {
+	return s.update(id, func(*action) error { return nil })
+}
+
+func (s *actions) list() []action {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := make([]action, len(s.all))
+	for i, a := range s.all {
+		all[i] = *a
+	}
+	return all
+}
+
+func (o order) request(dryRun bool) admin.Request {
+	return admin.Request{Action: o.Action, Filter: o.Filter, Force: o.Force, DryRun: dryRun, Wide: len(o.Filter.States) > 0}
+}
+
+// prepare begins to count the messages of an order, and waits up to a second for the result.
+func (d *Dashboard) prepare(ctx context.Context, o order) (action, error) {
+	if o.Action.Takes() == nil {
+		return action{}, refuse(http.StatusBadRequest, "%q is not an action: use retry, release, discard or replay", o.Action)
+	}
+	if err := o.Filter.Validate(); err != nil {
+		return action{}, badRequest(err)
+	}
+	a := &action{ID: rand.Text(), order: o, State: counting}
+	if err := d.actions.add(a); err != nil {
+		return action{}, err
+	}
+	counted := make(chan struct{})
+	d.work.start(func(ctx context.Context) { defer close(counted); d.act(ctx, a, o.request(true)) })
+	select {
+	case <-counted:
+	case <-time.After(time.Second):
+	case <-ctx.Done():
+	}
+	return d.actions.update(a.ID, func(a *action) error { return a.err })
+}
+
+// start confirms an action. It does nothing if the action has already started.
+func (d *Dashboard) start(id string, user User, note string) (action, error) {
+	if err := checkNote(note); err != nil {
+		return action{}, err
+	}
+	return d.actions.update(id, func(a *action) error {
+		switch {
+		case a.started:
+			return nil
+		case a.State != ready:
+			return refuse(http.StatusConflict, "the action cannot start: its state is %s, and not ready", a.State)
+		case time.Since(a.readyAt) > confirmWithin:
+			return refuse(http.StatusConflict, "the messages were counted more than %.0f minutes ago: choose the action again", confirmWithin.Minutes())
+		}
+		r := a.request(false)
+		r.Among, r.By, r.Note = a.found, user.Name, note
+		a.State, a.started, a.By, a.Skipped = running, true, user.Name, nil
+		d.work.start(func(ctx context.Context) { d.act(ctx, a, r) })
+		return nil
+	})
+}
+
+// stop ends an action after its present transaction.
+func (d *Dashboard) stop(id string) (action, error) {
+	return d.actions.update(id, func(a *action) error {
+		if a.stopping = true; a.State == ready {
+			a.State, a.found = stopped, nil
+		}
+		return nil
+	})
+}
+
+var errStopped = errors.New("stopped")
+
+// act counts or changes the messages, and keeps the action up to date.
+func (d *Dashboard) act(ctx context.Context, a *action, r admin.Request) {
+	mu := &d.actions.mu
+	r.Each = func(m admin.Touched) {
+		mu.Lock()
+		defer mu.Unlock()
+		a.list(m)
+	}
+	r.Progress = func(result admin.Result) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if a.count(result); a.stopping {
+			return errStopped
+		}
+		return nil
+	}
+	result, err := guarded(func() (admin.Result, error) { return d.admin.Act(ctx, r) })
+	if !r.DryRun {
+		d.figures.forget(nil)
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	a.count(result)
+	a.found = nil
+	switch {
+	case errors.Is(err, errStopped), r.DryRun && a.stopping:
+		a.State = stopped
+	case err != nil:
+		a.State, a.err = failed, err
+		_, a.Error = d.explain(err)
+		a.Error += ". To go on, begin a new action."
+	case r.DryRun:
+		a.State, a.found, a.readyAt = ready, result.Found, time.Now()
+	default:
+		a.State = done
+	}
+}
+
+func (a *action) count(r admin.Result) {
+	if a.Changed, a.AuditID = r.Changed, r.AuditID; r.DryRun {
+		a.Matched, a.Forgotten = r.Matched, r.Forgotten
+	}
+}
+
+func (a *action) list(m admin.Touched) {
+	switch {
+	case m.Left != "" && len(a.Skipped) < maxSkipped:
+		a.Skipped = append(a.Skipped, m)
+	case m.Left == "" && !a.started && len(a.Examples) < maxExamples:
+		a.Examples = append(a.Examples, m.Item)
+	}
+}
+
+func checkNote(note string) error {
+	if utf8.RuneCountInString(note) > maxNote {
+		return refuse(http.StatusBadRequest, "the note has more than %d characters", maxNote)
+	}
+	return nil
+}

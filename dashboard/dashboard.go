@@ -1,0 +1,189 @@
+// Package dashboard serves web pages and a JSON API for operators. They show what is wrong with an
+// outbox, and let operators retry, discard, release, replay, pause and resume. docs/dashboard.md is
+// the manual.
+//
+// A request goes through these files:
+//
+//	access.go  who asks, and what they may do
+//	api.go     the JSON API, which openapi.yaml describes
+//	pages.go   renders a page, once or as a stream of server-sent events
+//	view.go    what the templates can ask for
+//	figure.go  reads in the background, so that a page never waits long
+//	action.go  counts messages, waits for a confirmation, and changes them
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+)
+
+// Config describes a Dashboard. Only Store is required.
+type Config struct {
+	// Store is the outbox, such as the result of pgstore.NewAdmin.
+	Store admin.Store
+	// Name stands at the top of each page, so that people can tell outboxes apart.
+	Name string
+	// Access says who may look and who may act. By default only this machine may.
+	Access Access
+	// ReadOnly makes every user a viewer.
+	ReadOnly bool
+	// HidePayloads names routes, or is "*" for all messages. The dashboard shows neither the payload
+	// nor the header values of a message with a topic of these routes.
+	HidePayloads []string
+	// MaxAge is how long a message may wait before that is a problem. The default is
+	// admin.DefaultMaxAge, 1 minute.
+	MaxAge time.Duration
+	// Status limits the cost of the figures. Here the default of CountUpTo is 10,000.
+	Status admin.StatusOptions
+	// Connections is the maximum number of calls to Store at the same time. The default is 2.
+	Connections int
+	// Doctor checks the setup. Without it there is no page for that.
+	Doctor func(context.Context) ([]Check, error)
+	// Steps returns the commands that help with a finding. By default only its SQL is shown.
+	Steps func(admin.Finding) []string
+	// Explain returns the text that users see for an error of Store. The default is its Error.
+	Explain func(error) string
+}
+
+// Check is one result of Config.Doctor.
+type Check struct {
+	Name string `json:"name"`
+	// Level is "ok", "warning" or "error".
+	Level string `json:"level"`
+	Text  string `json:"text"`
+	// Mend lists what fixes the problem: SQL, settings or commands.
+	Mend []string `json:"mend,omitempty"`
+}
+
+// Dashboard is an http.Handler. All its links are relative, so it works under any path that ends
+// with a slash. Remove that path with http.StripPrefix. It is safe for concurrent use.
+type Dashboard struct {
+	config  Config
+	admin   *admin.Admin
+	handler http.Handler
+	work    background
+	figures figures
+	actions actions
+	samples samples
+	ahead   atomic.Int64 // how far the database's clock is ahead of ours, in nanoseconds
+}
+
+// New checks the Config and reports all its problems. It starts nothing.
+func New(c Config) (*Dashboard, error) {
+	errs := []error{c.Access.validate()}
+	if c.Store == nil {
+		errs = append(errs, errors.New("the Store is missing"))
+	}
+	if c.MaxAge < 0 || c.Connections < 0 {
+		errs = append(errs, errors.New("MaxAge and Connections must not be negative"))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, fmt.Errorf("dashboard: %w", err)
+	}
+	c.MaxAge = cmp.Or(c.MaxAge, admin.DefaultMaxAge)
+	c.Status.CountUpTo = cmp.Or(c.Status.CountUpTo, 10_000)
+	if c.Explain == nil {
+		c.Explain = error.Error
+	}
+	d := &Dashboard{config: c, admin: admin.New(limit(c.Store, cmp.Or(c.Connections, 2)))}
+	d.work.ctx, d.work.cancel = context.WithCancel(context.Background())
+	mux := http.NewServeMux()
+	d.addPages(mux)
+	d.addAPI(mux)
+	d.handler = http.NewCrossOriginProtection().Handler(mux)
+	return d, nil
+}
+
+const (
+	contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; connect-src 'self'; " +
+		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+	maxBody = 1 << 20
+)
+
+// ServeHTTP implements http.Handler.
+func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	h := w.Header()
+	h.Set("Content-Security-Policy", contentPolicy)
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Referrer-Policy", "same-origin")
+	h.Set("Cache-Control", "no-store")
+	r = r.Clone(r.Context())
+	r.URL.Path = "/" + strings.TrimPrefix(r.URL.Path, "/") // a prefix may be stripped with its slash
+	r.Body = http.MaxBytesReader(w, r.Body, maxBody)
+	d.handler.ServeHTTP(w, r)
+}
+
+// Run collects the figures for the charts until ctx ends. Then it ends all actions and streams, and
+// waits for the calls that the dashboard makes in the background. Call it once. It returns nil.
+func (d *Dashboard) Run(ctx context.Context) error {
+	defer d.work.end()
+	tick := time.NewTicker(sampleEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		ctx, cancel := context.WithTimeout(ctx, sampleEvery)
+		_, _ = d.status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1}) // an error leaves a gap in the charts
+		cancel()
+	}
+}
+
+// status reads the Status, and takes a sample and the database's time from it.
+func (d *Dashboard) status(ctx context.Context, o admin.StatusOptions) (*admin.Status, error) {
+	s, err := d.admin.Status(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	for i := range s.Routes {
+		if r := &s.Routes[i]; r.OldestPending.IsZero() && s.Knows(admin.FigureOldestPending) {
+			r.Pending = 0 // the estimate counts only other topics and rollbacks
+		}
+	}
+	d.ahead.Store(int64(time.Until(s.At)))
+	d.samples.add(&s)
+	return &s, nil
+}
+
+// now returns the time by the database's clock.
+func (d *Dashboard) now() time.Time { return time.Now().Add(time.Duration(d.ahead.Load())) }
+
+// background runs the work that outlasts a request.
+type background struct {
+	ctx     context.Context
+	cancel  context.CancelFunc
+	mu      sync.Mutex
+	running sync.WaitGroup
+}
+
+// start runs fn in a goroutine. After end, fn gets a context that has ended.
+func (b *background) start(fn func(context.Context)) context.CancelFunc {
+	ctx, cancel := context.WithCancel(b.ctx)
+	run := func() { defer cancel(); fn(ctx) }
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.ctx.Err() != nil {
+		go run()
+	} else {
+		b.running.Go(run)
+	}
+	return cancel
+}
+
+func (b *background) end() {
+	b.mu.Lock()
+	b.cancel()
+	b.mu.Unlock()
+	b.running.Wait()
+}

@@ -1,0 +1,133 @@
+package dashboard
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/relay"
+)
+
+// message is everything about one message.
+type message struct {
+	admintext.Message
+	// Hidden says why the payload and the header values are left out. It is empty if they are not.
+	Hidden string `json:"hidden,omitempty"`
+	// SameID has the places of other messages with the id that was asked for.
+	SameID  []admin.Place `json:"same_id,omitempty"`
+	History admin.History `json:"history"`
+	// HistoryError says why the history could not be read.
+	HistoryError string `json:"history_error,omitempty"`
+}
+
+// readMessage reads the message whose id or place is the parameter id. No other function gives
+// payloads to pages or to the API.
+func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, err error) {
+	id, place, err := admintext.ParseMessage(clean.Trim(q.Get("id")))
+	if err != nil {
+		return m, badRequest(err)
+	}
+	all := make([]admin.Detail, 1)
+	if place.Seq > 0 {
+		all[0], err = d.admin.ShowPlace(ctx, place)
+	} else {
+		all, err = d.admin.Show(ctx, id)
+	}
+	if err != nil {
+		return m, err
+	}
+	for _, other := range all[1:] {
+		m.SameID = append(m.SameID, other.Place)
+	}
+	detail := &all[0]
+	m.Message = admintext.MessageOf(detail)
+	if m.Hidden = d.whyHidden(ctx, detail); m.Hidden != "" {
+		m.Payload, m.PayloadText, m.Headers = []byte{}, nil, map[string]string{}
+		for name := range detail.Message.Headers {
+			m.Headers[name] = ""
+		}
+	}
+	if m.History, err = d.admin.History(ctx, detail); err != nil {
+		_, m.HistoryError = d.explain(err)
+	}
+	return m, nil
+}
+
+// whyHidden says why a message's payload must not be shown. It returns an empty string if it may be.
+// In doubt it hides: the name of a route may be misspelled, or its relay may not have started yet.
+func (d *Dashboard) whyHidden(ctx context.Context, m *admin.Detail) string {
+	hidden := d.config.HidePayloads
+	if len(hidden) == 0 {
+		return ""
+	}
+	if slices.Contains(hidden, "*") {
+		return "A setting hides all payloads."
+	}
+	s, err := d.admin.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1})
+	for _, name := range hidden {
+		why := "A setting hides the payloads of route " + name + "."
+		route := s.Route(name)
+		if err != nil || route == nil || len(route.Topics) == 0 {
+			return why + " Its topics are not known, so all payloads are hidden."
+		}
+		takes, err := relay.Matcher(route.Topics)
+		if err != nil || takes(m.Message.Topic) || slices.ContainsFunc(m.Routes, func(r admin.RouteStanding) bool { return r.Route == name }) {
+			return why
+		}
+	}
+	return ""
+}
+
+// shownPayload is the maximum number of bytes of a payload on a page.
+const shownPayload = 32 << 10
+
+// payload is a payload as a page shows it.
+type payload struct {
+	Forms      []string // the forms that fit, the best first
+	Form, Text string
+	Cut        bool
+}
+
+// Show returns the payload as "JSON", "text" or "hex". If that form does not fit, it takes the best.
+func (m message) Show(form string) payload {
+	part := m.Payload[:min(len(m.Payload), shownPayload)]
+	p := payload{Forms: []string{"hex", "text"}, Form: form, Cut: len(part) < len(m.Payload)}
+	text := string(part)
+	if p.Cut && m.PayloadText != nil {
+		text = strings.ToValidUTF8(text, "") // the cut may be inside a character
+	}
+	if admintext.IsText([]byte(text)) {
+		slices.Reverse(p.Forms)
+	}
+	// Indent does not decode numbers, so they stay exact. Deep nesting makes its result huge.
+	var indented bytes.Buffer
+	if !p.Cut && bytes.Count(part, []byte("["))+bytes.Count(part, []byte("{")) <= 1000 && json.Indent(&indented, part, "", "  ") == nil {
+		p.Forms = []string{"JSON", "text", "hex"}
+	}
+	if !slices.Contains(p.Forms, form) {
+		p.Form = p.Forms[0]
+	}
+	switch p.Form {
+	case "JSON":
+		text = indented.String()
+	case "hex":
+		text = hex.Dump(part)
+	}
+	p.Text = admintext.Escape(text, "\n\t")
+	return p
+}
+
+// Receipt returns the message's receipt on a route, or nil.
+func (m message) Receipt(route string) *admin.Receipt {
+	if i := slices.IndexFunc(m.History.Receipts, func(r admin.Receipt) bool { return r.Route == route }); i >= 0 {
+		return &m.History.Receipts[i]
+	}
+	return nil
+}

@@ -1,0 +1,609 @@
+openapi: 3.0.3
+info:
+  title: Postrider dashboard
+  version: "1"
+  description: >-
+    Everything that the pages can do. Later releases may add fields and paths, but change none.
+    POST needs the role operator. The header Postrider-User gives a program's name for the audit.
+    Times are by the database's clock.
+servers:
+  - {url: /api/v1, description: postrider dashboard}
+  - {url: /dashboard/api/v1, description: postrider relay}
+security: [{token: []}, {}]
+
+paths:
+  /status:
+    get:
+      operationId: getStatus
+      summary: The problems, the routes and the relays
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /samples:
+    get:
+      operationId: listSamples
+      summary: Throughput and age of the last hour
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Samples"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /failures:
+    get:
+      operationId: listFailures
+      summary: Count failed and retrying messages by cause
+      parameters:
+        - $ref: "#/components/parameters/state"
+        - $ref: "#/components/parameters/route"
+        - $ref: "#/components/parameters/topic"
+        - $ref: "#/components/parameters/key"
+        - $ref: "#/components/parameters/no_key"
+        - $ref: "#/components/parameters/type"
+        - $ref: "#/components/parameters/since"
+        - $ref: "#/components/parameters/until"
+        - $ref: "#/components/parameters/error"
+        - $ref: "#/components/parameters/cause"
+        - $ref: "#/components/parameters/message"
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /keys:
+    get:
+      operationId: listBlockedKeys
+      summary: The keys whose messages wait for an earlier one
+      parameters:
+        - $ref: "#/components/parameters/route"
+        - $ref: "#/components/parameters/key"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/BlockedKeys"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /messages:
+    get:
+      operationId: listMessages
+      summary: One page of the messages that match
+      parameters:
+        - $ref: "#/components/parameters/state"
+        - $ref: "#/components/parameters/route"
+        - $ref: "#/components/parameters/topic"
+        - $ref: "#/components/parameters/key"
+        - $ref: "#/components/parameters/no_key"
+        - $ref: "#/components/parameters/type"
+        - $ref: "#/components/parameters/since"
+        - $ref: "#/components/parameters/until"
+        - $ref: "#/components/parameters/error"
+        - $ref: "#/components/parameters/cause"
+        - $ref: "#/components/parameters/message"
+        - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Messages"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /message:
+    get:
+      operationId: getMessage
+      summary: Everything about one message
+      parameters:
+        - $ref: "#/components/parameters/id"
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Message"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /payload:
+    get:
+      operationId: getPayload
+      summary: The payload of a message, byte for byte
+      parameters:
+        - $ref: "#/components/parameters/id"
+      responses:
+        "200": {description: OK, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /audit:
+    get:
+      operationId: listAudit
+      summary: What operators did, the newest first
+      parameters:
+        - $ref: "#/components/parameters/before"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Audit"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /audit/{id}:
+    get:
+      operationId: getAuditEntry
+      summary: An action and the messages that it changed
+      parameters:
+        - $ref: "#/components/parameters/entry"
+        - $ref: "#/components/parameters/after"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Changes"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /doctor:
+    get:
+      operationId: runChecks
+      summary: Check the setup
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Checks"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /actions:
+    get:
+      operationId: listActions
+      summary: The last 50 actions of this process
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Actions"}}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: prepareAction
+      summary: Count the messages of an action. This changes nothing
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Action"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /actions/{id}:
+    get:
+      operationId: getAction
+      summary: The state and the progress of an action
+      parameters:
+        - $ref: "#/components/parameters/action"
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Action"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /actions/{id}/start:
+    post:
+      operationId: startAction
+      summary: Start an action that is ready. A second call does nothing
+      parameters:
+        - $ref: "#/components/parameters/action"
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Reason"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Action"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /actions/{id}/stop:
+    post:
+      operationId: stopAction
+      summary: Stop an action after its present transaction
+      parameters:
+        - $ref: "#/components/parameters/action"
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Action"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /routes/{name}/pause:
+    post:
+      operationId: pauseRoute
+      summary: Pause a route
+      parameters:
+        - $ref: "#/components/parameters/name"
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Reason"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /routes/{name}/resume:
+    post:
+      operationId: resumeRoute
+      summary: Resume a route
+      parameters:
+        - $ref: "#/components/parameters/name"
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Reason"}}}}
+      responses:
+        "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Changed"}}}}
+        default: {$ref: "#/components/responses/Error"}
+  /openapi.yaml:
+    get:
+      operationId: getDescription
+      summary: This description
+      responses:
+        "200": {description: OK, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        default: {$ref: "#/components/responses/Error"}
+
+components:
+  securitySchemes:
+    token: {type: http, scheme: bearer}
+  responses:
+    Error:
+      description: >-
+        400 a wrong request, 401 no token, 403 not allowed, 404 not found, 409 not in this state,
+        429 too many actions, 501 the store lacks the feature, 503 an error of the database.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
+  parameters:
+    state: {name: state, in: query, description: "Any of these states", schema: {type: array, items: {$ref: "#/components/schemas/State"}}}
+    route: {name: route, in: query, description: "A route's name", schema: {type: string}}
+    topic: {name: topic, in: query, description: "A topic or a pattern", schema: {type: string}}
+    key: {name: key, in: query, description: "Exactly this key", schema: {type: string}}
+    no_key: {name: no_key, in: query, description: "Give true for messages without a key", schema: {type: boolean}}
+    type: {name: type, in: query, description: "Exactly this type", schema: {type: string}}
+    since: {name: since, in: query, description: "Enqueued at this time or later: 90m, 2d or a date", schema: {type: string}}
+    until: {name: until, in: query, description: "Enqueued before this time", schema: {type: string}}
+    error: {name: error, in: query, description: "A part of the last error", schema: {type: string}}
+    cause: {name: cause, in: query, description: "The cause of a group", schema: {type: string}}
+    message: {name: message, in: query, description: "Ids or places", schema: {type: array, items: {type: string}}}
+    after: {name: after, in: query, description: "From the previous page", schema: {type: string}}
+    before: {name: before, in: query, description: "From the previous page", schema: {type: integer, format: int64}}
+    limit: {name: limit, in: query, description: "1 to 10000. The default is 50", schema: {type: integer, format: int64}}
+    id: {name: id, in: query, required: true, description: "An id, or a place such as 2/4711", schema: {type: string}}
+    entry: {name: id, in: path, required: true, schema: {type: integer, format: int64}}
+    action: {name: id, in: path, required: true, schema: {type: string}}
+    name: {name: name, in: path, required: true, schema: {type: string}}
+  schemas:
+    State: {type: string, enum: [pending, retrying, blocked, scheduled, failed, expired, discarded, sent, unknown]}
+    Error:
+      type: object
+      required: [error]
+      properties:
+        error: {type: string}
+    Reason:
+      type: object
+      properties:
+        note: {type: string, description: "For the audit"}
+    Changed:
+      type: object
+      required: [changed]
+      properties:
+        changed: {type: boolean, description: "False if the route already was in that state"}
+    Place:
+      type: object
+      required: [shard, seq]
+      properties:
+        shard: {type: integer, format: int64}
+        seq: {type: integer, format: int64}
+    Status:
+      type: object
+      required: [at, shards, problems, routes, relays, unrouted, stored]
+      properties:
+        at: {type: string, format: date-time}
+        shards: {type: integer, format: int64}
+        problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
+        routes: {type: array, items: {$ref: "#/components/schemas/Route"}}
+        relays: {type: array, items: {$ref: "#/components/schemas/Relay"}}
+        unrouted: {type: array, items: {$ref: "#/components/schemas/Unrouted"}}
+        stored: {$ref: "#/components/schemas/Stored"}
+        slots: {type: array, items: {$ref: "#/components/schemas/Slot"}}
+        log: {type: array, items: {$ref: "#/components/schemas/LogProblem"}}
+        unknown: {type: array, items: {type: string}, description: "Figures that took too long to read"}
+    Problem:
+      type: object
+      required: [kind, bad, title, text, advice]
+      properties:
+        kind: {type: string}
+        bad: {type: boolean, description: "Somebody must act"}
+        title: {type: string}
+        text: {type: string}
+        advice: {type: string}
+        route: {type: string}
+        topic: {type: string}
+        since: {type: string, format: date-time}
+        error: {type: string, description: "The words of the broker or the database"}
+        mend: {type: string, description: "SQL"}
+        next: {type: array, items: {type: string}}
+    Route:
+      type: object
+      required: [name, topics, paused, orphaned, shards, pending, parked]
+      properties:
+        name: {type: string}
+        topics: {type: array, items: {type: string}}
+        paused: {type: boolean}
+        paused_at: {type: string, format: date-time}
+        paused_by: {type: string}
+        paused_note: {type: string}
+        orphaned: {type: boolean, description: "No relay serves it"}
+        shards: {type: array, items: {$ref: "#/components/schemas/Shard"}}
+        pending: {type: integer, format: int64, description: "An estimate"}
+        oldest_pending_at: {type: string, format: date-time}
+        oldest_due_at: {type: string, format: date-time}
+        parked: {type: array, items: {$ref: "#/components/schemas/StateCount"}}
+        last_error: {type: string}
+        last_error_at: {type: string, format: date-time}
+        troubles: {type: array, items: {$ref: "#/components/schemas/Trouble"}}
+        traffic: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
+    Shard:
+      type: object
+      required: [shard, owner, topics, position, tail, unsettled]
+      properties:
+        shard: {type: integer, format: int64}
+        owner: {type: string}
+        topics: {type: array, items: {type: string}}
+        lease_until: {type: string, format: date-time}
+        position: {type: integer, format: int64}
+        tail: {type: integer, format: int64}
+        unsettled: {type: integer, format: int64}
+    StateCount:
+      type: object
+      required: [state, count]
+      properties:
+        state: {$ref: "#/components/schemas/State"}
+        count: {type: integer, format: int64}
+        at_least: {type: boolean}
+        oldest_at: {type: string, format: date-time}
+    Trouble:
+      type: object
+      required: [relay, class, alarm, error, since, last_at, count]
+      properties:
+        relay: {type: string}
+        destination: {type: string}
+        shard: {type: integer, format: int64}
+        class: {type: string}
+        alarm: {type: boolean}
+        error: {type: string}
+        since: {type: string, format: date-time}
+        last_at: {type: string, format: date-time}
+        count: {type: integer, format: int64}
+    Traffic:
+      type: object
+      required: [relay, sent, rate, at]
+      properties:
+        relay: {type: string}
+        to: {type: string}
+        sent: {type: integer, format: int64, description: "Since the relay started"}
+        rate: {type: number, description: "Messages a second"}
+        at: {type: string, format: date-time}
+    Relay:
+      type: object
+      required: [owner, routes, joined_at, expires_at]
+      properties:
+        owner: {type: string}
+        routes: {type: array, items: {type: string}}
+        joined_at: {type: string, format: date-time}
+        expires_at: {type: string, format: date-time}
+    Unrouted:
+      type: object
+      required: [topic, messages, newest_at]
+      properties:
+        topic: {type: string}
+        messages: {type: integer, format: int64}
+        newest_at: {type: string, format: date-time}
+    Stored:
+      type: object
+      required: [bytes]
+      properties:
+        bytes: {type: integer, format: int64}
+        oldest_at: {type: string, format: date-time}
+    Slot:
+      type: object
+      required: [name, active, retained_bytes]
+      properties:
+        name: {type: string}
+        active: {type: boolean}
+        retained_bytes: {type: integer, format: int64}
+    LogProblem:
+      type: object
+      required: [shard, stops, text, mend]
+      properties:
+        shard: {type: integer, format: int64}
+        route: {type: string}
+        stops: {type: boolean}
+        text: {type: string}
+        mend: {type: string}
+    Samples:
+      type: object
+      required: [samples]
+      properties:
+        samples: {type: array, items: {$ref: "#/components/schemas/Sample"}}
+    Sample:
+      type: object
+      required: [at, enqueued_per_second, sent_per_second, oldest_seconds]
+      properties:
+        at: {type: string, format: date-time}
+        enqueued_per_second: {type: number}
+        sent_per_second: {type: number}
+        oldest_seconds: {type: number}
+    Groups:
+      type: object
+      required: [groups, messages, other, partial]
+      properties:
+        groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
+        messages: {type: integer, format: int64}
+        other: {type: integer, format: int64, description: "In no group, because there are more than 1000"}
+        partial: {type: boolean}
+    Group:
+      type: object
+      required: [route, state, cause, text, count, latest, error]
+      properties:
+        route: {type: string}
+        state: {$ref: "#/components/schemas/State"}
+        cause: {type: string}
+        class: {type: string}
+        text: {type: string, description: "The error without ids and numbers"}
+        count: {type: integer, format: int64}
+        first_at: {type: string, format: date-time}
+        last_at: {type: string, format: date-time}
+        latest: {$ref: "#/components/schemas/Place"}
+        error: {type: string, description: "Of the latest message"}
+    BlockedKeys:
+      type: object
+      required: [keys, total]
+      properties:
+        keys: {type: array, items: {$ref: "#/components/schemas/BlockedKey"}}
+        total: {type: integer, format: int64}
+    BlockedKey:
+      type: object
+      required: [route, key, waiting]
+      properties:
+        route: {type: string}
+        key: {type: string}
+        waiting: {type: integer, format: int64}
+        since: {type: string, format: date-time}
+        head: {$ref: "#/components/schemas/Item"}
+    Messages:
+      type: object
+      required: [messages, newest_first, looked_at]
+      properties:
+        messages: {type: array, items: {$ref: "#/components/schemas/Item"}}
+        after: {type: string, description: "Missing on the last page. A page may be empty and not the last"}
+        newest_first: {type: boolean, description: "Otherwise by route, shard and number"}
+        looked_at: {type: integer, format: int64}
+        not_found: {type: array, items: {$ref: "#/components/schemas/NotFound"}}
+    NotFound:
+      type: object
+      required: [message, why]
+      properties:
+        message: {type: string}
+        why: {type: string}
+    Item:
+      type: object
+      required: [route, shard, seq, id, topic, key, type, created_at, state, attempts]
+      properties:
+        route: {type: string}
+        shard: {type: integer, format: int64}
+        seq: {type: integer, format: int64}
+        id: {type: string}
+        topic: {type: string}
+        key: {type: string}
+        type: {type: string}
+        created_at: {type: string, format: date-time}
+        not_before: {type: string, format: date-time}
+        expires: {type: string, format: date-time}
+        state: {$ref: "#/components/schemas/State"}
+        attempts: {type: integer, format: int64}
+        error: {type: string}
+        class: {type: string}
+        due_at: {type: string, format: date-time}
+        changed_at: {type: string, format: date-time}
+        holds_key: {type: boolean}
+        replay: {type: integer, format: int64}
+        changed: {type: boolean, description: "Only in Action.skipped"}
+        left: {type: string, description: "Only in Action.skipped: the reason"}
+    Message:
+      type: object
+      required: [id, place, topic, key, type, content_type, headers, created_at, in_log, payload, routes, history]
+      properties:
+        id: {type: string}
+        place: {$ref: "#/components/schemas/Place"}
+        topic: {type: string}
+        key: {type: string}
+        type: {type: string}
+        content_type: {type: string}
+        headers: {type: object, additionalProperties: {type: string}}
+        created_at: {type: string, format: date-time}
+        not_before: {type: string, format: date-time}
+        expires: {type: string, format: date-time}
+        in_log: {type: boolean, description: "It can be replayed"}
+        payload: {type: string, format: byte}
+        payload_text: {type: string, description: "If the payload is UTF-8"}
+        hidden: {type: string, description: "Why payload and header values are empty"}
+        routes: {type: array, items: {$ref: "#/components/schemas/Standing"}}
+        same_id: {type: array, items: {$ref: "#/components/schemas/Place"}}
+        history: {$ref: "#/components/schemas/History"}
+        history_error: {type: string}
+    Standing:
+      type: object
+      required: [route, state, attempts]
+      properties:
+        route: {type: string}
+        state: {$ref: "#/components/schemas/State"}
+        attempts: {type: integer, format: int64}
+        error: {type: string}
+        class: {type: string}
+        due_at: {type: string, format: date-time}
+        changed_at: {type: string, format: date-time}
+        holds_key: {type: boolean}
+        replay: {type: integer, format: int64}
+    History:
+      type: object
+      properties:
+        committed_at: {type: string, format: date-time}
+        attempts: {type: array, items: {$ref: "#/components/schemas/Attempt"}}
+        receipts: {type: array, items: {$ref: "#/components/schemas/Receipt"}}
+        actions: {type: array, items: {$ref: "#/components/schemas/Entry"}}
+    Attempt:
+      type: object
+      required: [route, number, at, class, error]
+      properties:
+        route: {type: string}
+        number: {type: integer, format: int64}
+        at: {type: string, format: date-time}
+        class: {type: string}
+        error: {type: string}
+    Receipt:
+      type: object
+      required: [route, at, destination, broker_id]
+      properties:
+        route: {type: string}
+        at: {type: string, format: date-time}
+        destination: {type: string}
+        broker_id: {type: string}
+    Audit:
+      type: object
+      required: [entries]
+      properties:
+        entries: {type: array, items: {$ref: "#/components/schemas/Entry"}}
+        before: {type: integer, format: int64, description: "Missing on the last page"}
+    Entry:
+      type: object
+      required: [id, by, action, route, count]
+      properties:
+        id: {type: integer, format: int64}
+        at: {type: string, format: date-time}
+        by: {type: string}
+        action: {type: string}
+        route: {type: string}
+        filter: {$ref: "#/components/schemas/Filter"}
+        count: {type: integer, format: int64}
+        note: {type: string}
+    Changes:
+      type: object
+      required: [entry, messages]
+      properties:
+        entry: {$ref: "#/components/schemas/Entry"}
+        messages: {type: array, items: {$ref: "#/components/schemas/Change"}}
+        after: {type: string, description: "Missing on the last page"}
+    Change:
+      type: object
+      required: [route, shard, seq]
+      properties:
+        route: {type: string}
+        shard: {type: integer, format: int64}
+        seq: {type: integer, format: int64}
+        now: {$ref: "#/components/schemas/Item"}
+    Checks:
+      type: object
+      required: [checks]
+      properties:
+        checks: {type: array, items: {$ref: "#/components/schemas/Check"}}
+    Check:
+      type: object
+      required: [name, level, text]
+      properties:
+        name: {type: string}
+        level: {type: string, enum: [ok, warning, error]}
+        text: {type: string}
+        mend: {type: array, items: {type: string}}
+    Filter:
+      type: object
+      properties:
+        route: {type: string}
+        states: {type: array, items: {$ref: "#/components/schemas/State"}}
+        topic: {type: string}
+        key: {type: string, description: "Empty for messages without a key"}
+        type: {type: string}
+        ids: {type: array, items: {type: string}}
+        places: {type: array, items: {$ref: "#/components/schemas/Place"}}
+        since: {type: string, format: date-time}
+        until: {type: string, format: date-time}
+        error: {type: string}
+        cause: {type: string}
+    Order:
+      type: object
+      required: [action, filter]
+      properties:
+        action: {type: string, enum: [retry, release, discard, replay]}
+        filter: {$ref: "#/components/schemas/Filter"}
+        force: {type: boolean, description: "Also replay what consumers may have forgotten"}
+    Actions:
+      type: object
+      required: [actions]
+      properties:
+        actions: {type: array, items: {$ref: "#/components/schemas/Action"}}
+    Action:
+      type: object
+      required: [id, action, filter, force, state, matched, forgotten, changed]
+      properties:
+        id: {type: string}
+        action: {type: string, enum: [retry, release, discard, replay]}
+        filter: {$ref: "#/components/schemas/Filter"}
+        force: {type: boolean}
+        state: {type: string, enum: [counting, ready, running, done, stopped, failed]}
+        matched: {type: integer, format: int64, description: "The action changes no other messages"}
+        forgotten: {type: integer, format: int64, description: "Left out of a replay without force"}
+        changed: {type: integer, format: int64}
+        audit_id: {type: integer, format: int64}
+        by: {type: string}
+        error: {type: string}
+        examples: {type: array, items: {$ref: "#/components/schemas/Item"}}
+        skipped: {type: array, items: {$ref: "#/components/schemas/Item"}, description: "The first 100"}

@@ -1,0 +1,115 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+)
+
+// state is the Status with its problems.
+type state struct {
+	*admin.Status
+	// Problems has those first that need an operator. Among them, the oldest comes first.
+	Problems []problem `json:"problems"`
+}
+
+// problem is a finding in words for somebody who does not know the system.
+type problem struct {
+	admin.Finding
+	Title  string   `json:"title"`
+	Advice string   `json:"advice"`
+	Steps  []string `json:"next,omitempty"`
+}
+
+// kindDisk is sqlitestore.KindDisk.
+const kindDisk admin.Kind = "disk"
+
+// wordings has the title and the advice for each kind of finding. NAME is its route or its topic.
+var wordings = map[admin.Kind][2]string{
+	admin.KindAway: {"Route NAME cannot send to its destination",
+		"Fix what the error says, at the broker or in the relay's settings. The relay then continues by itself. No message is lost, and you need not retry any."},
+	admin.KindStopped: {"The database stops route NAME",
+		"Fix what the error says, at the database. The relay then continues by itself. No message is lost."},
+	admin.KindOrphaned: {"No relay serves route NAME",
+		"Start a relay with this route. If one should be running, read its log: perhaps it cannot log in to the database, or cannot write to it."},
+	admin.KindStuck: {"Messages of route NAME wait too long",
+		"If the number of waiting messages falls, the relay is catching up. If not, check the relay's health and its log."},
+	admin.KindPaused: {"Route NAME is paused",
+		"If the reason for the pause is over, resume the route. Its messages wait until then."},
+	admin.KindFailed: {"Messages have failed on route NAME",
+		"They are not tried again by themselves. Fix the cause and retry them, or discard them."},
+	admin.KindRetrying: {"The broker refuses messages of route NAME",
+		"The relay tries again. Fix what the error says before the messages run out of attempts."},
+	admin.KindMixed:    {"The relays of route NAME have different topics", "Give them the same settings. Then replay the messages that they skipped."},
+	admin.KindUnrouted: {"No route takes topic NAME", "Nobody sends these messages. Add a route for the topic, or correct the topic in the application."},
+	admin.KindLog:      {"Somebody has changed Postrider's tables by hand", "Run the statement below."},
+	kindDisk: {"The database's disk is full", "Applications and relays cannot write. No committed message is lost. " +
+		"Make room, but keep the files that end with -wal and -shm. Running relays then continue by themselves."},
+	"slot":            {"A replication slot fills the database's disk", ""},
+	admin.KindUnknown: {"The database is too slow for some figures", "They show as “?”. Find out what slows the database down."},
+}
+
+// statusTimeout is how long the Status may take. After that a new connection gets its chance.
+const statusTimeout = 30 * time.Second
+
+func (d *Dashboard) readStatus(ctx context.Context, _ url.Values) (state, error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	s, err := d.status(ctx, d.config.Status)
+	if err != nil {
+		return state{}, err
+	}
+	problems := []problem{}
+	for _, f := range s.Findings(d.config.MaxAge) {
+		p := d.problem(f)
+		if f.Kind == admin.KindOrphaned && slices.ContainsFunc(s.Found, func(f admin.Finding) bool { return f.Kind == kindDisk }) {
+			p.Advice, p.Steps = "Make room on the disk first. A relay that cannot write looks as if it were gone.", nil
+		}
+		problems = append(problems, p)
+	}
+	// Problems of the database have no time. They come first, because they may cause the others.
+	// Topics without a route come last.
+	slices.SortStableFunc(problems, func(a, b problem) int {
+		return cmp.Or(cmp.Compare(a.Level(), b.Level()), cmp.Compare(a.Topic, b.Topic), a.Since.Compare(b.Since))
+	})
+	return state{s, problems}, nil
+}
+
+func (d *Dashboard) problem(f admin.Finding) problem {
+	wording := cmp.Or(wordings[f.Kind], [2]string{"The database needs attention", ""})
+	p := problem{Finding: f, Title: strings.Replace(wording[0], "NAME", cmp.Or(f.Topic, f.Route), 1), Advice: wording[1]}
+	switch {
+	case f.Kind == admin.KindAway, f.Kind == kindDisk: // the advice says it all
+	case d.config.Steps != nil:
+		p.Steps = d.config.Steps(f)
+	default:
+		p.Steps = strings.FieldsFunc(f.Mend+"\n"+f.Next, func(r rune) bool { return r == '\n' })
+	}
+	if f.Kind == admin.KindPaused && f.Next != "" {
+		p.Advice = "It belongs to an adopted table, whose old relay still sends the messages."
+	}
+	return p
+}
+
+// Level is "bad" or "warn". The worse one sorts first.
+func (p problem) Level() string {
+	if p.Bad {
+		return "bad"
+	}
+	return "warn"
+}
+
+// Facts is the finding's text without the title and the error, which the page already shows.
+func (p problem) Facts() string {
+	return strings.TrimPrefix(capital(strings.TrimSuffix(p.Text, p.Error)), p.Title+": ")
+}
+
+// HasButton reports whether the dashboard can do what the steps describe.
+func (p problem) HasButton() bool {
+	return p.Kind == admin.KindFailed || p.Kind == admin.KindRetrying || p.Kind == admin.KindPaused && p.Next == ""
+}

@@ -1,0 +1,165 @@
+package dashboard
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+)
+
+// route is a route with what the pages say about it.
+type route struct {
+	*admin.RouteStatus
+	Problems []problem
+}
+
+// ByName returns a route, or nil.
+func (s state) ByName(name string) *route {
+	if s.Status == nil || s.Route(name) == nil {
+		return nil
+	}
+	r := &route{RouteStatus: s.Route(name)}
+	for i := range s.Problems {
+		if s.Problems[i].Route == name {
+			r.Problems = append(r.Problems, s.Problems[i])
+		}
+	}
+	return r
+}
+
+// Worst returns at most n routes whose names contain a text. Those with problems come first.
+func (s state) Worst(n int, part string) []*route {
+	var troubled, others []*route
+	for i := range s.Routes {
+		if !strings.Contains(s.Routes[i].Name, part) {
+			continue
+		}
+		if r := s.ByName(s.Routes[i].Name); r.Problems != nil {
+			troubled = append(troubled, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	slices.SortStableFunc(troubled, func(a, b *route) int { return cmp.Compare(a.Level(), b.Level()) })
+	return append(troubled, others...)[:min(n, len(troubled)+len(others))]
+}
+
+// Level is "bad", "warn" or "good".
+func (r *route) Level() string {
+	if r.Problems == nil {
+		return "good"
+	}
+	return r.Problems[0].Level()
+}
+
+// Obstacle returns the problem that makes the route's new messages wait, or nil.
+func (r *route) Obstacle() *problem {
+	for i := range r.Problems {
+		if obstacles[r.Problems[i].Kind] != "" {
+			return &r.Problems[i]
+		}
+	}
+	return nil
+}
+
+var obstacles = map[admin.Kind]string{
+	admin.KindAway: "cannot send", admin.KindStopped: "stopped", admin.KindOrphaned: "no relay", admin.KindStuck: "late", admin.KindPaused: "paused",
+}
+
+// Word says how the route is doing.
+func (r *route) Word() string {
+	switch obstacle := r.Obstacle(); {
+	case obstacle != nil:
+		return obstacles[obstacle.Kind]
+	case r.Problems != nil:
+		return "has errors"
+	}
+	return "flows"
+}
+
+// To is the route's destination. It is empty if no relay reports it.
+func (r *route) To() string {
+	if len(r.Traffic) == 0 {
+		return ""
+	}
+	return r.Traffic[0].To
+}
+
+// Rate returns how many messages a second are sent on a route, or on all if name is empty.
+func (s state) Rate(name string) string {
+	sum, known := 0.0, false
+	for r := range s.routes(name) {
+		for _, t := range r.Traffic {
+			sum, known = sum+t.Rate, true
+		}
+	}
+	if !known {
+		return "–"
+	}
+	return rate(sum)
+}
+
+// Count returns how many messages have a state on a route, or on all if name is empty.
+func (s state) Count(name string, of outbox.State) string {
+	sum, more := int64(0), ""
+	for r := range s.routes(name) {
+		n, atLeast := r.Count(of)
+		if of == outbox.StatePending {
+			n = r.Pending
+		}
+		if sum += n; atLeast {
+			more = "+"
+		}
+	}
+	if of != outbox.StatePending && !s.Knows(admin.FigureParked) {
+		return "?"
+	}
+	if of == outbox.StatePending && sum > 0 {
+		return "≈ " + count(sum)
+	}
+	return count(sum) + more
+}
+
+// Oldest returns how long the oldest message has waited on a route, or on any if name is empty.
+func (s state) Oldest(name string) string {
+	if !s.Knows(admin.FigureOldestPending) {
+		return "?"
+	}
+	if age := s.oldest(name); age > 0 {
+		return duration(age)
+	}
+	return "–"
+}
+
+func (s state) oldest(name string) (age time.Duration) {
+	for r := range s.routes(name) {
+		age = max(age, admin.Age(r.OldestWaiting(), s.At))
+	}
+	return age
+}
+
+func (s state) routes(name string) iter.Seq[*admin.RouteStatus] {
+	return func(yield func(*admin.RouteStatus) bool) {
+		for i := range s.Routes {
+			if r := &s.Routes[i]; (name == "" || name == r.Name) && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// Leases returns how many shards a relay works on, on all routes together.
+func (s state) Leases(relay string) (n int) {
+	for r := range s.routes("") {
+		for _, shard := range r.Shards {
+			if shard.Owner == relay {
+				n++
+			}
+		}
+	}
+	return n
+}

@@ -1,0 +1,94 @@
+package dashboard
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+)
+
+const (
+	// sampleEvery is how often Run takes a sample. Open pages add more, at most one in minSample.
+	sampleEvery = 30 * time.Second
+	minSample   = 5 * time.Second
+	// maxSample is the longest time that a sample covers. A longer one is a gap in the charts.
+	maxSample = 3 * sampleEvery
+	// keepSamples is the time that the charts show.
+	keepSamples = time.Hour
+)
+
+// sample describes all routes together, since the previous sample.
+type sample struct {
+	At       time.Time `json:"at"`
+	Enqueued float64   `json:"enqueued_per_second"` // rolled-back messages count, too
+	Sent     float64   `json:"sent_per_second"`
+	Oldest   float64   `json:"oldest_seconds"`
+}
+
+// samples are the samples of the last hour. They are only in memory.
+type samples struct {
+	mu   sync.Mutex
+	all  []sample
+	last *admin.Status
+}
+
+func (s *samples) add(now *admin.Status) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := s.last
+	if before != nil && now.At.Sub(before.At).Abs() < minSample || !now.Knows(admin.FigureOldestPending) {
+		return
+	}
+	s.last = now
+	s.all = slices.DeleteFunc(s.all, func(old sample) bool { return now.At.Sub(old.At) > keepSamples || old.At.After(now.At) })
+	if before == nil {
+		return
+	}
+	if passed := now.At.Sub(before.At); passed > 0 && passed <= maxSample {
+		s.all = append(s.all, sample{now.At, float64(enqueued(before, now)) / passed.Seconds(), sentRate(before, now), state{Status: now}.oldest("").Seconds()})
+	}
+}
+
+func (s *samples) list() []sample {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return append([]sample{}, s.all...)
+}
+
+// enqueued returns how many numbers the shards have given out between two times.
+func enqueued(before, now *admin.Status) (n int64) {
+	latest := now.Tails()
+	for shard, tail := range before.Tails() {
+		n += max(latest[shard]-tail, 0)
+	}
+	return n
+}
+
+// sentRate returns how many messages a second were sent between two times. A relay's own rate covers
+// only its last seconds. So for a longer time the counters are compared.
+func sentRate(before, now *admin.Status) (sum float64) {
+	passed := now.At.Sub(before.At)
+	for i := range now.Routes {
+		for _, t := range now.Routes[i].Traffic {
+			old := trafficOf(before.Route(now.Routes[i].Name), t.Relay)
+			if passed < 2*minSample || old == nil || old.Sent > t.Sent {
+				sum += t.Rate
+				continue
+			}
+			// Reports come at other times than samples, and an idle relay seldom makes one.
+			between := min(max(t.At.Sub(old.At), passed-minSample), passed+minSample)
+			sum += float64(t.Sent-old.Sent) / between.Seconds()
+		}
+	}
+	return sum
+}
+
+func trafficOf(r *admin.RouteStatus, relay string) *admin.Traffic {
+	for i := 0; r != nil && i < len(r.Traffic); i++ {
+		if r.Traffic[i].Relay == relay {
+			return &r.Traffic[i]
+		}
+	}
+	return nil
+}
