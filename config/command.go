@@ -55,7 +55,11 @@ func (l *loader) remember(c *Config) {
 	add(&c.Given.Direct, "direct_database", "direct_database_file")
 	add(&c.Given.Relay, "to", "route")
 	for _, key := range scalars {
-		if !slices.Contains([]string{"database", "database_file", "schema", "direct_database", "direct_database_file", "log_format", "log_level"}, key) {
+		if text, ok := l.in.Flags[key]; ok && strings.HasPrefix(key, "dashboard.") {
+			if l.in.Section == "" { // otherwise they are not a relay's. A switch takes its value only after "="
+				c.Given.Relay += " " + flagName(key) + "=" + l.typed(text)
+			}
+		} else if !slices.Contains([]string{"database", "database_file", "schema", "direct_database", "direct_database_file", "log_format", "log_level"}, key) {
 			add(&c.Given.Relay, key)
 		}
 	}

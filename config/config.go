@@ -52,6 +52,7 @@ type Config struct {
 	Retention relay.Retention
 	Limits    Limits
 	Log       Log
+	Dashboard Dashboard
 	// Routes are the routes in the order of the file. They can only be empty if
 	// Input.Routes is false.
 	Routes []Route
@@ -103,6 +104,8 @@ type Route struct {
 	Concurrency    int     // maximum Publish calls at the same time
 	// PublishTimeout is the maximum duration of one call. The default is half of the lease.
 	PublishTimeout time.Duration
+	// Receipts stores where each sent message is at the broker.
+	Receipts bool
 	// At says where the route is written. Messages about the route show it.
 	At string
 }
@@ -125,6 +128,9 @@ type Input struct {
 	// Flags contains the given flags by setting, such as "lease", "database_file",
 	// "limits.in_flight_bytes" or "to".
 	Flags map[string]string
+	// Section is a section of the file whose flags lack the section's name, such as --http for
+	// "dashboard.http". Messages need it. The default is none.
+	Section string
 	// Environ contains variables as "NAME=value", like the result of os.Environ.
 	Environ []string
 	// ReadFile reads the YAML file and the files with secrets. The default is nil: Load

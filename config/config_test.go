@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,6 +46,17 @@ retention: {sent: 0s, failed: 720h}
 limits: {in_flight_bytes: 64MiB, in_flight_messages: 10000, parked_pending: 200000, connections: 8}
 log_format: json
 log_level: debug
+dashboard:
+  http: 127.0.0.1:9000
+  in_relay: false
+  read_only: true
+  max_age: 5m
+  hide_payloads: orders, audit
+  token: token-of-operators
+  viewer_token: token-of-the-viewers
+  user_header: X-User
+  proxies: 10.0.0.0/8
+  operators: anna
 routes:
   - name: orders
     topics: [orders, "billing.*"]
@@ -57,6 +69,7 @@ routes:
     inbox_retention: keep
     rate: 0
     concurrency: 8
+    receipts: false
   - name: audit
     topics: ["**"]
     to: sqs://audit-{topic}.fifo
@@ -80,6 +93,11 @@ func TestEverySettingOfTheFile(t *testing.T) {
 	}
 	retry := Retry{MaxAttempts: 10, Initial: time.Second, Factor: 2, Max: 5 * time.Minute, Jitter: 0.2}
 	want := &Config{
+		Dashboard: Dashboard{
+			HTTP: "127.0.0.1:9000", ReadOnly: true, MaxAge: 5 * time.Minute, HidePayloads: []string{"orders", "audit"},
+			Token: NewSecret("token-of-operators"), ViewerToken: NewSecret("token-of-the-viewers"),
+			UserHeader: "X-User", Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}, Operators: []string{"anna"},
+		},
 		File: DefaultFile, Database: c.Database, Schema: "postrider", Source: "wal", Lease: 15 * time.Second,
 		WAL:  WAL{Slot: "shop_1", Publication: "the shop's", MaxRetained: 512 << 20},
 		HTTP: "127.0.0.1:8080", HTTPSet: true,
@@ -89,14 +107,14 @@ func TestEverySettingOfTheFile(t *testing.T) {
 		Routes: []Route{{
 			Name: "orders", Topics: []string{"orders", "billing.*"}, To: Destination{"sqs", "orders"},
 			Start: "beginning", Order: "key", Encoding: "raw", OnFailure: "release", Retry: retry, InboxRetention: relay.Keep,
-			Concurrency: 8, PublishTimeout: 7500 * time.Millisecond, At: "postrider.yaml:13:5",
+			Concurrency: 8, PublishTimeout: 7500 * time.Millisecond, At: "postrider.yaml:24:5",
 		}, {
 			Name: "audit", Topics: []string{"**"}, To: Destination{"sqs", "audit-{topic}.fifo"},
 			Start: "now", Continue: "default", Order: "none", Encoding: "base64", OnFailure: "hold", Retry: retry, InboxRetention: 168 * time.Hour, Rate: 12.5,
-			Concurrency: 8, PublishTimeout: 3 * time.Second, At: "postrider.yaml:24:5",
+			Concurrency: 8, PublishTimeout: 3 * time.Second, At: "postrider.yaml:36:5",
 		}},
 	}
-	if diff := cmp.Diff(want, c, cmp.AllowUnexported(Database{}, Secret{})); diff != "" {
+	if diff := cmp.Diff(want, c, samePrefix, cmp.AllowUnexported(Database{}, Secret{})); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -104,7 +122,8 @@ func TestEverySettingOfTheFile(t *testing.T) {
 func TestDefaults(t *testing.T) {
 	c := load(t, "database: sqlite:shop.db\n")
 	want := &Config{
-		File: DefaultFile, Database: Database{Kind: SQLite, Path: "shop.db", shown: "sqlite:shop.db"},
+		Dashboard: defaultDashboard,
+		File:      DefaultFile, Database: Database{Kind: SQLite, Path: "shop.db", shown: "sqlite:shop.db"},
 		Schema: "postrider", Source: "auto", WAL: WAL{MaxRetained: 1 << 30}, Lease: 15 * time.Second, HTTP: "127.0.0.1:8080",
 		Retention: relay.Retention{Sent: 24 * time.Hour, Failed: relay.Keep},
 		Limits:    Limits{InFlightBytes: 64 << 20, InFlightMessages: 10000, ParkedPending: 100000, Connections: 8},

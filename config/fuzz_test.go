@@ -56,6 +56,17 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 	case c.HTTPSet:
 		top["http"] = plain(c.HTTP)
 	}
+	d := &c.Dashboard
+	dashboard := map[string]any{"http": plain(d.HTTP), "in_relay": d.InRelay, "read_only": d.ReadOnly, "max_age": d.MaxAge.String(), "proxies": d.Proxies}
+	for key, text := range map[string]string{
+		"token": d.Token.Reveal(), "viewer_token": d.ViewerToken.Reveal(), "user_header": d.UserHeader,
+		"operators": strings.Join(d.Operators, ","), "hide_payloads": strings.Join(d.HidePayloads, ","),
+	} {
+		if text != "" {
+			dashboard[key] = plain(text)
+		}
+	}
+	top["dashboard"] = dashboard
 	var routes []any
 	for _, r := range c.Routes {
 		var topics []string
@@ -64,7 +75,7 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 		}
 		route := map[string]any{
 			"name": r.Name, "topics": topics, "to": plain(r.To.URL()), "start": r.Start, "order": r.Order, "encoding": r.Encoding,
-			"on_failure": r.OnFailure, "inbox_retention": retained(r.InboxRetention), "rate": r.Rate, "concurrency": r.Concurrency, "publish_timeout": r.PublishTimeout.String(),
+			"receipts": r.Receipts, "on_failure": r.OnFailure, "inbox_retention": retained(r.InboxRetention), "rate": r.Rate, "concurrency": r.Concurrency, "publish_timeout": r.PublishTimeout.String(),
 			"retry": map[string]any{
 				"max_attempts": r.Retry.MaxAttempts, "initial": r.Retry.Initial.String(), "factor": r.Retry.Factor,
 				"max": r.Retry.Max.String(), "jitter": r.Retry.Jitter,
@@ -98,7 +109,7 @@ func sameAgain(t interface {
 		again.Routes[i].At = c.Routes[i].At
 	}
 	again.File, again.Warnings = c.File, c.Warnings
-	if diff := cmp.Diff(c, again, cmp.AllowUnexported(Database{}, Secret{})); diff != "" {
+	if diff := cmp.Diff(c, again, samePrefix, cmp.AllowUnexported(Database{}, Secret{})); diff != "" {
 		t.Fatalf("%s\n%s", diff, text)
 	}
 }
@@ -147,8 +158,9 @@ func TestRoundTrip(t *testing.T) {
 		pick := func(name string, options ...string) string { return rapid.SampledFrom(options).Draw(t, name) }
 		onPostgres := rapid.Bool().Draw(t, "postgres")
 		c := &Config{
-			Database: Database{Kind: SQLite, Path: rapid.StringMatching(`[a-z $%:'"{}\[\]#&*!|>@,-]{0,12}[a-z]`).Draw(t, "path")},
-			Schema:   "postrider", Source: pick("source", "auto", "poll"), WAL: WAL{MaxRetained: DefaultMaxRetained}, Lease: duration("lease", MinLease, MaxLease),
+			Dashboard: defaultDashboard,
+			Database:  Database{Kind: SQLite, Path: rapid.StringMatching(`[a-z $%:'"{}\[\]#&*!|>@,-]{0,12}[a-z]`).Draw(t, "path")},
+			Schema:    "postrider", Source: pick("source", "auto", "poll"), WAL: WAL{MaxRetained: DefaultMaxRetained}, Lease: duration("lease", MinLease, MaxLease),
 			Retention: relay.Retention{Sent: duration("sent", relay.Keep, maxRetention), Failed: duration("failed", relay.Keep, maxRetention)},
 			HTTP:      pick("http", "", "127.0.0.1:0", ":9000", "[::1]:80"), HTTPSet: true,
 			Limits: Limits{
@@ -236,6 +248,19 @@ func TestNamesOfASetting(t *testing.T) {
 		"limits.connections":        {"--limits-connections", "POSTRIDER_LIMITS_CONNECTIONS"},
 		"log_format":                {"--log-format", "POSTRIDER_LOG_FORMAT"},
 		"log_level":                 {"--log-level", "POSTRIDER_LOG_LEVEL"},
+
+		"dashboard.http":              {"--dashboard-http", "POSTRIDER_DASHBOARD_HTTP"},
+		"dashboard.in_relay":          {"--dashboard-in-relay", "POSTRIDER_DASHBOARD_IN_RELAY"},
+		"dashboard.read_only":         {"--dashboard-read-only", "POSTRIDER_DASHBOARD_READ_ONLY"},
+		"dashboard.max_age":           {"--dashboard-max-age", "POSTRIDER_DASHBOARD_MAX_AGE"},
+		"dashboard.hide_payloads":     {"--dashboard-hide-payloads", "POSTRIDER_DASHBOARD_HIDE_PAYLOADS"},
+		"dashboard.token":             {"--dashboard-token", "POSTRIDER_DASHBOARD_TOKEN"},
+		"dashboard.token_file":        {"--dashboard-token-file", "POSTRIDER_DASHBOARD_TOKEN_FILE"},
+		"dashboard.viewer_token":      {"--dashboard-viewer-token", "POSTRIDER_DASHBOARD_VIEWER_TOKEN"},
+		"dashboard.viewer_token_file": {"--dashboard-viewer-token-file", "POSTRIDER_DASHBOARD_VIEWER_TOKEN_FILE"},
+		"dashboard.user_header":       {"--dashboard-user-header", "POSTRIDER_DASHBOARD_USER_HEADER"},
+		"dashboard.proxies":           {"--dashboard-proxies", "POSTRIDER_DASHBOARD_PROXIES"},
+		"dashboard.operators":         {"--dashboard-operators", "POSTRIDER_DASHBOARD_OPERATORS"},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

@@ -19,13 +19,16 @@ import (
 )
 
 // scalars lists the settings that exist as a flag, as a variable and as a key of the file.
-// Messages show them in this order.
+// Messages show them in this order. Tokens have no flag.
 var scalars = []string{
 	"database", "database_file", "direct_database", "direct_database_file", "schema", "source", "lease", "http",
 	"wal.slot", "wal.publication", "wal.max_retained",
 	"retention.sent", "retention.failed",
 	"limits.in_flight_bytes", "limits.in_flight_messages", "limits.parked_pending", "limits.connections",
 	"log_format", "log_level",
+	"dashboard.http", "dashboard.in_relay", "dashboard.read_only", "dashboard.max_age", "dashboard.hide_payloads",
+	"dashboard.token", "dashboard.token_file", "dashboard.viewer_token", "dashboard.viewer_token_file",
+	"dashboard.user_header", "dashboard.proxies", "dashboard.operators",
 }
 
 // Load reads and checks all settings. If there is a problem, the error is an *Error with
@@ -78,6 +81,7 @@ func Load(in Input) (*Config, error) {
 	if v, ok := l.pick("log_level"); ok {
 		c.Log.Level = l.choice(v, "info", "debug", "info", "warn", "error")
 	}
+	c.Dashboard = l.dashboard()
 	l.routes(c, leaseAt)
 	c.Warnings = append(l.strangers(), l.odd...)
 	if len(l.problems) > 0 || !in.KeepRefused {
@@ -160,7 +164,9 @@ func (l *loader) readFile(c *Config) {
 	var top []field
 	sections := make(map[string][]field)
 	for _, key := range scalars {
-		if section, sub, ok := strings.Cut(key, "."); ok {
+		if section, sub, ok := strings.Cut(key, "."); slices.Contains(lists, key) {
+			sections[section] = append(sections[section], field{key: sub, node: l.keepList})
+		} else if ok {
 			sections[section] = append(sections[section], keep(sub))
 		} else {
 			top = append(top, keep(key))
@@ -188,9 +194,16 @@ func (l *loader) pick(key string) (value, bool) {
 	return v, ok
 }
 
+// places returns the functions that look for a setting, in the order of pick.
+func (l *loader) places() []func(string) (value, bool) {
+	return []func(string) (value, bool){
+		l.flag, l.variable, func(key string) (value, bool) { v, ok := l.file[key]; return v, ok },
+	}
+}
+
 func (l *loader) flag(key string) (value, bool) {
 	text, ok := l.in.Flags[key]
-	return newValue(flagName(key), text), ok
+	return newValue(flagName(strings.TrimPrefix(key, l.in.Section+".")), text), ok
 }
 
 // variable treats an empty variable as one that is not set. Compose files pass on missing
@@ -238,9 +251,7 @@ func (l *loader) databases(c *Config) {
 // database reads a URL, or the file that contains it. Flags win over variables, and
 // variables over the file. found is true if there is a value, even a wrong one.
 func (l *loader) database(key string) (d Database, found bool) {
-	for _, place := range []func(string) (value, bool){
-		l.flag, l.variable, func(key string) (value, bool) { v, ok := l.file[key]; return v, ok },
-	} {
+	for _, place := range l.places() {
 		v, isURL := place(key)
 		from, isFile := place(key + "_file")
 		switch {
@@ -254,7 +265,7 @@ func (l *loader) database(key string) (d Database, found bool) {
 			return d, true
 		case isFile:
 			if name := l.str(from, "", "the path of a file that holds the URL"); name != "" {
-				if text, ok := l.secretFile(from, name); ok {
+				if text, ok := l.secretFile(from, name, "URL"); ok {
 					d = l.databaseURL(from, text)
 					again := func() (string, error) { return l.in.readSecret(name) }
 					d.again = &again
@@ -274,8 +285,8 @@ func (l *loader) databaseURL(v value, text string) Database {
 	return d
 }
 
-// secretFile returns the only line of a file.
-func (l *loader) secretFile(v value, name string) (string, bool) {
+// secretFile returns the only line of a file. what names its content.
+func (l *loader) secretFile(v value, name, what string) (string, bool) {
 	text, err := l.in.readSecret(name)
 	switch _, unreadable := errors.AsType[*fs.PathError](err); {
 	case err == nil:
@@ -285,7 +296,7 @@ func (l *loader) secretFile(v value, name string) (string, bool) {
 	case errors.Is(err, clean.ErrTooLarge):
 		l.bad(v, quote(v.shown)+" "+err.Error(), "check that it is the right file")
 	default:
-		l.bad(v, quote(v.shown)+" "+err.Error(), "write only the URL into it")
+		l.bad(v, quote(v.shown)+" "+err.Error(), "write only the "+what+" into it")
 	}
 	return "", false
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // alone are settings that cannot stand beside others in one file.
-var alone = []string{"database_file", "direct_database", "direct_database_file"}
+var alone = []string{"database_file", "direct_database", "direct_database_file", "dashboard.token_file", "dashboard.viewer_token_file"}
 
 const secretURL = "postgres://shop:p%20w@h/orders"
 
@@ -183,7 +183,7 @@ func (tr *tried) check(t *testing.T, what, cause string) {
 	}
 	got, err := loadPlain(tr.dirty)
 	if cause == "" {
-		if diff := cmp.Diff(want, got, cmp.AllowUnexported(Database{}, Secret{})); diff != "" || err != nil {
+		if diff := cmp.Diff(want, got, samePrefix, cmp.AllowUnexported(Database{}, Secret{})); diff != "" || err != nil {
 			t.Errorf("%s: %v %s", what, err, diff)
 		}
 		return

@@ -110,6 +110,8 @@ func (r *reader) choice(v value, fallback string, options ...string) string {
 	return fallback
 }
 
+func (r *reader) bool(v value) bool { return r.choice(v, "false", "true", "false") == "true" }
+
 func (r *reader) duration(v value, fallback, low, high time.Duration) time.Duration {
 	if !r.usable(v, "a duration", fallback.String(), "!!str", "!!int", "!!float") {
 		return fallback

@@ -3,14 +3,12 @@ package main
 import (
 	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/texts"
 )
 
 // actFlags are the flags of all actions on messages.
@@ -110,7 +108,7 @@ func (a *actFlags) act(p *process, ctx context.Context, request admin.Request) e
 // messages that the question was about.
 func (o *office) mayAct(ctx context.Context, request admin.Request) (*admin.Found, error) {
 	request.DryRun = true
-	result, err := o.Act(ctx, request)
+	result, err := o.actWithProgress(ctx, request)
 	if err != nil || result.Matched <= 1 {
 		return result.Found, err
 	}
@@ -140,7 +138,7 @@ func (o *office) act(ctx context.Context, request admin.Request, layout admin.La
 		out = &actJSON{w: o.p.Stdout}
 	}
 	request.Each = out.each
-	result, err := o.Act(ctx, request)
+	result, err := o.actWithProgress(ctx, request)
 	if printing := out.end(result, err != nil); err == nil {
 		err = printing
 	}
@@ -159,104 +157,28 @@ func (o *office) act(ctx context.Context, request admin.Request, layout admin.La
 	return nil
 }
 
-// actPrinter prints messages while an action changes them.
-type actPrinter interface {
-	each(admin.Touched)
-	// end prints the end of the output. failed means that an error with the details
-	// follows.
-	end(r admin.Result, failed bool) error
-}
-
-type actTable struct {
-	w      io.Writer
-	layout admin.Layout
-	dry    bool
-	t      *table
-	rows   int
-}
-
-func (a *actTable) each(m admin.Touched) {
-	if !a.dry && m.Changed {
-		return // the number at the end includes it
+// actWithProgress does an action, and shows in a terminal how far it has come.
+func (o *office) actWithProgress(ctx context.Context, request admin.Request) (admin.Result, error) {
+	line := o.p.progress()
+	defer line.clear()
+	if request.Each != nil && (o.json || request.DryRun) && o.p.isScreen(o.p.Stdout) {
+		return o.Act(ctx, request) // the list of messages shows the progress
 	}
-	if a.t == nil {
-		a.t = newTable(a.w)
-		a.t.row("PLACE", "ROUTE", "STATE", "AGE", "TOPIC", "KEY", "TYPE", "ATTEMPTS", "ID", "ERROR", "REMARK")
-	}
-	cells := messageCells(&m.Item, a.layout, false)
-	if m.Left != "" {
-		cells = append(cells, "skipped: "+safe(m.Left))
-	}
-	a.t.row(cells...)
-	if a.rows++; a.rows%1000 == 0 {
-		_ = a.t.flush() // end returns the same error
-	}
-}
-
-func (a *actTable) end(r admin.Result, failed bool) error {
-	if a.t != nil {
-		if err := a.t.flush(); err != nil {
-			return err
+	if each := request.Each; each != nil {
+		request.Each = func(m admin.Touched) {
+			if m.Left != "" { // it is printed
+				line.clear()
+			}
+			each(m)
 		}
 	}
-	if failed {
-		return nil
-	}
-	if err := printNotFound(a.w, r.NotFound); err != nil {
-		return err
-	}
-	if r.Forgotten > 0 {
-		if err := printLines(a.w, texts.Count(int(r.Forgotten), "message")+" skipped, because consumers may have forgotten them; --force sends them, but consumers may handle them twice"); err != nil {
-			return err
+	request.Progress = func(r admin.Result) error {
+		if r.DryRun {
+			line.show("counted %d messages", r.Matched)
+		} else {
+			line.show("%s: %d messages so far (ctrl-C stops)", r.Action, r.Changed)
 		}
-	}
-	switch {
-	case r.Matched == 0:
-		return printLines(a.w, fmt.Sprintf("%s: no messages match", r.Action))
-	case r.DryRun:
-		return printLines(a.w, fmt.Sprintf("%s: would change %s", r.Action, texts.Count(int(r.Matched), "message")))
-	}
-	line := fmt.Sprintf("%s: changed %s", r.Action, texts.Count(int(r.Changed), "message"))
-	if left := r.Matched - r.Changed; left > 0 {
-		line += fmt.Sprintf(", %d skipped", left)
-	}
-	if r.AuditID != 0 {
-		line += fmt.Sprintf(" (audit entry %d)", r.AuditID)
-	}
-	return printLines(a.w, line)
-}
-
-// actJSON prints one JSON object. It writes the array of messages while they come.
-type actJSON struct {
-	w   io.Writer
-	n   int
-	err error
-}
-
-func (a *actJSON) each(m admin.Touched) {
-	start := ",\n    "
-	if a.n++; a.n == 1 {
-		start = "{\n  \"messages\": [\n    "
-	}
-	text, err := json.Marshal(m)
-	if err == nil && a.err == nil {
-		_, a.err = io.WriteString(a.w, start+safeJSON(text))
-	}
-	a.err = errors.Join(a.err, err)
-}
-
-func (a *actJSON) end(r admin.Result, failed bool) error {
-	if failed && a.n == 0 && r.Changed == 0 {
 		return nil
 	}
-	text, err := json.Marshal(r)
-	if err != nil || a.err != nil {
-		return errors.Join(a.err, err)
-	}
-	start := "\n  ],\n  "
-	if a.n == 0 {
-		start = "{\n  \"messages\": [],\n  "
-	}
-	_, err = io.WriteString(a.w, start+string(text[1:])+"\n")
-	return err
+	return o.Act(ctx, request)
 }

@@ -11,24 +11,26 @@ import (
 // cli is the command line. Settings are plain text here. The package config reads them
 // together with the variables and the file, and reports all problems at once.
 type cli struct {
-	Relay   relayCommand   `cmd:"" help:"Send messages after their transactions commit, until you stop it."`
-	Migrate migrateCommand `cmd:"" help:"Create, update and check Postrider's tables."`
-	Adopt   adoptCommand   `cmd:"" help:"Take over the outbox table that you already have, without changing the application."`
-	Status  statusCommand  `cmd:"" help:"Show what is wrong, and the state of each route."`
-	Doctor  doctorCommand  `cmd:"" help:"Check the server, the role, the settings and the destinations, and show how to fix problems."`
-	List    listCommand    `cmd:"" help:"List messages by route, state, topic, key and time."`
-	Show    showCommand    `cmd:"" help:"Show everything about one message."`
-	Retry   retryCommand   `cmd:"" help:"Send failed messages again."`
-	Release releaseCommand `cmd:"" help:"Send the messages that a failed message of their key blocks."`
-	Discard discardCommand `cmd:"" help:"Give up messages that wait or have failed."`
-	Replay  replayCommand  `cmd:"" help:"Send messages again that were already sent."`
-	Pause   pauseCommand   `cmd:"" help:"Pause a route until you resume it."`
-	Resume  resumeCommand  `cmd:"" help:"Resume a paused route."`
-	Route   routeCommand   `cmd:"" help:"List routes, or remove one."`
-	Audit   auditCommand   `cmd:"" help:"List what operators did."`
-	DLQ     dlqCommand     `cmd:"" name:"dlq" help:"List a broker's dead letters, or move them back to their queues."`
-	Health  healthCommand  `cmd:"" help:"Ask the relay on this machine whether it can send messages."`
-	Version versionCommand `cmd:"" help:"Print the version."`
+	Relay     relayCommand     `cmd:"" help:"Send messages after their transactions commit, until you stop it."`
+	Migrate   migrateCommand   `cmd:"" help:"Create, update and check Postrider's tables."`
+	Adopt     adoptCommand     `cmd:"" help:"Take over the outbox table that you already have, without changing the application."`
+	Status    statusCommand    `cmd:"" help:"Show what is wrong, and the state of each route."`
+	Dashboard dashboardCommand `cmd:"" help:"Serve web pages that show what is wrong, and let you act."`
+	Doctor    doctorCommand    `cmd:"" help:"Check the server, the role, the settings and the destinations, and show how to fix problems."`
+	List      listCommand      `cmd:"" help:"List messages by route, state, topic, key, time and error, or group failures by cause."`
+	Keys      keysCommand      `cmd:"" help:"List the keys whose messages wait for an earlier one."`
+	Show      showCommand      `cmd:"" help:"Show everything about one message."`
+	Retry     retryCommand     `cmd:"" help:"Send failed messages again."`
+	Release   releaseCommand   `cmd:"" help:"Send the messages that a failed message of their key blocks."`
+	Discard   discardCommand   `cmd:"" help:"Give up messages that wait or have failed."`
+	Replay    replayCommand    `cmd:"" help:"Send messages again that were already sent."`
+	Pause     pauseCommand     `cmd:"" help:"Pause a route until you resume it."`
+	Resume    resumeCommand    `cmd:"" help:"Resume a paused route."`
+	Route     routeCommand     `cmd:"" help:"List routes, or remove one."`
+	Audit     auditCommand     `cmd:"" help:"List what operators did."`
+	DLQ       dlqCommand       `cmd:"" name:"dlq" help:"List a broker's dead letters, or move them back to their queues."`
+	Health    healthCommand    `cmd:"" help:"Ask the relay on this machine whether it can send messages."`
+	Version   versionCommand   `cmd:"" help:"Print the version."`
 }
 
 // commonFlags are the settings of every command that uses a database.
@@ -57,6 +59,19 @@ func put(m map[string]string, key string, flag *string) {
 	}
 }
 
+// switchFlag is a setting that needs no value. Like the others, it stays text for the package config.
+type switchFlag struct{ text *string }
+
+func (*switchFlag) IsBool() bool { return true }
+
+func (s *switchFlag) Decode(ctx *kong.DecodeContext) error {
+	s.text = new("true")
+	if ctx.Scan.Peek().Type == kong.FlagValueToken {
+		*s.text = ctx.Scan.Pop().String()
+	}
+	return nil
+}
+
 // directFlags name the same database a second time, without a pooler. Some work cannot go
 // through a pooler.
 type directFlags struct {
@@ -74,7 +89,7 @@ type relayFlags struct {
 	Route  *string `placeholder:"NAME" help:"Name of the route for --to (default). The route's position belongs to this name: keep the name if you write a settings file later."`
 	Source *string `placeholder:"SOURCE" help:"How to find new messages: auto, wal (stream PostgreSQL's write-ahead log) or poll (auto: stream if possible, otherwise poll)."`
 	Lease  *string `placeholder:"DURATION" help:"How long after a relay's crash another one takes over (15s)."`
-	HTTP   *string `name:"http" placeholder:"ADDRESS" help:"Where to serve /healthz, /readyz and /metrics, or off (127.0.0.1:8080)."`
+	HTTP   *string `name:"http" placeholder:"ADDRESS" help:"Where to serve /healthz, /readyz, /metrics and /dashboard/, or off (127.0.0.1:8080)."`
 
 	directFlags
 	WALSlot        *string `name:"wal-slot" placeholder:"NAME" help:"Replication slot (postrider_ and the database's name)."`
@@ -88,6 +103,9 @@ type relayFlags struct {
 	LimitsInFlightMessages *string `placeholder:"N" help:"Maximum number of messages in memory (10000)."`
 	LimitsParkedPending    *string `placeholder:"N" help:"Maximum number of messages that a route with several destinations may park for those that are away (100000)."`
 	LimitsConnections      *string `placeholder:"N" help:"Maximum number of connections to the database (8)."`
+
+	DashboardInRelay switchFlag     `help:"Serve the dashboard. Add =false to switch it off (true)."`
+	Dashboard        dashboardFlags `embed:"" prefix:"dashboard-"`
 }
 
 func (f *relayFlags) settings(m map[string]string) {
@@ -106,6 +124,8 @@ func (f *relayFlags) settings(m map[string]string) {
 	put(m, "limits.in_flight_messages", f.LimitsInFlightMessages)
 	put(m, "limits.parked_pending", f.LimitsParkedPending)
 	put(m, "limits.connections", f.LimitsConnections)
+	put(m, "dashboard.in_relay", f.DashboardInRelay.text)
+	f.Dashboard.settings(m)
 }
 
 // load reads the settings. more contains flags that only some commands have. It may be nil.

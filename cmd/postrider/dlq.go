@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/texts"
 )
 
@@ -175,8 +176,8 @@ func letterCells(d *inbox.DeadLetter) []string {
 		id = d.Message.ID.String()
 	}
 	return []string{
-		safe(d.BrokerID), ago(d.At, time.Now(), admin.Short), fmt.Sprint(d.Receives), brief(d.Message.Topic, 40), brief(d.Message.Key, 40), brief(d.Message.Type, 40),
-		id, safe(d.Source), brief(reasonOf(d), 80),
+		safe(d.BrokerID), ago(d.At, time.Now(), admin.Short), fmt.Sprint(d.Receives), admintext.Brief(d.Message.Topic, 40), admintext.Brief(d.Message.Key, 40), admintext.Brief(d.Message.Type, 40),
+		id, safe(d.Source), admintext.Brief(reasonOf(d), 80),
 	}
 }
 

@@ -39,9 +39,35 @@ func (d *doctorCommand) Run(p *process, ctx context.Context) error {
 		return err
 	}
 	warn(newLogger(p.Stderr, c.Log), c)
+	report, unreachable := examine(ctx, *c, d.MaxTransaction)
+	if report == nil {
+		return unreachable
+	}
+	if d.JSON {
+		err = printJSON(p.Stdout, report)
+	} else {
+		lines := report.Lines()
+		for i, line := range lines {
+			lines[i] = safe(line)
+		}
+		err = p.printVerdicts(lines...)
+	}
+	switch {
+	case unreachable != nil:
+		return unreachable
+	case err == nil && report.Errors > 0:
+		return &alreadySaid{errors.New("something is wrong")}
+	}
+	return err
+}
+
+// examine runs the checks on connections of its own. If the database cannot be reached, it returns a
+// report and an error.
+func examine(ctx context.Context, settings config.Config, maxTransaction time.Duration) (*doctor.Report, error) {
+	c := &settings
 	c.Limits.Connections = min(c.Limits.Connections, 2)
 	var known publishers
-	patient := doctor.Patient{Config: c, MaxTransaction: d.MaxTransaction, Open: known.open, QueueKeeps: known.queueKeeps, Close: known.close}
+	patient := doctor.Patient{Config: c, MaxTransaction: maxTransaction, Open: known.open, QueueKeeps: known.queueKeeps, Close: known.close}
 	db, err := openDatabase(ctx, c, opening{})
 	if err == nil {
 		defer db.Close()
@@ -57,26 +83,10 @@ func (d *doctorCommand) Run(p *process, ctx context.Context) error {
 		patient.SQLite = db.look
 	}
 	if f, ok := errors.AsType[*failure](err); err != nil && !(ok && f.code == exitConnect) {
-		return err
+		return nil, err
 	}
 	patient.Unreachable = err // the settings and the destinations can still be checked
-	report := doctor.Examine(ctx, patient)
-	if d.JSON {
-		err = printJSON(p.Stdout, report)
-	} else {
-		lines := report.Lines()
-		for i, line := range lines {
-			lines[i] = safe(line)
-		}
-		err = printLines(p.Stdout, lines...)
-	}
-	switch {
-	case patient.Unreachable != nil:
-		return patient.Unreachable
-	case err == nil && report.Errors > 0:
-		return &alreadySaid{errors.New("something is wrong")}
-	}
-	return err
+	return doctor.Examine(ctx, patient), err
 }
 
 // patient describes the connection for the doctor.

@@ -16,8 +16,7 @@ import (
 	"github.com/postrider/postrider/config"
 )
 
-// monitor serves health and metrics over HTTP. It cannot change anything, and shows no
-// messages.
+// monitor is the HTTP server for health, metrics and the dashboard.
 type monitor struct {
 	server   *http.Server
 	listener net.Listener
@@ -41,18 +40,19 @@ func listen(c *config.Config, logger *slog.Logger) (net.Listener, error) {
 		logger.Warn("no health checks and metrics: another program uses the default address", "http", c.HTTP, "error", err, "mend", "choose another address with --http, or --http off")
 		return nil, nil
 	}
-	if tcp, ok := l.Addr().(*net.TCPAddr); ok && !tcp.IP.IsLoopback() {
+	if !isLoopback(l.Addr()) {
 		logger.Warn("other machines can read health and metrics without a password", "http", l.Addr().String())
 	}
 	return l, nil
 }
 
-// serve starts the monitor on l. It returns nil if l is nil. Call close to stop the
-// monitor.
-func serve(l net.Listener, metrics prometheus.Gatherer, ready *readiness, logger *slog.Logger) *monitor {
-	if l == nil {
-		return nil
-	}
+func isLoopback(address net.Addr) bool {
+	tcp, ok := address.(*net.TCPAddr)
+	return ok && tcp.IP.IsLoopback()
+}
+
+// healthAndMetrics returns the paths that need no login. They change nothing, and show no messages.
+func healthAndMetrics(metrics prometheus.Gatherer, ready *readiness, logger *slog.Logger) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		respond(w, http.StatusOK, "ok")
@@ -68,10 +68,19 @@ func serve(l net.Listener, metrics prometheus.Gatherer, ready *readiness, logger
 	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelWarn), MaxRequestsInFlight: 4, Timeout: 10 * time.Second,
 	}))
+	return mux
+}
+
+// serve starts the monitor on l. It returns nil if l is nil. Call close to stop the
+// monitor.
+func serve(l net.Listener, handler http.Handler, logger *slog.Logger) *monitor {
+	if l == nil {
+		return nil
+	}
 	m := &monitor{
 		listener: l, logger: logger, ended: make(chan struct{}),
 		server: &http.Server{
-			Handler: mux, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
+			Handler: handler, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
 			WriteTimeout: 20 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 			ErrorLog: slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
 		},
@@ -79,7 +88,7 @@ func serve(l net.Listener, metrics prometheus.Gatherer, ready *readiness, logger
 	go func() {
 		defer close(m.ended)
 		if err := m.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
-			logger.Error("the server for health and metrics stopped", "error", err)
+			logger.Error("the HTTP server stopped", "error", err)
 		}
 	}()
 	return m

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/shellword"
 	"github.com/postrider/postrider/internal/texts"
 	"github.com/postrider/postrider/outbox"
@@ -23,6 +24,7 @@ type listCommand struct {
 	filterFlags
 	Messages []string `arg:"" optional:"" name:"message" help:"Ids of messages, or their places (SHARD/NUMBER, such as 2/4711)."`
 	Limit    int      `default:"50" placeholder:"N" help:"Maximum number to print (50)."`
+	Group    bool     `help:"Count failed and retrying messages by cause, instead of listing them."`
 	Wide     bool     `help:"Print long topics, keys, types and errors in full."`
 	After    string   `placeholder:"PLACE" help:"Continue after this place (ROUTE/SHARD/NUMBER), which the list before printed at its end."`
 }
@@ -35,6 +37,7 @@ Messages whose topic no route takes have no state and are not listed. If the lis
 Examples:
 
   postrider list --state failed
+  postrider list --group
   postrider list --route orders --key 4711 --since 2h
   postrider list --topic 'billing.**' --state sent --json`
 }
@@ -43,9 +46,12 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 	if l.Limit < 1 || l.Limit > admin.MaxLimit {
 		return usage(fmt.Errorf("--limit %d: choose 1 to %d", l.Limit, admin.MaxLimit), "use --after to continue a list")
 	}
-	after, err := parseAfter(l.After)
+	if l.Group && l.After != "" {
+		return usage(errors.New("use only one of --group and --after"), "")
+	}
+	after, err := admintext.ParseAfter(l.After)
 	if err != nil {
-		return err
+		return usage(fmt.Errorf("--%w", err), "")
 	}
 	return inOffice(p, ctx, &l.adminFlags, false, func(ctx context.Context, o *office) error {
 		layout, err := o.Layout(ctx)
@@ -56,6 +62,9 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if l.Group {
+			return o.listGroups(ctx, f, l, layout.Now)
+		}
 		page, err := o.List(ctx, admin.Query{Filter: f, After: after, Limit: l.Limit})
 		if err != nil {
 			return err
@@ -64,7 +73,7 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 			err = printJSON(p.Stdout, struct {
 				admin.Page
 				After string `json:"after,omitempty"`
-			}{page, formatAfter(page.Next)})
+			}{page, admintext.After(page.Next)})
 		} else {
 			err = o.printPage(ctx, page, layout, l)
 			if err == nil && len(page.Messages) == 0 && page.Next == nil {
@@ -173,17 +182,13 @@ func printNotFound(w io.Writer, missing []admin.NotFound) error {
 // messageCells returns a message's cells in a list. It shortens long ones, unless wide is
 // true.
 func messageCells(m *admin.Item, layout admin.Layout, wide bool) []string {
-	cut := brief
-	if wide {
-		cut = func(text string, _ int) string { return safe(text) }
-	}
 	state := string(m.State)
 	if m.Holds {
 		state += " (holds its key)"
 	}
 	return []string{
-		m.Place.String(), safe(m.Route), safe(state), ago(m.CreatedAt, layout.Now, admin.Short), cut(m.Topic, 40), cut(m.Key, 40), cut(m.Type, 30),
-		strconv.Itoa(m.Attempts), m.ID.String(), cut(m.Error, 80),
+		m.Place.String(), safe(m.Route), safe(state), ago(m.CreatedAt, layout.Now, admin.Short), cell(m.Topic, 40, wide), cell(m.Key, 40, wide), cell(m.Type, 30, wide),
+		strconv.Itoa(m.Attempts), m.ID.String(), cell(m.Error, 80, wide),
 	}
 }
 
@@ -204,38 +209,17 @@ func (l *listCommand) next(after *admin.Ref) string {
 	add("--type", l.Type)
 	add("--since", l.Since)
 	add("--until", l.Until)
+	add("--error", l.Error)
+	add("--cause", l.Cause)
 	if l.Limit != defaultLimit {
 		add("--limit", strconv.Itoa(l.Limit))
 	}
 	if l.Wide {
 		words = append(words, "--wide")
 	}
-	add("--after", formatAfter(after))
+	add("--after", admintext.After(after))
 	for _, m := range l.Messages {
 		words = append(words, shellword.Quote(m))
 	}
 	return strings.Join(words, " ")
-}
-
-// formatAfter returns the value of --after with which the list continues.
-func formatAfter(r *admin.Ref) string {
-	if r == nil {
-		return ""
-	}
-	return r.Route + "/" + r.Place.String()
-}
-
-func parseAfter(text string) (*admin.Ref, error) {
-	if text == "" {
-		return nil, nil
-	}
-	parts := strings.Split(text, "/")
-	if n := len(parts); n >= 3 {
-		shard, err1 := strconv.ParseUint(parts[n-2], 10, 16)
-		seq, err2 := strconv.ParseUint(parts[n-1], 10, 63)
-		if err1 == nil && err2 == nil {
-			return &admin.Ref{Route: strings.Join(parts[:n-2], "/"), Place: admin.Place{Shard: int(shard), Seq: int64(seq)}}, nil
-		}
-	}
-	return nil, usage(fmt.Errorf("--after %q: give the place that the list before printed, such as orders/2/4711", text), "")
 }

@@ -3,19 +3,15 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"os/user"
-	"strconv"
-	"strings"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -105,7 +101,7 @@ func adminError(c *config.Config, err error) error {
 	case errors.Is(err, admin.ErrNoRoute):
 		return usage(err, c.Command("route list    # shows the routes"))
 	case errors.Is(err, admin.ErrTooWide):
-		return usage(err, "give ids, or choose messages with --route, --topic, --key, --type, --since or --until")
+		return usage(err, "give ids, or choose messages with --route, --topic, --key, --type, --error, --cause, --since or --until")
 	case errors.Is(err, admin.ErrWrongState):
 		return usage(err, "")
 	case errors.Is(err, admin.ErrNotFound):
@@ -146,87 +142,20 @@ type filterFlags struct {
 	Type  string   `placeholder:"TYPE" help:"Only messages with this type."`
 	Since string   `placeholder:"TIME" help:"Only messages enqueued at this time or later: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
 	Until string   `placeholder:"TIME" help:"Only messages enqueued before this time."`
+	Error string   `placeholder:"TEXT" help:"Only messages whose last error contains this text, in upper or lower case."`
+	Cause string   `placeholder:"CAUSE" help:"Only messages with this cause, as list --group prints it."`
 }
 
 // filter converts the flags and the named messages to a filter. now is the present time by
 // the database's clock.
 func (f *filterFlags) filter(messages []string, now time.Time) (admin.Filter, error) {
-	out := admin.Filter{Route: f.Route, Topic: f.Topic, Key: f.Key, Type: f.Type}
-	var errs []error
-	for _, s := range f.State {
-		out.States = append(out.States, outbox.State(s))
+	text := admintext.Filter{
+		States: f.State, Messages: messages, Route: f.Route, Topic: f.Topic, Key: f.Key, Type: f.Type,
+		Since: f.Since, Until: f.Until, Error: f.Error, Cause: f.Cause,
 	}
-	for _, m := range messages {
-		id, place, err := parseMessage(m)
-		switch {
-		case err != nil:
-			errs = append(errs, err)
-		case place.Seq > 0:
-			out.Places = append(out.Places, place)
-		default:
-			out.IDs = append(out.IDs, id)
-		}
-	}
-	for _, t := range []struct {
-		flag, text string
-		into       *time.Time
-	}{{"--since", f.Since, &out.Since}, {"--until", f.Until, &out.Until}} {
-		at, err := parseTime(t.text, now)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", t.flag, err))
-		}
-		*t.into = at
-	}
-	errs = append(errs, out.Validate())
-	if err := errors.Join(errs...); err != nil {
+	out, err := text.Parse(now, "--")
+	if err != nil {
 		return out, usage(err, "")
 	}
 	return out, nil
-}
-
-// parseMessage reads the ID or the place of a message.
-func parseMessage(text string) (uuid.UUID, admin.Place, error) {
-	if strings.Contains(text, "/") {
-		place, err := admin.ParsePlace(text)
-		return uuid.Nil, place, err
-	}
-	id, err := uuid.Parse(text)
-	if err != nil || len(text) != 36 {
-		return uuid.Nil, admin.Place{}, fmt.Errorf("%q is not a message: give its id, such as 019ad3f2-7c1e-7e5c-9d7b-2f6a4c1e8b90, or its place, such as 2/4711", text)
-	}
-	return id, admin.Place{}, nil
-}
-
-// parseTime reads a time, or how long ago it was. A time without a zone is in UTC, like all
-// times in the output.
-func parseTime(text string, now time.Time) (time.Time, error) {
-	if text == "" {
-		return time.Time{}, nil
-	}
-	if d, ok := parseAgo(text); ok {
-		return now.Add(-d), nil
-	}
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", time.DateOnly} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return t, nil
-		}
-	}
-	return time.Time{}, fmt.Errorf("%q is not a time: write how long ago, such as 90m or 2d, or a date, such as 2026-11-30T16:00:00Z", text)
-}
-
-// parseAgo reads a duration that may contain days: 2d, 2d6h, 90m.
-func parseAgo(text string) (time.Duration, bool) {
-	var sum time.Duration
-	if days, rest, found := strings.Cut(text, "d"); found {
-		n, err := strconv.ParseUint(days, 10, 16)
-		if err != nil {
-			return 0, false
-		}
-		sum, text = time.Duration(n)*24*time.Hour, rest
-		if rest == "" {
-			return sum, true
-		}
-	}
-	d, err := config.ParseDuration(text)
-	return sum + d, err == nil && d <= 10*365*24*time.Hour
 }

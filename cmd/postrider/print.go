@@ -4,48 +4,26 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 	"unicode"
 	"unicode/utf16"
-	"unicode/utf8"
+
+	"github.com/postrider/postrider/internal/admintext"
 )
 
 // safe makes a text from the database safe for a terminal. It writes unprintable characters
 // as escapes, such as \x1b. Control characters could repaint the screen, and some marks
 // change the direction of writing.
-func safe(text string) string { return escape(text, "") }
+func safe(text string) string { return admintext.Escape(text, "") }
 
-// escape does the same as safe, but leaves the characters in keep.
-func escape(text, keep string) string {
-	if !strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) || r == utf8.RuneError }) {
-		return text
+// cell returns a safe text of at most the given number of characters, or all of it if wide is true.
+func cell(text string, most int, wide bool) string {
+	if wide {
+		return safe(text)
 	}
-	var b strings.Builder
-	for i := 0; i < len(text); {
-		r, size := utf8.DecodeRuneInString(text[i:])
-		switch {
-		case r == utf8.RuneError && size == 1:
-			fmt.Fprintf(&b, `\x%02x`, text[i])
-		case unicode.IsPrint(r) || strings.ContainsRune(keep, r):
-			b.WriteRune(r)
-		default:
-			q := strconv.QuoteRune(r)
-			b.WriteString(q[1 : len(q)-1])
-		}
-		i += size
-	}
-	return b.String()
-}
-
-// brief returns at most the given number of characters of a text, made safe.
-func brief(text string, most int) string {
-	if utf8.RuneCountInString(text) > most {
-		text = string([]rune(text)[:most-1]) + "…"
-	}
-	return safe(text)
+	return admintext.Brief(text, most)
 }
 
 // ago returns how long before now something happened, or a dash if at is zero.

@@ -118,11 +118,15 @@ func relayMessages(ctx context.Context, c *config.Config, out io.Writer, logger 
 	if listener != nil {
 		defer func() { _ = listener.Close() }() // the monitor may have closed it already
 	}
-	db, store, s, err := openForRelay(ctx, c, logger)
+	db, s, err := openMigrated(ctx, c, opening{watchful: true})
 	if err != nil {
 		return unlessStopped(ctx, err)
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
+	store, err := db.Store(ctx, logger)
+	if err != nil {
+		return unlessStopped(ctx, err)
+	}
 	registry := prometheus.NewRegistry()
 	if listener != nil {
 		if store, err = measure(ctx, registry, db, store, made); err != nil {
@@ -144,8 +148,13 @@ func relayMessages(ctx context.Context, c *config.Config, out io.Writer, logger 
 	registry.MustRegister(telemetry.NewCollector(rl.Stats))
 	watch := newLogWatch(db, s.Shards, logger)
 	defer watch.start(ctx)()
-	m := serve(listener, registry, &readiness{ctx: ctx, relay: rl, db: db, log: watch, command: c.Command}, logger)
-	defer m.close(ctx)
+	mux := healthAndMetrics(registry, &readiness{ctx: ctx, relay: rl, db: db, log: watch, command: c.Command}, logger)
+	stopDashboard, err := addDashboard(ctx, mux, listener, c, db, logger)
+	if err != nil {
+		return unlessStopped(ctx, err)
+	}
+	defer stopDashboard()
+	defer serve(listener, mux, logger).close(ctx)
 	stop, err := startStream(ctx, db)
 	if err != nil {
 		return unlessStopped(ctx, err)
@@ -165,13 +174,12 @@ func relayMessages(ctx context.Context, c *config.Config, out io.Writer, logger 
 	return nil
 }
 
-// openForRelay connects to the database and checks that the tables are up to date.
-func openForRelay(ctx context.Context, c *config.Config, logger *slog.Logger) (database, relay.Store, status, error) {
-	db, err := openDatabase(ctx, c, opening{watchful: true})
+// openMigrated connects to the database and checks that the tables are up to date.
+func openMigrated(ctx context.Context, c *config.Config, o opening) (database, status, error) {
+	db, err := openDatabase(ctx, c, o)
 	if err != nil {
-		return nil, nil, status{}, err
+		return nil, status{}, err
 	}
-	var store relay.Store
 	s, err := db.Status(ctx)
 	switch {
 	case err != nil:
@@ -180,13 +188,11 @@ func openForRelay(ctx context.Context, c *config.Config, logger *slog.Logger) (d
 		err = noTables(c)
 	case len(s.Missing) > 0:
 		err = usage(fmt.Errorf("the outbox tables lack %s", strings.Join(s.Missing, ", ")), "update them with: "+migrateUpCommand(c))
-	default:
-		store, err = db.Store(ctx, logger)
 	}
 	if err != nil {
-		return nil, nil, status{}, errors.Join(err, db.Close())
+		return nil, status{}, errors.Join(err, db.Close())
 	}
-	return db, store, s, nil
+	return db, s, nil
 }
 
 // announce writes the first line of the log: the version, the settings, and how the relay

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/texts"
 )
 
@@ -186,7 +187,7 @@ func (c *auditCommand) Run(p *process, ctx context.Context) error {
 		t := newTable(p.Stdout)
 		t.row("ID", "AT", "BY", "ACTION", "ROUTE", "MESSAGES", "WHICH", "NOTE")
 		for _, e := range entries {
-			t.row(fmt.Sprint(e.ID), stamp(e.At), safe(e.By), safe(e.Action), safe(e.Route), fmt.Sprint(e.Count), brief(which(e.Filter), 100), safe(e.Note))
+			t.row(fmt.Sprint(e.ID), stamp(e.At), safe(e.By), safe(e.Action), safe(e.Route), fmt.Sprint(e.Count), admintext.Brief(which(e.Filter), 100), safe(e.Note))
 		}
 		return t.flush()
 	})
@@ -219,6 +220,8 @@ func which(f *admin.Filter) string {
 		add("key", fmt.Sprintf("%q", *f.Key))
 	}
 	add("type", f.Type)
+	add("error", f.Error)
+	add("cause", f.Cause)
 	if !f.Since.IsZero() {
 		add("since", stamp(f.Since))
 	}

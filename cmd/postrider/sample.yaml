@@ -6,7 +6,7 @@ database: ${DATABASE_URL}    # postgres://user@host:5432/name or sqlite:PATH
 #direct_database_file: direct.txt
 schema: postrider            # PostgreSQL schema of the tables
 lease: 15s                   # after a crash another relay takes over
-http: 127.0.0.1:8080         # health and metrics, or off
+http: 127.0.0.1:8080         # health, metrics and dashboard, or off
 log_format: text             # text or json
 log_level: info              # debug, info, warn or error
 
@@ -26,6 +26,20 @@ limits:
   parked_pending: 100000     # parked while a destination is away
   connections: 8             # to PostgreSQL
 
+dashboard:
+  http: 127.0.0.1:8090       # of "postrider dashboard"
+  in_relay: true             # relays serve it under /dashboard/
+  read_only: false
+  max_age: 1m                # a longer wait is a problem
+  #hide_payloads: [orders]   # routes, or "*"
+  #token: ${TOKEN}           # of operators
+  #token_file: token.txt
+  #viewer_token: ${VIEWER}
+  #viewer_token_file: viewer.txt
+  #user_header: X-User       # set by a proxy that logs users in
+  #proxies: [10.0.0.7]
+  #operators: [anna]         # the other users are viewers
+
 routes:
   - name: orders             # never change it: the position belongs to it
     topics: [orders, "billing.*"]
@@ -39,6 +53,7 @@ routes:
     concurrency: 8           # publish calls at the same time
     publish_timeout: 7.5s    # half of the lease
     inbox_retention: keep    # how long consumers remember messages
+    receipts: false          # store where messages are at the broker
     retry:
       max_attempts: 10
       initial: 1s            # the first wait

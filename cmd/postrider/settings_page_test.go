@@ -121,7 +121,7 @@ func keysOf(t *testing.T, form string) []string {
 // The page has every key, flag and variable, and no other.
 func TestSettingsPageIsComplete(t *testing.T) {
 	known := map[string]bool{} // by name: the page has it
-	sections := map[string]string{"wal": "wal: {%s}", "retention": "retention: {%s}", "limits": "limits: {%s}", "retry": "routes: [{retry: {%s}}]"}
+	sections := map[string]string{"wal": "wal: {%s}", "retention": "retention: {%s}", "limits": "limits: {%s}", "dashboard": "dashboard: {%s}", "retry": "routes: [{retry: {%s}}]"}
 	for _, key := range slices.Concat(keysOf(t, "%s"), keysOf(t, "routes: [{%s}]")) {
 		if form, ok := sections[key]; ok {
 			for _, sub := range keysOf(t, form) {
@@ -154,6 +154,9 @@ func TestSettingsPageIsComplete(t *testing.T) {
 				}
 			}
 		}
+	}
+	for _, name := range []string{"HTTP", "TOKEN", "VIEWER_TOKEN"} { // a relay has no flags for these
+		known["POSTRIDER_DASHBOARD_"+name] = false
 	}
 	delete(known, "--help")
 	settings, _ := settingsPage(t)
@@ -289,7 +292,7 @@ func TestSettingsPageNamesParametersOfURLs(t *testing.T) {
 // The file that "postrider relay --help" shows has every key, and each line is valid. What
 // it shows are the defaults.
 func TestSampleFile(t *testing.T) {
-	environ := []string{"DATABASE_URL=postgres://h/d", "DIRECT=postgres://h/d"}
+	environ := []string{"DATABASE_URL=postgres://h/d", "DIRECT=postgres://h/d", "TOKEN=sixteen-characters", "VIEWER=sixteen-characters"}
 	got, problems := loadText(sample, environ...)
 	if problems != nil {
 		t.Fatal(problems)
@@ -320,11 +323,14 @@ func TestSampleFile(t *testing.T) {
 		if strings.HasPrefix(line, "database_file") { // instead of database
 			text = strings.Replace(text, "\ndatabase: ", "\n#database: ", 1)
 		}
+		if regexp.MustCompile(`^ *(user_header|proxies|operators):`).MatchString(line) { // they need each other
+			text = strings.NewReplacer("#user_header", "user_header", "#proxies", "proxies").Replace(text)
+		}
 		c, err := config.Load(config.Input{Environ: environ, ReadFile: func(name string) ([]byte, error) {
 			if name == config.DefaultFile {
 				return []byte(text), nil
 			}
-			return []byte("postgres://h/d"), nil
+			return []byte("postgres://host/database"), nil
 		}})
 		if err != nil || c.Database.Kind != config.Postgres {
 			t.Errorf("%s: %v", line, err)

@@ -9,13 +9,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-	"unicode"
-	"unicode/utf8"
-
-	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/texts"
 )
 
@@ -35,7 +31,7 @@ Examples:
 }
 
 func (s *showCommand) Run(p *process, ctx context.Context) error {
-	id, place, err := parseMessage(s.Message)
+	id, place, err := admintext.ParseMessage(s.Message)
 	if err != nil {
 		return usage(err, "")
 	}
@@ -62,7 +58,7 @@ func (s *showCommand) Run(p *process, ctx context.Context) error {
 			case s.Payload:
 				_, err = p.Stdout.Write(all[i].Message.Payload)
 			case s.JSON:
-				err = printJSON(p.Stdout, detailJSON(&all[i]))
+				err = printJSON(p.Stdout, admintext.MessageOf(&all[i]))
 			default:
 				err = o.printDetail(&all[i], layout)
 			}
@@ -72,43 +68,6 @@ func (s *showCommand) Run(p *process, ctx context.Context) error {
 		}
 		return nil
 	})
-}
-
-// messageJSON is a message as JSON. Its names stay the same. payload is base64.
-// payload_text is present only if the payload is valid UTF-8.
-type messageJSON struct {
-	ID          uuid.UUID             `json:"id"`
-	Place       admin.Place           `json:"place"`
-	Topic       string                `json:"topic"`
-	Key         string                `json:"key"`
-	Type        string                `json:"type"`
-	ContentType string                `json:"content_type"`
-	Headers     map[string]string     `json:"headers"`
-	CreatedAt   time.Time             `json:"created_at"`
-	NotBefore   time.Time             `json:"not_before,omitzero"`
-	Expires     time.Time             `json:"expires,omitzero"`
-	InLog       bool                  `json:"in_log"`
-	Payload     []byte                `json:"payload"`
-	PayloadText *string               `json:"payload_text,omitempty"`
-	Routes      []admin.RouteStanding `json:"routes"`
-}
-
-func detailJSON(d *admin.Detail) messageJSON {
-	m := &d.Message
-	out := messageJSON{
-		ID: m.ID, Place: d.Place, Topic: m.Topic, Key: m.Key, Type: m.Type, ContentType: m.ContentType, Headers: m.Headers,
-		CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires, InLog: d.InLog, Payload: m.Payload, Routes: d.Routes,
-	}
-	if out.Headers == nil {
-		out.Headers = map[string]string{}
-	}
-	if out.Payload == nil {
-		out.Payload = []byte{}
-	}
-	if utf8.Valid(m.Payload) {
-		out.PayloadText = new(string(m.Payload))
-	}
-	return out
 }
 
 // shownPayload is the maximum number of bytes of a payload in the output for people.
@@ -177,8 +136,8 @@ func (o *office) printStandings(d *admin.Detail, layout admin.Layout) error {
 func (o *office) printPayload(payload []byte) error {
 	part := payload[:min(len(payload), shownPayload)]
 	lines := []string{"", fmt.Sprintf("payload, %s", texts.Count(len(payload), "byte"))}
-	if isText(payload) {
-		lines = append(lines, strings.TrimSuffix(escape(strings.ToValidUTF8(string(part), ""), "\n\t"), "\n"))
+	if admintext.IsText(payload) {
+		lines = append(lines, strings.TrimSuffix(admintext.Escape(strings.ToValidUTF8(string(part), ""), "\n\t"), "\n"))
 	} else {
 		lines = append(lines, strings.TrimSuffix(hex.Dump(part), "\n"))
 	}
@@ -186,18 +145,4 @@ func (o *office) printPayload(payload []byte) error {
 		lines = append(lines, fmt.Sprintf("… and %d more bytes, use --payload to print all", len(payload)-len(part)))
 	}
 	return printLines(o.p.Stdout, lines...)
-}
-
-// isText reports whether the payload is valid UTF-8 and mostly printable.
-func isText(payload []byte) bool {
-	if !utf8.Valid(payload) {
-		return false
-	}
-	odd := 0
-	for _, r := range string(payload) {
-		if !unicode.IsPrint(r) && !strings.ContainsRune("\n\r\t", r) {
-			odd++
-		}
-	}
-	return odd*10 <= len(payload)
 }

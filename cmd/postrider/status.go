@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/texts"
 	"github.com/postrider/postrider/outbox"
 )
@@ -20,7 +22,7 @@ type statusCommand struct {
 }
 
 func (*statusCommand) Help() string {
-	return `First lists the problems, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it.
+	return `First lists the problems, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The main causes of failures and the blocked keys follow.
 
 PENDING is an estimate: it also counts messages of other topics and of rolled-back transactions.
 
@@ -42,7 +44,7 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 		return usage(fmt.Errorf("--max-age %s: it must be more than 0", s.MaxAge), "")
 	}
 	return inOffice(p, ctx, &s.adminFlags, false, func(ctx context.Context, o *office) error {
-		status, err := o.Status(ctx, admin.StatusOptions{Slot: o.config.WAL.Slot, MaxRetained: int64(o.config.WAL.MaxRetained)})
+		status, err := o.Status(ctx, statusOptions(o.config))
 		if err != nil {
 			return err
 		}
@@ -52,14 +54,16 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 			problems = append(problems, found{f, texts.Next(o.config, f)})
 			bad = bad || f.Bad
 		}
+		why := o.readCauses(ctx, &status)
 		if o.json {
 			err = printJSON(p.Stdout, struct {
 				Database string `json:"database"`
 				admin.Status
 				Problems []found `json:"problems"`
-			}{o.config.Database.String(), status, problems})
+				causes
+			}{o.config.Database.String(), status, problems, why})
 		} else {
-			err = o.printStatus(&status, problems)
+			err = cmp.Or(o.printStatus(&status, problems), o.printCauses(why, status.At))
 		}
 		if err == nil && bad && s.Check {
 			return &alreadySaid{errors.New("something is wrong")}
@@ -68,12 +72,20 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 	})
 }
 
-func (o *office) printStatus(s *admin.Status, problems []found) error {
-	head := safe(o.config.Database.String())
-	if o.config.Database.Kind == config.Postgres {
-		head += ", schema " + safe(o.config.Schema)
+func statusOptions(c *config.Config) admin.StatusOptions {
+	return admin.StatusOptions{Slot: c.WAL.Slot, MaxRetained: int64(c.WAL.MaxRetained)}
+}
+
+// outboxName names the database and the schema, without secrets.
+func outboxName(c *config.Config) string {
+	if c.Database.Kind == config.Postgres {
+		return c.Database.String() + ", schema " + c.Schema
 	}
-	lines := []string{fmt.Sprintf("%s, %s, %s, at %s", head, texts.Count(s.Shards, "shard"), texts.Count(len(s.Relays), "relay"), s.At.UTC().Format(time.RFC3339)), stored(s), ""}
+	return c.Database.String()
+}
+
+func (o *office) printStatus(s *admin.Status, problems []found) error {
+	lines := []string{fmt.Sprintf("%s, %s, %s, at %s", safe(outboxName(o.config)), texts.Count(s.Shards, "shard"), texts.Count(len(s.Relays), "relay"), s.At.UTC().Format(time.RFC3339)), stored(s), ""}
 	none := len(s.Routes) == 0 && len(s.Relays) == 0
 	if none {
 		mark := ""
@@ -104,7 +116,7 @@ func (o *office) printStatus(s *admin.Status, problems []found) error {
 	if !none && len(problems) == 0 {
 		lines = append(lines, "No problems.")
 	}
-	if err := printLines(o.p.Stdout, append(lines, "")...); err != nil || len(s.Routes) == 0 {
+	if err := o.p.printVerdicts(append(lines, "")...); err != nil || len(s.Routes) == 0 {
 		return err
 	}
 	return o.printRoutes(s)
@@ -138,7 +150,7 @@ func (o *office) printRoutes(s *admin.Status) error {
 		if !s.Knows(admin.FigureOldestPending) {
 			oldest = "?"
 		}
-		cells := []string{safe(r.Name), brief(strings.Join(r.Topics, ","), 40), fmt.Sprint(r.Pending), oldest}
+		cells := []string{safe(r.Name), admintext.Brief(strings.Join(r.Topics, ","), 40), fmt.Sprint(r.Pending), oldest}
 		for _, state := range []outbox.State{outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded} {
 			n, more := r.Count(state)
 			cell := fmt.Sprint(n)

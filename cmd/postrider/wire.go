@@ -281,7 +281,7 @@ func routes(ctx context.Context, c *config.Config, out *printer) (made []relay.R
 		}
 		made = append(made, relay.Route{
 			Name: r.Name, Topics: r.Topics, Publisher: publisher,
-			To: r.To.String(), Continue: r.Continue,
+			To: r.To.String(), Continue: r.Continue, Receipts: r.Receipts,
 			Start: relay.Start(r.Start), Order: relay.Order(r.Order), OnFailure: relay.OnFailure(r.OnFailure),
 			Retry: retry(r.Retry), InboxRetention: r.InboxRetention, Rate: r.Rate, Concurrency: r.Concurrency, PublishTimeout: r.PublishTimeout,
 		})
