@@ -31,11 +31,11 @@ func (b *tab) audit(when string) {
 	}
 	b.await(`!document.getAnimations().some(a => a instanceof CSSTransition)`) // colours are what they will be
 	found := eval[[]violation](b, `axe.run(document, {runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"]}).then(
-		result => result.violations.map(v => ({id: v.id, help: v.help, nodes: v.nodes.map(n => n.html + "\n" + n.failureSummary)})))`)
+		result => (window.passes = result.passes.length, result.violations).map(v => ({id: v.id, help: v.help, nodes: v.nodes.map(n => n.html + "\n" + n.failureSummary)})))`)
 	for _, v := range found {
 		b.t.Errorf("%s: %s: %s\n  %s", when, v.ID, v.Help, strings.Join(v.Nodes, "\n  "))
 	}
-	if passes := eval[int](b, `axe.run(document).then(result => result.passes.length)`); passes < 10 {
+	if passes := eval[int](b, `window.passes`); passes < 10 {
 		b.t.Errorf("%s: axe looked at %d rules only", when, passes)
 	}
 }

@@ -1,5 +1,5 @@
-// Package browser tests the demo's page in a real browser: what a person sees
-// there, and that it is what the databases say.
+// Package browser tests the demo's page and the dashboard in a real browser: what a person
+// sees there, and that it is what the databases say.
 package browser
 
 import (
@@ -27,6 +27,7 @@ import (
 
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/examples/orders/search"
+	"github.com/postrider/postrider/test/internal/programs"
 )
 
 // patience bounds every wait for something that must happen. It promises no
@@ -84,7 +85,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	code := m.Run()
+	code := programs.Main(m, programs.Postrider)
 	for i := len(closers) - 1; i >= 0; i-- {
 		closers[i]()
 	}

@@ -38,13 +38,20 @@ var desktop = look{width: 1280, height: 900}
 // open opens a tab on the page of the shop, and waits until it is live.
 func (s *shop) open(t testing.TB, l look) *tab {
 	t.Helper()
+	b := newTab(t, l)
+	b.do(chromedp.Navigate(s.url))
+	b.await(`document.querySelector("[data-part=connection]").dataset.state === "live"`)
+	return b
+}
+
+// newTab opens an empty tab.
+func newTab(t testing.TB, l look) *tab {
+	t.Helper()
 	ctx, cancel := chromedp.NewContext(theBrowser(t), chromedp.WithNewBrowserContext())
 	t.Cleanup(cancel)
 	b := &tab{t: t, ctx: ctx}
 	b.see(l)
 	b.listen()
-	b.do(chromedp.Navigate(s.url))
-	b.await(`document.querySelector("[data-part=connection]").dataset.state === "live"`)
 	t.Cleanup(func() {
 		if t.Failed() {
 			b.shoot("failed-" + strings.ReplaceAll(t.Name(), "/", "-"))
