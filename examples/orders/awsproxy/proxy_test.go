@@ -252,7 +252,8 @@ func TestConnections(t *testing.T) {
 	s := start(t, u)
 	mustReset := func(what string) {
 		t.Helper()
-		if _, err := call(t, s, "x.y", ""); !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, io.EOF) {
+		// The client reads and writes at the same time. If the read gets the reset, the write gets EPIPE.
+		if _, err := call(t, s, "x.y", ""); !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.EPIPE) && !errors.Is(err, io.EOF) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
