@@ -3,10 +3,11 @@ package config
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/postrider/postrider/internal/duration"
 )
 
 // ByteSize is a number of bytes.
@@ -56,23 +57,6 @@ func ParseByteSize(s string) (ByteSize, error) {
 	return 0, fmt.Errorf("has an unknown unit: use B, kB, MB, GB, TB, KiB, MiB, GiB or TiB")
 }
 
-var (
-	durationForm = regexp.MustCompile(`^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$`)
-	bareNumber   = regexp.MustCompile(`^[0-9]+(\.[0-9]+)?$`)
-)
-
 // ParseDuration reads a duration such as 15s or 1h30m. It returns an error for a sign, and
 // for a number without a unit, even 0.
-func ParseDuration(s string) (time.Duration, error) {
-	switch {
-	case bareNumber.MatchString(s):
-		return 0, fmt.Errorf("has no unit: write %ss for seconds", s)
-	case !durationForm.MatchString(s):
-		return 0, fmt.Errorf("is not a duration: write numbers with the units h, m, s or ms, such as 15s or 1h30m")
-	}
-	d, err := time.ParseDuration(s)
-	if err != nil {
-		return 0, fmt.Errorf("is too long: the longest duration is %s", time.Duration(math.MaxInt64))
-	}
-	return d, nil
-}
+func ParseDuration(s string) (time.Duration, error) { return duration.Parse(s) }

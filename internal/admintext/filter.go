@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/duration"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -97,8 +98,8 @@ func parseAgo(text string) (time.Duration, bool) {
 			return sum, true
 		}
 	}
-	d, err := time.ParseDuration(text)
-	return sum + d, err == nil && text != "0" && !strings.ContainsAny(text, "+-") && d <= 10*365*24*time.Hour
+	d, err := duration.Parse(text)
+	return sum + d, err == nil && d <= 10*365*24*time.Hour
 }
 
 // After returns the text with which a list continues.

@@ -20,7 +20,7 @@ func TestTimesOfFilters(t *testing.T) {
 			t.Errorf("%q is %v, %v; want %v", text, got, err, want)
 		}
 	}
-	for _, text := range []string{"yesterday", "-1h", "2", "d", "2dx", "1.5d", "9999999d", "2026-13-01", "2026-11-29T10", "99999999999h"} {
+	for _, text := range []string{"yesterday", "-1h", "0", ".5h", "1.h", "2", "d", "2dx", "1.5d", "9999999d", "2026-13-01", "2026-11-29T10", "99999999999h"} {
 		if got, err := parseTime(text, now); err == nil {
 			t.Errorf("%q is taken for %v", text, got)
 		}

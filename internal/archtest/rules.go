@@ -60,7 +60,7 @@ var parts = map[string]part{
 
 	"conformance":         {tests: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
 	"internal":            {ours: []string{"outbox"}},
-	"internal/admintext":  {adapter: true, ours: []string{"admin", "outbox"}},
+	"internal/admintext":  {adapter: true, ours: []string{"admin", "outbox", "internal/duration"}},
 	"internal/adopt":      {adapter: true, ours: []string{"admin", "outbox", "store/pgstore", "internal"}},
 	"internal/awsmsg":     {adapter: true, ours: []string{"outbox", "internal"}},
 	"internal/consume":    {ours: []string{"outbox", "inbox", "internal"}},
