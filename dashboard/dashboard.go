@@ -135,7 +135,8 @@ func (d *Dashboard) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		ctx, cancel := context.WithTimeout(ctx, sampleEvery)
-		_, _ = d.status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1}) // an error leaves a gap in the charts
+		// An error leaves a gap in the charts.
+		_, _ = guarded(func() (*admin.Status, error) { return d.status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1}) })
 		cancel()
 	}
 }

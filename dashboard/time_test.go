@@ -187,5 +187,6 @@ func TestPanicOfTheStoreEndsNoProcess(t *testing.T) {
 		d := start(t, Config{Store: &system{}})
 		shows(t, d, "GET /", "has a fault")
 		shows(t, d, "POST /actions?state=failed action=retry", "has a fault")
+		time.Sleep(sampleEvery + time.Second) // Run reads the status, too
 	})
 }
