@@ -11,6 +11,7 @@ type Kind string
 
 const (
 	KindLog      Kind = "log"      // a message table was changed by hand
+	KindDisk     Kind = "disk"     // the database's disk is full
 	KindUnknown  Kind = "unknown"  // some figures took too long to read
 	KindStuck    Kind = "stuck"    // messages wait although a relay serves the route
 	KindAway     Kind = "away"     // a relay reports that a destination accepts no messages

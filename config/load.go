@@ -184,17 +184,15 @@ func (l *loader) readFile(c *Config) {
 // pick returns the value of a setting: from the flag, or else the variable, or else the
 // file.
 func (l *loader) pick(key string) (value, bool) {
-	if v, ok := l.flag(key); ok {
-		return v, true
+	for _, place := range l.places() {
+		if v, ok := place(key); ok {
+			return v, true
+		}
 	}
-	if v, ok := l.variable(key); ok {
-		return v, true
-	}
-	v, ok := l.file[key]
-	return v, ok
+	return value{}, false
 }
 
-// places returns the functions that look for a setting, in the order of pick.
+// places returns the functions that look for a setting. The first one wins.
 func (l *loader) places() []func(string) (value, bool) {
 	return []func(string) (value, bool){
 		l.flag, l.variable, func(key string) (value, bool) { v, ok := l.file[key]; return v, ok },

@@ -27,7 +27,7 @@ const (
 	freshFor   = 500 * time.Millisecond
 	restFactor = 4
 	maxRest    = time.Minute
-	// forgetAfter is how long a figure that is no longer fresh is kept if nobody asks for it. A
+	// forgetAfter is how long a stale figure is kept without a request. A
 	// read that nobody waits for ends after the same time.
 	forgetAfter = 10 * time.Second
 )

@@ -18,16 +18,13 @@ type state struct {
 	Problems []problem `json:"problems"`
 }
 
-// problem is a finding in words for somebody who does not know the system.
+// problem is a finding with a title and advice for newcomers.
 type problem struct {
 	admin.Finding
 	Title  string   `json:"title"`
 	Advice string   `json:"advice"`
 	Steps  []string `json:"next,omitempty"`
 }
-
-// kindDisk is sqlitestore.KindDisk.
-const kindDisk admin.Kind = "disk"
 
 // wordings has the title and the advice for each kind of finding. NAME is its route or its topic.
 var wordings = map[admin.Kind][2]string{
@@ -48,7 +45,7 @@ var wordings = map[admin.Kind][2]string{
 	admin.KindMixed:    {"The relays of route NAME have different topics", "Give them the same settings. Then replay the messages that they skipped."},
 	admin.KindUnrouted: {"No route takes topic NAME", "Nobody sends these messages. Add a route for the topic, or correct the topic in the application."},
 	admin.KindLog:      {"Somebody has changed Postrider's tables by hand", "Run the statement below."},
-	kindDisk: {"The database's disk is full", "Applications and relays cannot write. No committed message is lost. " +
+	admin.KindDisk: {"The database's disk is full", "Applications and relays cannot write. No committed message is lost. " +
 		"Make room, but keep the files that end with -wal and -shm. Running relays then continue by themselves."},
 	"slot":            {"A replication slot fills the database's disk", ""},
 	admin.KindUnknown: {"The database is too slow for some figures", "They show as “?”. Find out what slows the database down."},
@@ -67,7 +64,7 @@ func (d *Dashboard) readStatus(ctx context.Context, _ url.Values) (state, error)
 	problems := []problem{}
 	for _, f := range s.Findings(d.config.MaxAge) {
 		p := d.problem(f)
-		if f.Kind == admin.KindOrphaned && slices.ContainsFunc(s.Found, func(f admin.Finding) bool { return f.Kind == kindDisk }) {
+		if f.Kind == admin.KindOrphaned && slices.ContainsFunc(s.Found, func(f admin.Finding) bool { return f.Kind == admin.KindDisk }) {
 			p.Advice, p.Steps = "Make room on the disk first. A relay that cannot write looks as if it were gone.", nil
 		}
 		problems = append(problems, p)
@@ -84,7 +81,7 @@ func (d *Dashboard) problem(f admin.Finding) problem {
 	wording := cmp.Or(wordings[f.Kind], [2]string{"The database needs attention", ""})
 	p := problem{Finding: f, Title: strings.Replace(wording[0], "NAME", cmp.Or(f.Topic, f.Route), 1), Advice: wording[1]}
 	switch {
-	case f.Kind == admin.KindAway, f.Kind == kindDisk: // the advice says it all
+	case f.Kind == admin.KindAway, f.Kind == admin.KindDisk: // the advice says it all
 	case d.config.Steps != nil:
 		p.Steps = d.config.Steps(f)
 	default:

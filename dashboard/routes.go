@@ -19,12 +19,19 @@ type route struct {
 
 // ByName returns a route, or nil.
 func (s state) ByName(name string) *route {
-	if s.Status == nil || s.Route(name) == nil {
+	if s.Status == nil {
 		return nil
 	}
-	r := &route{RouteStatus: s.Route(name)}
+	if r := s.Route(name); r != nil {
+		return s.withProblems(r)
+	}
+	return nil
+}
+
+func (s state) withProblems(status *admin.RouteStatus) *route {
+	r := &route{RouteStatus: status}
 	for i := range s.Problems {
-		if s.Problems[i].Route == name {
+		if s.Problems[i].Route == r.Name {
 			r.Problems = append(r.Problems, s.Problems[i])
 		}
 	}
@@ -38,7 +45,7 @@ func (s state) Worst(n int, part string) []*route {
 		if !strings.Contains(s.Routes[i].Name, part) {
 			continue
 		}
-		if r := s.ByName(s.Routes[i].Name); r.Problems != nil {
+		if r := s.withProblems(&s.Routes[i]); r.Problems != nil {
 			troubled = append(troubled, r)
 		} else {
 			others = append(others, r)

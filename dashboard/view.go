@@ -121,7 +121,7 @@ func (v *view) AllStates() []outbox.State { return admin.States }
 func (v *view) Incomplete() bool          { return v.incomplete }
 func (v *view) Streams() bool             { return v.live || v.incomplete }
 
-// WindowTitle shows the number of problems, for somebody who looks at the browser's tabs.
+// WindowTitle puts the number of problems into the browser's tab.
 func (v *view) WindowTitle() string {
 	title := v.Title + " · Postrider"
 	if n := len(v.Status().Value.Problems); n > 0 {

@@ -31,10 +31,7 @@ type suspect struct {
 
 // outletFor returns the outlet for the destination of a message.
 func (w *worker) outletFor(m *outbox.Message) *outlet {
-	name := ""
-	if w.r.resolver != nil {
-		name = w.r.resolver.Destination(m)
-	}
+	name := w.r.destinationOf(m)
 	o := w.outlets[name]
 	if o == nil {
 		o = &outlet{w: w, to: w.r.destination(name)}
@@ -44,6 +41,14 @@ func (w *worker) outletFor(m *outbox.Message) *outlet {
 		}
 	}
 	return o
+}
+
+// destinationOf returns the name of a message's destination. It is empty if the route has only one.
+func (r *route) destinationOf(m *outbox.Message) string {
+	if r.resolver == nil {
+		return ""
+	}
+	return r.resolver.Destination(m)
 }
 
 // push puts a message at the end of the ready queue.

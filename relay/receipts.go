@@ -64,10 +64,7 @@ func (r *route) receiptsOf(outcomes []Outcome) (receipts []Receipt) {
 		if o.State != outbox.StateSent {
 			continue
 		}
-		name := ""
-		if r.resolver != nil {
-			name = r.resolver.Destination(&o.Delivery.Message)
-		}
+		name := r.destinationOf(&o.Delivery.Message)
 		if _, known := labels[name]; !known {
 			labels[name] = describeName(cmp.Or(name, r.To))
 		}

@@ -120,8 +120,8 @@ func reasonOf(d *inbox.DeadLetter) string {
 }
 
 func (l *dlqList) Run(p *process, ctx context.Context) error {
-	if l.Most < 1 || l.Most > admin.MaxLimit {
-		return usage(fmt.Errorf("--most %d: choose 1 to %d", l.Most, admin.MaxLimit), "")
+	if err := checkLimit("--most", l.Most); err != nil {
+		return usage(err, "")
 	}
 	letters, done, err := openDeadLetters(ctx, l.Queue)
 	if err != nil {

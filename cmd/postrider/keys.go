@@ -27,8 +27,8 @@ Examples:
 }
 
 func (k *keysCommand) Run(p *process, ctx context.Context) error {
-	if k.Limit < 1 || k.Limit > admin.MaxLimit {
-		return usage(fmt.Errorf("--limit %d: choose 1 to %d", k.Limit, admin.MaxLimit), "")
+	if err := checkLimit("--limit", k.Limit); err != nil {
+		return usage(err, "")
 	}
 	return inOffice(p, ctx, &k.adminFlags, false, func(ctx context.Context, o *office) error {
 		all, err := o.BlockedKeys(ctx, admin.KeyQuery{Route: k.Route, Key: k.Key, Limit: k.Limit})

@@ -43,8 +43,8 @@ Examples:
 }
 
 func (l *listCommand) Run(p *process, ctx context.Context) error {
-	if l.Limit < 1 || l.Limit > admin.MaxLimit {
-		return usage(fmt.Errorf("--limit %d: choose 1 to %d", l.Limit, admin.MaxLimit), "use --after to continue a list")
+	if err := checkLimit("--limit", l.Limit); err != nil {
+		return usage(err, "use --after to continue a list")
 	}
 	if l.Group && l.After != "" {
 		return usage(errors.New("use only one of --group and --after"), "")

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/user"
 	"time"
@@ -131,6 +132,14 @@ func denied(c *config.Config, err error) error {
 func isUnreachable(err error) bool {
 	_, connect := errors.AsType[*pgconn.ConnectError](err)
 	return connect
+}
+
+// checkLimit checks a flag that limits the length of a list.
+func checkLimit(flag string, n int) error {
+	if n < 1 || n > admin.MaxLimit {
+		return fmt.Errorf("%s %d: choose 1 to %d", flag, n, admin.MaxLimit)
+	}
+	return nil
 }
 
 // filterFlags are the flags that select messages.

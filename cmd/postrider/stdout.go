@@ -101,7 +101,7 @@ func (p *printer) write(line []byte) error {
 	return nil
 }
 
-// lineJSON is a message as one line. It has the names of messageJSON, and they stay the same.
+// lineJSON is a message as one line. It has the names of admintext.Message, and they stay the same.
 type lineJSON struct {
 	ID          uuid.UUID         `json:"id"`
 	Topic       string            `json:"topic"`

@@ -57,7 +57,7 @@ func (f *facts) problem(p admin.Finding) []Finding {
 	case p.Kind == admin.KindUnrouted:
 		if r := f.takes(p.Topic); r != nil {
 			mend := []string{texts.StartRelay(f.Config, r.Name, "its route "+r.Name+" takes the topic")}
-			if slices.ContainsFunc(f.status.is.Routes, func(begun admin.RouteStatus) bool { return begun.Name == r.Name }) {
+			if f.status.is.Route(r.Name) != nil {
 				mend = append(mend, texts.OlderMessages(f.Config, r.Name, p.Topic))
 			}
 			return named("topics", warning(p.Text, mend...))

@@ -26,10 +26,8 @@ func findOverdue(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOp
 	var name string
 	var at time.Time
 	_, err = pgx.ForEachRow(rows, []any{&name, &at}, func() error {
-		for i := range s.Routes {
-			if s.Routes[i].Name == name {
-				s.Routes[i].OldestDue = at
-			}
+		if route := s.Route(name); route != nil {
+			route.OldestDue = at
 		}
 		return nil
 	})

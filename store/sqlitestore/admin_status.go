@@ -105,8 +105,7 @@ func (r *statusReader) read() []error {
 }
 
 func (r *statusReader) route(name string) *admin.RouteStatus {
-	i := slices.IndexFunc(r.status.Routes, func(s admin.RouteStatus) bool { return s.Name == name })
-	return &r.status.Routes[i] // the layout has all routes
+	return r.status.Route(name) // the layout has all routes
 }
 
 func decodeTopics(text string) (topics []string, err error) {

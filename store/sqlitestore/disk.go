@@ -6,9 +6,6 @@ import (
 	"github.com/postrider/postrider/admin"
 )
 
-// KindDisk is the Kind of a Finding about the disk that has the file.
-const KindDisk admin.Kind = "disk"
-
 // minFree is how many free bytes a disk needs to count as not full.
 const minFree = 1 << 20
 
@@ -20,7 +17,7 @@ func (r *statusReader) disk() error {
 	}
 	if free, known := freeBytes(path); known && free < minFree {
 		r.status.Found = append(r.status.Found, admin.Finding{
-			Kind: KindDisk, Bad: true, Text: fmt.Sprintf("the disk of %s is full: %d KiB are free", path, free>>10),
+			Kind: admin.KindDisk, Bad: true, Text: fmt.Sprintf("the disk of %s is full: %d KiB are free", path, free>>10),
 			Next: "make room on that disk, but keep the files that end with -wal and -shm; running relays then continue by themselves",
 		})
 	}

@@ -53,7 +53,7 @@ func TestStatusSeesAFullDiskOfSQLite(t *testing.T) {
 	for _, size := range []int{40 << 20, 0} {
 		full := errors.Is(os.WriteFile(filepath.Join(disk, "junk"), make([]byte, size), 0o600), syscall.ENOSPC)
 		s, err := sqlitestore.NewAdmin(db).Status(t.Context(), admin.StatusOptions{})
-		if found := s.Findings(0); err != nil || (size > 0) != (len(found) == 1 && found[0].Kind == sqlitestore.KindDisk) {
+		if found := s.Findings(0); err != nil || (size > 0) != (len(found) == 1 && found[0].Kind == admin.KindDisk) {
 			t.Errorf("full: %v, findings: %+v, %v", full, found, err)
 		}
 	}
