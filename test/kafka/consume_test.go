@@ -338,7 +338,7 @@ func TestMessagesOfOthers(t *testing.T) {
 	}
 	var one, other brokertest.Tally
 	for group, h := range map[string]*brokertest.Tally{r.name + "-one": &one, r.name + "-other": &other} {
-		r.consume(kafkabroker.ConsumerConfig{Topics: []string{topic}, Group: group}, h.Handle)
+		r.consume(kafkabroker.ConsumerConfig{Topics: []string{topic}, Group: group, Handlers: 1}, h.Handle) // two keys have no order otherwise
 		brokertest.Until(t, "both are handled", func() bool { return h.Total() == 2 })
 	}
 	for i, m := range one.Order() {
