@@ -31,12 +31,14 @@ type broker struct {
 	// dead returns the ids of the dead letters. nil: the test sends no message that becomes one,
 	// and none that is too large.
 	dead func(ctx context.Context, from string) ([]string, error)
+	// copies describes for each id what the broker has of the message. It may be nil.
+	copies func(ctx context.Context, from string) (map[string][]string, error)
 }
 
 // brokers are those that the test runs on.
 var brokers = map[string]broker{
-	"kafka":         {open: openKafka, dead: deadInKafka},
-	"kafka, fenced": {open: openKafka, dead: deadInKafka},
+	"kafka":         {open: openKafka, dead: deadInKafka, copies: copiesInKafka},
+	"kafka, fenced": {open: openKafka, dead: deadInKafka, copies: copiesInKafka},
 	"nats":          {open: openNATS, inHand: pendingInNATS},
 	"rabbitmq":      {open: openRabbit},
 	"redis":         {open: openRedis, inHand: pendingInRedis},
@@ -48,22 +50,32 @@ func openKafka(from string) (inbox.Consumer, func() error, error) {
 	return kafkabroker.OpenConsumer(from, kafkabroker.ConsumerConfig{Client: []kgo.Opt{kgo.InstanceID("consumer")}})
 }
 
+// splitKafka splits a consumer's URL.
+func splitKafka(from string) (cluster, topic string) {
+	at := strings.LastIndexByte(from, '/')
+	topic, _, _ = strings.Cut(from[at+1:], "?")
+	return from[:at], topic
+}
+
+func idOf(r *kgo.Record) string {
+	for _, h := range r.Headers {
+		if h.Key == "postrider-id" {
+			return string(h.Value)
+		}
+	}
+	return ""
+}
+
 // deadInKafka waits until there is one.
 func deadInKafka(ctx context.Context, from string) (ids []string, err error) {
-	topic, _, _ := strings.Cut(from[strings.LastIndexByte(from, '/')+1:], "?")
-	client, err := kafkabroker.OpenClient(from[:strings.LastIndexByte(from, '/')], kgo.ConsumeTopics(topic+".dlq"))
+	cluster, topic := splitKafka(from)
+	client, err := kafkabroker.OpenClient(cluster, kgo.ConsumeTopics(topic+".dlq"))
 	if err != nil {
 		return nil, err
 	}
 	defer client.Close()
 	fetches := client.PollFetches(ctx)
-	fetches.EachRecord(func(r *kgo.Record) {
-		for _, h := range r.Headers {
-			if h.Key == "postrider-id" {
-				ids = append(ids, string(h.Value))
-			}
-		}
-	})
+	fetches.EachRecord(func(r *kgo.Record) { ids = append(ids, idOf(r)) })
 	return ids, fetches.Err()
 }
 

@@ -69,6 +69,11 @@ func newPath(t *testing.T, broker string) *path {
 	if _, err := p.pool.Exec(t.Context(), tables); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			p.logMissing()
+		}
+	})
 	return p
 }
 
