@@ -55,6 +55,9 @@ func (c *call) attempt(ctx context.Context, permit *sendPermit, items []item) (s
 		switch {
 		case got.arrived && got.err == nil:
 			c.results[it.index].BrokerID = brokerID(got.partition, got.offset)
+			if at := (topicPartition{topic, got.partition}); c.stored != nil {
+				c.stored[at] = max(c.stored[at], got.offset)
+			}
 		case it.partition != nil && it.partition.missing.Load():
 			c.client.ForceMetadataRefresh() // the partition may be new
 			c.fail(it, answer.Rejected.Classify(fmt.Errorf("%s has no partition %d", errorPrefix(topic), it.partition.number), false))

@@ -34,7 +34,7 @@ func (p *Publisher) Fence(route string, shard int) (outbox.Publisher, func()) {
 
 // fenced publishes under one lease. Each call is a transaction:
 //
-//	claim the id → begin → publish → is the lease still ours? → commit
+//	claim the id → begin → publish → is the lease still ours? → commit → wait for the markers
 //
 // The transactions serve only the fence. Kafka reliably checks that a producer was the last to
 // claim the id only when a transaction begins or ends. So the other messages are committed even
@@ -98,13 +98,13 @@ func (f *fenced) publish(ctx context.Context, msgs []outbox.Message) []outbox.Re
 }
 
 // transaction publishes the messages in one transaction. If it returns an error, Kafka has
-// stored none of them, unless the answer to the commit is missing. The error applies to all
+// stored none of them, unless the commit was sent. The error applies to all
 // messages without an error of their own.
 func (f *fenced) transaction(ctx context.Context, msgs []outbox.Message) ([]outbox.Result, error) {
-	results := make([]outbox.Result, len(msgs))
+	results, stored := make([]outbox.Result, len(msgs)), lastOffsets{}
 	begun, err := f.begin(ctx)
 	if err == nil {
-		results = f.producer.Publish(ctx, msgs)
+		results = f.producer.publish(ctx, msgs, stored)
 		err = f.checkCommit(ctx, begun, results)
 	}
 	if err != nil {
@@ -117,10 +117,7 @@ func (f *fenced) transaction(ctx context.Context, msgs []outbox.Message) ([]outb
 				}
 			}
 		}
-	} else if err = f.producer.client.EndTransaction(ctx, kgo.TryCommit); err != nil {
-		if ctx.Err() != nil {
-			err = classifyContextEnd(ctx, "no answer to the commit", nil)
-		}
+	} else if err = f.commit(ctx, begun, stored); err != nil {
 		err = f.classify(err)
 	}
 	if err != nil {
@@ -204,6 +201,23 @@ func (f *fenced) checkCommit(ctx context.Context, begun claim, results []outbox.
 	default:
 		return nil
 	}
+}
+
+// commit commits the transaction, and waits until its partitions know it.
+func (f *fenced) commit(ctx context.Context, begun claim, stored lastOffsets) error {
+	if err := f.producer.client.EndTransaction(ctx, kgo.TryCommit); err != nil {
+		if ctx.Err() != nil {
+			return classifyContextEnd(ctx, "no answer to the commit", nil)
+		}
+		return err
+	}
+	if err := f.producer.awaitMarkers(ctx, begun.producer, stored); err != nil {
+		return err
+	}
+	if deadlinePassed(ctx) { // the markers may be aborts of the shard's next owner
+		return outbox.TimedOut(errors.New("committed, but no time was left to check it"))
+	}
+	return nil
 }
 
 // deadlinePassed reports whether the deadline has passed by the monotonic clock or by the wall

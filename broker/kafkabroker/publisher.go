@@ -87,7 +87,12 @@ func newPublisher(client *kgo.Client, h *health, template *destination.Template)
 // the one before. If one of them must be tried again, the following ones are not sent, and
 // their errors have the same class. A permanent failure does not stop the following ones.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
-	c := &call{Publisher: p, results: make([]outbox.Result, len(msgs)), missing: map[string][]int{}}
+	return p.publish(ctx, msgs, nil)
+}
+
+// publish also notes in stored where the records are, unless stored is nil.
+func (p *Publisher) publish(ctx context.Context, msgs []outbox.Message, stored lastOffsets) []outbox.Result {
+	c := &call{Publisher: p, stored: stored, results: make([]outbox.Result, len(msgs)), missing: map[string][]int{}}
 	items, e := make([]item, 0, len(msgs)), encoder{left: len(msgs)}
 	for i := range msgs {
 		topic, err := p.template.Expand(&msgs[i])
@@ -142,6 +147,7 @@ func (it item) Index() int { return it.index }
 type call struct {
 	*Publisher
 	results []outbox.Result
+	stored  lastOffsets      // nil outside a transaction
 	missing map[string][]int // topics that do not exist, and the positions of their results
 }
 
