@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/postrider/postrider/internal/planted"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -42,7 +43,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 	var awayErr, silentErr error
 	for i, it := range c.items {
 		err := results[i].Err
-		if err == nil {
+		if err == nil || planted.Is(planted.SentEarly) {
 			d.passes++
 			w.sent(it, results[i].BrokerID)
 			continue

@@ -37,10 +37,10 @@ raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./sour
 programs= cgo=0
 case ${POSTRIDER_TEST_SIZE:-} in middle | full)
 	programs=$RACE cgo=1
-	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|model|node|pooler|restore|services|years)$')
+	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|model|node|pooler|prove|restore|services|years)$')
 	;;
 esac
-plain=$(go list ./test/cli ./test/orders ./test/years ./test/browser ./test/e2e work | grep -vxF "$raced")
+plain=$(go list ./test/cli ./test/prove ./test/orders ./test/years ./test/browser ./test/e2e work | grep -vxF "$raced")
 
 # Many packages run these programs. See test/internal/programs.
 CGO_ENABLED=$cgo go build -buildvcs=false $programs -ldflags="-w -X main.version=v9.8.7-test -X main.commit=abc123" -o bin/test/programs/ ./cmd/postrider ./examples/orders || exit 1

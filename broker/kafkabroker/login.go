@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/internal/netfault"
 )
 
@@ -25,6 +26,9 @@ func secureOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 		return nil, u.Wrong(paramTLS, "is neither true nor false")
 	}
 	cfg, err := u.TLSConfig()
+	if dial := detour.WithTLS(cfg); dial != nil {
+		return []kgo.Opt{kgo.Dialer(dial)}, err
+	}
 	if cfg == nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package natsbroker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/internal/netfault"
 )
 
@@ -85,7 +87,10 @@ func parse(text string, params ...string) (u *brokerurl.URL, s Server, err error
 	}
 	login, ready, loginErr := credentials(u)
 	if login != nil {
-		s.Options = append(s.Options, login, nats.SetCustomDialer(dialer{net.Dialer{Timeout: connectTimeout}, ready}))
+		s.Options = append(s.Options, login)
+	}
+	if login != nil || detour.Dial != nil {
+		s.Options = append(s.Options, nats.SetCustomDialer(dialer{net.Dialer{Timeout: connectTimeout}, ready}))
 	}
 	return u, s, errors.Join(err, loginErr)
 }
@@ -145,13 +150,15 @@ func readable(param, file string) error {
 // would connect without them.
 type dialer struct {
 	net.Dialer
-	ready func() error
+	ready func() error // nil without credentials
 }
 
 // Dial implements nats.CustomDialer.
 func (d dialer) Dial(network, address string) (net.Conn, error) {
-	if err := d.ready(); err != nil {
-		return nil, &netfault.NoPassword{Err: err}
+	if d.ready != nil {
+		if err := d.ready(); err != nil {
+			return nil, &netfault.NoPassword{Err: err}
+		}
 	}
-	return d.Dialer.Dial(network, address)
+	return detour.Or(d.DialContext)(context.Background(), network, address)
 }

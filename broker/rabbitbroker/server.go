@@ -14,6 +14,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/internal/netfault"
 )
 
@@ -110,7 +111,7 @@ func (s *Server) connectTo(ctx context.Context, addr string) (*link, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.ConnectTimeout)
 	defer cancel()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	conn, err := detour.Or(new(net.Dialer).DialContext)(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/internal/netfault"
 )
 
@@ -120,5 +121,6 @@ func parse(text string, params ...string) (*brokerurl.URL, *redis.Options, error
 		}
 	}
 	options.TLSConfig, err = u.TLSConfig()
+	options.Dialer = detour.WithTLS(options.TLSConfig)
 	return u, options, errors.Join(append(errs, err)...)
 }

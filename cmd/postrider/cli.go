@@ -29,8 +29,11 @@ type cli struct {
 	Route     routeCommand     `cmd:"" help:"List routes, or remove one."`
 	Audit     auditCommand     `cmd:"" help:"List what operators did."`
 	DLQ       dlqCommand       `cmd:"" name:"dlq" help:"List a broker's dead letters, or move them back to their queues."`
+	Prove     proveCommand     `cmd:"" help:"Test Postrider's promises under faults, on your own servers or without any."`
 	Health    healthCommand    `cmd:"" help:"Ask the relay on this machine whether it can send messages."`
 	Version   versionCommand   `cmd:"" help:"Print the version."`
+
+	ProveRelay proveRelay `cmd:"" hidden:""`
 }
 
 // commonFlags are the settings of every command that uses a database.

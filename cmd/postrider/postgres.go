@@ -86,6 +86,9 @@ func settingsOf(d config.Database) (*pgxpool.Config, error) {
 		return nil, usage(fmt.Errorf("database %s: the URL is not valid", d), "")
 	}
 	settings.BeforeConnect = d.BeforeConnect
+	if databaseDetour != nil {
+		settings.ConnConfig.DialFunc = databaseDetour
+	}
 	if settings.ConnConfig.RuntimeParams["application_name"] == "" {
 		settings.ConnConfig.RuntimeParams["application_name"] = "postrider"
 	}

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
@@ -26,6 +28,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -218,6 +221,14 @@ func (p *publishers) connect(ctx context.Context) error {
 	}
 	if c.Region == "" {
 		return errors.New("AWS settings: the region is missing: set AWS_REGION, or region in ~/.aws/config")
+	}
+	if detour.Dial != nil {
+		client, ok := c.HTTPClient.(*awshttp.BuildableClient) // it is set if there is a CA bundle
+		if !ok {
+			client = awshttp.NewBuildableClient()
+		}
+		// The SDK replaces the dialer of a client that is not frozen.
+		c.HTTPClient = client.WithTransportOptions(func(t *http.Transport) { t.DialContext = detour.Dial }).Freeze()
 	}
 	p.sqs, p.sns, p.sts = sqs.NewFromConfig(c), sns.NewFromConfig(c), sts.NewFromConfig(c)
 	return nil

@@ -67,6 +67,8 @@ var parts = map[string]part{
 	"internal/doctor":     {adapter: true, ours: []string{"admin", "config", "outbox", "relay", "source/wal", "store/pgstore", "store/sqlitestore", "internal", "internal/texts"}},
 	"internal/condaforge": {ours: []string{"internal/downloads"}},
 	"internal/pgserver":   {ours: []string{"internal/condaforge", "internal/filelock", "internal/ports"}},
+	"internal/history":    {plain: true},
+	"internal/prove":      {adapter: true, wires: true},
 	"internal/probe":      {},
 	"internal/redrive":    {ours: []string{"outbox", "inbox"}},
 	"internal/pgtest":     {tests: true, ours: []string{"internal/pgserver"}},
@@ -122,7 +124,7 @@ func Check(packages []Package) []string {
 				}
 			case within(path, root(name, p.Path)) && (rule.adapter || !isAdapter(path)):
 				// the package's own part
-			case path == servers && !(rule.wires && name != "cmd") && name != "internal/pgtest":
+			case path == servers && !(rule.wires && name != "cmd" && name != "internal/prove") && name != "internal/pgtest":
 				report(p, imported, "the product starts no servers")
 			case rule.wires:
 				// everything is allowed that is not only for tests

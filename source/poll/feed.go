@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/planted"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/store/pgstore"
@@ -286,6 +287,9 @@ func (l *lease) takeStreamed(ctx context.Context) error {
 		if len(rows) > 0 {
 			l.seenXid = max(l.seenXid, b.xidLimit)
 			l.handOut(rows)
+		}
+		if planted.Is(planted.ConfirmedEarly) {
+			l.inFlight = numset.Set{}
 		}
 		if !numbers.Empty() {
 			f.addPart(b, numbers)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/planted"
 )
 
 // group holds numbers that one statement found missing. Each number belongs to a transaction
@@ -41,7 +42,7 @@ func (g *group) dead(s *snapshot, tail int64) bool {
 		return false
 	}
 	_, open := s.oldestBelow(g.horizon)
-	return !open || g.noWriters
+	return !open || g.noWriters || planted.Is(planted.IgnoresRunning)
 }
 
 // gaps holds all missing numbers up to the reading position.

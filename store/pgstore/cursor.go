@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/planted"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -108,6 +109,9 @@ func Acquire(ctx context.Context, db DB, schema Schema, claim relay.Claim, earli
 	}
 	if c.token, err = uuid.NewRandom(); err != nil {
 		return nil, fmt.Errorf("create a token: %w", err)
+	}
+	if planted.Is(planted.NoToken) {
+		c.token = uuid.UUID{byte(claim.Shard)}
 	}
 	err = pgx.BeginTxFunc(ctx, db, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
 		return c.take(ctx, tx, earlier, topics)

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/planted"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -44,6 +45,9 @@ var stateTables = []string{"cursor", "gap", "parked", "member"}
 // Sees is an SQL condition. It is true where a statement that reads the shard's message table at
 // READ COMMITTED sees every committed row of it, and that table has this OID.
 func (s Schema) Sees(shard int, log uint32) string {
+	if planted.Is(planted.HiddenIsDead) {
+		return "true"
+	}
 	return s.LogSQL(seesAllRowsSQL, shard) + fmt.Sprintf(" AND %s::text::regclass = %d", s.logLiteral(shard), log)
 }
 
@@ -180,7 +184,7 @@ func stoppingError(problems []admin.LogProblem) error {
 			texts = append(texts, p.String())
 		}
 	}
-	if texts == nil {
+	if texts == nil || planted.Is(planted.HiddenIsDead) {
 		return nil
 	}
 	return &relay.ShardError{Err: errors.New(strings.Join(texts, "; "))}

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/history"
+	provereport "github.com/postrider/postrider/internal/prove/report"
+)
+
+// check judges the history of an earlier run.
+func (c *proveCommand) check(p *process, file string) error {
+	if c.DB != nil || c.DBFile != nil || c.To != nil || c.History != "" {
+		return usage(errors.New("--check only reads a history, and makes no run"), "leave out --db, --to and --history")
+	}
+	if err := c.checkReport(file); err != nil {
+		return err
+	}
+	text, err := readHistory(file)
+	if err != nil {
+		return notAHistory(err)
+	}
+	return c.judge(p, []byte(text))
+}
+
+// largestHistory is several times the size of the longest run.
+const largestHistory = 4 << 30
+
+func readHistory(name string) (string, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, largestHistory))
+	if unpacked, notPacked := gzip.NewReader(bytes.NewReader(data)); err == nil && notPacked == nil {
+		data, err = io.ReadAll(io.LimitReader(unpacked, largestHistory))
+	}
+	if err != nil {
+		return "", err
+	}
+	return clean.Text(data)
+}
+
+func notAHistory(err error) error {
+	return usage(fmt.Errorf("cannot check the history: %w", err), "use the whole file that --history has saved, or the one from the link at the end of a report")
+}
+
+// checkReport checks that the report can be saved, and would not replace the history.
+func (c *proveCommand) checkReport(history string) error {
+	a, _ := filepath.Abs(c.Report) // if this fails, so does checkWritable
+	if b, _ := filepath.Abs(history); c.Report != "" && a == b {
+		return usage(errors.New("--report names the file of the history"), "choose another name, such as proof.html")
+	}
+	return checkWritable("--report", c.Report)
+}
+
+// judge checks a history, and prints the verdict. A broken promise is an *alreadySaid.
+func (c *proveCommand) judge(p *process, text []byte) error {
+	events, err := history.Parse(text)
+	if err != nil {
+		return notAHistory(err)
+	}
+	v, err := history.Check(events)
+	if err != nil {
+		return notAHistory(err)
+	}
+	if c.JSON {
+		err = printJSON(p.Stdout, v)
+	} else {
+		lines := provereport.Text(v)
+		for i := range lines {
+			lines[i] = safe(lines[i])
+		}
+		err = p.printVerdicts(lines...)
+	}
+	if c.Report != "" {
+		var page bytes.Buffer
+		err = errors.Join(err, provereport.HTML(&page, v, text), save(p, "report", c.Report, page.Bytes()))
+	}
+	if err == nil && !v.Valid {
+		return &alreadySaid{errors.New("a promise was broken")}
+	}
+	return err
+}

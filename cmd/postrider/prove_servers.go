@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/prove"
+	"github.com/postrider/postrider/internal/prove/target"
+)
+
+// serverTimeout is how long a server may take to create or delete what a run needs.
+const serverTimeout = 30 * time.Second
+
+// create creates the database and the target of a run. Call remove also after an error. A signal
+// interrupts neither, because nobody would know what is left.
+func (*proveCommand) create(ctx context.Context, s *config.Config, cfg *prove.Config) (remove func() error, err error) {
+	var server *postgres
+	ctx = context.WithoutCancel(ctx)
+	remove = func() (err error) {
+		if cfg.Target != nil {
+			err = deleteOrSay(ctx, cfg.Target.About, cfg.Target.Delete)
+		}
+		if cfg.Database != nil {
+			err = errors.Join(err, deleteOrSay(ctx, cfg.Database.About, cfg.Database.Delete))
+		}
+		if server != nil {
+			err = errors.Join(err, server.Close())
+		}
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, serverTimeout)
+	defer cancel()
+	advice := "use a folder that you may write: set TMPDIR, or --db sqlite:FOLDER/any.db"
+	switch s.Database.Kind {
+	case config.Postgres:
+		if server, err = connectPostgres(limited, s, false); err != nil {
+			return remove, err
+		}
+		if server.session.pooled && s.Source == config.SourceWAL {
+			return remove, usage(errors.New("--source is wal, but the database is behind a pooler"), "give the URL of the server itself")
+		}
+		if server.session.pooled {
+			cfg.Source = config.SourcePoll
+		}
+		advice = "use the primary, and a role that may create schemas: GRANT CREATE ON DATABASE … TO …"
+		cfg.Database, err = prove.CreateSchema(limited, server.pool, s.Database.URL.Reveal(), cfg.Name, cfg.Source != config.SourcePoll)
+	case config.SQLite:
+		cfg.Database, err = prove.CreateFile(limited, filepath.Join(filepath.Dir(s.Database.Path), cfg.Name))
+	default:
+		cfg.Database, err = prove.CreateFile(limited, filepath.Join(os.TempDir(), cfg.Name))
+	}
+	if err == nil {
+		advice = "check --to, and that its user may create, write, read and delete names that begin with postrider_prove_"
+		cfg.Target, err = createTarget(limited, brokerOf(s), cfg.Name)
+	}
+	if err != nil {
+		return remove, &failure{code: exitFinding, err: err, next: advice}
+	}
+	return remove, nil
+}
+
+func createTarget(ctx context.Context, to config.Destination, name string) (*target.Target, error) {
+	switch to.Scheme {
+	case "":
+		return target.BuiltIn()
+	case "sqs":
+		var clients publishers
+		if err := clients.connect(ctx); err != nil {
+			return nil, err
+		}
+		return target.CreateSQS(ctx, clients.sqs, name)
+	default:
+		return target.Create(ctx, to.URL(), name)
+	}
+}
+
+func deleteOrSay(ctx context.Context, what string, del func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, serverTimeout)
+	defer cancel()
+	if err := del(ctx); err != nil {
+		return fmt.Errorf("cannot clean up, so delete this yourself: %s: %w", what, err)
+	}
+	return nil
+}

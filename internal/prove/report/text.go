@@ -1,0 +1,75 @@
+package report
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/postrider/postrider/internal/history"
+)
+
+// Text returns the verdict as lines. They contain texts of the history, which the caller must make
+// safe for a terminal.
+func Text(v *history.Verdict) []string {
+	lines := []string{
+		fmt.Sprintf("Faults: %s in %s. %s", number(len(v.Faults)), seconds(v.Millis), sourceOf(v)),
+		fmt.Sprintf("Messages: %s committed, %s of them delivered, %s rolled back, %s in doubt.", number(v.Committed), number(v.Delivered), number(v.RolledBack), number(v.InDoubt)),
+		"Duplicates, which are allowed: " + duplicates(v) + ".",
+		"",
+	}
+	for _, r := range v.Rules {
+		if r.Count == 0 {
+			lines = append(lines, fmt.Sprintf("ok     %-15s 0", r.Name))
+			continue
+		}
+		first := r.Examples[0]
+		lines = append(lines, fmt.Sprintf("WRONG: %-15s %s. %s", r.Name, number(r.Count), r.Meaning),
+			fmt.Sprintf("       The first: %s (at %s, lines %v of the history).", first.Text, seconds(first.Millis), first.Lines))
+	}
+	return append(lines, "", headline(v))
+}
+
+func headline(v *history.Verdict) string {
+	var broken []string
+	for _, r := range v.Rules {
+		if r.Count > 0 {
+			broken = append(broken, fmt.Sprintf("%s (%s)", r.Name, number(r.Count)))
+		}
+	}
+	if v.Valid {
+		return "PASSED: every committed message arrived, no other did, and each key kept its order."
+	}
+	return "FAILED: " + strings.Join(broken, ", ") + "."
+}
+
+// sourceOf says whether the run has tested streaming.
+func sourceOf(v *history.Verdict) string {
+	n := 0
+	for _, f := range v.Faults {
+		if f.Streaming {
+			n++
+		}
+	}
+	if n == 0 {
+		return "They hit only relays that were polling."
+	}
+	return number(n) + " of them hit a relay that was streaming the write-ahead log."
+}
+
+func duplicates(v *history.Verdict) string {
+	byReason := map[string]int{"without a fault": v.Unexplained}
+	for _, f := range v.Faults {
+		byReason["after "+f.Kind] += f.Duplicates
+	}
+	var parts []string
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		if n := byReason[reason]; n > 0 {
+			parts = append(parts, number(n)+" "+reason)
+		}
+	}
+	if parts == nil {
+		return "none"
+	}
+	return strings.Join(parts, ", ")
+}
