@@ -99,6 +99,7 @@ time. Figures are medians, with the range over the rounds (%d) in brackets. Rati
 round. Tables are vacuumed and a checkpoint is made before each run. A run that takes longer than %v is cut off, and its
 rate is that of what came. The clock starts once the connections are there and stops at the last message that is
 published. Messages carry %d bytes and are of some 10,000 keys. Processor time of PostgreSQL is that of all its processes.
+A cold drain is the first of a process and its connections, a warm one the second. One drain before them is not measured.
 
 `, processor(), runtime.NumCPU(), load(), time.Now().UTC().Format(time.DateOnly), version, runtime.Version(), commit(),
 		strings.Join(os.Args[1:], " "), strings.Join(set, ", "), strings.Join(versions(), ", "), b.rounds, b.limit, contender.PayloadSize)
@@ -157,17 +158,30 @@ func versions() []string {
 	return found
 }
 
-// of returns those of the entries that the command line asks for: all if it
-// names none.
-func (b *bench) of(entries []contender.Entry) ([]contender.Entry, error) {
-	if len(b.contenders) == 0 {
-		return entries, nil
+// beforeSuffix ends the id of a contender that runs in the program of --before.
+const beforeSuffix = "_before"
+
+// wants reports whether the command line names the contender, or names none.
+func (b *bench) wants(id string) bool {
+	return len(b.contenders) == 0 || slices.Contains(b.contenders, id)
+}
+
+// of returns those of the entries that the command line asks for.
+func (b *bench) of(entries []contender.Entry) (wanted []contender.Entry, err error) {
+	for _, e := range entries {
+		if !b.wants(e.ID) {
+			continue
+		}
+		wanted = append(wanted, e)
+		if _, ours := e.Contender.(contender.Postrider); ours && b.before != "" {
+			e.ID, e.Name = e.ID+beforeSuffix, e.Name+", before"
+			wanted = append(wanted, e)
+		}
 	}
-	entries = slices.DeleteFunc(slices.Clone(entries), func(e contender.Entry) bool { return !slices.Contains(b.contenders, e.ID) })
-	if len(entries) == 0 {
+	if len(wanted) == 0 {
 		return nil, fmt.Errorf("none of the contenders %s is in it", strings.Join(b.contenders, ", "))
 	}
-	return entries, nil
+	return wanted, nil
 }
 
 // named is of for a section's ids.

@@ -2,13 +2,17 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/postrider/postrider/bench/contender"
+	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/testsize"
 )
 
 // TestMain lets the test binary be a contender's process, as the program is.
@@ -45,10 +49,14 @@ func document(t *testing.T, args ...string) map[string][][]string {
 func TestEveryContenderDrainsAll(t *testing.T) {
 	tables := document(t, "drain", "--n", "300")
 	rows := tables["Drain of 300 messages, the publisher takes no time"]
-	if len(rows) != len(contender.Entries)+1 {
-		t.Fatalf("%d rows, want a header and %d contenders: %v", len(rows), len(contender.Entries), tables)
+	entries := contender.Entries
+	if os.Getenv("CI") == "" && !strings.Contains(fmt.Sprint(rows), "PgQ") { // only root on Debian can install it
+		entries = slices.DeleteFunc(slices.Clone(entries), func(e contender.Entry) bool { return strings.HasPrefix(e.ID, "pgq") })
 	}
-	for i, e := range contender.Entries {
+	if len(rows) != len(entries)+1 {
+		t.Fatalf("%d rows, want a header and %d contenders: %v", len(rows), len(entries), tables)
+	}
+	for i, e := range entries {
 		if row := rows[i+1]; row[0] != e.Name || row[7] != "300" {
 			t.Errorf("row %d is %v, want %s with 300 messages", i+1, row, e.Name)
 		}
@@ -56,15 +64,19 @@ func TestEveryContenderDrainsAll(t *testing.T) {
 }
 
 func TestEverySection(t *testing.T) {
+	ids, toKafka := "select,postrider,postrider_wal", []string{"bare loop", "postrider"}
+	if testsize.PickOf(0, 1, 1) == 1 && kafkaServer() == "kafka" { // Debezium takes long to start
+		ids, toKafka = ids+","+debeziumID, append(toKafka, debeziumName)
+	}
 	tables := document(t, "slow", "depth", "sent", "held", "relays", "producers", "latency", "idle", "brokers", "kafka",
-		"--contenders", "select,postrider,postrider_wal", "--n", "300", "--depths", "400", "--sent", "500", "--connections", "2",
+		"--contenders", ids, "--n", "300", "--depths", "400", "--sent", "500", "--connections", "2",
 		"--rate", "100", "--span", "300ms", "--idle", "500ms")
 	for title, want := range map[string][]string{
-		"Drain of 300 messages, the publisher takes 2ms a batch": {"paged SELECT", "postrider"},
-		"Depth of the backlog":                                       {"paged SELECT", "postrider"},
+		"Drain of 300 messages, the publisher takes 2ms a batch":     {"paged SELECT", "postrider"},
+		"Depth of the backlog: 400":                                  {"paged SELECT", "postrider"},
 		"Drain of 300 messages beside 500 published rows":            {"paged SELECT", "postrider"},
 		"Drain of 300 messages beside a transaction that stays open": {"postrider"},
-		"From PostgreSQL to Kafka":                                   {kafkaServer()},
+		"From PostgreSQL to Kafka":                                   toKafka,
 		"Two relays":                                                 {"postrider"},
 		"Producers":                                                  {"order alone", "order + bare table", "order + postrider's Writer", "order + postrider.enqueue()"},
 		"Commit to publish at 100 messages/s":                        {"postrider, source wal", "postrider"},
@@ -158,10 +170,10 @@ func TestFigures(t *testing.T) {
 	if got := (spread{123_456, 1_234, 99}).rate(); got != "1.2k (99–123k)" {
 		t.Errorf("the rate reads %q", got)
 	}
-	out := outcome{Tally: contender.Tally{Count: 300, Head: 100, Elapsed: 300 * time.Millisecond, ToFirst: 200 * time.Millisecond}}
+	out := outcome{Tally: contender.Tally{Count: 300, Elapsed: 300 * time.Millisecond, ToFirst: 200 * time.Millisecond}}
 	r := ran{outs: []outcome{out}, count: 300}
-	if whole, steady := r.rate(), r.steady(); whole != 1000 || steady != 2000 {
-		t.Errorf("the rates are %v and %v, want 1000 and, from the first batch on, 2000", whole, steady)
+	if rate := r.rate(); rate != 1000 {
+		t.Errorf("the rate is %v, want 1000", rate)
 	}
 	r.samples = []sample{
 		{0, []int{0, 0}}, {time.Second, []int{100, 0}}, {2 * time.Second, []int{200, 10}}, {4 * time.Second, []int{250, 160}},
@@ -176,5 +188,24 @@ func TestWrongArguments(t *testing.T) {
 		if _, err := parse(args); err == nil {
 			t.Errorf("%v is taken", args)
 		}
+	}
+}
+
+func TestListOfContenders(t *testing.T) {
+	var out bytes.Buffer
+	if err := run(t.Context(), []string{"drain", "-contenders"}, nil, &out); err != nil || !strings.Contains(out.String(), "\npgq_1000 ") {
+		t.Errorf("%v: %s", err, &out)
+	}
+}
+
+// The other build runs the relay that is called "before".
+func TestBefore(t *testing.T) {
+	other := filepath.Join(t.TempDir(), "bench")
+	if err := os.WriteFile(other, []byte("#!/bin/sh\ntouch \"$0.ran\"; exec "+shellword.Quote(os.Args[0])+" $1"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	rows := document(t, "depth", "--depths", "100", "--contenders", "postrider", "--before", other)["Depth of the backlog: 100"]
+	if _, err := os.Stat(other + ".ran"); err != nil || len(rows) != 3 || rows[2][0] != "postrider, before" {
+		t.Errorf("%v: %v", err, rows)
 	}
 }

@@ -68,5 +68,9 @@ func times(pid int) (own, all time.Duration) {
 		return time.Duration(n) * tick
 	}
 	own = number(11) + number(12)
+	// schedstat has nanoseconds. Whole ticks would hide most of a short run.
+	if exact, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid)); err == nil {
+		_, _ = fmt.Sscan(string(exact), &own)
+	}
 	return own, own + number(13) + number(14)
 }

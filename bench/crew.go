@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -31,16 +34,40 @@ func (s sample) total() (n int) {
 
 // crew starts a process for each job and waits until all are ready.
 func (b *bench) crew(ctx context.Context, jobs ...job) (*crew, error) {
-	c := &crew{server: b.server.PID()}
-	for _, j := range jobs {
-		p, err := startProcess(ctx, j)
-		if err != nil {
-			c.close()
-			return nil, err
-		}
-		c.processes = append(c.processes, p)
+	c := &crew{}
+	if err := b.prepare(ctx, c, jobs); err != nil {
+		c.close()
+		return nil, err
 	}
 	return c, nil
+}
+
+// prepare gives each process its next job. It starts the processes that are missing.
+func (b *bench) prepare(ctx context.Context, c *crew, jobs []job) error {
+	c.server, c.samples = b.server.PID(), nil
+	for i, j := range jobs {
+		program, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		if b.profiles != "" {
+			j.Profile = filepath.Join(b.profiles, fmt.Sprintf("%s-%s-%d.pprof", j.Contender, j.Options.Reader, i))
+		}
+		if id, before := strings.CutSuffix(j.Contender, beforeSuffix); before {
+			j.Contender, program = id, b.before
+		}
+		if i == len(c.processes) {
+			p, err := startProcess(ctx, program)
+			if err != nil {
+				return err
+			}
+			c.processes = append(c.processes, p)
+		}
+		if err := c.processes[i].prepare(j); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // begin starts the clock of all.

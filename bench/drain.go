@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/bench/contender"
@@ -37,7 +40,7 @@ func (b *bench) drainSection(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.drainTable(ctx, fmt.Sprintf("Drain of %s messages, the publisher takes no time", short(float64(b.n))), "", entries, 0)
+	return b.drainTable(ctx, fmt.Sprintf("Drain of %s messages, the publisher takes no time", short(float64(b.n))), "", entries, b.n, 0)
 }
 
 // slowDelay is what a publish takes where it takes time.
@@ -45,58 +48,80 @@ const slowDelay = 2 * time.Millisecond
 
 // slowSection: the same with a publisher that takes time, as a broker does.
 func (b *bench) slowSection(ctx context.Context) error {
-	entries, err := b.named("select", "postrider", "watermill_queue_1000", "watermill_queue_5000", "river", "skip_locked_2000", "skip_locked_10000")
+	entries, err := b.named("select", "postrider", "pgq_10000", "watermill_queue_1000", "watermill_queue_5000", "river", "skip_locked_2000", "skip_locked_10000")
 	if err != nil {
 		return err
 	}
 	return b.drainTable(ctx, fmt.Sprintf("Drain of %s messages, the publisher takes %v a batch", short(float64(b.n)), slowDelay),
 		"The SELECT publishes its pages one after the other. watermill-sql hands out single messages, so the time is taken once for as many as its batch has; river works jobs side by side, and each takes the time.",
-		entries, slowDelay)
+		entries, b.n, slowDelay)
 }
 
-func (b *bench) drainTable(ctx context.Context, title, note string, entries []contender.Entry, delay time.Duration) error {
-	t := &table{title: title, note: note,
+// A process drains twice: first on new connections, and then on the same ones.
+const cold, warm = 0, 1
+
+func (b *bench) drainTable(ctx context.Context, title, note string, entries []contender.Entry, n int, delay time.Duration) error {
+	t := &table{title: title, note: strings.TrimSpace("Two figures are cold / warm. " + note),
 		header: []string{"contender", "messages/s", "× SELECT", "PostgreSQL µs/message", "client µs/message", "first after ms", "peak MiB", "messages", "remark"}}
-	got, err := b.drainRounds(ctx, entries, delay)
+	entries, err := b.rehearse(ctx, entries, n, t)
 	if err != nil {
 		return err
 	}
+	got := make([][2]figures, len(entries))
+	for round := range b.rounds {
+		for _, at := range turn(len(entries), round) {
+			if err := b.drain(ctx, task{entry: entries[at], n: n, delay: delay}, got[at][:]); err != nil {
+				return err
+			}
+		}
+	}
+	var limit [2]figures
+	if at := slices.IndexFunc(entries, func(e contender.Entry) bool { return e.ID == limitID }); at >= 0 {
+		limit = got[at]
+	}
 	for i, e := range entries {
-		f := got[i]
-		t.add(e.Name, f.rate.rate(), f.ratio.plain(2), f.server.plain(1), f.client.plain(1), f.first.plain(0), f.peak.plain(0), short(f.count.median()), e.Remark)
+		c, w := got[i][cold], got[i][warm]
+		both := func(a, b spread, decimals int) string { return a.plain(decimals) + " / " + b.plain(decimals) }
+		t.add(e.Name, c.rate.rate()+" / "+w.rate.rate(), both(c.rate.over(limit[cold].rate), w.rate.over(limit[warm].rate), 2),
+			both(c.server, w.server, 2), both(c.client, w.client, 2), both(c.first, w.first, 1), c.peak.plain(0), short(c.count.median()), e.Remark)
 	}
 	return b.write(t)
 }
 
-// drainRounds lets each contender drain a full backlog once in each round.
-func (b *bench) drainRounds(ctx context.Context, entries []contender.Entry, delay time.Duration) ([]figures, error) {
-	got := make([]figures, len(entries))
-	for round := range b.rounds {
-		rates := make([]float64, len(entries))
-		limit := 0.0
-		for _, at := range turn(len(entries), round) {
-			e := entries[at]
-			d, err := b.fill(ctx, e, b.n)
-			if err != nil {
-				return nil, err
-			}
-			r, err := b.do(ctx, d, task{entry: e, n: b.n, delay: delay})
-			if err != nil {
-				return nil, err
-			}
-			got[at].add(r)
-			if rates[at] = r.rate(); e.ID == limitID {
-				limit = rates[at]
-			}
-			b.log.Info("drained", "round", round+1, "contender", e.ID, "messages", r.count, "per_second", int(r.rate()), "pg_us", fmt.Sprintf("%.1f", r.perMessage(r.server)))
-		}
-		for i, rate := range rates {
-			if limit > 0 {
-				got[i].ratio = append(got[i].ratio, rate/limit)
-			}
+// rehearse lets each contender drain once before it is measured. It returns those that are
+// installed, and names the others in the table's note.
+func (b *bench) rehearse(ctx context.Context, entries []contender.Entry, n int, t *table) (installed []contender.Entry, err error) {
+	for _, e := range entries {
+		switch err := b.drain(ctx, task{entry: e, n: n}, make([]figures, 1)); {
+		case errors.Is(err, contender.ErrNotInstalled):
+			t.note += " Left out: " + err.Error() + "."
+			b.forget(ctx, e)
+		case err != nil:
+			return nil, err
+		default:
+			installed = append(installed, e)
 		}
 	}
-	return got, nil
+	return installed, nil
+}
+
+// drain lets one process drain a full backlog once for each of the figures.
+func (b *bench) drain(ctx context.Context, t task, into []figures) error {
+	t.crew = &crew{}
+	defer t.crew.close()
+	for i := range into {
+		d, err := b.fill(ctx, t.entry, t.n)
+		if err != nil {
+			return err
+		}
+		r, err := b.do(ctx, d, t)
+		if err != nil {
+			return err
+		}
+		into[i].add(r)
+		b.log.Info("drained", "contender", t.entry.ID, "warm", i == warm, "messages", r.count, "per_second", int(r.rate()))
+	}
+	return nil
 }
 
 // turn is the order in which n contenders run in a round: each round begins with

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/bench/contender"
+	"github.com/postrider/postrider/bench/debezium"
 	"github.com/postrider/postrider/broker/kafkabroker"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
@@ -47,28 +49,47 @@ func (b *bench) kafkaSection(ctx context.Context) (err error) {
 	if err := b.fillForKafka(ctx); err != nil {
 		return err
 	}
-	var rates [2]spread
-	var ratio spread
+	ways := []wayToKafka{
+		{"bare loop", func() (time.Duration, error) { return selectAndProduce(ctx, b.admin, bare) }},
+		{"postrider", func() (time.Duration, error) { return relayAll(ctx, b.admin, b.reader(), publisher, b.n) }},
+	}
+	if !b.wants(debeziumID) || kafkaServer() != "kafka" {
+		return b.kafkaTable(ways)
+	}
+	broker, topic, _ := strings.Cut(strings.TrimPrefix(url, "kafka://"), "/")
+	engine, err := debezium.Start(ctx, b.admin, broker, topic)
+	if err != nil {
+		return err
+	}
+	ways = append(ways, wayToKafka{debeziumName, func() (time.Duration, error) { return engine.Drain(ctx, b.n, contender.NewMessage(0).Payload) }})
+	return errors.Join(b.kafkaTable(ways), engine.Close())
+}
+
+const debeziumID, debeziumName = "debezium", "Debezium's engine"
+
+// wayToKafka is a contender of the section kafka.
+type wayToKafka struct {
+	name  string
+	drain func() (time.Duration, error)
+}
+
+func (b *bench) kafkaTable(ways []wayToKafka) error {
+	rates := make([]spread, len(ways))
 	for round := range b.rounds + 1 {
-		var took [2]time.Duration
-		for _, at := range turn(2, round) {
-			if at == 0 {
-				took[at], err = selectAndProduce(ctx, b.admin, bare)
-			} else {
-				took[at], err = relayAll(ctx, b.admin, fmt.Sprint("round", round), publisher, b.n)
-			}
+		for _, at := range turn(len(ways), round) {
+			took, err := ways[at].drain()
 			if err != nil {
-				return err
+				return fmt.Errorf("%s: %w", ways[at].name, err)
 			}
-		}
-		if round > 0 { // the first one warms Kafka up
-			rates[0], rates[1] = append(rates[0], float64(b.n)/took[0].Seconds()), append(rates[1], float64(b.n)/took[1].Seconds())
-			ratio = append(ratio, took[0].Seconds()/took[1].Seconds())
+			rates[at] = append(rates[at], perSecond(b.n, took))
 		}
 	}
-	t := &table{title: "From PostgreSQL to Kafka", header: []string{"broker", "bare loop", "relay", "ratio"},
-		note: fmt.Sprintf("Messages per second, for %d waiting messages. The bare loop selects %d rows, produces them with the same client and durability, and saves nothing.", b.n, brokerBatch)}
-	t.add(kafkaServer(), rates[0].rate(), rates[1].rate(), ratio.span(2))
+	t := &table{title: "From PostgreSQL to Kafka", header: []string{"contender", "first drain", "later drains", "× bare loop"},
+		note: fmt.Sprintf("Messages per second to %s, for %d waiting messages. The bare loop selects %d rows, produces them with the same client and durability, and saves nothing. "+
+			"Debezium reads a slot with 1000 messages a transaction, and its clock starts only at its first batch.", kafkaServer(), b.n, brokerBatch)}
+	for i, w := range ways {
+		t.add(w.name, short(rates[i][0]), rates[i][1:].rate(), rates[i][1:].over(rates[0][1:]).span(2))
+	}
 	return b.write(t)
 }
 

@@ -49,11 +49,29 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 	if len(args) > 0 && args[0] == runOneCommand {
 		return runOne(ctx, stdin, stdout)
 	}
+	if asksForIDs(args) {
+		return listIDs(stdout)
+	}
 	o, err := parse(args)
 	if err != nil {
 		return err
 	}
 	return measure(ctx, o, stdout)
+}
+
+// asksForIDs reports whether the flag contenders has no value.
+func asksForIDs(args []string) bool {
+	at := slices.IndexFunc(args, func(arg string) bool { return strings.Trim(arg, "-=") == "contenders" })
+	return at >= 0 && (at == len(args)-1 || strings.HasPrefix(args[at+1], "-"))
+}
+
+func listIDs(w io.Writer) error {
+	for _, e := range append(slices.Clone(contender.All), contender.Entry{ID: debeziumID, Name: debeziumName}) {
+		if _, err := fmt.Fprintf(w, "%-22s%s\n", e.ID, e.Name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // options of a whole run.
@@ -70,6 +88,8 @@ type options struct {
 	limit       time.Duration // after which a run of a slow contender is cut off
 	verify      bool          // that all messages come, and in order
 	contenders  []string      // ids; empty: those of the section
+	before      string        // another build of this program
+	profiles    string        // a folder
 	settings    map[string]string
 }
 
@@ -88,7 +108,7 @@ func parse(args []string) (options, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.IntVar(&o.n, "n", 200_000, "messages of a drain")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often each contender runs")
-	numbers(flags, &o.depths, "depths", "5000,50000,500000", "`numbers` of messages of a drain in section depth")
+	numbers(flags, &o.depths, "depths", "5000,200000,1000000", "`numbers` of messages of a drain in section depth")
 	numbers(flags, &o.connections, "connections", "1,8,32", "`numbers` of connections in section producers")
 	flags.IntVar(&o.sent, "sent", 5_000_000, "published rows in section sent")
 	flags.IntVar(&o.rate, "rate", 2000, "messages per second in section latency")
@@ -96,7 +116,9 @@ func parse(args []string) (options, error) {
 	flags.DurationVar(&o.idle, "idle", 8*time.Second, "how long an idle contender is measured")
 	flags.BoolVar(&o.verify, "verify", false, "fail when not all messages come, or one overtakes another of its key where the contender promises an order")
 	flags.DurationVar(&o.limit, "limit", 5*time.Second, "after which a slow contender's run is cut off")
-	contenders := flags.String("contenders", "", "only these contenders, by `ids` with commas between")
+	flags.StringVar(&o.before, "before", "", "an earlier build of this `program`; its relay runs in the same rounds")
+	flags.StringVar(&o.profiles, "profiles", "", "a `folder` for a profile of each run")
+	contenders := flags.String("contenders", "", "only these contenders, by `ids` with commas between; without a value it lists the ids")
 	flags.Func("set", "a `name=value` of the server's settings; may be repeated", func(text string) error {
 		name, value, ok := strings.Cut(text, "=")
 		if !ok {
@@ -123,8 +145,8 @@ func parse(args []string) (options, error) {
 	if *contenders != "" {
 		o.contenders = strings.Split(*contenders, ",")
 		for _, id := range o.contenders {
-			if _, err := contender.Find(id); err != nil {
-				return o, err
+			if _, err := contender.Find(id); err != nil && id != debeziumID {
+				return o, fmt.Errorf("%w; --contenders without a value lists them", err)
 			}
 		}
 	}

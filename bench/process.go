@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -19,23 +18,19 @@ import (
 
 // process is a contender at work.
 type process struct {
-	cmd    *exec.Cmd
-	stdin  io.WriteCloser
-	stderr bytes.Buffer
-	count  atomic.Int64 // messages so far
-	ready  chan struct{}
-	done   chan struct{} // closed once out and err are there
-	out    outcome
-	err    error
+	cmd     *exec.Cmd
+	stdin   io.WriteCloser
+	stderr  bytes.Buffer
+	count   atomic.Int64 // messages so far
+	ready   chan struct{}
+	results chan string   // as JSON
+	done    chan struct{} // closed when it has ended
+	err     error         // why it has ended
 }
 
-// startProcess starts this program as one contender and waits until it is ready.
-func startProcess(ctx context.Context, j job) (*process, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	p := &process{cmd: exec.CommandContext(ctx, self, runOneCommand), ready: make(chan struct{}), done: make(chan struct{})}
+// startProcess starts a build of this program for one contender.
+func startProcess(ctx context.Context, program string) (p *process, err error) {
+	p = &process{cmd: exec.CommandContext(ctx, program, runOneCommand), ready: make(chan struct{}, 1), results: make(chan string, 1), done: make(chan struct{})}
 	p.cmd.Stderr = &p.stderr
 	if p.stdin, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -48,19 +43,20 @@ func startProcess(ctx context.Context, j job) (*process, error) {
 		return nil, err
 	}
 	go p.listen(stdout)
-	text, err := json.Marshal(j)
-	if err != nil {
-		return nil, err
-	}
-	if err := p.tell(string(text)); err != nil {
-		p.kill()
-		return nil, err
+	return p, nil
+}
+
+// prepare gives the process a job, and waits until it is ready.
+func (p *process) prepare(j job) error {
+	p.count.Store(0)
+	if err := json.NewEncoder(p.stdin).Encode(j); err != nil {
+		return err
 	}
 	select {
 	case <-p.ready:
-		return p, nil
+		return nil
 	case <-p.done:
-		return nil, fmt.Errorf("%s: %w", j.Contender, p.err)
+		return fmt.Errorf("%s: %w", j.Contender, p.err)
 	}
 }
 
@@ -72,7 +68,6 @@ func (p *process) tell(line string) error {
 // listen reads what the process says until it ends.
 func (p *process) listen(stdout io.Reader) {
 	defer close(p.done)
-	said := false
 	for lines := bufio.NewReader(stdout); ; { // a result can be a long line
 		line, err := lines.ReadString('\n')
 		if err != nil {
@@ -81,32 +76,28 @@ func (p *process) listen(stdout io.Reader) {
 		what, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		switch what {
 		case "ready":
-			close(p.ready)
+			p.ready <- struct{}{}
 		case "count":
 			n, _ := strconv.ParseInt(rest, 10, 64)
 			p.count.Store(n)
 		case "result":
-			said = true
-			p.err = json.Unmarshal([]byte(rest), &p.out)
+			p.results <- rest
 		}
 	}
-	err := p.cmd.Wait()
-	switch {
-	case p.err != nil:
-	case p.out.Error != "":
-		p.err = errors.New(p.out.Error)
-	case err != nil || !said:
-		p.err = fmt.Errorf("it ended without a result (%w):\n%s", cmp.Or(err, io.ErrUnexpectedEOF), strings.TrimSpace(p.stderr.String()))
-	}
+	err := cmp.Or(p.cmd.Wait(), io.ErrUnexpectedEOF)
+	p.err = fmt.Errorf("it ended without a result (%w):\n%s", err, strings.TrimSpace(p.stderr.String()))
 }
 
 // wait returns what the process measured, once it has stopped.
-func (p *process) wait(ctx context.Context) (outcome, error) {
+func (p *process) wait(ctx context.Context) (out outcome, err error) {
 	timer := time.NewTimer(stopPatience)
 	defer timer.Stop()
 	select {
+	case text := <-p.results:
+		err = json.Unmarshal([]byte(text), &out)
+		return out, err
 	case <-p.done:
-		return p.out, p.err
+		return out, p.err
 	case <-timer.C:
 		p.kill()
 		return outcome{}, errors.New("it did not stop")

@@ -33,7 +33,7 @@ func (b *bench) producersSection(ctx context.Context) error {
 			}
 		}
 		for i, e := range entries {
-			t.add(e.Name, fmt.Sprint(conns), got[i].rate.rate(), got[i].ratio.plain(2), bare[i].plain(2), got[i].server.plain(0))
+			t.add(e.Name, fmt.Sprint(conns), got[i].rate.rate(), got[i].ratio.plain(2), bare[i].span(2), got[i].server.plain(0))
 		}
 	}
 	return b.write(t)

@@ -16,7 +16,8 @@ type task struct {
 	processes int // how many work at the same time; 0: 1
 	reader    string
 	delay     time.Duration
-	stalls    bool // that nothing comes at all is a result and no mistake
+	stalls    bool  // that nothing comes at all is a result and no mistake
+	crew      *crew // its processes run the task, and stay; nil: new ones do
 }
 
 // ran is what a run measured.
@@ -43,7 +44,11 @@ func (b *bench) do(ctx context.Context, d *database, t task) (ran, error) {
 	for i := range jobs {
 		jobs[i] = job{Contender: t.entry.ID, Messages: t.first + t.n, Options: o}
 	}
-	r, err := b.runCrew(ctx, t.n, jobs)
+	if t.crew == nil {
+		t.crew = &crew{}
+		defer t.crew.close()
+	}
+	r, err := b.runCrew(ctx, t.crew, t.n, jobs)
 	if err == nil {
 		err = r.check(t, b.verify)
 	}
@@ -53,12 +58,10 @@ func (b *bench) do(ctx context.Context, d *database, t task) (ran, error) {
 	return r, nil
 }
 
-func (b *bench) runCrew(ctx context.Context, n int, jobs []job) (r ran, err error) {
-	c, err := b.crew(ctx, jobs...)
-	if err != nil {
+func (b *bench) runCrew(ctx context.Context, c *crew, n int, jobs []job) (r ran, err error) {
+	if err := b.prepare(ctx, c, jobs); err != nil {
 		return r, err
 	}
-	defer c.close()
 	if err := c.begin(); err != nil {
 		return r, err
 	}
@@ -108,16 +111,6 @@ func (r ran) first() time.Duration { return r.outs[0].ToFirst }
 
 // rate is messages per second from the start of the clock on.
 func (r ran) rate() float64 { return perSecond(r.count, r.elapsed()) }
-
-// steady is messages per second from the first batch on, which leaves starting
-// out: it matters where the whole run is a few milliseconds.
-func (r ran) steady() float64 {
-	out := r.outs[0]
-	if r.cut || out.Count <= 2*out.Head {
-		return r.rate()
-	}
-	return perSecond(out.Count-out.Head, out.Elapsed-out.ToFirst)
-}
 
 // together is messages per second while every process had some, and the part
 // that the first of them had. Where one never had any, it counts from the first

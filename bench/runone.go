@@ -4,9 +4,11 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"runtime/pprof"
 	"strconv"
 	"strings"
 	"sync"
@@ -21,13 +23,16 @@ import (
 //
 //	in:  a job as JSON, "go", perhaps "mark" (processor time counts from here), "stop"
 //	out: "ready", "count N" while messages come, "result" with an outcome as JSON
+//
+// Then the next job of the same contender may follow. It uses the same connections.
 const runOneCommand = "run-one"
 
 // job is what one process does.
 type job struct {
 	Contender string
 	Options   contender.Options
-	Messages  int // numbers of messages are below it
+	Messages  int    // numbers of messages are below it
+	Profile   string // the file for a profile of the processor time; may be empty
 }
 
 // outcome is what one process measured.
@@ -36,7 +41,6 @@ type outcome struct {
 	CPU      time.Duration // of the process, from go or mark to the end
 	Peak     int64         // bytes resident at most, since the process began
 	Resident int64         // bytes resident at the end
-	Error    string
 }
 
 // progressEvery is how often a process says at most how many messages it has.
@@ -44,10 +48,18 @@ const progressEvery = 2 * time.Millisecond
 
 func runOne(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	in := bufio.NewScanner(stdin)
-	var j job
-	if !in.Scan() {
-		return fmt.Errorf("no job: %w", io.ErrUnexpectedEOF)
+	defer contender.Disconnect()
+	for in.Scan() {
+		if err := runJob(ctx, in, stdout); err != nil {
+			return err
+		}
 	}
+	return in.Err()
+}
+
+// runJob runs the job in the scanner's current line.
+func runJob(ctx context.Context, in *bufio.Scanner, stdout io.Writer) error {
+	var j job
 	if err := json.Unmarshal(in.Bytes(), &j); err != nil {
 		return fmt.Errorf("the job: %w", err)
 	}
@@ -71,30 +83,49 @@ func runOne(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	defer stop()
 	var before atomic.Int64
 	before.Store(int64(processorTime()))
-	go func() { // ends with the process
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
 		for in.Scan() && in.Text() == "mark" {
 			before.Store(int64(processorTime()))
 		}
 		stop()
 	}()
+	endProfile, err := profile(j.Profile)
+	if err != nil {
+		return err
+	}
 	sink.Begin()
 	finished := make(chan struct{})
 	var telling sync.WaitGroup
 	telling.Go(func() { tell(stdout, sink, finished) })
-	err = work(running)
+	err = errors.Join(work(running), endProfile())
 	close(finished)
 	telling.Wait()
 
 	out := outcome{Tally: sink.Tally(), CPU: processorTime() - time.Duration(before.Load()), Peak: resident("VmHWM:"), Resident: resident("VmRSS:")}
 	if err != nil {
-		out.Error = err.Error()
+		return err
 	}
+	<-stopped
 	text, err := json.Marshal(out)
 	if err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(stdout, "result %s\n", text)
 	return err
+}
+
+// profile writes a profile until end is called, unless the name is empty.
+func profile(name string) (end func() error, err error) {
+	if name == "" {
+		return func() error { return nil }, nil
+	}
+	f, err := os.Create(name)
+	if err != nil {
+		return nil, err
+	}
+	return func() error { pprof.StopCPUProfile(); return f.Close() }, pprof.StartCPUProfile(f)
 }
 
 // tell says how many messages came, whenever that changed. It sleeps while

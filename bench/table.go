@@ -58,6 +58,14 @@ func (s spread) median() float64 {
 	return sorted[middle]
 }
 
+// over returns the ratio in each round, or nothing if other is empty.
+func (s spread) over(other spread) (ratios spread) {
+	for round := range other {
+		ratios = append(ratios, s[round]/other[round])
+	}
+	return ratios
+}
+
 // rate is the median with the range, in thousands where that is enough.
 func (s spread) rate() string {
 	if len(s) == 0 {

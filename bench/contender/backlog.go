@@ -114,7 +114,6 @@ func (PostriderSlot) Open(ctx context.Context, o Options, sink *Sink) (func(cont
 		return nil, err
 	}
 	return func(ctx context.Context) error {
-		defer db.Close()
 		s.start(ctx)
 		relaying, stop := context.WithCancel(context.WithoutCancel(ctx))
 		level := make(chan error, 1)

@@ -111,6 +111,7 @@ const (
 	watermillRemark      = "hands out one by one, in one order for all; waits for older transactions of the whole cluster"
 	watermillQueueRemark = "hands out one by one; deletes; its transaction is open while publishing; a late commit comes out of order"
 	skipLockedRemark     = "written here, for libraries that the module proxy lacks: no order between relays, no retry, transaction open while publishing"
+	pgqRemark            = "an extension; one consumer; a message waits for the next tick; the ticks are made before the clock starts"
 	riverRemark          = "a job queue: no order; a row of state is kept for every job; 2000 workers, fetch pause 2 ms"
 	gueRemark            = "a job queue: no order; a transaction for every job; 16 workers; poll strategy by run_at, since its default sorts the backlog for every job"
 	pgoutputName         = "pgoutput, bare"
@@ -123,6 +124,8 @@ var Entries = []Entry{
 	{"select", "paged SELECT", "the limit: pages of 1000, scanned into a struct; notes nothing, misses late commits", "", Paged{}},
 	{"select_raw", "paged SELECT, not decoded", "the same with columns left as bytes", "", Paged{Raw: true}},
 	{"postrider", "postrider", "order per key, retries, relays share; default settings", "", Postrider{}},
+	{"pgq_1000", "PgQ, batch 1000", pgqRemark, "", PgQ{Batch: 1000}},
+	{"pgq_10000", "PgQ, batch 10000", pgqRemark, "", PgQ{Batch: 10_000}},
 	{"watermill_100", "watermill-sql, batch 100", watermillRemark, watermillModule, Watermill{Batch: 100}},
 	{"watermill_1000", "watermill-sql, batch 1000", watermillRemark, watermillModule, Watermill{Batch: 1000}},
 	{"watermill_5000", "watermill-sql, batch 5000", watermillRemark, watermillModule, Watermill{Batch: 5000}},
@@ -159,9 +162,12 @@ var Followers = []Entry{
 	{"stream", "postrider's stream alone", "source/wal with a follower that counts; tells nothing while it is more than a second late", "", Stream{}},
 }
 
+// All are the entries of all lists.
+var All = slices.Concat(Entries, Waking, Producers, Backlogs, Followers)
+
 // Find returns the entry of an id.
 func Find(id string) (Entry, error) {
-	for _, e := range slices.Concat(Entries, Waking, Producers, Backlogs, Followers) {
+	for _, e := range All {
 		if e.ID == id {
 			return e, nil
 		}
@@ -208,8 +214,22 @@ func exec(ctx context.Context, db *pgxpool.Pool, statements ...string) error {
 	})
 }
 
-// connect opens a pool whose connections are there already.
+// kept is the pool of this process. It stays open, so a second run has warm connections.
+var kept *pgxpool.Pool
+
+// Disconnect closes the connections that Open has made.
+func Disconnect() {
+	if kept != nil {
+		kept.Close()
+		kept = nil
+	}
+}
+
+// connect returns the pool of this process. Its connections are there already.
 func connect(ctx context.Context, url string, connections int, adapt ...func(*pgxpool.Config)) (*pgxpool.Pool, error) {
+	if kept != nil {
+		return kept, nil
+	}
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {
 		return nil, err
@@ -234,6 +254,7 @@ func connect(ctx context.Context, url string, connections int, adapt ...func(*pg
 	for _, conn := range held {
 		conn.Release()
 	}
+	kept = pool
 	return pool, nil
 }
 
@@ -243,7 +264,6 @@ const idlePause = 5 * time.Millisecond
 // poller takes batches until its context ends, with a pause when there is nothing.
 func poller(db *pgxpool.Pool, sink *Sink, batch func(context.Context, *pgxpool.Pool, *Sink) (int, error)) func(context.Context) error {
 	return func(ctx context.Context) error {
-		defer db.Close()
 		for ctx.Err() == nil {
 			n, err := batch(context.WithoutCancel(ctx), db, sink)
 			if err != nil {

@@ -69,7 +69,6 @@ func (Gue) Open(ctx context.Context, o Options, sink *Sink) (func(context.Contex
 		return nil, err
 	}
 	return func(ctx context.Context) error {
-		defer db.Close()
 		return unlessDone(ctx, workers.Run(ctx))
 	}, nil
 }

@@ -78,7 +78,6 @@ func (p Paged) Open(ctx context.Context, o Options, sink *Sink) (func(context.Co
 		return nil, err
 	}
 	return func(ctx context.Context) error {
-		defer db.Close()
 		read := p.decoded
 		if p.Raw {
 			read = p.raw

@@ -73,6 +73,7 @@ func (p Postrider) FillSent(ctx context.Context, db *pgxpool.Pool, reader string
 		return err
 	}
 	sink := NewSink(0, 0)
+	defer Disconnect()
 	run, err := p.Open(ctx, Options{URL: db.Config().ConnString(), Reader: reader}, sink)
 	if err != nil {
 		return err
@@ -118,7 +119,6 @@ func (p Postrider) Open(ctx context.Context, o Options, sink *Sink) (func(contex
 		return nil, err
 	}
 	return func(ctx context.Context) error {
-		defer db.Close()
 		return errors.Join(r.Run(ctx), end(ctx))
 	}, nil
 }

@@ -102,7 +102,6 @@ func (p Producer) Open(ctx context.Context, o Options, sink *Sink) (func(context
 		return nil, err
 	}
 	return func(ctx context.Context) error {
-		defer db.Close()
 		var (
 			wait   sync.WaitGroup
 			number atomic.Int64

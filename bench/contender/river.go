@@ -97,7 +97,6 @@ func (River) Open(ctx context.Context, o Options, sink *Sink) (func(context.Cont
 		return nil, err
 	}
 	return func(ctx context.Context) error {
-		defer db.Close()
 		if err := client.Start(context.WithoutCancel(ctx)); err != nil {
 			return err
 		}

@@ -20,7 +20,6 @@ type Sink struct {
 	begun time.Time
 	first time.Time
 	last  time.Time
-	head  int // messages in the first batch
 }
 
 // NewSink makes a sink for messages with numbers below limit.
@@ -66,7 +65,7 @@ func (s *Sink) add(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.first.IsZero() {
-		s.first, s.head = now, n
+		s.first = now
 	}
 	s.last = now
 	s.count.Add(int64(n))
@@ -120,7 +119,6 @@ type Tally struct {
 	Sum      int           // of the numbers of the different messages
 	Elapsed  time.Duration // from the start of the clock to the last message
 	ToFirst  time.Duration // from the start of the clock to the first message
-	Head     int           // messages in the first batch
 	Times    []int64       // when each message came, in nanoseconds since 1970, 0 for never; if noted
 }
 
@@ -138,7 +136,6 @@ func (s *Sink) Tally() Tally {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.Head = s.head
 	if !s.first.IsZero() {
 		t.Elapsed, t.ToFirst = s.last.Sub(s.begun), s.first.Sub(s.begun)
 	}

@@ -142,7 +142,6 @@ func (Stream) Open(ctx context.Context, o Options, sink *Sink) (func(context.Con
 		s.Follow(shard, shards[shard])
 	}
 	return func(ctx context.Context) error {
-		defer db.Close()
 		for ctx.Err() == nil {
 			for shard, c := range shards {
 				if s.Live() && c.lost.Swap(false) {

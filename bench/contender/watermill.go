@@ -114,7 +114,6 @@ func (w Watermill) Open(ctx context.Context, o Options, sink *Sink) (func(contex
 		return nil, err
 	}
 	return func(ctx context.Context) error {
-		defer db.Close()
 		messages, err := s.Subscribe(context.WithoutCancel(ctx), watermillTopic)
 		if err != nil {
 			return err

@@ -67,6 +67,8 @@ var parts = map[string]part{
 	"internal/doctor":     {adapter: true, ours: []string{"admin", "config", "outbox", "relay", "source/wal", "store/pgstore", "store/sqlitestore", "internal", "internal/texts"}},
 	"internal/condaforge": {ours: []string{"internal/downloads"}},
 	"internal/pgserver":   {ours: []string{"internal/condaforge", "internal/filelock", "internal/ports"}},
+	"internal/debian":     {ours: []string{"internal/filelock"}},
+	"internal/maven":      {ours: []string{"internal/downloads"}},
 	"internal/history":    {plain: true},
 	"internal/prove":      {adapter: true, wires: true},
 	"internal/probe":      {},

@@ -20,7 +20,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/test/internal/debian"
+	"github.com/postrider/postrider/internal/debian"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

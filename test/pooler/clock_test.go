@@ -14,10 +14,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/debian"
 	"github.com/postrider/postrider/internal/pgserver"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/test/internal/debian"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/debian"
 	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/test/internal/debian"
 )
 
 // doctor asks for the line of a name and a level; nil: there is none.

@@ -16,7 +16,7 @@ import (
 	"sync"
 
 	"github.com/postrider/postrider/internal/downloads"
-	"github.com/postrider/postrider/test/internal/maven"
+	"github.com/postrider/postrider/internal/maven"
 )
 
 //go:embed pom.xml

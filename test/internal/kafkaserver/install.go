@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/postrider/postrider/internal/downloads"
-	"github.com/postrider/postrider/test/internal/maven"
+	"github.com/postrider/postrider/internal/maven"
 )
 
 // ErrOnlyKfake means that there is no Apache Kafka for the tests.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"github.com/postrider/postrider/internal/condaforge"
-	"github.com/postrider/postrider/test/internal/debian"
+	"github.com/postrider/postrider/internal/debian"
 )
 
 // Version is a version of RabbitMQ that tests run on.

@@ -1,0 +1,93 @@
+// Package debezium runs Debezium's engine with its outbox event router, from PostgreSQL to Kafka.
+// It needs Maven and a JDK.
+package debezium
+
+import (
+	"bufio"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/postrider/postrider/internal/downloads"
+	"github.com/postrider/postrider/internal/maven"
+)
+
+var (
+	//go:embed pom.xml
+	pom []byte
+	//go:embed Engine.java
+	source []byte
+)
+
+// Engine is one Java process for all rounds, so that its compiler is warm.
+type Engine struct {
+	db    *pgxpool.Pool
+	cmd   *exec.Cmd
+	stdin io.WriteCloser
+	out   *bufio.Reader
+}
+
+// Start creates Debezium's outbox table, and starts the process. broker is host:port. The first call
+// on a machine downloads Debezium.
+func Start(ctx context.Context, db *pgxpool.Pool, broker, topic string) (*Engine, error) {
+	dir, err := downloads.Folder(ctx, downloads.Name("debezium-engine", pom, source), func(ctx context.Context, dir string) error {
+		if err := maven.Copy(ctx, pom, dir); err != nil {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, "Engine.java"), source, 0o644)
+	})
+	if err == nil {
+		_, err = db.Exec(ctx, `CREATE TABLE outbox (id uuid PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload text);
+			CREATE PUBLICATION debezium FOR TABLE outbox`)
+	}
+	if err != nil {
+		return nil, err
+	}
+	at := db.Config().ConnConfig
+	e := &Engine{db: db, cmd: exec.CommandContext(ctx, "java", "-XX:+UseParallelGC", "-cp", filepath.Join(dir, "*"), filepath.Join(dir, "Engine.java"),
+		at.Host, fmt.Sprint(at.Port), at.User, at.Database, broker, topic)}
+	e.cmd.Env, e.cmd.Stderr = append(os.Environ(), "PGPASSWORD="+at.Password), os.Stderr
+	if e.stdin, err = e.cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
+	stdout, err := e.cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	e.out = bufio.NewReader(stdout)
+	return e, e.cmd.Start()
+}
+
+// Drain lets n messages wait in a new slot. It returns how long Debezium takes from its first batch
+// until Kafka has acknowledged all of them. So its start does not count.
+func (e *Engine) Drain(ctx context.Context, n int, payload []byte) (took time.Duration, err error) {
+	for _, statement := range []string{`TRUNCATE outbox`, `SELECT pg_create_logical_replication_slot('debezium', 'pgoutput')`} {
+		if _, err := e.db.Exec(ctx, statement); err != nil {
+			return 0, err
+		}
+	}
+	const perTransaction = 1000
+	for first := 0; first < n; first += perTransaction {
+		_, err := e.db.Exec(ctx, `INSERT INTO outbox SELECT gen_random_uuid(), 'orders', 'key-' || n % 10000, 'order.created', $1 FROM generate_series($2::int, $3::int) AS n`,
+			string(payload), first+1, min(first+perTransaction, n))
+		if err != nil {
+			return 0, err
+		}
+	}
+	fmt.Fprintln(e.stdin, n) // if this fails, so does the read
+	if _, err := fmt.Fscanln(e.out, &took); err != nil {
+		return 0, fmt.Errorf("the program with Debezium has ended: %w", err)
+	}
+	return took, nil
+}
+
+// Close ends the process.
+func (e *Engine) Close() error { return errors.Join(e.stdin.Close(), e.cmd.Wait()) }
