@@ -15,6 +15,9 @@ import (
 	"github.com/postrider/postrider/internal/prove"
 )
 
+// exitUnfinished lets a script tell trouble with a run from a broken promise.
+const exitUnfinished = exitConnect
+
 func (*proveCommand) Help() string {
 	return `Producers commit and roll back. Two real relays are killed, frozen and cut off. A consumer notes what arrives. Then a checker looks for messages that were lost, invented or out of order. That takes one to two minutes.
 
@@ -22,13 +25,13 @@ Examples:
 
   postrider prove --report proof.html
   postrider prove --db postgres://shop@db.example/shop --to kafka://kafka.example --report proof.html
-  postrider prove --check history.jsonl.gz
+  postrider prove --check proof.html
 
 The run creates a schema and a destination named postrider_prove_…, and deletes them at its end. It ignores the settings file and POSTRIDER_ variables. The faults hit only its own relays, unless you give a command for restarts.
 
 Faults: ` + strings.Join(prove.FaultNames(), ", ") + `.
 
-The exit code is 0 if all promises were kept, and 1 if one was broken or the run could not finish.`
+Exit codes: 0 passed, 1 a promise was broken, 2 wrong flags, 3 the run could not finish or clean up.`
 }
 
 func (c *proveCommand) Run(p *process, ctx context.Context) (err error) {
@@ -42,11 +45,17 @@ func (c *proveCommand) Run(p *process, ctx context.Context) (err error) {
 	if err := errors.Join(checkWritable("--history", c.History), c.checkReport(c.History)); err != nil {
 		return err
 	}
-	ctx, release := untilSignal(ctx, catchSignals(), slog.New(slog.DiscardHandler), func(int) { p.Exit(exitFinding) })
+	ctx, release := untilSignal(ctx, catchSignals(), slog.New(slog.DiscardHandler), func(int) { p.Exit(exitUnfinished) })
 	defer release()
 	cfg.Name = fmt.Sprintf("postrider_prove_%08x", rand.Uint32())
 	remove, err := c.create(ctx, settings, &cfg)
-	defer func() { err = withLeftovers(err, remove()) }()
+	defer func() {
+		left := remove()
+		if left == nil && cfg.Target != nil {
+			fmt.Fprintln(p.Stderr, "Everything that the run created on database and broker is deleted.")
+		}
+		err = withLaterError(err, left)
+	}()
 	if err != nil {
 		return err
 	}
@@ -67,15 +76,21 @@ func (c *proveCommand) Run(p *process, ctx context.Context) (err error) {
 	if _, failed := errors.AsType[*alreadySaid](err); failed && c.History == "" && c.Report == "" {
 		c.History = cfg.Name + ".jsonl" // the same break may never happen again
 	}
-	return withLeftovers(err, save(p, "history", c.History, history.Bytes()))
+	return withLaterError(err, save(p, "history", c.History, history.Bytes()))
 }
 
-// withLeftovers adds a later error. It must be printed, even if the first one was.
-func withLeftovers(first, later error) error {
-	if _, said := errors.AsType[*alreadySaid](first); said && later != nil {
-		return later
+// withLaterError joins two errors, which may be nil. The first one decides about the exit code.
+func withLaterError(first, later error) error {
+	_, broken := errors.AsType[*alreadySaid](first)
+	_, hasCode := errors.AsType[*failure](first)
+	switch err := errors.Join(first, later); {
+	case broken && later != nil:
+		return &failure{code: exitFinding, err: later}
+	case broken, hasCode, err == nil:
+		return err
+	default:
+		return &failure{code: exitUnfinished, err: err}
 	}
-	return errors.Join(first, later)
 }
 
 // showProgress draws a bar. Without a terminal it prints a line for each fault.

@@ -39,6 +39,7 @@ func readHistory(name string) (string, error) {
 	}
 	defer f.Close()
 	data, err := io.ReadAll(io.LimitReader(f, largestHistory))
+	data = provereport.HistoryIn(data)
 	if unpacked, notPacked := gzip.NewReader(bytes.NewReader(data)); err == nil && notPacked == nil {
 		data, err = io.ReadAll(io.LimitReader(unpacked, largestHistory))
 	}
@@ -49,7 +50,7 @@ func readHistory(name string) (string, error) {
 }
 
 func notAHistory(err error) error {
-	return usage(fmt.Errorf("cannot check the history: %w", err), "use the whole file that --history has saved, or the one from the link at the end of a report")
+	return usage(fmt.Errorf("cannot check the history: %w", err), "use the whole file that --history or --report has saved")
 }
 
 // checkReport checks that the report can be saved, and would not replace the history.
@@ -84,8 +85,8 @@ func (c *proveCommand) judge(p *process, text []byte) error {
 		var page bytes.Buffer
 		err = errors.Join(err, provereport.HTML(&page, v, text), save(p, "report", c.Report, page.Bytes()))
 	}
-	if err == nil && !v.Valid {
-		return &alreadySaid{errors.New("a promise was broken")}
+	if !v.Valid {
+		return withLaterError(&alreadySaid{errors.New("a promise was broken")}, err)
 	}
 	return err
 }

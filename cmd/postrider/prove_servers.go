@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/postrider/postrider/config"
@@ -58,8 +59,11 @@ func (*proveCommand) create(ctx context.Context, s *config.Config, cfg *prove.Co
 		advice = "check --to, and that its user may create, write, read and delete names that begin with postrider_prove_"
 		cfg.Target, err = createTarget(limited, brokerOf(s), cfg.Name)
 	}
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		advice = "start the server, or correct the host and port in its URL"
+	}
 	if err != nil {
-		return remove, &failure{code: exitFinding, err: err, next: advice}
+		return remove, &failure{code: exitUnfinished, err: err, next: advice}
 	}
 	return remove, nil
 }

@@ -22,7 +22,7 @@ type proveCommand struct {
 	Report  string  `placeholder:"FILE.html" help:"Save a page that draws the run and explains the verdict. It contains the history."`
 	JSON    bool    `help:"Print the verdict as JSON."`
 	History string  `placeholder:"FILE" help:"Save all events as JSON lines."`
-	Check   *string `placeholder:"FILE" help:"Make no run, but check this history. It may be packed with gzip."`
+	Check   *string `placeholder:"FILE" help:"Make no run, but check this history or report."`
 
 	Seed     *uint64  `placeholder:"N" help:"Repeat the faults and transactions of an earlier run (random)."`
 	Faults   []string `placeholder:"NAME" help:"The faults of one round (each that is possible)."`

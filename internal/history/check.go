@@ -16,7 +16,8 @@ type Rule struct {
 // Example is one break of a rule.
 type Example struct {
 	Millis int64  `json:"ms"`
-	Lines  []int  `json:"lines"` // of the history; they show the break
+	After  string `json:"after,omitempty"` // the kind of the last fault before it
+	Lines  []int  `json:"lines"`           // of the history; they show the break
 	Text   string `json:"text"`
 }
 
@@ -40,7 +41,7 @@ func rules() []Rule {
 		abortedRead: {Name: "aborted read", Meaning: "A message arrived although it was rolled back."},
 		garbageRead: {Name: "garbage read", Meaning: "A message arrived that nobody wrote, or its payload had changed."},
 		keyOrder:    {Name: "order of a key", Meaning: "A message first arrived after a later message of its key."},
-		staleWrite:  {Name: "stale write", Meaning: "A relay set a reading position back, as one does that writes after its lease."},
+		staleWrite:  {Name: "stale write", Meaning: "A relay that had been replaced overwrote the progress of its successor."},
 		crash:       {Name: "crash", Meaning: "A relay panicked."},
 	}
 }
@@ -220,6 +221,9 @@ func (c *checker) broken(rule int, text string, evidence ...*Event) {
 		return
 	}
 	example := Example{Millis: evidence[len(evidence)-1].Millis, Text: text}
+	if f := c.faultBefore(example.Millis); f != nil && rule != staleWrite { // setbacks are recorded at the end
+		example.After = f.Kind
+	}
 	for _, e := range evidence {
 		example.Lines = append(example.Lines, e.Line)
 	}

@@ -62,7 +62,7 @@ var faults = []fault{
 	{"db-cut", "No connection between {who} and the database.", oneOrAll, needsPostgres, disturb(toDatabase, cut)},
 	{"db-half-open", "The database gets the statements of {who}, but its answers vanish.", oneOrAll, needsPostgres, disturb(toDatabase, deaf)},
 	{"db-reset", "TCP resets between {who} and the database, again and again.", oneOrAll, needsPostgres, reset(toDatabase)},
-	{"db-hide", "A view takes the place of a message table, and hides half of its rows.", allRelays, needsPostgres, hide},
+	{"db-hide", "A view takes the place of a message table, and hides half of its rows. Relays must not skip them.", allRelays, needsPostgres, hide},
 	{"db-lock", "Another writer locks the database for longer than the lease.", allRelays, needsSQLite, lock},
 	{"db-restart", "The command of --restart-db runs.", allRelays, needsDatabaseShell, restart(func(p *Plan) string { return p.RestartDatabase })},
 

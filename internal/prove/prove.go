@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -127,7 +128,8 @@ func (r *run) warmUp(ctx context.Context) error {
 		return fmt.Errorf("no message has arrived, even without a fault; the last error was: %s", r.recorder.counts().trouble)
 	}
 	if r.Source == "wal" && !r.awaitStream(ctx, startTimeout) {
-		return fmt.Errorf("--source is wal, but no relay streams: %s", r.relays[0].stream().Reason)
+		status := r.relays[0].stream()
+		return errors.New(strings.TrimSuffix("--source is wal, but no relay streams: "+status.Reason+": "+status.Remedy, ": "))
 	}
 	var database, broker bool
 	for _, relay := range r.relays {

@@ -58,6 +58,6 @@ func TestHistoriesOfOthers(t *testing.T) {
 		if code != 1 || strings.Contains(out, "\x1b") || strings.Contains(r.file(t, "h.html"), "<script>") {
 			t.Errorf("%s: exit code %d: %q %s", name, code, out, said)
 		}
-		contains(t, name, out, "FAILED: lost write (1).", "lines [3 4]")
+		contains(t, name, out, "FAILED: lost write (1).", "line 3 of")
 	}
 }

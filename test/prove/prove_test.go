@@ -2,8 +2,6 @@ package prove
 
 import (
 	"crypto/rand"
-	"encoding/base64"
-	"html"
 	"net/url"
 	"os"
 	"os/exec"
@@ -76,12 +74,7 @@ func TestWithoutServers(t *testing.T) {
 	}
 	contains(t, "the progress", r.output, "\n9/9 ")
 
-	link := regexp.MustCompile(`base64,([^"]+)`).FindStringSubmatch(r.file(t, "proof.html"))
-	packed, err := base64.StdEncoding.DecodeString(html.UnescapeString(link[1]))
-	must(t, err)
-	download := filepath.Join(temp, "history.jsonl.gz")
-	must(t, os.WriteFile(download, packed, 0o600))
-	if code, verdict, said := programs.Run(t, programs.Environment(t), programs.Postrider, "prove", "--json", "--check", download); code != 0 || !strings.HasPrefix(r.output, verdict) {
+	if code, verdict, said := programs.Run(t, programs.Environment(t), programs.Postrider, "prove", "--json", "--check", filepath.Join(r.dir, "proof.html")); code != 0 || !strings.HasPrefix(r.output, verdict) {
 		t.Errorf("the history in the report has another verdict: exit code %d: %s%s", code, verdict, said)
 	}
 	if said := checkerOfTheDocs(t, r); said != "lost 0, aborted or garbage 0, out of order 0\n" {
@@ -109,7 +102,7 @@ func TestEndedEarly(t *testing.T) {
 		p := programs.Start(t, programs.Environment(t), programs.Postrider, "prove", "--db", db, "--source", "poll", "--faults", "freeze", "--rounds", "100")
 		p.Said("arrived; freeze")
 		p.End(signal)
-		if code := p.Code(); signal == syscall.SIGINT && (code != 1 || !strings.Contains(p.Output.String(), "no verdict")) {
+		if code := p.Code(); signal == syscall.SIGINT && (code != 3 || !strings.Contains(p.Output.String(), "no verdict")) {
 			t.Errorf("exit code %d", code)
 		}
 		none(t, db, left)
@@ -121,12 +114,12 @@ func TestRunsThatCannotFinish(t *testing.T) {
 	t.Parallel()
 	db := pgtest.Server(t, "wal_level=replica").URL("postgres")
 	for want, args := range map[string][]string{
-		"wal_level":     {"--source", "wal"},
+		"SET wal_level": {"--source", "wal"},
 		"no such thing": {"--faults", "db-restart", "--restart-db", "echo no such thing; exit 3"},
 		`"colour"`:      {"--to", "redis://127.0.0.1?colour=red"},
 	} {
 		code, out, said := programs.Run(t, programs.Environment(t), programs.Postrider, append([]string{"prove", "--db", db}, args...)...)
-		if code != 1 || out != "" || !strings.Contains(said, want) {
+		if code != 3 || out != "" || !strings.Contains(said, want) {
 			t.Errorf("%q: exit code %d: %s%s", args, code, out, said)
 		}
 		none(t, db, leftoversSQL)

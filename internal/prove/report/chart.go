@@ -54,7 +54,7 @@ func draw(v *history.Verdict) (c chart) {
 	for _, t := range v.Trips {
 		commits[t.Committed/step]++
 		if t.Missing {
-			missing[t.Committed/step] = 1
+			missing[t.Committed/step]++
 			continue
 		}
 		deliveries[t.Arrived/step]++
@@ -67,7 +67,7 @@ func draw(v *history.Verdict) (c chart) {
 	most, longest := max(slices.Max(commits[:]), slices.Max(deliveries[:])), slices.Max(waits[:])
 	linear := func(n float64) float64 { return n }
 	c.Rows = []row{
-		{0, fmt.Sprintf("Commits: messages in %d ms, from 0 to %s on a logarithmic scale", step, number(int(most))), bars(commits, most, math.Log1p), bars(missing, 1, linear), "bad"},
+		{0, fmt.Sprintf("Commits. Each bar is %d ms. The scale is logarithmic, up to %s messages", step, number(int(most))), bars(commits, most, math.Log1p), bars(missing, most, math.Log1p), "bad"},
 		{rowDistance, "Deliveries, on the same scale", bars(deliveries, most, math.Log1p), "", ""},
 		{2 * rowDistance, "Outages: how long the oldest message has waited, from 0 to " + seconds(longest), bars(waits, longest, linear), bars(outages, longest, linear), "warn"},
 	}

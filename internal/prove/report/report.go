@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"html"
 	"html/template"
 	"io"
 	"slices"
@@ -23,7 +24,7 @@ import (
 var source string
 
 var page = template.Must(template.New("").Funcs(template.FuncMap{
-	"number": number, "seconds": seconds, "join": strings.Join, "distinct": distinct, "next": func(i int) int { return i + 1 },
+	"number": number, "seconds": seconds, "distinct": distinct, "next": func(i int) int { return i + 1 },
 }).Parse(source))
 
 func number(n int) string { return humanize.Comma(int64(n)) }
@@ -43,11 +44,11 @@ func distinct(logs []*history.Event) (some []*history.Event) {
 // view is what the page shows.
 type view struct {
 	*history.Verdict
-	Headline, Source string
-	Chart            chart
-	Lines            []string // of the history, counted from 1
-	Download         template.URL
-	Hash             string
+	Headline, Source, Untested, Advice string
+	Chart                              chart
+	Lines                              []string // of the history, counted from 1
+	Download                           template.URL
+	Hash                               string
 }
 
 // HTML writes a page that needs no other file and no script. It contains the whole history, text.
@@ -59,8 +60,21 @@ func HTML(w io.Writer, v *history.Verdict, text []byte) error {
 		return err
 	}
 	return page.Execute(w, view{
-		Verdict: v, Headline: headline(v), Source: sourceOf(v), Chart: draw(v), Lines: strings.Split("\n"+string(text), "\n"),
-		Download: template.URL("data:application/gzip;base64," + base64.StdEncoding.EncodeToString(packed.Bytes())),
+		Verdict: v, Headline: headline(v), Source: sourceOf(v), Untested: untested(v), Advice: advice,
+		Chart: draw(v), Lines: strings.Split("\n"+string(text), "\n"),
+		Download: template.URL(linkPrefix + base64.StdEncoding.EncodeToString(packed.Bytes())),
 		Hash:     fmt.Sprintf("%x", sha256.Sum256(text)),
 	})
+}
+
+const linkPrefix = "data:application/gzip;base64,"
+
+// HistoryIn returns the packed history that a page contains. It returns any other data unchanged.
+func HistoryIn(data []byte) []byte {
+	_, link, found := bytes.Cut(data, []byte(`href="`+linkPrefix))
+	link, _, _ = bytes.Cut(link, []byte(`"`))
+	if packed, err := base64.StdEncoding.DecodeString(html.UnescapeString(string(link))); found && err == nil {
+		return packed
+	}
+	return data
 }

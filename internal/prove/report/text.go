@@ -13,9 +13,10 @@ import (
 // safe for a terminal.
 func Text(v *history.Verdict) []string {
 	lines := []string{
-		fmt.Sprintf("Faults: %s in %s. %s", number(len(v.Faults)), seconds(v.Millis), sourceOf(v)),
+		fmt.Sprintf("Faults: %s in %s.%s", number(len(v.Faults)), seconds(v.Millis), sourceOf(v)),
 		fmt.Sprintf("Messages: %s committed, %s of them delivered, %s rolled back, %s in doubt.", number(v.Committed), number(v.Delivered), number(v.RolledBack), number(v.InDoubt)),
 		"Duplicates, which are allowed: " + duplicates(v) + ".",
+		"Not tested: " + untested(v) + ".",
 		"",
 	}
 	for _, r := range v.Rules {
@@ -25,9 +26,23 @@ func Text(v *history.Verdict) []string {
 		}
 		first := r.Examples[0]
 		lines = append(lines, fmt.Sprintf("WRONG: %-15s %s. %s", r.Name, number(r.Count), r.Meaning),
-			fmt.Sprintf("       The first: %s (at %s, lines %v of the history).", first.Text, seconds(first.Millis), first.Lines))
+			fmt.Sprintf("       The first: %s (at %s, line %d of the history).", first.Text, seconds(first.Millis), first.Lines[0]))
 	}
-	return append(lines, "", headline(v))
+	if lines = append(lines, "", headline(v)); !v.Valid {
+		lines = append(lines, advice)
+	}
+	return lines
+}
+
+const advice = "If a server was restarted, check that it writes to disk before it confirms (PostgreSQL: synchronous_commit; Redis: appendfsync). " +
+	"If messages are stuck, look at their errors, and try a longer --lease. Otherwise this is probably a bug in Postrider: please report it with the history."
+
+func untested(v *history.Verdict) string {
+	all := slices.Clone(v.Run.Untested)
+	if sourceOf(v) == "" && strings.HasPrefix(v.Run.Database, "PostgreSQL") {
+		all = append(all, "streaming of the write-ahead log (--source wal says what it needs)")
+	}
+	return strings.Join(append(all, "your application and its consumers"), ", ")
 }
 
 func headline(v *history.Verdict) string {
@@ -43,7 +58,7 @@ func headline(v *history.Verdict) string {
 	return "FAILED: " + strings.Join(broken, ", ") + "."
 }
 
-// sourceOf says whether the run has tested streaming.
+// sourceOf says how often the run has tested streaming. It is empty if never.
 func sourceOf(v *history.Verdict) string {
 	n := 0
 	for _, f := range v.Faults {
@@ -52,9 +67,9 @@ func sourceOf(v *history.Verdict) string {
 		}
 	}
 	if n == 0 {
-		return "They hit only relays that were polling."
+		return ""
 	}
-	return number(n) + " of them hit a relay that was streaming the write-ahead log."
+	return " " + number(n) + " of them hit a relay that was streaming the write-ahead log."
 }
 
 func duplicates(v *history.Verdict) string {
