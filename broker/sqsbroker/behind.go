@@ -1,6 +1,8 @@
 package sqsbroker
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -16,6 +18,8 @@ import (
 type blockedGroups struct {
 	mu     sync.Mutex
 	groups map[string]*blockedGroup
+	// requests has a channel for each running request for several messages. Its end closes the channel.
+	requests map[chan struct{}]bool
 }
 
 type blockedGroup struct {
@@ -28,15 +32,28 @@ type blockedGroup struct {
 const groupForgetAfter = time.Minute
 
 // block notes that the first of these messages has failed, and that all of them come again after
-// the delay.
-func (b *blockedGroups) block(given []*heldMessage, delay time.Duration) {
+// the delay. A request for several messages that is under way could still get all of them. So block
+// waits for the end of such requests, and returns what is left of the delay.
+func (b *blockedGroups) block(given []*heldMessage, delay time.Duration) time.Duration {
+	begun := time.Now()
+	for _, ended := range b.add(given, delay) {
+		<-ended
+	}
+	if delay < 0 {
+		return delay
+	}
+	return max(0, delay-time.Since(begun).Truncate(time.Second))
+}
+
+// add notes the group, and returns the requests that do not know of it.
+func (b *blockedGroups) add(given []*heldMessage, delay time.Duration) []chan struct{} {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	name := given[0].group()
 	g := b.groups[name]
 	if g == nil {
 		if len(given) == 1 {
-			return
+			return nil
 		}
 		g = &blockedGroup{messages: map[string]bool{}}
 		b.groups[name] = g
@@ -45,6 +62,7 @@ func (b *blockedGroups) block(given []*heldMessage, delay time.Duration) {
 		g.messages[h.id()] = true
 	}
 	g.visibleAt = time.Now().Add(delay)
+	return slices.Collect(maps.Keys(b.requests))
 }
 
 // handled notes that a message was handled.
@@ -62,8 +80,9 @@ func (b *blockedGroups) handled(h *heldMessage) {
 	}
 }
 
-// limit returns how many messages a request may ask for, and how long it may wait for them.
-func (b *blockedGroups) limit(n int, wait time.Duration) (int, time.Duration) {
+// limit returns how many messages a request may ask for, and how long it may wait for them. Call
+// end when the request has ended.
+func (b *blockedGroups) limit(n int, wait time.Duration) (most int, longest time.Duration, end func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for name, g := range b.groups {
@@ -79,5 +98,15 @@ func (b *blockedGroups) limit(n int, wait time.Duration) (int, time.Duration) {
 			wait = min(wait, ends)
 		}
 	}
-	return n, wait
+	if n == 1 {
+		return n, wait, func() {}
+	}
+	ended := make(chan struct{})
+	b.requests[ended] = true
+	return n, wait, func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		delete(b.requests, ended)
+		close(ended)
+	}
 }

@@ -65,7 +65,7 @@ func newSession(ctx context.Context, c *Consumer, log consume.Log, url string, h
 		slots:    make(chan struct{}, c.cfg.Handlers),
 		deletes:  make(chan *heldMessage, MaxBatch*c.cfg.Pollers),
 		held:     heldMessages{all: map[*heldMessage]struct{}{}},
-		blocked:  blockedGroups{groups: map[string]*blockedGroup{}},
+		blocked:  blockedGroups{groups: map[string]*blockedGroup{}, requests: map[chan struct{}]bool{}},
 		gate:     consume.NewGate(ctx, log),
 	}
 }
@@ -112,10 +112,11 @@ func (s *session) poll(ctx context.Context) {
 			s.freeSlots(n)
 			return
 		}
-		ask, patience := s.blocked.limit(n, s.cfg.WaitTime)
+		ask, patience, ended := s.blocked.limit(n, s.cfg.WaitTime)
 		s.freeSlots(n - ask)
 		n = ask
 		messages, err := s.receive(ctx, s.url, n, patience)
+		ended()
 		if err != nil {
 			s.freeSlots(n)
 			if ctx.Err() != nil {
@@ -180,7 +181,7 @@ func (s *session) dispatch(ctx context.Context, received []*heldMessage) {
 				delay, ok := s.handleOne(h)
 				if !ok {
 					if s.queue.fifo() {
-						s.blocked.block(group[i:], delay)
+						delay = s.blocked.block(group[i:], delay)
 					}
 					s.giveBack(group[i:], delay)
 					return

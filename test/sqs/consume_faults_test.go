@@ -276,7 +276,9 @@ func TestFollowersOfAFailureAreNoDeadLetters(t *testing.T) {
 	}
 	r.publishAll(queue, msgs)
 	var seen brokertest.Tally
-	brokertest.Consume(t, r.Consumer(sqsbroker.ConsumerConfig{Queue: queue, VisibilityTimeout: 30 * time.Second}), func(_ context.Context, m outbox.Message) error {
+	// A request for ten messages is under way at the failure, and lasts longer than the retry's delay.
+	cfg := sqsbroker.ConsumerConfig{Queue: queue, VisibilityTimeout: 30 * time.Second, Handlers: 40, Pollers: 3, WaitTime: 3 * time.Second}
+	brokertest.Consume(t, r.Consumer(cfg), func(_ context.Context, m outbox.Message) error {
 		if seen.Note(m); m.ID == msgs[0].ID {
 			return errors.New("never")
 		}
