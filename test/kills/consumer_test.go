@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/test/internal/kafkaserver"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -28,6 +29,7 @@ const (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(envBroker) == "" {
+		kafkaserver.SharedIsKilled = true
 		os.Exit(programs.Main(m, programs.Postrider))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)

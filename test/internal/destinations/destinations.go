@@ -60,7 +60,7 @@ func kafka(ctx context.Context) (Destination, error) {
 		To: url + "orders", ToTopic: url + "{topic}", From: url + "orders?group=" + shop,
 		Close: func() error { return nil }, // the cluster ends with the process
 	}
-	if k.Ours() {
+	if k.Ours() && kafkaserver.SharedIsKilled {
 		d.Outage = k.Restart
 	}
 	return d, nil

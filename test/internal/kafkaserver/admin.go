@@ -27,6 +27,11 @@ func (a *Access) CreateTopic(ctx context.Context, topic string, partitions int, 
 	}
 	req.Topics = append(req.Topics, t)
 	resp, err := req.RequestWith(ctx, a.admin)
+	// A node that was stalled counts as dead until its next heartbeat.
+	for end := time.Now().Add(time.Minute); err == nil && resp.Topics[0].ErrorCode == kerr.InvalidReplicationFactor.Code && time.Now().Before(end); {
+		time.Sleep(100 * time.Millisecond)
+		resp, err = req.RequestWith(ctx, a.admin)
+	}
 	if err != nil {
 		return fmt.Errorf("kafkaserver: create topic %q: %w", topic, err)
 	}

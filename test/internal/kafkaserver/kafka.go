@@ -61,13 +61,21 @@ type Kafka struct {
 	listeners []net.Listener
 }
 
+// SharedIsKilled lets the shared node come back soon after a kill. Set it in TestMain. The price is
+// that Kafka takes the node for dead if a busy machine stalls it for three seconds.
+var SharedIsKilled bool
+
 // Shared returns the cluster that all tests of this process share. It has one node, which
 // starts with the first call and ends with the process. The error is ErrOnlyKfake if this
 // machine cannot run it.
 var Shared = sync.OnceValues(func() (*Kafka, error) {
 	switch seeds := os.Getenv(EnvKafka); seeds {
 	case "":
-		return StartKafka(context.Background(), Options{Links: 8})
+		o := Options{Links: 8}
+		if !SharedIsKilled {
+			o.Settings = map[string]string{"broker.session.timeout.ms": "120000"}
+		}
+		return StartKafka(context.Background(), o)
 	case "kfake":
 		return nil, fmt.Errorf("%w: %s says so", ErrOnlyKfake, EnvKafka)
 	default:
