@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,7 +24,7 @@ func (b *bench) latencySection(ctx context.Context) error {
 		return err
 	}
 	t := &table{title: fmt.Sprintf("Commit to publish at %d messages/s", b.rate),
-		note:   fmt.Sprintf("Milliseconds over %v, one message a transaction, at fixed times whether earlier ones are done or not, from %d connections.", b.span, writers),
+		note:   fmt.Sprintf("Milliseconds over %v, one message a transaction, at planned times whether earlier ones are done or not, from %d connections.", b.span, writers),
 		header: []string{"contender", "p50 ms", "p99 ms", "largest ms", "messages/s", "PostgreSQL µs/message", "client µs/message", "remark"}}
 	got := make([]struct{ p50, p99, most, rate, server, client spread }, len(entries))
 	for round := range b.rounds {
@@ -205,7 +206,9 @@ func (w *writer) write(ctx context.Context, first, n, rate int) ([]int64, error)
 	for range w.pool.Config().MaxConns {
 		wait.Go(func() {
 			for i := int(next.Add(1) - 1); i < n && ctx.Err() == nil; i = int(next.Add(1) - 1) {
-				until(ctx, begin.Add(time.Duration(i)*time.Second/time.Duration(rate)))
+				// Without the random part, a poller's pauses would fall into step with the commits.
+				every := time.Second / time.Duration(rate)
+				until(ctx, begin.Add(time.Duration(i)*every+rand.N(every/4+1)))
 				err := pgx.BeginFunc(ctx, w.pool, func(tx pgx.Tx) error { return w.insert(ctx, tx, contender.NewMessage(first+i)) })
 				commits[i] = time.Now().UnixNano()
 				if err != nil {
