@@ -125,7 +125,7 @@ const startTimeout = time.Minute
 func (r *run) warmUp(ctx context.Context) error {
 	r.progress.Doing = "waiting for the first message"
 	if !r.await(ctx, startTimeout, func() bool { return r.recorder.counts().delivered > 0 }) {
-		return fmt.Errorf("no message has arrived, even without a fault; the last error was: %s", r.recorder.counts().trouble)
+		return fmt.Errorf("no message has arrived, even without a fault (slow servers need a longer --lease); the last error was: %s", r.recorder.counts().trouble)
 	}
 	if r.Source == "wal" && !r.awaitStream(ctx, startTimeout) {
 		status := r.relays[0].stream()

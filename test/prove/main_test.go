@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", fmt.Sprint(testsize.Pick(4, 9))) // runs mostly wait
+	_ = flag.Set("test.parallel", "4") // runs mostly wait
 	os.Exit(programs.Main(m, programs.Postrider))
 }
 

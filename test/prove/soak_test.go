@@ -38,6 +38,8 @@ func TestSoak(t *testing.T) {
 				faults := "kill-all,broker-half-open"
 				if full {
 					faults += ",kill,kill,kill,kill,freeze"
+				} else if broker == "kafka, fenced" { // beside other tests, a transaction can outlast the usual lease
+					args = append(args, "--lease", "5s")
 				}
 				if source != "sqlite" {
 					server := pgtest.Server(t)
