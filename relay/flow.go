@@ -28,9 +28,10 @@ import (
 // shardFailures takes that of stallLog.
 
 const (
-	// firstPage is how many messages a new lease receives at once. The number doubles,
-	// up to largestPage, while there are more messages and the limits allow it.
+	// firstPage is how many messages a new lease receives at once. The number grows by the
+	// factor pageGrowth, up to largestPage, while there are more messages and the limits allow it.
 	firstPage   = 4
+	pageGrowth  = 8
 	largestPage = 1000
 
 	// settleSoon is how long outcomes are collected if somebody waits for the commit,
@@ -79,7 +80,7 @@ func (w *worker) receiveLoop() error {
 		b.received(room, len(deliveries), bytes)
 		size = bytes/int64(len(deliveries)) + 1
 		if len(deliveries) >= want {
-			want = min(2*want, w.r.page)
+			want = min(pageGrowth*want, w.r.page)
 		}
 	}
 }

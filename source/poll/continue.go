@@ -13,7 +13,7 @@ var _ relay.Continuer = (*Store)(nil)
 // Before returns the other routes that have already read messages of these topics. It
 // implements relay.Continuer.
 func (s *Store) Before(ctx context.Context, route string, topics []string) ([]relay.Predecessor, error) {
-	shards, err := s.Shards(ctx)
+	shards, _, err := s.opened(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -125,9 +125,9 @@ func (i *idleLeases) next(at int) relay.Delivery {
 // all parked messages; none of them reads the log or its parked messages.
 func TestIdleLeasesShareTheirStatements(t *testing.T) {
 	i := newIdleLeases(t)
-	for began := time.Now(); i.db.parked.Load() < 8 || i.db.parkedLooks.Load() == 0; time.Sleep(10 * time.Millisecond) {
+	for began := time.Now(); i.db.parkedLooks.Load() == 0; time.Sleep(10 * time.Millisecond) {
 		if time.Since(began) > maxWait {
-			t.Fatalf("%d leases of 8 have looked for parked messages, and %d times all of them together", i.db.parked.Load(), i.db.parkedLooks.Load())
+			t.Fatal("the leases do not look for parked messages together")
 		}
 	}
 	polls, looks, pages, parked := i.db.polls.Load(), i.db.parkedLooks.Load(), i.db.pages.Load(), i.db.parked.Load()

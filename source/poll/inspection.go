@@ -12,16 +12,18 @@ import (
 // of the shard. With hundreds of routes, each shard has hundreds of leases.
 const inspectionValidFor = time.Second
 
-// inspection describes the last successful inspection of a shard's message table.
+// inspection describes the last successful inspection of a message table, or of what all shards share.
 type inspection struct {
 	lock  chan struct{} // full while a lease inspects; guards began
 	began time.Time
 }
 
+func newInspection() inspection { return inspection{lock: make(chan struct{}, 1)} }
+
 func newInspections(shards int) []inspection {
 	all := make([]inspection, shards)
 	for shard := range all {
-		all[shard].lock = make(chan struct{}, 1)
+		all[shard] = newInspection()
 	}
 	return all
 }
@@ -29,8 +31,21 @@ func newInspections(shards int) []inspection {
 // inspectShared returns an error if reading the shard is unsafe. A later version may have migrated
 // the tables, or somebody may have changed the message table by hand.
 func (s *Store) inspectShared(ctx context.Context, w *watch, shard int) error {
+	return s.unlessRecent(ctx, w, &w.inspections[shard], func() error {
+		err := s.unlessRecent(ctx, w, &w.serverInspection, func() error { return s.inspectServer(ctx) })
+		if err == nil {
+			err = pgstore.CheckLog(ctx, s.cfg.Pool, s.cfg.Schema, shard)
+		}
+		if err == nil && s.rowsHidden.Swap(false) {
+			s.resetPool()
+		}
+		return err
+	})
+}
+
+// unlessRecent inspects, unless the last inspection is still valid.
+func (s *Store) unlessRecent(ctx context.Context, w *watch, last *inspection, inspect func() error) error {
 	oldest := time.Now().Add(-inspectionValidFor)
-	last := &w.inspections[shard]
 	select {
 	case last.lock <- struct{}{}:
 		defer func() { <-last.lock }()
@@ -41,15 +56,11 @@ func (s *Store) inspectShared(ctx context.Context, w *watch, shard int) error {
 		return nil
 	}
 	began := time.Now()
-	err := s.inspect(ctx, shard)
-	if err != nil {
+	if err := inspect(); err != nil {
 		if ctx.Err() == nil {
 			s.rowsHidden.Store(true)
 		}
 		return err
-	}
-	if s.rowsHidden.Swap(false) {
-		s.resetPool()
 	}
 	last.began = began
 	return nil
@@ -65,7 +76,7 @@ func (s *Store) resetPool() {
 	}
 }
 
-func (s *Store) inspect(ctx context.Context, shard int) error {
+func (s *Store) inspectServer(ctx context.Context) error {
 	if _, err := pgstore.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema); err != nil {
 		return err
 	}
@@ -75,8 +86,5 @@ func (s *Store) inspect(ctx context.Context, shard int) error {
 		// standby.
 		s.resetPool()
 	}
-	if err != nil {
-		return err
-	}
-	return pgstore.CheckLog(ctx, s.cfg.Pool, s.cfg.Schema, shard)
+	return err
 }

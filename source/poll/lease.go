@@ -107,6 +107,9 @@ func newLease(s *Store, w *watch, claim relay.Claim, match func(string) bool, c 
 		notices:        make(chan notice, 1),
 		feed:           feed{stream: s.cfg.Stream, wake: make(chan struct{}, 1)},
 	}
+	if now := time.Now(); !c.AnyParked {
+		l.nextParked, l.noneDueSoon, l.nextHeal = now.Add(lookForParkedEvery), true, now.Add(healEvery)
+	}
 	// Unsettled numbers count as missing until they are read again.
 	for id, numbers := range c.Gaps {
 		l.gaps.load(id, numbers)
@@ -287,8 +290,10 @@ func (l *lease) needsPollAt() time.Time {
 }
 
 // hasUnread reports whether the sequence has given out numbers that the lease has not read.
-func (l *lease) hasUnread() bool {
+func (l *lease) hasUnread() bool { return l.isBehind(l.tail) }
+
+func (l *lease) isBehind(tail int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.pos < l.tail
+	return l.pos < tail
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/source/poll"
@@ -29,11 +30,13 @@ func (s *handStream) Follow(_ int, f source.Follower) (leave func()) {
 }
 
 // hand hands a message over, and looks busy for a second more.
-func (s *handStream) hand(d relay.Delivery) {
+func (s *handStream) hand(d relay.Delivery) { s.handLate(d, -time.Second) }
+
+func (s *handStream) handLate(d relay.Delivery, late time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.follower != nil {
-		s.follower.Committed([]relay.Delivery{d}, 1, 1, -time.Second)
+		s.follower.Committed([]relay.Delivery{d}, 1, 1, late)
 	}
 }
 
@@ -95,12 +98,14 @@ func TestMessageMissedByABusyStream(t *testing.T) {
 	}
 }
 
-// With a stream, an idle lease polls five times a second. That still finds what the stream misses.
+// While the stream brings each message first, a lease polls five times a second. That still finds
+// what the stream misses.
 func TestIdleStreamNeedsFewPolls(t *testing.T) {
 	t.Parallel()
 	pool, _ := migrated(t, pgstore.Options{Shards: 1})
 	db := &countingPool{Pool: pool}
-	store, err := poll.New(poll.Config{Pool: db, Stream: &handStream{}})
+	stream := &handStream{}
+	store, err := poll.New(poll.Config{Pool: db, Stream: stream})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,16 +122,22 @@ func TestIdleStreamNeedsFewPolls(t *testing.T) {
 		}
 		return len(got), db.polls.Swap(0)
 	}
-	for try := 0; ; try++ {
+	enqueue := func() {
+		if _, err := pool.Exec(t.Context(), `SELECT postrider.enqueue('t', '')`); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for seq := int64(1); ; seq++ {
+		enqueue()
+		stream.handLate(relay.Delivery{Seq: seq, Streamed: true, Message: outbox.Message{Topic: "t"}}, 0)
+		receive(maxWait)
 		if _, polls := receive(time.Second); polls <= 8 {
 			break
-		} else if try == 20 {
+		} else if seq == 20 {
 			t.Fatalf("%d polls in a second", polls)
 		}
 	}
-	if _, err := pool.Exec(t.Context(), `SELECT postrider.enqueue('t', '')`); err != nil {
-		t.Fatal(err)
-	}
+	enqueue()
 	if messages, _ := receive(maxWait); messages != 1 {
 		t.Error("no poll has found the message")
 	}

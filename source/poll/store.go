@@ -55,10 +55,12 @@ type Config struct {
 type Store struct {
 	cfg Config
 
-	mu     sync.Mutex
-	shards int
-	watch  *watch
-	stood  map[pgstore.RouteShard]*pgstore.Stood // last state of leases whose cursor row was deleted
+	opening sync.Once
+	watch   *watch       // set by opening
+	shards  atomic.Int64 // 0 until watch is set
+
+	mu    sync.Mutex
+	stood map[pgstore.RouteShard]*pgstore.Stood // last state of leases whose cursor row was deleted
 
 	// rowsHidden is true after the database has hidden rows from the pool's sessions. These
 	// sessions may keep query plans that still leave the rows out.
@@ -113,13 +115,25 @@ func (s *Store) Shards(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, markUnreachable(err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.shards = status.Shards
-	if s.watch == nil {
-		s.watch = newWatch(s.cfg.Pool, s.cfg.Schema, status.Shards, s.cfg.MinInterval, s.cfg.MaxInterval)
-	}
+	s.opening.Do(func() {
+		w := newWatch(s.cfg.Pool, s.cfg.Schema, status.Shards, s.cfg.MinInterval, s.cfg.MaxInterval)
+		// The first poll takes all sequences for changed, and so voids earlier inspections. If it
+		// fails here, the leases' first poll does that, or reports the error.
+		_, _ = w.poll(ctx)
+		s.watch = w
+	})
+	s.shards.Store(int64(status.Shards))
 	return status.Shards, nil
+}
+
+// opened returns the number of shards and the watch. It calls Shards if nobody has yet.
+func (s *Store) opened(ctx context.Context) (int, *watch, error) {
+	if s.shards.Load() == 0 {
+		if _, err := s.Shards(ctx); err != nil {
+			return 0, nil, err
+		}
+	}
+	return int(s.shards.Load()), s.watch, nil
 }
 
 // Acquire takes the lease of one shard of one route. It returns relay.ErrHeld if another
@@ -144,17 +158,9 @@ func markUnreachable(err error) error {
 }
 
 func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
-	s.mu.Lock()
-	shards, watch := s.shards, s.watch
-	s.mu.Unlock()
-	if watch == nil {
-		var err error
-		if shards, err = s.Shards(ctx); err != nil {
-			return nil, err
-		}
-		s.mu.Lock()
-		watch = s.watch
-		s.mu.Unlock()
+	shards, watch, err := s.opened(ctx)
+	if err != nil {
+		return nil, err
 	}
 	match, err := claim.Validate(shards)
 	if err != nil {

@@ -28,11 +28,12 @@ import (
 // Each lease has a mark: a row in an unlogged table, which a crash of the server empties.
 // Each poll also looks for marks, so it notices a crash.
 type watch struct {
-	db          pgstore.DB
-	schema      pgstore.Schema
-	sql         string
-	min, max    time.Duration
-	inspections []inspection // by shard
+	db               pgstore.DB
+	schema           pgstore.Schema
+	sql              string
+	min, max         time.Duration
+	inspections      []inspection // by shard
+	serverInspection inspection
 
 	// mu guards the fields of this block.
 	mu          sync.Mutex
@@ -50,7 +51,7 @@ type watch struct {
 	args               []any // arguments of the statement; nil if the tokens have changed
 	argTokens          int   // how many tokens are in args
 	lastPollEnd        time.Time
-	lastMoved          time.Time     // when a poll last found that a sequence had moved
+	lastUseful         time.Time     // when a poll last found numbers that the stream had not brought
 	nextLookForParked  time.Time     // when to look for parked messages again
 	nextLookForChanges time.Time     // when to check again whether the leases can see every message
 	interval           time.Duration // the pause between two polls, adapted to the traffic
@@ -107,8 +108,8 @@ const (
 	// maxStreamSilence is how long the stream may be silent before a poll checks whether there
 	// is really nothing new.
 	maxStreamSilence = 4 * time.Millisecond
-	// idleAfter is how long after the last message the tables count as idle. Then, if the stream
-	// feeds all leases, idleInterval is the pause between two polls.
+	// If the stream feeds all leases, and no poll was faster than it for idleAfter, then
+	// idleInterval is the pause between two polls.
 	idleAfter, idleInterval = 2 * time.Second, 200 * time.Millisecond
 
 	shardSQL = `SELECT {shard}, ` + pgstore.TailColumn + `, pg_relation_filenode({seqname}::regclass)::bigint FROM {seq}`
@@ -129,7 +130,9 @@ func newWatch(db pgstore.DB, schema pgstore.Schema, shards int, min, max time.Du
 		parts[shard] = schema.LogSQL(shardSQL, shard)
 	}
 	return &watch{db: db, schema: schema, min: min, max: max, interval: min, createdAt: time.Now(),
-		wakeLeader: make(chan struct{}, 1), inspections: newInspections(shards),
+		// New leases have just looked for both.
+		nextLookForParked: time.Now().Add(lookForParkedEvery), nextLookForChanges: time.Now().Add(lookForChangesEvery),
+		wakeLeader: make(chan struct{}, 1), inspections: newInspections(shards), serverInspection: newInspection(),
 		lastResult: pollResult{tails: make([]int64, shards), sequenceFiles: make([]int64, shards)},
 		sql:        strings.Join(parts, " UNION ALL ") + fmt.Sprintf(marksSQL, schema.Table("mark"))}
 }
@@ -238,6 +241,9 @@ func (w *watch) wakeConcerned(leader *lease, err error) (result shardResult, min
 		if err == nil {
 			shard := l.reader.shard
 			n.result = shardResult{last.tails[shard], origin{last.sequenceFiles[shard], last.serverStart}, last.began, last.xmax, last.marksFound < last.marksAsked}
+			if l.isBehind(n.result.tail) {
+				w.lastUseful = now
+			}
 			if !l.concerned(n.result, l.pollsBefore < w.polls, now) {
 				kept = append(kept, l)
 				continue
@@ -261,7 +267,7 @@ func (w *watch) wakeConcerned(leader *lease, err error) (result shardResult, min
 // or longer while the stream feeds all leases that wait. Then the poll waits until the stream
 // has been silent for a moment (maxStreamSilence), or until a lease needs a poll. So messages
 // are hardly late when a server's stream stands still for a moment, as it does now and then.
-// Idle tables are polled less often.
+// Polls become rare while they find nothing first.
 func (w *watch) untilNextPoll() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -270,7 +276,7 @@ func (w *watch) untilNextPoll() time.Duration {
 	if quiet := w.createdAt.Add(time.Duration(w.lastStreamed.Load()) + maxStreamSilence); quiet.After(soonest) {
 		w.nextPoll = quiet
 	}
-	if w.lastPollEnd.Sub(w.lastMoved) > idleAfter {
+	if w.lastPollEnd.Sub(w.lastUseful) > idleAfter {
 		w.nextPoll = w.lastPollEnd.Add(idleInterval)
 	}
 	for _, l := range w.waiting {
@@ -309,7 +315,6 @@ func (w *watch) pollWhenDue(ctx context.Context, l *lease) error {
 	}
 	w.lastPollEnd = time.Now()
 	if moved {
-		w.lastMoved = w.lastPollEnd
 		w.interval = max(w.min, w.interval/intervalDivisor)
 	} else {
 		w.interval = min(w.max, 2*w.interval)

@@ -11,19 +11,21 @@ import (
 var ErrIncomplete = errors.New("the outbox tables are incomplete")
 
 const (
-	// versionSQL reads the version and the number of shards from meta. It also reads the number
-	// of shards from the name of a type, in case somebody has emptied meta.
+	// versionSQL reads the version and the number of shards from meta.
 	versionSQL = `SELECT
 		coalesce((SELECT value::int FROM {s}.meta WHERE name = 'version'), 0),
 		coalesce((SELECT value::int FROM {s}.meta WHERE name = 'compatible_from'), (SELECT value::int FROM {s}.meta WHERE name = 'version'), 0),
-		coalesce((SELECT value::int FROM {s}.meta WHERE name = 'shards'), 0),
-		coalesce((SELECT substring(typname::text FROM 'key_of_([0-9]+)_shards')::int FROM pg_catalog.pg_type
-			WHERE typnamespace = $1::text::regnamespace AND typname::text ~ '^key_of_[0-9]+_shards$'), 0)`
+		coalesce((SELECT value::int FROM {s}.meta WHERE name = 'shards'), 0)`
+
+	// shardsByTypeSQL reads the number of shards from the name of a type. It is for a schema whose
+	// meta somebody has emptied.
+	shardsByTypeSQL = `SELECT coalesce((SELECT substring(typname::text FROM 'key_of_([0-9]+)_shards')::int FROM pg_catalog.pg_type
+		WHERE typnamespace = $1::text::regnamespace AND typname::text ~ '^key_of_[0-9]+_shards$'), 0)`
 
 	missingPartsSQL = `SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM (
 		SELECT name FROM unnest($2::text[]) AS name WHERE to_regclass($1 || '.' || name) IS NULL
 		UNION ALL SELECT name FROM unnest($3::text[]) AS name WHERE NOT EXISTS (
-			SELECT FROM pg_catalog.pg_proc WHERE pronamespace = $1::text::regnamespace AND proname::text = name)) AS missing`
+			SELECT FROM pg_catalog.pg_proc WHERE pronamespace = $1::text::regnamespace AND proname = name::name)) AS missing`
 )
 
 // expectedObjects returns the names of the schema's relations (tables, sequences and views), and
@@ -40,10 +42,14 @@ func expectedObjects(shards int) (relations, functions []string) {
 // somebody has emptied meta.
 func readVersion(ctx context.Context, db rowQuerier, schema Schema) (status Status, err error) {
 	var shards int
-	if err := db.QueryRow(ctx, schema.sql(versionSQL), schema.quoted()).Scan(&status.Version, &status.CompatibleFrom, &status.Shards, &shards); err != nil {
+	err = db.QueryRow(ctx, schema.sql(versionSQL)).Scan(&status.Version, &status.CompatibleFrom, &status.Shards)
+	if err == nil && status.Version == 0 && status.Shards == 0 {
+		err = db.QueryRow(ctx, shardsByTypeSQL, schema.quoted()).Scan(&shards)
+	}
+	if err != nil {
 		return Status{}, fmt.Errorf("read the version of the outbox tables: %w", err)
 	}
-	if status.Version == 0 && status.Shards == 0 && shards > 0 {
+	if shards > 0 {
 		h, err := knownMigrations()
 		if err != nil {
 			return Status{}, err

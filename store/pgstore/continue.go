@@ -13,6 +13,8 @@ import (
 
 const (
 	begunSQL = `SELECT EXISTS (SELECT FROM {s}.cursor WHERE route = $1)`
+	// nothingToCountSQL is also true if there is no route yet.
+	nothingToCountSQL = begunSQL + ` OR NOT EXISTS (SELECT FROM {s}.cursor)`
 
 	// countSharedSQL counts the messages that both routes take. Matching a topic takes longer than
 	// reading it, so the statement matches each topic only once. OFFSET 0 keeps the planner
@@ -37,8 +39,8 @@ var moveRouteSQL = []string{
 // Before returns the routes that have read messages with these topics. A new route would read
 // those messages again. It returns nothing if the route has begun. See relay.Continuer.
 func Before(ctx context.Context, db DB, schema Schema, shards int, route string, topics []string) (all []relay.Predecessor, err error) {
-	var begun bool
-	if err := db.QueryRow(ctx, schema.sql(begunSQL), route).Scan(&begun); err != nil || begun {
+	var nothing bool
+	if err := db.QueryRow(ctx, schema.sql(nothingToCountSQL), route).Scan(&nothing); err != nil || nothing {
 		return nil, err
 	}
 	for shard := range shards {

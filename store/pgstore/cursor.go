@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/planted"
 	"github.com/postrider/postrider/relay"
@@ -35,17 +33,6 @@ const (
 	// durableSQL makes the commit wait for the disk where the server's own setting would not.
 	// Otherwise a crash could undo a takeover, and the old relay's token would be valid again.
 	durableSQL = `SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`
-
-	markSQL = `INSERT INTO {s}.mark (route, shard, token) VALUES ($1, $2, $3)
-		ON CONFLICT (route, shard) DO UPDATE SET token = excluded.token`
-	loadGapsSQL   = `SELECT id, numbers::text FROM {s}.gap WHERE route = $1 AND shard = $2`
-	closedKeysSQL = `SELECT key, count(*) FROM (
-			SELECT key FROM {s}.parked WHERE route = $1 AND shard = $2 AND state = 'blocked' AND closes
-			UNION ALL SELECT key FROM {s}.parked WHERE route = $1 AND shard = $2 AND state <> 'blocked' AND closes) AS p GROUP BY key`
-
-	// openFailedKeysSQL lets the keys of failed messages go on. It is for a claim without Hold.
-	openFailedKeysSQL = `UPDATE {s}.parked SET closes = false, due_at = NULL
-		WHERE route = $1 AND shard = $2 AND closes AND state <> 'blocked' AND state = 'failed'`
 
 	giveLeaseUpSQL = `UPDATE {s}.cursor SET lease_until = '-infinity', token = gen_random_uuid() WHERE route = $1 AND shard = $2 AND token = $3`
 	// unmarkSQL deletes the mark of a lease. If somebody has deleted the cursor's row, the
@@ -83,6 +70,8 @@ type Cursor struct {
 	Log uint32
 	// Closed is how many parked messages keep each key closed.
 	Closed map[string]int
+	// AnyParked is false if no message was parked when the lease was taken.
+	AnyParked bool
 }
 
 // Acquire takes the lease and loads the state. earlier comes from the Cursor that this process had
@@ -157,89 +146,10 @@ func (c *Cursor) take(ctx context.Context, tx pgx.Tx, earlier *Stood, topics []s
 		}
 	}
 	c.lastState.pos, c.lastState.unsettled = c.Pos, c.Unsettled.Clone()
-	if _, err := tx.Exec(ctx, c.schema.sql(markSQL), c.claim.Route, c.claim.Shard, c.token); err != nil {
-		return err
-	}
-	// A later version may have migrated the tables since they were checked. From here on, it waits
-	// for this transaction, because it empties the table mark.
-	if err := checkNotShutOut(ctx, tx, c.schema); err != nil {
-		return err
-	}
 	if err := c.loadState(ctx, tx); err != nil {
 		return err
 	}
 	return c.checkNothingHidden(ctx, tx)
-}
-
-// checkNothingHidden checks that no row was hidden from the statements that loaded the state. The
-// transaction has locked the tables, so they are still the same.
-func (c *Cursor) checkNothingHidden(ctx context.Context, tx pgx.Tx) (err error) {
-	if err := CheckServer(ctx, tx, c.schema); err != nil {
-		return err
-	}
-	var problems []admin.LogProblem
-	if c.Log, problems, err = inspectTable(ctx, tx, c.schema, c.claim.Shard); err != nil {
-		return err
-	}
-	return stoppingError(problems)
-}
-
-func (c *Cursor) loadState(ctx context.Context, tx pgx.Tx) error {
-	rows, err := tx.Query(ctx, c.schema.sql(loadGapsSQL), c.claim.Route, c.claim.Shard)
-	if err != nil {
-		return err
-	}
-	var id int64
-	var numbers string
-	_, err = pgx.ForEachRow(rows, []any{&id, &numbers}, func() error {
-		set, err := parseMultirange(numbers)
-		c.removeInvalid(&set)
-		c.Gaps[id] = set
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if err := c.noteRestored(ctx, tx); err != nil {
-		return err
-	}
-	if err := c.checkReuse(ctx, tx); err != nil {
-		return err
-	}
-	if !c.claim.Hold {
-		if _, err := tx.Exec(ctx, c.schema.sql(openFailedKeysSQL), c.claim.Route, c.claim.Shard); err != nil {
-			return err
-		}
-	}
-	rows, err = tx.Query(ctx, c.schema.sql(closedKeysSQL), c.claim.Route, c.claim.Shard)
-	if err != nil {
-		return err
-	}
-	var key string
-	var count int
-	var keys []string
-	_, err = pgx.ForEachRow(rows, []any{&key, &count}, func() error {
-		c.Closed[key] = count
-		keys = append(keys, key)
-		return nil
-	})
-	if err != nil || keys == nil {
-		return err
-	}
-	// The lease before may have had another Hold. Somebody may also have deleted the messages
-	// that a key waited for.
-	var batch pgx.Batch
-	c.schema.queueKeyOrder(&batch, c.claim.Route, c.claim.Shard, keys)
-	return tx.SendBatch(ctx, &batch).Close()
-}
-
-// removeInvalid removes numbers that are not positive or above Pos. They are there only if somebody
-// has written them by hand. The relay reads those above Pos as new messages.
-func (c *Cursor) removeInvalid(numbers *numset.Set) {
-	numbers.Remove(math.MinInt64, 0)
-	if c.Pos < math.MaxInt64 {
-		numbers.Remove(c.Pos+1, math.MaxInt64)
-	}
 }
 
 // Token returns the token that marks this lease.

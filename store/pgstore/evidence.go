@@ -100,6 +100,12 @@ func Changed(ctx context.Context, db Querier, schema Schema, logs map[int]uint32
 	return changed, nil
 }
 
+// soundTableSQL returns the OID of a message table if tableSQL would show no problem. The server
+// plans it several times faster.
+const soundTableSQL = `SELECT oid::bigint FROM pg_catalog.pg_class WHERE oid = to_regclass($1) AND relkind = 'r' AND NOT row_security_active(oid)
+	AND NOT EXISTS (SELECT FROM pg_catalog.pg_inherits WHERE inhparent = to_regclass($1))
+	AND NOT EXISTS (SELECT FROM pg_catalog.pg_subscription_rel WHERE srrelid = to_regclass($1))`
+
 // tableSQL describes a shard's message table. The sequence still belongs to the table that a
 // migration created for the messages, whatever that table is called now. Every role may read the
 // names of subscriptions in pg_stat_subscription. Not every role may read pg_subscription.
@@ -121,7 +127,12 @@ func inspectTable(ctx context.Context, db Querier, schema Schema, shard int) (id
 	var hidden bool
 	var original *string
 	var children, subscriptions []string
-	err = db.QueryRow(ctx, schema.LogSQL(tableSQL, shard)).Scan(&number, &kind, &hidden, &original, &children, &subscriptions)
+	if err = db.QueryRow(ctx, soundTableSQL, schema.Log(shard)).Scan(&number); err == nil {
+		return uint32(number), nil, nil
+	}
+	if errors.Is(err, pgx.ErrNoRows) {
+		err = db.QueryRow(ctx, schema.LogSQL(tableSQL, shard)).Scan(&number, &kind, &hidden, &original, &children, &subscriptions)
+	}
 	if errors.Is(err, pgx.ErrNoRows) {
 		return 0, nil, fmt.Errorf("%w: table %s is missing", ErrNoSchema, schema.Log(shard))
 	}

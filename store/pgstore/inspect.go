@@ -18,16 +18,17 @@ import (
 // of the index that may be full of dead rows. It compares the defaults as the server prints them.
 // The search path changes that text, but it changes both sides alike.
 const inspectSQL = `SELECT s.seqincrement, s.seqcache, s.seqcycle, s.seqmax, seq.last_value,
-		replace(regexp_replace(pg_get_expr(dn.adbin, dn.adrelid), '\s+', ' ', 'g'), 'pg_catalog.', ''),
+		replace(regexp_replace(` + defaultOfSQL + `'seq')), '\s+', ' ', 'g'), 'pg_catalog.', ''),
 		'nextval( CASE WHEN (pg_current_xact_id() IS NOT NULL) THEN ' || '''' || replace(s.seqrelid::regclass::text, '''', '''''') || '''::regclass ELSE NULL::regclass END)',
-		replace(pg_get_expr(dx.adbin, dx.adrelid), 'pg_catalog.', ''),
+		replace(` + defaultOfSQL + `'xid')), 'pg_catalog.', ''),
 		(SELECT min(seq) FROM {log} WHERE seq <= 0), (SELECT max(l.seq) FROM {log} AS l WHERE l.seq > seq.last_value)
 	FROM {seq} AS seq
-	JOIN pg_catalog.pg_sequence AS s ON s.seqrelid = {seqname}::regclass
-	LEFT JOIN pg_catalog.pg_attribute AS an ON an.attrelid = {logname}::regclass AND an.attname = 'seq'
-	LEFT JOIN pg_catalog.pg_attrdef AS dn ON dn.adrelid = an.attrelid AND dn.adnum = an.attnum
-	LEFT JOIN pg_catalog.pg_attribute AS ax ON ax.attrelid = {logname}::regclass AND ax.attname = 'xid'
-	LEFT JOIN pg_catalog.pg_attrdef AS dx ON dx.adrelid = ax.attrelid AND dx.adnum = ax.attnum`
+	JOIN pg_catalog.pg_sequence AS s ON s.seqrelid = {seqname}::regclass`
+
+// defaultOfSQL reads the default of a column. The column's name and two brackets must follow.
+// Joins would take longer to plan.
+const defaultOfSQL = `(SELECT pg_get_expr(adbin, adrelid) FROM pg_catalog.pg_attrdef WHERE adrelid = {logname}::regclass
+	AND adnum = (SELECT attnum FROM pg_catalog.pg_attribute WHERE attrelid = {logname}::regclass AND attname = `
 
 // minNumbersLeft is how few numbers may be left before Inspect reports it. At a million a second
 // they last an hour.

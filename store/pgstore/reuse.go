@@ -49,17 +49,15 @@ const (
 // hundred thousand years. Higher numbers were set by hand.
 const FarNumber = math.MaxInt64 / 2
 
-// noteRestored notes if the cursor has come with a dump, or with a copy of another cluster's
+// queueRestored notes if the cursor has come with a dump, or with a copy of another cluster's
 // tables.
-func (c *Cursor) noteRestored(ctx context.Context, tx pgx.Tx) error {
-	if err := c.loadArrivals(ctx, tx); err != nil {
-		return err
-	}
-	err := tx.QueryRow(ctx, c.schema.LogSQL(restoredSQL, c.claim.Shard), c.claim.Route, c.claim.Shard, c.token).Scan(&c.ctid)
-	if errors.Is(err, pgx.ErrNoRows) {
+func (c *Cursor) queueRestored(batch *pgx.Batch) {
+	batch.Queue(c.schema.LogSQL(restoredSQL, c.claim.Shard), c.claim.Route, c.claim.Shard, c.token).QueryRow(func(row pgx.Row) error {
+		if err := row.Scan(&c.ctid); !errors.Is(err, pgx.ErrNoRows) {
+			return err
+		}
 		return nil
-	}
-	return err
+	})
 }
 
 // CheckReuse returns an error if numbers that count as done were given out again, to messages that
