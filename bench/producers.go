@@ -12,7 +12,7 @@ func (b *bench) producersSection(ctx context.Context) error {
 	entries := contender.Producers
 	t := &table{title: "Producers",
 		note:   fmt.Sprintf("Transactions per second of begin, insert an order, perhaps a message, commit, over %v. Ratios are to the order alone and to the bare table at as many connections in the same round.", b.span),
-		header: []string{"transaction", "connections", "transactions/s", "× order alone", "× bare table", "PostgreSQL µs/transaction"}}
+		header: []string{"transaction", "connections", "transactions/s", "× order alone", "× bare table", "PostgreSQL µs/transaction", "client µs/transaction"}}
 	for _, conns := range b.connections {
 		got := make([]figures, len(entries))
 		bare := make([]spread, len(entries))
@@ -33,7 +33,7 @@ func (b *bench) producersSection(ctx context.Context) error {
 			}
 		}
 		for i, e := range entries {
-			t.add(e.Name, fmt.Sprint(conns), got[i].rate.rate(), got[i].ratio.plain(2), bare[i].span(2), got[i].server.plain(0))
+			t.add(e.Name, fmt.Sprint(conns), got[i].rate.rate(), got[i].ratio.plain(2), bare[i].span(2), got[i].server.plain(0), got[i].client.plain(0))
 		}
 	}
 	return b.write(t)
