@@ -10,13 +10,13 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/postrider/postrider/internal/pgserver"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/internal/shellword"
 	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/destinations"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
+	"github.com/postrider/postrider/test/internal/redisserver"
 )
 
 // Relays are killed and PostgreSQL crashes, with each way to read and each broker. The short size
@@ -43,7 +43,11 @@ func TestSoak(t *testing.T) {
 				}
 				if source != "sqlite" {
 					server := pgtest.Server(t)
-					args = append(args, "--db", server.URL("postgres"), "--source", source, "--restart-db", crashCommand(t, server, &crashes))
+					crash := commandFor(t, func() error {
+						crashes.Add(1)
+						return errors.Join(server.Kill(), server.Restart(t.Context()))
+					})
+					args = append(args, "--db", server.URL("postgres"), "--source", source, "--restart-db", crash)
 					faults += ",db-restart"
 				}
 				r := passes(t, env, append(args, "--faults", faults)...)
@@ -61,6 +65,22 @@ func TestSoak(t *testing.T) {
 					strings.Split(r.Run.Destination, ",")[0], len(r.Faults), streaming, r.Committed, r.Duplicates, longest)
 			})
 		}
+	}
+}
+
+// The consumer reads on after a crash of the broker, and the run still deletes its stream.
+func TestBrokerRestart(t *testing.T) {
+	t.Parallel()
+	server, err := redisserver.Start(t.Context(), redisserver.Options{})
+	must(t, err)
+	t.Cleanup(func() { must(t, server.Close()) })
+	before := server.PID()
+	crash := commandFor(t, func() error { server.Kill(); return server.Run(t.Context()) })
+	passes(t, nil, "--to", server.URL(), "--faults", "broker-restart", "--restart-broker", crash)
+	client := server.Client()
+	defer client.Close()
+	if keys, err := client.DBSize(t.Context()).Result(); err != nil || keys != 0 || server.PID() == before {
+		t.Errorf("%d keys are left (%v); the process was %d, and is %d", keys, err, before, server.PID())
 	}
 }
 
@@ -83,8 +103,8 @@ func skipWithoutKafka(t *testing.T, err error) {
 	must(t, err)
 }
 
-// crashCommand returns a shell command that has this process kill the server and start it again.
-func crashCommand(t *testing.T, server *pgserver.Server, crashes *atomic.Int64) string {
+// commandFor returns a shell command that has this process call do.
+func commandFor(t *testing.T, do func() error) string {
 	t.Helper()
 	pipe := func() *os.File {
 		name := filepath.Join(t.TempDir(), "pipe")
@@ -100,10 +120,9 @@ func crashCommand(t *testing.T, server *pgserver.Server, crashes *atomic.Int64) 
 			if _, err := asks.Read(make([]byte, 1)); err != nil {
 				return
 			}
-			if err := errors.Join(server.Kill(), server.Restart(t.Context())); err != nil {
+			if err := do(); err != nil {
 				t.Error(err)
 			}
-			crashes.Add(1)
 			fmt.Fprintln(answers)
 		}
 	}()
