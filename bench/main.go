@@ -1,7 +1,7 @@
 // Command bench measures this project and its peers on one PostgreSQL server of
 // its own, in turns, and prints a Markdown document:
 //
-//	go run ./bench                            # all sections, about 25 minutes
+//	go run ./bench                            # all sections
 //	go run ./bench drain --n 200000 --rounds 3
 //	go run ./bench drain --contenders select,postrider
 //

@@ -1,7 +1,9 @@
 package prove
 
 import (
+	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -16,5 +18,16 @@ func TestASeedRepeatsThePlan(t *testing.T) {
 	}
 	if first := plan(7); !slices.Equal(first, plan(7)) || slices.Equal(first, plan(8)) {
 		t.Error("the plan does not follow the seed")
+	}
+}
+
+func TestEachFaultIsDocumented(t *testing.T) {
+	for _, page := range []string{"prove.md", "proof.md"} {
+		text, err := os.ReadFile("../../docs/" + page)
+		for _, name := range FaultNames() {
+			if !strings.Contains(string(text), "`"+name+"`") {
+				t.Errorf("%s lacks %s (%v)", page, name, err)
+			}
+		}
 	}
 }
