@@ -116,31 +116,36 @@ func (s *Server) connectTo(ctx context.Context, addr string) (*link, error) {
 		return nil, err
 	}
 	// The library takes no context. So if ctx ends, the connection is closed, and calls that
-	// wait for it return.
+	// wait for it return. Their errors then only say that it is closed, so ctx gives the reason.
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	if s.TLS != nil {
-		secure, err := s.startTLS(ctx, conn, addr)
-		if err != nil {
-			conn.Close()
-			return nil, err
-		}
-		conn = secure
-	}
-	recording := &errRecordingConn{Conn: conn}
-	properties := amqp.NewConnectionProperties()
-	properties.SetClientConnectionName(s.Name)
-	opened, err := amqp.Open(recording, amqp.Config{
-		SASL: []amqp.Authentication{&authWithReason{auth, properties}}, Vhost: s.VHost, Heartbeat: s.Heartbeat, Locale: locale, Properties: properties,
-	})
+	opened, stream, err := s.logIn(conn, addr, auth)
 	if err == nil && stop() {
-		return newLink(opened, conn), nil
+		return newLink(opened, stream), nil
 	}
 	conn.Close()
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
+	return nil, cmp.Or(ctx.Err(), err)
+}
+
+// logIn starts TLS on conn if the server needs it, and opens the AMQP connection. stream is what
+// that connection reads and writes. To make logIn return early, close conn.
+func (s *Server) logIn(conn net.Conn, addr string, auth amqp.Authentication) (opened *amqp.Connection, stream net.Conn, err error) {
+	stream = conn
+	if s.TLS != nil {
+		if stream, err = s.startTLS(conn, addr); err != nil {
+			return nil, nil, err
+		}
 	}
-	return nil, recording.explain(err)
+	recording := &errRecordingConn{Conn: stream}
+	properties := amqp.NewConnectionProperties()
+	properties.SetClientConnectionName(s.Name)
+	opened, err = amqp.Open(recording, amqp.Config{
+		SASL: []amqp.Authentication{&authWithReason{auth, properties}}, Vhost: s.VHost, Heartbeat: s.Heartbeat, Locale: locale, Properties: properties,
+	})
+	if err != nil {
+		return nil, nil, recording.explain(err)
+	}
+	return opened, stream, nil
 }
 
 func (s *Server) authentication() (amqp.Authentication, error) {
@@ -158,7 +163,7 @@ func (s *Server) authentication() (amqp.Authentication, error) {
 	return auth, nil
 }
 
-func (s *Server) startTLS(ctx context.Context, conn net.Conn, addr string) (net.Conn, error) {
+func (s *Server) startTLS(conn net.Conn, addr string) (net.Conn, error) {
 	cfg := s.TLS.Clone()
 	if cfg.ServerName == "" {
 		host, _, err := net.SplitHostPort(addr)
@@ -168,7 +173,7 @@ func (s *Server) startTLS(ctx context.Context, conn net.Conn, addr string) (net.
 		cfg.ServerName = host
 	}
 	secure := tls.Client(conn, cfg)
-	return secure, secure.HandshakeContext(ctx)
+	return secure, secure.Handshake()
 }
 
 // authWithReason is an authentication that asks RabbitMQ to report wrong credentials. Otherwise
