@@ -137,6 +137,7 @@ func (p Publishing) away(t *testing.T) {
 		if err := r.Proxy.Listen(); err != nil {
 			t.Fatal(err)
 		}
+		r.connections.CloseIdleConnections() // the client may not have noticed yet that they were cut
 		r.All(publisher, msgs)
 		r.Once(queue, msgs...)
 	}

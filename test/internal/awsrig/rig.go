@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/google/uuid"
@@ -23,6 +25,7 @@ import (
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
+	"github.com/postrider/postrider/internal/awsbody"
 	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
 )
@@ -37,6 +40,8 @@ type Rig struct {
 	Through, Direct aws.Config
 	// SQS goes through the proxy, Queues does not.
 	SQS, Queues *sqs.Client
+
+	connections *http.Transport // of Through
 }
 
 // New starts both.
@@ -50,7 +55,8 @@ func New(t testing.TB) *Rig {
 	t.Cleanup(proxy.Close)
 	proxy.Add(awsproxy.Rule{Fault: awsproxy.Strict()})
 	r := &Rig{T: t, Proxy: proxy, Through: awsemulator.Config(proxy.URL), Direct: awsemulator.Config(endpoint)}
-	r.Through.RetryMaxAttempts = 1
+	r.connections = awshttp.NewBuildableClient().GetTransport()
+	r.Through.HTTPClient, r.Through.RetryMaxAttempts = awsbody.Wrap(&http.Client{Transport: r.connections}), 1
 	r.SQS, r.Queues = sqs.NewFromConfig(r.Through), sqs.NewFromConfig(r.Direct)
 	return r
 }
