@@ -125,7 +125,7 @@ func TestFindingsOfTroubles(t *testing.T) {
 		"bad away: action needed: its destination has been away for 1.0s, after 2 tries; about 0 messages pending; one reports: refused by ": {away("one", "", time.Second, true)},
 		"bad away: 4 destinations are away; d has been away for 2m0s, after 2 tries; about 0 messages pending; one reports: refused by d": {
 			away("one", "a", 3*time.Second, false), away("one", "b", 3*time.Second, false), away("one", "c", 3*time.Second, false), away("one", "d", 2*time.Minute, false)},
-		"note stopped: shards 2, 1 could not be read for 9.0s; about 0 messages pending; one reports: denied": {
+		"note stopped: shards 1, 2 could not be read for 9.0s; about 0 messages pending; one reports: denied": {
 			{Relay: "one", Class: "store", Shard: &first, Since: at.Add(-time.Second)}, {Relay: "one", Class: "store", Shard: &second, Since: at.Add(-9 * time.Second), Error: "denied"}},
 		"": {{Class: "retryable", Since: at.Add(-time.Hour)}}, // such messages have a Finding
 	} {

@@ -46,14 +46,14 @@ func (r *RouteStatus) stopped(now time.Time, maxAge time.Duration, waits string)
 			Next: "fix what the error says; the relay then sends the messages by itself"})
 	}
 	if len(shards) > 0 {
-		slices.SortStableFunc(shards, older)
+		first, word := slices.MinFunc(shards, older), "shard "
+		slices.SortFunc(shards, func(a, b Trouble) int { return *a.Shard - *b.Shard })
 		var numbers []string
 		for _, t := range shards {
 			if n := strconv.Itoa(*t.Shard); !slices.Contains(numbers, n) {
 				numbers = append(numbers, n)
 			}
 		}
-		first, word := shards[0], "shard "
 		if len(numbers) > 1 {
 			word = "shards "
 		}

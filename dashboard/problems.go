@@ -29,7 +29,7 @@ type problem struct {
 // wordings has the title and the advice for each kind of finding. NAME is its route or its topic.
 var wordings = map[admin.Kind][2]string{
 	admin.KindAway: {"Route NAME cannot send to its destination",
-		"Fix what the error says, at the broker or in the relay's settings. The relay then continues by itself. No message is lost, and you need not retry any."},
+		"Fix what the error says, at the broker or in the relay's settings. A relay reads its password files again without a restart. It then continues by itself. No message is lost, and you need not retry any."},
 	admin.KindStopped: {"The database stops route NAME",
 		"Fix what the error says, at the database. The relay then continues by itself. No message is lost."},
 	admin.KindOrphaned: {"No relay serves route NAME",

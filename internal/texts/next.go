@@ -32,7 +32,7 @@ func Next(c *config.Config, f admin.Finding) []string {
 	case admin.KindAway:
 		commands = []string{"doctor    # with the relay's settings, on its machine: checks the destination"}
 	case admin.KindStopped:
-		commands = []string{"doctor    # with the relay's settings: shows which right or table is missing"}
+		commands = []string{"doctor    # with the relay's settings: checks rights, tables and the server"}
 	case admin.KindStuck:
 		commands = []string{"health    # on the relay's machine: shows why"}
 	case admin.KindOrphaned:
