@@ -42,7 +42,7 @@ func TestOnOwnPostgreSQLAndKafka(t *testing.T) {
 	}
 	events, page := r.file(t, "history.jsonl"), r.file(t, "proof.html")
 	contains(t, "the history", events, "the network is cut on purpose", `"text":"streaming`)
-	contains(t, "the report", page, "PASSED", "PostgreSQL 1", "Kafka, topic", "db-half-open", "Outages", "db-restart (needs --restart-db)")
+	contains(t, "the report", page, "PASSED", "PostgreSQL 1", "Kafka, topic", "db-half-open", "Outages", "a crash of the database: db-restart (needs --restart-db)", "inboxes")
 	if strings.Contains(r.output+events+page, password) {
 		t.Error("the password is shown")
 	}

@@ -43,7 +43,7 @@ func draw(v *history.Verdict) (c chart) {
 		m := mark{X: x(f.From), Width: max(x(f.To)-x(f.From), 2)}
 		if m.X >= free {
 			m.Label = fmt.Sprint(i + 1)
-			free = m.X + 8*int64(len(m.Label))
+			free = m.X + 8*int64(len(m.Label)+1)
 		}
 		c.Faults = append(c.Faults, m)
 	}

@@ -37,12 +37,15 @@ func Text(v *history.Verdict) []string {
 const advice = "If a server was restarted, check that it writes to disk before it confirms (PostgreSQL: synchronous_commit; Redis: appendfsync). " +
 	"If messages are stuck, look at their errors, and try a longer --lease. Otherwise this is probably a bug in Postrider: please report it with the history."
 
+// inWords explains the faults whose absence limits a verdict most.
+var inWords = strings.NewReplacer("db-restart", "a crash of the database: db-restart", "broker-restart", "a crash or failover of the broker: broker-restart")
+
 func untested(v *history.Verdict) string {
 	all := slices.Clone(v.Run.Untested)
 	if sourceOf(v) == "" && strings.HasPrefix(v.Run.Database, "PostgreSQL") {
-		all = append(all, "streaming of the write-ahead log (--source wal says what it needs)")
+		all = append(all, "streaming of the write-ahead log, since the relays polled (it needs wal_level = logical and a role with REPLICATION)")
 	}
-	return strings.Join(append(all, "your application and its consumers"), ", ")
+	return inWords.Replace(strings.Join(append(all, "inboxes", "retries of refused messages", "operators' actions", "your application and its consumers"), "; "))
 }
 
 func headline(v *history.Verdict) string {
