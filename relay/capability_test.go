@@ -53,7 +53,7 @@ func TestCapabilitiesAreLookedForBehindWrappers(t *testing.T) {
 			name = x.Sel.Name
 		}
 		if interfaces[name] {
-			t.Errorf("%s: asserts %s: capability[%s] finds it behind a wrapper too", files.Position(x.Pos()), name, name)
+			t.Errorf("%s: asserts %s: wrap.As[%s] finds it behind a wrapper too", files.Position(x.Pos()), name, name)
 		}
 	}
 	for _, f := range ours {

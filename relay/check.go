@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -18,7 +19,7 @@ const (
 // warning if it does not. If the destination is away, check asks again until it answers. It
 // does not log that as a warning: the first Publish call does.
 func (r *route) check(ctx context.Context) {
-	checker, ok := capability[outbox.Checker](r.Publisher)
+	checker, ok := wrap.As[outbox.Checker](r.Publisher)
 	if !ok {
 		return
 	}

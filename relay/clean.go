@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -95,7 +96,7 @@ type janitor struct {
 
 // newJanitor returns nil if the store cannot delete messages, or if all are kept for ever.
 func newJanitor(r *Relay) *janitor {
-	cleaner, ok := capability[Cleaner](r.config.Store)
+	cleaner, ok := wrap.As[Cleaner](r.config.Store)
 	keep := r.config.Retention
 	if !ok || keep.Sent < 0 && keep.Failed < 0 {
 		return nil

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -246,7 +247,7 @@ func (c Config) withDefaults() (Config, error) {
 			wrong("route %q: another route has the same name, so both would share one position", r.Name)
 		}
 		names[r.Name] = true
-		if _, ok := capability[Continuer](c.Store); r.Continue != "" && c.Store != nil && !ok {
+		if _, ok := wrap.As[Continuer](c.Store); r.Continue != "" && c.Store != nil && !ok {
 			wrong("route %q: it cannot continue %q: the store does not support that", r.Name, r.Continue)
 		}
 		if slices.ContainsFunc(c.Routes, func(other Route) bool { return r.Continue != "" && other.Name == r.Continue }) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/wrap"
 )
 
 // Continuer is an optional interface of a Store. With it a new route can continue at the
@@ -49,7 +50,7 @@ const (
 // if the route will send messages again. It returns when the route may begin, or when ctx
 // ends.
 func (r *route) begin(ctx context.Context) {
-	store, ok := capability[Continuer](r.relay.config.Store)
+	store, ok := wrap.As[Continuer](r.relay.config.Store)
 	switch {
 	case !ok:
 	case r.Continue != "":

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/wrap"
 )
 
 // PassedCounter is an optional interface of a Lease. It tells which messages the route had
@@ -52,7 +53,7 @@ type passedLog struct {
 // warnOfPassed logs a warning if the lease's shard has passed messages of topics that the
 // route takes only now. It does not wait for the count.
 func (r *route) warnOfPassed(ctx context.Context, lease Lease) {
-	counter, ok := capability[PassedCounter](lease)
+	counter, ok := wrap.As[PassedCounter](lease)
 	if !ok {
 		return
 	}

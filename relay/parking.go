@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -280,7 +281,7 @@ func (d *destination) unload(allowed int, now time.Time) {
 // park gives a message of an outlet the outcome that parks it as pending.
 func (w *worker) park(it *item, o *outlet, why string, now time.Time) {
 	w.r.figures.pending.Add(1)
-	_, recalls := capability[Recaller](w.lease)
+	_, recalls := wrap.As[Recaller](w.lease)
 	key, seq := it.key, it.delivery.Seq
 	w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: o.to.comeBack(recalls, now), Error: why}, o)
 	w.order.blame(key, o)

@@ -3,6 +3,8 @@ package relay
 import (
 	"context"
 	"fmt"
+
+	"github.com/postrider/postrider/internal/wrap"
 )
 
 // Recaller is an optional interface of a Lease. With it, messages that were parked as
@@ -87,7 +89,7 @@ func (s *settler) recall(seqs []int64) error {
 	}
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
 	defer cancel()
-	recaller, _ := capability[Recaller](w.lease)
+	recaller, _ := wrap.As[Recaller](w.lease)
 	if err := recaller.Recall(ctx, seqs); err != nil {
 		w.breakLease()
 		return fmt.Errorf("recall: %w", err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -41,7 +42,7 @@ func (s *settler) keepReceipts(outcomes []Outcome) {
 	if !r.Receipts || time.Since(s.receiptsFailed) < receiptPause {
 		return
 	}
-	keeper, ok := capability[ReceiptKeeper](r.relay.config.Store)
+	keeper, ok := wrap.As[ReceiptKeeper](r.relay.config.Store)
 	if !ok {
 		return
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/errtext"
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -102,7 +104,7 @@ type reporter struct {
 
 func newReporter(r *Relay) *reporter {
 	p := &reporter{relay: r}
-	p.store, _ = capability[Reporter](r.config.Store)
+	p.store, _ = wrap.As[Reporter](r.config.Store)
 	return p
 }
 
@@ -117,7 +119,7 @@ func (p *reporter) report(ctx context.Context) {
 		troubles = append(troubles, route.troubles(now)...)
 	}
 	for i := range troubles {
-		troubles[i].Error = cut(troubles[i].Error, mostReportedError)
+		troubles[i].Error = errtext.Cut(troubles[i].Error, mostReportedError)
 	}
 	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now)}
 	switch age := now.Sub(p.said.At); {

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -84,7 +85,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	r.outages = outageLog{log: r.log, errors: &r.errors, share: r.share}
 	r.destinations, r.sweepAt, r.stuck = make(map[string]*destination), mostKnown, make(map[*destination]struct{})
 	r.recallable = make(map[*destination]struct{})
-	if resolver, ok := capability[outbox.Resolver](config.Publisher); ok {
+	if resolver, ok := wrap.As[outbox.Resolver](config.Publisher); ok {
 		r.resolver = resolver
 		r.budget.stalled = r.makeRoom
 	}

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+
+	"github.com/postrider/postrider/internal/wrap"
 )
 
 const (
@@ -34,7 +36,7 @@ type rosterWatch struct {
 func newRosterWatch(r *Relay, shards int) *rosterWatch {
 	l := &rosterWatch{relay: r, shards: shards, self: Member{Owner: r.config.Owner}}
 	l.backoff.open()
-	l.sharer, _ = capability[Sharer](r.config.Store)
+	l.sharer, _ = wrap.As[Sharer](r.config.Store)
 	for _, route := range r.config.Routes {
 		l.self.Routes = append(l.self.Routes, route.Name)
 	}

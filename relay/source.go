@@ -102,21 +102,6 @@ type Lease interface {
 	Close(ctx context.Context) error
 }
 
-// capability finds an optional interface of a store, lease or publisher, or of one that it
-// wraps. A plain type assertion would not look behind a wrapper.
-func capability[T, W any](w W) (able T, ok bool) {
-	for {
-		if able, ok = any(w).(T); ok {
-			return able, true
-		}
-		wrapper, wraps := any(w).(interface{ Unwrap() W })
-		if !wraps {
-			return able, false
-		}
-		w = wrapper.Unwrap()
-	}
-}
-
 // Place says where a message stands in the order of its key.
 type Place int8
 

@@ -2,9 +2,9 @@ package relay
 
 import (
 	"errors"
-	"regexp"
-	"strings"
 	"time"
+
+	"github.com/postrider/postrider/internal/errtext"
 )
 
 // Stats contains the relay's state and its counters since New.
@@ -144,26 +144,5 @@ func (r *route) snapshot() RouteStats {
 // describeName returns a destination's name for people.
 func describeName(name string) string { return describe(errors.New(name)) }
 
-// maxErrorText is the maximum number of bytes of an error that are kept.
-const maxErrorText = 1000
-
-var userInfo = regexp.MustCompile(`(://[^\s/@:]*):[^\s/@]*@`)
-
-// describe returns an error's text for people and for the store. The text has a limited
-// length, is valid in every database, and has no passwords in URLs.
-func describe(err error) string {
-	text := strings.ReplaceAll(strings.ToValidUTF8(err.Error(), "\uFFFD"), "\x00", "\uFFFD")
-	if strings.Contains(text, "://") {
-		text = userInfo.ReplaceAllString(text, "$1:xxxxx@")
-	}
-	return cut(text, maxErrorText)
-}
-
-// cut shortens a text to at most the given number of bytes, and adds an ellipsis if it
-// does.
-func cut(text string, most int) string {
-	if len(text) > most {
-		return strings.ToValidUTF8(text[:most], "") + "…"
-	}
-	return text
-}
+// describe returns an error's text for people and for the store.
+func describe(err error) string { return errtext.Of(err) }

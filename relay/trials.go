@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -171,7 +172,7 @@ func (s *settler) survive() {
 	if now.Sub(s.lastDanger) < s.w.r.relay.config.Lease {
 		return
 	}
-	if counter, ok := capability[DeathCounter](s.w.lease); ok {
+	if counter, ok := wrap.As[DeathCounter](s.w.lease); ok {
 		counter.Survived()
 	}
 	s.survived = true

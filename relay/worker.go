@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -57,12 +58,12 @@ func (r *route) newWorker(ctx context.Context, shard int, lease Lease, acknowled
 		quiet: make(chan struct{}), done: make(chan struct{}), ended: make(chan struct{}),
 		outlets: make(map[string]*outlet), parkedFor: make(map[int64]*outlet), deadline: lease.Deadline(),
 	}
-	if fencer, ok := capability[outbox.Fencer](r.Publisher); ok {
+	if fencer, ok := wrap.As[outbox.Fencer](r.Publisher); ok {
 		if p, end := fencer.Fence(r.Name, shard); p != nil {
 			w.publisher, w.unfence = p, end
 		}
 	}
-	if counter, ok := capability[DeathCounter](lease); ok && counter.Deaths() > 0 {
+	if counter, ok := wrap.As[DeathCounter](lease); ok && counter.Deaths() > 0 {
 		w.trials = newTrials(counter.Deaths())
 	}
 	w.settler = settler{w: w, lastDanger: now, survived: w.trials == nil}

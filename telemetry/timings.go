@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -58,50 +59,27 @@ func (t *Timings) Collect(ch chan<- prometheus.Metric) {
 // Publisher returns a Publisher that measures p. The relay still finds the optional
 // interfaces of p.
 func (t *Timings) Publisher(route string, p outbox.Publisher) outbox.Publisher {
-	m := &publisher{Publisher: p, duration: t.publish.WithLabelValues(route), delivery: t.delivery.WithLabelValues(route)}
+	m := &meter{duration: t.publish.WithLabelValues(route), delivery: t.delivery.WithLabelValues(route)}
 	for i, name := range resultNames {
 		m.results[i] = t.results.WithLabelValues(route, name)
 	}
-	if f, ok := p.(outbox.Fencer); ok {
-		return &fencer{m, f}
-	}
-	return m
+	return wrap.Publisher(p, m.publish)
 }
 
 // resultNames begins with "sent". The classes of errors follow in the order of resultOf.
 var resultNames = [...]string{"sent", "retryable", "unavailable", "permanent"}
 
-type publisher struct {
-	outbox.Publisher
+// meter measures the publishers of one route.
+type meter struct {
 	duration, delivery prometheus.Observer
 	results            [len(resultNames)]prometheus.Counter
 }
 
-// Unwrap lets the relay find the optional interfaces of the measured publisher.
-func (p *publisher) Unwrap() outbox.Publisher { return p.Publisher }
-
-// fencer also measures the publishers that Fence returns.
-type fencer struct {
-	*publisher
-	measured outbox.Fencer
-}
-
-// Fence implements outbox.Fencer.
-func (f *fencer) Fence(route string, shard int) (outbox.Publisher, func()) {
-	p, end := f.measured.Fence(route, shard)
-	if p == nil {
-		return nil, nil
-	}
-	m := *f.publisher
-	m.Publisher = p
-	return &m, end
-}
-
-func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+func (m *meter) publish(ctx context.Context, msgs []outbox.Message, next outbox.Publisher) []outbox.Result {
 	start := time.Now()
-	results := p.Publisher.Publish(ctx, msgs)
+	results := next.Publish(ctx, msgs)
 	end := time.Now()
-	p.duration.Observe(end.Sub(start).Seconds())
+	m.duration.Observe(end.Sub(start).Seconds())
 	var counts [len(resultNames)]int
 	for i := range results {
 		if results[i].Err != nil {
@@ -110,12 +88,12 @@ func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox
 		}
 		counts[0]++
 		if i < len(msgs) && !msgs[i].CreatedAt.IsZero() && msgs[i].NotBefore.IsZero() && msgs[i].Replay == 0 {
-			p.delivery.Observe(max(end.Sub(msgs[i].CreatedAt), 0).Seconds())
+			m.delivery.Observe(max(end.Sub(msgs[i].CreatedAt), 0).Seconds())
 		}
 	}
 	for i, n := range counts {
 		if n > 0 {
-			p.results[i].Add(float64(n))
+			m.results[i].Add(float64(n))
 		}
 	}
 	return results
