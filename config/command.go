@@ -51,7 +51,7 @@ func (l *loader) remember(c *Config) {
 			}
 		}
 	}
-	add(&c.Given.Database, "database", "database_file", "schema")
+	add(&c.Given.Database, "databases_folder", "database", "database_file", "schema")
 	add(&c.Given.Direct, "direct_database", "direct_database_file")
 	add(&c.Given.Relay, "to", "route")
 	for _, key := range scalars {
@@ -59,7 +59,7 @@ func (l *loader) remember(c *Config) {
 			if l.in.Section == "" { // otherwise they are not a relay's. A switch takes its value only after "="
 				c.Given.Relay += " " + flagName(key) + "=" + l.typed(text)
 			}
-		} else if !slices.Contains([]string{"database", "database_file", "schema", "direct_database", "direct_database_file", "log_format", "log_level"}, key) {
+		} else if !slices.Contains([]string{"databases_folder", "database", "database_file", "schema", "direct_database", "direct_database_file", "log_format", "log_level"}, key) {
 			add(&c.Given.Relay, key)
 		}
 	}

@@ -28,6 +28,9 @@ type Config struct {
 	File string
 	// Database is the database with the messages.
 	Database Database
+	// Fleet has the databases if there are several. Database is then empty. Fleet is nil unless
+	// Input.Fleet is true.
+	Fleet *Fleet
 	// DirectDatabase is the same database, reached without a connection pooler. Migrations
 	// and the stream of the write-ahead log use it, because they need a connection of their
 	// own. Its Kind is empty if the setting is missing.
@@ -138,6 +141,9 @@ type Input struct {
 	ReadFile func(name string) ([]byte, error)
 	// Database makes a missing database a problem.
 	Database bool
+	// Fleet means that the caller can work on several databases. Otherwise the setting database
+	// must choose one of them, by its name.
+	Fleet bool
 	// Routes makes missing routes a problem.
 	Routes bool
 	// CheckRoute is called for each route whose destination has a valid form. Load reports

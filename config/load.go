@@ -22,6 +22,7 @@ import (
 // Messages show them in this order. Tokens have no flag.
 var scalars = []string{
 	"database", "database_file", "direct_database", "direct_database_file", "schema", "source", "lease", "http",
+	"databases_folder", "home_database", "relays_per_database",
 	"wal.slot", "wal.publication", "wal.max_retained",
 	"retention.sent", "retention.failed",
 	"limits.in_flight_bytes", "limits.in_flight_messages", "limits.parked_pending", "limits.connections",
@@ -51,7 +52,9 @@ func Load(in Input) (*Config, error) {
 		c.Schema = l.schema(v, c.Database)
 	}
 	if v, ok := l.pick("source"); ok {
-		c.Source = l.source(v, c.Database)
+		if source := l.source(v, c.Database); c.Fleet == nil {
+			c.Source = source
+		}
 	}
 	l.wal(c)
 	leaseAt := value{}
@@ -106,6 +109,7 @@ type loader struct {
 	file  map[string]value // simple settings of the file, by name
 	name  string           // name of the file
 	list  *yaml.Node       // the routes in the file
+	named *yaml.Node       // the databases in the file
 	tree  *file
 	names map[string]origin // where each route's name is written
 	// continued contains the names of routes whose position other routes take over.
@@ -176,6 +180,7 @@ func (l *loader) readFile(c *Config) {
 		top = append(top, field{key: section, node: func(n *yaml.Node, setting string) { f.mapping(n, setting, sections[section]) }})
 	}
 	top = append(top,
+		field{key: "databases", node: func(n *yaml.Node, _ string) { l.named = n }},
 		field{key: "routes", node: func(n *yaml.Node, _ string) { l.list = n }},
 	)
 	f.mapping(root, "", top)
@@ -228,7 +233,7 @@ func flagName(key string) string {
 // variables returns the variables for a setting. The first one is its main name.
 func variables(key string) []string {
 	name := "POSTRIDER_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_"))
-	if rest, ok := strings.CutPrefix(name, "POSTRIDER_DATABASE"); ok {
+	if rest, ok := strings.CutPrefix(name, "POSTRIDER_DATABASE"); ok && key != "databases_folder" {
 		return []string{name, "POSTRIDER_DB" + rest}
 	}
 	return []string{name}
@@ -237,12 +242,16 @@ func variables(key string) []string {
 // databases reads the settings database and direct_database.
 func (l *loader) databases(c *Config) {
 	var found bool
-	if c.Database, found = l.database("database"); !found && l.in.Database && !l.unread {
+	if f := l.fleet(); f != nil {
+		l.chooseDatabase(c, f)
+	} else if c.Database, found = l.database("database"); !found && l.in.Database && !l.unread {
 		l.problems.add(origin{}, "", "no database is given", "use --db URL, POSTRIDER_DATABASE, or \"database: URL\" in "+DefaultFile+"; URLs are "+databaseForms)
 	}
 	c.DirectDatabase, _ = l.database("direct_database")
 	if d := c.DirectDatabase; d.Kind == SQLite || d.Kind != "" && c.Database.Kind == SQLite {
 		l.problems.add(origin{}, "direct_database", "works only with PostgreSQL: an SQLite file has no pooler", "remove it")
+	} else if d.Kind != "" && c.Fleet != nil {
+		l.problems.add(origin{}, "direct_database", "works only with one database", "remove it, and give migrate up the URLs of the servers themselves")
 	}
 }
 

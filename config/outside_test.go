@@ -14,7 +14,10 @@ import (
 )
 
 // alone are settings that cannot stand beside others in one file.
-var alone = []string{"database_file", "direct_database", "direct_database_file", "dashboard.token_file", "dashboard.viewer_token_file"}
+var alone = []string{
+	"database_file", "direct_database", "direct_database_file", "dashboard.token_file", "dashboard.viewer_token_file",
+	"databases", "databases_folder", "home_database", "relays_per_database", // see TestFleetValuesFromOutside
+}
 
 const secretURL = "postgres://shop:p%20w@h/orders"
 

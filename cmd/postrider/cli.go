@@ -38,18 +38,20 @@ type cli struct {
 
 // commonFlags are the settings of every command that uses a database.
 type commonFlags struct {
-	Config    string  `short:"c" placeholder:"FILE" help:"YAML file with the settings (./postrider.yaml, if it exists)."`
-	DB        *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name or sqlite:PATH. Give the password in PGPASSWORD or ~/.pgpass instead."`
-	DBFile    *string `name:"db-file" aliases:"database-file" placeholder:"FILE" help:"File with the database's URL."`
-	Schema    *string `placeholder:"NAME" help:"PostgreSQL schema of the tables (postrider)."`
-	LogFormat *string `placeholder:"FORMAT" help:"text or json (text)."`
-	LogLevel  *string `placeholder:"LEVEL" help:"debug, info, warn or error (info)."`
+	Config          string  `short:"c" placeholder:"FILE" help:"YAML file with the settings (./postrider.yaml, if it exists)."`
+	DB              *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name or sqlite:PATH. Give the password in PGPASSWORD or ~/.pgpass instead."`
+	DBFile          *string `name:"db-file" aliases:"database-file" placeholder:"FILE" help:"File with the database's URL."`
+	DatabasesFolder *string `placeholder:"FOLDER" help:"Folder with one file for each database of a fleet. --db NAME chooses one of them."`
+	Schema          *string `placeholder:"NAME" help:"PostgreSQL schema of the tables (postrider)."`
+	LogFormat       *string `placeholder:"FORMAT" help:"text or json (text)."`
+	LogLevel        *string `placeholder:"LEVEL" help:"debug, info, warn or error (info)."`
 }
 
 func (f *commonFlags) settings() map[string]string {
 	m := make(map[string]string)
 	put(m, "database", f.DB)
 	put(m, "database_file", f.DBFile)
+	put(m, "databases_folder", f.DatabasesFolder)
 	put(m, "schema", f.Schema)
 	put(m, "log_format", f.LogFormat)
 	put(m, "log_level", f.LogLevel)
@@ -94,6 +96,9 @@ type relayFlags struct {
 	Lease  *string `placeholder:"DURATION" help:"How long after a relay's crash another one takes over (15s)."`
 	HTTP   *string `name:"http" placeholder:"ADDRESS" help:"Where to serve /healthz, /readyz, /metrics and /dashboard/, or off (127.0.0.1:8080)."`
 
+	HomeDatabase      *string `placeholder:"NAME" help:"Which database of a fleet holds the roster of its relays."`
+	RelaysPerDatabase *string `placeholder:"N" help:"How many relays of a fleet work on each database (1)."`
+
 	directFlags
 	WALSlot        *string `name:"wal-slot" placeholder:"NAME" help:"Replication slot (postrider_ and the database's name)."`
 	WALPublication *string `name:"wal-publication" placeholder:"NAME" help:"Publication of the tables (the schema's name)."`
@@ -117,6 +122,8 @@ func (f *relayFlags) settings(m map[string]string) {
 	put(m, "source", f.Source)
 	put(m, "lease", f.Lease)
 	put(m, "http", f.HTTP)
+	put(m, "home_database", f.HomeDatabase)
+	put(m, "relays_per_database", f.RelaysPerDatabase)
 	f.directFlags.settings(m)
 	put(m, "wal.slot", f.WALSlot)
 	put(m, "wal.publication", f.WALPublication)

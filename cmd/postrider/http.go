@@ -52,13 +52,13 @@ func isLoopback(address net.Addr) bool {
 }
 
 // healthAndMetrics returns the paths that need no login. They change nothing, and show no messages.
-func healthAndMetrics(metrics prometheus.Gatherer, ready *readiness, logger *slog.Logger) *http.ServeMux {
+func healthAndMetrics(metrics prometheus.Gatherer, ready func() (reasons, notes []string), logger *slog.Logger) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		respond(w, http.StatusOK, "ok")
 	})
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		reasons, notes := ready.ask()
+		reasons, notes := ready()
 		if len(reasons) > 0 {
 			respond(w, http.StatusServiceUnavailable, "not ready", append(reasons, notes...)...)
 			return

@@ -16,9 +16,9 @@ const memoryBase = 64 << 20
 // limitMemory makes the garbage collector run more often when the process uses more than
 // twice the bytes that may be in flight. So garbage does not add to the maximum that the
 // process uses. GOMEMLIMIT overrides this.
-func limitMemory(c *config.Config) {
+func limitMemory(c *config.Config, databases int) {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(2*int64(c.Limits.InFlightBytes) + memoryBase)
+		debug.SetMemoryLimit(2*int64(c.Limits.InFlightBytes)*int64(databases) + memoryBase)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
@@ -35,6 +36,8 @@ type migrateUp struct {
 
 func (*migrateUp) Help() string {
 	return `Run it before you start the programs of a new version. Programs of the old version can keep running: they never wait for it longer than half a second. If other transactions hold locks, it lists them and tries again. It makes all changes in one transaction.
+
+With the settings of a fleet it migrates all its databases, also if some of them fail.
 
 Examples:
 
@@ -81,9 +84,45 @@ Run the SQL of --roles after the tables exist, and again after every migrate up.
 func (m *migrateUp) Run(p *process, ctx context.Context) error {
 	ctx, release := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer release()
-	c, err := m.run(p, ctx)
+	shards, err := checkShards(m.Shards)
+	if err != nil {
+		return err
+	}
+	if m.InboxOnly && shards != 0 {
+		return usage(errors.New("--shards does not work with --inbox-only: an inbox has no shards"), "leave --shards out")
+	}
+	c, err := load(p, &m.commonFlags, &m.directFlags, config.Input{Database: true, Fleet: true})
+	if err != nil {
+		return err
+	}
+	warn(newLogger(p.Stderr, c.Log), c)
+	if c.Fleet == nil {
+		return m.migrate(p, ctx, c, shards)
+	}
+	var failed []string
+	for _, name := range c.Fleet.Names() {
+		if err := printLines(p.Stdout, "database "+name+":"); err != nil {
+			return err
+		}
+		d := c.Fleet.Databases[name] // a warning has said why it has no kind
+		if d.Kind == "" || report(p, m.migrate(p, ctx, c.ForDatabase(name, d), shards)) != exitWell {
+			failed = append(failed, name)
+		}
+		if ctx.Err() != nil {
+			return errors.New("interrupted")
+		}
+	}
+	if failed != nil {
+		return fmt.Errorf("%d of %d databases are not migrated: %s", len(failed), len(c.Fleet.Databases), strings.Join(failed, ", "))
+	}
+	return nil
+}
+
+// migrate migrates one database, and adds advice to its error.
+func (m *migrateUp) migrate(p *process, ctx context.Context, c *config.Config, shards int) error {
+	err := m.apply(p, ctx, c, shards)
 	switch {
-	case err != nil && c != nil && ctx.Err() != nil:
+	case err != nil && ctx.Err() != nil:
 		return &failure{code: exitFinding, err: errors.New("interrupted"), next: c.Command("migrate status    # shows whether the migration is done. It is never half done")}
 	case isDenied(err):
 		return &failure{code: exitFinding, err: err, next: "run it as the owner of the tables. The first time, use a role with CREATE on the database"}
@@ -91,29 +130,21 @@ func (m *migrateUp) Run(p *process, ctx context.Context) error {
 	return err
 }
 
-// run returns the settings too, as soon as they are read.
-func (m *migrateUp) run(p *process, ctx context.Context) (*config.Config, error) {
-	shards, err := checkShards(m.Shards)
+func (m *migrateUp) apply(p *process, ctx context.Context, c *config.Config, shards int) error {
+	db, err := openForMigration(ctx, c, true)
 	if err != nil {
-		return nil, err
-	}
-	if m.InboxOnly && shards != 0 {
-		return nil, usage(errors.New("--shards does not work with --inbox-only: an inbox has no shards"), "leave --shards out")
-	}
-	c, db, err := openForMigration(p, ctx, &m.commonFlags, &m.directFlags, true)
-	if err != nil {
-		return c, err
+		return err
 	}
 	defer db.Close()
 	before, err := db.Status(ctx)
 	if err != nil {
-		return c, tablesError(c, err)
+		return tablesError(c, err)
 	}
 	if shards != 0 && before.Shards != 0 && shards != before.Shards {
-		return c, usage(fmt.Errorf("--shards %d: the tables were created with %d shards, which cannot be changed", shards, before.Shards), "leave --shards out")
+		return usage(fmt.Errorf("--shards %d: the tables were created with %d shards, which cannot be changed", shards, before.Shards), "leave --shards out")
 	}
 	if m.Timeout < 0 {
-		return c, usage(fmt.Errorf("--timeout %s is negative", m.Timeout), "")
+		return usage(fmt.Errorf("--timeout %s is negative", m.Timeout), "")
 	}
 	logger := newLogger(p.Stderr, c.Log)
 	if p, ok := db.(*postgres); ok {
@@ -123,25 +154,25 @@ func (m *migrateUp) run(p *process, ctx context.Context) (*config.Config, error)
 		logger.Warn("waiting for locks on the tables", "held_by", w.HeldBy(), "next_attempt_in", w.Pause.Round(time.Millisecond), "giving_up_in", w.Left.Round(time.Millisecond))
 	}})
 	if errors.Is(err, pgstore.ErrLocked) {
-		return c, &failure{code: exitFinding, err: err, next: "end those transactions, or try again later or with a longer --timeout"}
+		return &failure{code: exitFinding, err: err, next: "end those transactions, or try again later or with a longer --timeout"}
 	}
 	if err != nil {
-		return c, tablesError(c, err)
+		return tablesError(c, err)
 	}
 	for _, name := range applied {
 		if err := printLines(p.Stdout, "applied "+name); err != nil {
-			return c, err
+			return err
 		}
 	}
 	switch {
 	case m.InboxOnly && len(applied) == 0:
-		return c, printLines(p.Stdout, "nothing to do: the inbox's table exists")
+		return printLines(p.Stdout, "nothing to do: the inbox's table exists")
 	case before.Version > before.Known:
-		return c, printLines(p.Stdout, "nothing to do: the tables have a later version, which this program can use")
+		return printLines(p.Stdout, "nothing to do: the tables have a later version, which this program can use")
 	case len(applied) == 0:
-		return c, printLines(p.Stdout, "nothing to do: the tables are up to date")
+		return printLines(p.Stdout, "nothing to do: the tables are up to date")
 	}
-	return c, nil
+	return nil
 }
 
 // warnOfNamesake warns if a role has the same name as the schema. New tables of that role
@@ -200,19 +231,14 @@ func checkShards(n *int) (int, error) {
 }
 
 // openForMigration connects to the database. With create, it may create the database file.
-func openForMigration(p *process, ctx context.Context, flags *commonFlags, direct *directFlags, create bool) (*config.Config, database, error) {
-	c, err := load(p, flags, direct, config.Input{Database: true})
-	if err != nil {
-		return nil, nil, err
-	}
-	warn(newLogger(p.Stderr, c.Log), c)
+func openForMigration(ctx context.Context, c *config.Config, create bool) (database, error) {
 	db, err := openDatabase(ctx, c, opening{create: create})
 	if p, ok := db.(*postgres); ok && err == nil {
 		if err = p.primary(ctx); err != nil {
 			err = errors.Join(err, db.Close())
 		}
 	}
-	return c, db, err
+	return db, err
 }
 
 // migrateUpCommand returns the command that creates or updates the tables.

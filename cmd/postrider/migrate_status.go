@@ -37,7 +37,12 @@ type tables struct {
 }
 
 func (m *migrateStatus) Run(p *process, ctx context.Context) error {
-	c, db, err := openForMigration(p, ctx, &m.commonFlags, &directFlags{}, false)
+	c, err := load(p, &m.commonFlags, nil, config.Input{Database: true})
+	if err != nil {
+		return err
+	}
+	warn(newLogger(p.Stderr, c.Log), c)
+	db, err := openForMigration(ctx, c, false)
 	if err != nil {
 		return err
 	}

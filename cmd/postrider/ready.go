@@ -43,6 +43,12 @@ func (r *readiness) ask() (reasons, notes []string) {
 	if err := r.ping(); err != nil {
 		reasons = append(reasons, "the database does not answer: "+oneText(err))
 	}
+	reasons, notes = r.ofRoutes(reasons)
+	return reasons, append(notes, r.log.notes()...)
+}
+
+// ofRoutes adds to the reasons what the relay knows without asking the database.
+func (r *readiness) ofRoutes(reasons []string) (all, notes []string) {
 	stats := r.relay.Stats()
 	idle := func(r relay.RouteStats) bool { return !r.Begun }
 	if reasons == nil && (len(stats.Routes) == 0 || slices.ContainsFunc(stats.Routes, idle)) {
@@ -52,7 +58,7 @@ func (r *readiness) ask() (reasons, notes []string) {
 		bad, note := r.routeReasons(&stats.Routes[i])
 		reasons, notes = append(reasons, bad...), append(notes, note...)
 	}
-	return reasons, append(notes, r.log.notes()...)
+	return reasons, notes
 }
 
 func (r *readiness) routeReasons(route *relay.RouteStats) (reasons, notes []string) {

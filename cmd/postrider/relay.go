@@ -55,17 +55,20 @@ After SIGTERM or ctrl-C the relay records what it has sent, and stops. A second 
 
 func (r *relayCommand) Run(p *process, ctx context.Context) error {
 	loaded := p.exitOnSignal()
-	c, err := load(p, &r.commonFlags, &r.relayFlags, config.Input{Database: true, Routes: true, CheckRoute: checkRoute(ctx)})
+	c, err := load(p, &r.commonFlags, &r.relayFlags, config.Input{Database: true, Fleet: true, Routes: true, CheckRoute: checkRoute(ctx)})
 	loaded()
 	if err != nil {
 		return err
 	}
 	logger := newLogger(p.Stderr, c.Log)
 	warn(logger, c)
-	limitMemory(c)
+	limitMemory(c, 1)
 	ctx, release := untilSignal(ctx, p.Signals, logger, p.Exit)
 	defer release()
-	err = relayMessages(ctx, c, p.Stdout, logger)
+	reload := func() (*config.Config, error) {
+		return load(p, &r.commonFlags, &r.relayFlags, config.Input{Database: true, Fleet: true})
+	}
+	err = relayMessages(ctx, c, reload, p.Stdout, logger)
 	if err != nil && c.Log.Format == "json" {
 		attrs := []any{"error", err}
 		if f, ok := errors.AsType[*failure](err); ok && f.next != "" {
@@ -100,7 +103,7 @@ func unlessStopped(ctx context.Context, err error) error {
 
 // relayMessages runs the relay until ctx ends. It first checks everything that it can check
 // without the database. Only messages for the destination stdout: go to out.
-func relayMessages(ctx context.Context, c *config.Config, out io.Writer, logger *slog.Logger) (err error) {
+func relayMessages(ctx context.Context, c *config.Config, reload func() (*config.Config, error), out io.Writer, logger *slog.Logger) (err error) {
 	if slices.ContainsFunc(c.Routes, func(r config.Route) bool { return r.To.Scheme == "stdout" }) {
 		signal.Ignore(syscall.SIGPIPE) // a closed pipe ends the relay like any other stop, and not at once
 	}
@@ -118,49 +121,11 @@ func relayMessages(ctx context.Context, c *config.Config, out io.Writer, logger 
 	if listener != nil {
 		defer func() { _ = listener.Close() }() // the monitor may have closed it already
 	}
-	db, s, err := openMigrated(ctx, c, opening{watchful: true})
-	if err != nil {
-		return unlessStopped(ctx, err)
+	if c.Fleet != nil {
+		err = relayFleet(ctx, c, reload, made, listener, logger)
+	} else {
+		err = relayDatabase(ctx, c, made, listener, logger)
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	store, err := db.Store(ctx, logger)
-	if err != nil {
-		return unlessStopped(ctx, err)
-	}
-	registry := prometheus.NewRegistry()
-	if listener != nil {
-		if store, err = measure(ctx, registry, db, store, made); err != nil {
-			return unlessStopped(ctx, err)
-		}
-	}
-	rl, err := relay.New(relay.Config{
-		Store: store, Routes: made, Lease: c.Lease, Retention: c.Retention, Logger: logger, Command: c.Command,
-		Limits: relay.Limits{InFlightMessages: c.Limits.InFlightMessages, InFlightBytes: int64(c.Limits.InFlightBytes), ParkedPending: c.Limits.ParkedPending},
-	})
-	if err != nil {
-		return usage(err, "")
-	}
-	announce(logger, c, db, s, listener)
-	if p, ok := db.(*postgres); ok {
-		p.report(logger)
-		p.warnOfAdopted(ctx, logger)
-	}
-	registry.MustRegister(telemetry.NewCollector(rl.Stats))
-	watch := newLogWatch(db, s.Shards, logger)
-	defer watch.start(ctx)()
-	mux := healthAndMetrics(registry, &readiness{ctx: ctx, relay: rl, db: db, log: watch, command: c.Command}, logger)
-	stopDashboard, err := addDashboard(ctx, mux, listener, c, db, logger)
-	if err != nil {
-		return unlessStopped(ctx, err)
-	}
-	defer stopDashboard()
-	defer serve(listener, mux, logger).close(ctx)
-	stop, err := startStream(ctx, db)
-	if err != nil {
-		return unlessStopped(ctx, err)
-	}
-	defer stop()
-	err = rl.Run(ctx)
 	if u, ok := errors.AsType[*relay.UnsettledError](err); ok {
 		return &failure{code: exitUnsettled, err: fmt.Errorf("stopped; messages that may be sent again: %d", u.Messages)}
 	}
@@ -172,6 +137,61 @@ func relayMessages(ctx context.Context, c *config.Config, out io.Writer, logger 
 		return cause
 	}
 	return nil
+}
+
+// relayDatabase relays the messages of the only database until ctx ends. listener may be nil.
+func relayDatabase(ctx context.Context, c *config.Config, made []relay.Route, listener net.Listener, logger *slog.Logger) (err error) {
+	db, s, err := openMigrated(ctx, c, opening{watchful: true})
+	if err != nil {
+		return unlessStopped(ctx, err)
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+	store, err := db.Store(ctx, logger)
+	if err != nil {
+		return unlessStopped(ctx, err)
+	}
+	registry := processRegistry()
+	if listener != nil {
+		if store, err = measure(ctx, registry, db, store, made); err != nil {
+			return unlessStopped(ctx, err)
+		}
+	}
+	rl, err := newRelay(c, store, made, logger)
+	if err != nil {
+		return err
+	}
+	announce(logger, c, listener, aboutDatabase(c, db, s)...)
+	if p, ok := db.(*postgres); ok {
+		p.report(logger)
+		p.warnOfAdopted(ctx, logger)
+	}
+	registry.MustRegister(telemetry.NewCollector(rl.Stats))
+	watch := newLogWatch(db, s.Shards, logger)
+	defer watch.start(ctx)()
+	mux := healthAndMetrics(registry, (&readiness{ctx: ctx, relay: rl, db: db, log: watch, command: c.Command}).ask, logger)
+	stopDashboard, err := addDashboard(ctx, mux, listener, c, db, logger)
+	if err != nil {
+		return unlessStopped(ctx, err)
+	}
+	defer stopDashboard()
+	defer serve(listener, mux, logger).close(ctx)
+	stop, err := startStream(ctx, db)
+	if err != nil {
+		return unlessStopped(ctx, err)
+	}
+	defer stop()
+	return rl.Run(ctx)
+}
+
+func newRelay(c *config.Config, store relay.Store, routes []relay.Route, logger *slog.Logger) (*relay.Relay, error) {
+	r, err := relay.New(relay.Config{
+		Store: store, Routes: routes, Lease: c.Lease, Retention: c.Retention, Logger: logger, Command: c.Command,
+		Limits: relay.Limits{InFlightMessages: c.Limits.InFlightMessages, InFlightBytes: int64(c.Limits.InFlightBytes), ParkedPending: c.Limits.ParkedPending},
+	})
+	if err != nil {
+		return nil, usage(err, "")
+	}
+	return r, nil
 }
 
 // openMigrated connects to the database and checks that the tables are up to date.
@@ -195,20 +215,24 @@ func openMigrated(ctx context.Context, c *config.Config, o opening) (database, s
 	return db, s, nil
 }
 
-// announce writes the first line of the log: the version, the settings, and how the relay
-// learns of messages.
-func announce(logger *slog.Logger, c *config.Config, db database, s status, listener net.Listener) {
+// aboutDatabase returns log attributes: the database, and how the relay learns of its messages.
+func aboutDatabase(c *config.Config, db database, s status) []any {
+	attrs := []any{"database", c.Database}
+	if c.Database.Kind == config.Postgres {
+		attrs = append(attrs, "schema", c.Schema)
+	}
+	source, why := learns(c, db)
+	return append(attrs, "shards", s.Shards, "source", source, "source_reason", why)
+}
+
+// announce writes the first line of the log: the version, the given attributes, and the settings.
+func announce(logger *slog.Logger, c *config.Config, listener net.Listener, attrs ...any) {
 	list := make([]string, len(c.Routes))
 	for i, r := range c.Routes {
 		list[i] = fmt.Sprintf("%s: %s -> %s", r.Name, strings.Join(r.Topics, ","), r.To)
 	}
-	source, why := learns(c, db)
-	attrs := []any{"version", describe(), "database", c.Database}
-	if c.Database.Kind == config.Postgres {
-		attrs = append(attrs, "schema", c.Schema)
-	}
-	attrs = append(attrs, "shards", s.Shards, "routes", list, "source", source, "source_reason", why, "lease", c.Lease,
-		"retention_sent", kept(c.Retention.Sent), "retention_failed", kept(c.Retention.Failed))
+	attrs = append([]any{"version", describe()}, attrs...)
+	attrs = append(attrs, "routes", list, "lease", c.Lease, "retention_sent", kept(c.Retention.Sent), "retention_failed", kept(c.Retention.Failed))
 	if c.File != "" {
 		attrs = append(attrs, "config", c.File)
 	}
@@ -229,6 +253,13 @@ func kept(d time.Duration) string {
 	return d.Truncate(time.Microsecond).String() // the shortest duration becomes 0s
 }
 
+// processRegistry returns a registry with the metrics of Go and of the process.
+func processRegistry() *prometheus.Registry {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return registry
+}
+
 // measure wraps the store and the publishers to measure their calls. It registers the
 // metrics of these calls and of the database.
 func measure(ctx context.Context, registry *prometheus.Registry, db database, store relay.Store, routes []relay.Route) (relay.Store, error) {
@@ -243,8 +274,7 @@ func measure(ctx context.Context, registry *prometheus.Registry, db database, st
 		}
 	}
 	timings := telemetry.NewTimings()
-	registry.MustRegister(timings, telemetry.NewStoreCollector(telemetry.StoreConfig{Status: operators.Status}),
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(timings, telemetry.NewStoreCollector(telemetry.StoreConfig{Status: operators.Status}))
 	for i := range routes {
 		routes[i].Publisher = timings.Publisher(routes[i].Name, routes[i].Publisher)
 	}

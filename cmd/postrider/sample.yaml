@@ -10,6 +10,11 @@ http: 127.0.0.1:8080         # health, metrics and dashboard, or off
 log_format: text             # text or json
 log_level: info              # debug, info, warn or error
 
+#databases: {shop: "${DATABASE_URL}"} # a fleet, instead of database
+#databases_folder: urls      # or one file with a URL for each
+#home_database: shop         # holds the roster of the relays
+#relays_per_database: 1
+
 source: auto                 # auto, wal (write-ahead log) or poll
 wal:                         # PostgreSQL only
   #slot: postrider_shop

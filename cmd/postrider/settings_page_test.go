@@ -323,6 +323,9 @@ func TestSampleFile(t *testing.T) {
 		if strings.HasPrefix(line, "database_file") { // instead of database
 			text = strings.Replace(text, "\ndatabase: ", "\n#database: ", 1)
 		}
+		if strings.HasPrefix(line, "databases_folder") {
+			text = strings.Replace(text, ": urls", ": "+t.TempDir(), 1)
+		}
 		if regexp.MustCompile(`^ *(user_header|proxies|operators):`).MatchString(line) { // they need each other
 			text = strings.NewReplacer("#user_header", "user_header", "#proxies", "proxies").Replace(text)
 		}

@@ -69,6 +69,7 @@ var parts = map[string]part{
 	"internal/pgserver":   {ours: []string{"internal/condaforge", "internal/filelock", "internal/ports"}},
 	"internal/debian":     {ours: []string{"internal/filelock"}},
 	"internal/maven":      {ours: []string{"internal/downloads"}},
+	"internal/fleet":      {adapter: true, ours: []string{"store/pgstore", "internal"}},
 	"internal/history":    {plain: true},
 	"internal/prove":      {adapter: true, wires: true},
 	"internal/probe":      {},

@@ -21,7 +21,11 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 	}
 	now := time.Now()
 	if now.After(l.nextInspection) {
-		l.nextInspection = now.Add(inspectEvery)
+		every := inspectEvery
+		if l.nextInspection.IsZero() {
+			every = l.store.pace.firstInspection
+		}
+		l.nextInspection = now.Add(every)
 		if err := l.store.inspectShared(ctx, l.watch, l.reader.shard); err != nil {
 			return err
 		}

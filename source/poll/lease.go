@@ -182,6 +182,7 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 			n := min(max, len(l.ready))
 			out := l.ready[:n:n]
 			l.ready = l.ready[n:]
+			l.store.pace.noteMessages() // parked messages count, too
 			return out, nil
 		}
 		var err error

@@ -43,6 +43,10 @@ type Config struct {
 	// MinInterval and MaxInterval limit the pause between two polls. The pause is shortest
 	// while messages arrive, and longest when none do. The defaults are 2 ms and 25 ms.
 	MinInterval, MaxInterval time.Duration
+	// IdleInterval is the longest pause while the store is idle. It saves work if one process reads
+	// many databases. The store is idle until its first message, and again when it has had none for
+	// IdleAfter. The default of IdleInterval is 0: the store is never idle. That of IdleAfter is 1 min.
+	IdleInterval, IdleAfter time.Duration
 	// PageSize is the maximum number of rows that one statement reads. The default is 2000.
 	PageSize int
 	// InlineGaps is the number of missing numbers up to which every read looks for all of
@@ -53,7 +57,8 @@ type Config struct {
 
 // Store is a relay.Store on PostgreSQL. It is safe for concurrent use.
 type Store struct {
-	cfg Config
+	cfg  Config
+	pace *pace
 
 	opening sync.Once
 	watch   *watch       // set by opening
@@ -92,6 +97,12 @@ func New(cfg Config) (*Store, error) {
 	if cfg.MinInterval < 0 || cfg.MaxInterval < cfg.MinInterval {
 		errs = append(errs, fmt.Errorf("poll intervals %s to %s: neither may be negative, nor the first longer than the second", cfg.MinInterval, cfg.MaxInterval))
 	}
+	if cfg.IdleAfter == 0 {
+		cfg.IdleAfter = time.Minute
+	}
+	if cfg.IdleAfter < 0 || cfg.IdleInterval != 0 && cfg.IdleInterval < cfg.MaxInterval {
+		errs = append(errs, fmt.Errorf("idle interval %s after %s: the first must not be shorter than %s, nor the second negative", cfg.IdleInterval, cfg.IdleAfter, cfg.MaxInterval))
+	}
 	if cfg.PageSize == 0 {
 		cfg.PageSize = 2000
 	}
@@ -104,8 +115,11 @@ func New(cfg Config) (*Store, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("poll: %w", err)
 	}
-	return &Store{cfg: cfg, stood: make(map[pgstore.RouteShard]*pgstore.Stood)}, nil
+	return &Store{cfg: cfg, pace: newPace(cfg), stood: make(map[pgstore.RouteShard]*pgstore.Stood)}, nil
 }
+
+// Idle reports whether the store polls rarely now; see Config.IdleInterval.
+func (s *Store) Idle() bool { return s.pace.idle() }
 
 // Shards reads the number of shards from the database. It returns pgstore.ErrNoSchema if
 // tables are missing or incomplete. It returns pgstore.ErrNewerSchema if a later version has
@@ -116,7 +130,7 @@ func (s *Store) Shards(ctx context.Context) (int, error) {
 		return 0, markUnreachable(err)
 	}
 	s.opening.Do(func() {
-		w := newWatch(s.cfg.Pool, s.cfg.Schema, status.Shards, s.cfg.MinInterval, s.cfg.MaxInterval)
+		w := newWatch(s.cfg.Pool, s.cfg.Schema, status.Shards, s.pace)
 		// The first poll takes all sequences for changed, and so voids earlier inspections. If it
 		// fails here, the leases' first poll does that, or reports the error.
 		_, _ = w.poll(ctx)

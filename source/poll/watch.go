@@ -31,7 +31,7 @@ type watch struct {
 	db               pgstore.DB
 	schema           pgstore.Schema
 	sql              string
-	min, max         time.Duration
+	pace             *pace
 	inspections      []inspection // by shard
 	serverInspection inspection
 
@@ -96,10 +96,6 @@ type notice struct {
 }
 
 const (
-	// intervalDivisor is the factor by which the pause becomes shorter when a poll finds
-	// something new. Two such polls lead from the longest pause to the shortest. A single
-	// message costs two polls more than no message.
-	intervalDivisor = 4
 	// marksPerPoll is how many marks one statement looks for: always the oldest lease's, and
 	// the others' in turn. That is enough to notice a crash of the server, which deletes all
 	// marks. While any lease has not noticed it, the oldest lease is from before the crash. So
@@ -124,12 +120,12 @@ var errWoken = errors.New("the poll was interrupted for other work")
 // can return text.
 var textResults = pgx.QueryResultFormats{pgx.TextFormatCode}
 
-func newWatch(db pgstore.DB, schema pgstore.Schema, shards int, min, max time.Duration) *watch {
+func newWatch(db pgstore.DB, schema pgstore.Schema, shards int, pace *pace) *watch {
 	parts := make([]string, shards)
 	for shard := range parts {
 		parts[shard] = schema.LogSQL(shardSQL, shard)
 	}
-	return &watch{db: db, schema: schema, min: min, max: max, interval: min, createdAt: time.Now(),
+	return &watch{db: db, schema: schema, pace: pace, interval: pace.min, createdAt: time.Now(),
 		// New leases have just looked for both.
 		nextLookForParked: time.Now().Add(lookForParkedEvery), nextLookForChanges: time.Now().Add(lookForChangesEvery),
 		wakeLeader: make(chan struct{}, 1), inspections: newInspections(shards), serverInspection: newInspection(),
@@ -314,11 +310,7 @@ func (w *watch) pollWhenDue(ctx context.Context, l *lease) error {
 		return fmt.Errorf("poll the message tables: %w", err)
 	}
 	w.lastPollEnd = time.Now()
-	if moved {
-		w.interval = max(w.min, w.interval/intervalDivisor)
-	} else {
-		w.interval = min(w.max, 2*w.interval)
-	}
+	w.interval = w.pace.next(w.interval, moved)
 	if err := w.lookForChanges(ctx); err != nil {
 		return err
 	}

@@ -81,7 +81,7 @@ GRANT USAGE ON SEQUENCE {{.SequenceList}} TO {{.Writer}};
 --   CREATE PUBLICATION {{.Schema}} FOR TABLE {{.LogList}} WITH (publish = 'insert');
 GRANT SELECT, DELETE ON {{.LogList}} TO {{.Relay}};
 GRANT SELECT, INSERT, UPDATE ON {{.Schema}}.cursor, {{.Schema}}.retention, {{.Schema}}.receipt TO {{.Relay}};
-GRANT SELECT, INSERT, UPDATE, DELETE ON {{.Schema}}.gap, {{.Schema}}.mark, {{.Schema}}.parked, {{.Schema}}.member TO {{.Relay}};
+GRANT SELECT, INSERT, UPDATE, DELETE ON {{.Schema}}.gap, {{.Schema}}.mark, {{.Schema}}.parked, {{.Schema}}.member, {{.Schema}}.fleet TO {{.Relay}};
 GRANT SELECT ON {{.Schema}}.meta, {{.Schema}}.route TO {{.Relay}};
 GRANT SELECT ON SEQUENCE {{.SequenceList}} TO {{.Relay}};
 GRANT USAGE ON SEQUENCE {{.Schema}}.parked_arrival_seq TO {{.Relay}};

@@ -30,6 +30,7 @@ writer
 
 relay
   cursor: SELECT, INSERT every, UPDATE every, LOCK
+  fleet: SELECT, INSERT every, UPDATE every, DELETE, LOCK
   gap: SELECT, INSERT every, UPDATE every, DELETE, LOCK
   log: SELECT, DELETE, LOCK
   log_seq: SELECT
@@ -48,6 +49,7 @@ viewer
   audit_id_seq: SELECT
   audit_part: SELECT
   cursor: SELECT
+  fleet: SELECT
   gap: SELECT
   inbox: SELECT
   log: SELECT
@@ -69,6 +71,7 @@ operator
   audit_id_seq: SELECT
   audit_part: SELECT, INSERT every
   cursor: SELECT, UPDATE (token lease_until), DELETE, LOCK
+  fleet: SELECT
   gap: SELECT, DELETE, LOCK
   inbox: SELECT
   log: SELECT

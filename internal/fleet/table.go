@@ -1,0 +1,54 @@
+package fleet
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+const (
+	// joinSQL also deletes old rows of other relays. A row that lasts for days was written while the
+	// server's clock was wrong. The commit need not wait for the disk: the next look writes the row again.
+	joinSQL = `WITH forgotten AS (DELETE FROM %[1]s WHERE relay IN (SELECT relay FROM %[1]s
+			WHERE expires NOT BETWEEN clock_timestamp() - interval '1 minute' AND clock_timestamp() + interval '1 day' AND relay <> $1 FOR UPDATE SKIP LOCKED))
+		INSERT INTO %[1]s AS f (relay, databases, expires) VALUES ($1, $2, clock_timestamp() + $3 * interval '1 microsecond')
+		ON CONFLICT (relay) DO UPDATE SET expires = excluded.expires,
+			databases = CASE WHEN f.databases = excluded.databases THEN f.databases ELSE excluded.databases END
+		RETURNING set_config('synchronous_commit', 'off', true)`
+	membersSQL = `SELECT relay, databases FROM %s WHERE expires > clock_timestamp() ORDER BY relay`
+	leaveSQL   = `DELETE FROM %s WHERE relay = $1`
+)
+
+// Table is the Roster in the table fleet of the home database.
+type Table struct {
+	DB     pgstore.DB
+	Schema pgstore.Schema
+}
+
+func (t Table) sql(statement string) string { return fmt.Sprintf(statement, t.Schema.Table("fleet")) }
+
+// Look implements Roster.
+func (t Table) Look(ctx context.Context, self Member, ttl time.Duration) ([]Member, error) {
+	databases := append([]string{}, self.Databases...) // nil would be NULL
+	if _, err := t.DB.Exec(ctx, t.sql(joinSQL), self.Name, databases, ttl.Microseconds()); err != nil {
+		return nil, fmt.Errorf("join the roster: %w", err)
+	}
+	rows, _ := t.DB.Query(ctx, t.sql(membersSQL)) // CollectRows returns the error
+	members, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Member])
+	if err != nil {
+		return nil, fmt.Errorf("read the roster: %w", err)
+	}
+	return members, nil
+}
+
+// Leave implements Roster.
+func (t Table) Leave(ctx context.Context, name string) error {
+	if _, err := t.DB.Exec(ctx, t.sql(leaveSQL), name); err != nil {
+		return fmt.Errorf("leave the roster: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package telemetry
+
+import "github.com/prometheus/client_golang/prometheus"
+
+// FleetStats is what one relay knows about its fleet.
+type FleetStats struct {
+	// Relays is the number of relays on the roster, as last seen.
+	Relays int
+	// HomeUp means that the relay can read the roster.
+	HomeUp bool
+	// Started has the databases that this relay should serve. A value is false while the relay
+	// cannot start on that database.
+	Started map[string]bool
+}
+
+// NewFleetCollector returns a Prometheus collector for a relay that serves several databases. It
+// calls stats at every scrape. stats must be safe for concurrent use.
+//
+// Metrics:
+//
+//	postrider_fleet_relays        relays on the fleet's roster
+//	postrider_fleet_home_up       1 if this relay can read the roster
+//	postrider_database_started    by database: 1 once this relay has connected and found the tables, 0 until then
+func NewFleetCollector(stats func() FleetStats) prometheus.Collector { return &fleetCollector{stats} }
+
+type fleetCollector struct{ stats func() FleetStats }
+
+var (
+	fleetRelays     = describe("fleet_relays", "Relays on the fleet's roster, as last seen.")
+	fleetHomeUp     = describe("fleet_home_up", "1 if this relay can read the fleet's roster in the home database.")
+	databaseStarted = describe("database_started", "1 once this relay has connected to a database of its share and found the tables; 0 until then.", "database")
+)
+
+func (c *fleetCollector) Describe(ch chan<- *prometheus.Desc) {
+	ch <- fleetRelays
+	ch <- fleetHomeUp
+	ch <- databaseStarted
+}
+
+func (c *fleetCollector) Collect(ch chan<- prometheus.Metric) {
+	s := c.stats()
+	ch <- prometheus.MustNewConstMetric(fleetRelays, prometheus.GaugeValue, float64(s.Relays))
+	ch <- prometheus.MustNewConstMetric(fleetHomeUp, prometheus.GaugeValue, truth(s.HomeUp))
+	for name, started := range s.Started {
+		ch <- prometheus.MustNewConstMetric(databaseStarted, prometheus.GaugeValue, truth(started), valid([]string{name})...)
+	}
+}
