@@ -15,11 +15,7 @@ type headerFunc func(ctx context.Context, headers map[string]string)
 // own header wins over an added one with the same name. Added headers count towards the limits
 // of Message.Validate. If w adds headers already, add runs after that.
 //
-// With OpenTelemetry this sends the trace context, which inbox.Trace reads:
-//
-//	writer = writer.WithHeaders(func(ctx context.Context, headers map[string]string) {
-//		otel.GetTextMapPropagator().Inject(ctx, propagation.MapCarrier(headers))
-//	})
+// With tracing.Headers as add, each message carries the context of its trace.
 func (w *Writer[Tx]) WithHeaders(add func(ctx context.Context, headers map[string]string)) *Writer[Tx] {
 	if add == nil {
 		return w

@@ -37,7 +37,7 @@ raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./sour
 programs= cgo=0
 case ${POSTRIDER_TEST_SIZE:-} in middle | full)
 	programs=$RACE cgo=1
-	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|model|node|pooler|prove|restore|services|years)$')
+	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|fleet|model|node|pooler|prove|restore|services|traces|years)$')
 	;;
 esac
 plain=$(go list ./test/cli ./test/prove ./test/orders ./test/years ./test/browser ./test/e2e work | grep -vxF "$raced")

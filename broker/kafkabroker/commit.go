@@ -12,6 +12,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/consume"
+	"github.com/postrider/postrider/internal/settling"
 )
 
 // committer commits handled messages until ctx ends.
@@ -132,6 +133,8 @@ func (s *session) commit(ctx context.Context, of []*partition) (left int, err er
 	for _, t := range topics {
 		req.Topics = append(req.Topics, *t)
 	}
+	end := settling.Begin(s.work, left)
+	defer func() { end(err) }()
 	resp, err := req.RequestWith(ctx, s.client)
 	if err != nil {
 		return left, classify(fmt.Errorf("kafkabroker: commit: %w", err), false)

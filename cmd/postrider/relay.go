@@ -121,6 +121,7 @@ func relayMessages(ctx context.Context, c *config.Config, reload func() (*config
 	if listener != nil {
 		defer func() { _ = listener.Close() }() // the monitor may have closed it already
 	}
+	defer startTraces(ctx, made, logger)()
 	if c.Fleet != nil {
 		err = relayFleet(ctx, c, reload, made, listener, logger)
 	} else {

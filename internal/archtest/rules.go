@@ -47,6 +47,7 @@ var parts = map[string]part{
 	"broker/*":  {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
 	"inbox/*":   {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
 	"telemetry": {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
+	"tracing":   {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
 	"dashboard": {adapter: true, ours: []string{"outbox", "relay", "admin", "internal", "internal/admintext"}},
 	"config":    {ours: []string{"outbox", "relay", "internal"}},
 

@@ -1,0 +1,13 @@
+package natsbroker
+
+import "github.com/postrider/postrider/outbox"
+
+// Endpoint implements outbox.Endpointer.
+func (p *Publisher) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "nats", Destination: p.subject.String()}
+}
+
+// Endpoint implements outbox.Endpointer.
+func (c *Consumer) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "nats", Destination: c.cfg.Stream, Group: c.cfg.Group}
+}

@@ -1,0 +1,18 @@
+package rabbitbroker
+
+import (
+	"cmp"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// Endpoint implements outbox.Endpointer. The destination is the exchange, or with the default
+// exchange the queue.
+func (p *Publisher) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "rabbitmq", Destination: cmp.Or(p.exchange.String(), p.key.String())}
+}
+
+// Endpoint implements outbox.Endpointer.
+func (c *Consumer) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "rabbitmq", Destination: c.cfg.Queue}
+}

@@ -1,0 +1,13 @@
+package redisbroker
+
+import "github.com/postrider/postrider/outbox"
+
+// Endpoint implements outbox.Endpointer.
+func (p *Publisher) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "redis", Destination: p.stream.String()}
+}
+
+// Endpoint implements outbox.Endpointer.
+func (c *Consumer) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "redis", Destination: c.cfg.Stream, Group: c.cfg.Group}
+}

@@ -1,0 +1,13 @@
+package sqsbroker
+
+import "github.com/postrider/postrider/outbox"
+
+// Endpoint implements outbox.Endpointer.
+func (p *Publisher) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "aws_sqs", Destination: p.sender.Template.String()}
+}
+
+// Endpoint implements outbox.Endpointer.
+func (c *Consumer) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "aws_sqs", Destination: c.queue.name}
+}

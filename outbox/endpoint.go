@@ -1,0 +1,19 @@
+package outbox
+
+// Endpoint is the place at a broker that a publisher sends to, or a consumer receives from.
+type Endpoint struct {
+	// System is the kind of broker, as OpenTelemetry names it: kafka, rabbitmq, aws_sqs, aws.sns.
+	// The others are nats and redis.
+	System string
+	// Destination is the topic, queue, exchange, subject or stream. It may contain {topic}, {key}
+	// and {type}. It is empty if a consumer has several.
+	Destination string
+	// Group is the consumer group, if there is one.
+	Group string
+}
+
+// Endpointer is an optional interface of publishers and consumers. Traces use it.
+type Endpointer interface {
+	// Endpoint always returns the same value, and does not wait.
+	Endpoint() Endpoint
+}

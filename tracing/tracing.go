@@ -1,0 +1,133 @@
+// Package tracing shows messages in OpenTelemetry's traces. Its spans follow version 1.43.0 of the
+// semantic conventions for messaging.
+//
+// An application stores its trace context in each message's headers (Headers). Nothing changes
+// these headers on the way. The relay's span links to that context (Publisher), and the consumer's
+// span continues the trace (Consumer).
+//
+// The package uses only OpenTelemetry's API. Your program sets up the SDK and the exporter.
+package tracing
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
+	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/postrider/postrider/internal/errtext"
+	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/outbox"
+)
+
+// Config holds the optional settings of Publisher, Consumer and Process.
+type Config struct {
+	// Provider creates the spans. The default is otel.GetTracerProvider().
+	Provider trace.TracerProvider
+	// Propagator reads a message's context from its headers. The default is W3C Trace Context and
+	// Baggage, which Headers writes.
+	Propagator propagation.TextMapPropagator
+	// Endpoint names the broker and the destination. The default is what the publisher or consumer
+	// says, if it is an outbox.Endpointer.
+	Endpoint outbox.Endpoint
+	// Attributes are added to every span.
+	Attributes []attribute.KeyValue
+}
+
+var w3c = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{})
+
+// Headers writes the trace context and the baggage of ctx into headers, in the formats of the W3C.
+// Give it to outbox.Writer.WithHeaders. Without a span and baggage it writes nothing.
+func Headers(ctx context.Context, headers map[string]string) {
+	w3c.Inject(ctx, propagation.MapCarrier(headers))
+}
+
+// tracer starts the spans of one endpoint.
+type tracer struct {
+	trace.Tracer
+	propagator  propagation.TextMapPropagator
+	destination string
+	template    bool                 // destination has placeholders
+	attributes  []attribute.KeyValue // of every span
+}
+
+// newTracer fills in the defaults. of is the publisher or consumer, and may be nil.
+func newTracer[T any](c Config, of T) *tracer {
+	if e, ok := wrap.As[outbox.Endpointer](of); ok && c.Endpoint == (outbox.Endpoint{}) {
+		c.Endpoint = e.Endpoint()
+	}
+	if c.Provider == nil {
+		c.Provider = otel.GetTracerProvider()
+	}
+	if c.Propagator == nil {
+		c.Propagator = w3c
+	}
+	e := c.Endpoint
+	t := &tracer{
+		Tracer:     c.Provider.Tracer("github.com/postrider/postrider/tracing", trace.WithSchemaURL(semconv.SchemaURL)),
+		propagator: c.Propagator, destination: e.Destination, template: strings.Contains(e.Destination, "{"),
+		attributes: append([]attribute.KeyValue{semconv.MessagingSystemKey.String(cmp.Or(e.System, "unknown"))}, c.Attributes...),
+	}
+	if t.template {
+		t.attributes = append(t.attributes, semconv.MessagingDestinationTemplate(e.Destination))
+	} else if e.Destination != "" {
+		t.attributes = append(t.attributes, semconv.MessagingDestinationName(e.Destination))
+	}
+	if e.Group != "" {
+		t.attributes = append(t.attributes, semconv.MessagingConsumerGroupName(e.Group))
+	}
+	return t
+}
+
+// start starts a span. operation is its messaging.operation.type, which is also its name.
+func (t *tracer) start(ctx context.Context, operation attribute.KeyValue, kind trace.SpanKind, links []trace.Link, more ...attribute.KeyValue) (context.Context, trace.Span) {
+	name := operation.Value.AsString()
+	return t.Start(ctx, strings.TrimSpace(name+" "+t.destination), trace.WithSpanKind(kind), trace.WithLinks(links...),
+		trace.WithAttributes(t.attributes...), trace.WithAttributes(operation, semconv.MessagingOperationName(name)), trace.WithAttributes(more...))
+}
+
+// extract returns ctx with the message's context and baggage. The message's context is not valid
+// if the headers have none.
+func (t *tracer) extract(ctx context.Context, m *outbox.Message) (context.Context, trace.SpanContext) {
+	ctx = t.propagator.Extract(trace.ContextWithSpanContext(ctx, trace.SpanContext{}), carrier(m.Headers))
+	return ctx, trace.SpanContextFromContext(ctx)
+}
+
+// carrier finds a header in any case, as W3C Trace Context asks of receivers. Go's HTTP headers,
+// for one, are written "Traceparent".
+type carrier propagation.MapCarrier
+
+func (c carrier) Get(name string) string {
+	if value, ok := c[name]; ok {
+		return value
+	}
+	for have, value := range c {
+		if strings.EqualFold(have, name) {
+			return value
+		}
+	}
+	return ""
+}
+
+func (carrier) Set(string, string) {} // a message's headers stay as they are
+func (c carrier) Keys() []string   { return propagation.MapCarrier(c).Keys() }
+
+// end ends a span. error.type is the class of the error, because it must have few values.
+func end(span trace.Span, err error) {
+	if err != nil {
+		kind := outbox.ClassOf(err).String()
+		if outbox.IsTimeout(err) {
+			kind = "timeout"
+		}
+		span.SetAttributes(semconv.ErrorTypeKey.String(kind))
+		span.SetStatus(codes.Error, errtext.Of(err))
+	}
+	span.End()
+}
+
+func idOf(m *outbox.Message) attribute.KeyValue { return semconv.MessagingMessageID(m.ID.String()) }
