@@ -11,29 +11,31 @@ import (
 // cli is the command line. Settings are plain text here. The package config reads them
 // together with the variables and the file, and reports all problems at once.
 type cli struct {
-	Relay     relayCommand     `cmd:"" help:"Send messages after their transactions commit, until you stop it."`
-	Migrate   migrateCommand   `cmd:"" help:"Create, update and check Postrider's tables."`
-	Adopt     adoptCommand     `cmd:"" help:"Take over the outbox table that you already have, without changing the application."`
-	Status    statusCommand    `cmd:"" help:"Show what is wrong, and the state of each route."`
-	Dashboard dashboardCommand `cmd:"" help:"Serve web pages that show what is wrong, and let you act."`
-	Doctor    doctorCommand    `cmd:"" help:"Check the server, the role, the settings and the destinations, and show how to fix problems."`
-	List      listCommand      `cmd:"" help:"List messages by route, state, topic, key, time and error, or group failures by cause."`
-	Keys      keysCommand      `cmd:"" help:"List the keys whose messages wait for an earlier one."`
-	Show      showCommand      `cmd:"" help:"Show everything about one message."`
-	Retry     retryCommand     `cmd:"" help:"Send failed messages again."`
-	Release   releaseCommand   `cmd:"" help:"Send the messages that a failed message of their key blocks."`
-	Discard   discardCommand   `cmd:"" help:"Give up messages that wait or have failed."`
-	Replay    replayCommand    `cmd:"" help:"Send messages again that were already sent."`
-	Pause     pauseCommand     `cmd:"" help:"Pause a route until you resume it."`
-	Resume    resumeCommand    `cmd:"" help:"Resume a paused route."`
-	Route     routeCommand     `cmd:"" help:"List routes, or remove one."`
-	Audit     auditCommand     `cmd:"" help:"List what operators did."`
-	DLQ       dlqCommand       `cmd:"" name:"dlq" help:"List a broker's dead letters, or move them back to their queues."`
-	Prove     proveCommand     `cmd:"" help:"Test Postrider's promises under faults, on your own servers or without any."`
-	Health    healthCommand    `cmd:"" help:"Ask the relay on this machine whether it can send messages."`
-	Version   versionCommand   `cmd:"" help:"Print the version."`
+	Relay      relayCommand      `cmd:"" help:"Send messages after their transactions commit, until you stop it."`
+	Migrate    migrateCommand    `cmd:"" help:"Create, update and check Postrider's tables."`
+	Adopt      adoptCommand      `cmd:"" help:"Take over the outbox table that you already have, without changing the application."`
+	Status     statusCommand     `cmd:"" help:"Show what is wrong, and the state of each route."`
+	Dashboard  dashboardCommand  `cmd:"" help:"Serve web pages that show what is wrong, and let you act."`
+	Doctor     doctorCommand     `cmd:"" help:"Check the server, the role, the settings and the destinations, and show how to fix problems."`
+	List       listCommand       `cmd:"" help:"List messages by route, state, topic, key, time and error, or group failures by cause."`
+	Keys       keysCommand       `cmd:"" help:"List the keys whose messages wait for an earlier one."`
+	Show       showCommand       `cmd:"" help:"Show everything about one message."`
+	Retry      retryCommand      `cmd:"" help:"Send failed messages again."`
+	Release    releaseCommand    `cmd:"" help:"Send the messages that a failed message of their key blocks."`
+	Discard    discardCommand    `cmd:"" help:"Give up messages that wait or have failed."`
+	Replay     replayCommand     `cmd:"" help:"Send messages again that were already sent."`
+	Pause      pauseCommand      `cmd:"" help:"Pause a route until you resume it."`
+	Resume     resumeCommand     `cmd:"" help:"Resume a paused route."`
+	Route      routeCommand      `cmd:"" help:"List routes, or remove one."`
+	Audit      auditCommand      `cmd:"" help:"List what operators did."`
+	DLQ        dlqCommand        `cmd:"" name:"dlq" help:"List a broker's dead letters, or move them back to their queues."`
+	Prove      proveCommand      `cmd:"" help:"Test Postrider's promises under faults, on your own servers or without any."`
+	Health     healthCommand     `cmd:"" help:"Ask the relay on this machine whether it can send messages."`
+	Version    versionCommand    `cmd:"" help:"Print the version."`
+	Completion completionCommand `cmd:"" help:"Print a script that lets your shell complete commands and flags."`
 
-	ProveRelay proveRelay `cmd:"" hidden:""`
+	ProveRelay proveRelay      `cmd:"" hidden:""`
+	Complete   completeCommand `cmd:"" hidden:""`
 }
 
 // commonFlags are the settings of every command that uses a database.

@@ -88,7 +88,8 @@ func run(p *process, args []string) int {
 		return exited
 	}
 	if err != nil {
-		return report(p, usage(errors.New(config.Redact(err.Error())), "postrider "+commandOf(parser, args)+"--help lists the commands and flags"))
+		command, _ := commandOf(parser, args)
+		return report(p, usage(errors.New(config.Redact(err.Error())), "postrider "+command+"--help lists the commands and flags"))
 	}
 	if ctx.Command() != "relay" { // the other commands end at once, or handle signals themselves
 		p.restoreSignals()
@@ -112,9 +113,10 @@ func parse(parser *kong.Kong, args []string) (ctx *kong.Context, err error) {
 	return parser.Parse(args)
 }
 
-// commandOf returns the command in args, as far as it is known. Hints show it.
-func commandOf(parser *kong.Kong, args []string) string {
-	command, node := "", parser.Model.Node
+// commandOf returns the command in args, as far as it is known: its words, each with a space after
+// it, and its part of the grammar.
+func commandOf(parser *kong.Kong, args []string) (command string, node *kong.Node) {
+	node = parser.Model.Node
 	for _, arg := range args {
 		i := slices.IndexFunc(node.Children, func(n *kong.Node) bool { return n.Type == kong.CommandNode && n.Name == arg })
 		if i < 0 {
@@ -123,7 +125,7 @@ func commandOf(parser *kong.Kong, args []string) string {
 		node = node.Children[i]
 		command += arg + " "
 	}
-	return command
+	return command, node
 }
 
 // report prints the error for the operator and returns the exit code.
