@@ -116,11 +116,12 @@ func aShop(t *testing.T, path string) {
 
 // The metrics that the documents name are there, with the labels that they use.
 func TestDocumentedMetricsExist(t *testing.T) {
-	there := map[string]string{}
+	there := map[string]string{"postrider_connections": "state"} // the command adds this one
 	descs := make(chan *prometheus.Desc, 1000)
 	for _, c := range []prometheus.Collector{
 		telemetry.NewCollector(func() relay.Stats { return relay.Stats{} }), telemetry.NewTimings(),
 		telemetry.NewStoreCollector(telemetry.StoreConfig{Status: func(context.Context, admin.StatusOptions) (admin.Status, error) { return admin.Status{}, nil }}),
+		telemetry.NewFleetCollector(func() telemetry.FleetStats { return telemetry.FleetStats{} }),
 		telemetry.NewStreamCollector(telemetry.StreamConfig{Stats: func() telemetry.StreamStats { return telemetry.StreamStats{} }}),
 	} {
 		c.Describe(descs)
@@ -135,8 +136,12 @@ func TestDocumentedMetricsExist(t *testing.T) {
 		there[m[1]] = m[2]
 	}
 	named := 0
-	for _, file := range []string{"../../README.md", "../../docs/operating.md", "../../docs/metrics.md", "../../telemetry/prometheus.go", "../../telemetry/store.go", "../../telemetry/stream.go", "../../telemetry/timings.go"} {
-		text, err := os.ReadFile(file)
+	for _, file := range []string{
+		"README.md", "docs/operating.md", "docs/metrics.md", "docs/production.md", "docs/scale.md", "docs/kubernetes.md",
+		"telemetry/prometheus.go", "telemetry/store.go", "telemetry/stream.go", "telemetry/timings.go", "telemetry/fleet.go",
+		"deploy/helm/postrider/alerts.yaml", "deploy/grafana/postrider.json", "deploy/grafana/postrider-relays.json",
+	} {
+		text, err := os.ReadFile("../../" + file)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -145,13 +150,14 @@ func TestDocumentedMetricsExist(t *testing.T) {
 				continue
 			}
 			named++
-			if _, ok := there[name]; !ok {
+			if _, ok := there[strings.TrimSuffix(name, "_bucket")]; !ok {
 				t.Errorf("%s names %s, which is no metric", file, name)
 			}
 		}
 		for _, m := range regexp.MustCompile(`by \(([a-z, ]+)\) \((postrider_[a-z_]+)`).FindAllStringSubmatch(string(text), -1) {
 			for label := range strings.SplitSeq(m[1], ", ") {
-				if !slices.Contains(strings.Split(there[m[2]], ","), label) {
+				// A fleet adds the label database, and Prometheus the label instance.
+				if !slices.Contains(strings.Split(there[m[2]]+",database,instance", ","), label) {
 					t.Errorf("%s: %s has no label %s, it has %s", file, m[2], label, there[m[2]])
 				}
 			}

@@ -1,0 +1,54 @@
+# CONTRIBUTING.md says how to make a release. IMAGE is the name of the image, without a tag.
+version: 2
+project_name: postrider
+
+before:
+  hooks:
+    - helm package deploy/helm/postrider --version {{ .Version }} --app-version {{ .Tag }} --destination .artifacts/chart
+
+builds:
+  - main: ./cmd/postrider
+    env: [CGO_ENABLED=0, GOWORK=off]
+    goos: [linux, darwin, windows]
+    goarch: [amd64, arm64]
+    flags: [-trimpath]
+    ldflags: ["-s -w -X main.version={{ .Tag }} -X main.commit={{ .FullCommit }} -X main.date={{ .CommitDate }}"]
+    mod_timestamp: "{{ .CommitTimestamp }}"
+
+archives:
+  - formats: [tar.gz]
+    format_overrides:
+      - {goos: windows, formats: [zip]}
+    files: [LICENSE, README.md, CHANGELOG.md, deploy/systemd/*, deploy/grafana/*]
+
+sboms:
+  - artifacts: archive
+
+checksum:
+  name_template: checksums.txt
+  extra_files: &chart
+    - glob: .artifacts/chart/postrider-{{ .Version }}.tgz
+
+dockers:
+  - goarch: amd64
+    dockerfile: deploy/release.Dockerfile
+    use: buildx
+    build_flag_templates: [--platform=linux/amd64]
+    image_templates: ["{{ .Env.IMAGE }}:{{ .Tag }}-amd64"]
+  - goarch: arm64
+    dockerfile: deploy/release.Dockerfile
+    use: buildx
+    build_flag_templates: [--platform=linux/arm64]
+    image_templates: ["{{ .Env.IMAGE }}:{{ .Tag }}-arm64"]
+
+docker_manifests:
+  - name_template: "{{ .Env.IMAGE }}:{{ .Tag }}"
+    image_templates: ["{{ .Env.IMAGE }}:{{ .Tag }}-amd64", "{{ .Env.IMAGE }}:{{ .Tag }}-arm64"]
+
+changelog:
+  disable: true # CHANGELOG.md is written by hand
+
+release:
+  draft: true
+  github: {owner: postrider, name: postrider}
+  extra_files: *chart

@@ -1,0 +1,28 @@
+{{- if .Values.networkPolicy.enabled }}
+{{- $policy := .Values.networkPolicy }}
+{{- $components := list (dict "name" "relay" "port" "metrics" "from" $policy.metricsFrom) }}
+{{- if .Values.dashboard.enabled }}
+{{- $components = append $components (dict "name" "dashboard" "port" "http" "from" $policy.dashboardFrom) }}
+{{- end }}
+{{- range $components }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {{- include "postrider.metadata" (list $ .name) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "postrider.selector" (list $ .name) | nindent 6 }}
+  policyTypes: [Ingress{{ if $policy.egress }}, Egress{{ end }}]
+  {{- /* A rule without peers would let everybody in. */}}
+  {{- if .from }}
+  ingress:
+    - ports: [{port: {{ .port }}}]
+      from: {{- toYaml .from | nindent 8 }}
+  {{- end }}
+  {{- with $policy.egress }}
+  egress:
+    - ports: [{port: 53, protocol: UDP}, {port: 53, protocol: TCP}]
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+{{- end }}
+{{- end }}
