@@ -64,9 +64,9 @@ func (l *loader) fleet() *Fleet {
 		f.Home = l.str(home, "", "the name of one of the databases")
 	}
 	isFleet, fine := l.named != nil || hasFolder, len(l.problems) == before && !l.unread
-	switch {
-	case isFleet && fine && hasHome && f.Databases[f.Home].Kind == "":
-		l.bad(home, "no usable database has this name", f.choices())
+	switch _, listed := f.Databases[f.Home]; {
+	case isFleet && fine && hasHome && !listed:
+		l.bad(home, "no database has this name", f.choices())
 	case !isFleet && fine && l.in.Routes && (hasHome || f.RelaysPerDatabase > 1):
 		l.problems.add(origin{}, "", "home_database and relays_per_database need several databases", "set databases or databases_folder, or remove them")
 	}
@@ -165,15 +165,25 @@ func (f *Fleet) parse(name, text string) (d Database, what, mend string) {
 	if d, what, mend = parseDatabase(text); what == "" && d.Kind != Postgres {
 		return Database{}, "a fleet works only with PostgreSQL", "run a relay of its own beside an SQLite file"
 	}
-	return d, what, mend
+	for other, have := range f.Databases {
+		if what == "" && have.URL.Reveal() == d.URL.Reveal() {
+			return Database{}, "has the same URL as " + other, "remove one of the two"
+		}
+	}
+	return d, what, strings.Replace(mend, " or sqlite:PATH", "", 1)
 }
 
 // chooseDatabase decides whether a command works on the fleet or on one database.
 func (l *loader) chooseDatabase(c *Config, f *Fleet) {
 	if v, ok := l.pick("database"); ok && routename.Valid(v.text) {
-		if c.Database = f.Databases[v.text]; c.Database.Kind == "" {
-			l.bad(v, "no usable database has this name", f.choices())
+		d, listed := f.Databases[v.text]
+		if !listed {
+			l.bad(v, "no database has this name", f.choices())
+		} else if d.Kind == "" {
+			l.bad(v, "its file in databases_folder cannot be used", "correct the file")
+			l.problems = append(l.problems, l.odd...) // they say why
 		}
+		c.Database, c.Source = d, SourcePoll // as in the fleet, so that doctor does not ask for streaming
 		return
 	}
 	var found bool

@@ -91,6 +91,19 @@ func TestCommandsChooseADatabaseOfTheFleet(t *testing.T) {
 	}
 }
 
+func TestBrokenFileOfHomeStopsNoOtherDatabase(t *testing.T) {
+	const file = "{databases_folder: FOLDER, home_database: shop, routes: [{name: r, topics: [t], to: 'sqs://q'}]}"
+	files := map[string]string{"shop": "nonsense", "mail": "postgres://h/mail"}
+	for db, in := range map[string]config.Input{"the fleet": asRelay, "mail": {Flags: map[string]string{"database": "mail"}}} {
+		if c, err := loadFleet(t, in, file, files); err != nil || c.Source != config.SourcePoll {
+			t.Errorf("%s: %v", db, err)
+		}
+	}
+	if _, err := loadFleet(t, config.Input{Flags: map[string]string{"database": "shop"}}, file, files); !strings.Contains(fmt.Sprint(err), "shop: is not the URL of a database") {
+		t.Errorf("the error does not name the file and its mistake: %v", err)
+	}
+}
+
 func TestMistakesOfAFleet(t *testing.T) {
 	without := func(text string) string { return strings.Replace(fleetFile, text, "", 1) }
 	for _, c := range []struct {
@@ -100,7 +113,7 @@ func TestMistakesOfAFleet(t *testing.T) {
 		{config.Input{}, fleetFile, "add --db NAME: choose one of billing, shop"},
 		{config.Input{Flags: map[string]string{"database": "shob"}}, fleetFile, "choose one of billing, shop"},
 		{asRelay, without("home_database: shop"), "home_database: is missing"},
-		{asRelay, without(`shop: "postgres://u:hunter2@h/shop", `), "no usable database has this name"},
+		{asRelay, without(`shop: "postgres://u:hunter2@h/shop", `), "no database has this name"},
 		{asRelay, fleetFile + "database: postgres://h/d", "keep one of the two"},
 		{asRelay, fleetFile + "source: wal", "a fleet only polls"},
 		{asRelay, fleetFile + "direct_database: postgres://h/d", "works only with one database"},
@@ -109,6 +122,7 @@ func TestMistakesOfAFleet(t *testing.T) {
 		{asRelay, "databases: [postgres://u:hunter2@h/d]", "must be a mapping"},
 		{asRelay, `databases: {"postgres://u:hunter2@h/d": shop}`, "not a name"},
 		{asRelay, "databases: {a: postgres://h/a, a: postgres://h/b}", "another database has this name"},
+		{asRelay, "databases: {a: postgres://h/a, b: postgres://h/a}", "has the same URL as a"},
 		{asRelay, "databases: {a: sqlite:a.db}", "only with PostgreSQL"},
 		{asRelay, "database: postgres://h/d\nhome_database: d", "need several databases"},
 	} {

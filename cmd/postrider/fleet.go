@@ -30,6 +30,7 @@ const reloadEvery = 2 * time.Second
 type fleetRelay struct {
 	config   *config.Config
 	routes   []relay.Route // all databases share their publishers
+	traces   *traces
 	logger   *slog.Logger
 	registry *prometheus.Registry
 	fleet    *fleet.Fleet[config.Database]
@@ -43,8 +44,8 @@ type fleetRelay struct {
 }
 
 // relayFleet runs the relay until ctx ends. reload reads the settings again. listener may be nil.
-func relayFleet(ctx context.Context, c *config.Config, reload func() (*config.Config, error), routes []relay.Route, listener net.Listener, logger *slog.Logger) error {
-	f := &fleetRelay{config: c, routes: routes, logger: logger, registry: processRegistry(), served: map[string]*servedDatabase{}}
+func relayFleet(ctx context.Context, c *config.Config, reload func() (*config.Config, error), routes []relay.Route, traces *traces, listener net.Listener, logger *slog.Logger) error {
+	f := &fleetRelay{config: c, routes: routes, traces: traces, logger: logger, registry: processRegistry(), served: map[string]*servedDatabase{}}
 	f.stopping = func() bool { return ctx.Err() != nil }
 	f.databases.Store(&c.Fleet.Databases)
 	home := &homeRoster{settings: func() *config.Config { return c.ForDatabase(c.Fleet.Home, f.current()[c.Fleet.Home]) }}
@@ -117,11 +118,11 @@ func (h *homeRoster) Look(ctx context.Context, self fleet.Member, ttl time.Durat
 	c := h.settings()
 	if h.db == nil {
 		c.Limits.Connections = 1
-		db, _, err := openMigrated(ctx, c, opening{watchful: true})
+		db, err := openInFleet(ctx, c)
 		if err != nil {
 			return nil, withAdvice(err)
 		}
-		h.db = db.(*postgres)
+		h.db = db
 	}
 	members, err := h.table().Look(ctx, self, ttl)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"go.opentelemetry.io/otel/attribute"
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
@@ -86,17 +87,25 @@ func (f *fleetRelay) note(name string, s *servedDatabase) {
 	limitMemory(f.config, len(f.served))
 }
 
-// relayDatabase connects, and relays messages until ctx ends.
-func (f *fleetRelay) relayDatabase(ctx context.Context, s *servedDatabase) error {
-	c := s.config
+// openInFleet connects to one database of the fleet, and checks its tables.
+func openInFleet(ctx context.Context, c *config.Config) (*postgres, error) {
 	if c.Database.Kind == "" {
-		return errors.New("its file in databases_folder has no usable URL")
+		return nil, errors.New("its file in databases_folder has no usable URL")
 	}
 	db, _, err := openMigrated(ctx, c, opening{watchful: true})
 	if err != nil {
+		return nil, err
+	}
+	return db.(*postgres), nil // the settings allow no other kind
+}
+
+// relayDatabase connects, and relays messages until ctx ends.
+func (f *fleetRelay) relayDatabase(ctx context.Context, s *servedDatabase) error {
+	c := s.config
+	p, err := openInFleet(ctx, c)
+	if err != nil {
 		return err
 	}
-	p := db.(*postgres)
 	defer p.pool.Close()
 	if err := p.primary(ctx); err != nil {
 		return err
@@ -114,6 +123,7 @@ func (f *fleetRelay) relayDatabase(ctx context.Context, s *servedDatabase) error
 
 	timings := telemetry.NewTimings()
 	routes := slices.Clone(f.routes)
+	f.traces.add(routes, attribute.String("postrider.database", s.name))
 	for i, r := range routes {
 		routes[i].Publisher = timings.Publisher(r.Name, fencedApart(r.Publisher, s.name))
 	}

@@ -121,10 +121,12 @@ func relayMessages(ctx context.Context, c *config.Config, reload func() (*config
 	if listener != nil {
 		defer func() { _ = listener.Close() }() // the monitor may have closed it already
 	}
-	defer startTraces(ctx, made, logger)()
+	traces := startTraces(ctx, logger)
+	defer traces.stop(ctx)
 	if c.Fleet != nil {
-		err = relayFleet(ctx, c, reload, made, listener, logger)
+		err = relayFleet(ctx, c, reload, made, traces, listener, logger)
 	} else {
+		traces.add(made)
 		err = relayDatabase(ctx, c, made, listener, logger)
 	}
 	if u, ok := errors.AsType[*relay.UnsettledError](err); ok {

@@ -35,34 +35,50 @@ const (
 	lastSpansTimeout = 2 * time.Second
 )
 
-// startTraces makes the routes record spans, if OpenTelemetry's variables ask for that. Otherwise it
-// sets nothing up. stop sends the last spans.
+// traces sends the relay's spans. With nil, its methods do nothing.
+type traces struct{ provider *sdk.TracerProvider }
+
+// startTraces returns nil, and sets nothing up, unless OpenTelemetry's variables ask for traces.
 //
 // A wrong variable is only a warning. Platforms set these variables for all programs, and messages
 // matter more than traces.
-func startTraces(ctx context.Context, routes []relay.Route, logger *slog.Logger) (stop func()) {
+func startTraces(ctx context.Context, logger *slog.Logger) *traces {
 	exporter, err := spanExporter(ctx)
 	if err != nil {
 		logger.Warn("no traces", "error", texts.Error(err))
 	}
 	if exporter == nil {
-		return func() {}
+		return nil
 	}
 	seldom := rate.Sometimes{Interval: time.Minute}
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
 		seldom.Do(func() { logger.Warn("cannot send traces; messages are not affected", "error", texts.Error(err)) })
 	}))
-	provider := newProvider(ctx, exporter, logger)
-	for i := range routes {
-		r := &routes[i]
-		r.Publisher = tracing.Publisher(r.Publisher, tracing.Config{Provider: provider, Attributes: []attribute.KeyValue{attribute.String("postrider.route", r.Name)}})
+	_, endpoint := otlpVariable("ENDPOINT")
+	logger.Info("the relay sends traces", "endpoint", cmp.Or(endpoint, "localhost"))
+	return &traces{newProvider(ctx, exporter, logger)}
+}
+
+// add makes the routes record spans, with more attributes.
+func (t *traces) add(routes []relay.Route, more ...attribute.KeyValue) {
+	if t == nil {
+		return
 	}
-	return func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSpansTimeout)
-		defer cancel()
-		if err := provider.Shutdown(ctx); err != nil {
-			otel.Handle(err)
-		}
+	for i, r := range routes {
+		attributes := append([]attribute.KeyValue{attribute.String("postrider.route", r.Name)}, more...)
+		routes[i].Publisher = tracing.Publisher(r.Publisher, tracing.Config{Provider: t.provider, Attributes: attributes})
+	}
+}
+
+// stop sends the last spans.
+func (t *traces) stop(ctx context.Context) {
+	if t == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSpansTimeout)
+	defer cancel()
+	if err := t.provider.Shutdown(ctx); err != nil {
+		otel.Handle(err)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -174,6 +176,19 @@ func TestTraceOfARequestIsWhole(t *testing.T) {
 	}
 }
 
+func TestSpansOfAFleetNameTheDatabase(t *testing.T) {
+	t.Parallel()
+	s, c, folder := newShop(t), newCollector(t), t.TempDir()
+	must(t, os.WriteFile(filepath.Join(folder, "shop"), []byte(s.url), 0o600))
+	s.enqueue(t, t.Context(), outbox.Message{Topic: "orders"})
+	programs.Start(t, programs.Environment(t, "OTEL_EXPORTER_OTLP_ENDPOINT="+c.http, "OTEL_BSP_SCHEDULE_DELAY=50"), programs.Postrider,
+		"relay", "--databases-folder", folder, "--home-database", "shop", "--to", "stdout:", "--http", "off")
+	programs.Eventually(t, "a span names the database", nil, func() error {
+		spans := c.of("send")
+		return programs.Unless(len(spans) > 0 && spans[0].is["postrider.database"] == "shop", "the spans are %v", spans)
+	})
+}
+
 func TestSystemOfSNS(t *testing.T) {
 	p, err := snsbroker.NewPublisher(snsbroker.PublisherConfig{Client: sns.New(sns.Options{}), Topic: "arn:aws:sns:us-east-1:123456789012:orders"})
 	if must(t, err); p.Endpoint().System != "aws.sns" {
@@ -183,7 +198,6 @@ func TestSystemOfSNS(t *testing.T) {
 
 func TestVariables(t *testing.T) {
 	t.Parallel()
-	const messages = 2000
 	closed, err := ports.Free(1)
 	must(t, err)
 	for name, c := range map[string]struct {
@@ -202,7 +216,10 @@ func TestVariables(t *testing.T) {
 		"collector away":   {env: fmt.Sprint("EXPORTER_OTLP_ENDPOINT=http://user:hunter2@127.0.0.1:", closed[0]), says: "cannot send traces"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, got := newShop(t), newCollector(t)
+			s, got, messages := newShop(t), newCollector(t), 1
+			if c.spans {
+				messages = 2000 // enough for batches with more links than the SDK keeps by default
+			}
 			ctx, _ := got.provider(t).Tracer("shop").Start(t.Context(), "import")
 			s.enqueue(t, ctx, slices.Repeat([]outbox.Message{{Topic: "orders"}}, messages)...)
 			env := []string{"OTEL_BSP_SCHEDULE_DELAY=50"}
@@ -219,12 +236,13 @@ func TestVariables(t *testing.T) {
 				return n
 			}
 			programs.Eventually(t, "all messages are sent", nil, func() error {
-				return programs.Unless(relay.Output.Lines() > messages && (!c.spans || links() == messages), "%d lines, %d links", relay.Output.Lines(), links())
+				said := relay.Output.String()
+				return programs.Unless(strings.Contains(said, `"topic":"orders"`) && strings.Contains(said, c.says) && (!c.spans || links() == messages), "%d links, and no %q", links(), c.says)
 			})
 			relay.Stop()
 			said := relay.Output.String()
-			if !c.spans && len(got.of("send")) > 0 || !strings.Contains(said, c.says) || strings.Contains(said, "hunter2") {
-				t.Errorf("there are %d spans; want %q in the log, and no secret", len(got.of("send")), c.says)
+			if !c.spans && len(got.of("send")) > 0 || strings.Contains(said, "hunter2") {
+				t.Errorf("there are %d spans, or the log has a secret", len(got.of("send")))
 			}
 		})
 	}
