@@ -207,6 +207,7 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		`image: {repository: ""}`:                               "set image.repository",
 		`database: {existingSecret: ""}`:                        "set database.existingSecret",
 		`settings: {routes: []}`:                                "set settings.routes",
+		`prometheusRule: {enabled: true}`:                       "set serviceMonitor.enabled",
 		`relay: {replica: 3}`:                                   "replica",
 		`relay: {replicas: many}`:                               "replicas",
 		`dashboard: {enabled: true}`:                            "needs a login",
@@ -214,13 +215,18 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		`settings: {database: "postgres://u:hunter2@h/d"}`:      "use database.existingSecret",
 		`settings: {dashboard: {token: hunter2hunter2hunter2}}`: "in a Secret",
 
-		`settings: {routes: [{name: r, topics: [t], to: "redis://:hunter2@h/0?stream=s"}]}`: "password_file",
+		`settings: {routes: [{name: r, topics: [t], to: "redis://:hunter2@h/0?stream=s"}]}`:          "password_file",
+		`settings: {routes: [{name: r, topics: [t], to: "redis://:a/hunter2@h/0?stream=s"}]}`:        "password_file",
+		`settings: {routes: [{name: r, topics: [t], to: "redis://h?stream=s&password=hunter2"}]}`:    "password_file",
+		`settings: {routes: [{name: r, topics: [t], to: "redis://h?password_file=/secrets/r/key"}]}`: "Secret r: add it",
+		`{prometheusRule: {enabled: true, disabled: [Late]}, serviceMonitor: {enabled: true}}`:       "no alert Late",
 	} {
 		if _, err := helm(t, values, "template", "postrider"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v, want %q and no secret", values, err, want)
 		}
 	}
-	render(t, `settings: {routes: [{name: r, topics: [t], to: "redis://:${PASSWORD}@h:6379/0?stream=s"}]}`)
+	render(t, `{secrets: [k], settings: {routes: [{name: r, topics: [t], to: "redis://:${PASSWORD}@h:6379/0?stream=s"},
+		{name: k, topics: [t], to: "kafka://u@a:1,b:2/t?sasl=plain&password_file=/secrets/k/key"}]}}`)
 }
 
 var update = flag.Bool("update", false, "write deploy/kubernetes/postrider.yaml")

@@ -84,7 +84,7 @@ func series(api, query string) (all []map[string]string, err error) {
 // A real Prometheus loads the alerts, and answers the queries of Grafana's dashboards.
 func TestAlertsAndDashboards(t *testing.T) {
 	t.Parallel()
-	rules := get[custom](t, render(t, "prometheusRule: {enabled: true}"), "PrometheusRule postrider-relay").Spec.Groups
+	rules := get[custom](t, render(t, "{prometheusRule: {enabled: true}, serviceMonitor: {enabled: true}}"), "PrometheusRule postrider-relay").Spec.Groups
 	for _, r := range rules[0].Rules {
 		if strings.Count(r.Expr, "postrider_") != strings.Count(r.Expr, `{namespace="shop",job="postrider-relay"`) || r.Alert == "PostriderPolls" {
 			t.Errorf("%s is not for this release alone, or should be disabled: %s", r.Alert, r.Expr)

@@ -2,7 +2,7 @@ image:
   repository: ""  # required
   tag: ""         # the default is the chart's appVersion
   pullPolicy: IfNotPresent
-  pullSecrets: []
+  pullSecrets: []  # only the names, such as [registry]
 
 # The Secret with the database's URL. The chart creates no Secrets.
 database:

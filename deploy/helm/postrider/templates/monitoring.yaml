@@ -13,6 +13,10 @@ spec:
     - {port: metrics, path: /metrics, interval: {{ .Values.serviceMonitor.interval }}}
 {{- end }}
 {{- if .Values.prometheusRule.enabled }}
+{{- if not .Values.serviceMonitor.enabled }}{{ fail "set serviceMonitor.enabled: the alerts look for the labels that it gives to the metrics" }}{{ end }}
+{{- range .Values.prometheusRule.disabled }}
+{{- if not (contains (printf "alert: %s\n" .) ($.Files.Get "alerts.yaml")) }}{{ fail (printf "prometheusRule.disabled: there is no alert %s" .) }}{{ end }}
+{{- end }}
 {{- /* Each rule looks only at this release. The operator names a job after its Service. */}}
 {{- $job := printf "%s-relay" (include "postrider.name" .) }}
 {{- $ours := printf "namespace=%q,job=%q" .Release.Namespace $job }}

@@ -4,8 +4,11 @@
 {{- if hasKey $settings . }}{{ fail (printf "remove settings.%s: use database.existingSecret and database.home" .) }}{{ end }}
 {{- end }}
 {{- if hasKey $settings "http" }}{{ fail "remove settings.http: use relay.port" }}{{ end }}
-{{- if regexMatch "://[^/@\\s\"]*:[^/@$\\s\"][^/@\\s\"]*@" (toJson $settings) }}
+{{- if regexMatch `://[^/@\s"]*:[^$\s"][^\s"]*@|password=[^$]` (toJson $settings) }}
 {{- fail "a URL in settings has a password: list a Secret in secrets, and write password_file=/secrets/SECRET/KEY" }}
+{{- end }}
+{{- range regexFindAll `[="]/secrets/[^/"]+` (toJson $settings) -1 }}
+{{- if not (has (base .) $.Values.secrets) }}{{ fail (printf "settings use a file of the Secret %s: add it to secrets" (base .)) }}{{ end }}
 {{- end }}
 {{- range list "token" "viewer_token" }}
 {{- if regexMatch "^[^$]" (dig "dashboard" . "" $settings | toString) }}{{ fail (printf "remove settings.dashboard.%s: give the token in a Secret" .) }}{{ end }}
