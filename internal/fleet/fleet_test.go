@@ -145,9 +145,9 @@ func TestAStoppedRelayIsReplacedAtOnce(t *testing.T) {
 func TestNothingMovesBecauseHomeIsAway(t *testing.T) {
 	threeRelays(t, func(w *world, _ map[string]int, _ func()) {
 		w.do(func() { w.away = true })
-		_, during := w.after(time.Hour, 1)
+		_, during := w.after(4*lease, 1)
 		w.do(func() { w.away = false })
-		if _, afterwards := w.after(time.Minute, 1); during+afterwards > 0 {
+		if _, afterwards := w.after(2*lease, 1); during+afterwards > 0 {
 			w.t.Errorf("%d databases moved while home was away, and %d afterwards", during, afterwards)
 		}
 	})
