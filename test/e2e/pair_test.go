@@ -98,6 +98,7 @@ func TestStoppedRelayIsFenced(t *testing.T) {
 	const (
 		fenced = `postrider_fenced_calls_total{route="default"}`
 		lost   = `postrider_leases_lost_total{route="default"}`
+		given  = `postrider_shards_handed_over_total{route="default"}`
 	)
 	seed := testsize.Seed(t)
 	random := testsize.Rand(seed, "stops")
@@ -130,7 +131,12 @@ func TestStoppedRelayIsFenced(t *testing.T) {
 		before := s.cursors()
 		release()
 		stopped.Signal(syscall.SIGCONT)
-		stopped.awaitMetric(lost, func(n float64) bool { return n == shards })
+		// If it sees the other relay on the roster first, it gives up half of the shards. Those without
+		// outcomes to record then count as handed over.
+		stopped.awaitMetric(lost, func(n float64) bool {
+			more, err := stopped.metric(given)
+			return err == nil && more <= shards/2 && n+more == shards
+		})
 		for shard, now := range s.cursors() {
 			// What the other one had on its way arrives, and takes these on.
 			if then := before[shard]; now.token != then.token || now.pos < then.pos || now.until.Before(then.until) {
