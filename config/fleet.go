@@ -36,9 +36,11 @@ type Fleet struct {
 // Names returns the names of the databases in order.
 func (f *Fleet) Names() []string { return slices.Sorted(maps.Keys(f.Databases)) }
 
-// ForDatabase returns the settings for one database of the fleet.
+// ForDatabase returns the settings for one database of the fleet. Its connections do not read its
+// file again. A fleet does that itself, and keeps the last URL while the file is broken.
 func (c *Config) ForDatabase(name string, d Database) *Config {
 	one := *c
+	d.again = nil
 	one.Fleet, one.Database = nil, d
 	one.Given.Database += " --db " + shellword.Quote(name)
 	return &one

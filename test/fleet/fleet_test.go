@@ -136,6 +136,8 @@ func TestDatabasesChangeWithoutARestart(t *testing.T) {
 
 	r.write("new", "")
 	relay.Said("/new: ")
+	r.setAway("new", true) // the relay must connect again
+	r.setAway("new", false)
 	r.flows("with a broken file", "new")
 	must(t, os.Rename(r.settings, r.settings+".moved"))
 	relay.Said("the last list")
