@@ -1,15 +1,14 @@
 package relay
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math"
-	"os"
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/owner"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -233,8 +232,7 @@ func (c Config) withDefaults() (Config, error) {
 		c.Command = func(words string) string { return "postrider " + words }
 	}
 	if c.Owner == "" {
-		host, _ := os.Hostname() // for people; the random part makes the name unique
-		c.Owner = fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:8])
+		c.Owner = owner.New()
 	}
 	routes := make([]Route, len(c.Routes))
 	names := make(map[string]bool)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/errtext"
+	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -119,7 +119,7 @@ func (p *reporter) report(ctx context.Context) {
 		troubles = append(troubles, route.troubles(now)...)
 	}
 	for i := range troubles {
-		troubles[i].Error = errtext.Cut(troubles[i].Error, mostReportedError)
+		troubles[i].Error = clean.Cut(troubles[i].Error, mostReportedError)
 	}
 	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now)}
 	switch age := now.Sub(p.said.At); {

@@ -77,7 +77,7 @@ func (d *dashboardCommand) Run(p *process, ctx context.Context) (err error) {
 		return err
 	}
 	logger := newLogger(p.Stderr, c.Log)
-	warn(logger, c)
+	warn(logger, c.Warnings)
 	address, err := net.ResolveTCPAddr("tcp", c.Dashboard.HTTP)
 	if err == nil && !mayServeDashboard(c, address) {
 		return usage(fmt.Errorf("other machines could use the dashboard on %s without logging in", c.Dashboard.HTTP), guardAdvice)

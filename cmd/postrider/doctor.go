@@ -38,7 +38,7 @@ func (d *doctorCommand) Run(p *process, ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	warn(newLogger(p.Stderr, c.Log), c)
+	warn(newLogger(p.Stderr, c.Log), c.Warnings)
 	report, unreachable := examine(ctx, *c, d.MaxTransaction)
 	if report == nil {
 		return unreachable

@@ -2,13 +2,11 @@ package main
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,6 +17,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/fleet"
+	"github.com/postrider/postrider/internal/owner"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/telemetry"
 )
@@ -50,9 +49,8 @@ func relayFleet(ctx context.Context, c *config.Config, reload func() (*config.Co
 	f.databases.Store(&c.Fleet.Databases)
 	home := &homeRoster{settings: func() *config.Config { return c.ForDatabase(c.Fleet.Home, f.current()[c.Fleet.Home]) }}
 	defer home.close()
-	host, _ := os.Hostname() // the name is unique without it, too
 	f.fleet = fleet.New(fleet.Config[config.Database]{
-		Name: fmt.Sprintf("%s-%d-%s", host, os.Getpid(), rand.Text()[:8]), Roster: home, Lease: c.Lease, RelaysPerDatabase: c.Fleet.RelaysPerDatabase,
+		Name: owner.New(), Roster: home, Lease: c.Lease, RelaysPerDatabase: c.Fleet.RelaysPerDatabase,
 		Databases: f.current, Same: func(a, b config.Database) bool { return a.URL.Reveal() == b.URL.Reveal() }, Serve: f.serve, Logger: logger,
 	})
 	announce(logger, c, listener, "databases", len(c.Fleet.Databases), "home_database", c.Fleet.Home, "name", f.fleet.Name, "schema", c.Schema)
@@ -92,9 +90,7 @@ func (f *fleetRelay) follow(ctx context.Context, reload func() (*config.Config, 
 			failed = err.Error()
 			continue
 		}
-		news := *c
-		news.Warnings = slices.DeleteFunc(slices.Clone(c.Warnings), func(p config.Problem) bool { return slices.Contains(warned, p) })
-		warn(f.logger, &news)
+		warn(f.logger, slices.DeleteFunc(slices.Clone(c.Warnings), func(p config.Problem) bool { return slices.Contains(warned, p) }))
 		warned, failed = c.Warnings, ""
 		for name, before := range f.current() {
 			if now, listed := c.Fleet.Databases[name]; listed && now.Kind == "" { // its file is broken

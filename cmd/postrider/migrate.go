@@ -95,7 +95,7 @@ func (m *migrateUp) Run(p *process, ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	warn(newLogger(p.Stderr, c.Log), c)
+	warn(newLogger(p.Stderr, c.Log), c.Warnings)
 	if c.Fleet == nil {
 		return m.migrate(p, ctx, c, shards)
 	}

@@ -41,7 +41,7 @@ func (m *migrateStatus) Run(p *process, ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	warn(newLogger(p.Stderr, c.Log), c)
+	warn(newLogger(p.Stderr, c.Log), c.Warnings)
 	db, err := openForMigration(ctx, c, false)
 	if err != nil {
 		return err

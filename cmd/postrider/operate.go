@@ -59,7 +59,7 @@ func openOffice(p *process, ctx context.Context, flags *adminFlags, write bool) 
 	if err != nil {
 		return nil, err
 	}
-	warn(newLogger(p.Stderr, c.Log), c)
+	warn(newLogger(p.Stderr, c.Log), c.Warnings)
 	c.Limits.Connections = min(c.Limits.Connections, 2)
 	db, err := openDatabase(ctx, c, opening{})
 	if err != nil {

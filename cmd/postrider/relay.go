@@ -61,7 +61,7 @@ func (r *relayCommand) Run(p *process, ctx context.Context) error {
 		return err
 	}
 	logger := newLogger(p.Stderr, c.Log)
-	warn(logger, c)
+	warn(logger, c.Warnings)
 	limitMemory(c, 1)
 	ctx, release := untilSignal(ctx, p.Signals, logger, p.Exit)
 	defer release()
@@ -83,11 +83,11 @@ func (r *relayCommand) Run(p *process, ctx context.Context) error {
 // mostWarnings is the maximum number of warnings about settings in the log.
 const mostWarnings = 20
 
-func warn(logger *slog.Logger, c *config.Config) {
-	for _, w := range c.Warnings[:min(len(c.Warnings), mostWarnings)] {
+func warn(logger *slog.Logger, warnings []config.Problem) {
+	for _, w := range warnings[:min(len(warnings), mostWarnings)] {
 		logger.Warn("unusual setting", "problem", w.String())
 	}
-	if more := len(c.Warnings) - mostWarnings; more > 0 {
+	if more := len(warnings) - mostWarnings; more > 0 {
 		logger.Warn("more unusual settings", "count", more)
 	}
 }

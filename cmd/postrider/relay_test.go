@@ -66,7 +66,7 @@ func TestAStartThatEndsFreesItsAddress(t *testing.T) {
 // A file with thousands of oddities does not fill the log.
 func TestOddSettingsAreAFewLines(t *testing.T) {
 	var out bytes.Buffer
-	warn(slog.New(slog.NewTextHandler(&out, nil)), &config.Config{Warnings: make([]config.Problem, 2000)})
+	warn(slog.New(slog.NewTextHandler(&out, nil)), make([]config.Problem, 2000))
 	if n := bytes.Count(out.Bytes(), []byte("\n")); n > 30 || !bytes.Contains(out.Bytes(), []byte("count=1980")) {
 		t.Errorf("%d lines, the last of them: %s", n, out.Bytes()[max(0, out.Len()-200):])
 	}

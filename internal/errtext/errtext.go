@@ -4,6 +4,8 @@ package errtext
 import (
 	"regexp"
 	"strings"
+
+	"github.com/postrider/postrider/internal/clean"
 )
 
 // Max is the maximum number of bytes of an error that are kept.
@@ -18,13 +20,5 @@ func Of(err error) string {
 	if strings.Contains(text, "://") {
 		text = userInfo.ReplaceAllString(text, "$1:xxxxx@")
 	}
-	return Cut(text, Max)
-}
-
-// Cut shortens a text to at most the given number of bytes, and adds an ellipsis if it does.
-func Cut(text string, most int) string {
-	if len(text) > most {
-		return strings.ToValidUTF8(text[:most], "") + "…"
-	}
-	return text
+	return clean.Cut(text, Max)
 }
