@@ -61,9 +61,8 @@ func (s *session) wakeCommitter() {
 	}
 }
 
-// lastCommit tries to commit for at most StopTimeout. It returns the number of handled messages
-// that are not committed.
-func (s *session) lastCommit() int {
+// lastCommit tries to commit for at most StopTimeout.
+func (s *session) lastCommit() {
 	ctx, cancel := context.WithTimeout(s.work, s.cfg.StopTimeout)
 	defer cancel()
 	for wait := new(backoff.Backoff); ; {
@@ -71,13 +70,25 @@ func (s *session) lastCommit() int {
 		left, err := s.commit(limited, s.allPartitions())
 		cancel()
 		if left == 0 {
-			return 0
+			return
 		}
 		if !wait.Sleep(ctx) {
 			s.log.Trouble("cannot commit the messages that were handled before the stop", err, "messages", left)
-			return left
+			return
 		}
 	}
+}
+
+// uncommitted returns the number of handled messages that will come again. It includes those of
+// partitions that were given up, because the client does that as soon as a heartbeat fails.
+func (s *session) uncommitted() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	n := s.abandoned
+	for _, p := range s.partitions {
+		n += p.handled
+	}
+	return n
 }
 
 func (s *session) allPartitions() []*partition {

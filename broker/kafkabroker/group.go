@@ -10,10 +10,11 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 )
 
-// assigned is called when the group has assigned partitions to this member.
+// assigned is called each time this member has joined the group, also without new partitions.
 func (s *session) assigned(_ context.Context, _ *kgo.Client, given map[string][]int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.abandoned = 0 // their new owner has them by now
 	for topic, numbers := range given {
 		for _, number := range numbers {
 			s.partitions[topicPartition{topic, number}] = newPartition(s, topic, number)
@@ -81,13 +82,13 @@ func (s *session) revoked(_ context.Context, _ *kgo.Client, taken map[string][]i
 			break
 		}
 	}
-	s.dropPartitions(given)
+	s.abandon(given)
 }
 
 // lost is called when the partitions belong to another member already.
 func (s *session) lost(_ context.Context, _ *kgo.Client, taken map[string][]int32) {
 	given, _ := s.markRevoking(taken)
-	s.dropPartitions(given)
+	s.abandon(given)
 	if len(given) > 0 {
 		s.log.WarnContext(s.work, "the group has given partitions to another consumer; messages that are being handled may be handled twice",
 			"partitions", len(given))
@@ -125,9 +126,18 @@ func (s *session) awaitHandlers(given []*partition, until time.Time) int {
 	}
 }
 
-func (s *session) dropPartitions(given []*partition) {
+// abandon drops partitions, and counts their handled messages that were not committed.
+func (s *session) abandon(given []*partition) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for _, p := range given {
+		s.abandoned += p.handled
+	}
+	s.drop(given)
+}
+
+// drop forgets partitions. The caller holds the session's lock.
+func (s *session) drop(given []*partition) {
 	for _, p := range given {
 		p.revoked = true
 		s.resume(p) // otherwise the partition would be paused when it comes back

@@ -37,6 +37,9 @@ type session struct {
 	partitions map[topicPartition]*partition
 	finished   *sync.Cond // signals that a handler of a revoked partition has finished
 	leaving    bool       // everything is done, and committed if possible
+	// abandoned counts the handled messages whose partitions went without a commit, since the
+	// member last joined the group.
+	abandoned int
 	// wakeCommits wakes the committer.
 	wakeCommits chan struct{}
 	// committing is held from reading the partitions until Kafka has answered. So an older
@@ -121,7 +124,8 @@ func (s *session) run(ctx context.Context) error {
 	stopCommitting()
 	watcher.Wait()
 	committer.Wait()
-	left := s.lastCommit()
+	s.lastCommit()
+	left := s.uncommitted()
 	s.leave()
 	if left > 0 {
 		return fmt.Errorf("kafkabroker: stopped with %d handled messages that group %q did not commit: they will come again", left, s.cfg.Group)
@@ -178,7 +182,9 @@ func (s *session) forgetTopic(topic string) {
 	}
 	s.log.WarnContext(s.work, "a topic was deleted; joining the group again", "topic", topic)
 	given, _ := s.markRevoking(taken)
-	s.dropPartitions(given)
+	s.mu.Lock()
+	s.drop(given)
+	s.mu.Unlock()
 	s.restart()
 }
 

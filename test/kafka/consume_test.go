@@ -260,8 +260,15 @@ func TestConsumerOutlivesTheBroker(t *testing.T) {
 	}
 }
 
-// A stop while no broker can be reached ends, and says what will come again.
+// A stop while no broker can be reached ends, and says what will come again. The client gives
+// its partitions up when a heartbeat fails. That may happen before the stop or during it.
 func TestStopWithoutABroker(t *testing.T) {
+	t.Parallel()
+	t.Run("at once", func(t *testing.T) { stopWithoutABroker(t, false) })
+	t.Run("after the partitions are lost", func(t *testing.T) { stopWithoutABroker(t, true) })
+}
+
+func stopWithoutABroker(t *testing.T, afterTheLoss bool) {
 	t.Parallel()
 	r := newFake(t, kafkaserver.Config{})
 	topic := r.topic(1, nil)
@@ -273,6 +280,9 @@ func TestStopWithoutABroker(t *testing.T) {
 	brokertest.Until(t, "all are handled", func() bool { return seen.Total() == 3 })
 	brokertest.Until(t, "it is told", func() bool { return log.Has("cannot commit") && log.Has("alarm=true") })
 	r.fake.Stop()
+	if afterTheLoss {
+		brokertest.Until(t, "the partitions are lost", func() bool { return log.Has("the group has given partitions to another consumer") })
+	}
 	started := time.Now()
 	err := stop()
 	if err == nil || !contains(err, "3 handled messages") {
