@@ -58,6 +58,7 @@ type Catcher struct {
 	options     Options
 	certificate tls.Certificate
 	server      *smtp.Server
+	listener    net.Listener
 	serving     sync.WaitGroup
 	down        atomic.Bool
 	connects    atomic.Int64
@@ -106,6 +107,7 @@ func Start(o Options) (*Catcher, error) {
 	if o.TLS == ImplicitTLS {
 		listener = tls.NewListener(listener, c.server.TLSConfig)
 	}
+	c.listener = listener
 	c.serving.Go(func() {
 		if err := c.server.Serve(listener); err != nil && !errors.Is(err, net.ErrClosed) {
 			panic(fmt.Sprintf("mailcatcher: serve: %v", err))
@@ -117,6 +119,7 @@ func Start(o Options) (*Catcher, error) {
 // Close stops the server, cuts all connections, and keeps the mails.
 func (c *Catcher) Close() {
 	_ = c.server.Close()
+	_ = c.listener.Close() // the server knows it only once Serve has begun
 	c.cutAll()
 	c.serving.Wait()
 }

@@ -81,3 +81,14 @@ func TestDownAndClose(t *testing.T) {
 		t.Errorf("%d mails", c.Count())
 	}
 }
+
+// Close may come before the goroutine of the server has begun.
+func TestCloseAtOnce(t *testing.T) {
+	for range 200 {
+		c, err := Start(Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Close()
+	}
+}
