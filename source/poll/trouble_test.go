@@ -162,6 +162,18 @@ func TestALargeTransactionCommitsLate(t *testing.T) {
 // given out again. A pooler may hide that: the lease has to notice by itself,
 // and the next one delivers what was enqueued afterwards.
 func TestCrashThatLosesCommits(t *testing.T) {
+	// The server writes each full page of its log at once. So the crash loses nothing if the last
+	// commit happens to end a page. One more commit changes that.
+	for commits := 100; commits < 105; commits++ {
+		if crashThatLosesCommits(t, commits) {
+			return
+		}
+	}
+	t.Fatal("no crash lost anything, so this test shows nothing")
+}
+
+// crashThatLosesCommits returns false if the crash has lost nothing.
+func crashThatLosesCommits(t *testing.T, commits int) bool {
 	server := pgtest.Server(t, "synchronous_commit=off", "wal_writer_delay=10s", "fsync=on", "checkpoint_timeout=1h")
 	pool, err := pgxpool.New(t.Context(), server.URL("postgres"))
 	if err != nil {
@@ -180,12 +192,10 @@ func TestCrashThatLosesCommits(t *testing.T) {
 	if _, err := w.receive(lease, 40, 10*time.Second); err != nil {
 		t.Fatal(err)
 	}
-	lost := 0
-	for range 100 {
+	for range commits {
 		w.enqueue(w.pool, "", "may be lost")
-		lost++
 	}
-	if _, err := w.receive(lease, lost, 10*time.Second); err != nil {
+	if _, err := w.receive(lease, commits, 10*time.Second); err != nil {
 		t.Fatal(err)
 	}
 	if err := server.Kill(); err != nil {
@@ -199,8 +209,8 @@ func TestCrashThatLosesCommits(t *testing.T) {
 	if err := pool.QueryRow(t.Context(), `SELECT count(*) FROM postrider.log_0`).Scan(&kept); err != nil {
 		t.Fatal(err)
 	}
-	if kept == 140 {
-		t.Fatal("the crash lost nothing, so this test shows nothing")
+	if kept == 40+commits {
+		return false
 	}
 	fresh := map[uuid.UUID]bool{}
 	for range 150 {
@@ -215,7 +225,7 @@ func TestCrashThatLosesCommits(t *testing.T) {
 	if err == nil || errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("the old lease received %d messages and %v, want an error", len(got), err)
 	}
-	t.Logf("%d commits lost; the old lease says: %v", 140-kept, err)
+	t.Logf("%d commits lost; the old lease says: %v", 40+commits-kept, err)
 	lease = w.acquire()
 	deadline := time.Now().Add(maxWait)
 	for len(fresh) > 0 && time.Now().Before(deadline) {
@@ -230,6 +240,7 @@ func TestCrashThatLosesCommits(t *testing.T) {
 	if len(fresh) > 0 {
 		t.Fatalf("%d messages enqueued after the crash did not come", len(fresh))
 	}
+	return true
 }
 
 // Numbers that count as done are given out again while nobody reads, and past
