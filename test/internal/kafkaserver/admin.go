@@ -51,19 +51,24 @@ func (a *Access) CreateTopic(ctx context.Context, topic string, partitions int, 
 
 // await waits until the cluster says of a topic what it must.
 func (a *Access) await(ctx context.Context, topic string, condition func(kmsg.MetadataResponseTopic) bool) error {
+	return untilKnown(ctx, fmt.Sprintf("topic %q", topic), func() (bool, error) {
+		t, err := a.metadata(ctx, topic)
+		return err == nil && condition(t), err
+	})
+}
+
+// untilKnown waits until a broker knows of a change. The controller confirms a change before the
+// brokers have heard of it.
+func untilKnown(ctx context.Context, what string, known func() (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, createTimeout*time.Millisecond)
 	defer cancel()
 	for {
-		t, err := a.metadata(ctx, topic)
-		if err != nil {
+		if ok, err := known(); ok || err != nil {
 			return err
-		}
-		if condition(t) {
-			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("kafkaserver: topic %q: %w", topic, ctx.Err())
+			return fmt.Errorf("kafkaserver: %s: %w", what, ctx.Err())
 		case <-time.After(5 * time.Millisecond):
 		}
 	}

@@ -38,7 +38,20 @@ func plainUsers() string {
 
 // addUsers has Kafka know the users for the mechanisms SCRAM-SHA-256 and SCRAM-SHA-512.
 func (a *Access) addUsers(ctx context.Context) error {
-	return errors.Join(a.addScram(ctx, 1, sha256.New), a.addScram(ctx, 2, sha512.New))
+	if err := errors.Join(a.addScram(ctx, 1, sha256.New), a.addScram(ctx, 2, sha512.New)); err != nil {
+		return err
+	}
+	return untilKnown(ctx, "the users", func() (bool, error) {
+		known, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, a.admin)
+		if err != nil {
+			return false, err
+		}
+		passwords := 0
+		for _, user := range known.Results {
+			passwords += len(user.CredentialInfos)
+		}
+		return passwords == 2*len(Users), nil
+	})
 }
 
 func (a *Access) addScram(ctx context.Context, mechanism int8, hashed func() hash.Hash) error {
@@ -78,5 +91,14 @@ func (a *Access) Allow(ctx context.Context, user string, resource kmsg.ACLResour
 	if err != nil {
 		return fmt.Errorf("allow %s: %w", user, err)
 	}
-	return kerr.ErrorForCode(resp.Results[0].ErrorCode)
+	if err := kerr.ErrorForCode(resp.Results[0].ErrorCode); err != nil {
+		return fmt.Errorf("allow %s: %w", user, err)
+	}
+	ask := kmsg.NewPtrDescribeACLsRequest()
+	ask.ResourceType, ask.ResourceName, ask.ResourcePatternType = c.ResourceType, &c.ResourceName, c.ResourcePatternType
+	ask.Principal, ask.Operation, ask.PermissionType = &c.Principal, c.Operation, c.PermissionType
+	return untilKnown(ctx, "the right of "+user, func() (bool, error) {
+		known, err := ask.RequestWith(ctx, a.admin)
+		return err == nil && len(known.Resources) > 0, err
+	})
 }
