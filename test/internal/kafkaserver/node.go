@@ -196,7 +196,7 @@ func (n *node) run() error {
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.showDateTime=true",
 		"-cp", filepath.Join(n.libraries, "*"), "kafka.Kafka", n.file("server.properties"))
 	cmd.Dir = n.dir
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt of the terminal is for us
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // as for RabbitMQ: no interrupt of the terminal, and a fair share of the processors
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return err

@@ -203,7 +203,9 @@ kill $epmd; wait $epmd
 }
 
 func (s *Server) attributes() *syscall.SysProcAttr {
-	attributes := &syscall.SysProcAttr{Setpgid: true} // an interrupt of the terminal is for us
+	// In a session of its own, the server gets no interrupt of the terminal. Linux also shares the
+	// processors by sessions first (autogroup), so the tests cannot starve it while it starts.
+	attributes := &syscall.SysProcAttr{Setsid: true}
 	if os.Geteuid() == 0 {
 		attributes.Credential = &syscall.Credential{Uid: s.uid, Gid: s.gid}
 	}
