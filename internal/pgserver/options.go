@@ -12,6 +12,7 @@ package pgserver
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -93,6 +94,9 @@ func StartForTests(ctx context.Context) (*Server, error) {
 	}})
 	if err != nil {
 		return nil, fmt.Errorf("%w; or set %s to the URL of a running server, with a superuser", err, EnvURL)
+	}
+	if err := s.SpeedUpLogins(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }

@@ -103,6 +103,9 @@ func ServerOf(t testing.TB, version string, settings ...string) *pgserver.Server
 		t.Fatal(err)
 	}
 	closeAtEnd(t, s)
+	if err := s.SpeedUpLogins(ctx); err != nil {
+		t.Fatal(err)
+	}
 	return s
 }
 
