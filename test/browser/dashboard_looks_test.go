@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/incident"
 )
@@ -68,8 +69,13 @@ func TestDashboardIsAccessible(t *testing.T) {
 	t.Parallel()
 	o := incident.SQLite(t)
 	b := newTab(t, desktop)
+	names := []string{"desktop", "phone-dark", "zoom"}
+	looks := []look{desktop, {width: 375, height: 700, dark: true}, {width: 640, height: 450, scale: 2}}
+	next := testsize.Rand(testsize.Seed(t), "looks").IntN(len(looks))
 	tour(b, o, func(text string) string { return text }, func(page string) {
-		for name, l := range map[string]look{"desktop": desktop, "phone-dark": {width: 375, height: 700, dark: true}, "zoom": {width: 640, height: 450, scale: 2}} {
+		for range testsize.PickOf(1, 3, 3) { // in the short size the pages take turns
+			next = (next + 1) % len(looks)
+			name, l := names[next], looks[next]
 			b.see(l)
 			b.audit(page + ", " + name)
 			if wider := b.overflow(); wider > 0 {

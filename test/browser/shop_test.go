@@ -59,6 +59,8 @@ var (
 			chromedp.Flag("disable-component-update", true),
 			chromedp.Flag("disable-sync", true),
 			chromedp.Flag("disable-dev-shm-usage", true),
+			// Chromium would draw parts of each new window as web pages, each in a process of its own.
+			chromedp.Flag("disable-features", "Translate,InitialWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI,SpareRendererForSitePerProcess"),
 			chromedp.CombinedOutput(io.Discard),
 		)...)
 		closers = append(closers, cancel)

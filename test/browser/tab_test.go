@@ -13,6 +13,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/postrider/postrider/internal/testsize"
 )
 
 // tab is one tab of a browser without a past, that shows the page.
@@ -54,7 +56,7 @@ func newTab(t testing.TB, l look) *tab {
 	b.listen()
 	t.Cleanup(func() {
 		if t.Failed() {
-			b.shoot("failed-" + strings.ReplaceAll(t.Name(), "/", "-"))
+			b.keepPicture("failed-" + strings.ReplaceAll(t.Name(), "/", "-"))
 		}
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -195,8 +197,16 @@ func (b *tab) fill(selector, value string) {
 	})(document.querySelector(%s))`, quote(value), quote(selector)))
 }
 
-// shoot keeps a picture of the whole page.
+// shoot keeps a picture for people to look at. It checks nothing, and takes long, so only the
+// full size does it.
 func (b *tab) shoot(name string) {
+	if testsize.Full() {
+		b.keepPicture(name)
+	}
+}
+
+// keepPicture keeps a picture of the whole page.
+func (b *tab) keepPicture(name string) {
 	picture, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
 	if err == nil {
 		dir := filepath.Join("..", "..", ".artifacts", "browser")
