@@ -14,6 +14,9 @@ export GOFLAGS="-trimpath ${GOFLAGS:-}"
 # so that a new machine compiles everything twice and not three times.
 export CGO_ENABLED=0
 
+# The compiler and the linker are faster if they collect less garbage. Tests get the default again.
+export GOGC=400
+
 failed=()
 for step in tools format vet lint tidy alone build compat; do
 	echo "== make $step ($SECONDS s)"
@@ -21,42 +24,49 @@ for step in tools format vet lint tidy alone build compat; do
 done
 
 echo "== tests ($SECONDS s)"
-go build -o bin/test/ ./internal/pgtest/with ./internal/testreport || exit 1
+go build -o bin/test/ ./internal/pgtest/with ./internal/testqueue ./internal/testreport || exit 1
 # `make vet` has looked at the tests already.
-# Without the tables for debuggers (-w) the linker takes a third less time.
+# Without the tables for debuggers (-s) the linker takes a third less time.
 # The programs that tests run are no part of what the go command compares, so it must not take
 # a result from its cache (-count=1).
-run="go test -count=1 -vet=off -ldflags=-w -json -timeout 30m"
+run="go test -count=1 -vet=off -ldflags=-s -json -timeout 45m"
 
 # The race detector makes code four to ten times slower. The short sizes use it for the
 # product's own packages. The larger ones also use it for the programs that tests run, and for
 # all tests but those that only start these programs and look at what they do.
 # examples/stacks runs without it, because with cgo its libraries take long to compile.
 # What takes longest comes first, so that nobody waits for it alone in the end.
-raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./source/wal ./...)
+raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./source/wal ./store/memstore ./internal/pgserver ./cmd/postrider ./...)
 programs= cgo=0
 case ${POSTRIDER_TEST_SIZE:-} in middle | full)
 	programs=$RACE cgo=1
-	raced=$(echo "$raced"; go list work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|fleet|model|node|pooler|prove|restore|services|traces|years)$')
+	raced=$(echo "$raced"; go list ./test/{sqs,orders,trouble} work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|fleet|model|node|pooler|prove|restore|services|traces|years)$')
 	;;
 esac
-plain=$(go list ./test/cli ./test/prove ./test/orders ./test/years ./test/browser ./test/e2e work | grep -vxF "$raced")
+plain=$(go list ./test/{sqs,prove,orders,cli,years,browser,e2e,adopt,restore,rabbit,services,trouble,kafka,kills} ./bench ./test/... work | grep -vxF "$raced")
 
 # Many packages run these programs. See test/internal/programs.
 CGO_ENABLED=$cgo go build -buildvcs=false $programs -ldflags="-w -X main.version=v9.8.7-test -X main.commit=abc123" -o bin/test/programs/ ./cmd/postrider ./examples/orders || exit 1
 go build -buildvcs=false -ldflags=-w -o bin/test/programs/nats-server ./test/internal/natsserver/program || exit 1
 export POSTRIDER_TEST_PROGRAMS=$PWD/bin/test/programs
 
-# Tests wait as much as they work, so more packages run at a time than there are processors.
-rm -f bin/test/{raced,plain}
+# Tests create and delete many databases, and no test cuts the power. Memory is faster for that.
+if [ -z "${TMPDIR:-}" ] && [ "$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')" -gt 8000000 ] 2>/dev/null &&
+	! grep -q ' /dev/shm .*noexec' /proc/mounts; then
+	export TMPDIR=/dev/shm
+fi
+
+# The two halves share one queue, which decides how many packages run at a time.
+rm -rf bin/test/{raced,plain,queue}
+mkdir bin/test/queue
 mkfifo bin/test/{raced,plain}
-# The raced half takes longer, so it gets more of the processors.
+queued="'$PWD/bin/test/testqueue' '$PWD/bin/test/queue' env -u GOGC CGO_ENABLED=0"
 set -m # a process group for each half, so that all of it ends with this script
 first= second=
-trap 'kill ${first:+-- -$first} ${second:+-$second} 2>/dev/null' EXIT
-CGO_ENABLED=1 bin/test/with -- $run -p "$(nproc)" -exec "env CGO_ENABLED=0" $RACE $raced >bin/test/raced &
+trap 'kill -- ${first:+-$first} ${second:+-$second} 2>/dev/null' EXIT
+CGO_ENABLED=1 bin/test/with -- $run -p "$(($(nproc) + 1))" -exec "$queued" $RACE $raced >bin/test/raced &
 first=$!
-nice -n 3 bin/test/with -- $run -p "$(($(nproc) + 1))" $plain >bin/test/plain &
+bin/test/with -- $run -p "$(($(nproc) + 1))" -exec "$queued" $plain >bin/test/plain &
 second=$!
 bin/test/testreport -skips test/skips.txt ${failed[@]+"${failed[@]}"} bin/test/{raced,plain}
 code=$?

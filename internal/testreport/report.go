@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // event is one line of `go test -json`; see go doc test2json and go doc buildjson.
@@ -19,6 +20,7 @@ type event struct {
 	Package    string
 	ImportPath string // only for build-output and build-fail
 	Test       string
+	Time       time.Time
 	Elapsed    float64 // seconds
 	Output     string
 }
@@ -42,7 +44,8 @@ type report struct {
 
 	passed, failed []test
 	skipped        []skip
-	took           map[string]float64 // seconds by package
+	took           map[string]float64   // seconds by package
+	began          map[string]time.Time // when a package's first test began
 }
 
 // skip is a skipped test with its reason.
@@ -52,7 +55,7 @@ type skip struct {
 }
 
 func newReport(out io.Writer) *report {
-	return &report{out: out, output: map[test][]string{}, open: map[test]bool{}, took: map[string]float64{}}
+	return &report{out: out, output: map[test][]string{}, open: map[test]bool{}, took: map[string]float64{}, began: map[string]time.Time{}}
 }
 
 // readAll reads whole runs, side by side. It prints a line for each package when the package
@@ -106,6 +109,9 @@ func (r *report) add(e event) {
 	switch e.Action {
 	case "start", "run":
 		r.open[t] = true
+		if e.Action == "run" && r.began[t.pkg].IsZero() {
+			r.began[t.pkg] = e.Time
+		}
 	case "output":
 		r.output[t] = append(r.output[t], e.Output)
 	case "build-output":
@@ -149,6 +155,9 @@ func (r *report) show(word string, t test, e event) {
 }
 
 func (r *report) endPackage(t test, e event) {
+	if began := r.began[t.pkg]; !began.IsZero() {
+		e.Elapsed = e.Time.Sub(began).Seconds() // without the wait in testqueue
+	}
 	r.took[t.pkg] = e.Elapsed
 	switch {
 	case e.Action == "skip":

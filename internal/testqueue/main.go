@@ -1,0 +1,94 @@
+//go:build unix
+
+// Command testqueue starts a package's tests when the machine has time for them:
+//
+//	go test -exec "testqueue FOLDER" ./...
+//
+// Some packages keep every processor busy, and others mostly wait, so no fixed number of packages
+// fits. With too many, tests miss their deadlines. They also need more processor time, because
+// their relays and browsers work for as long as they wait.
+//
+// All commands with the same folder share one queue.
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/postrider/postrider/internal/filelock"
+)
+
+// A package starts when the processors have been idle for enoughIdle in all, within one window.
+const (
+	enoughIdle = 600 * time.Millisecond
+	window     = 2 * time.Second
+)
+
+func main() {
+	if len(os.Args) < 3 {
+		fmt.Fprintln(os.Stderr, "usage: testqueue FOLDER COMMAND [ARGUMENT ...]")
+		os.Exit(2)
+	}
+	fmt.Fprintln(os.Stderr, "testqueue:", run(os.Args[1], os.Args[2:]))
+	os.Exit(1)
+}
+
+// run waits for its turn, and then becomes the command. It returns only with an error.
+func run(folder string, command []string) error {
+	program, err := exec.LookPath(command[0])
+	if err != nil {
+		return err
+	}
+	turn, err := filelock.Wait(context.Background(), filepath.Join(folder, "turn"))
+	if err != nil {
+		return err
+	}
+	defer turn.Close() // the start of the command closes it too
+	// As many packages as there are processors may always run, whatever else the machine does.
+	began, before := time.Now(), idleTime()
+	for before >= 0 && running(folder) >= runtime.NumCPU() && idleTime()-before < enoughIdle {
+		if time.Since(began) > window {
+			began, before = time.Now(), idleTime()
+		}
+		time.Sleep(window / 40)
+	}
+	if err := os.WriteFile(filepath.Join(folder, strconv.Itoa(os.Getpid())), nil, 0o600); err != nil {
+		return err
+	}
+	return syscall.Exec(program, command, os.Environ())
+}
+
+// running counts the commands that have started and not ended. Each has a file with its pid as the
+// name.
+func running(folder string) (n int) {
+	entries, _ := os.ReadDir(folder) // without the folder nobody has to wait
+	for _, entry := range entries {
+		pid, err := strconv.Atoi(entry.Name())
+		switch {
+		case err != nil:
+		case syscall.Kill(pid, 0) == nil:
+			n++
+		default:
+			_ = os.Remove(filepath.Join(folder, entry.Name())) // or another process may get the pid
+		}
+	}
+	return n
+}
+
+// idleTime returns how long all processors together have been idle since the machine started. It is
+// negative if the system does not tell.
+func idleTime() time.Duration {
+	text, _ := os.ReadFile("/proc/uptime")
+	var up, idle float64
+	if _, err := fmt.Sscan(string(text), &up, &idle); err != nil {
+		return -1
+	}
+	return time.Duration(idle * float64(time.Second))
+}
