@@ -62,7 +62,11 @@ func operateTests[Tx any]() []storeTest[Tx] {
 			stands(r, m1, relay.PlaceKept, 0)
 			r.quiet(lease)
 			r.settle(lease, retrying(m1, 0))
-			r.settle(lease, sent(r.expect(lease, "m1")...)...)
+			again := r.expect(lease, "m1")
+			if again[0].Retried {
+				r.tb.Fatalf("m1 counts as retried by an operator, though it has spent an attempt since")
+			}
+			r.settle(lease, sent(again...)...)
 			r.expect(lease, "m2", "m3")
 		}},
 		{name: "hold: released a key goes on, its head stays failed", run: func(r *storeRig[Tx]) {

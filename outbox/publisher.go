@@ -52,6 +52,14 @@ type Fencer interface {
 	Fence(route string, shard int) (p Publisher, end func())
 }
 
+// Reopener is an optional interface of a Publisher that stops using a destination by itself, as
+// that of webhooks does after the answer 410.
+type Reopener interface {
+	// Reopen lets the destination of m get messages again. The relay calls it before it publishes
+	// a message that an operator has retried. Reopen does not wait, and is safe for concurrent use.
+	Reopen(m *Message)
+}
+
 // Checker is an optional interface of a Publisher that can check its destination without
 // publishing. `postrider doctor` calls it, and so does a relay when it starts.
 type Checker interface {

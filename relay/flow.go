@@ -110,6 +110,9 @@ func (w *worker) decide(it *item, now time.Time) {
 	if d.State == outbox.StatePending {
 		w.r.clock.alive(d.Message.CreatedAt, d.Message.Expires, now)
 	}
+	if d.Retried && w.r.reopener != nil {
+		w.r.reopener.Reopen(&d.Message)
+	}
 	w.order.enter(it)
 	switch {
 	case w.ledger.takeAcknowledged(d):

@@ -39,6 +39,7 @@ type route struct {
 	errors   destinationErrors
 	outages  outageLog
 	resolver outbox.Resolver // nil: all messages go to the same destination
+	reopener outbox.Reopener // may be nil
 
 	background sync.WaitGroup // publishing goroutines, and the check of the destination
 
@@ -89,6 +90,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 		r.resolver = resolver
 		r.budget.stalled = r.makeRoom
 	}
+	r.reopener, _ = wrap.As[outbox.Reopener](config.Publisher)
 	r.failing = shardFailures{route: r.Name, relay: relay, log: r.log, figures: &r.figures}
 	if config.Rate > 0 {
 		r.limiter = rate.NewLimiter(rate.Limit(config.Rate), max(1, int(config.Rate/10)))

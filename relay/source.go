@@ -140,6 +140,8 @@ type Delivery struct {
 	Streamed bool
 	// Released means that the message failed, and an operator lets its key go on.
 	Released bool
+	// Retried means that an operator has retried the message, and it has spent no attempt since.
+	Retried bool
 	// Place says for which messages this one waits, and which wait for it.
 	Place Place
 	// Arrival orders the parked messages of a key. It is 0 if the message is not parked.

@@ -256,6 +256,7 @@ func (l *lease) collectParked(out []relay.Delivery, max int, now time.Time) ([]r
 
 func fromParked(p *parked, leaseTakenAt, now time.Time) relay.Delivery {
 	d := relay.Delivery{Message: p.message, Seq: p.seq, State: outbox.StatePending, Parked: true, Arrival: p.arrival, Attempts: p.attempts}
+	d.Retried = p.state == outbox.StateRetrying && p.attempts == 0
 	d.Again = !p.due.After(leaseTakenAt) && p.changedAt.Before(leaseTakenAt)
 	switch {
 	case p.closesKey:

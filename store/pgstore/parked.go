@@ -273,6 +273,7 @@ func scanParked(row pgx.CollectableRow) (relay.Delivery, error) {
 		return d, errHidden
 	}
 	n.Into(m)
+	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
 	switch {
 	case closes:
 		d.Place = relay.PlaceKept

@@ -390,6 +390,7 @@ func scanRow(rows *sql.Rows, parked bool) (row, error) {
 	}
 	m.Topic, m.Type, m.ContentType = topic.String, kind.String, content.String
 	m.NotBefore, m.Expires, m.CreatedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(created)
+	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
 	switch {
 	case closes:
 		d.Place = relay.PlaceKept
