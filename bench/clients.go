@@ -41,6 +41,7 @@ var measuredBrokers = []measuredBroker{
 	{"rabbitmq", "a quorum queue; persistent, confirmed", nil, opened(rabbitbroker.OpenPublisher), bareRabbit},
 	{"redis", "appendfsync always", nil, opened(redisbroker.OpenPublisher), bareRedis},
 	{"sqs", "the emulator, in memory; requests of 10, 4 at a time", startSQS, openSQS, bareSQS},
+	{"webhook", "a receiver in the same process, without TLS; signed, 16 requests at a time", startWebhook, openWebhook, bareWebhook},
 }
 
 // opened has a constructor return the interface.

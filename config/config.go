@@ -109,6 +109,10 @@ type Route struct {
 	PublishTimeout time.Duration
 	// Receipts stores where each sent message is at the broker.
 	Receipts bool
+	// Format is "cloudevents", or empty if messages are sent as they were enqueued. ContentMode and
+	// SourceURI belong to CloudEvents. ContentMode is "binary", "structured", or empty for the
+	// transport's default.
+	Format, ContentMode, SourceURI string
 	// At says where the route is written. Messages about the route show it.
 	At string
 }

@@ -76,6 +76,9 @@ routes:
     start: now
     order: none
     encoding: base64
+    format: cloudevents
+    content_mode: structured
+    source_uri: /shop
     on_failure: hold
     inbox_retention: 168h
     rate: 12.5
@@ -111,7 +114,7 @@ func TestEverySettingOfTheFile(t *testing.T) {
 		}, {
 			Name: "audit", Topics: []string{"**"}, To: Destination{"sqs", "audit-{topic}.fifo"},
 			Start: "now", Continue: "default", Order: "none", Encoding: "base64", OnFailure: "hold", Retry: retry, InboxRetention: 168 * time.Hour, Rate: 12.5,
-			Concurrency: 8, PublishTimeout: 3 * time.Second, At: "postrider.yaml:36:5",
+			Concurrency: 8, PublishTimeout: 3 * time.Second, Format: "cloudevents", ContentMode: "structured", SourceURI: "/shop", At: "postrider.yaml:36:5",
 		}},
 	}
 	if diff := cmp.Diff(want, c, samePrefix, cmp.AllowUnexported(Database{}, Secret{})); diff != "" {

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/postrider/postrider/internal/brokerurl"
 	"github.com/postrider/postrider/internal/clean"
 )
 
@@ -18,7 +19,12 @@ type Destination struct {
 }
 
 // String returns the destination without a password.
-func (d Destination) String() string { return Redact(d.URL()) }
+func (d Destination) String() string {
+	if d.Scheme == "https" || d.Scheme == "http" {
+		return brokerurl.ShownWebhook(d.URL())
+	}
+	return Redact(d.URL())
+}
 
 // URL returns the whole destination, with its password.
 func (d Destination) URL() string {
@@ -32,9 +38,9 @@ func (d Destination) URL() string {
 const stdout = "stdout"
 
 // Schemes lists the schemes that this version supports.
-var Schemes = []string{"sqs", "sns", "kafka", "nats", "tls", "amqp", "amqps", "redis", "rediss", stdout}
+var Schemes = []string{"sqs", "sns", "kafka", "nats", "tls", "amqp", "amqps", "redis", "rediss", "https", "http", stdout}
 
-const destinationForms = "sqs://QUEUE, sns://TOPIC, kafka://HOST/TOPIC, nats://HOST/SUBJECT, amqp://HOST/VHOST?exchange=EXCHANGE, redis://HOST/DB?stream=STREAM or stdout:"
+const destinationForms = "sqs://QUEUE, sns://TOPIC, kafka://HOST/TOPIC, nats://HOST/SUBJECT, amqp://HOST/VHOST?exchange=EXCHANGE, redis://HOST/DB?stream=STREAM, https://HOST/PATH or stdout:"
 
 // urlForms lists the schemes whose destinations are URLs of a broker. The broker's adapter
 // reads the rest of the URL, because braces in a password are no placeholder.
@@ -46,6 +52,8 @@ var urlForms = map[string]string{
 	"amqps":  "amqps://USER@HOST:5671/VHOST?exchange=EXCHANGE",
 	"redis":  "redis://HOST:6379/DB?stream=STREAM",
 	"rediss": "rediss://HOST:6379/DB?stream=STREAM",
+	"https":  "https://HOST/PATH#secret_file=FILE",
+	"http":   "http://HOST/PATH#secret_file=FILE",
 }
 
 // resource describes what the names of a scheme refer to.
@@ -57,6 +65,7 @@ type resource struct {
 
 var (
 	placeholder  = regexp.MustCompile(`\{[^{}]*\}`)
+	queueURL     = regexp.MustCompile(`(?i)^https://sqs\.[a-z0-9-]+\.amazonaws\.com(?:\.cn)?/[0-9]+/([\w.-]+)$`)
 	resourceName = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.fifo)?$`)
 
 	resources = map[string]resource{
@@ -107,10 +116,12 @@ func parseDestination(text string) (d Destination, what, mend string) {
 	if !named && !isURL {
 		return d, "unknown scheme " + quote(scheme), didYouMean(scheme, Schemes) + " (as in " + destinationForms + ")"
 	}
-	switch {
+	switch queue := queueURL.FindStringSubmatch(text); {
+	case queue != nil:
+		what, mend = "is the URL of an SQS queue, not of a webhook", "write sqs://"+queue[1]+", or sqs:// and the queue's ARN"
 	case named:
 		what, mend = r.check(name)
-	case name == "" || name[0] == '/' || name[0] == '?':
+	case name == "" || name[0] == '/' || name[0] == '?' || name[0] == '#':
 		what, mend = "names no host", "write "+form
 	}
 	return Destination{Scheme: scheme, Name: name}, what, mend

@@ -87,3 +87,11 @@ func TestWarnsOfAPasswordInQuotationMarks(t *testing.T) {
 		}
 	}
 }
+
+// People paste the URL that AWS shows for a queue. As a webhook it would get no message through.
+func TestQueueURLIsNoWebhook(t *testing.T) {
+	_, err := ParseDestination("https://sqs.eu-west-1.amazonaws.com/123456789012/orders.fifo")
+	if err == nil || !strings.Contains(err.Error(), "write sqs://orders.fifo") {
+		t.Errorf("got %v", err)
+	}
+}

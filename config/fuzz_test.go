@@ -84,6 +84,11 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 		if r.Continue != "" {
 			route["continue"] = r.Continue
 		}
+		for key, value := range map[string]string{"format": r.Format, "content_mode": r.ContentMode, "source_uri": r.SourceURI} {
+			if value != "" {
+				route[key] = plain(value)
+			}
+		}
 		routes = append(routes, route)
 	}
 	if routes != nil {

@@ -147,7 +147,12 @@ func Redact(s string) string {
 		}
 		s = scheme + "://" + rest
 	}
-	return secretPair.ReplaceAllString(s, "${1}"+redacted)
+	return secretPair.ReplaceAllStringFunc(s, func(pair string) string {
+		if strings.HasPrefix(pair, "secret_file=") && !strings.HasPrefix(pair, "secret_file=wh") { // a webhook's file, and no key by mistake
+			return pair
+		}
+		return secretPair.ReplaceAllString(pair, "${1}"+redacted)
+	})
 }
 
 // quote returns a value of the operator's for a message, without possible passwords.

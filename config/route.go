@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -51,7 +52,7 @@ func (l *loader) routes(c *Config, leaseAt value) {
 			"let several relays serve a part each, or use fewer routes with more topics: with {topic} in its destination a route sends each to its own")
 	case l.list != nil:
 		l.tree.sequence(l.list, "routes", "routes that start with \"- name: …\"", func(n *yaml.Node, setting string) {
-			c.Routes = append(c.Routes, l.route(n, setting, c.Lease, leaseAt))
+			c.Routes = append(c.Routes, l.route(n, setting, c, leaseAt))
 		})
 		l.checkContinued(c)
 	case l.in.Routes && !l.unread:
@@ -74,8 +75,8 @@ func newRoute(at string, lease time.Duration) Route {
 // call must end before the lease does, because another relay may publish after that.
 func longestTimeout(lease time.Duration) time.Duration { return lease - min(lease/10, time.Second) }
 
-func (l *loader) route(n *yaml.Node, setting string, lease time.Duration, leaseAt value) Route {
-	f := l.tree
+func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) Route {
+	f, lease := l.tree, c.Lease
 	rt := newRoute(f.at(n).String(), lease)
 	seen := make(map[string]value)
 	set := func(key string, read func(value)) field {
@@ -107,6 +108,9 @@ func (l *loader) route(n *yaml.Node, setting string, lease time.Duration, leaseA
 		}),
 		set("order", func(v value) { rt.Order = l.choice(v, rt.Order, "key", "none") }),
 		set("encoding", func(v value) { rt.Encoding = l.choice(v, rt.Encoding, "raw", "base64") }),
+		set("format", func(v value) { rt.Format = strings.TrimPrefix(l.choice(v, "plain", "plain", cloudEvents), "plain") }),
+		set("content_mode", func(v value) { rt.ContentMode = l.choice(v, "", "binary", "structured") }),
+		set("source_uri", func(v value) { rt.SourceURI = l.str(v, "", "a URI such as /shop/orders") }),
 		{key: "retry", node: func(n *yaml.Node, setting string) { f.mapping(n, setting, retry) }},
 		set("on_failure", func(v value) { rt.OnFailure = l.choice(v, rt.OnFailure, "release", "hold") }),
 		set("inbox_retention", func(v value) { rt.InboxRetention = l.kept(v, relay.Keep, "0s if not all consumers have an inbox") }),
@@ -130,6 +134,7 @@ func (l *loader) route(n *yaml.Node, setting string, lease time.Duration, leaseA
 	if _, ok := seen["to"]; !ok {
 		l.problems.add(at, setting, "has no destination", "write \"to: \" and a destination: "+destinationForms)
 	}
+	l.completeFormat(seen, &rt, c.Schema)
 	l.checkRoute(seen["to"], &rt)
 	if v, ok := seen["encoding"]; ok && rt.Encoding != "raw" && rt.To.Scheme != "" && resources[rt.To.Scheme].kind == "" {
 		l.bad(v, "is only for brokers that accept nothing but text", "remove it: "+rt.To.Scheme+" accepts all bytes")
@@ -152,6 +157,22 @@ func (l *loader) route(n *yaml.Node, setting string, lease time.Duration, leaseA
 		l.checkHorizon(v, &rt)
 	}
 	return rt
+}
+
+// cloudEvents is the format of CloudEvents.
+const cloudEvents = "cloudevents"
+
+// completeFormat sets the default source of events. Without events, it reports their settings.
+func (l *loader) completeFormat(seen map[string]value, rt *Route, schema string) {
+	if rt.Format == cloudEvents {
+		rt.SourceURI = cmp.Or(rt.SourceURI, "/postrider/"+url.PathEscape(schema))
+		return
+	}
+	for _, key := range []string{"content_mode", "source_uri"} {
+		if v := seen[key]; v.text != "" {
+			l.bad(v, "is only for CloudEvents", "add \"format: cloudevents\" to the route, or remove it")
+		}
+	}
 }
 
 // checkContinued reports a route that continues another route of the same settings.
@@ -217,7 +238,7 @@ func (l *loader) quotedPassword(text string) bool {
 }
 
 // constructor matches the beginning of errors from a publisher's constructor.
-var constructor = regexp.MustCompile(`^[a-z]+broker: publisher: `)
+var constructor = regexp.MustCompile(`^([a-z]+broker: publisher|cloudevents): `)
 
 // checkRoute lets the caller of Load check a route that has a destination.
 func (l *loader) checkRoute(to value, rt *Route) {

@@ -29,6 +29,7 @@ type cli struct {
 	Route      routeCommand      `cmd:"" help:"List routes, or remove one."`
 	Audit      auditCommand      `cmd:"" help:"List what operators did."`
 	DLQ        dlqCommand        `cmd:"" name:"dlq" help:"List a broker's dead letters, or move them back to their queues."`
+	Webhook    webhookCommand    `cmd:"" help:"Send one signed message to a webhook."`
 	Prove      proveCommand      `cmd:"" help:"Test Postrider's promises under faults, on your own servers or without any."`
 	Health     healthCommand     `cmd:"" help:"Ask the relay on this machine whether it can send messages."`
 	Version    versionCommand    `cmd:"" help:"Print the version."`
@@ -92,7 +93,7 @@ func (f *directFlags) settings(m map[string]string) {
 }
 
 type relayFlags struct {
-	To     *string `placeholder:"DESTINATION" help:"Destination for all topics, such as sqs://orders, sns://orders, kafka://host/orders, nats://host/orders, amqp://host/vhost?exchange=orders or redis://host/0?stream=orders; {topic}, {key} and {type} are replaced with those of the message. With stdout: the relay prints the messages. For several routes use a settings file."`
+	To     *string `placeholder:"DESTINATION" help:"Destination for all topics, such as sqs://orders, sns://orders, kafka://host/orders, nats://host/orders, amqp://host/vhost?exchange=orders, redis://host/0?stream=orders or https://host/path#secret_file=FILE; {topic}, {key} and {type} are replaced with those of the message. With stdout: the relay prints the messages. For several routes use a settings file."`
 	Route  *string `placeholder:"NAME" help:"Name of the route for --to (default). The route's position belongs to this name: keep the name if you write a settings file later."`
 	Source *string `placeholder:"SOURCE" help:"How to find new messages: auto, wal (stream PostgreSQL's write-ahead log) or poll (auto: stream if possible, otherwise poll)."`
 	Lease  *string `placeholder:"DURATION" help:"How long after a relay's crash another one takes over (15s)."`

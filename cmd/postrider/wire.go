@@ -25,6 +25,8 @@ import (
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/broker/snsbroker"
 	"github.com/postrider/postrider/broker/sqsbroker"
+	"github.com/postrider/postrider/broker/webhookbroker"
+	"github.com/postrider/postrider/cloudevents"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/clean"
@@ -142,7 +144,16 @@ func broker[P outbox.Publisher](p *publishers, publisher P, end func() error, er
 	return publisher, nil
 }
 
+// open creates a route's publisher, with its format.
 func (p *publishers) open(ctx context.Context, r *config.Route) (outbox.Publisher, error) {
+	publisher, err := p.openBroker(ctx, r)
+	if err != nil || r.Format == "" {
+		return publisher, err
+	}
+	return cloudevents.Publisher(publisher, cloudevents.Config{Source: r.SourceURI, Mode: cloudevents.Mode(r.ContentMode)})
+}
+
+func (p *publishers) openBroker(ctx context.Context, r *config.Route) (outbox.Publisher, error) {
 	switch r.To.Scheme {
 	case "kafka":
 		publisher, end, err := kafkabroker.OpenPublisher(r.To.URL())
@@ -155,6 +166,9 @@ func (p *publishers) open(ctx context.Context, r *config.Route) (outbox.Publishe
 		return broker(p, publisher, end, err)
 	case "redis", "rediss":
 		publisher, end, err := redisbroker.OpenPublisher(r.To.URL())
+		return broker(p, publisher, end, err)
+	case "https", "http":
+		publisher, end, err := webhookbroker.OpenPublisher(r.To.URL())
 		return broker(p, publisher, end, err)
 	case "stdout":
 		return p.printer, nil

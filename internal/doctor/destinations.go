@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/texts"
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -46,7 +47,7 @@ func askDestinations(ctx context.Context, p Patient) []destination {
 			continue
 		}
 		asking.Go(func() {
-			if checker, ok := publisher.(outbox.Checker); ok { // every publisher that Open returns is one
+			if checker, ok := wrap.As[outbox.Checker](publisher); ok { // every publisher that Open returns is one
 				d.answer = answered(checker.Check(limited))
 			}
 		})

@@ -17,8 +17,8 @@
 // in base64, and "-base64" is added to its name.
 //
 // The headers fit if the broker carries each name and value unchanged and none has a name from
-// the table above. Otherwise all headers go into postrider-headers, and traceparent is in both
-// places. NotBefore, Expires and CreatedAt belong to the outbox and are not sent.
+// the table above. Otherwise all headers go into postrider-headers. traceparent and the attributes
+// of CloudEvents are then in both places, because other programs read them. NotBefore, Expires and CreatedAt belong to the outbox and are not sent.
 package wire
 
 import (
@@ -27,6 +27,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -46,9 +47,15 @@ const (
 	ContentType = "content-type"
 	Headers     = "postrider-headers"
 
-	inBase64 = "-base64"
-	trace    = "traceparent"
+	// InBase64 is added to the name of a field whose value is encoded.
+	InBase64 = "-base64"
+
+	trace = "traceparent"
 )
+
+// cloudEvents matches the names of attributes in the bindings of CloudEvents. Every broker carries
+// such a name.
+var cloudEvents = regexp.MustCompile(`^(ce-|ce_|cloudEvents_)[a-z0-9]{1,40}$`)
 
 // Value is one named value.
 type Value struct{ Name, Value string }
@@ -73,7 +80,7 @@ func (c Carrier) Encode(values []Value, m *outbox.Message) ([]Value, error) {
 		case c.text(field.Value):
 			values = append(values, field)
 		default:
-			values = append(values, Value{field.Name + inBase64, base64.StdEncoding.EncodeToString([]byte(field.Value))})
+			values = append(values, Value{field.Name + InBase64, base64.StdEncoding.EncodeToString([]byte(field.Value))})
 		}
 	}
 	if len(m.Headers) == 0 {
@@ -97,6 +104,11 @@ func (c Carrier) Encode(values []Value, m *outbox.Message) ([]Value, error) {
 	if value := m.Headers[trace]; value != "" && c.text(value) {
 		values = append(values, Value{trace, value})
 	}
+	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
+		if cloudEvents.MatchString(name) && c.text(m.Headers[name]) {
+			values = append(values, Value{name, m.Headers[name]})
+		}
+	}
 	return append(values, Value{Headers, string(object)}), nil
 }
 
@@ -111,7 +123,7 @@ func (c Carrier) fit(headers map[string]string) bool {
 }
 
 func reserved(name string) bool {
-	switch strings.TrimSuffix(name, inBase64) {
+	switch strings.TrimSuffix(name, InBase64) {
 	case ID, Topic, Key, Type, ContentType, Headers:
 		return true
 	}
@@ -153,13 +165,13 @@ type decoder struct {
 }
 
 func (d *decoder) field(name string) string {
-	text, ok := d.values[name+inBase64]
+	text, ok := d.values[name+InBase64]
 	if !ok {
 		return d.values[name]
 	}
 	value, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		d.errs = append(d.errs, fmt.Errorf("%s: %w", name+inBase64, err))
+		d.errs = append(d.errs, fmt.Errorf("%s: %w", name+InBase64, err))
 	}
 	return string(value)
 }

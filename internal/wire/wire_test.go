@@ -1,6 +1,7 @@
 package wire_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -55,6 +56,17 @@ func TestMessagesArriveAsTheyWere(t *testing.T) {
 				t.Fatalf("values %q (-want +got):\n%s", values, diff)
 			}
 		}))
+	}
+}
+
+// Other programs need the attributes of an event, also if the headers go into one value.
+func TestCloudEventsStayReadable(t *testing.T) {
+	m := outbox.Message{Headers: map[string]string{"ce_id": "1", "ce-type": "a", "cloudEvents_source": "/b", wire.ID: "does not fit"}}
+	values, err := wire.Carrier{}.Encode(nil, &m)
+	for _, want := range []wire.Value{{Name: "ce_id", Value: "1"}, {Name: "ce-type", Value: "a"}, {Name: "cloudEvents_source", Value: "/b"}} {
+		if !slices.Contains(values, want) {
+			t.Errorf("%v is not in %v (%v)", want, values, err)
+		}
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"net/http"
 	"strings"
 	"time"
 
@@ -18,6 +20,7 @@ import (
 	"github.com/postrider/postrider/broker/rabbitbroker"
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/inbox/httpinbox"
 )
 
 // broker is one of package destinations.
@@ -42,6 +45,7 @@ var brokers = map[string]broker{
 	"nats":          {open: openNATS, inHand: pendingInNATS},
 	"rabbitmq":      {open: openRabbit},
 	"redis":         {open: openRedis, inHand: pendingInRedis},
+	"webhook":       {open: openWebhook},
 }
 
 // openKafka: a member with a name of its own takes its partitions back as soon as it is
@@ -168,4 +172,23 @@ func pendingInRedis(ctx context.Context, from string) (ids []uuid.UUID, err erro
 		ids = append(ids, id)
 	}
 	return ids, nil
+}
+
+// openWebhook serves the path of the orders. All others are gone.
+func openWebhook(from string) (inbox.Consumer, func() error, error) {
+	address, keys, _ := strings.Cut(from, "#")
+	receiver, err := httpinbox.New(httpinbox.Config{SecretFile: keys})
+	if err != nil {
+		return nil, nil, err
+	}
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, nil, err
+	}
+	paths := http.NewServeMux()
+	paths.Handle("/orders", receiver)
+	paths.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGone) })
+	server := &http.Server{Handler: paths}
+	go func() { _ = server.Serve(listener) }() // until it is closed
+	return receiver, server.Close, nil
 }

@@ -4,14 +4,18 @@ package destinations
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/google/uuid"
 	amqp "github.com/rabbitmq/amqp091-go"
 	fake "github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/postrider/postrider/internal/ports"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 	"github.com/postrider/postrider/test/internal/natsserver"
 	"github.com/postrider/postrider/test/internal/rabbitserver"
@@ -40,6 +44,7 @@ var Start = map[string]func(ctx context.Context) (Destination, error){
 	"nats":          nats,
 	"rabbitmq":      rabbitmq,
 	"redis":         redis,
+	"webhook":       webhook,
 }
 
 // group is that of the consumer, where there are groups.
@@ -152,5 +157,28 @@ func redis(ctx context.Context) (Destination, error) {
 	return Destination{
 		To: url + "orders", ToTopic: url + "{topic}&must_exist=true", From: url + "orders&group=" + group,
 		Close: server.Close,
+	}, nil
+}
+
+// webhook starts nothing, because the consumer is the server. From is its address, a # and the file
+// with the key.
+func webhook(context.Context) (Destination, error) {
+	free, err := ports.Free(1)
+	if err != nil {
+		return Destination{}, err
+	}
+	key, err := os.CreateTemp("", "postrider-webhook-")
+	if err != nil {
+		return Destination{}, err
+	}
+	remove := func() error { return os.Remove(key.Name()) }
+	_, err = fmt.Fprintln(key, "whsec_"+base64.StdEncoding.EncodeToString([]byte(rand.Text())))
+	if err := errors.Join(err, key.Close()); err != nil {
+		return Destination{}, errors.Join(err, remove())
+	}
+	address, parameters := fmt.Sprint("127.0.0.1:", free[0]), "#allow=127.0.0.1&secret_file="+key.Name()
+	return Destination{
+		To: "http://" + address + "/orders" + parameters, ToTopic: "http://" + address + "/{topic}" + parameters,
+		From: address + "#" + key.Name(), Close: remove,
 	}, nil
 }

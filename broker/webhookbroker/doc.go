@@ -1,0 +1,56 @@
+// Package webhookbroker sends each message as a signed HTTP request, as Standard Webhooks 1.0
+// describes it (https://www.standardwebhooks.com). Package httpinbox is a receiver for it.
+//
+// # URL
+//
+// The path and the query belong to the receiver. Postrider's parameters stand behind a #, and are
+// not sent:
+//
+//	https://shop.example/hooks/{topic}?tenant=north#secret_file=/run/secrets/hook&max_calls=4
+//
+// {topic}, {key} and {type} in the path stand for the message's own values, percent-encoded. The
+// parameters are:
+//
+//	secret_file     a file with the keys that sign, one in each line; read for each call
+//	signed=false    sends without signatures, instead of secret_file
+//	allow           addresses and ranges that may be called though they are not public, with commas
+//	timeout         how long to wait for an answer; default: 15s
+//	max_calls       how many requests one URL gets at a time; default: 16
+//	password_file   with a user in the URL the password for Basic, without one a token for Bearer
+//	ca_file, server_name, cert_file, key_file
+//	                for TLS, as with the other brokers
+//
+// # Request
+//
+// The method is POST. The body is the payload, byte for byte. The headers are:
+//
+//	webhook-id          Message.ID, the same in each attempt
+//	webhook-timestamp   the time of this attempt
+//	webhook-signature   one signature for each key, of the id, the timestamp and the body
+//	Content-Type        Message.ContentType
+//	postrider-topic     Message.Topic
+//	postrider-key       Message.Key
+//	EventType           Message.Type
+//	postrider-headers   Message.Headers, as one JSON object
+//	traceparent         the message's header of that name, once more
+//
+// If a field has characters that HTTP would change, its value is in base64, and "-base64" is added
+// to the name.
+//
+// # Answer
+//
+//	2xx                           sent
+//	410                           permanent, and the URL is stopped: see Publisher.Reopen
+//	413, 414, 431                 permanent
+//	408, 429, 502, 503, 504       unavailable
+//	any other with Retry-After    unavailable; the URL gets no request for that time, at most an hour
+//	3xx, 401, 403, 407            unavailable, with an alarm; a redirect is never followed
+//	404, 405                      the same, or retryable if the path depends on the message
+//	any other                     retryable, or permanent with the header postrider-error: permanent
+//
+// # Addresses
+//
+// A Publisher connects only to public addresses, unless Allow names others. It checks the address
+// that it is about to dial, not an earlier answer of the name server. It uses no proxy, because a
+// proxy would dial without that check.
+package webhookbroker

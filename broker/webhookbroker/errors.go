@@ -1,0 +1,111 @@
+package webhookbroker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/outbox"
+)
+
+// errGone has one text for all messages, so that they form one group of failures.
+var errGone = errors.New("the receiver has answered 410 Gone, so this URL gets no more messages; once it is back, retry the failed messages, which opens the URL again")
+
+const (
+	longestRetryAfter = time.Hour
+	shownBody         = 200 // bytes
+)
+
+// classify decides what an answer means. It stops or throttles the path if the answer asks for it.
+func (c *call) classify(path string, response *http.Response, body []byte) error {
+	status := response.StatusCode
+	if status/100 == 2 {
+		return nil
+	}
+	if status == http.StatusGone {
+		c.endpoints.stop(path)
+		return outbox.Permanent(errGone)
+	}
+	err := c.describe(response, body)
+	if wait, ok := retryAfter(response.Header, time.Now()); ok {
+		c.endpoints.throttle(path, wait, err)
+		return outbox.Unavailable(err)
+	}
+	switch status {
+	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return outbox.Unavailable(err)
+	case http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
+		return outbox.Permanent(err)
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
+		return outbox.Refused(err)
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		// Proxies also answer so during a deployment. So unlike a missing queue, this is never permanent.
+		if !c.path.real.Derived() {
+			return outbox.Refused(err)
+		}
+	}
+	switch {
+	case status/100 == 3:
+		return outbox.Refused(err)
+	case response.Header.Get(webhook.HeaderError) == webhook.Permanent:
+		return outbox.Permanent(err)
+	}
+	return outbox.Retryable(err)
+}
+
+// describe returns an error with the status and the receiver's own words.
+func (c *call) describe(response *http.Response, body []byte) error {
+	status := strings.TrimSpace(strconv.Itoa(response.StatusCode) + " " + http.StatusText(response.StatusCode))
+	quote := func(text string) string {
+		return strconv.Quote(clean.Cut(strings.Join(strings.Fields(c.credentials.hide(text)), " "), shownBody))
+	}
+	if to, err := response.Location(); err == nil && response.StatusCode/100 == 3 {
+		return fmt.Errorf("the receiver answered %s, to %s: redirects are not followed, so write the final URL", status, quote(brokerurl.ShownWebhook(to.String())))
+	}
+	if words := quote(string(body)); words != `""` {
+		return fmt.Errorf("the receiver answered %s: %s", status, words)
+	}
+	return fmt.Errorf("the receiver answered %s", status)
+}
+
+// retryAfter reads the header Retry-After: a number of seconds, or a date (RFC 9110, 10.2.3). A date
+// is by the receiver's clock, so it is compared with the answer's own date.
+func retryAfter(h http.Header, now time.Time) (wait time.Duration, ok bool) {
+	text := h.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil || errors.Is(err, strconv.ErrRange) {
+		return min(time.Duration(seconds)*time.Second, longestRetryAfter), true
+	}
+	until, err := http.ParseTime(text)
+	if err != nil {
+		return 0, false
+	}
+	if theirs, err := http.ParseTime(h.Get("Date")); err == nil {
+		now = theirs
+	}
+	return max(0, min(until.Sub(now), longestRetryAfter)), true
+}
+
+// classifyFault classifies the error of a request without an answer.
+func classifyFault(ctx context.Context, err error) error {
+	if forbidden, ok := errors.AsType[*forbiddenAddress](err); ok {
+		return outbox.Refused(forbidden)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return answer.ClassifyContextEnd(ctx, fmt.Errorf("no answer: %w", ctx.Err()))
+	case netfault.IsSetting(err):
+		return outbox.Refused(err)
+	case netfault.IsTimeout(err):
+		return outbox.TimedOut(err)
+	}
+	return outbox.Unavailable(err)
+}

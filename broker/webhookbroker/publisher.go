@@ -1,0 +1,169 @@
+package webhookbroker
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/waves"
+	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/outbox"
+)
+
+// PublisherConfig says where and how to publish. A parameter of the URL wins over the field.
+type PublisherConfig struct {
+	// URL is the receiver's URL, as the package's comment describes it. Required.
+	URL string
+	// Secrets are the keys that sign: shared secrets (whsec_…), or private Ed25519 keys (whsk_…).
+	// Each request has a signature of each key. Required, unless SecretFile or Unsigned is set.
+	Secrets []string
+	// SecretFile is a file with one key in each line. It is read for each call of Publish.
+	SecretFile string
+	// Unsigned sends requests without a signature.
+	Unsigned bool
+	// Allow lists the addresses that may be called though they are not public. The default is none.
+	Allow []netip.Prefix
+	// Timeout limits one request, with its connection and its answer. The default is 15 seconds.
+	Timeout time.Duration
+	// MaxCalls is how many requests one path gets at a time. The default is 16.
+	MaxCalls int
+	// TLS is the configuration of TLS. The default trusts the system's certificates.
+	TLS *tls.Config
+	// Resolver looks up the host. The default is net.DefaultResolver.
+	Resolver *net.Resolver
+}
+
+const (
+	defaultTimeout  = 15 * time.Second // Standard Webhooks recommends 15 to 30 seconds
+	defaultMaxCalls = 16
+)
+
+// Publisher sends messages to a webhook. It implements outbox.Publisher.
+type Publisher struct {
+	cfg       PublisherConfig
+	url       *brokerurl.Webhook
+	path      path
+	keys      webhook.Source
+	password  func() (string, error) // nil: there is no login
+	transport *http.Transport
+	endpoints endpoints
+}
+
+var (
+	_ outbox.Publisher  = (*Publisher)(nil)
+	_ outbox.Resolver   = (*Publisher)(nil)
+	_ outbox.Reopener   = (*Publisher)(nil)
+	_ outbox.Endpointer = (*Publisher)(nil)
+)
+
+// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
+// NewPublisher sends nothing.
+func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
+	u, err := cfg.readURL()
+	if u == nil {
+		return nil, fmt.Errorf("webhookbroker: publisher: %w", err)
+	}
+	cfg.Timeout, cfg.MaxCalls = cmp.Or(cfg.Timeout, defaultTimeout), cmp.Or(cfg.MaxCalls, defaultMaxCalls)
+	p := &Publisher{
+		cfg: cfg, url: u, transport: newTransport(&cfg),
+		keys:      webhook.Source{Secrets: slices.Clone(cfg.Secrets), File: cfg.SecretFile, Signs: true},
+		endpoints: endpoints{maxCalls: cfg.MaxCalls, known: map[string]*endpoint{}},
+	}
+	var errPath, errPassword error
+	p.path, errPath = newPath(u.Path)
+	p.password, errPassword = u.Password()
+	if err := errors.Join(err, errPath, errPassword, p.checkSettings()); err != nil {
+		return nil, fmt.Errorf("webhookbroker: publisher: %w", err)
+	}
+	return p, nil
+}
+
+func (p *Publisher) checkSettings() error {
+	switch hasKeys := p.keys.File != "" || len(p.keys.Secrets) > 0; {
+	case p.cfg.Timeout < 0 || p.cfg.MaxCalls < 0:
+		return fmt.Errorf("time-out %v and max calls %d: neither may be negative", p.cfg.Timeout, p.cfg.MaxCalls)
+	case p.cfg.Unsigned && hasKeys:
+		return errors.New("there are keys for signatures, and signatures are switched off: remove one of the two")
+	case !p.cfg.Unsigned && !hasKeys:
+		return fmt.Errorf("there is no key for signatures: create one with %s, and add #%s=FILE to the URL; or add #%s=false",
+			webhook.NewSecretCommand, paramSecretFile, paramSigned)
+	}
+	_, err := p.credentials()
+	return err
+}
+
+func newTransport(cfg *PublisherConfig) *http.Transport {
+	// The transport goes on dialling after a request has ended, so the dialer has its own limit.
+	dialer := &net.Dialer{Timeout: cfg.Timeout, Resolver: cfg.Resolver, Control: guard(slices.Clone(cfg.Allow)).control}
+	return &http.Transport{
+		DialContext: dialer.DialContext, TLSClientConfig: cfg.TLS.Clone(), TLSHandshakeTimeout: cfg.Timeout,
+		ForceAttemptHTTP2: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
+		MaxIdleConnsPerHost: max(cfg.MaxCalls, 100), IdleConnTimeout: 50 * time.Second, // load balancers often wait for 60
+		// Without pings, HTTP/2 would go on using a connection whose other end is gone.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 5 * time.Second},
+	}
+}
+
+// Publish implements outbox.Publisher. It makes one request for each message.
+//
+// Messages of one call with the same key and path are sent in order, each after the answer to the
+// one before. If one of them must be tried again, the following ones are not sent, and their errors
+// have the same class. A permanent failure does not stop the following ones.
+func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	c := &call{Publisher: p, results: make([]outbox.Result, len(msgs))}
+	var err error
+	if c.credentials, err = p.credentials(); err != nil {
+		for i := range c.results {
+			c.results[i].Err = outbox.Unsent(outbox.Refused(fmt.Errorf("webhookbroker: %w", err)))
+		}
+		return c.results
+	}
+	items := make([]item, 0, len(msgs))
+	for i := range msgs {
+		it := item{index: i, message: &msgs[i]}
+		if it.path, it.shown, err = p.path.of(it.message); err != nil {
+			c.results[i].Err = outbox.Unsent(outbox.Permanent(fmt.Errorf("webhookbroker: %w", err)))
+			continue
+		}
+		items = append(items, it)
+	}
+	waves.InOrder(c.results, items, p.errorPrefix, func(wave []item) { c.send(ctx, wave) })
+	return c.results
+}
+
+func (p *Publisher) errorPrefix(shownPath string) string {
+	return "webhookbroker: " + p.url.Origin + shownPath
+}
+
+// Destination implements outbox.Resolver. It returns the message's path, or an empty string if all
+// messages go to one path.
+func (p *Publisher) Destination(m *outbox.Message) string {
+	return p.path.shown.Destination(encoded(m))
+}
+
+// Reopen implements outbox.Reopener. After the answer 410, the messages for that path fail without
+// a request. Reopen ends this for the path of m. A new Publisher knows of no stopped path.
+func (p *Publisher) Reopen(m *outbox.Message) {
+	if path, _, err := p.path.of(m); err == nil {
+		p.endpoints.reopen(path)
+	}
+}
+
+// Endpoint implements outbox.Endpointer.
+func (p *Publisher) Endpoint() outbox.Endpoint {
+	return outbox.Endpoint{System: "webhook", Destination: p.path.shown.String()}
+}
+
+// Close closes the connections that are not in use. It always returns nil.
+func (p *Publisher) Close() error {
+	p.transport.CloseIdleConnections()
+	return nil
+}

@@ -1,0 +1,102 @@
+// Package cloudevents sends messages as CloudEvents 1.0 (https://cloudevents.io).
+//
+// The attributes of an event come from the message:
+//
+//	id                        Message.ID, the same in each attempt
+//	source                    Config.Source
+//	type                      Message.Type, or Message.Topic if that is empty
+//	time                      Message.CreatedAt
+//	datacontenttype           Message.ContentType
+//	subject, partitionkey     Message.Key
+//	expirytime                Message.Expires
+//	traceparent, tracestate   the headers of these names
+//
+// An event lacks the attributes whose values are empty. Postrider's own headers stay as they are,
+// so its consumers and inboxes work with events, too.
+package cloudevents
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/outbox"
+)
+
+// Mode says where the attributes of an event are.
+type Mode string
+
+const (
+	// Binary leaves the payload as it is, and puts the attributes into headers. It needs a
+	// transport with a binding for that: Kafka, NATS, RabbitMQ or a webhook.
+	Binary Mode = "binary"
+	// Structured makes the payload one JSON object, with the attributes and the data.
+	Structured Mode = "structured"
+)
+
+// Config says what the events look like.
+type Config struct {
+	// Source is a URI reference that names the sender, such as /shop/orders. Required. Receivers
+	// recognize a duplicate by source and id, so keep it the same.
+	Source string
+	// Mode is the content mode. The default is Binary if the transport has it, or else Structured.
+	Mode Mode
+}
+
+// Publisher returns a publisher that turns each message into an event, and gives that to p. A
+// message that cannot be an event fails with a permanent error. Publisher learns the transport from
+// outbox.Endpointer.
+func Publisher(p outbox.Publisher, cfg Config) (outbox.Publisher, error) {
+	var system string
+	if e, ok := wrap.As[outbox.Endpointer](p); ok {
+		system = e.Endpoint().System
+	}
+	b, hasBinding := bindings[system]
+	encode, errs := structured, []error{checkSource(cfg.Source)}
+	switch {
+	case cfg.Mode != "" && cfg.Mode != Binary && cfg.Mode != Structured:
+		errs = append(errs, fmt.Errorf("the mode %q is not known: use %s or %s", cfg.Mode, Binary, Structured))
+	case cfg.Mode == Binary && !hasBinding:
+		errs = append(errs, fmt.Errorf("CloudEvents has no %s mode for %s: use %s", Binary, cmp.Or(system, "this destination"), Structured))
+	case cfg.Mode != Structured && hasBinding:
+		encode = b.binary
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, fmt.Errorf("cloudevents: %w", err)
+	}
+	return wrap.Publisher(p, func(ctx context.Context, msgs []outbox.Message, next outbox.Publisher) []outbox.Result {
+		results := make([]outbox.Result, len(msgs))
+		events, places := make([]outbox.Message, 0, len(msgs)), make([]int, 0, len(msgs))
+		for i, m := range msgs {
+			e, err := newEvent(&m, cfg.Source)
+			if err == nil {
+				err = encode(&m, e)
+			}
+			if err != nil {
+				results[i].Err = outbox.Unsent(outbox.Permanent(fmt.Errorf("cloudevents: %w", err)))
+				continue
+			}
+			events, places = append(events, m), append(places, i)
+		}
+		sent := next.Publish(ctx, events)
+		if len(sent) != len(events) {
+			return nil // the caller notices it. An empty result would count as sent
+		}
+		for i, result := range sent {
+			results[places[i]] = result
+		}
+		return results
+	}), nil
+}
+
+func checkSource(source string) error {
+	_, err := url.Parse(source)
+	if err != nil || source == "" || strings.ContainsFunc(source, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"<>\^{|}`+"`", r) }) {
+		return fmt.Errorf("the source %q is not a URI reference: write one such as /shop/orders, with blanks and special characters percent-encoded", source)
+	}
+	return nil
+}
