@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/postrider/postrider/internal/brokerurl"
 	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/shellword"
 )
@@ -84,6 +85,14 @@ func (l *loader) typed(text string) string {
 // encoded can contain any character, so all text up to the last @ is the login.
 func hidePassword(text string) string {
 	const password = "PASSWORD"
+	if brokerurl.IsWebhook(text) {
+		return secretPair.ReplaceAllStringFunc(brokerurl.TypedWebhook(text, password), func(pair string) string {
+			if name, _, _ := strings.Cut(pair, "="); !strings.HasSuffix(name, "file") && !strings.Contains(pair, password) {
+				return secretPair.ReplaceAllString(pair, "${1}"+password) // a parameter that does not exist
+			}
+			return pair
+		})
+	}
 	scheme, rest, found := strings.Cut(text, "://")
 	if !found {
 		return text

@@ -20,7 +20,7 @@ type Destination struct {
 
 // String returns the destination without a password.
 func (d Destination) String() string {
-	if d.Scheme == "https" || d.Scheme == "http" {
+	if brokerurl.IsWebhook(d.URL()) {
 		return brokerurl.ShownWebhook(d.URL())
 	}
 	return Redact(d.URL())

@@ -129,6 +129,8 @@ func (o origin) String() string {
 
 var secretPair = regexp.MustCompile(`(?i)((?:pass|pwd|secret|token)[a-z_-]*\s*[=:]\s*)('[^']*'|[^\s&;,]+)`)
 
+var webhookKey = regexp.MustCompile(`wh(sec|sk)_[A-Za-z0-9+/=]{16,}`)
+
 var userName = regexp.MustCompile(`^[A-Za-z0-9_.%-]{1,63}$`)
 
 // userAlone matches the schemes for which a single word before the host is a user. Others may
@@ -147,8 +149,8 @@ func Redact(s string) string {
 		}
 		s = scheme + "://" + rest
 	}
-	return secretPair.ReplaceAllStringFunc(s, func(pair string) string {
-		if strings.HasPrefix(pair, "secret_file=") && !strings.HasPrefix(pair, "secret_file=wh") { // a webhook's file, and no key by mistake
+	return secretPair.ReplaceAllStringFunc(webhookKey.ReplaceAllString(s, redacted), func(pair string) string {
+		if strings.HasPrefix(pair, "secret_file=") { // of a webhook; the advice about it must stay whole
 			return pair
 		}
 		return secretPair.ReplaceAllString(pair, "${1}"+redacted)

@@ -28,9 +28,6 @@ func (p *Publisher) Check(ctx context.Context) (outbox.Checked, error) {
 	if err != nil {
 		return found, fmt.Errorf("%s: %w", p.errorPrefix(p.path.shown.String()), classifyFault(ctx, err))
 	}
-	if at := conn.RemoteAddr().(*net.TCPAddr); !p.url.TLS && guard(nil).check(at.AddrPort().Addr()) == nil {
-		found.Warnings = []outbox.Warning{{Problem: "messages cross the internet without encryption", Mend: "write https:// instead of http://"}}
-	}
 	return found, nil
 }
 

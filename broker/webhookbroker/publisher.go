@@ -93,7 +93,7 @@ func (p *Publisher) checkSettings() error {
 	case p.cfg.Unsigned && hasKeys:
 		return errors.New("there are keys for signatures, and signatures are switched off: remove one of the two")
 	case !p.cfg.Unsigned && !hasKeys:
-		return fmt.Errorf("there is no key for signatures: create one with %s, and add #%s=FILE to the URL; or add #%s=false",
+		return fmt.Errorf("there is no key for signatures: create one with %s, and add #%s=FILE to the URL, without a blank before the #; or add #%s=false",
 			webhook.NewSecretCommand, paramSecretFile, paramSigned)
 	}
 	_, err := p.credentials()

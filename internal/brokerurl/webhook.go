@@ -33,6 +33,12 @@ func ParseWebhook(text string, params ...string) (*Webhook, error) {
 	if p.ambiguous {
 		return nil, errors.New("the URL cannot be read: characters such as / ? # in a password are written as %2F, %3F and %23, and an @ elsewhere as %40")
 	}
+	if keyInURL.MatchString(text) { // other errors would show it
+		return nil, errors.New("the URL has a key in it: put the key into a file, and write #secret_file= and the name of a file")
+	}
+	if strings.Contains(p.settings, "#") {
+		return nil, errors.New("the URL has a second #: write & between the parameters")
+	}
 	u, err := web.Parse(p.scheme+"://"+p.authority+"?"+p.settings, params...)
 	if err != nil {
 		return nil, err
@@ -53,6 +59,9 @@ func ParseWebhook(text string, params ...string) (*Webhook, error) {
 	}
 	return &Webhook{URL: u, Origin: strings.ToLower(p.scheme) + "://" + clean.Trim(host), Path: p.path, Query: p.query}, nil
 }
+
+// keyInURL matches a key of Standard Webhooks in the place of a parameter or its value.
+var keyInURL = regexp.MustCompile(`([?#&=]\s*)wh(?:sec|sk)_[^&#]*`)
 
 type webhookParts struct {
 	scheme, authority, path, query, settings string
@@ -84,14 +93,50 @@ func isToken(word string) bool {
 }
 
 // ShownPath returns the path without words that may be secrets.
-func ShownPath(path string) string {
+func ShownPath(path string) string { return replaceTokens(path, hidden) }
+
+func replaceTokens(path, with string) string {
 	return token.ReplaceAllStringFunc(path, func(word string) string {
 		if isToken(word) {
-			return hidden
+			return with
 		}
 		return word
 	})
 }
+
+// IsWebhook reports whether the text begins like the URL of a webhook.
+func IsWebhook(text string) bool {
+	scheme, _, _ := strings.Cut(strings.ToLower(text), "://")
+	return scheme == web.Scheme || scheme == web.TLSScheme
+}
+
+// TypedWebhook returns the URL of a webhook for a command that people copy. It is whole, but the
+// mark stands in the place of each possible secret.
+func TypedWebhook(text, mark string) string {
+	p := splitWebhook(keyInURL.ReplaceAllString(text, "${1}"+mark))
+	if p.ambiguous {
+		return p.scheme + "://" + mark
+	}
+	login, typed := cutUser(p.authority)
+	if user, _, both := strings.Cut(login, ":"); both {
+		typed = user + ":" + mark + "@" + typed
+	} else if login != "" && strings.Contains(p.settings, passwordFile+"=") {
+		typed = login + "@" + typed
+	} else if login != "" {
+		typed = mark + "@" + typed
+	}
+	typed = p.scheme + "://" + typed + replaceTokens(p.path, mark)
+	if p.query != "" {
+		typed += "?" + queryValue.ReplaceAllString(p.query, "${1}"+mark)
+	}
+	if p.settings != "" {
+		typed += "#" + p.settings
+	}
+	return typed
+}
+
+// queryValue matches a parameter of a query. The first group is its name, if it has one.
+var queryValue = regexp.MustCompile(`([^&=]*=)?[^&]+`)
 
 // ShownWebhook returns the URL of a webhook for people: without login, query and parameters, and
 // without words of the path that may be secrets. The text need not be a valid URL.

@@ -38,7 +38,7 @@ const (
 )
 
 // NewSecretCommand is a shell command that creates a file with a new key.
-const NewSecretCommand = `echo "whsec_$(openssl rand -base64 32)" > FILE`
+const NewSecretCommand = `(umask 077; echo "whsec_$(openssl rand -base64 32)" > FILE)`
 
 // key is a shared secret, or one half of a pair of Ed25519 keys.
 type key struct {

@@ -110,6 +110,23 @@ func goneAndBack(t *testing.T, url, driver, source string, inserter outbox.Inser
 	contains(t, relay.Output.String(), "410 Gone")
 }
 
+// The commands that doctor advises repeat the destination. They keep its parameters, and hide its secrets.
+func TestAdviceHasNoSecret(t *testing.T) {
+	t.Parallel()
+	s, db := serve(t, nil), "sqlite:"+filepath.Join(t.TempDir(), "shop.db")
+	postrider(t, 0, "migrate", "up", "--db", db)
+	for to, want := range map[string]string{
+		s.to("/SECRET0123456789abcdefgh?token=SECRET&SECRET"): s.to("/PASSWORD?token=PASSWORD&PASSWORD"),
+		s.URL + "#secret_file=whsec_SECRET":                   "has a key in it",
+		s.URL + "#whsec_SECRET":                               "has a key in it",
+		s.URL + "#secret=SECRET":                              "is not known",
+		strings.Replace(s.to("/"), "://", "://u:SECRET@", 1):  "://u:PASSWORD@",
+	} {
+		_, out, said := programs.Run(t, programs.Environment(t), programs.Postrider, "doctor", "--db", db, "--to", to)
+		contains(t, out+said, want)
+	}
+}
+
 func TestCommandSendsOneMessage(t *testing.T) {
 	t.Parallel()
 	var seen brokertest.Tally
