@@ -22,6 +22,9 @@ WITH = $(GO) run ./internal/pgtest/with --
 REPORT = $(GO) run ./internal/testreport -skips test/skips.txt
 TEST = $(GO) test $(RACE) $(if $(RUN),-run '$(RUN)')
 
+# The demo is built without optimization. Its first build takes minutes, and it needs no speed.
+QUICK_BUILD = CGO_ENABLED=0 GOGC=400 $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags=-s
+
 # The race detector leaves out SQLite. That is C code in Go's syntax, and several times slower
 # with it.
 export RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false
@@ -38,8 +41,8 @@ build: ## Static binaries in bin/
 
 .PHONY: demo
 demo: ## The whole shop in one process; make demo ARGS="--orders 200 --exit"
-	@$(GO) build -o bin/orders ./examples/orders
-	@exec bin/orders demo $(ARGS)
+	@$(QUICK_BUILD) $(if $(findstring broker,$(ARGS)),,-tags awsonly) -o bin/demo/orders ./examples/orders
+	@exec bin/demo/orders demo $(ARGS)
 
 .PHONY: test
 test: ## All checks and all tests in short sizes; ends with what failed
@@ -59,6 +62,7 @@ format: # that gofmt has nothing to change
 .PHONY: vet
 vet: # what go vet knows
 	$(GO) vet work
+	$(GO) build -tags awsonly ./examples/orders/demo
 
 .PHONY: lint
 lint: # what staticcheck knows

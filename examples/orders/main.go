@@ -15,7 +15,6 @@ import (
 
 	"github.com/alecthomas/kong"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/examples/orders/cloud"
@@ -49,7 +48,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
-	logging.Disable() // go-redis writes to standard error by itself what its errors say, too
+	fanout.Quiet()
 	os.Exit(run(ctx, os.Args[1:]))
 }
 

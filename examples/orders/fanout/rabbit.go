@@ -1,3 +1,5 @@
+//go:build !awsonly
+
 package fanout
 
 import (

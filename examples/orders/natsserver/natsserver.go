@@ -1,3 +1,5 @@
+//go:build !awsonly
+
 // Package natsserver runs a NATS server inside the process, on a free port of the
 // loopback interface, so that the demo needs none to be installed.
 package natsserver
