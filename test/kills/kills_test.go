@@ -18,11 +18,12 @@ import (
 func TestKills(t *testing.T) {
 	for name := range brokers {
 		t.Run(name, func(t *testing.T) {
+			// Two tests share Kafka, and each kills it. So all paths are ready before any test goes on.
+			p := newPath(t, name)
 			t.Parallel()
 			kills := testsize.Pick(3, 50)
 			seed := testsize.Seed(t)
 			random := testsize.Rand(seed, "kills")
-			p := newPath(t, name)
 			relay, consumer := p.relay(), p.consumer()
 			written := p.write(seed)
 			poison := p.odd()
