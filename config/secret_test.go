@@ -56,7 +56,7 @@ func TestNoProblemShowsAPassword(t *testing.T) {
 		"postgres://shop:%s@h/orders?sslrootcert=/nowhere&sslmode=verify-full", "postgres://shop:%s@h/orders?pool_max_conns=many",
 		"postgres://h/orders?password=%s&sslmode=perhaps", "postgres://shop:%s @h/orders?sslmode=x", "postgres:shop:%s@h", "postgres:/shop:%s@h/x",
 		"postgers://shop:%s@h/orders", "mysql://shop:%s@h/orders", "shop:%s@h/orders", "host=h password=%s dbname=x", "sqlite://shop:%s@h/x",
-		"%s", "ftp://shop:%s@h", "postgres://shop:%s\x00@h/orders", "postgres://[shop:%s@h/orders", "postgres://shop:%s@h:5432,h2:x/orders",
+		"%s", "ftp://shop:%s@h", "http://shop:%s@h", "postgres://shop:%s\x00@h/orders", "postgres://[shop:%s@h/orders", "postgres://shop:%s@h:5432,h2:x/orders",
 	}
 	for _, form := range urls {
 		url := fmt.Sprintf(form, canary)
@@ -94,6 +94,12 @@ routes:
 				in.ReadFile = files(nil)
 			}
 			in.Routes = true
+			if place == "as a destination" && strings.HasPrefix(form, "http:") { // a webhook, so it is valid there
+				if d, err := ParseDestination(url); err != nil || strings.Contains(d.String(), canary) {
+					t.Errorf("%s: it is shown as %s (%v)", form, d, err)
+				}
+				continue
+			}
 			_, err := Load(in)
 			if err == nil {
 				t.Errorf("%s: %s: no problem", place, form)

@@ -29,7 +29,7 @@ go build -o bin/test/ ./internal/pgtest/with ./internal/testqueue ./internal/tes
 # Without the tables for debuggers (-s) the linker takes a third less time.
 # The programs that tests run are no part of what the go command compares, so it must not take
 # a result from its cache (-count=1).
-run="go test -count=1 -vet=off -ldflags=-s -json -timeout 45m"
+run="go test -count=1 -vet=off -ldflags=-s -json -timeout 30m"
 
 # The race detector makes code four to ten times slower. The short sizes use it for the
 # product's own packages. The larger ones also use it for the programs that tests run, and for
