@@ -108,7 +108,11 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 		}),
 		set("order", func(v value) { rt.Order = l.choice(v, rt.Order, "key", "none") }),
 		set("encoding", func(v value) { rt.Encoding = l.choice(v, rt.Encoding, "raw", "base64") }),
-		set("format", func(v value) { rt.Format = strings.TrimPrefix(l.choice(v, "plain", "plain", cloudEvents), "plain") }),
+		set("format", func(v value) {
+			if l.choice(v, "plain", "plain", cloudEvents) == cloudEvents {
+				rt.Format = cloudEvents
+			}
+		}),
 		set("content_mode", func(v value) { rt.ContentMode = l.choice(v, "", "binary", "structured") }),
 		set("source_uri", func(v value) { rt.SourceURI = l.str(v, "", "a URI such as /shop/orders") }),
 		{key: "retry", node: func(n *yaml.Node, setting string) { f.mapping(n, setting, retry) }},

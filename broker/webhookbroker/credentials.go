@@ -4,7 +4,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -17,11 +16,10 @@ import (
 type credentials struct {
 	keys          webhook.Keys // nil: there are no signatures
 	authorization string       // the header's value; may be empty
-	secrets       []string     // what no error may show
+	secrets       []string     // of the login; no error may show them
 }
 
 func (p *Publisher) credentials() (c credentials, err error) {
-	c.secrets = p.url.Secrets()
 	if !p.cfg.Unsigned {
 		if c.keys, err = p.keys.Keys(); err != nil {
 			return c, err
@@ -41,7 +39,7 @@ func (p *Publisher) credentials() (c credentials, err error) {
 	if p.url.User != "" {
 		scheme, token = "Basic ", base64.StdEncoding.EncodeToString([]byte(p.url.User+":"+password))
 	}
-	c.authorization, c.secrets = scheme+token, append(c.secrets, token, password)
+	c.authorization, c.secrets = scheme+token, []string{token, password}
 	return c, nil
 }
 
@@ -50,17 +48,12 @@ func (c *credentials) add(h http.Header, m *outbox.Message) error {
 	if c.authorization != "" {
 		h.Set("Authorization", c.authorization)
 	}
-	if c.keys == nil {
-		h.Set(webhook.HeaderID, m.ID.String())
-		h.Set(webhook.HeaderTimestamp, strconv.FormatInt(time.Now().Unix(), 10))
-		return nil
-	}
 	return c.keys.Sign(h, m.ID.String(), time.Now(), m.Payload)
 }
 
-// hide removes the secrets from a text of the receiver.
-func (c *credentials) hide(text string) string {
-	for _, secret := range c.secrets {
+// hide removes the secrets of the URL and of the login from a text of the receiver.
+func (c *call) hide(text string) string {
+	for _, secret := range append(c.url.Secrets(), c.credentials.secrets...) {
 		if secret != "" {
 			text = strings.ReplaceAll(text, secret, "[redacted]")
 		}

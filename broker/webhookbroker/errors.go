@@ -66,7 +66,7 @@ func (c *call) classify(path string, response *http.Response, body []byte) error
 func (c *call) describe(response *http.Response, body []byte) error {
 	status := strings.TrimSpace(strconv.Itoa(response.StatusCode) + " " + http.StatusText(response.StatusCode))
 	quote := func(text string) string {
-		return strconv.Quote(clean.Cut(strings.Join(strings.Fields(c.credentials.hide(text)), " "), shownBody))
+		return strconv.Quote(clean.Cut(strings.Join(strings.Fields(c.hide(text)), " "), shownBody))
 	}
 	if to, err := response.Location(); err == nil && response.StatusCode/100 == 3 {
 		return fmt.Errorf("the receiver answered %s, to %s: redirects are not followed, so write the final URL", status, quote(brokerurl.ShownWebhook(to.String())))

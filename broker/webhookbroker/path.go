@@ -43,8 +43,9 @@ func newPath(text string) (p path, err error) {
 
 // of returns a message's path, as it is sent and as it is shown.
 func (p path) of(m *outbox.Message) (real, shown string, err error) {
-	if shown, err = p.shown.Expand(encoded(m)); err == nil {
-		real, err = p.real.Expand(encoded(m))
+	values := encoded(m)
+	if shown, err = p.shown.Expand(values); err == nil {
+		real, err = p.real.Expand(values)
 	}
 	return real, shown, err
 }

@@ -57,6 +57,8 @@ type Source struct {
 	Signs   bool   // a public key is of no use
 }
 
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
 // Keys returns the keys. It reads the file each time, so a rotation needs no restart. No error
 // contains a key.
 func (s Source) Keys() (Keys, error) {
@@ -72,7 +74,7 @@ func (s Source) Keys() (Keys, error) {
 		if err != nil {
 			return nil, fmt.Errorf("the file with the keys cannot be read: %w", err)
 		}
-		lines, where = strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n"), s.File+", line "
+		lines, where = strings.Split(lineEnds.Replace(text), "\n"), s.File+", line "
 	}
 	var keys Keys
 	for i, line := range lines {
@@ -125,7 +127,7 @@ func parseKey(text string, signs bool) (key, error) {
 	return key{}, fmt.Errorf("has %d bytes, so it is no Ed25519 key: give the 32 bytes of the key itself, not PEM or DER", len(raw))
 }
 
-// Sign sets the three headers of Standard Webhooks, with one signature for each key.
+// Sign sets the headers of Standard Webhooks: the id, the time, and one signature for each key.
 func (keys Keys) Sign(h http.Header, id string, at time.Time, body []byte) error {
 	signatures := make([]string, len(keys))
 	for i, k := range keys {
@@ -140,7 +142,9 @@ func (keys Keys) Sign(h http.Header, id string, at time.Time, body []byte) error
 	}
 	h.Set(HeaderID, id)
 	h.Set(HeaderTimestamp, strconv.FormatInt(at.Unix(), 10))
-	h.Set(HeaderSignature, strings.Join(signatures, " "))
+	if len(keys) > 0 {
+		h.Set(HeaderSignature, strings.Join(signatures, " "))
+	}
 	return nil
 }
 

@@ -18,7 +18,8 @@
 //
 // The headers fit if the broker carries each name and value unchanged and none has a name from
 // the table above. Otherwise all headers go into postrider-headers. traceparent and the attributes
-// of CloudEvents are then in both places, because other programs read them. NotBefore, Expires and CreatedAt belong to the outbox and are not sent.
+// of CloudEvents are then in both places, because other programs read them. NotBefore, Expires and
+// CreatedAt belong to the outbox and are not sent.
 package wire
 
 import (
