@@ -123,6 +123,17 @@ func (w *world) look(lease relay.Lease) {
 	}
 }
 
+// lookUntil looks until a statement returns true.
+func (w *world) lookUntil(lease relay.Lease, sql string, args ...any) {
+	w.tb.Helper()
+	for end, ok := time.Now().Add(maxWait), false; !ok; {
+		w.look(lease)
+		if err := w.pool.QueryRow(w.tb.Context(), sql, args...).Scan(&ok); err != nil || time.Now().After(end) {
+			w.tb.Fatalf("waiting for %s: %v", sql, err)
+		}
+	}
+}
+
 func (w *world) enqueue(db interface {
 	QueryRow(context.Context, string, ...any) pgx.Row
 }, key, payload string) {
@@ -166,19 +177,27 @@ func slowFirstStatement(w *world) error {
 	}
 	w.exec(`CREATE FUNCTION slow_number() RETURNS bigint LANGUAGE plpgsql AS $$
 		DECLARE n bigint := ` + draw + `;
-		BEGIN PERFORM pg_sleep(1.5); RETURN n; END $$`)
+		BEGIN PERFORM pg_advisory_xact_lock(1); RETURN n; END $$`)
 	lease := w.acquire()
 	w.look(lease) // it takes a while until it looks again whether somebody has changed the default
 	w.exec(`ALTER TABLE postrider.log_0 ALTER seq SET DEFAULT slow_number()`)
 	// Drawing a number that the server has to log gives its transaction an id;
 	// it logs 32 at a time, so the next ones do not.
 	w.exec(`SELECT nextval('postrider.log_0_seq')`)
+	slow := w.begin() // the writer waits for it; a lock gives it no transaction id
+	if _, err := slow.Exec(w.tb.Context(), `SELECT pg_advisory_xact_lock(1)`); err != nil {
+		w.tb.Fatal(err)
+	}
 	done := make(chan error, 1)
 	go func() {
 		_, err := w.pool.Exec(w.tb.Context(), `INSERT INTO postrider.log_0 (id, topic, payload) VALUES (gen_random_uuid(), 't', '')`)
 		done <- err
 	}()
+	w.waitFor(`SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND NOT granted)`)
+	// The reader has gone past the number. With the mistake it has also given the number up.
+	w.lookUntil(lease, `SELECT pos >= 2 AND (isempty(unsettled) OR NOT $1) FROM postrider.cursor WHERE shard = 0`, w.rewrite != nil)
 	w.look(lease)
+	w.commit(slow)
 	if err := <-done; err != nil {
 		w.tb.Fatal(err)
 	}
