@@ -27,7 +27,7 @@ func (w *Writer[Tx]) WithHeaders(add func(ctx context.Context, headers map[strin
 		}
 		add(ctx, headers)
 	})
-	return &Writer[Tx]{inserter: w.inserter, addHeaders: &all}
+	return &Writer[Tx]{inserter: w.inserter, addHeaders: &all, large: w.large}
 }
 
 // headersFrom returns the headers that w adds in this context.

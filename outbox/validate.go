@@ -17,11 +17,16 @@ const (
 	MaxContentType = 255
 	MaxHeaders     = 64 << 10 // names and values of all headers together
 	MaxPayload     = 16 << 20
+
+	// MaxLargePayload replaces MaxPayload for a Writer from Writer.WithLargePayloads.
+	MaxLargePayload = 64 << 20
 )
 
 // Validate reports all problems of the message in one joined error. It returns nil if the
 // message can be enqueued. It does not change the message.
-func (m *Message) Validate() error {
+func (m *Message) Validate() error { return m.validate(false) }
+
+func (m *Message) validate(large bool) error {
 	var errs []error
 	if m.Topic == "" {
 		errs = append(errs, errors.New("topic is empty: name the destination, such as \"orders\""))
@@ -40,8 +45,11 @@ func (m *Message) Validate() error {
 	text("key", m.Key, MaxKey)
 	text("type", m.Type, MaxType)
 	text("content type", m.ContentType, MaxContentType)
-	if len(m.Payload) > MaxPayload {
-		errs = append(errs, fmt.Errorf("payload has %d bytes, at most %d are allowed: store it elsewhere and send a reference", len(m.Payload), MaxPayload))
+	switch size := len(m.Payload); {
+	case size > MaxPayload && !large:
+		errs = append(errs, fmt.Errorf("payload has %d bytes, at most %d are allowed: Writer.WithLargePayloads allows %d", size, MaxPayload, MaxLargePayload))
+	case size > MaxLargePayload:
+		errs = append(errs, fmt.Errorf("payload has %d bytes, at most %d are allowed: store it elsewhere and send a reference", size, MaxLargePayload))
 	}
 	size, broken, named := 0, 0, "" // named is the name of one broken header
 	for name, value := range m.Headers {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Inserter writes messages inside the caller's transaction. Tx is the transaction type of
@@ -26,11 +27,19 @@ type KeyLocker[Tx any] interface {
 type Writer[Tx any] struct {
 	inserter   Inserter[Tx]
 	addHeaders *headerFunc // may be nil; a pointer keeps Writer comparable
+	large      bool        // see WithLargePayloads
 }
 
 // NewWriter returns a Writer that uses inserter, which must not be nil.
 func NewWriter[Tx any](inserter Inserter[Tx]) *Writer[Tx] {
 	return &Writer[Tx]{inserter: inserter}
+}
+
+// WithLargePayloads returns a Writer that accepts payloads of up to MaxLargePayload bytes. It does
+// not change w. The tables must allow them, too: run `postrider migrate up --large-payloads`. Few
+// brokers take such a payload, so give the route the setting large_payloads.
+func (w *Writer[Tx]) WithLargePayloads() *Writer[Tx] {
+	return &Writer[Tx]{inserter: w.inserter, addHeaders: w.addHeaders, large: true}
 }
 
 // mostNamed is the maximum number of invalid messages that an error describes.
@@ -55,7 +64,7 @@ func (w *Writer[Tx]) Enqueue(ctx context.Context, tx Tx, msgs ...Message) error 
 	for i := range msgs {
 		m := msgs[i]
 		m.Headers = mergeHeaders(added, m.Headers)
-		if err := m.Validate(); err != nil {
+		if err := m.validate(w.large); err != nil {
 			if invalid++; invalid <= mostNamed {
 				errs = append(errs, fmt.Errorf("message %d: %w", i, err))
 			}
@@ -80,6 +89,9 @@ func (w *Writer[Tx]) Enqueue(ctx context.Context, tx Tx, msgs ...Message) error 
 		return fmt.Errorf("outbox: nothing enqueued: %w", err)
 	}
 	if err := w.inserter.Insert(ctx, tx, ready); err != nil {
+		if slices.ContainsFunc(ready, func(m Message) bool { return len(m.Payload) > MaxPayload }) {
+			return fmt.Errorf("outbox: enqueue a large payload (the tables need `postrider migrate up --large-payloads`): %w", err)
+		}
 		return fmt.Errorf("outbox: enqueue: %w", err)
 	}
 	return nil

@@ -1,0 +1,41 @@
+package pgstore_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+// It does not wait for a transaction that has enqueued, and that transaction goes on.
+func TestAllowLargePayloadsBesideATransaction(t *testing.T) {
+	if err := pgstore.AllowLargePayloads(t.Context(), open(t), ""); !errors.Is(err, pgstore.ErrNoSchema) {
+		t.Errorf("without tables: %v", err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	const enqueue = `SELECT postrider.enqueue_text('t', repeat('x', $1))`
+	pool := migrated(t, pgstore.Options{})
+	tx, err := pool.Begin(ctx)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
+	for range 2 {
+		_, err := tx.Exec(ctx, enqueue, 1)
+		if err := errors.Join(err, pgstore.AllowLargePayloads(ctx, pool, "")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := tx.Commit(ctx); err != nil {
+		t.Fatal(err)
+	}
+	exec(t, pool, enqueue, outbox.MaxPayload+1)
+	if _, err := pool.Exec(ctx, enqueue, outbox.MaxLargePayload+1); err == nil || !strings.Contains(err.Error(), "at most 67108864 bytes") {
+		t.Errorf("above the new limit: %v", err)
+	}
+}
