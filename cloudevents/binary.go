@@ -19,13 +19,15 @@ type binding struct {
 	contentType bool   // datacontenttype has a header like the others, not the transport's own
 }
 
-// bindings are by outbox.Endpoint.System. SQS, SNS and Redis have none.
+// bindings are by outbox.Endpoint.System. SQS, SNS, EventBridge and Redis have none.
 // https://github.com/cloudevents/spec/tree/main/cloudevents/bindings
+// https://github.com/googleapis/google-cloudevents/blob/main/docs/spec/pubsub.md
 var bindings = map[string]binding{
-	"webhook":  {prefix: "ce-", percent: true},
-	"kafka":    {prefix: "ce_"},
-	"nats":     {prefix: "ce-", percent: true, contentType: true},
-	"rabbitmq": {prefix: "cloudEvents_"}, // of AMQP 1.0, whose clients get these headers as application properties
+	"webhook":    {prefix: "ce-", percent: true},
+	"gcp_pubsub": {prefix: "ce-", contentType: true},
+	"kafka":      {prefix: "ce_"},
+	"nats":       {prefix: "ce-", percent: true, contentType: true},
+	"rabbitmq":   {prefix: "cloudEvents_"}, // of AMQP 1.0, whose clients get these headers as application properties
 }
 
 // binary adds the attributes to the headers. It does not change the map that m had.

@@ -32,7 +32,7 @@ type Mode string
 
 const (
 	// Binary leaves the payload as it is, and puts the attributes into headers. It needs a
-	// transport with a binding for that: Kafka, NATS, RabbitMQ or a webhook.
+	// transport with a binding for that: Kafka, NATS, RabbitMQ, Pub/Sub or a webhook.
 	Binary Mode = "binary"
 	// Structured makes the payload one JSON object, with the attributes and the data.
 	Structured Mode = "structured"

@@ -44,6 +44,7 @@ type Session[K comparable, E Entry[K]] struct {
 // SessionConfig says what a Session consumes, and how.
 type SessionConfig struct {
 	Stream, Group string
+	Subscription  string // instead of Stream and Group, for a broker that has one name for both
 	Logger        *slog.Logger
 	Handle        inbox.Handler
 	Handlers      int // see Config
@@ -52,6 +53,14 @@ type SessionConfig struct {
 	Prefetch      int           // the largest number of held messages
 	ClaimTimeout  time.Duration // how long the broker waits before it gives a message to another consumer
 	StopTimeout   time.Duration // see Acks
+}
+
+// name says what is consumed, for error texts.
+func (c *SessionConfig) name() string {
+	if c.Subscription != "" {
+		return fmt.Sprintf("subscription %q", c.Subscription)
+	}
+	return fmt.Sprintf("stream %q, group %q", c.Stream, c.Group)
 }
 
 // Entry is a message that a Session holds. Its type embeds Claim.
@@ -87,6 +96,9 @@ type Claimer[E any] interface {
 // NewSession returns a Session that handles messages until ctx ends.
 func NewSession[K comparable, E Entry[K]](ctx context.Context, cfg SessionConfig) *Session[K, E] {
 	log := NewLog(ctx, cfg.Logger, "stream", cfg.Stream, "group", cfg.Group)
+	if cfg.Subscription != "" {
+		log = NewLog(ctx, cfg.Logger, "subscription", cfg.Subscription)
+	}
 	return &Session[K, E]{
 		SessionConfig: cfg, Log: log, Work: context.WithoutCancel(ctx),
 		Lanes: NewLanes(ctx, Config{cfg.Handle, cfg.Handlers, cfg.MaxDeliveries, cfg.Retry, log}),
@@ -185,7 +197,7 @@ func (s *Session[K, E]) giveBack(broker Claimer[E]) error {
 		}
 	}
 	if handled > 0 {
-		return fmt.Errorf("stopped with %d handled messages that stream %q, group %q did not acknowledge: they will come again", handled, s.Stream, s.Group)
+		return fmt.Errorf("stopped with %d handled messages that %s did not acknowledge: they will come again", handled, s.name())
 	}
 	return nil
 }

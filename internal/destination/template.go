@@ -3,6 +3,7 @@
 package destination
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -20,6 +21,8 @@ type Rules struct {
 	Check func(name string) error
 	// Character reports whether a message's own value may contain this character.
 	Character func(rune) bool
+	// Sample stands for a placeholder when a template is checked. The default is "x".
+	Sample string
 }
 
 // Template is a name in which {topic}, {key} and {type} stand for the message's own values. It
@@ -42,7 +45,7 @@ func New(text string, rules Rules) (*Template, error) {
 			return nil, fmt.Errorf("%s %q: %s is not known: use {topic}, {key} or {type}", rules.Kind, text, p)
 		}
 	}
-	return t, rules.Check(placeholder.ReplaceAllLiteralString(text, "x"))
+	return t, rules.Check(placeholder.ReplaceAllLiteralString(text, cmp.Or(rules.Sample, "x")))
 }
 
 // Derived reports whether the name depends on the message. If such a destination does not

@@ -1,0 +1,43 @@
+// Package pubsubbroker publishes messages to Google Cloud Pub/Sub and consumes them from it.
+//
+// # How a message looks in Pub/Sub
+//
+// The data is the payload, byte for byte. Everything else is in attributes:
+//
+//	postrider-id        Message.ID
+//	postrider-topic     Message.Topic
+//	postrider-key       Message.Key
+//	EventType           Message.Type
+//	content-type        Message.ContentType
+//	(header names)      the headers, one attribute each
+//	postrider-headers   all headers as one JSON object, if they do not fit
+//
+// Pub/Sub takes 100 attributes with values of 1,024 bytes, and no names that begin with goog. If
+// the JSON object is longer, it continues in postrider-headers-2, postrider-headers-3 and so on.
+//
+// # Order
+//
+// The ordering key is Message.Key, or its SHA-256 in hexadecimal if it has more than 1,000 bytes.
+// Pub/Sub keeps the order only for a subscription with message ordering, and only for messages that
+// were published in one region: https://cloud.google.com/pubsub/docs/ordering
+//
+// # URLs
+//
+//	pubsub://PROJECT/TOPIC                for OpenPublisher
+//	pubsub://PROJECT?subscription=NAME    for OpenConsumer
+//
+// A URL may have these parameters:
+//
+//	region         use this region's endpoint, such as europe-west1
+//	ordering_keys  publishers: false sends no ordering keys; see PublisherConfig.Unordered
+//	dead_letters   consumers: the topic for failed messages
+//
+// The credentials are Google's Application Default Credentials. With the variable
+// PUBSUB_EMULATOR_HOST, the client connects to that address, without credentials and TLS.
+//
+// # Permissions
+//
+// A publisher needs roles/pubsub.publisher on the topic. A consumer needs roles/pubsub.subscriber
+// on the subscription, and roles/pubsub.publisher on the topic of the dead letters. A topic without
+// subscriptions drops its messages. To notice that, both also need roles/pubsub.viewer on the topic.
+package pubsubbroker

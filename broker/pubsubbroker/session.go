@@ -1,0 +1,126 @@
+package pubsubbroker
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/consume"
+)
+
+const (
+	// requestTimeout limits every request that does not wait for messages.
+	requestTimeout = 10 * time.Second
+	// maxAckIDs keeps a request below its limit of 512 KB:
+	// https://cloud.google.com/pubsub/quotas#resource_limits
+	maxAckIDs = 1000
+)
+
+// session is one call of Consume. It implements consume.Claimer.
+//
+// It asks for messages with Pull. The library's own subscriber hides the errors of receiving and
+// acknowledging, and goes on with a key after a message was given back.
+type session struct {
+	*Consumer
+	*consume.Session[string, *entry]
+	subscription string // the full name
+}
+
+func newSession(ctx context.Context, c *Consumer, handle inbox.Handler) *session {
+	cfg := &c.cfg
+	return &session{
+		Consumer: c, subscription: fullName(cfg.Client.Project(), "subscription", cfg.Subscription),
+		Session: consume.NewSession[string, *entry](ctx, consume.SessionConfig{
+			Subscription: cfg.Subscription, Logger: cfg.Logger,
+			Handle: handle, Handlers: cfg.Handlers, Prefetch: cfg.Prefetch, MaxDeliveries: cfg.MaxDeliveries,
+			Retry: consume.Retry{Initial: cfg.RetryInitial, Max: cfg.RetryMax},
+			// A message's first claim has the subscription's deadline, which we may not read.
+			ClaimTimeout: min(cfg.ClaimTimeout, shortestDeadline), StopTimeout: cfg.StopTimeout,
+		}),
+	}
+}
+
+// Receive implements consume.Claimer.
+func (s *session) Receive(ctx context.Context, room int) error {
+	out, err := s.cfg.Client.SubscriptionAdminClient.Pull(ctx, &pubsubpb.PullRequest{Subscription: s.subscription, MaxMessages: int32(min(room, maxRequestMessages))}, noRetries)
+	if meaningOf(err) == answer.TimedOut { // no message came while the client waited
+		return nil
+	}
+	if err != nil {
+		return s.failed(ctx, "receive from", err)
+	}
+	s.Lock()
+	defer s.Unlock()
+	for _, in := range out.ReceivedMessages {
+		// If the message is held already, our claim had run out. Only the newest id acknowledges it.
+		e := s.Held[in.GetMessage().GetMessageId()]
+		if e == nil {
+			e = &entry{s: s, received: in.GetMessage()}
+			e.message, e.err = decode(e.received, s.subscription)
+			s.Held[e.Key()] = e
+			s.Lanes.Add(e.message.Key, e, 0)
+		}
+		e.ackID, e.ClaimedAt = in.AckId, time.Now()
+	}
+	return nil
+}
+
+// Renew implements consume.Claimer.
+func (s *session) Renew(silent time.Duration) error {
+	return s.setDeadline("claim messages of", s.Due(silent), s.cfg.ClaimTimeout)
+}
+
+// GiveBack implements consume.Claimer.
+func (s *session) GiveBack(unhandled []*entry) error {
+	return s.setDeadline("give messages back to", unhandled, 0)
+}
+
+func (s *session) setDeadline(what string, entries []*entry, deadline time.Duration) error {
+	ctx, cancel := context.WithTimeout(s.Work, requestTimeout)
+	defer cancel()
+	for batch := range slices.Chunk(entries, maxAckIDs) {
+		err := s.cfg.Client.SubscriptionAdminClient.ModifyAckDeadline(ctx, &pubsubpb.ModifyAckDeadlineRequest{
+			Subscription: s.subscription, AckIds: s.ackIDs(batch), AckDeadlineSeconds: int32((deadline + time.Second - 1) / time.Second),
+		}, noRetries)
+		if err != nil {
+			return s.failed(ctx, what, err)
+		}
+	}
+	return nil
+}
+
+// Acknowledge implements consume.Claimer.
+func (s *session) Acknowledge(batch []*entry) (left []*entry, err error) {
+	ctx, cancel := context.WithTimeout(s.Work, requestTimeout)
+	defer cancel()
+	err = s.cfg.Client.SubscriptionAdminClient.Acknowledge(ctx, &pubsubpb.AcknowledgeRequest{Subscription: s.subscription, AckIds: s.ackIDs(batch)}, noRetries)
+	// With exactly-once delivery, Pub/Sub refuses an id that has expired, and always will:
+	// https://cloud.google.com/pubsub/docs/exactly-once-delivery
+	if meaningOf(err) == answer.Invalid {
+		s.Log.WarnContext(s.Work, "Pub/Sub refused an acknowledgement; some handled messages come again", "messages", len(batch), "error", err)
+	} else if err != nil {
+		return batch, s.failed(ctx, "acknowledge to", err)
+	}
+	s.Remove(batch...)
+	return nil, nil
+}
+
+func (s *session) ackIDs(entries []*entry) []string {
+	s.Lock()
+	defer s.Unlock()
+	ids := make([]string, len(entries))
+	for i, e := range entries {
+		ids[i] = e.ackID
+	}
+	return ids
+}
+
+// failed says what was being done, and gives an error of Pub/Sub its class.
+func (s *session) failed(ctx context.Context, what string, err error) error {
+	return classify(ctx, fmt.Errorf("pubsubbroker: %s subscription %q: %w", what, s.cfg.Subscription, err), false)
+}
