@@ -35,6 +35,11 @@ type ConsumerConfig struct {
 	// and the Consumer takes it as it is. So you can switch raw delivery on while messages
 	// wait.
 	Envelope bool
+	// EventBridge means that a rule of EventBridge sends its events to the queue, unchanged. The
+	// Consumer takes the message out of each event; see package eventbridgebroker. If another
+	// program sent the event, its id is the message's id, and its detail the payload. A message with
+	// the attribute postrider-id is taken as it is.
+	EventBridge bool
 	// Handlers is the largest number of messages that are handled at the same time. The
 	// consumer receives no more than that. The default is 20.
 	Handlers int
@@ -85,7 +90,7 @@ const (
 type Consumer struct {
 	cfg              ConsumerConfig
 	queue            queueRef
-	warnedOfEnvelope atomic.Bool // the warning about SNS's envelopes was logged
+	warnedOfEnvelope atomic.Bool // the warning about envelopes was logged
 }
 
 var _ inbox.Consumer = (*Consumer)(nil)

@@ -34,8 +34,8 @@ type DeadLettersConfig struct {
 	Client *sqs.Client
 	// Queue is the name, URL or ARN of the dead-letter queue. Required.
 	Queue string
-	// Envelope has the same meaning as in ConsumerConfig.
-	Envelope bool
+	// Envelope and EventBridge have the same meaning as in ConsumerConfig.
+	Envelope, EventBridge bool
 	// Hidden is how long List and Redrive hide a message from others, in whole seconds, rounded
 	// up. They make the message visible again when they end. They may run for longer than this.
 	// The default is 5 minutes, the maximum 12 hours.
@@ -61,7 +61,7 @@ var _ inbox.DeadLetters = (*DeadLetters)(nil)
 // NewDeadLetters creates a DeadLetters. Its error lists all mistakes in the configuration.
 // NewDeadLetters sends nothing.
 func NewDeadLetters(cfg DeadLettersConfig) (*DeadLetters, error) {
-	c, err := NewConsumer(ConsumerConfig{Client: cfg.Client, Queue: cfg.Queue, Envelope: cfg.Envelope})
+	c, err := NewConsumer(ConsumerConfig{Client: cfg.Client, Queue: cfg.Queue, Envelope: cfg.Envelope, EventBridge: cfg.EventBridge})
 	if err != nil {
 		return nil, err
 	}

@@ -36,6 +36,9 @@ func (c *Consumer) decode(in *types.Message) (outbox.Message, error) {
 		}
 		body, attrs, id = e.message, e.attrs, e.id
 	}
+	if _, direct := attrs[awsmsg.AttrID]; c.cfg.EventBridge && !direct {
+		return awsmsg.DecodeEvent(body)
+	}
 	m, err := awsmsg.Decode(body, attrs)
 	if err != nil {
 		return m, err

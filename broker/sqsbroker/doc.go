@@ -59,6 +59,11 @@
 // queue itself. Without raw message delivery, set ConsumerConfig.Envelope. Otherwise handlers
 // receive SNS's envelope as the payload, and the Consumer logs one warning.
 //
+// # Queues that are targets of EventBridge
+//
+// Set ConsumerConfig.EventBridge. Otherwise handlers receive the whole event as the payload, and
+// the Consumer logs one warning.
+//
 // # Endpoint and credentials
 //
 // The caller provides the client, with its credentials, region and retries (the SDK's default

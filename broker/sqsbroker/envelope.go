@@ -57,14 +57,20 @@ func openEnvelope(body string) (envelope, error) {
 	return e, nil
 }
 
-// warnOfEnvelope logs one warning if handlers receive envelopes that ConsumerConfig.Envelope
-// would open.
+// warnOfEnvelope logs one warning if handlers receive envelopes that ConsumerConfig.Envelope or
+// ConsumerConfig.EventBridge would open.
 func (c *Consumer) warnOfEnvelope(log consume.Log, in *types.Message) {
-	body := aws.ToString(in.Body)
-	if _, raw := in.MessageAttributes[awsmsg.AttrID]; raw || c.cfg.Envelope || c.warnedOfEnvelope.Load() || !strings.Contains(body, `"TopicArn"`) {
+	if _, raw := in.MessageAttributes[awsmsg.AttrID]; raw || c.warnedOfEnvelope.Load() {
 		return
 	}
-	if _, err := openEnvelope(body); err == nil && !c.warnedOfEnvelope.Swap(true) {
-		log.Warn("the payload is the envelope of Amazon SNS, with the message in it: enable raw message delivery for the queue's subscription, or set ConsumerConfig.Envelope")
+	switch body := aws.ToString(in.Body); {
+	case !c.cfg.Envelope && strings.Contains(body, `"TopicArn"`):
+		if _, err := openEnvelope(body); err == nil && !c.warnedOfEnvelope.Swap(true) {
+			log.Warn("the payload is the envelope of Amazon SNS, with the message in it: enable raw message delivery for the queue's subscription, or set ConsumerConfig.Envelope")
+		}
+	case !c.cfg.EventBridge && strings.Contains(body, `"postrider_id"`):
+		if _, err := awsmsg.DecodeEvent(body); err == nil && !c.warnedOfEnvelope.Swap(true) {
+			log.Warn("the payload is an event of Amazon EventBridge, with the message in it, so an inbox cannot recognize copies: set ConsumerConfig.EventBridge")
+		}
 	}
 }

@@ -26,6 +26,8 @@ type Lambda struct {
 	Handler inbox.Handler
 	// Envelope opens the envelopes of SNS; see ConsumerConfig.Envelope. The default is false.
 	Envelope bool
+	// EventBridge opens events; see ConsumerConfig.EventBridge. The default is false.
+	EventBridge bool
 	// Logger logs each message that fails. The default is slog.Default().
 	Logger *slog.Logger
 }
@@ -58,7 +60,7 @@ func (l Lambda) Handle(ctx context.Context, event events.SQSEvent) (events.SQSEv
 		defer cancel()
 	}
 	log := consume.NewLog(ctx, cmp.Or(l.Logger, slog.Default()), "queue", queue.name)
-	decoder := &Consumer{cfg: ConsumerConfig{Envelope: l.Envelope}, queue: queue}
+	decoder := &Consumer{cfg: ConsumerConfig{Envelope: l.Envelope, EventBridge: l.EventBridge}, queue: queue}
 	for _, record := range event.Records {
 		blocked := queue.fifo() && len(answer.BatchItemFailures) > 0
 		if blocked || !l.handleRecord(ctx, log, decoder, record) {

@@ -41,16 +41,17 @@ var parts = map[string]part{
 	"inbox":  {plain: true, ours: []string{"outbox", "internal"}},
 	"admin":  {plain: true, ours: []string{"outbox", "internal"}},
 
-	"store/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
-	"source":      {ours: []string{"outbox", "relay"}},
-	"source/*":    {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
-	"broker/*":    {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
-	"inbox/*":     {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
-	"telemetry":   {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
-	"tracing":     {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
-	"cloudevents": {adapter: true, ours: []string{"outbox", "internal"}},
-	"dashboard":   {adapter: true, ours: []string{"outbox", "relay", "admin", "internal", "internal/admintext"}},
-	"config":      {ours: []string{"outbox", "relay", "internal"}},
+	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
+	"source":       {ours: []string{"outbox", "relay"}},
+	"source/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
+	"broker/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
+	"inbox/*":      {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
+	"telemetry":    {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
+	"tracing":      {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
+	"cloudevents":  {adapter: true, ours: []string{"outbox", "internal"}},
+	"largepayload": {adapter: true, ours: []string{"outbox", "inbox", "internal", "internal/awsmsg"}},
+	"dashboard":    {adapter: true, ours: []string{"outbox", "relay", "admin", "internal", "internal/admintext"}},
+	"config":       {ours: []string{"outbox", "relay", "internal"}},
 
 	"pgrelay":    {adapter: true, ours: []string{"relay", "source/poll", "store/pgstore"}},
 	"outboxtest": {tests: true, ours: []string{"outbox", "inbox", "internal", "store/memstore", "store/pgstore"}},
@@ -82,12 +83,13 @@ var parts = map[string]part{
 }
 
 // also holds further imports for some adapters. The two readers of PostgreSQL's log share its
-// tables. The two services of AWS share the form of messages.
+// tables. The services of AWS share the form of messages.
 var also = map[string][]string{
-	"broker/sqsbroker": {"internal/awsmsg"},
-	"broker/snsbroker": {"internal/awsmsg"},
-	"source/poll":      {"source", "store/pgstore"},
-	"source/wal":       {"source", "store/pgstore"},
+	"broker/sqsbroker":         {"internal/awsmsg"},
+	"broker/snsbroker":         {"internal/awsmsg"},
+	"broker/eventbridgebroker": {"internal/awsmsg"},
+	"source/poll":              {"source", "store/pgstore"},
+	"source/wal":               {"source", "store/pgstore"},
 }
 
 // forTests are the packages that only tests may import, so that no test helper gets into the

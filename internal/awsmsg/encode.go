@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/postrider/postrider/internal/pointer"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -57,6 +58,7 @@ const (
 // These are the data types of attributes.
 const (
 	TypeString = "String"
+	TypeNumber = "Number"
 	TypeBinary = "Binary"
 )
 
@@ -75,16 +77,19 @@ func isReserved(name string) bool {
 	return false
 }
 
-// Attribute is one message attribute: text, or bytes if Binary is set.
+// Attribute is one message attribute: text, bytes if Binary is set, or a number if Number is set.
 type Attribute struct {
-	Value  string
-	Binary bool
+	Value          string
+	Binary, Number bool
 }
 
 // DataType returns AWS's name for the attribute's type.
 func (a Attribute) DataType() string {
-	if a.Binary {
+	switch {
+	case a.Binary:
 		return TypeBinary
+	case a.Number:
+		return TypeNumber
 	}
 	return TypeString
 }
@@ -103,8 +108,9 @@ type Encoded struct {
 // "SQS" or "SNS".
 func Encode(m *outbox.Message, encoding Encoding, service string) (Encoded, error) {
 	e := encoder{service: service, encoding: encoding, out: Encoded{Attrs: make(map[string]Attribute, MaxAttributes)}}
+	points := pointer.IsOurs(m)
 	err := errors.Join(
-		e.setBody(m.Payload),
+		e.setBody(m.Payload, points),
 		e.setText(AttrTopic, "topic", m.Topic),
 		e.setText(AttrKey, "key", m.Key),
 		e.setText(AttrType, "type", m.Type),
@@ -113,6 +119,9 @@ func Encode(m *outbox.Message, encoding Encoding, service string) (Encoded, erro
 	e.set(AttrID, m.ID.String())
 	if err := errors.Join(err, e.setHeaders(m.Headers)); err != nil {
 		return Encoded{}, err
+	}
+	if points { // AWS's libraries look for this attribute, also if the headers are in one
+		e.out.Attrs[pointer.Size] = Attribute{Value: m.Headers[pointer.Size], Number: true}
 	}
 	e.out.Size = len(e.out.Body)
 	for name, a := range e.out.Attrs {
@@ -129,12 +138,13 @@ type encoder struct {
 
 func (e *encoder) set(name, value string) { e.out.Attrs[name] = Attribute{Value: value} }
 
-func (e *encoder) setBody(payload []byte) error {
+// setBody never encodes a pointer to S3, because AWS's libraries could not read it then.
+func (e *encoder) setBody(payload []byte, points bool) error {
 	switch {
 	case e.encoding == Base64 && len(payload) == 0:
 		e.out.Body = emptyBody
 		e.set(AttrEncoding, encodingEmpty)
-	case e.encoding == Base64:
+	case e.encoding == Base64 && !points:
 		e.out.Body = base64.StdEncoding.EncodeToString(payload)
 		e.set(AttrEncoding, string(Base64))
 	case len(payload) == 0:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/answer"
 	"github.com/postrider/postrider/internal/destination"
+	"github.com/postrider/postrider/internal/pointer"
 	"github.com/postrider/postrider/internal/wire"
 	"github.com/postrider/postrider/outbox"
 )
@@ -16,9 +17,10 @@ import (
 // MaxBatch is the largest number of messages in one request:
 // https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/API_SendMessageBatch.html
 // https://docs.aws.amazon.com/sns/latest/api/API_PublishBatch.html
+// https://docs.aws.amazon.com/eventbridge/latest/APIReference/API_PutEvents.html
 const MaxBatch = 10
 
-// Broker is the part of SQS or SNS that the Sender needs. It must be safe for concurrent use.
+// Broker is the part of SQS, SNS or EventBridge that the Sender needs. It must be safe for concurrent use.
 type Broker interface {
 	// Resolve returns the address of a destination. Its errors have a class, as from Classify.
 	Resolve(ctx context.Context, destination string) (address string, err error)
@@ -29,9 +31,16 @@ type Broker interface {
 	Send(ctx context.Context, address string, entries []Entry) (Answer, error)
 }
 
+// Encoder is an optional interface of a Broker whose service has no attributes.
+type Encoder interface {
+	// Encode replaces the function Encode. Its errors are permanent.
+	Encode(*outbox.Message, Encoding) (Encoded, error)
+}
+
 // Entry is one message of a request.
 type Entry struct {
 	Encoded
+	Message *outbox.Message
 	// GroupID and DeduplicationID are set only for FIFO destinations.
 	GroupID, DeduplicationID string
 }
@@ -185,18 +194,25 @@ func (c *call) toDestination(ctx context.Context, destination string, indices []
 
 func (c *call) newItem(i int, fifo bool) (item, error) {
 	m := &c.msgs[i]
-	e, err := Encode(m, c.Encoding, c.Service)
+	e, err := c.encode(m)
 	if err != nil {
 		return item{}, err
 	}
 	if e.Size > c.MessageBytes {
-		return item{}, fmt.Errorf("message has %d bytes with its attributes, at most %d are allowed: store the payload elsewhere and send a reference", e.Size, c.MessageBytes)
+		return item{}, fmt.Errorf("message has %d bytes with its attributes, at most %d are allowed: %s", e.Size, c.MessageBytes, pointer.Advice)
 	}
-	it := item{index: i, entry: Entry{Encoded: e}}
+	it := item{index: i, entry: Entry{Encoded: e, Message: m}}
 	if fifo {
 		it.entry.GroupID, it.entry.DeduplicationID = GroupID(m), wire.DeduplicationID(m)
 	}
 	return it, nil
+}
+
+func (s *Sender) encode(m *outbox.Message) (Encoded, error) {
+	if own, ok := s.Broker.(Encoder); ok {
+		return own.Encode(m, s.Encoding)
+	}
+	return Encode(m, s.Encoding, s.Service)
 }
 
 // sendAll splits the items into requests and sends several at the same time.
@@ -249,7 +265,7 @@ func (c *call) send(ctx context.Context, to target, batch []item) {
 		tooLarge := len(batch) == 1 && entries[0].Size > c.RequestBytes && isAboutContents(err)
 		err = fmt.Errorf("%s: send: %w", c.errorPrefix(to.destination), err)
 		if tooLarge {
-			err = outbox.Permanent(fmt.Errorf("%w (the message has %d bytes with its attributes)", err, entries[0].Size))
+			err = outbox.Permanent(fmt.Errorf("%w (the message has %d bytes with its attributes: %s)", err, entries[0].Size, pointer.Advice))
 		} else {
 			err = Classify(ctx, err)
 		}

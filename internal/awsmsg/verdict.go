@@ -26,12 +26,12 @@ const (
 // without the suffix Exception; see BareCode. Sources:
 // https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/API_SendMessageBatch.html,
 // https://docs.aws.amazon.com/sns/latest/api/API_PublishBatch.html, .../CommonErrors.html, and
-// the error types in the SDK's packages sqs, sns and sts.
+// the error types in the SDK's packages sqs, sns, eventbridge and sts.
 var codeMeanings = map[string]meaning{
 	"NonExistentQueue":  missing,
 	"NotFound":          missing,
 	"QueueDoesNotExist": missing,
-	"ResourceNotFound":  missing, // a table of DynamoDB
+	"ResourceNotFound":  missing, // a table of DynamoDB, or an event bus
 
 	"AccessDenied":               refused,
 	"AccountProblem":             refused,
@@ -40,6 +40,7 @@ var codeMeanings = map[string]meaning{
 	"ExpiredToken":               refused,
 	"IncompleteSignature":        refused,
 	"InvalidAccessKeyId":         refused,
+	"InvalidAccountId":           refused,
 	"InvalidAddress":             refused, // the queue's URL does not belong to this endpoint
 	"InvalidClientTokenId":       refused,
 	"InvalidSecurity":            refused, // plain HTTP, though the policy requires TLS
@@ -63,6 +64,7 @@ var codeMeanings = map[string]meaning{
 	"KMSOptInRequired":           refused,
 	"MissingAuthenticationToken": refused,
 	"NotAuthorized":              refused,
+	"NotAuthorizedForSource":     refused,
 	"OptInRequired":              refused,
 	"RequestExpired":             refused, // the clock is wrong
 	"RequestTimeTooSkewed":       refused,
@@ -70,17 +72,22 @@ var codeMeanings = map[string]meaning{
 	"UnauthorizedOperation":      refused,
 	"UnrecognizedClient":         refused,
 
+	"Internal":           unavailable,
 	"InternalError":      unavailable,
 	"InternalFailure":    unavailable,
 	"ServiceUnavailable": unavailable,
 
 	"RequestTimeout": timedOut,
 
-	"BatchRequestTooLong":    invalid,
-	"InvalidAttributeName":   invalid,
-	"InvalidAttributeValue":  invalid,
-	"InvalidMessageContents": invalid,
+	"BatchRequestTooLong":        invalid,
+	"InvalidAttributeName":       invalid,
+	"InvalidAttributeValue":      invalid,
+	"InvalidMessageContents":     invalid,
+	"MalformedDetail":            invalid,
+	"NotAuthorizedForDetailType": invalid, // the message names the type, and others must not wait
+	"RedactionFailure":           invalid,
 
+	"InvalidArgument":             ambiguous,
 	"InvalidParameter":            ambiguous,
 	"InvalidParameterCombination": ambiguous,
 	"InvalidParameterValue":       ambiguous,

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 from unittest import mock
 
 os.environ["LOG_LEVEL"] = "ERROR"
-os.environ["SERVICES"] = "sqs,sns,sts,dynamodb"
+os.environ["SERVICES"] = "sqs,sns,sts,dynamodb,events,s3"
 # At its start, ministack removes containers that it takes for its own. There is no Docker here.
 os.environ["DOCKER_HOST"] = "unix:///nonexistent/docker.sock"
 

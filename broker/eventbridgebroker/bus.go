@@ -1,0 +1,96 @@
+package eventbridgebroker
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
+	"github.com/aws/aws-sdk-go-v2/service/eventbridge"
+	"github.com/aws/aws-sdk-go-v2/service/eventbridge/types"
+
+	"github.com/postrider/postrider/internal/awsbody"
+	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/outbox"
+)
+
+// busName matches the name or ARN of a bus. Only buses of partners have a slash in their names, and
+// they take no events from PutEvents:
+// https://docs.aws.amazon.com/eventbridge/latest/APIReference/API_CreateEventBus.html
+var busName = regexp.MustCompile(`^(arn:[a-z-]+:events:[a-z0-9-]+:[0-9]{12}:event-bus/)?[\w.-]{1,256}$`)
+
+func checkBus(name string) error {
+	switch {
+	case name == "":
+		return errors.New("no bus is named: give its name, such as default, or its ARN")
+	case !busName.MatchString(name):
+		return errors.New("that is no bus: EventBridge takes names of 1 to 256 letters, digits, dots, hyphens and underscores, or arn:aws:events:REGION:ACCOUNT:event-bus/NAME")
+	}
+	return nil
+}
+
+// lookAgain is how long a bus counts as existing after it was seen.
+const lookAgain = time.Minute
+
+// buses sends events to buses. It implements awsmsg.Broker.
+type buses struct {
+	client *eventbridge.Client
+	source string
+	seen   sync.Map // time.Time by name
+}
+
+// Resolve implements awsmsg.Broker. It makes sure that the bus exists, because PutEvents does not:
+// https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-putevents.html#eb-failure-handling
+func (b *buses) Resolve(ctx context.Context, bus string) (string, error) {
+	if at, ok := b.seen.Load(bus); ok && time.Since(at.(time.Time)) < lookAgain {
+		return bus, nil
+	}
+	if err := b.describe(ctx, bus); err != nil && !awsmsg.IsDenied(err) { // Check warns of a missing right
+		return "", err
+	}
+	b.seen.Store(bus, time.Now())
+	return bus, nil
+}
+
+func (b *buses) describe(ctx context.Context, bus string, options ...func(*eventbridge.Options)) error {
+	if _, err := b.client.DescribeEventBus(ctx, &eventbridge.DescribeEventBusInput{Name: &bus}, append(options, optionsFor(bus))...); err != nil {
+		return awsmsg.Classify(ctx, fmt.Errorf("eventbridgebroker: look for bus %q: %w", bus, err))
+	}
+	return nil
+}
+
+// Look implements awsmsg.Broker.
+func (b *buses) Look(ctx context.Context, bus string) (found outbox.Checked, err error) {
+	once := func(o *eventbridge.Options) { o.Retryer = aws.NopRetryer{} }
+	if err := b.describe(ctx, bus, once); err != nil {
+		return found, err
+	}
+	rules, err := b.client.ListRules(ctx, &eventbridge.ListRulesInput{EventBusName: &bus}, once, optionsFor(bus))
+	switch {
+	case awsmsg.IsDenied(err):
+		found.Unknown = "whether the bus has a rule: " + err.Error()
+	case err != nil:
+		return found, awsmsg.Classify(ctx, fmt.Errorf("eventbridgebroker: list the rules of bus %q: %w", bus, err))
+	case aws.ToString(rules.NextToken) == "" && !slices.ContainsFunc(rules.Rules, func(r types.Rule) bool { return r.State != types.RuleStateDisabled }):
+		found.Warnings = []outbox.Warning{{
+			Problem: fmt.Sprintf("messages are dropped while bus %q has no rule that is enabled", bus),
+			Mend:    "create a rule and its target, with aws events put-rule and aws events put-targets",
+		}}
+	}
+	return found, nil
+}
+
+// optionsFor returns the options for calls about a bus.
+func optionsFor(bus string) func(*eventbridge.Options) {
+	return func(o *eventbridge.Options) {
+		o.HTTPClient = awsbody.Wrap(o.HTTPClient)
+		if a, err := arn.Parse(bus); err == nil {
+			o.Region = a.Region // only this region knows the bus
+		}
+	}
+}

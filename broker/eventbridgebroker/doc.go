@@ -1,0 +1,32 @@
+// Package eventbridgebroker publishes messages to an event bus of Amazon EventBridge.
+//
+// # How a message looks in EventBridge
+//
+// The event's source is PublisherConfig.Source. Its detail type is Message.Type, or Message.Topic
+// if that is empty, up to 128 characters. Its time is Message.CreatedAt.
+// The detail holds the whole message:
+//
+//	{
+//	  "metadata": {"postrider_id": "…", "topic": "orders", "key": "4711", "type": "order.created",
+//	               "content_type": "application/json", "headers": {"traceparent": "…"}},
+//	  "data": {"total": 12}
+//	}
+//
+// Empty fields are left out. A payload in JSON is in data, so that rules can match it. It arrives
+// as the same JSON, but not byte for byte. Every other payload is in data_base64. With the encoding
+// Base64, all payloads are there.
+//
+// EventBridge gives each copy of a message another event id. Recognize duplicates by postrider_id.
+// EventBridge keeps no order.
+//
+// # Consumers
+//
+// Let a rule send the events to an SQS queue, and set sqsbroker.ConsumerConfig.EventBridge.
+//
+// # Permissions
+//
+// A publisher needs events:PutEvents on the bus. It should also have events:DescribeEventBus.
+// EventBridge acknowledges events for a bus that does not exist, and drops them. So the publisher
+// looks for the bus before its first event, and again after each minute. Without that right it
+// cannot, and Check warns. With events:ListRules, Check also warns of a bus without rules.
+package eventbridgebroker
