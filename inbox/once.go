@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/internal/pointer"
 )
 
 // Once returns a Handler that runs effect. The changes that effect makes through tx happen
@@ -23,11 +24,16 @@ import (
 // error has the class outbox.ClassUnavailable and implements Prober. To find this out after
 // an error without a class, the Handler checks whether the store can still record a
 // message, and rolls that record back.
+//
+// A message whose payload is still in S3 is unavailable, too. See package largepayload.
 func Once[Tx any](store Store[Tx], consumer string, effect func(ctx context.Context, tx Tx, m outbox.Message) error) Handler {
 	probe := func(ctx context.Context) error { return probe(ctx, store, consumer) }
 	return func(ctx context.Context, m outbox.Message) error {
 		if m.ID == uuid.Nil {
 			return outbox.Permanent(fmt.Errorf("inbox: message on topic %q has no id, so the inbox cannot recognize copies", m.Topic))
+		}
+		if pointer.IsOurs(&m) {
+			return outbox.Refused(errors.New("inbox: the message's payload is in S3: put the middleware Fetch of a largepayload.Store around the handler"))
 		}
 		began := false
 		err := store.InTx(ctx, func(tx Tx) error {

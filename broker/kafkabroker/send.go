@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/postrider/postrider/internal/pointer"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -123,7 +124,7 @@ func refusal(it item, derived bool) error {
 		err = fmt.Errorf("%s refused the row's timestamp %s: %w", errorPrefix(it.record.Topic), it.record.Timestamp.UTC(), it.err)
 	}
 	if isTooLarge(it.err) {
-		err = fmt.Errorf("%w and max_batch_bytes, or store the payload elsewhere and send a reference", err)
+		err = fmt.Errorf("%w and max_batch_bytes, or %s", err, pointer.Advice)
 	}
 	return classify(err, derived)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/pointer"
 	"github.com/postrider/postrider/internal/waves"
 	"github.com/postrider/postrider/outbox"
 )
@@ -110,7 +111,7 @@ func (c *call) publish(msg *nats.Msg) (jetstream.PubAckFuture, error) {
 	// If no stream answers, refusal asks JetStream why. So the client need not try again.
 	ack, err := c.js.PublishMsgAsync(msg, jetstream.WithStallWait(c.cfg.AckTimeout), jetstream.WithRetryAttempts(0))
 	if errors.Is(err, nats.ErrMaxPayload) {
-		err = fmt.Errorf("%w: it has %d bytes with its headers, but the server allows %d (max_payload): store the payload elsewhere and send a reference",
+		err = fmt.Errorf("%w: it has %d bytes with its headers, but the server allows %d (max_payload): "+pointer.Advice,
 			err, msg.Size()-len(msg.Subject), c.js.Conn().MaxPayload())
 	}
 	return ack, unmaskDisconnect(err)

@@ -3,11 +3,13 @@ package rabbitbroker
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/postrider/postrider/internal/answer"
 	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/pointer"
 )
 
 // codeMeanings are the meanings of RabbitMQ's reply codes. These are the constants of AMQP 0-9-1
@@ -58,6 +60,9 @@ func classifyFor(err error, fixed bool) error { return meaningOf(err).Classify(e
 // errorOfReply returns RabbitMQ's reply. If the network ended the connection, the library also
 // reports this as a reply, and errorOfReply returns an ordinary error instead.
 func errorOfReply(reply *amqp.Error) error {
+	if reply.Server && reply.Code == amqp.PreconditionFailed && strings.Contains(reply.Reason, "is larger than") {
+		return fmt.Errorf("%w: %s", reply, pointer.Advice)
+	}
 	if reply.Server {
 		return reply
 	}

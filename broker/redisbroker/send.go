@@ -10,6 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/pointer"
 	"github.com/postrider/postrider/internal/waves"
 	"github.com/postrider/postrider/outbox"
 )
@@ -194,7 +195,7 @@ func (c *call) result(ctx context.Context, it *item, added *redis.StringCmd, all
 func (c *call) classifyBroken(ctx context.Context, it *item, what error) error {
 	if it.size >= largeMessage {
 		if limit, ok := c.serverLimit(ctx); ok && it.largestValue > limit {
-			return outbox.Permanent(fmt.Errorf("%s: a field has %d bytes, but the server allows %d (%s)", errorPrefix(it.stream), it.largestValue, limit, limitName))
+			return outbox.Permanent(fmt.Errorf("%s: a field has %d bytes, but the server allows %d (%s): %s", errorPrefix(it.stream), it.largestValue, limit, limitName, pointer.Advice))
 		}
 	}
 	return outbox.TimedOut(what) // the next message will show what was wrong

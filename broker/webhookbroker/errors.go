@@ -13,6 +13,7 @@ import (
 	"github.com/postrider/postrider/internal/brokerurl"
 	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/pointer"
 	"github.com/postrider/postrider/internal/webhook"
 	"github.com/postrider/postrider/outbox"
 )
@@ -43,7 +44,9 @@ func (c *call) classify(path string, response *http.Response, body []byte) error
 	switch status {
 	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return outbox.Unavailable(err)
-	case http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
+	case http.StatusRequestEntityTooLarge:
+		return outbox.Permanent(fmt.Errorf("%w: raise the receiver's limit, or %s", err, pointer.Advice))
+	case http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
 		return outbox.Permanent(err)
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
 		return outbox.Refused(err)

@@ -1,0 +1,183 @@
+package largepayload
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/internal/pointer"
+	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/outbox"
+)
+
+// uploadsAtOnce is the largest number of uploads of one Publish at the same time.
+const uploadsAtOnce = 4
+
+// Publisher returns a publisher that uploads large payloads, and then gives the messages to p. If
+// an upload fails, its message and the later ones of its key are not sent, and are unavailable. A
+// message that has a header of a pointer already fails with a permanent error.
+//
+// The publisher's Check also checks the bucket.
+func (s *Store) Publisher(p outbox.Publisher) outbox.Publisher {
+	return &checker{Publisher: wrap.Publisher(p, s.publish), store: s}
+}
+
+func (s *Store) publish(ctx context.Context, msgs []outbox.Message, next outbox.Publisher) []outbox.Result {
+	results := make([]outbox.Result, len(msgs))
+	ready, names := make([]outbox.Message, len(msgs)), make([]string, len(msgs))
+	var uploading errgroup.Group
+	uploading.SetLimit(uploadsAtOnce)
+	for i := range msgs {
+		m := &ready[i]
+		switch *m = msgs[i]; {
+		case pointer.SizeOf(m) != "" || m.Headers[pointer.Sum] != "": // consumers would fetch what its payload names
+			results[i].Err = outbox.Permanent(fmt.Errorf("largepayload: the headers %s, %s and %s belong to pointers: enqueue the payload itself, without them", pointer.Size, pointer.OldSize, pointer.Sum))
+		case len(m.Payload) > s.cfg.Above:
+			uploading.Go(func() error {
+				names[i], results[i].Err = s.offload(ctx, m)
+				return nil
+			})
+		}
+	}
+	_ = uploading.Wait() // the errors are in the results
+
+	var places []int
+	waiting := map[string]error{} // by key
+	for i, m := range ready {
+		switch err := results[i].Err; {
+		case err != nil:
+			results[i].Err = outbox.Unsent(err)
+			if m.Key != "" && outbox.ClassOf(err) != outbox.ClassPermanent {
+				waiting[m.Key] = err
+			}
+		case waiting[m.Key] != nil:
+			results[i].Err = outbox.Unsent(fmt.Errorf("not sent, because an earlier message of its key was not: %w", waiting[m.Key]))
+		default:
+			ready[len(places)], places = m, append(places, i)
+		}
+	}
+	sent := next.Publish(ctx, ready[:len(places)])
+	if len(sent) != len(places) {
+		return nil // the caller notices it. An empty result would count as sent
+	}
+	for i, result := range sent {
+		at := places[i]
+		if results[at] = result; result.Err == nil && names[at] != "" {
+			s.unsent.forget(names[at])
+		}
+	}
+	return results
+}
+
+// offload uploads the payload and replaces it with a pointer. It returns the last part of the
+// object's key. It does not change the map of headers that m had.
+func (s *Store) offload(ctx context.Context, m *outbox.Message) (name string, err error) {
+	sum := sha256.Sum256(m.Payload)
+	// The hash is in the name because routes may send the same message in different formats.
+	name = fmt.Sprintf("%s-%x", m.ID, sum[:8])
+	key := s.unsent.find(name)
+	if key == "" {
+		key = s.folder(time.Now()) + name
+		_, err := s.cfg.Client.PutObject(ctx, &s3.PutObjectInput{
+			Bucket: &s.bucket, Key: &key, Body: bytes.NewReader(m.Payload), ChecksumSHA256: aws.String(base64.StdEncoding.EncodeToString(sum[:])),
+		}, callOptions)
+		if err != nil {
+			return "", s.failed(ctx, "upload the payload to", err)
+		}
+		s.unsent.add(name, key)
+	}
+	headers := map[string]string{pointer.Size: strconv.Itoa(len(m.Payload)), pointer.Sum: hex.EncodeToString(sum[:])}
+	for name, value := range m.Headers {
+		if headers[name] == "" {
+			headers[name] = value
+		}
+	}
+	m.Headers, m.Payload = headers, pointer.Pointer{Bucket: s.bucket, Key: key}.Body()
+	return name, nil
+}
+
+// reuseFor is how long an upload serves further attempts of its message.
+const reuseFor = 10 * time.Minute
+
+// uploads remembers objects whose messages are not sent yet. Without it, a call that has time for
+// only some of its uploads would begin with the same ones for ever.
+type uploads struct {
+	mu     sync.Mutex
+	byName map[string]upload
+	pruned time.Time
+}
+
+type upload struct {
+	key string
+	at  time.Time
+}
+
+// find returns the object's key, or an empty string.
+func (u *uploads) find(name string) string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if found := u.byName[name]; time.Since(found.at) < reuseFor {
+		return found.key
+	}
+	return ""
+}
+
+func (u *uploads) add(name, key string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.byName == nil {
+		u.byName = map[string]upload{}
+	}
+	if time.Since(u.pruned) > reuseFor {
+		maps.DeleteFunc(u.byName, func(_ string, old upload) bool { return time.Since(old.at) > reuseFor })
+		u.pruned = time.Now()
+	}
+	u.byName[name] = upload{key, time.Now()}
+}
+
+func (u *uploads) forget(name string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	delete(u.byName, name)
+}
+
+// checker adds the bucket to the Check of a publisher.
+type checker struct {
+	outbox.Publisher
+	store *Store
+}
+
+// Unwrap lets the relay find the optional interfaces of the publisher.
+func (c *checker) Unwrap() outbox.Publisher { return c.Publisher }
+
+// Check implements outbox.Checker.
+func (c *checker) Check(ctx context.Context) (found outbox.Checked, err error) {
+	if broker, ok := wrap.As[outbox.Checker](c.Publisher); ok {
+		if found, err = broker.Check(ctx); err != nil {
+			return found, err
+		}
+	}
+	s := c.store
+	_, err = s.cfg.Client.ListObjectsV2(ctx, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: &s.prefix, MaxKeys: aws.Int32(1)},
+		callOptions, func(o *s3.Options) { o.Retryer = aws.NopRetryer{} })
+	switch {
+	case awsmsg.IsDenied(err):
+		found.Unknown = strings.TrimPrefix(found.Unknown+"; whether "+s.cfg.URL+" is there: the right s3:ListBucket is missing, so old payloads cannot be deleted", "; ")
+	case err != nil:
+		return found, s.failed(ctx, "look at", err)
+	}
+	return found, nil
+}
