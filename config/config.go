@@ -113,6 +113,8 @@ type Route struct {
 	// SourceURI belong to CloudEvents. ContentMode is "binary", "structured", or empty for the
 	// transport's default.
 	Format, ContentMode, SourceURI string
+	// LargePayloads says which payloads go to S3.
+	LargePayloads LargePayloads
 	// At says where the route is written. Messages about the route show it.
 	At string
 }

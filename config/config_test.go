@@ -79,6 +79,7 @@ routes:
     format: cloudevents
     content_mode: structured
     source_uri: /shop
+    large_payloads: {to: s3://shop/large, above: 1MiB, keep: keep}
     on_failure: hold
     inbox_retention: 168h
     rate: 12.5
@@ -114,7 +115,8 @@ func TestEverySettingOfTheFile(t *testing.T) {
 		}, {
 			Name: "audit", Topics: []string{"**"}, To: Destination{"sqs", "audit-{topic}.fifo"},
 			Start: "now", Continue: "default", Order: "none", Encoding: "base64", OnFailure: "hold", Retry: retry, InboxRetention: 168 * time.Hour, Rate: 12.5,
-			Concurrency: 8, PublishTimeout: 3 * time.Second, Format: "cloudevents", ContentMode: "structured", SourceURI: "/shop", At: "postrider.yaml:36:5",
+			Concurrency: 8, PublishTimeout: 3 * time.Second, Format: "cloudevents", ContentMode: "structured", SourceURI: "/shop",
+			LargePayloads: LargePayloads{To: "s3://shop/large", Above: 1 << 20, Keep: relay.Keep}, At: "postrider.yaml:36:5",
 		}},
 	}
 	if diff := cmp.Diff(want, c, samePrefix, cmp.AllowUnexported(Database{}, Secret{})); diff != "" {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -38,22 +39,32 @@ func (d Destination) URL() string {
 const stdout = "stdout"
 
 // Schemes lists the schemes that this version supports.
-var Schemes = []string{"sqs", "sns", "kafka", "nats", "tls", "amqp", "amqps", "redis", "rediss", "https", "http", stdout}
+var Schemes = []string{"sqs", "sns", "kafka", "nats", "tls", "amqp", "amqps", "redis", "rediss", "eventbridge", "pubsub", "https", "http", stdout}
 
-const destinationForms = "sqs://QUEUE, sns://TOPIC, kafka://HOST/TOPIC, nats://HOST/SUBJECT, amqp://HOST/VHOST?exchange=EXCHANGE, redis://HOST/DB?stream=STREAM, https://HOST/PATH or stdout:"
+const destinationForms = "sqs://QUEUE, sns://TOPIC, kafka://HOST/TOPIC, nats://HOST/SUBJECT, amqp://HOST/VHOST?exchange=EXCHANGE, redis://HOST/DB?stream=STREAM, eventbridge://BUS, pubsub://PROJECT/TOPIC, https://HOST/PATH or stdout:"
 
 // urlForms lists the schemes whose destinations are URLs of a broker. The broker's adapter
 // reads the rest of the URL, because braces in a password are no placeholder.
 var urlForms = map[string]string{
-	"kafka":  "kafka://HOST:9092/TOPIC",
-	"nats":   "nats://USER@HOST:4222/SUBJECT",
-	"tls":    "tls://USER@HOST:4222/SUBJECT",
-	"amqp":   "amqp://USER@HOST:5672/VHOST?exchange=EXCHANGE",
-	"amqps":  "amqps://USER@HOST:5671/VHOST?exchange=EXCHANGE",
-	"redis":  "redis://HOST:6379/DB?stream=STREAM",
-	"rediss": "rediss://HOST:6379/DB?stream=STREAM",
-	"https":  "https://HOST/PATH#secret_file=FILE",
-	"http":   "http://HOST/PATH#secret_file=FILE",
+	"kafka":       "kafka://HOST:9092/TOPIC",
+	"nats":        "nats://USER@HOST:4222/SUBJECT",
+	"tls":         "tls://USER@HOST:4222/SUBJECT",
+	"amqp":        "amqp://USER@HOST:5672/VHOST?exchange=EXCHANGE",
+	"amqps":       "amqps://USER@HOST:5671/VHOST?exchange=EXCHANGE",
+	"redis":       "redis://HOST:6379/DB?stream=STREAM",
+	"rediss":      "rediss://HOST:6379/DB?stream=STREAM",
+	"eventbridge": "eventbridge://BUS?source=SOURCE",
+	"pubsub":      "pubsub://PROJECT/TOPIC",
+	"https":       "https://HOST/PATH#secret_file=FILE",
+	"http":        "http://HOST/PATH#secret_file=FILE",
+}
+
+// firstParts says what stands after "://", where that is no host.
+var firstParts = map[string]string{"eventbridge": "bus", "pubsub": "project"}
+
+// takesOnlyText reports whether the broker needs an encoding for other payloads.
+func (d Destination) takesOnlyText() bool {
+	return d.Scheme == "sqs" || d.Scheme == "sns" || d.Scheme == "eventbridge"
 }
 
 // resource describes what the names of a scheme refer to.
@@ -122,7 +133,7 @@ func parseDestination(text string) (d Destination, what, mend string) {
 	case named:
 		what, mend = r.check(name)
 	case name == "" || name[0] == '/' || name[0] == '?' || name[0] == '#':
-		what, mend = "names no host", "write "+form
+		what, mend = "names no "+cmp.Or(firstParts[scheme], "host"), "write "+form
 	}
 	return Destination{Scheme: scheme, Name: name}, what, mend
 }

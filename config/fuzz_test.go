@@ -81,6 +81,9 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 				"max": r.Retry.Max.String(), "jitter": r.Retry.Jitter,
 			},
 		}
+		if large := r.LargePayloads; large.To != "" {
+			route["large_payloads"] = map[string]any{"to": plain(large.To), "above": large.Above.String(), "keep": retained(large.Keep)}
+		}
 		if r.Continue != "" {
 			route["continue"] = r.Continue
 		}

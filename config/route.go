@@ -116,6 +116,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 		set("content_mode", func(v value) { rt.ContentMode = l.choice(v, "", "binary", "structured") }),
 		set("source_uri", func(v value) { rt.SourceURI = l.str(v, "", "a URI such as /shop/orders") }),
 		{key: "retry", node: func(n *yaml.Node, setting string) { f.mapping(n, setting, retry) }},
+		{key: "large_payloads", node: func(n *yaml.Node, setting string) { rt.LargePayloads = l.largePayloads(n, setting) }},
 		set("on_failure", func(v value) { rt.OnFailure = l.choice(v, rt.OnFailure, "release", "hold") }),
 		set("inbox_retention", func(v value) { rt.InboxRetention = l.kept(v, relay.Keep, "0s if not all consumers have an inbox") }),
 		set("rate", func(v value) { rt.Rate = l.float(v, 0, 0, 1e9) }),
@@ -140,7 +141,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 	}
 	l.completeFormat(seen, &rt, c.Schema)
 	l.checkRoute(seen["to"], &rt)
-	if v, ok := seen["encoding"]; ok && rt.Encoding != "raw" && rt.To.Scheme != "" && resources[rt.To.Scheme].kind == "" {
+	if v, ok := seen["encoding"]; ok && rt.Encoding != "raw" && rt.To.Scheme != "" && !rt.To.takesOnlyText() {
 		l.bad(v, "is only for brokers that accept nothing but text", "remove it: "+rt.To.Scheme+" accepts all bytes")
 	}
 	if v, ok := seen["max"]; ok && rt.Retry.Max < rt.Retry.Initial {

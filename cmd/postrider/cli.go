@@ -93,7 +93,7 @@ func (f *directFlags) settings(m map[string]string) {
 }
 
 type relayFlags struct {
-	To     *string `placeholder:"DESTINATION" help:"Destination for all topics, such as sqs://orders, sns://orders, kafka://host/orders, nats://host/orders, amqp://host/vhost?exchange=orders, redis://host/0?stream=orders or https://host/path#secret_file=FILE; {topic}, {key} and {type} are replaced with those of the message. With stdout: the relay prints the messages. For several routes use a settings file."`
+	To     *string `placeholder:"DESTINATION" help:"Destination for all topics, such as sqs://orders, sns://orders, kafka://host/orders, nats://host/orders, amqp://host/vhost?exchange=orders, redis://host/0?stream=orders, eventbridge://bus, pubsub://project/orders or https://host/path#secret_file=FILE; {topic}, {key} and {type} are replaced with those of the message. With stdout: the relay prints the messages. For several routes use a settings file."`
 	Route  *string `placeholder:"NAME" help:"Name of the route for --to (default). The route's position belongs to this name: keep the name if you write a settings file later."`
 	Source *string `placeholder:"SOURCE" help:"How to find new messages: auto, wal (stream PostgreSQL's write-ahead log) or poll (auto: stream if possible, otherwise poll)."`
 	Lease  *string `placeholder:"DURATION" help:"How long after a relay's crash another one takes over (15s)."`

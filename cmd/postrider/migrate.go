@@ -29,7 +29,8 @@ type migrateUp struct {
 	Shards  *int          `placeholder:"N" help:"Number of shards, which relays share among themselves. You cannot change it later (4)."`
 	Timeout time.Duration `placeholder:"DURATION" default:"5m" help:"How long to try while other transactions hold locks on the tables (5m)."`
 
-	InboxOnly bool `help:"Create only the inbox's table, for a consumer that enqueues nothing. You can add the other tables later."`
+	InboxOnly     bool `help:"Create only the inbox's table, for a consumer that enqueues nothing. You can add the other tables later."`
+	LargePayloads bool `help:"Also let the tables take payloads of up to 64 MiB, instead of 16 MiB."`
 
 	directFlags
 }
@@ -91,6 +92,9 @@ func (m *migrateUp) Run(p *process, ctx context.Context) error {
 	if m.InboxOnly && shards != 0 {
 		return usage(errors.New("--shards does not work with --inbox-only: an inbox has no shards"), "leave --shards out")
 	}
+	if m.InboxOnly && m.LargePayloads {
+		return usage(errors.New("--large-payloads does not work with --inbox-only: an inbox has no payloads"), "leave --large-payloads out")
+	}
 	c, err := load(p, &m.commonFlags, &m.directFlags, config.Input{Database: true, Fleet: true})
 	if err != nil {
 		return err
@@ -150,7 +154,7 @@ func (m *migrateUp) apply(p *process, ctx context.Context, c *config.Config, sha
 	if p, ok := db.(*postgres); ok {
 		warnOfNamesake(ctx, logger, p)
 	}
-	applied, err := db.Migrate(ctx, migrating{shards: shards, inboxOnly: m.InboxOnly, timeout: max(m.Timeout, time.Millisecond), waiting: func(w pgstore.Wait) {
+	applied, err := db.Migrate(ctx, migrating{shards: shards, inboxOnly: m.InboxOnly, largePayloads: m.LargePayloads, timeout: max(m.Timeout, time.Millisecond), waiting: func(w pgstore.Wait) {
 		logger.Warn("waiting for locks on the tables", "held_by", w.HeldBy(), "next_attempt_in", w.Pause.Round(time.Millisecond), "giving_up_in", w.Left.Round(time.Millisecond))
 	}})
 	if errors.Is(err, pgstore.ErrLocked) {
@@ -165,6 +169,8 @@ func (m *migrateUp) apply(p *process, ctx context.Context, c *config.Config, sha
 		}
 	}
 	switch {
+	case m.LargePayloads:
+		return printLines(p.Stdout, "the tables take payloads of up to 64 MiB")
 	case m.InboxOnly && len(applied) == 0:
 		return printLines(p.Stdout, "nothing to do: the inbox's table exists")
 	case before.Version > before.Known:

@@ -153,6 +153,9 @@ func (p *postgres) Migrate(ctx context.Context, o migrating) ([]string, error) {
 		return applied, p.session.explain(err)
 	}
 	applied, err := pgstore.Migrate(ctx, pool, opts)
+	if err == nil && o.largePayloads {
+		err = pgstore.AllowLargePayloads(ctx, pool, p.schema)
+	}
 	return applied, p.session.explain(err)
 }
 

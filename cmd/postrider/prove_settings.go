@@ -62,7 +62,7 @@ func (c *proveCommand) settings(p *process) (s *config.Config, cfg prove.Config,
 		err = errors.New("--source wal and --restart-db need --db postgres://…")
 	case scheme == "" && c.RestartBroker != "":
 		err = errors.New("--restart-broker needs --to")
-	case scheme == "sns" || scheme == "stdout":
+	case scheme == "sns" || scheme == "eventbridge" || scheme == "pubsub" || scheme == "stdout":
 		err = fmt.Errorf("--to: prove cannot read messages back from %s: use sqs:, kafka://, nats://, amqp:// or redis://, or leave --to out", scheme)
 	default:
 		if c.Seed == nil {

@@ -109,7 +109,7 @@ func relayMessages(ctx context.Context, c *config.Config, reload func() (*config
 	}
 	ctx, stopPrinting := context.WithCancelCause(ctx)
 	defer stopPrinting(nil)
-	made, end, err := routes(ctx, c, newPrinter(out, stopPrinting))
+	made, end, err := routes(ctx, c, newPrinter(out, stopPrinting), logger)
 	if err != nil {
 		return unlessStopped(ctx, err)
 	}

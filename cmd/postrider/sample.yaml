@@ -53,10 +53,11 @@ routes:
     #continue: default       # continue from that route's position
     order: key               # key or none
     on_failure: release      # release or hold later messages of the key
-    encoding: raw            # SQS and SNS: raw, or base64 if not text
+    encoding: raw            # on AWS: raw, or base64 if not text
     format: plain            # plain or cloudevents
     #content_mode: binary    # CloudEvents: binary or structured
     #source_uri: /shop       # CloudEvents: the source
+    #large_payloads: {to: s3://shop/payloads, above: 128KiB, keep: 720h}
     rate: 0                  # messages a second; 0: no limit
     concurrency: 8           # publish calls at the same time
     publish_timeout: 7.5s    # half of the lease

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"os"
@@ -90,6 +91,9 @@ func (r row) file(value string) string {
 			entry = r.key() + ": " + value
 		}
 	}
+	if sub, ok := strings.CutPrefix(r.key(), "large_payloads."); ok && sub != "to" { // which the others need
+		entry = strings.Replace(cmp.Or(entry, "large_payloads: {}"), "{", "{to: s3://shop, ", 1)
+	}
 	if len(r.names) == 1 {
 		return "database: postgres://h/d\nroutes:\n- {name: r, topics: [a], to: sqs://q, " + entry + "}\n"
 	}
@@ -121,7 +125,8 @@ func keysOf(t *testing.T, form string) []string {
 // The page has every key, flag and variable, and no other.
 func TestSettingsPageIsComplete(t *testing.T) {
 	known := map[string]bool{} // by name: the page has it
-	sections := map[string]string{"wal": "wal: {%s}", "retention": "retention: {%s}", "limits": "limits: {%s}", "dashboard": "dashboard: {%s}", "retry": "routes: [{retry: {%s}}]"}
+	sections := map[string]string{"wal": "wal: {%s}", "retention": "retention: {%s}", "limits": "limits: {%s}", "dashboard": "dashboard: {%s}", "retry": "routes: [{retry: {%s}}]",
+		"large_payloads": "routes: [{large_payloads: {%s}}]"}
 	for _, key := range slices.Concat(keysOf(t, "%s"), keysOf(t, "routes: [{%s}]")) {
 		if form, ok := sections[key]; ok {
 			for _, sub := range keysOf(t, form) {
@@ -266,10 +271,14 @@ func rangeOf(r row) []string {
 func TestSettingsPageNamesParametersOfURLs(t *testing.T) {
 	_, parameters := settingsPage(t)
 	named := map[string][]string{}
+	t.Setenv("AWS_REGION", "us-east-1")
 	for _, r := range parameters {
 		named[r.section] = append(named[r.section], r.names...)
 	}
-	for section, to := range map[string]string{"Kafka": "kafka://h/t", "NATS JetStream": "nats://h/s", "RabbitMQ": "amqp://h", "Redis streams": "redis://h"} {
+	for section, to := range map[string]string{
+		"Kafka": "kafka://h/t", "NATS JetStream": "nats://h/s", "RabbitMQ": "amqp://h", "Redis streams": "redis://h",
+		"EventBridge": "eventbridge://b", "Pub/Sub": "pubsub://p/t",
+	} {
 		d, err := config.ParseDestination(to + "?no=1")
 		if err != nil {
 			t.Fatal(err)
@@ -280,7 +289,10 @@ func TestSettingsPageNamesParametersOfURLs(t *testing.T) {
 		}
 		_, list, _ := strings.Cut(err.Error(), "is not known: there are ")
 		list, _, _ = strings.Cut(list, "\n")
-		want, got := strings.Split(list, ", "), slices.Concat(named[section], named["All brokers with a URL"])
+		want, got := strings.Split(list, ", "), named[section]
+		if strings.Contains(to, "://h") {
+			got = slices.Concat(got, named["All brokers with a host"])
+		}
 		slices.Sort(want)
 		slices.Sort(got)
 		if !slices.Equal(got, want) {
@@ -308,7 +320,7 @@ func TestSampleFile(t *testing.T) {
 	settings, _ := settingsPage(t)
 	for _, r := range settings {
 		key := r.key()[strings.LastIndex(r.key(), ".")+1:]
-		if key != "" && !regexp.MustCompile(`(?m)^[ #-]*(\{)?`+key+`: `).MatchString(sample) {
+		if key != "" && !regexp.MustCompile(`(?m)(^[ #-]*\{?|, )`+key+`: `).MatchString(sample) {
 			t.Errorf("the sample lacks %s", r.key())
 		}
 	}

@@ -132,6 +132,9 @@ func (s *sqlite) Migrate(ctx context.Context, o migrating) ([]string, error) {
 		} else {
 			err = sqlitestore.Migrate(ctx, db, sqlitestore.Options{Shards: o.shards})
 		}
+		if err == nil && o.largePayloads {
+			err = sqlitestore.AllowLargePayloads(ctx, db)
+		}
 		if !sqlitestore.IsBusy(err) || time.Now().After(end) {
 			break
 		}

@@ -5,32 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/http"
-	"os"
-	"slices"
-	"strings"
+	"sync"
 	"time"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
-	awsconfig "github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/service/sns"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/broker/kafkabroker"
 	"github.com/postrider/postrider/broker/natsbroker"
+	"github.com/postrider/postrider/broker/pubsubbroker"
 	"github.com/postrider/postrider/broker/rabbitbroker"
 	"github.com/postrider/postrider/broker/redisbroker"
-	"github.com/postrider/postrider/broker/snsbroker"
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/broker/webhookbroker"
 	"github.com/postrider/postrider/cloudevents"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/detour"
+	"github.com/postrider/postrider/largepayload"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -73,7 +62,8 @@ type migrating struct {
 	timeout time.Duration // how long to try to get the locks
 	waiting func(pgstore.Wait)
 
-	inboxOnly bool // create only the inbox's table
+	inboxOnly     bool // create only the inbox's table
+	largePayloads bool // also let the tables take large payloads
 }
 
 // appliedInbox turns the results of a store's MigrateInbox into those of database.Migrate.
@@ -117,11 +107,11 @@ func migrationScript(c *config.Config, opts pgstore.Options) (string, error) {
 
 // publishers creates the routes' publishers. They share the clients for AWS.
 type publishers struct {
-	sqs *sqs.Client
-	sns *sns.Client
-	sts *sts.Client
+	awsClients
+	stores []*largepayload.Store // of the opened routes
 
-	printer *printer // may be nil if nothing is published
+	printer *printer     // may be nil if nothing is published
+	logger  *slog.Logger // may be nil if nothing is published
 
 	opened []func() error // functions that close the opened clients
 }
@@ -147,6 +137,9 @@ func broker[P outbox.Publisher](p *publishers, publisher P, end func() error, er
 // open creates a route's publisher, with its format.
 func (p *publishers) open(ctx context.Context, r *config.Route) (outbox.Publisher, error) {
 	publisher, err := p.openBroker(ctx, r)
+	if err == nil && r.LargePayloads.To != "" {
+		publisher, err = p.withLargePayloads(ctx, publisher, r.LargePayloads)
+	}
 	if err != nil || r.Format == "" {
 		return publisher, err
 	}
@@ -167,27 +160,16 @@ func (p *publishers) openBroker(ctx context.Context, r *config.Route) (outbox.Pu
 	case "redis", "rediss":
 		publisher, end, err := redisbroker.OpenPublisher(r.To.URL())
 		return broker(p, publisher, end, err)
+	case "pubsub":
+		publisher, end, err := pubsubbroker.OpenPublisher(r.To.URL())
+		return broker(p, publisher, end, err)
 	case "https", "http":
 		publisher, end, err := webhookbroker.OpenPublisher(r.To.URL())
 		return broker(p, publisher, end, err)
 	case "stdout":
 		return p.printer, nil
 	}
-	if err := p.connect(ctx); err != nil {
-		return nil, err
-	}
-	switch r.To.Scheme {
-	case "sqs":
-		return sqsbroker.NewPublisher(sqsbroker.PublisherConfig{
-			Client: p.sqs, Queue: r.To.Name, Encoding: sqsbroker.Encoding(r.Encoding),
-		})
-	case "sns":
-		return snsbroker.NewPublisher(snsbroker.PublisherConfig{
-			Client: p.sns, STS: p.sts, Topic: r.To.Name, Encoding: snsbroker.Encoding(r.Encoding),
-		})
-	default:
-		return nil, fmt.Errorf("no publisher for %s://", r.To.Scheme)
-	}
+	return p.openOnAWS(ctx, r)
 }
 
 // deadLetters opens a broker's dead letters, and returns a function that closes them.
@@ -210,74 +192,6 @@ func (p *publishers) deadLetters(ctx context.Context, d config.Destination) (inb
 	}
 }
 
-// queueKeeps returns how long the route's SQS queue keeps messages, and how long its dead-letter
-// queue does. deadLetters is 0 if there is none. Call open first.
-func (p *publishers) queueKeeps(ctx context.Context, r *config.Route) (messages, deadLetters time.Duration, err error) {
-	if messages, err = sqsbroker.QueueRetention(ctx, p.sqs, r.To.Name); err == nil {
-		deadLetters, err = sqsbroker.DeadLetterRetention(ctx, p.sqs, r.To.Name)
-	}
-	return messages, deadLetters, err
-}
-
-// connect creates the clients for AWS with the settings from the SDK's environment and
-// files. It sends nothing.
-func (p *publishers) connect(ctx context.Context) error {
-	if p.sqs != nil {
-		return nil
-	}
-	c, err := awsconfig.LoadDefaultConfig(ctx)
-	if err != nil {
-		return fmt.Errorf("AWS settings: %w", err)
-	}
-	c.Region = clean.Trim(c.Region)
-	if c.Credentials != nil {
-		c.Credentials = cleanKeys{c.Credentials}
-	}
-	if c.Region == "" {
-		return errors.New("AWS settings: the region is missing: set AWS_REGION, or region in ~/.aws/config")
-	}
-	if detour.Dial != nil {
-		client, ok := c.HTTPClient.(*awshttp.BuildableClient) // it is set if there is a CA bundle
-		if !ok {
-			client = awshttp.NewBuildableClient()
-		}
-		// The SDK replaces the dialer of a client that is not frozen.
-		c.HTTPClient = client.WithTransportOptions(func(t *http.Transport) { t.DialContext = detour.Dial }).Freeze()
-	}
-	p.sqs, p.sns, p.sts = sqs.NewFromConfig(c), sns.NewFromConfig(c), sts.NewFromConfig(c)
-	return nil
-}
-
-// cleanKeys removes invisible characters around keys. Files with secrets often end with a
-// line break.
-type cleanKeys struct{ aws.CredentialsProvider }
-
-func (k cleanKeys) Retrieve(ctx context.Context) (aws.Credentials, error) {
-	c, err := k.CredentialsProvider.Retrieve(ctx)
-	c.AccessKeyID, c.SecretAccessKey, c.SessionToken = clean.Trim(c.AccessKeyID), clean.Trim(c.SecretAccessKey), clean.Trim(c.SessionToken)
-	return c, err
-}
-
-// awsEndpoints returns the addresses that receive the requests instead of AWS. It is empty
-// if there are none.
-func awsEndpoints(c *config.Config) string {
-	var all []string
-	for i := range c.Routes {
-		if scheme := c.Routes[i].To.Scheme; scheme != "sqs" && scheme != "sns" {
-			continue
-		}
-		for _, name := range []string{"AWS_ENDPOINT_URL_" + strings.ToUpper(c.Routes[i].To.Scheme), "AWS_ENDPOINT_URL"} {
-			if url := os.Getenv(name); url != "" {
-				if !slices.Contains(all, url) {
-					all = append(all, url)
-				}
-				break
-			}
-		}
-	}
-	return strings.Join(all, ",")
-}
-
 // checkRoute creates a route's publisher and closes it again. So its errors are reported
 // together with all other problems in the settings.
 func checkRoute(ctx context.Context) func(*config.Route) error {
@@ -285,17 +199,17 @@ func checkRoute(ctx context.Context) func(*config.Route) error {
 	return func(r *config.Route) error {
 		_, err := known.open(ctx, r)
 		err = errors.Join(err, known.close())
-		known.opened = nil
+		known.opened, known.stores = nil, nil
 		return err
 	}
 }
 
-// routes creates the relay's routes. end closes their publishers. If something is wrong,
-// the error contains the problems of all routes.
-func routes(ctx context.Context, c *config.Config, out *printer) (made []relay.Route, end func() error, err error) {
+// routes creates the relay's routes, and begins to delete their old payloads in S3. end stops that,
+// and closes their publishers. If something is wrong, the error contains the problems of all routes.
+func routes(ctx context.Context, c *config.Config, out *printer, logger *slog.Logger) (made []relay.Route, end func() error, err error) {
 	var (
 		wrong []error
-		known = publishers{printer: out}
+		known = publishers{printer: out, logger: logger}
 	)
 	for i := range c.Routes {
 		r := &c.Routes[i]
@@ -314,7 +228,12 @@ func routes(ctx context.Context, c *config.Config, out *printer) (made []relay.R
 	if err := errors.Join(wrong...); err != nil {
 		return nil, nil, usage(errors.Join(err, known.close()), "")
 	}
-	return made, known.close, nil
+	ctx, stop := context.WithCancel(ctx)
+	var cleaning sync.WaitGroup
+	for _, store := range known.stores {
+		cleaning.Go(func() { store.Run(ctx) })
+	}
+	return made, func() error { stop(); cleaning.Wait(); return known.close() }, nil
 }
 
 // retry converts the retry settings. In the settings, a jitter of 0 means none. For the

@@ -1,12 +1,14 @@
 package away
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/postrider/postrider/broker/kafkabroker"
 	"github.com/postrider/postrider/broker/membroker"
 	"github.com/postrider/postrider/broker/natsbroker"
+	"github.com/postrider/postrider/broker/pubsubbroker"
 	"github.com/postrider/postrider/broker/rabbitbroker"
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/broker/sqsbroker"
@@ -16,6 +18,7 @@ import (
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/destinations"
+	"github.com/postrider/postrider/test/internal/pubsubserver"
 )
 
 // brokers start a broker with a queue, from which a message becomes a dead letter once it
@@ -34,6 +37,27 @@ var brokers = map[string]func(t *testing.T, log *brokertest.Log) (outbox.Publish
 			t.Fatal(err)
 		}
 		return p, r.Consumer(sqsbroker.ConsumerConfig{Client: r.Queues, Queue: queue, VisibilityTimeout: 30 * time.Second, Logger: log.Logger()})
+	},
+	"pubsub": func(t *testing.T, log *brokertest.Log) (outbox.Publisher, inbox.Consumer) {
+		server, err := pubsubserver.Start()
+		if err != nil {
+			t.Fatal(err)
+		}
+		client, err := pubsubserver.Client(server.Addr)
+		if err := errors.Join(err, server.Topic(t.Context(), "orders", 10, "mail"), server.Topic(t.Context(), "mail.dead", 10, "dead")); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() {
+			if err := errors.Join(client.Close(), server.Close()); err != nil {
+				t.Error(err)
+			}
+		})
+		p, errPublisher := pubsubbroker.NewPublisher(pubsubbroker.PublisherConfig{Client: client, Topic: "orders"})
+		c, err := pubsubbroker.NewConsumer(pubsubbroker.ConsumerConfig{Client: client, Subscription: "mail", MaxDeliveries: 1, Logger: log.Logger()})
+		if err := errors.Join(errPublisher, err); err != nil {
+			t.Fatal(err)
+		}
+		return p, c
 	},
 	// Apache Kafka takes longer to start than the short outage lasts.
 	"kafka": other([]string{"kfake", "kafka"}[testsize.Pick(0, 1)], kafkabroker.OpenPublisher, kafkabroker.OpenConsumer, func(log *brokertest.Log) kafkabroker.ConsumerConfig {

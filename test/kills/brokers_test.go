@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -17,8 +19,11 @@ import (
 
 	"github.com/postrider/postrider/broker/kafkabroker"
 	"github.com/postrider/postrider/broker/natsbroker"
+	"github.com/postrider/postrider/broker/pubsubbroker"
 	"github.com/postrider/postrider/broker/rabbitbroker"
 	"github.com/postrider/postrider/broker/redisbroker"
+	"github.com/postrider/postrider/broker/sqsbroker"
+	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/inbox/httpinbox"
 )
@@ -31,6 +36,8 @@ type broker struct {
 	// it was done with, for brokers that hand it out behind what came later. nil: the broker
 	// keeps it in its place.
 	inHand func(ctx context.Context, from string) ([]uuid.UUID, error)
+	// unordered means that the broker keeps no order.
+	unordered bool
 	// dead returns the ids of the dead letters. nil: the test sends no message that becomes one,
 	// and none that is too large.
 	dead func(ctx context.Context, from string) ([]string, error)
@@ -40,6 +47,8 @@ type broker struct {
 
 // brokers are those that the test runs on.
 var brokers = map[string]broker{
+	"eventbridge":   {open: openEventBridge, unordered: true},
+	"pubsub":        {open: openPubSub},
 	"kafka":         {open: openKafka, dead: deadInKafka, copies: copiesInKafka},
 	"kafka, fenced": {open: openKafka, dead: deadInKafka, copies: copiesInKafka},
 	"nats":          {open: openNATS, inHand: pendingInNATS},
@@ -191,4 +200,14 @@ func openWebhook(from string) (inbox.Consumer, func() error, error) {
 	server := &http.Server{Handler: paths}
 	go func() { _ = server.Serve(listener) }() // until it is closed
 	return receiver, server.Close, nil
+}
+
+func openPubSub(from string) (inbox.Consumer, func() error, error) {
+	return pubsubbroker.OpenConsumer(from, pubsubbroker.ConsumerConfig{ClaimTimeout: time.Second})
+}
+
+func openEventBridge(queue string) (inbox.Consumer, func() error, error) {
+	client := sqs.NewFromConfig(awsemulator.Config(os.Getenv("AWS_ENDPOINT_URL")))
+	c, err := sqsbroker.NewConsumer(sqsbroker.ConsumerConfig{Client: client, Queue: queue, EventBridge: true, WaitTime: time.Second, VisibilityTimeout: 2 * time.Second})
+	return c, func() error { return nil }, err
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/postrider/postrider/test/internal/destinations"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/pypi"
 )
 
 // path is what messages take: writers → outbox → relay → broker → consumer → effect.
@@ -49,7 +50,7 @@ func newPath(t *testing.T, broker string) *path {
 	t.Helper()
 	p := &path{t: t, broker: broker, url: pgtest.Database(t), last: map[string]int{}, excused: map[uuid.UUID]bool{}}
 	var err error
-	if p.at, err = destinations.Start[broker](t.Context()); errors.Is(err, kafkaserver.ErrOnlyKfake) {
+	if p.at, err = destinations.Start[broker](t.Context()); errors.Is(err, kafkaserver.ErrOnlyKfake) || errors.Is(err, pypi.ErrNoPython) {
 		t.Skip(err)
 	} else if err != nil {
 		t.Fatal(err)
@@ -79,7 +80,7 @@ func newPath(t *testing.T, broker string) *path {
 
 func (p *path) relay() *programs.Process {
 	p.t.Helper()
-	return programs.Start(p.t, programs.Environment(p.t), programs.Postrider, "relay", "--db", p.url, "--to", p.at.ToTopic, "--lease", "1s", "--http", "off")
+	return programs.Start(p.t, programs.Environment(p.t, p.at.Env...), programs.Postrider, "relay", "--db", p.url, "--to", p.at.ToTopic, "--lease", "1s", "--http", "off")
 }
 
 func (p *path) consumer() *programs.Process {
@@ -88,7 +89,7 @@ func (p *path) consumer() *programs.Process {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	return programs.Start(p.t, programs.Environment(p.t, envBroker+"="+p.broker, envFrom+"="+p.at.From, envDatabase+"="+p.url), self)
+	return programs.Start(p.t, append(programs.Environment(p.t, p.at.Env...), envBroker+"="+p.broker, envFrom+"="+p.at.From, envDatabase+"="+p.url), self)
 }
 
 func (p *path) number(sql string) (n int) {
@@ -299,7 +300,7 @@ func (p *path) check() {
 		if e.N > p.last[e.Key] {
 			p.t.Errorf("key %s: number %d had an effect and was never committed", e.Key, e.N)
 		}
-		if p.excused[e.ID] {
+		if p.excused[e.ID] || brokers[p.broker].unordered {
 			continue
 		}
 		if e.N < latest[e.Key] {

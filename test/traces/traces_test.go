@@ -19,6 +19,7 @@ import (
 
 	"github.com/postrider/postrider/broker/kafkabroker"
 	"github.com/postrider/postrider/broker/natsbroker"
+	"github.com/postrider/postrider/broker/pubsubbroker"
 	"github.com/postrider/postrider/broker/rabbitbroker"
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/broker/snsbroker"
@@ -32,6 +33,7 @@ import (
 	"github.com/postrider/postrider/test/internal/destinations"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/pubsubserver"
 	"github.com/postrider/postrider/tracing"
 )
 
@@ -127,11 +129,18 @@ var brokers = map[string]func(t *testing.T) (string, []string, inbox.Consumer){
 		d := start(t, "redis")
 		return d.ToTopic, nil, opened[*redisbroker.Consumer](t)(redisbroker.OpenConsumer(d.From, redisbroker.ConsumerConfig{}))
 	},
+	"gcp_pubsub": func(t *testing.T) (string, []string, inbox.Consumer) {
+		d := start(t, "pubsub")
+		_, addr, _ := strings.Cut(d.Env[0], "=")
+		client, err := pubsubserver.Client(addr)
+		must(t, err)
+		c, err := pubsubbroker.NewConsumer(pubsubbroker.ConsumerConfig{Client: client, Subscription: "shop"})
+		return d.ToTopic, d.Env, opened[*pubsubbroker.Consumer](t)(c, client.Close, err)
+	},
 	"aws_sqs": func(t *testing.T) (string, []string, inbox.Consumer) {
 		rig := awsrig.New(t)
 		queue := rig.Queue("", nil)
-		return "sqs://" + queue, []string{"AWS_ENDPOINT_URL=" + rig.Proxy.URL, "AWS_REGION=" + rig.Direct.Region, "AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=test"},
-			rig.Consumer(sqsbroker.ConsumerConfig{Queue: queue})
+		return "sqs://" + queue, awsrig.Environment(rig.Through), rig.Consumer(sqsbroker.ConsumerConfig{Queue: queue})
 	},
 }
 

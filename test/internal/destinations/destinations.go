@@ -29,6 +29,8 @@ type Destination struct {
 	To, From string
 	// ToTopic is To with the message's topic for a name. Only that of "orders" exists.
 	ToTopic string
+	// Env are the variables that a program needs to reach the broker.
+	Env []string
 	// Outage kills the broker and starts it again. It is nil if that is not possible.
 	Outage func(ctx context.Context) error
 	// Close ends the broker and removes what it had.
@@ -38,6 +40,8 @@ type Destination struct {
 // Start starts the broker of a name. Those of "kafka" return kafkaserver.ErrOnlyKfake on a
 // machine without Java; "kfake" always starts.
 var Start = map[string]func(ctx context.Context) (Destination, error){
+	"eventbridge":   eventBridge,
+	"pubsub":        pubSub,
 	"kafka":         kafka,
 	"kafka, fenced": fencedKafka,
 	"kfake":         kfake,

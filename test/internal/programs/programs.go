@@ -89,7 +89,7 @@ func Environment(t testing.TB, extra ...string) []string {
 	var env []string
 	for _, v := range os.Environ() {
 		foreign := false
-		for _, prefix := range []string{"AWS_", "ORDERS_", "POSTRIDER_", "KUMO_", "DATABASE_URL=", "PG"} {
+		for _, prefix := range []string{"AWS_", "ORDERS_", "POSTRIDER_", "KUMO_", "PUBSUB_", "GOOGLE_", "DATABASE_URL=", "PG"} {
 			foreign = foreign || strings.HasPrefix(v, prefix)
 		}
 		if !foreign {

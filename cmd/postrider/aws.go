@@ -1,0 +1,151 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	awsconfig "github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/service/eventbridge"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+
+	"github.com/postrider/postrider/broker/eventbridgebroker"
+	"github.com/postrider/postrider/broker/snsbroker"
+	"github.com/postrider/postrider/broker/sqsbroker"
+	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/detour"
+	"github.com/postrider/postrider/largepayload"
+	"github.com/postrider/postrider/outbox"
+)
+
+// awsClients are nil until connect has created them.
+type awsClients struct {
+	sqs    *sqs.Client
+	sns    *sns.Client
+	sts    *sts.Client
+	events *eventbridge.Client
+	s3     *s3.Client
+}
+
+func (p *publishers) openOnAWS(ctx context.Context, r *config.Route) (outbox.Publisher, error) {
+	if err := p.connect(ctx); err != nil {
+		return nil, err
+	}
+	switch r.To.Scheme {
+	case "sqs":
+		return sqsbroker.NewPublisher(sqsbroker.PublisherConfig{
+			Client: p.sqs, Queue: r.To.Name, Encoding: sqsbroker.Encoding(r.Encoding),
+		})
+	case "sns":
+		return snsbroker.NewPublisher(snsbroker.PublisherConfig{
+			Client: p.sns, STS: p.sts, Topic: r.To.Name, Encoding: snsbroker.Encoding(r.Encoding),
+		})
+	case "eventbridge":
+		cfg, err := eventbridgebroker.ParseURL(r.To.URL())
+		if err != nil {
+			return nil, err
+		}
+		cfg.Client, cfg.Encoding = p.events, eventbridgebroker.Encoding(r.Encoding)
+		return eventbridgebroker.NewPublisher(cfg)
+	default:
+		return nil, fmt.Errorf("no publisher for %s://", r.To.Scheme)
+	}
+}
+
+// withLargePayloads lets a publisher's large payloads go to S3.
+func (p *publishers) withLargePayloads(ctx context.Context, publisher outbox.Publisher, large config.LargePayloads) (outbox.Publisher, error) {
+	if err := p.connect(ctx); err != nil {
+		return nil, err
+	}
+	store, err := largepayload.New(largepayload.Config{Client: p.s3, URL: large.To, Above: int(large.Above), Keep: large.Keep, Logger: p.logger})
+	if err != nil {
+		return nil, fmt.Errorf("large_payloads: %w", errors.Unwrap(err))
+	}
+	p.stores = append(p.stores, store)
+	return store.Publisher(publisher), nil
+}
+
+// queueKeeps returns how long the route's SQS queue keeps messages, and how long its dead-letter
+// queue does. deadLetters is 0 if there is none. Call open first.
+func (p *publishers) queueKeeps(ctx context.Context, r *config.Route) (messages, deadLetters time.Duration, err error) {
+	if messages, err = sqsbroker.QueueRetention(ctx, p.sqs, r.To.Name); err == nil {
+		deadLetters, err = sqsbroker.DeadLetterRetention(ctx, p.sqs, r.To.Name)
+	}
+	return messages, deadLetters, err
+}
+
+// connect creates the clients for AWS with the settings from the SDK's environment and
+// files. It sends nothing.
+func (p *publishers) connect(ctx context.Context) error {
+	if p.sqs != nil {
+		return nil
+	}
+	c, err := awsconfig.LoadDefaultConfig(ctx)
+	if err != nil {
+		return fmt.Errorf("AWS settings: %w", err)
+	}
+	c.Region = clean.Trim(c.Region)
+	if c.Credentials != nil {
+		c.Credentials = cleanKeys{c.Credentials}
+	}
+	if c.Region == "" {
+		return errors.New("AWS settings: the region is missing: set AWS_REGION, or region in ~/.aws/config")
+	}
+	if detour.Dial != nil {
+		client, ok := c.HTTPClient.(*awshttp.BuildableClient) // it is set if there is a CA bundle
+		if !ok {
+			client = awshttp.NewBuildableClient()
+		}
+		// The SDK replaces the dialer of a client that is not frozen.
+		c.HTTPClient = client.WithTransportOptions(func(t *http.Transport) { t.DialContext = detour.Dial }).Freeze()
+	}
+	p.sqs, p.sns, p.sts = sqs.NewFromConfig(c), sns.NewFromConfig(c), sts.NewFromConfig(c)
+	p.events = eventbridge.NewFromConfig(c)
+	// Other servers than AWS seldom have a host name for each bucket.
+	p.s3 = s3.NewFromConfig(c, func(o *s3.Options) { o.UsePathStyle = o.BaseEndpoint != nil })
+	return nil
+}
+
+// cleanKeys removes invisible characters around keys. Files with secrets often end with a
+// line break.
+type cleanKeys struct{ aws.CredentialsProvider }
+
+func (k cleanKeys) Retrieve(ctx context.Context) (aws.Credentials, error) {
+	c, err := k.CredentialsProvider.Retrieve(ctx)
+	c.AccessKeyID, c.SecretAccessKey, c.SessionToken = clean.Trim(c.AccessKeyID), clean.Trim(c.SecretAccessKey), clean.Trim(c.SessionToken)
+	return c, err
+}
+
+// awsEndpoints returns the addresses that receive the requests instead of AWS. It is empty
+// if there are none.
+func awsEndpoints(c *config.Config) string {
+	var all []string
+	add := func(service string) {
+		url := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_"+strings.ToUpper(service)), os.Getenv("AWS_ENDPOINT_URL"))
+		if url != "" && !slices.Contains(all, url) {
+			all = append(all, url)
+		}
+	}
+	for i := range c.Routes {
+		switch scheme := c.Routes[i].To.Scheme; scheme {
+		case "sqs", "sns", "eventbridge":
+			add(scheme)
+		}
+		if c.Routes[i].LargePayloads.To != "" {
+			add("s3")
+		}
+	}
+	return strings.Join(all, ",")
+}

@@ -1,0 +1,41 @@
+package config
+
+import (
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// LargePayloads are the settings of a route whose large payloads go to S3; see package
+// largepayload.
+type LargePayloads struct {
+	To    string        // s3://BUCKET/PREFIX; empty: all payloads stay in their messages
+	Above ByteSize      // the largest payload that stays in its message
+	Keep  time.Duration // how long an object is kept; relay.Keep: for ever
+}
+
+const (
+	defaultLargeAbove = ByteSize(128 << 10)
+	defaultLargeKeep  = 30 * 24 * time.Hour
+)
+
+func (l *loader) largePayloads(n *yaml.Node, setting string) LargePayloads {
+	large, placed := LargePayloads{Above: defaultLargeAbove, Keep: defaultLargeKeep}, false
+	l.tree.mapping(n, setting, []field{
+		{key: "to", scalar: func(v value) { large.To, placed = l.str(v, "", "s3://BUCKET/PREFIX"), true }},
+		{key: "above", scalar: func(v value) { large.Above = l.bytes(v, defaultLargeAbove, 1<<10, outbox.MaxLargePayload) }},
+		{key: "keep", scalar: func(v value) {
+			if large.Keep = relay.Keep; !strings.EqualFold(v.text, keepForever) {
+				large.Keep = l.duration(v, defaultLargeKeep, time.Hour, maxRetention)
+			}
+		}},
+	})
+	if !placed && resolve(n).Kind == yaml.MappingNode {
+		l.problems.add(l.tree.at(n), setting, "has no place for the payloads", "write \"to: s3://BUCKET/PREFIX\"")
+	}
+	return large
+}
