@@ -81,7 +81,7 @@ func TestEverySection(t *testing.T) {
 		"Producers":                                                  {"order alone", "order + bare table", "order + postrider's Writer", "order + postrider.enqueue()"},
 		"Commit to publish at 100 messages/s":                        {"postrider, source wal", "postrider"},
 		"Idle: 2 messages/s":                                         {"postrider", "postrider, source wal"},
-		"Publishers beside their client libraries":                   {"kafka", "nats", "rabbitmq", "redis", "sqs", "webhook"},
+		"Publishers beside their client libraries":                   {"kafka", "nats", "rabbitmq", "redis", "sqs", "eventbridge", "pubsub", "webhook"},
 	} {
 		rows := tables[title]
 		if len(rows) != len(want)+1 {

@@ -6,11 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-	"sync"
 
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	amqp "github.com/rabbitmq/amqp091-go"
@@ -21,8 +17,6 @@ import (
 	"github.com/postrider/postrider/broker/natsbroker"
 	"github.com/postrider/postrider/broker/rabbitbroker"
 	"github.com/postrider/postrider/broker/redisbroker"
-	"github.com/postrider/postrider/broker/sqsbroker"
-	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -41,6 +35,8 @@ var measuredBrokers = []measuredBroker{
 	{"rabbitmq", "a quorum queue; persistent, confirmed", nil, opened(rabbitbroker.OpenPublisher), bareRabbit},
 	{"redis", "appendfsync always", nil, opened(redisbroker.OpenPublisher), bareRedis},
 	{"sqs", "the emulator, in memory; requests of 10, 4 at a time", startSQS, openSQS, bareSQS},
+	{"eventbridge", "the emulator, a bus without rules; requests of 10, 4 at a time", startEventBridge, openEventBridge, bareEventBridge},
+	{"pubsub", "the client library's fake, in the same process; with ordering keys", startPubSub, openPubSub, barePubSub},
 	{"webhook", "a receiver in the same process, without TLS; signed, 16 requests at a time", startWebhook, openWebhook, bareWebhook},
 }
 
@@ -162,71 +158,4 @@ func bareRedis(_ context.Context, address string) (func(context.Context, []outbo
 		return err
 	}
 	return publish, client.Close, nil
-}
-
-// startSQS starts the emulator, in this process, and returns its address with the name of a
-// queue at the end.
-func startSQS(ctx context.Context) (string, func() error, error) {
-	emulator := awsemulator.Start()
-	stop := func() error { emulator.Close(); return nil }
-	_, err := sqs.NewFromConfig(emulator.Config()).CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: aws.String("orders")})
-	return emulator.Endpoint + "/orders", stop, err
-}
-
-func cutQueue(address string) (endpoint, queue string) {
-	at := strings.LastIndexByte(address, '/')
-	return address[:at], address[at+1:]
-}
-
-func openSQS(address string) (outbox.Publisher, func() error, error) {
-	endpoint, queue := cutQueue(address)
-	p, err := sqsbroker.NewPublisher(sqsbroker.PublisherConfig{Client: sqs.NewFromConfig(awsemulator.Config(endpoint)), Queue: queue})
-	return p, func() error { return nil }, err
-}
-
-func bareSQS(ctx context.Context, address string) (func(context.Context, []outbox.Message) error, func() error, error) {
-	endpoint, name := cutQueue(address)
-	client := sqs.NewFromConfig(awsemulator.Config(endpoint))
-	at, err := client.GetQueueUrl(ctx, &sqs.GetQueueUrlInput{QueueName: &name})
-	if err != nil {
-		return nil, nil, err
-	}
-	send := func(ctx context.Context, msgs []outbox.Message) error {
-		entries := make([]types.SendMessageBatchRequestEntry, len(msgs))
-		for i, m := range msgs {
-			text := func(value string) types.MessageAttributeValue {
-				return types.MessageAttributeValue{DataType: aws.String("String"), StringValue: &value}
-			}
-			entries[i] = types.SendMessageBatchRequestEntry{Id: aws.String(fmt.Sprint(i)), MessageBody: aws.String(string(m.Payload)),
-				MessageAttributes: map[string]types.MessageAttributeValue{
-					"EventType": text(m.Type), "postrider-id": text(m.ID.String()), "postrider-key": text(m.Key), "content-type": text(m.ContentType),
-				}}
-		}
-		answer, err := client.SendMessageBatch(ctx, &sqs.SendMessageBatchInput{QueueUrl: at.QueueUrl, Entries: entries})
-		if err == nil && len(answer.Failed) > 0 {
-			err = errors.New("some were refused")
-		}
-		return err
-	}
-	const request, together = 10, 4
-	publish := func(ctx context.Context, msgs []outbox.Message) error {
-		requests, errs := make(chan []outbox.Message), make([]error, together)
-		var senders sync.WaitGroup
-		for i := range together {
-			senders.Go(func() {
-				for part := range requests {
-					errs[i] = errors.Join(errs[i], send(ctx, part))
-				}
-			})
-		}
-		for len(msgs) > 0 {
-			n := min(request, len(msgs))
-			requests <- msgs[:n]
-			msgs = msgs[n:]
-		}
-		close(requests)
-		senders.Wait()
-		return errors.Join(errs...)
-	}
-	return publish, func() error { return nil }, nil
 }
