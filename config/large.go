@@ -6,6 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/postrider/postrider/internal/pointer"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -26,7 +27,7 @@ const (
 func (l *loader) largePayloads(n *yaml.Node, setting string) LargePayloads {
 	large, placed := LargePayloads{Above: defaultLargeAbove, Keep: defaultLargeKeep}, false
 	l.tree.mapping(n, setting, []field{
-		{key: "to", scalar: func(v value) { large.To, placed = l.str(v, "", "s3://BUCKET/PREFIX"), true }},
+		{key: "to", scalar: func(v value) { large.To, placed = l.place(v), true }},
 		{key: "above", scalar: func(v value) { large.Above = l.bytes(v, defaultLargeAbove, 1<<10, outbox.MaxLargePayload) }},
 		{key: "keep", scalar: func(v value) {
 			if large.Keep = relay.Keep; !strings.EqualFold(v.text, keepForever) {
@@ -38,4 +39,14 @@ func (l *loader) largePayloads(n *yaml.Node, setting string) LargePayloads {
 		l.problems.add(l.tree.at(n), setting, "has no place for the payloads", "write \"to: s3://BUCKET/PREFIX\"")
 	}
 	return large
+}
+
+// place reads where the payloads go. It returns an empty string after a mistake.
+func (l *loader) place(v value) string {
+	url := l.str(v, "", "s3://BUCKET/PREFIX")
+	if _, _, ok := pointer.ParsePlace(url); url != "" && !ok {
+		l.bad(v, "is not s3://BUCKET/PREFIX", pointer.PlaceRules)
+		return ""
+	}
+	return url
 }

@@ -23,14 +23,13 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"regexp"
-	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/postrider/postrider/internal/awsbody"
 	"github.com/postrider/postrider/internal/awsmsg"
+	"github.com/postrider/postrider/internal/pointer"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -67,23 +66,15 @@ type Store struct {
 	unsent         uploads
 }
 
-// location allows the characters that are safe in every tool:
-// https://docs.aws.amazon.com/AmazonS3/latest/userguide/bucketnamingrules.html
-// https://docs.aws.amazon.com/AmazonS3/latest/userguide/object-keys.html
-var location = regexp.MustCompile(`^(?i:s3)://([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])((?:/[\w=-][\w.=-]*)*)/?$`)
-
-// maxURL leaves room for our part of a key, which has at most 1,024 bytes.
-const maxURL = 900
-
 // New creates a Store. Its error lists all mistakes in the configuration. New sends nothing.
 func New(cfg Config) (*Store, error) {
 	var errs []error
 	if cfg.Client == nil {
 		errs = append(errs, errors.New("no client is given"))
 	}
-	parts := location.FindStringSubmatch(cfg.URL)
-	if parts == nil || len(cfg.URL) > maxURL { // the text is not quoted, because it may have a password
-		errs = append(errs, errors.New("the URL is not s3://BUCKET/PREFIX: a bucket's name has 3 to 63 small letters, digits, dots and hyphens, and a prefix has letters, digits and / _ . = -"))
+	bucket, prefix, ok := pointer.ParsePlace(cfg.URL)
+	if !ok {
+		errs = append(errs, errors.New("the URL is not s3://BUCKET/PREFIX: "+pointer.PlaceRules))
 	}
 	if cfg.Above < 0 {
 		errs = append(errs, fmt.Errorf("above: %d is negative", cfg.Above))
@@ -92,7 +83,7 @@ func New(cfg Config) (*Store, error) {
 		return nil, fmt.Errorf("largepayload: %w", err)
 	}
 	cfg.Above, cfg.Keep, cfg.Logger = cmp.Or(cfg.Above, DefaultAbove), cmp.Or(cfg.Keep, DefaultKeep), cmp.Or(cfg.Logger, slog.Default())
-	return &Store{cfg: cfg, bucket: parts[1], prefix: strings.TrimPrefix(parts[2]+"/", "/")}, nil
+	return &Store{cfg: cfg, bucket: bucket, prefix: prefix}, nil
 }
 
 // failed gives an error of S3 its class. S3 stores any bytes, so no refusal is a message's fault.

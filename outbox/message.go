@@ -42,7 +42,7 @@ type Message struct {
 	// no longer published. The default is zero: the message never expires.
 	Expires time.Time
 	// CreatedAt is the time of enqueueing, by the database's clock. The store sets it;
-	// writers do not.
+	// writers do not. Brokers do not carry it to consumers.
 	CreatedAt time.Time
 	// Replay is 0 for a message as it was enqueued. When an operator sends a message again,
 	// the relay sets Replay to a number that no other replay of this message has. A broker

@@ -39,7 +39,7 @@ func (p *Publisher) Check(ctx context.Context) (found outbox.Checked, err error)
 	case drops:
 		found.Warnings = []outbox.Warning{{
 			Problem: fmt.Sprintf("messages are dropped while topic %q has no subscription", topic),
-			Mend:    "gcloud pubsub subscriptions create NAME --enable-message-ordering --topic " + shellword.Quote(fullName(p.cfg.Client.Project(), "topic", topic)),
+			Mend:    "gcloud pubsub subscriptions create NAME --enable-message-ordering --expiration-period never --topic " + shellword.Quote(fullName(p.cfg.Client.Project(), "topic", topic)),
 		}}
 	}
 	return found, nil

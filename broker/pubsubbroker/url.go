@@ -39,6 +39,9 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	project, topic := splitPath(u.Path)
 	ordered := true
 	_, wrongTopic := topicTemplate(topic)
+	if topic == "" {
+		wrongTopic = errors.New("no topic is named: write pubsub://PROJECT/TOPIC")
+	}
 	client, err := openClient(u, project, wrongTopic, brokerurl.Read(u, paramOrderingKeys, "true or false", strconv.ParseBool, &ordered))
 	if err != nil {
 		return nil, nil, fmt.Errorf("pubsubbroker: publisher: %w", err)

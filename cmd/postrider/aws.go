@@ -71,7 +71,7 @@ func (p *publishers) withLargePayloads(ctx context.Context, publisher outbox.Pub
 	}
 	store, err := largepayload.New(largepayload.Config{Client: p.s3, URL: large.To, Above: int(large.Above), Keep: large.Keep, Logger: p.logger})
 	if err != nil {
-		return nil, fmt.Errorf("large_payloads: %w", errors.Unwrap(err))
+		return nil, err
 	}
 	p.stores = append(p.stores, store)
 	return store.Publisher(publisher), nil

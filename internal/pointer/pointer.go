@@ -23,7 +23,7 @@ const (
 )
 
 // Advice ends the error of a message that is too large for its broker.
-const Advice = "set large_payloads on the route, so that the payload goes to S3"
+const Advice = "to send the payload through S3, set large_payloads on the route in the settings file, or lower large_payloads.above"
 
 const (
 	class    = "software.amazon.payloadoffloading.PayloadS3Pointer"

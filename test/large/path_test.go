@@ -143,7 +143,7 @@ func TestTwentyMiBArriveOnce(t *testing.T) {
 				return programs.Start(t, env, programs.Postrider, "relay", "--db", url, "--config", settings, "--http", "off")
 			}
 			plain := relay("")
-			plain.Said("set large_payloads on the")
+			plain.Said("set large_payloads on")
 			plain.Stop()
 			old := "payloads/until-2020-01-01T00/019ad3f2-7c1e-7eef-9d7b-2f6a4c1e8b90-0123456789abcdef"
 			r.put(old, "old")

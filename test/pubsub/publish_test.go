@@ -204,7 +204,7 @@ func TestURLs(t *testing.T) {
 	must(t, end())
 
 	for url, says := range map[string]string{
-		"pubsub://shop":                            "no topic is named",
+		"pubsub://shop":                            "write pubsub://PROJECT/TOPIC",
 		"pubsub://shop/google":                     "not with goog",
 		"pubsub://shop/ab":                         "3 to 255",
 		"pubsub://shop/{colour}":                   "{colour} is not known",
