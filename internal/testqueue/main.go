@@ -27,9 +27,12 @@ import (
 
 // A package starts when the processors have been idle for enoughIdle in all, within one window.
 const (
-	enoughIdle = 600 * time.Millisecond
+	enoughIdle = 400 * time.Millisecond
 	window     = 2 * time.Second
 )
+
+// perProcessor limits the running packages. Those that wait now may all be busy a moment later.
+const perProcessor = 3
 
 func main() {
 	if len(os.Args) < 3 {
@@ -51,9 +54,8 @@ func run(folder string, command []string) error {
 		return err
 	}
 	defer turn.Close() // the start of the command closes it too
-	// As many packages as there are processors may always run, whatever else the machine does.
 	began, before := time.Now(), idleTime()
-	for before >= 0 && running(folder) >= runtime.NumCPU() && idleTime()-before < enoughIdle {
+	for !mayStart(running(folder), before) {
 		if time.Since(began) > window {
 			began, before = time.Now(), idleTime()
 		}
@@ -63,6 +65,17 @@ func run(folder string, command []string) error {
 		return err
 	}
 	return syscall.Exec(program, command, os.Environ())
+}
+
+// mayStart reports whether one more package may run. before is the idle time at the window's start.
+func mayStart(running int, before time.Duration) bool {
+	switch {
+	case running < runtime.NumCPU(): // whatever else the machine does
+		return true
+	case running >= perProcessor*runtime.NumCPU():
+		return false
+	}
+	return before < 0 || idleTime()-before >= enoughIdle
 }
 
 // running counts the commands that have started and not ended. Each has a file with its pid as the

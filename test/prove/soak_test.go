@@ -19,8 +19,8 @@ import (
 	"github.com/postrider/postrider/test/internal/redisserver"
 )
 
-// Relays are killed and PostgreSQL crashes, with each way to read and each broker. The short size
-// gives each broker only one way.
+// Relays are killed and PostgreSQL crashes, with each way to read and each broker. The middle size
+// gives each broker only one way. The short size also leaves out the brokers that start slowly.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	full := testsize.Full()
@@ -29,6 +29,9 @@ func TestSoak(t *testing.T) {
 	for i, broker := range []string{"sqs", "kafka, fenced", "nats", "redis", "rabbitmq", "kafka"} {
 		for j, source := range []string{"sqlite", "poll", "wal"} {
 			if !full && (i%3 != j || broker == "kafka") { // Kafka has a test of its own
+				continue
+			}
+			if testsize.PickOf(0, 1, 1) == 0 && (broker == "kafka, fenced" || broker == "rabbitmq") {
 				continue
 			}
 			t.Run(broker+"/"+source, func(t *testing.T) {
