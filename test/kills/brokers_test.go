@@ -47,13 +47,14 @@ type broker struct {
 
 // brokers are those that the test runs on.
 var brokers = map[string]broker{
-	"eventbridge":   {open: openEventBridge, unordered: true},
-	"pubsub":        {open: openPubSub},
+	"eventbridge":   {open: openQueue(true), unordered: true},
 	"kafka":         {open: openKafka, dead: deadInKafka, copies: copiesInKafka},
 	"kafka, fenced": {open: openKafka, dead: deadInKafka, copies: copiesInKafka},
 	"nats":          {open: openNATS, inHand: pendingInNATS},
+	"pubsub":        {open: openPubSub},
 	"rabbitmq":      {open: openRabbit},
 	"redis":         {open: openRedis, inHand: pendingInRedis},
+	"sns":           {open: openQueue(false)},
 	"webhook":       {open: openWebhook},
 }
 
@@ -206,8 +207,11 @@ func openPubSub(from string) (inbox.Consumer, func() error, error) {
 	return pubsubbroker.OpenConsumer(from, pubsubbroker.ConsumerConfig{ClaimTimeout: time.Second})
 }
 
-func openEventBridge(queue string) (inbox.Consumer, func() error, error) {
-	client := sqs.NewFromConfig(awsemulator.Config(os.Getenv("AWS_ENDPOINT_URL")))
-	c, err := sqsbroker.NewConsumer(sqsbroker.ConsumerConfig{Client: client, Queue: queue, EventBridge: true, WaitTime: time.Second, VisibilityTimeout: 2 * time.Second})
-	return c, func() error { return nil }, err
+// openQueue reads the SQS queue behind a topic of SNS, or behind a bus of EventBridge.
+func openQueue(events bool) func(string) (inbox.Consumer, func() error, error) {
+	return func(queue string) (inbox.Consumer, func() error, error) {
+		client := sqs.NewFromConfig(awsemulator.Config(os.Getenv("AWS_ENDPOINT_URL")))
+		c, err := sqsbroker.NewConsumer(sqsbroker.ConsumerConfig{Client: client, Queue: queue, EventBridge: events, WaitTime: time.Second, VisibilityTimeout: 2 * time.Second})
+		return c, func() error { return nil }, err
+	}
 }

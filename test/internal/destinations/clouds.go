@@ -3,6 +3,10 @@ package destinations
 import (
 	"context"
 	"errors"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/test/internal/awsrig"
@@ -37,4 +41,27 @@ func pubSub(ctx context.Context) (Destination, error) {
 		To: project + "/orders", ToTopic: project + "/{topic}", From: project + "?subscription=" + group,
 		Env: []string{"PUBSUB_EMULATOR_HOST=" + server.Addr}, Close: server.Close,
 	}, nil
+}
+
+// snsTopic is a FIFO topic with one FIFO queue. From is the name of that queue. It is on ministack,
+// because the other emulator shuffles the messages of a group when their visibility timeout ends.
+func snsTopic(ctx context.Context) (Destination, error) {
+	server, err := ministack.Start(ctx)
+	if err != nil {
+		return Destination{}, err
+	}
+	emulator := awsemulator.Config(server.Endpoint)
+	name, topics := "orders.fifo", sns.NewFromConfig(emulator)
+	_, errQueue := sqs.NewFromConfig(emulator).CreateQueue(ctx, &sqs.CreateQueueInput{QueueName: &name, Attributes: map[string]string{"FifoQueue": "true"}})
+	topic, err := topics.CreateTopic(ctx, &sns.CreateTopicInput{Name: &name, Attributes: map[string]string{"FifoTopic": "true"}})
+	if err = errors.Join(errQueue, err); err == nil {
+		_, err = topics.Subscribe(ctx, &sns.SubscribeInput{
+			TopicArn: topic.TopicArn, Protocol: new("sqs"), Endpoint: new(strings.Replace(*topic.TopicArn, ":sns:", ":sqs:", 1)),
+			Attributes: map[string]string{"RawMessageDelivery": "true"},
+		})
+	}
+	if err != nil {
+		return Destination{}, errors.Join(err, server.Close())
+	}
+	return Destination{To: "sns://" + name, ToTopic: "sns://{topic}.fifo", From: name, Env: awsrig.Environment(emulator), Close: server.Close}, nil
 }

@@ -41,13 +41,14 @@ type Destination struct {
 // machine without Java; "kfake" always starts.
 var Start = map[string]func(ctx context.Context) (Destination, error){
 	"eventbridge":   eventBridge,
-	"pubsub":        pubSub,
 	"kafka":         kafka,
 	"kafka, fenced": fencedKafka,
 	"kfake":         kfake,
 	"nats":          nats,
+	"pubsub":        pubSub,
 	"rabbitmq":      rabbitmq,
 	"redis":         redis,
+	"sns":           snsTopic,
 	"webhook":       webhook,
 }
 
