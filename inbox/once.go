@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/internal/pointer"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Once returns a Handler that runs effect. The changes that effect makes through tx happen
