@@ -12,7 +12,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,8 +20,6 @@ import (
 	"strconv"
 	"syscall"
 	"time"
-
-	"github.com/postrider/postrider/internal/filelock"
 )
 
 // A package starts when the processors have been idle for enoughIdle in all, within one window.
@@ -49,11 +46,19 @@ func run(folder string, command []string) error {
 	if err != nil {
 		return err
 	}
-	turn, err := filelock.Wait(context.Background(), filepath.Join(folder, "turn"))
+	turn, err := os.Create(filepath.Join(folder, "turn"))
 	if err != nil {
 		return err
 	}
 	defer turn.Close() // the start of the command closes it too
+	// Linux serves those who wait for a lock in order. Among commands that try again and again, a
+	// long package could be the last.
+	for err = syscall.EINTR; err == syscall.EINTR; {
+		err = syscall.Flock(int(turn.Fd()), syscall.LOCK_EX)
+	}
+	if err != nil {
+		return err
+	}
 	began, before := time.Now(), idleTime()
 	for !mayStart(running(folder), before) {
 		if time.Since(began) > window {
