@@ -36,6 +36,7 @@ const envStop = "LARGE_STOP"
 
 func TestMain(m *testing.M) {
 	if stop := os.Getenv(envStop); stop == "" {
+		awsemulator.Start() // for all tests: a second start races with what S3 does in the background
 		os.Exit(programs.Main(m, programs.Postrider))
 	} else if err := consume(stop, os.Args[1], os.Args[2], os.Args[3]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
