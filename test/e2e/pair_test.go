@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -161,8 +162,19 @@ func TestStoppedRelayIsFenced(t *testing.T) {
 			t.Errorf("exit code %d", code)
 		}
 		stopped.holds("default", shards)
+		taken := s.cursors()
 		load.placeAll(40)
 		s.awaitArrivals(s.queue, programs.Patience)
+		// For the time of a lease it remembers what it sent before and could not record. It cannot
+		// know that the other relay has recorded that, so an earlier stop may have exit code 4.
+		await(t, programs.Patience, nil, "a lease's time", func() string {
+			for shard, now := range s.cursors() {
+				if now.until.Sub(taken[shard].until) < 2*shortLease {
+					return fmt.Sprint("shard ", shard, " is renewed until ", now.until)
+				}
+			}
+			return ""
+		})
 		if code := stopped.Terminate(); code != 0 {
 			t.Errorf("exit code %d of the one that was stopped", code)
 		}
