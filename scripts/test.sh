@@ -56,8 +56,7 @@ if [ -z "${TMPDIR:-}" ] && [ "$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { pri
 	export TMPDIR=/dev/shm
 fi
 
-# The two halves share one queue, which decides how many packages run at a time. Each half can
-# fill it alone, when the other one is done.
+# The two halves share one queue, which decides how many packages run at a time.
 rm -rf bin/test/{raced,plain,queue}
 mkdir bin/test/queue
 mkfifo bin/test/{raced,plain}
@@ -65,9 +64,9 @@ queued="'$PWD/bin/test/testqueue' '$PWD/bin/test/queue' env -u GOGC CGO_ENABLED=
 set -m # a process group for each half, so that all of it ends with this script
 first= second=
 trap 'kill -- ${first:+-$first} ${second:+-$second} 2>/dev/null' EXIT
-CGO_ENABLED=1 bin/test/with -- $run -p "$(($(nproc) * 3))" -exec "$queued" $RACE $raced >bin/test/raced &
+CGO_ENABLED=1 bin/test/with -- $run -p "$(($(nproc) + 1))" -exec "$queued" $RACE $raced >bin/test/raced &
 first=$!
-bin/test/with -- $run -p "$(($(nproc) * 3))" -exec "$queued" $plain >bin/test/plain &
+bin/test/with -- $run -p "$(($(nproc) + 1))" -exec "$queued" $plain >bin/test/plain &
 second=$!
 bin/test/testreport -skips test/skips.txt ${failed[@]+"${failed[@]}"} bin/test/{raced,plain}
 code=$?

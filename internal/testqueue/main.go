@@ -12,6 +12,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -20,16 +21,15 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/postrider/postrider/internal/filelock"
 )
 
 // A package starts when the processors have been idle for enoughIdle in all, within one window.
 const (
-	enoughIdle = 400 * time.Millisecond
+	enoughIdle = 600 * time.Millisecond
 	window     = 2 * time.Second
 )
-
-// perProcessor limits the running packages. Those that wait now may all be busy a moment later.
-const perProcessor = 3
 
 func main() {
 	if len(os.Args) < 3 {
@@ -46,21 +46,14 @@ func run(folder string, command []string) error {
 	if err != nil {
 		return err
 	}
-	turn, err := os.Create(filepath.Join(folder, "turn"))
+	turn, err := filelock.Wait(context.Background(), filepath.Join(folder, "turn"))
 	if err != nil {
 		return err
 	}
 	defer turn.Close() // the start of the command closes it too
-	// Linux serves those who wait for a lock in order. Among commands that try again and again, a
-	// long package could be the last.
-	for err = syscall.EINTR; err == syscall.EINTR; {
-		err = syscall.Flock(int(turn.Fd()), syscall.LOCK_EX)
-	}
-	if err != nil {
-		return err
-	}
+	// As many packages as there are processors may always run, whatever else the machine does.
 	began, before := time.Now(), idleTime()
-	for !mayStart(running(folder), before) {
+	for before >= 0 && running(folder) >= runtime.NumCPU() && idleTime()-before < enoughIdle {
 		if time.Since(began) > window {
 			began, before = time.Now(), idleTime()
 		}
@@ -70,17 +63,6 @@ func run(folder string, command []string) error {
 		return err
 	}
 	return syscall.Exec(program, command, os.Environ())
-}
-
-// mayStart reports whether one more package may run. before is the idle time at the window's start.
-func mayStart(running int, before time.Duration) bool {
-	switch {
-	case running < runtime.NumCPU(): // whatever else the machine does
-		return true
-	case running >= perProcessor*runtime.NumCPU():
-		return false
-	}
-	return before < 0 || idleTime()-before >= enoughIdle
 }
 
 // running counts the commands that have started and not ended. Each has a file with its pid as the
