@@ -54,9 +54,17 @@ func run(t *testing.T, program string, env []string, args ...string) (r result) 
 }
 
 // passes is run for a run that must pass.
+//
+// Beside other tests, publish calls run out of time, and the pauses between attempts grow beyond the
+// usual patience. In the middle size the relays also have the race detector, and then the usual lease
+// is too short to record a large batch.
 func passes(t *testing.T, env []string, args ...string) result {
 	t.Helper()
-	r := run(t, programs.Postrider, env, args...)
+	busy := []string{"--patience", "6m"}
+	if testsize.PickOf(0, 1, 0) == 1 && !slices.Contains(args, "--lease") {
+		busy = append(busy, "--lease", "4s")
+	}
+	r := run(t, programs.Postrider, env, slices.Concat(busy, args)...)
 	for _, rule := range r.Rules {
 		if rule.Count > 0 {
 			t.Errorf("%s: %d times: %+v", rule.Name, rule.Count, rule.Examples)
