@@ -320,7 +320,11 @@ func TestSampleFile(t *testing.T) {
 	settings, _ := settingsPage(t)
 	for _, r := range settings {
 		key := r.key()[strings.LastIndex(r.key(), ".")+1:]
-		if key != "" && !regexp.MustCompile(`(?m)(^[ #-]*\{?|, )`+key+`: `).MatchString(sample) {
+		before := `^[ #-]*(\{)?`
+		if strings.HasPrefix(r.key(), "large_payloads.") { // they stand in one line
+			before = `^ *#large_payloads: \{(.*, )?`
+		}
+		if key != "" && !regexp.MustCompile(`(?m)`+before+key+`: `).MatchString(sample) {
 			t.Errorf("the sample lacks %s", r.key())
 		}
 	}
