@@ -95,11 +95,16 @@ func (s *Store) oldIn(page *s3.ListObjectsV2Output) (keys []*string, more bool) 
 	return keys, true
 }
 
+// delete starts no more requests after one has failed. It waits for those that it has started,
+// because S3 may carry out a request that the client has cancelled, and the count would be wrong.
 func (s *Store) delete(ctx context.Context, keys []*string) (int, error) {
 	var deleted atomic.Int64
-	deleting, ctx := errgroup.WithContext(ctx)
+	deleting, failed := errgroup.WithContext(context.WithoutCancel(ctx))
 	deleting.SetLimit(deletesAtOnce)
 	for _, key := range keys {
+		if failed.Err() != nil {
+			break
+		}
 		deleting.Go(func() error {
 			_, err := s.cfg.Client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &s.bucket, Key: key}, callOptions)
 			if err == nil {
