@@ -21,6 +21,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/postrider/postrider/internal/wrap"
@@ -69,27 +70,17 @@ func Publisher(p outbox.Publisher, cfg Config) (outbox.Publisher, error) {
 		return nil, fmt.Errorf("cloudevents: %w", err)
 	}
 	return wrap.Publisher(p, func(ctx context.Context, msgs []outbox.Message, next outbox.Publisher) []outbox.Result {
-		results := make([]outbox.Result, len(msgs))
-		events, places := make([]outbox.Message, 0, len(msgs)), make([]int, 0, len(msgs))
-		for i, m := range msgs {
-			e, err := newEvent(&m, cfg.Source)
+		events, results := slices.Clone(msgs), make([]outbox.Result, len(msgs))
+		for i := range events {
+			e, err := newEvent(&events[i], cfg.Source)
 			if err == nil {
-				err = encode(&m, e)
+				err = encode(&events[i], e)
 			}
 			if err != nil {
 				results[i].Err = outbox.Unsent(outbox.Permanent(fmt.Errorf("cloudevents: %w", err)))
-				continue
 			}
-			events, places = append(events, m), append(places, i)
 		}
-		sent := next.Publish(ctx, events)
-		if len(sent) != len(events) {
-			return nil // the caller notices it. An empty result would count as sent
-		}
-		for i, result := range sent {
-			results[places[i]] = result
-		}
-		return results
+		return wrap.PublishRest(ctx, next, events, results)
 	}), nil
 }
 

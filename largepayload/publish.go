@@ -54,7 +54,6 @@ func (s *Store) publish(ctx context.Context, msgs []outbox.Message, next outbox.
 	}
 	_ = uploading.Wait() // the errors are in the results
 
-	var places []int
 	waiting := map[string]error{} // by key
 	for i, m := range ready {
 		switch err := results[i].Err; {
@@ -65,18 +64,12 @@ func (s *Store) publish(ctx context.Context, msgs []outbox.Message, next outbox.
 			}
 		case waiting[m.Key] != nil:
 			results[i].Err = outbox.Unsent(fmt.Errorf("not sent, because an earlier message of its key was not: %w", waiting[m.Key]))
-		default:
-			ready[len(places)], places = m, append(places, i)
 		}
 	}
-	sent := next.Publish(ctx, ready[:len(places)])
-	if len(sent) != len(places) {
-		return nil // the caller notices it. An empty result would count as sent
-	}
-	for i, result := range sent {
-		at := places[i]
-		if results[at] = result; result.Err == nil && names[at] != "" {
-			s.unsent.forget(names[at])
+	results = wrap.PublishRest(ctx, next, ready, results)
+	for i, result := range results {
+		if result.Err == nil && names[i] != "" {
+			s.unsent.forget(names[i])
 		}
 	}
 	return results

@@ -1,7 +1,6 @@
 package awsmsg
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -211,12 +210,15 @@ func (e *encoder) fitAttributes(headers map[string]string) bool {
 
 // asciiSafeJSON encodes the headers as JSON. It also escapes the characters that AWS refuses.
 func asciiSafeJSON(headers map[string]string) (string, error) {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
+	text, err := plainJSON(headers)
+	return strings.NewReplacer("\ufffe", `\ufffe`, "\uffff", `\uffff`).Replace(text), err
+}
+
+// plainJSON is json.Marshal without the escapes for HTML.
+func plainJSON(v any) (string, error) {
+	var text strings.Builder
+	enc := json.NewEncoder(&text)
 	enc.SetEscapeHTML(false)
-	if err := enc.Encode(headers); err != nil {
-		return "", err
-	}
-	text := strings.TrimSuffix(buf.String(), "\n")
-	return strings.NewReplacer("\ufffe", `\ufffe`, "\uffff", `\uffff`).Replace(text), nil
+	err := enc.Encode(v)
+	return strings.TrimSuffix(text.String(), "\n"), err
 }

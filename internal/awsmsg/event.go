@@ -1,7 +1,6 @@
 package awsmsg
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -41,11 +40,7 @@ func EncodeDetail(m *outbox.Message, encoding Encoding) (string, error) {
 	} else {
 		d.DataBase64 = m.Payload
 	}
-	var text bytes.Buffer
-	enc := json.NewEncoder(&text)
-	enc.SetEscapeHTML(false)
-	err := enc.Encode(d)
-	return strings.TrimSuffix(text.String(), "\n"), err
+	return plainJSON(d)
 }
 
 func isJSON(m *outbox.Message) bool {

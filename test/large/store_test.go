@@ -17,6 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/postrider/postrider/broker/sqsbroker"
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/inbox"
@@ -303,6 +304,16 @@ func TestObjectsGoWhenTheirTimeIsOver(t *testing.T) {
 	<-done
 	if got := r.keys(); !slices.Equal(got, stay) || len(stay) != 4 {
 		t.Errorf("the bucket has %v, want %v", got, stay)
+	}
+}
+
+// Package config may not import largepayload, so it has the defaults once more.
+func TestTheFileHasTheSameDefaults(t *testing.T) {
+	const file = "routes: [{name: r, topics: [a], to: 'sqs://q', large_payloads: {to: 's3://shop'}}]"
+	cfg, err := config.Load(config.Input{ReadFile: func(string) ([]byte, error) { return []byte(file), nil }})
+	must(t, err)
+	if got := cfg.Routes[0].LargePayloads; got.Above != largepayload.DefaultAbove || got.Keep != largepayload.DefaultKeep {
+		t.Errorf("the file's defaults are %+v", got)
 	}
 }
 
