@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"strconv"
+	"strings"
 )
 
 // Inserter writes messages inside the caller's transaction. Tx is the transaction type of
@@ -89,7 +90,8 @@ func (w *Writer[Tx]) Enqueue(ctx context.Context, tx Tx, msgs ...Message) error 
 		return fmt.Errorf("outbox: nothing enqueued: %w", err)
 	}
 	if err := w.inserter.Insert(ctx, tx, ready); err != nil {
-		if slices.ContainsFunc(ready, func(m Message) bool { return len(m.Payload) > MaxPayload }) {
+		// Each store names the limit in the error of its check.
+		if w.large && strings.Contains(err.Error(), strconv.Itoa(MaxPayload)) {
 			return fmt.Errorf("outbox: enqueue a large payload (the tables need `postrider migrate up --large-payloads`): %w", err)
 		}
 		return fmt.Errorf("outbox: enqueue: %w", err)
