@@ -79,6 +79,8 @@ var defaults = map[string]string{
 	"wal_level":                 "logical",
 	"max_prepared_transactions": "20",
 	"log_line_prefix":           "%m [%p] %q%a@%d ",
+	// Otherwise each session loads it anew, which is a quarter of what a short session costs.
+	"shared_preload_libraries": "plpgsql",
 }
 
 // StartForTests starts a server that many tests share. It has room for their

@@ -7,6 +7,7 @@
 package pgtest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -172,6 +173,9 @@ func databaseURL(server, database string) (string, error) {
 		return "", fmt.Errorf("%s is not a URL that starts with postgres://", Env)
 	}
 	u.Path = "/" + database
+	if u.RawQuery == "" { // tests add parameters with "&"
+		u.RawQuery = "sslmode=" + cmp.Or(os.Getenv("PGSSLMODE"), "prefer")
+	}
 	return u.String(), nil
 }
 
@@ -192,12 +196,12 @@ func execute(ctx context.Context, at string, statements ...string) error {
 // drop drops a database even if prepared transactions or replication slots use it.
 func drop(ctx context.Context, server, of, name string) error {
 	for {
-		_ = release(ctx, of)
 		err := execute(ctx, server, "DROP DATABASE IF EXISTS "+name+" WITH (FORCE)")
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		// A relay that is still running may have connected again in between.
+		// A relay that is still running may connect again before the next try.
+		_ = release(ctx, of)
 		select {
 		case <-ctx.Done():
 			return err
