@@ -61,7 +61,7 @@ func TestStopUnderLoad(t *testing.T) {
 	store, broker := memstore.New(memstore.Options{}), membroker.New()
 	route := orders(&membroker.Publisher{Broker: broker})
 	config := relay.Config{Store: store, Routes: []relay.Route{route}}
-	rounds := testsize.Pick(30, 100)
+	rounds := testsize.PickOf(12, 30, 100)
 	const each = 500
 	written := make(chan struct{})
 	go func() {

@@ -232,7 +232,7 @@ func TestDueBacklogWithASlowSink(t *testing.T) {
 // Relays are stopped under load, again and again, while others go on: each stop
 // is clean and leaves nothing running, and no message is sent twice.
 func TestStopsUnderLoad(t *testing.T) {
-	stops, each := testsize.Pick(20, 100), 300
+	stops, each := testsize.PickOf(8, 20, 100), 300
 	f := newFleet(t)
 	f.sink.delay = 100 * time.Microsecond
 	before := goleak.IgnoreCurrent()
