@@ -127,7 +127,7 @@ func buildServers(ctx context.Context) (servers, error) {
 		return "", err
 	}
 	s := servers(dir)
-	if out, err := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", s.program(), serversSource).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", s.program(), serversSource).CombinedOutput(); err != nil {
 		return "", errors.Join(fmt.Errorf("build %s: %w\n%s", serversSource, err, out), s.remove())
 	}
 	return s, nil

@@ -14,7 +14,7 @@ export GOFLAGS="-trimpath ${GOFLAGS:-}"
 # so that a new machine compiles everything twice and not three times.
 export CGO_ENABLED=0
 
-# The compiler and the linker are faster if they collect less garbage. Tests get the default again.
+# The compiler, the linker and the tests are faster if they collect less garbage.
 export GOGC=400
 
 failed=()
@@ -35,7 +35,8 @@ run="go test -count=1 -vet=off -ldflags=-s -json -timeout 30m"
 # product's own packages. The larger ones also use it for the programs that tests run, and for
 # all tests but those that only start these programs and look at what they do.
 # examples/stacks runs without it, because with cgo its libraries take long to compile.
-# What takes longest comes first, so that nobody waits for it alone in the end.
+# What takes longest comes first, so that nobody waits for it alone in the end. Packages that mostly
+# wait come next, while others have work for the processors.
 raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./source/wal ./store/memstore ./internal/pgserver ./cmd/postrider ./...)
 programs= cgo=0
 case ${POSTRIDER_TEST_SIZE:-} in middle | full)
@@ -43,7 +44,8 @@ case ${POSTRIDER_TEST_SIZE:-} in middle | full)
 	raced=$(echo "$raced"; go list ./test/{sqs,orders,trouble} work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|fleet|model|node|pooler|prove|restore|services|traces|years)$')
 	;;
 esac
-plain=$(go list ./test/{sqs,prove,orders,cli,years,browser,e2e,adopt,restore,rabbit,services,trouble,kafka,kills} ./bench ./test/... work | grep -vxF "$raced")
+plain=$(go list ./test/{sqs,prove,orders,cli,years,browser,nats,redis,away,pubsub,eventbridge,sns,rabbit,e2e,adopt,services} \
+	./test/{trouble,kills,kafka,traces,large} ./bench ./test/{restore,docs,pooler,deploy} ./test/... work | grep -vxF "$raced")
 
 # Many packages run these programs. See test/internal/programs.
 CGO_ENABLED=$cgo go build -buildvcs=false $programs -ldflags="-w -X main.version=v9.8.7-test -X main.commit=abc123" -o bin/test/programs/ ./cmd/postrider ./examples/orders || exit 1
@@ -60,13 +62,13 @@ fi
 rm -rf bin/test/{raced,plain,queue}
 mkdir bin/test/queue
 mkfifo bin/test/{raced,plain}
-queued="'$PWD/bin/test/testqueue' '$PWD/bin/test/queue' env -u GOGC CGO_ENABLED=0"
+queued="'$PWD/bin/test/testqueue' '$PWD/bin/test/queue' env CGO_ENABLED=0"
 set -m # a process group for each half, so that all of it ends with this script
 first= second=
 trap 'kill -- ${first:+-$first} ${second:+-$second} 2>/dev/null' EXIT
 CGO_ENABLED=1 bin/test/with -- $run -p "$(($(nproc) + 1))" -exec "$queued" $RACE $raced >bin/test/raced &
 first=$!
-bin/test/with -- $run -p "$(($(nproc) + 1))" -exec "$queued" $plain >bin/test/plain &
+bin/test/with -- $run -p "$(($(nproc) + 2))" -exec "$queued" $plain >bin/test/plain &
 second=$!
 bin/test/testreport -skips test/skips.txt ${failed[@]+"${failed[@]}"} bin/test/{raced,plain}
 code=$?

@@ -12,7 +12,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,8 +20,6 @@ import (
 	"strconv"
 	"syscall"
 	"time"
-
-	"github.com/postrider/postrider/internal/filelock"
 )
 
 // A package starts when the processors have been idle for enoughIdle in all, within one window.
@@ -46,11 +43,15 @@ func run(folder string, command []string) error {
 	if err != nil {
 		return err
 	}
-	turn, err := filelock.Wait(context.Background(), filepath.Join(folder, "turn"))
+	turn, err := os.Create(filepath.Join(folder, "turn"))
 	if err != nil {
 		return err
 	}
 	defer turn.Close() // the start of the command closes it too
+	// This call waits in the kernel. Asking again and again would take time from the tests.
+	if err := syscall.Flock(int(turn.Fd()), syscall.LOCK_EX); err != nil {
+		return err
+	}
 	// As many packages as there are processors may always run, whatever else the machine does.
 	began, before := time.Now(), idleTime()
 	for before >= 0 && running(folder) >= runtime.NumCPU() && idleTime()-before < enoughIdle {

@@ -40,7 +40,7 @@ var (
 	dir     string
 	program = sync.OnceValues(func() (string, error) {
 		path := filepath.Join(dir, "orders")
-		out, err := exec.Command("go", "build", "-buildvcs=false", "-o", path, "github.com/postrider/postrider/examples/orders").CombinedOutput()
+		out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", path, "github.com/postrider/postrider/examples/orders").CombinedOutput()
 		if err != nil {
 			err = fmt.Errorf("build: %w\n%s", err, out)
 		}

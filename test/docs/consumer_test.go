@@ -108,7 +108,7 @@ func buildConsumer(t *testing.T) (binary string) {
 		if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(source), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if out, err := osexec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", binary, "./"+dir).CombinedOutput(); err != nil {
+		if out, err := osexec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, "./"+dir).CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
 		return binary

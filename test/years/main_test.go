@@ -28,11 +28,12 @@ import (
 var counter string
 
 func TestMain(m *testing.M) {
+	_ = os.Unsetenv("GOGC") // tests measure the memory of relays
 	dir, err := os.MkdirTemp("", "counter-")
 	if err == nil {
 		counter = filepath.Join(dir, "counter")
 		var out []byte
-		if out, err = exec.Command("go", "build", "-buildvcs=false", "-o", counter, "github.com/postrider/postrider/test/internal/counter").CombinedOutput(); err != nil {
+		if out, err = exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", counter, "github.com/postrider/postrider/test/internal/counter").CombinedOutput(); err != nil {
 			err = fmt.Errorf("build the counter: %w\n%s", err, out)
 		}
 	}

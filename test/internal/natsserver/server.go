@@ -76,7 +76,7 @@ func program() (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, "nats-server")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", path, source).CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s", "-o", path, source).CombinedOutput(); err != nil {
 		return "", errors.Join(fmt.Errorf("build %s: %w\n%s", source, err, out), os.RemoveAll(dir))
 	}
 	built.path = path
