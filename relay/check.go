@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -34,7 +35,7 @@ func (r *route) check(ctx context.Context) {
 			return
 		}
 		r.log.Debug("cannot check the destination", "error", describe(err))
-		if !pause(ctx, checkAgain) {
+		if !backoff.Pause(ctx, checkAgain) {
 			return
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -113,7 +114,7 @@ func (j *janitor) run(ctx context.Context) {
 	}
 	every = min(max(every/100, cleanAtLeast), cleanAtMost)
 	failures := 0
-	for pause(ctx, jittered(every)) {
+	for backoff.Pause(ctx, jittered(every)) {
 		for more := true; more; {
 			if j.relay.backoff.away() { // the calls for leases find out whether the store is back
 				break
@@ -123,11 +124,11 @@ func (j *janitor) run(ctx context.Context) {
 			j.note(ctx, cleaned, err)
 			if err != nil {
 				failures++
-				pause(ctx, pauseAfter(failures))
+				backoff.Pause(ctx, pauseAfter(failures))
 				break
 			}
 			failures = 0
-			more = cleaned.More && pause(ctx, time.Since(begun))
+			more = cleaned.More && backoff.Pause(ctx, time.Since(begun))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/shellword"
 	"github.com/postrider/postrider/internal/wrap"
 )
@@ -89,7 +90,7 @@ func (r *route) takeOver(ctx context.Context, store Continuer) {
 			r.log.Warn("route waits to continue from another route's position", "continue", r.Continue, "error", text,
 				"mend", "stop the relay that serves it; if it is paused: "+r.relay.config.Command("resume "+shellword.Quote(r.Continue)))
 		}
-		pause(ctx, continueEvery)
+		backoff.Pause(ctx, continueEvery)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -65,7 +66,7 @@ func (w *worker) receiveLoop() error {
 			if err != nil {
 				return fmt.Errorf("receive: %w", err)
 			}
-			pause(w.ctx, settleSoon) // a store that does not block must not make this loop spin
+			backoff.Pause(w.ctx, settleSoon) // a store that does not block must not make this loop spin
 			continue
 		}
 		if w.cautious() && !w.recordRead() {

@@ -21,7 +21,7 @@ import (
 // A clean stop forgets nothing that was published: nothing is sent twice.
 func TestStopForgetsNothing(t *testing.T) {
 	seed := uint64(testsize.Seed(t))
-	for round := range 100 {
+	for round := range testsize.PickOf(30, 100, 100) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, uint64(round)))
 			store, broker := memstore.New(memstore.Options{}), membroker.New()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/shellword"
 	"github.com/postrider/postrider/internal/wrap"
 )
@@ -67,7 +68,7 @@ func (r *route) warnOfPassed(ctx context.Context, lease Lease) {
 		defer cancel()
 		passed, err := counter.Passed(counting)
 		if p.add(&passed, r.Topics, err) {
-			pause(ctx, collectPassed)
+			backoff.Pause(ctx, collectPassed)
 		}
 		p.finish(r)
 	})

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
 )
 
 // Relay publishes committed messages. For each shard of each route it receives messages
@@ -196,7 +198,7 @@ func (r *Relay) shards(ctx context.Context) (n int, ok bool) {
 		if ctx.Err() == nil {
 			r.failing.stops(routeShard{}, "cannot read the number of shards", err)
 		}
-		if none && !pause(ctx, retryMax) {
+		if none && !backoff.Pause(ctx, retryMax) {
 			break
 		}
 	}
@@ -269,7 +271,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			failures = 0
 		}
 		failures++
-		pause(ctx, pauseAfter(failures))
+		backoff.Pause(ctx, pauseAfter(failures))
 	}
 	r.figures.duplicatesPossible.Add(uint64(len(acknowledged)))
 	return unsettled

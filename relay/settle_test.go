@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -42,12 +43,10 @@ func (l *slowLease) Settle(ctx context.Context, outcomes []relay.Outcome) error 
 			takes += l.row
 		}
 	}
-	select {
-	case <-ctx.Done():
+	if !backoff.Pause(ctx, takes) {
 		return ctx.Err()
-	case <-time.After(takes):
-		return l.Lease.Settle(ctx, outcomes)
 	}
+	return l.Lease.Settle(ctx, outcomes)
 }
 
 // A long line that has to wait behind a refused message is parked in parts, each

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/wrap"
 )
 
@@ -54,7 +55,7 @@ func (l *rosterWatch) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		l.look(ctx)
 		reports.report(ctx)
-		pause(ctx, jittered(every))
+		backoff.Pause(ctx, jittered(every))
 	}
 	if l.sharer != nil {
 		l.leave()

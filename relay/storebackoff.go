@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
 )
 
 const (
@@ -64,7 +66,7 @@ func (g *storeBackoff) do(ctx context.Context, f func() error) error {
 			wait = 0
 		}
 		g.mu.Unlock()
-		if wait > 0 && !pause(ctx, wait) {
+		if wait > 0 && !backoff.Pause(ctx, wait) {
 			return ctx.Err()
 		}
 	}

@@ -270,15 +270,3 @@ func signal(c chan struct{}) {
 	default:
 	}
 }
-
-// pause waits. It returns false if ctx ended before.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
