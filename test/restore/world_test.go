@@ -18,8 +18,10 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/examples/orders/awsemulator"
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/pgserver"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -185,13 +187,18 @@ func (s *shop) ages(n int) {
 // crowd enqueues until the function that it returns is called, which returns what
 // committed. A database that is away is asked again.
 func (s *shop) crowd() (stop func() []string) {
+	pool, err := pgxpool.New(s.t.Context(), s.db)
+	if err != nil {
+		s.t.Fatal(err)
+	}
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var sent []string
 	var done sync.WaitGroup
 	done.Go(func() {
-		for ctx.Err() == nil {
+		defer pool.Close()
+		for backoff.Pause(ctx, 10*time.Millisecond) {
 			p := fmt.Sprintf(`{"n":%d}`, payloads.Add(1))
-			if execute(context.WithoutCancel(ctx), s.db, `SELECT postrider.enqueue('orders', convert_to($1, 'UTF8'), key => 'k')`, p) == nil {
+			if _, err := pool.Exec(context.WithoutCancel(ctx), `SELECT postrider.enqueue('orders', convert_to($1, 'UTF8'), key => 'k')`, p); err == nil {
 				sent = append(sent, p)
 			}
 		}
@@ -217,6 +224,11 @@ func server(t *testing.T, dir string, settings map[string]string) *pgserver.Serv
 			t.Error(err)
 		}
 	})
+	if dir == "" { // the other servers may still be recovering
+		if err := s.SpeedUpLogins(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
 	return s
 }
 

@@ -55,20 +55,21 @@ func Within(t testing.TB, patience time.Duration, what string, news *News, check
 func Wait(ctx context.Context, patience time.Duration, news *News, check func() error) error {
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
-	again := time.NewTicker(20 * time.Millisecond)
-	defer again.Stop()
 	for {
 		var change <-chan struct{}
 		if news != nil {
 			change = news.wait()
 		}
+		began := time.Now()
 		missing := check()
 		if missing == nil {
 			return nil
 		}
+		// A check that runs a program would otherwise keep a processor from what it waits for.
+		pause := min(max(3*time.Since(began), 20*time.Millisecond), 200*time.Millisecond)
 		select {
 		case <-change:
-		case <-again.C:
+		case <-time.After(pause):
 		case <-deadline.C:
 			return fmt.Errorf("not within %v: %w", patience, missing)
 		case <-ctx.Done():
