@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"slices"
 
 	"pgregory.net/rapid"
@@ -14,18 +15,16 @@ import (
 func (m *modelRun[Tx]) operateSome(t *rapid.T) {
 	actions := []admin.Action{admin.Retry, admin.Release, admin.Discard, admin.Replay}
 	action := rapid.SampledFrom(actions).Draw(t, "action")
+	chosen := slices.DeleteFunc(slices.Concat(m.parked, m.sent), func(*modelMessage) bool { return !rapid.Bool().Draw(t, "this one") })
+	// Replayed messages arrive in the order of their numbers, not in the order in which they were sent.
+	slices.SortFunc(chosen, func(a, b *modelMessage) int { return cmp.Compare(a.seq, b.seq) })
 	var seqs, want []int64
-	for _, x := range slices.Concat(m.parked, m.sent) {
-		if !rapid.Bool().Draw(t, "this one") {
-			continue
-		}
+	for _, x := range chosen {
 		seqs = append(seqs, x.seq)
 		if m.change(x, action) {
 			want = append(want, x.seq)
 		}
 	}
-	slices.Sort(seqs)
-	slices.Sort(want)
 	changed := m.storeRig.operate(admin.Operation{Action: action, Route: m.route, Seqs: seqs})
 	slices.Sort(changed)
 	if !slices.Equal(changed, want) {
