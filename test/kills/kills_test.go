@@ -4,6 +4,8 @@
 package kills
 
 import (
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,11 +18,17 @@ import (
 // none has that was rolled back; and the effects of a key are in order, as far as the broker
 // keeps it.
 func TestKills(t *testing.T) {
+	var kafkaTurn sync.Mutex
 	for name := range brokers {
 		t.Run(name, func(t *testing.T) {
 			// Two tests share Kafka, and each kills it. So all paths are ready before any test goes on.
 			p := newPath(t, name)
 			t.Parallel()
+			// They also take turns, because a consumer cannot stop cleanly while the other one kills Kafka.
+			if strings.HasPrefix(name, "kafka") {
+				kafkaTurn.Lock()
+				defer kafkaTurn.Unlock()
+			}
 			kills := testsize.Pick(3, 50)
 			seed := testsize.Seed(t)
 			random := testsize.Rand(seed, "kills")
