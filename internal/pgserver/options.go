@@ -48,9 +48,9 @@ type Options struct {
 	Dir string
 
 	// Settings are given to the server on its command line, over the defaults:
-	// wal_level=logical, max_prepared_transactions=20, and fsync as PostgreSQL has
-	// it (on). The time zone is the machine's unless set here. The address, the
-	// port and the data folder cannot be set.
+	// wal_level=logical, max_prepared_transactions=20, shared_preload_libraries=plpgsql,
+	// and fsync as PostgreSQL has it (on). The time zone is the machine's unless set here.
+	// The address, the port and the data folder cannot be set.
 	Settings map[string]string
 
 	// LogTo is the file that the server's log is appended to. Default: Dir/server.log.

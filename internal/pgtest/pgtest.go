@@ -200,13 +200,13 @@ func drop(ctx context.Context, server, of, name string) error {
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		// A relay that is still running may connect again before the next try.
-		_ = release(ctx, of)
 		select {
 		case <-ctx.Done():
 			return err
 		case <-time.After(50 * time.Millisecond):
 		}
+		// No pause may follow, because a relay that is still running would connect again.
+		_ = release(ctx, of)
 	}
 }
 
