@@ -25,16 +25,12 @@ func TestWithLargePayloads(t *testing.T) {
 	}
 }
 
-// failing is an Inserter whose transaction is the error that it returns.
-type failing struct{}
-
-func (failing) Insert(_ context.Context, err error, _ []Message) error { return err }
-
 func TestOnlyTheCheckOfTheTablesAsksForMigrate(t *testing.T) {
-	w, m := NewWriter(failing{}).WithLargePayloads(), Message{Topic: "t", Payload: make([]byte, MaxPayload+1)}
+	m := Message{Topic: "t", Payload: make([]byte, MaxPayload+1)}
 	for text, asks := range map[string]bool{"CHECK constraint failed: length(payload) <= 16777216": true, "connection reset by peer": false} {
 		cause := errors.New(text)
-		if err := w.Enqueue(t.Context(), cause, m); !errors.Is(err, cause) || strings.Contains(err.Error(), "migrate up") != asks {
+		w := NewWriter(&recorder{err: cause}).WithLargePayloads()
+		if err := w.Enqueue(t.Context(), &tx{}, m); !errors.Is(err, cause) || strings.Contains(err.Error(), "migrate up") != asks {
 			t.Errorf("after %q: %v", text, err)
 		}
 	}
