@@ -141,15 +141,28 @@ func (g *Gate) Call(done <-chan struct{}, handle func() error) (called bool, err
 		if !spared {
 			return true, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-done:
-			return false, nil
-		case <-g.stopping.Done():
-			return false, nil
+		if !g.sleep(pause, done) {
+			break
 		}
 	}
 	return false, nil
+}
+
+// sleep waits for the pause. It returns false if the consumer has stopped, or done is closed.
+func (g *Gate) sleep(pause time.Duration, done <-chan struct{}) bool {
+	if pause > 0 { // backoff.Pause says why a pause of no length gets no timer
+		select {
+		case <-time.After(pause):
+		case <-done:
+		case <-g.stopping.Done():
+		}
+	}
+	select {
+	case <-done:
+		return false
+	default:
+		return g.stopping.Err() == nil
+	}
 }
 
 // Await waits until the consumer may take messages from the broker. It returns false after the

@@ -247,3 +247,16 @@ func TestSuccessDuringAnOutageBlamesNobody(t *testing.T) {
 		g.Wait()
 	})
 }
+
+// After the stop, a message whose handler is unavailable goes back without another call.
+func TestNoSecondCallAfterTheStop(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	stop()
+	g := NewGate(ctx, NewLog(ctx, slog.New(slog.DiscardHandler)))
+	calls, errs := visitors(g, 100, func(int) error { return outbox.Unavailable(&database{}) })()
+	for i := range calls {
+		if calls[i] != 1 || !errors.Is(errs[i], context.Canceled) {
+			t.Fatalf("message %d: %d calls, %v", i, calls[i], errs[i])
+		}
+	}
+}
