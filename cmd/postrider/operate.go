@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/user"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -80,12 +81,34 @@ func inOffice(p *process, ctx context.Context, flags *adminFlags, write bool, ru
 	}
 	err = run(ctx, o)
 	if err != nil {
-		err = adminError(o.config, err)
+		err = adminError(o.config, o.explainHidden(ctx, err))
 	}
 	if closing := o.db.Close(); closing != nil && err == nil {
 		err = closing
 	}
 	return err
+}
+
+// explainHidden returns a better error if row level security has caused err. PostgreSQL gives it
+// the code of a missing right, and names only the first table.
+func (o *office) explainHidden(ctx context.Context, err error) error {
+	p, ok := o.db.(*postgres)
+	if !ok || !isDenied(err) {
+		return err
+	}
+	rights, unknown := pgstore.NewDoctor(p.pool, p.schema).Rights(ctx)
+	if unknown != nil || len(rights.Hidden) == 0 {
+		return err
+	}
+	var next []string
+	for _, table := range rights.Hidden {
+		next = append(next, "ALTER TABLE "+safe(table)+" DISABLE ROW LEVEL SECURITY;")
+	}
+	next = append(next, "-- or, for this role and for the relay's: ALTER ROLE "+safe(pgstore.Identifier(rights.Role))+" BYPASSRLS;")
+	return &failure{
+		code: exitFinding, next: strings.Join(next, "\n  "),
+		err: fmt.Errorf("row level security hides rows of the outbox from role %s. A relay stops sending if it applies to its role, too: %w", rights.Role, err),
+	}
 }
 
 // adminError adds an exit code and advice to an error.

@@ -40,7 +40,7 @@ var hidings = []hiding{
 	{"role that may see all again", []string{`CREATE POLICY "not secret" ON {s}.log_0 USING (topic <> 'secret')`, `ALTER TABLE {s}.log_0 ENABLE ROW LEVEL SECURITY`},
 		[]string{`ALTER ROLE {role} BYPASSRLS`}, "row level security hides", "row level security hides rows", ""},
 	{"policy for parked messages", []string{`ALTER TABLE {s}.parked ENABLE ROW LEVEL SECURITY`}, []string{`ALTER TABLE {s}.parked DISABLE ROW LEVEL SECURITY`},
-		"row level security hides", "", ""},
+		"row level security hides", "row level security hides rows", ""},
 	{"grant", []string{`REVOKE SELECT ON {s}.log_0 FROM {role}`}, []string{`GRANT SELECT ON {s}.log_0 TO {role}`},
 		"permission denied for table log_0", "may not read", ""},
 	{"grant of some columns", []string{`REVOKE SELECT ON {s}.log_0 FROM {role}`, `GRANT SELECT (seq, xid, topic, created_at) ON {s}.log_0 TO {role}`},

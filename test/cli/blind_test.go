@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -20,6 +21,29 @@ func TestReadyzNamesHiddenMessages(t *testing.T) {
 	await(t, monitor+"/readyz", 200, "ready\n")
 	p.signal(syscall.SIGTERM)
 	p.wantExit(0)
+}
+
+// Row level security applies to the role of whoever is on call, too. The commands then cannot read
+// the outbox. They still name the cause, and all SQL that mends it.
+func TestStatusPrintsTheSQLAgainstRowLevelSecurity(t *testing.T) {
+	t.Parallel()
+	w := newWard(t)
+	statement := regexp.MustCompile(`ALTER TABLE \S+ DISABLE ROW LEVEL SECURITY`)
+	for _, c := range []struct{ db, command string }{{w.db, "status --check"}, {w.db, "list"}, {w.owner, "status --check"}} {
+		for _, table := range []string{"log_1", "meta", "parked"} {
+			w.exec(`ALTER TABLE postrider.` + table + ` ENABLE ROW LEVEL SECURITY`)
+		}
+		args := append(strings.Fields(c.command), "--db", c.db)
+		p := world{}.run(t, args...)
+		p.wantExit(1)
+		said := p.stdout.String() + p.stderr.String()
+		mend := statement.FindAllString(said, -1)
+		if len(mend) != 3 || !strings.Contains(said, "row level security hides rows") || !strings.Contains(said, `"relay" BYPASSRLS`) {
+			t.Fatalf("%s says:\n%s", c.command, said)
+		}
+		w.exec(mend...)
+		world{}.run(t, args...).wantExit(0)
+	}
 }
 
 // A monitor must not be content with what it cannot read.
