@@ -272,7 +272,9 @@ func (l *loader) database(key string) (d Database, found bool) {
 			return d, true
 		case isFile:
 			if name := l.str(from, "", "the path of a file that holds the URL"); name != "" {
-				if text, ok := l.secretFile(from, name, "URL"); ok {
+				if text, ok := l.secretFile(from, name, "URL"); ok && clean.Quoted(text) {
+					l.bad(from, "the URL in the file is in quotation marks", "remove them")
+				} else if ok {
 					d = l.databaseURL(from, text)
 					again := func() (string, error) { return l.in.readSecret(name) }
 					d.again = &again

@@ -83,8 +83,11 @@ func behindASlowNetwork(t *testing.T, at url.URL, pause time.Duration) string {
 // The reason that matters comes first, and the advice fits it.
 func TestWhyItCannotConnect(t *testing.T) {
 	const noTLS, wrong = "h (::1): tls error: server refused TLS connection", "h (::1): failed SASL auth: FATAL: password authentication failed"
-	if got, want := attempts(errors.New("failed to connect:\n\t"+noTLS+"\n\t"+wrong)), "failed to connect: "+wrong+" "+noTLS; got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
+	const down = "other (::2): dial error: connection refused"
+	for second, want := range map[string]string{wrong: wrong, down: down + " " + noTLS} {
+		if got := attempts(errors.New("failed to connect:\n\t" + noTLS + "\n\t" + second)); got != "failed to connect: "+want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
 	}
 	t.Setenv("PGPASSFILE", filepath.Join(t.TempDir(), "none"))
 	t.Setenv("PGPASSWORD", "")

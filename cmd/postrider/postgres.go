@@ -18,6 +18,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/source/wal"
@@ -97,7 +98,7 @@ func settingsOf(d config.Database) (*pgxpool.Config, error) {
 
 // attempts makes one line of a connect error. pgx repeats the same text for each address,
 // and for tries with and without TLS. If the server speaks no TLS, pgx tries again without
-// it. The reason of the second try matters, so it comes first.
+// it. Only the reason of that second try matters.
 func attempts(err error) string {
 	var lines, noTLS []string
 	for line := range strings.Lines(err.Error()) {
@@ -110,6 +111,10 @@ func attempts(err error) string {
 			lines = append(lines, line)
 		}
 	}
+	noTLS = slices.DeleteFunc(noTLS, func(first string) bool {
+		address, _, _ := strings.Cut(first, "tls error")
+		return slices.ContainsFunc(lines, func(second string) bool { return strings.HasPrefix(second, address) })
+	})
 	return strings.Join(append(lines, noTLS...), " ")
 }
 
@@ -126,8 +131,15 @@ func connectAdvice(d config.Database, err error) string {
 	pgErr, ok := errors.AsType[*pgconn.PgError](err)
 	switch {
 	case ok && pgErr.Code == "28P01": // invalid_password
-		if settings, err := settingsOf(d); err == nil && settings.ConnConfig.Password == "" {
-			return "no password is set: use " + places
+		if settings, err := settingsOf(d); err == nil {
+			switch password := settings.ConnConfig.Password; {
+			case password == "":
+				return "no password is set: use " + places
+			case password != clean.Trim(password):
+				return "the password begins or ends with a space, a line end or a byte order mark: remove that, unless it belongs to the password"
+			case clean.Quoted(password):
+				return "the password is in quotation marks: remove them, unless they belong to the password"
+			}
 		}
 		return "correct the password or the user (the URL, " + places + ")"
 	case errors.Is(err, syscall.ECONNREFUSED):

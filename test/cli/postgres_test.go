@@ -136,6 +136,16 @@ func TestPasswordOutsideTheURL(t *testing.T) {
 			t.Errorf("%s: shows the password", name)
 		}
 	}
+	// The driver takes PGPASSWORD as it is, like psql.
+	for untidy, cause := range map[string]string{
+		password + "\n": "ends with a space", "\ufeff" + password: "byte order mark", `"` + password + `"`: "is in quotation marks",
+	} {
+		p := world{env: []string{"PGPASSWORD=" + untidy}}.run(t, "migrate", "status", "--db", bare)
+		if p.wantExit(3, cause); strings.Contains(p.stderr.String(), password) {
+			t.Errorf("%s: shows the password", cause)
+		}
+	}
+	world{}.run(t, "migrate", "status", "--db-file", write(t, dir, "quoted", `"`+db+`"`)).wantExit(2, "the URL in the file is in quotation marks")
 }
 
 // A database that never answers: a deadline ends the wait, and so does a signal.
