@@ -19,7 +19,7 @@ func checkTables(f *facts) []Finding {
 	shards := texts.Count(t.shards, "shard")
 	switch {
 	case codeOf(err) == codeNoRight:
-		return cannotTell(err, "the GRANTs below")
+		return cannotTell(err, "the SQL of the check of the rights, below")
 	case codeOf(err) != "" || unreachable || errors.Is(err, context.DeadlineExceeded):
 		return cannotTell(err)
 	case err != nil:
