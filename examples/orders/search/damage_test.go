@@ -123,6 +123,32 @@ func TestDamage(t *testing.T) {
 	}
 }
 
+// The list of the index's states may end at any page. Every try to open it must give the same
+// answer, and none may wait for a lock that the first one has left behind.
+func TestListOfStatesCutAtEachPage(t *testing.T) {
+	log.SetOutput(io.Discard) // the library's complaints
+	defer log.SetOutput(os.Stderr)
+	whole := filepath.Join(t.TempDir(), "index")
+	s := open(t, whole)
+	s.handle(t, order("c1", 1))
+	shut(t, s)
+	for size, opens := 0, false; !opens; size += os.Getpagesize() {
+		path := filepath.Join(t.TempDir(), "index")
+		if err := errors.Join(os.CopyFS(path, os.DirFS(whole)), os.Truncate(filepath.Join(path, "store", "root.bolt"), int64(size))); err != nil {
+			t.Fatal(err)
+		}
+		s, err := Open(Config{Path: path})
+		if opens = err == nil; opens {
+			if n, err := s.Count(); err != nil || n != 1 {
+				t.Errorf("%d bytes: opened with %d orders, %v", size, n, err)
+			}
+			shut(t, s)
+		} else if _, again := Open(Config{Path: path}); again == nil || again.Error() != err.Error() || size > 1<<20 {
+			t.Fatalf("%d bytes: first %v, then %v", size, err, again)
+		}
+	}
+}
+
 func TestNotAnIndex(t *testing.T) {
 	path := t.TempDir()
 	if err := os.WriteFile(filepath.Join(path, "precious.txt"), []byte("mine"), 0o600); err != nil {

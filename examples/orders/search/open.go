@@ -13,6 +13,7 @@ import (
 
 	"github.com/blevesearch/bleve/v2"
 	"github.com/blevesearch/bleve/v2/index/scorch"
+	"go.etcd.io/bbolt"
 
 	"github.com/postrider/postrider/internal/filelock"
 )
@@ -42,8 +43,8 @@ var (
 	errOlderState = errors.New("its newest state cannot be read")
 )
 
-// lockTimeout is how long the library waits for its own lock, in Go's notation.
-const lockTimeout = "5s"
+// lockTimeout is how long the library waits for its own lock.
+const lockTimeout = 5 * time.Second
 
 func (s *Service) open() (err error) {
 	if s.lock, err = filelock.Lock(s.path + ".lock"); err != nil && !errors.Is(err, errors.ErrUnsupported) {
@@ -105,8 +106,8 @@ func (s *Service) create() error {
 // that it cannot read, and nothing would tell afterwards that it was there.
 func (s *Service) load() error {
 	store := filepath.Join(s.path, "store")
-	if _, err := os.Stat(filepath.Join(store, "root.bolt")); err != nil {
-		return fmt.Errorf("this is no index: %w", err)
+	if err := checkStates(filepath.Join(store, "root.bolt")); err != nil {
+		return err
 	}
 	states, err := scorch.RollbackPoints(store)
 	if err != nil {
@@ -115,7 +116,7 @@ func (s *Service) load() error {
 	if len(states) == 0 {
 		return errors.New("it has no state that can be read")
 	}
-	looked, err := bleve.OpenUsing(s.path, map[string]any{"bolt_timeout": lockTimeout, "read_only": true})
+	looked, err := bleve.OpenUsing(s.path, map[string]any{"bolt_timeout": lockTimeout.String(), "read_only": true})
 	if err != nil {
 		return err
 	}
@@ -126,8 +127,29 @@ func (s *Service) load() error {
 	if err := errors.Join(err, looked.Close()); err != nil {
 		return err
 	}
-	s.index, err = bleve.OpenUsing(s.path, map[string]any{"bolt_timeout": lockTimeout})
+	s.index, err = bleve.OpenUsing(s.path, map[string]any{"bolt_timeout": lockTimeout.String()})
 	return err
+}
+
+// checkStates checks that the file with the index's states has all its pages. The library reads
+// some of them only when it opens the file for writing. If it panics then, it keeps its lock, and
+// the next try in this process waits for ever.
+func checkStates(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return fmt.Errorf("this is no index: %w", err)
+	}
+	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: lockTimeout})
+	if err != nil {
+		return err
+	}
+	err = db.View(func(tx *bbolt.Tx) error {
+		if tx.Size() > info.Size() {
+			return fmt.Errorf("%s has only %d of its %d bytes", filepath.Base(path), info.Size(), tx.Size())
+		}
+		return nil
+	})
+	return errors.Join(err, db.Close())
 }
 
 // protect turns panics over unreadable files, and accesses to mapped files that
