@@ -144,7 +144,12 @@ func (d *Database) recordEvidence(ctx context.Context, r *recorder) error {
 		return err
 	}
 	for _, m := range kept {
-		r.add(history.Event{Event: history.Kept, ID: m.Type, Text: strings.TrimSuffix(string(m.State)+": "+m.Error, ": ")})
+		text := strings.TrimSuffix(string(m.State)+": "+m.Error, ": ")
+		if m.Type == "" { // its row is gone, so the outbox does not have it any more
+			r.trouble(0, fmt.Sprintf("outbox: message %d of shard %d is %s", m.Seq, m.Shard, text))
+			continue
+		}
+		r.add(history.Event{Event: history.Kept, ID: m.Type, Text: text})
 	}
 	rows, err := d.sql.QueryContext(ctx, d.fill(`SELECT 'the position in shard ' || shard || ' went from ' || was || ' back to ' || became FROM {s}setback`))
 	if err != nil {
