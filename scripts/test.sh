@@ -17,6 +17,13 @@ export CGO_ENABLED=0
 # The compiler, the linker and the tests are faster if they collect less garbage.
 export GOGC=400
 
+# A program that has not changed since the last run is not linked again. CI has no last run.
+mkdir -p bin/test
+touch bin/test/started
+if [ "${CI:-}" != true ] && linked=$(go env GOCACHE)/postrider-linked && mkdir -p "$linked"; then
+	export POSTRIDER_TEST_LINKED=$linked GOFLAGS="\"-toolexec='$PWD/scripts/keep-linked.sh'\" $GOFLAGS"
+fi
+
 failed=()
 for step in tools format vet lint tidy alone build compat; do
 	echo "== make $step ($SECONDS s)"
@@ -74,4 +81,5 @@ bin/test/testreport -skips test/skips.txt ${failed[@]+"${failed[@]}"} bin/test/{
 code=$?
 wait $first || code=1
 wait $second || code=1
+[ -z "${POSTRIDER_TEST_LINKED:-}" ] || find "$POSTRIDER_TEST_LINKED" -type f ! -newer bin/test/started -delete
 exit $code
