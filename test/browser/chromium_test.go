@@ -12,24 +12,28 @@ import (
 // chromiumVariable names the browser to use, for machines where it is not found.
 const chromiumVariable = "POSTRIDER_TEST_CHROMIUM"
 
-// findChromium returns the path of a Chromium or Chrome. On Debian, as root, it
-// is installed where it is missing.
+// findChromium returns the path of a Chromium or Chrome. It prefers the headless shell. That draws
+// no windows around the pages, so the tests need a quarter less time. On Debian, as root, the
+// shell is installed where it is missing.
 func findChromium(ctx context.Context) (string, error) {
 	if path := os.Getenv(chromiumVariable); path != "" {
 		return exec.LookPath(path)
 	}
-	path, err := debian.Find(ctx, lookForChromium, "chromium", "fonts-liberation")
+	shell := func() string { return firstProgram("chromium-headless-shell", "chrome-headless-shell") }
+	path, err := debian.Find(ctx, shell, "chromium-headless-shell", "fonts-liberation")
 	if err != nil {
-		return "", fmt.Errorf("no browser: %w, or name one in %s", err, chromiumVariable)
+		path = firstProgram("chromium", "chromium-browser", "google-chrome", "google-chrome-stable",
+			"/Applications/Google Chrome.app/Contents/MacOS/Google Chrome", "/Applications/Chromium.app/Contents/MacOS/Chromium")
+	}
+	if path == "" {
+		return "", fmt.Errorf("no browser: %w, or name a Chromium or Chrome in %s", err, chromiumVariable)
 	}
 	return path, nil
 }
 
-func lookForChromium() string {
-	for _, name := range []string{
-		"chromium", "chromium-browser", "google-chrome", "google-chrome-stable",
-		"/Applications/Google Chrome.app/Contents/MacOS/Google Chrome", "/Applications/Chromium.app/Contents/MacOS/Chromium",
-	} {
+// firstProgram returns the path of the first of the programs that is installed, or nothing.
+func firstProgram(names ...string) string {
+	for _, name := range names {
 		if path, err := exec.LookPath(name); err == nil {
 			return path
 		}
