@@ -25,9 +25,9 @@ TEST = $(GO) test $(RACE) $(if $(RUN),-run '$(RUN)')
 # The demo is built without optimization. Its first build takes minutes, and it needs no speed.
 QUICK_BUILD = CGO_ENABLED=0 GOGC=400 $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags=-s
 
-# The race detector leaves out SQLite. That is C code in Go's syntax, and several times slower
-# with it.
-export RACE := -race -gcflags=modernc.org/sqlite/lib=-race=false
+# The race detector leaves out SQLite and its C library. That is C code in Go's syntax, and
+# several times slower with it.
+export RACE := -race $(foreach p,sqlite/lib libc/... memory,-gcflags=modernc.org/$(p)=-race=false)
 # Programs with the race detector wait for a second before they exit, and tests run many.
 export GORACE ?= atexit_sleep_ms=0
 
