@@ -251,7 +251,7 @@ func TestManyDestinationsHang(t *testing.T) {
 		}
 		t.Logf("%d calls at the same time, %d of one destination", most, mostOfOne)
 		mu.Unlock()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Duration(testsize.PickOf(30, 60, 60)) * time.Second)
 		if s := r.Stats().Routes[0]; s.DestinationsAway != 60 || len(s.Destinations) != 20 || s.Retried+s.Failed > 0 {
 			t.Errorf("stats %+v", s)
 		}

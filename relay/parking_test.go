@@ -41,13 +41,12 @@ func parkedAndBack(t *testing.T, fault fault, key func(int, int) string, mode st
 		}
 		return nil
 	}})
+	before, n := testsize.PickOf(40, 100, 100), testsize.PickOf(280, 2000, 2000)
 	config := relay.Config{
 		Store:  &faultyStore{Store: store, recalls: mode == "called back"},
-		Limits: relay.Limits{InFlightMessages: 200}, Routes: []relay.Route{route},
+		Limits: relay.Limits{InFlightMessages: 2 * before}, Routes: []relay.Route{route},
 	}
 	r, stop := start(t, config)
-	const before = 100
-	n := testsize.PickOf(700, 2000, 2000)
 	fill(t, store, 3, before, key)
 	time.Sleep(time.Second)
 	away.Store(true)
@@ -185,14 +184,15 @@ func TestManyParkedDoNotSpin(t *testing.T) {
 					t.Errorf("%d messages arrived at the other destination, want %d", got, n)
 				}
 				before, tried := r.Stats().Routes[0].Pending, calls.Load()
-				time.Sleep(10 * time.Minute)
+				minutes := testsize.PickOf(2, 10, 10)
+				time.Sleep(time.Duration(minutes) * time.Minute)
 				again, tried := r.Stats().Routes[0].Pending-before, calls.Load()-tried
-				t.Logf("of %d messages, in ten minutes: parked again %d times, tried %d times", n, again, tried)
-				if again > 100_000 { // about a hundred come back each second, however many there are
-					t.Errorf("parked again %d times in ten minutes", again)
+				t.Logf("of %d messages, in %d minutes: parked again %d times, tried %d times", n, minutes, again, tried)
+				if again > uint64(10_000*minutes) { // about a hundred come back each second, however many there are
+					t.Errorf("parked again %d times in %d minutes", again, minutes)
 				}
-				if tried > 10*10 {
-					t.Errorf("tried %d times in ten minutes", tried)
+				if tried > int64(10*minutes) {
+					t.Errorf("tried %d times in %d minutes", tried, minutes)
 				}
 				if err := stop(); err != nil {
 					t.Error(err)

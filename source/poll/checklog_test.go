@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -36,6 +37,9 @@ func (o *outboxRig) startProducers(sessions int) *producers {
 		c.done.Go(func() {
 			for ctx.Err() == nil {
 				c.enqueue(i)
+				if c.committed() > 200 { // some changes take seconds to be noticed
+					time.Sleep(time.Duration(testsize.PickOf(30, 0, 0)) * time.Millisecond)
+				}
 			}
 		})
 	}

@@ -120,7 +120,7 @@ func TestRollingRestart(t *testing.T) {
 		p.holds("default", shards/2)
 	}
 	load := s.newLoad(testsize.Rand(seed, "load"))
-	for i := range testsize.Pick(3, 30) {
+	for i := range testsize.PickOf(2, 3, 30) {
 		placed := load.begin(200)
 		if code := crew[0].Terminate(); code != 0 {
 			t.Errorf("exit code %d", code)
@@ -159,7 +159,7 @@ func TestRosterThatIsPruned(t *testing.T) {
 	s := newShop(t, seed, pgtest.Database(t))
 	crew := []*process{s.relay(), s.relay()}
 	load := s.newLoad(testsize.Rand(seed, "load"))
-	for range testsize.Pick(5, 50) {
+	for range testsize.PickOf(3, 5, 50) {
 		placed := load.begin(100)
 		s.exec(`DELETE FROM postrider.member`)
 		placed()

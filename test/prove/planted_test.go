@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/history"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/internal/planted"
+	"github.com/postrider/postrider/internal/testsize"
 )
 
 // The run turns red if the relay makes a mistake, and the report shows the evidence.
@@ -55,5 +56,5 @@ func TestPlantedMistakes(t *testing.T) {
 // Without the build tag the variable does nothing.
 func TestNothingIsPlantedInTheProduct(t *testing.T) {
 	t.Parallel()
-	passes(t, []string{planted.Env + "=" + planted.SentEarly}, "--faults", "broker-cut", "--rounds", "2")
+	passes(t, []string{planted.Env + "=" + planted.SentEarly}, "--faults", "broker-cut", "--rounds", fmt.Sprint(testsize.PickOf(1, 2, 2)))
 }

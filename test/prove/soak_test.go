@@ -79,7 +79,7 @@ func TestBrokerRestart(t *testing.T) {
 	t.Cleanup(func() { must(t, server.Close()) })
 	before := server.PID()
 	crash := commandFor(t, func() error { server.Kill(); return server.Run(t.Context()) })
-	passes(t, nil, "--to", server.URL(), "--faults", "broker-restart", "--restart-broker", crash)
+	passes(t, nil, "--to", server.URL(), "--faults", "broker-restart", "--restart-broker", crash, "--rounds", fmt.Sprint(testsize.PickOf(1, 2, 2)))
 	client := server.Client()
 	defer client.Close()
 	if keys, err := client.DBSize(t.Context()).Result(); err != nil || keys != 0 || server.PID() == before {
