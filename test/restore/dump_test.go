@@ -140,7 +140,15 @@ func TestDumpInPlace(t *testing.T) {
 	shell(t, dir, `pg_dump --schema=postrider --file=dump "$SHOP"`, "SHOP="+s.db)
 	since := s.enqueue(100)
 	s.arrive(since)
-	shell(t, dir, `psql --quiet --command='DROP SCHEMA postrider CASCADE' "$SHOP"; psql --quiet --single-transaction --set=ON_ERROR_STOP=1 --file=dump "$SHOP" >/dev/null`, "SHOP="+s.db)
+	// It locks the tables in another order than the relay does, so PostgreSQL may end it as a deadlock.
+	programs.Eventually(t, "drop the schema", nil, func() error {
+		err := execute(t.Context(), s.db, `DROP SCHEMA postrider CASCADE`)
+		if err != nil && !strings.Contains(err.Error(), "deadlock detected") {
+			t.Fatal(err)
+		}
+		return err
+	})
+	shell(t, dir, `psql --quiet --single-transaction --set=ON_ERROR_STOP=1 --file=dump "$SHOP" >/dev/null`, "SHOP="+s.db)
 	later := s.enqueue(150) // past the numbers that were sent
 	s.arrive(later)
 	s.healthy()
