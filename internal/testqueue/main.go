@@ -24,7 +24,7 @@ import (
 
 // A package starts when the processors have been idle for enoughIdle in all, within one window.
 const (
-	enoughIdle = 600 * time.Millisecond
+	enoughIdle = 300 * time.Millisecond
 	window     = 2 * time.Second
 )
 

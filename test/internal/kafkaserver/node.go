@@ -145,6 +145,7 @@ func (n *node) settings(k *Kafka, data string) map[string]string {
 		"broker.session.timeout.ms":                "3000", // which a node waits for after a kill
 		"broker.heartbeat.interval.ms":             "500",
 		"group.initial.rebalance.delay.ms":         "0",
+		"metadata.max.idle.interval.ms":            "0", // no empty records of metadata while nothing happens
 		"num.network.threads":                      "1",
 		"num.io.threads":                           "4",
 		"log.cleaner.dedupe.buffer.size":           "4000000",

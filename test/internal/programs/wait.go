@@ -55,7 +55,7 @@ func Within(t testing.TB, patience time.Duration, what string, news *News, check
 func Wait(ctx context.Context, patience time.Duration, news *News, check func() error) error {
 	deadline := time.NewTimer(patience)
 	defer deadline.Stop()
-	for {
+	for start := time.Now(); ; {
 		var change <-chan struct{}
 		if news != nil {
 			change = news.wait()
@@ -66,7 +66,8 @@ func Wait(ctx context.Context, patience time.Duration, news *News, check func() 
 			return nil
 		}
 		// A check that runs a program would otherwise keep a processor from what it waits for.
-		pause := min(max(3*time.Since(began), 20*time.Millisecond), 200*time.Millisecond)
+		// The longer a wait is, the less it gains from many checks.
+		pause := min(max(3*time.Since(began), time.Since(start)/25, 20*time.Millisecond), 200*time.Millisecond)
 		select {
 		case <-change:
 		case <-time.After(pause):
