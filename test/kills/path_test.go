@@ -118,10 +118,11 @@ func (p *path) effects() int {
 const (
 	writers       = 4
 	keysOfAWriter = 5
-	// ahead is how many messages are on their way: the load is as high as the machine
-	// can bear, and no higher.
-	ahead = 300
 )
+
+// ahead is how many messages are on their way: the load is as high as the machine
+// can bear, and no higher.
+var ahead = int64(testsize.PickOf(100, 300, 300))
 
 // odd commits a message that the broker refuses for its size, and one that the consumer cannot
 // handle. It returns the second one's id, or an empty text if the test does without them.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/programs"
 )
@@ -65,7 +66,7 @@ func (w *writer) run(ctx context.Context, at string) {
 		w.news.Tell()
 		select {
 		case <-ctx.Done():
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(time.Duration(testsize.PickOf(50, 20, 20)) * time.Millisecond):
 		}
 	}
 	if conn != nil {
