@@ -145,6 +145,10 @@ func (s *Server) configure(o Options) error {
 
 // environment is all that the server's scripts see of ours.
 func (s *Server) environment() []string {
+	flags := "+sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}"
+	if s.programs.version == Latest {
+		flags += " +JMsingle true" // a start takes a sixth less; Debian's Erlang does not know it
+	}
 	return []string{
 		"PATH=" + s.programs.path, "LANG=C.UTF-8", "HOME=" + s.dir,
 		"ERL_EPMD_PORT=" + strconv.Itoa(s.epmdPort), "ERL_EPMD_ADDRESS=127.0.0.1",
@@ -161,7 +165,7 @@ func (s *Server) environment() []string {
 		"RABBITMQ_PID_FILE=" + filepath.Join(s.dir, "pid"),
 		// A shell on the standard input: the console, and the server's end when we end.
 		"RABBITMQ_ALLOW_INPUT=true",
-		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=+sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}",
+		"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS=" + flags,
 	}
 }
 
