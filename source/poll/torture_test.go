@@ -271,6 +271,15 @@ func pause(ctx context.Context, d time.Duration) error {
 // long at most while nothing comes: a busy machine may need it for one statement.
 const shortReceive, longReceive = 20 * time.Millisecond, 2 * time.Second
 
+// readsToAKill is how many reads come before a kill, on average. A short run needs its kills
+// sooner. But a lease needs some time before a stream feeds it.
+func (w *world) readsToAKill() int {
+	if w.stream != nil {
+		return 60
+	}
+	return testsize.PickOf(15, 60, 60)
+}
+
 // reader receives, settles, and is killed now and then.
 type reader struct {
 	w       *world
@@ -306,7 +315,7 @@ func (r *reader) readUntilKilled(ctx context.Context, writersDone <-chan struct{
 	quiet := time.Now()
 	patience := shortReceive
 	for {
-		stop := r.w.kills && r.random.IntN(60) == 0
+		stop := r.w.kills && r.random.IntN(r.w.readsToAKill()) == 0
 		receive, cancel := context.WithTimeout(ctx, patience)
 		got, err := lease.Receive(receive, 1+r.random.IntN(200))
 		cancel()
