@@ -45,9 +45,9 @@ run="go test -count=1 -vet=off -ldflags=-s -json -timeout 30m"
 # What takes longest comes first, so that nobody waits for it alone in the end. Packages that mostly
 # wait come next, while others have work for the processors.
 raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./source/wal ./store/memstore ./internal/pgserver ./cmd/postrider ./...)
-programs= cgo=0
+programs= cgo=0 idle=300ms
 case ${POSTRIDER_TEST_SIZE:-} in middle | full)
-	programs=$RACE cgo=1
+	programs=$RACE cgo=1 idle=600ms # slower programs need more room, or they miss their deadlines
 	raced=$(echo "$raced"; go list ./test/{sqs,orders,trouble} work | grep -vxF "$raced" | grep -vE '/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|fleet|model|node|pooler|prove|restore|services|traces|years)$')
 	;;
 esac
@@ -69,7 +69,7 @@ fi
 rm -rf bin/test/{raced,plain,queue}
 mkdir bin/test/queue
 mkfifo bin/test/{raced,plain}
-queued="'$PWD/bin/test/testqueue' '$PWD/bin/test/queue' env CGO_ENABLED=0"
+queued="'$PWD/bin/test/testqueue' '$PWD/bin/test/queue' $idle env CGO_ENABLED=0"
 set -m # a process group for each half, so that all of it ends with this script
 first= second=
 trap 'kill -- ${first:+-$first} ${second:+-$second} 2>/dev/null' EXIT

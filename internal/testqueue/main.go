@@ -2,13 +2,14 @@
 
 // Command testqueue starts a package's tests when the machine has time for them:
 //
-//	go test -exec "testqueue FOLDER" ./...
+//	go test -exec "testqueue FOLDER 300ms" ./...
 //
 // Some packages keep every processor busy, and others mostly wait, so no fixed number of packages
 // fits. With too many, tests miss their deadlines. They also need more processor time, because
 // their relays and browsers work for as long as they wait.
 //
-// All commands with the same folder share one queue.
+// All commands with the same folder share one queue. A package starts when the processors have
+// been idle for the given time in all, within two seconds.
 package main
 
 import (
@@ -22,23 +23,24 @@ import (
 	"time"
 )
 
-// A package starts when the processors have been idle for enoughIdle in all, within one window.
-const (
-	enoughIdle = 300 * time.Millisecond
-	window     = 2 * time.Second
-)
+// window is the time within which idle time adds up.
+const window = 2 * time.Second
 
 func main() {
-	if len(os.Args) < 3 {
-		fmt.Fprintln(os.Stderr, "usage: testqueue FOLDER COMMAND [ARGUMENT ...]")
+	if len(os.Args) < 4 {
+		fmt.Fprintln(os.Stderr, "usage: testqueue FOLDER IDLE COMMAND [ARGUMENT ...]")
 		os.Exit(2)
 	}
-	fmt.Fprintln(os.Stderr, "testqueue:", run(os.Args[1], os.Args[2:]))
+	enoughIdle, err := time.ParseDuration(os.Args[2])
+	if err == nil {
+		err = run(os.Args[1], enoughIdle, os.Args[3:])
+	}
+	fmt.Fprintln(os.Stderr, "testqueue:", err)
 	os.Exit(1)
 }
 
 // run waits for its turn, and then becomes the command. It returns only with an error.
-func run(folder string, command []string) error {
+func run(folder string, enoughIdle time.Duration, command []string) error {
 	program, err := exec.LookPath(command[0])
 	if err != nil {
 		return err
