@@ -3,7 +3,7 @@
 #
 # The go command keeps what it compiles, but it links each test binary anew in each run. That is
 # a tenth of `make test`. The build ID that it gives to the linker is a hash of all inputs of the
-# link (see "Build IDs" in cmd/go/internal/work/buildid.go), so the same ID means the same program.
+# link (see "Build IDs" in buildid.go of the go command), so the same ID means the same program.
 # POSTRIDER_TEST_LINKED names the folder. Without it nothing is kept.
 id= out= before=
 case $1 in */link)

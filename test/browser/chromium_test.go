@@ -13,7 +13,7 @@ import (
 const chromiumVariable = "POSTRIDER_TEST_CHROMIUM"
 
 // findChromium returns the path of a Chromium or Chrome. It prefers the headless shell. That draws
-// no windows around the pages, so the tests need a quarter less time. On Debian, as root, the
+// no windows around the pages, so the tests need a fifth less time. On Debian, as root, the
 // shell is installed where it is missing.
 func findChromium(ctx context.Context) (string, error) {
 	if path := os.Getenv(chromiumVariable); path != "" {
