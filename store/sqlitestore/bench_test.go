@@ -3,6 +3,7 @@ package sqlitestore_test
 import (
 	"database/sql"
 	"path/filepath"
+	"strconv"
 	"testing"
 
 	"github.com/postrider/postrider/outbox"
@@ -78,5 +79,39 @@ func BenchmarkDrain(b *testing.B) {
 		}
 		n += len(got)
 		left -= len(got)
+	}
+}
+
+// BenchmarkPark records an outage: a page of 500 messages with 100 keys fails twice, and is then
+// sent. ns/op is for the page.
+func BenchmarkPark(b *testing.B) {
+	s := open(b, filepath.Join(b.TempDir(), "outbox.db"), sqlitestore.Options{Shards: 1})
+	lease, err := s.Acquire(b.Context(), claim)
+	if err != nil {
+		b.Fatal(err)
+	}
+	msgs := benchMessages(500)
+	for i := range msgs {
+		msgs[i].Key = strconv.Itoa(i % 100)
+	}
+	for b.Loop() {
+		b.StopTimer()
+		enqueueTx(b, s.DB(), outbox.NewWriter(sqlitestore.SQL{}), msgs)
+		b.StartTimer()
+		for attempt, state := range []outbox.State{outbox.StateRetrying, outbox.StateRetrying, outbox.StateSent} {
+			var outcomes []relay.Outcome
+			for len(outcomes) < len(msgs) {
+				got, err := lease.Receive(b.Context(), len(msgs))
+				if err != nil {
+					b.Fatal(err)
+				}
+				for _, d := range got {
+					outcomes = append(outcomes, relay.Outcome{Delivery: d, State: state, Attempts: attempt + 1})
+				}
+			}
+			if err := lease.Settle(b.Context(), outcomes); err != nil {
+				b.Fatal(err)
+			}
+		}
 	}
 }

@@ -43,15 +43,15 @@ func Operate(ctx context.Context, tx *sql.Tx, op admin.Operation) (changed []int
 		}
 		more = append(more, number)
 	}
-	touched := map[string]bool{}
+	each, touched := preparing(tx), map[string]bool{}
 	for _, seq := range seqs {
 		var key string
-		err := tx.QueryRowContext(ctx, statement, append([]any{op.Route, op.Shard, seq}, more...)...).Scan(&key)
+		err := each.scan(ctx, &key, statement, append([]any{op.Route, op.Shard, seq}, more...)...)
 		if errors.Is(err, sql.ErrNoRows) {
 			continue
 		}
 		if err == nil && op.Action == admin.Discard {
-			_, err = tx.ExecContext(ctx, q.fillCopy, op.Route, op.Shard, seq)
+			_, err = each.exec(ctx, q.fillCopy, op.Route, op.Shard, seq)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("number %d: %w", seq, err)
@@ -61,7 +61,7 @@ func Operate(ctx context.Context, tx *sql.Tx, op admin.Operation) (changed []int
 	}
 	delete(touched, "")
 	for key := range touched {
-		if err := orderKey(ctx, tx, op.Route, op.Shard, key); err != nil {
+		if err := orderKey(ctx, each, op.Route, op.Shard, key); err != nil {
 			return nil, err
 		}
 	}

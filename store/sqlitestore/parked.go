@@ -46,20 +46,20 @@ const (
 
 // orderKey makes the key's followers due if the key is open. If it is closed, their due times are
 // removed. The empty key is always open, because it orders nothing.
-func orderKey(ctx context.Context, tx *sql.Tx, route string, shard int, key string) error {
+func orderKey(ctx context.Context, tx *preparingTx, route string, shard int, key string) error {
 	closed := false
 	if key != "" {
-		if err := tx.QueryRowContext(ctx, keyClosedSQL, route, shard, key).Scan(&closed); err != nil {
+		if err := tx.scan(ctx, &closed, keyClosedSQL, route, shard, key); err != nil {
 			return fmt.Errorf("check whether key %q is closed: %w", key, err)
 		}
 	}
 	if closed {
-		if _, err := tx.ExecContext(ctx, demoteSQL, route, shard, key, 2*promotePage); err != nil {
+		if _, err := tx.exec(ctx, demoteSQL, route, shard, key, 2*promotePage); err != nil {
 			return fmt.Errorf("close key %q: %w", key, err)
 		}
 		return nil
 	}
-	if _, err := tx.ExecContext(ctx, promoteSQL, route, shard, key, promotePage); err != nil {
+	if _, err := tx.exec(ctx, promoteSQL, route, shard, key, promotePage); err != nil {
 		return fmt.Errorf("open key %q: %w", key, err)
 	}
 	return nil
@@ -85,8 +85,9 @@ func loadClosedKeys(ctx context.Context, tx *sql.Tx, claim *relay.Claim) (closed
 	if err != nil {
 		return nil, fmt.Errorf("read the keys with blocked messages: %w", err)
 	}
+	each := preparing(tx)
 	for _, key := range keys {
-		if err := orderKey(ctx, tx, claim.Route, claim.Shard, key); err != nil {
+		if err := orderKey(ctx, each, claim.Route, claim.Shard, key); err != nil {
 			return nil, err
 		}
 	}

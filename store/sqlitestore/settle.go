@@ -144,6 +144,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *sql.Tx, outcomes []relay
 	if moved == 0 {
 		return false, l.fencedError(ctx, tx)
 	}
+	each := preparing(tx)
 	var touched []string // keys whose parked messages changed, each once
 	seen := map[string]bool{}
 	for i := range outcomes {
@@ -151,7 +152,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *sql.Tx, outcomes []relay
 		if o.Returned() || o.State == outbox.StateSent && !o.Delivery.Parked {
 			continue
 		}
-		again, err := l.recordOutcome(ctx, tx, o)
+		again, err := l.recordOutcome(ctx, each, o)
 		if err != nil {
 			return false, fmt.Errorf("message %s: %w", o.Delivery.Message.ID, err)
 		}
@@ -162,7 +163,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *sql.Tx, outcomes []relay
 		}
 	}
 	for _, key := range touched {
-		if err := orderKey(ctx, tx, l.claim.Route, l.claim.Shard, key); err != nil {
+		if err := orderKey(ctx, each, l.claim.Route, l.claim.Shard, key); err != nil {
 			return false, err
 		}
 	}
@@ -171,15 +172,15 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *sql.Tx, outcomes []relay
 
 // recordOutcome records an outcome that changes a parked row. twice is true if there was a row
 // although the message came from the message table.
-func (l *lease) recordOutcome(ctx context.Context, tx *sql.Tx, o *relay.Outcome) (twice bool, err error) {
+func (l *lease) recordOutcome(ctx context.Context, tx *preparingTx, o *relay.Outcome) (twice bool, err error) {
 	d, route, shard := &o.Delivery, l.claim.Route, l.claim.Shard
 	exec := func(query string, args ...any) (int64, error) {
-		return sqltx.Affected(tx.ExecContext(ctx, query, append([]any{route, shard, d.Seq}, args...)...))
+		return tx.exec(ctx, query, append([]any{route, shard, d.Seq}, args...)...)
 	}
 	after, closes := o.RetryAfter.Microseconds(), o.Closes(l.claim.Hold)
 	parked := d.Parked
 	if !parked {
-		if err := tx.QueryRowContext(ctx, isParkedSQL, route, shard, d.Seq).Scan(&twice); err != nil {
+		if err := tx.scan(ctx, &twice, isParkedSQL, route, shard, d.Seq); err != nil {
 			return false, err
 		}
 		parked = twice
