@@ -2,6 +2,8 @@ package main
 
 import (
 	"io"
+	"reflect"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -174,6 +176,25 @@ func options(p *process, exit func(int)) []kong.Option {
 		kong.Exit(exit),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 	}
+}
+
+// onlyCommand leaves all other commands out of the grammar, if word is a command. To build them
+// takes a third of the program's start. Hidden commands get the whole grammar, because one of them
+// completes the others.
+func onlyCommand(word string) kong.Option {
+	var others []string
+	found := false
+	for command := range reflect.TypeFor[cli]().Fields() {
+		if _, hidden := command.Tag.Lookup("hidden"); !hidden && strings.ToLower(command.Name) == word {
+			found = true
+		} else {
+			others = append(others, command.Name)
+		}
+	}
+	if !found {
+		return kong.IgnoreFields()
+	}
+	return kong.IgnoreFields(`^cli\.(` + strings.Join(others, "|") + `)$`)
 }
 
 func printLines(w io.Writer, lines ...string) error {

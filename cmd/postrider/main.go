@@ -76,12 +76,12 @@ func usage(err error, next string) error { return &failure{code: exitUsage, next
 func run(p *process, args []string) int {
 	var grammar cli
 	exited := -1
-	parser, err := kong.New(&grammar, options(p, func(code int) { exited = code; panic(stopParsing{}) })...)
-	if err != nil {
-		return report(p, fmt.Errorf("command line: %w", err))
-	}
 	if len(args) == 0 {
 		args = []string{"--help"}
+	}
+	parser, err := kong.New(&grammar, append(options(p, func(code int) { exited = code; panic(stopParsing{}) }), onlyCommand(args[0]))...)
+	if err != nil {
+		return report(p, fmt.Errorf("command line: %w", err))
 	}
 	ctx, err := parse(parser, args)
 	if exited >= 0 {
