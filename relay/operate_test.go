@@ -53,11 +53,13 @@ func TestARetryingHeadBlocksOnlyItsKey(t *testing.T) {
 		week.NotBefore = time.Now().Add(7 * 24 * time.Hour)
 		enqueue(t, store, message("a", 1), message("a", 2), week, message("b", 3), message("", 4))
 		time.Sleep(time.Second / 2)
-		if got := strings.Join(payloads(broker.Messages("orders")), " "); got != "3 4" {
-			t.Errorf("beside the retried one arrived %q", got)
+		// 3 and 4 have no order, because they may be published in two calls at once.
+		first := strings.Join(payloads(broker.Messages("orders")), " ")
+		if first != "3 4" && first != "4 3" {
+			t.Errorf("beside the retried one arrived %q", first)
 		}
 		time.Sleep(time.Minute)
-		if got := strings.Join(payloads(broker.Messages("orders")), " "); got != "3 4 1 2" {
+		if got := strings.Join(payloads(broker.Messages("orders")), " "); got != first+" 1 2" {
 			t.Errorf("then arrived %q", got)
 		}
 		if got := parkedAs(store); got != "9 scheduled" {

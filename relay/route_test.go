@@ -85,7 +85,8 @@ func TestOrderNoneWaitsForNobody(t *testing.T) {
 		if err := stop(); err != nil {
 			t.Fatal(err)
 		}
-		if got := payloads(broker.Messages("orders")); !slices.Equal(got, []string{"2", "3", "1"}) {
+		// 2 and 3 may be published in two calls at once.
+		if got := payloads(broker.Messages("orders")); !slices.Equal(got, []string{"2", "3", "1"}) && !slices.Equal(got, []string{"3", "2", "1"}) {
 			t.Errorf("arrived %q", got)
 		}
 	})
