@@ -67,7 +67,13 @@ Examples:
   postrider dashboard --http 0.0.0.0:8090 --token-file token.txt --hide-payloads '*'`
 }
 
-const rolesAdvice = "the dashboard's database user needs the role postrider_viewer to read everything, or postrider_operator to act as well"
+// rightsAdvice says what to do if the database has denied something to the dashboard.
+func rightsAdvice(c *config.Config, err error) string {
+	if isHidden(err) {
+		return "switch row level security off for the tables of the outbox. This command prints the SQL: " + c.Command("status")
+	}
+	return "the dashboard's database user needs the role postrider_viewer to read everything, or postrider_operator to act as well"
+}
 
 const guardAdvice = "give a token in POSTRIDER_DASHBOARD_TOKEN or dashboard.token_file, or set dashboard.user_header and dashboard.proxies"
 
@@ -90,7 +96,7 @@ func (d *dashboardCommand) Run(p *process, ctx context.Context) (err error) {
 	c.Limits.Connections = min(c.Limits.Connections, 4)
 	db, _, err := openMigrated(ctx, c, opening{})
 	if isDenied(err) {
-		return &failure{code: exitFinding, err: err, next: rolesAdvice}
+		return &failure{code: exitFinding, err: err, next: rightsAdvice(c, err)}
 	}
 	if err != nil {
 		return err
@@ -195,7 +201,7 @@ func checker(c *config.Config, inRelay bool) func(context.Context) ([]dashboard.
 
 func explainInDashboard(c *config.Config, err error) string {
 	if isDenied(err) {
-		return texts.Error(err) + ". What to do: " + rolesAdvice
+		return texts.Error(err) + ". What to do: " + rightsAdvice(c, err)
 	}
 	err = adminError(c, err)
 	if f, ok := errors.AsType[*failure](err); ok && f.next != "" {

@@ -148,6 +148,13 @@ func isDenied(err error) bool {
 	return ok && pgErr.Code == "42501" // insufficient_privilege
 }
 
+// isHidden reports whether row level security has denied a query. Only the name of PostgreSQL's
+// function tells that from a missing right in every language (see src/backend/utils/misc/rls.c).
+func isHidden(err error) bool {
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && pgErr.Routine == "check_enable_rls"
+}
+
 func denied(c *config.Config, err error) error {
 	return &failure{code: exitFinding, err: err, next: c.Command("doctor    # lists the rights that a relay's role lacks. For other roles see docs/postgresql.md")}
 }

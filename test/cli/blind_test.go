@@ -17,6 +17,7 @@ func TestReadyzNamesHiddenMessages(t *testing.T) {
 	await(t, monitor+"/readyz", 200, "ready\n")
 	w.exec(`ALTER TABLE postrider.log_1 ENABLE ROW LEVEL SECURITY`)
 	await(t, monitor+"/readyz", 503, "row level security")
+	await(t, monitor+"/dashboard/api/v1/messages", 503, "What to do: switch row level security off")
 	w.exec(`ALTER TABLE postrider.log_1 DISABLE ROW LEVEL SECURITY`)
 	await(t, monitor+"/readyz", 200, "ready\n")
 	p.signal(syscall.SIGTERM)
@@ -44,6 +45,14 @@ func TestStatusPrintsTheSQLAgainstRowLevelSecurity(t *testing.T) {
 		w.exec(mend...)
 		world{}.run(t, args...).wantExit(0)
 	}
+}
+
+// Another role would not help, so the dashboard does not advise one.
+func TestDashboardThatCannotStartNamesRowLevelSecurity(t *testing.T) {
+	t.Parallel()
+	w := newWard(t)
+	w.exec(`ALTER TABLE postrider.meta ENABLE ROW LEVEL SECURITY`)
+	world{}.run(t, "dashboard", "--db", w.db, "--http", "127.0.0.1:0").wantExit(1, "switch row level security off", "postrider status")
 }
 
 // A monitor must not be content with what it cannot read.
