@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/postrider/postrider/internal/condaforge"
 )
@@ -118,10 +119,19 @@ func programsIn(dir string) (binaries, error) {
 	if _, err := os.Stat(b.path("initdb")); err != nil {
 		return b, err
 	}
+	if known, ok := versions.Load(dir); ok {
+		b.version = known.(string)
+		return b, nil
+	}
 	out, err := exec.Command(b.path("postgres"), "--version").Output()
-	b.version = strings.TrimSpace(string(out))
+	if b.version = strings.TrimSpace(string(out)); err == nil {
+		versions.Store(dir, b.version)
+	}
 	return b, err
 }
+
+// versions keeps what `postgres --version` has said, by folder. Tests start many servers.
+var versions sync.Map
 
 // numberIn returns the version number in a path such as /usr/lib/postgresql/15/bin.
 func numberIn(path string) float64 {

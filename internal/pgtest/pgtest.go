@@ -179,20 +179,6 @@ func databaseURL(server, database string) (string, error) {
 	return u.String(), nil
 }
 
-func execute(ctx context.Context, at string, statements ...string) error {
-	conn, err := pgx.Connect(ctx, at)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	for _, statement := range statements {
-		if _, err := conn.Exec(ctx, statement); err != nil {
-			return fmt.Errorf("%s: %w", statement, err)
-		}
-	}
-	return nil
-}
-
 // drop drops a database even if prepared transactions or replication slots use it.
 func drop(ctx context.Context, server, of, name string) error {
 	for {

@@ -37,6 +37,22 @@ func TestDatabasesAreSeparateAndEmpty(t *testing.T) {
 	}
 }
 
+// The session that creates databases is kept. Its end must not fail the next test.
+func TestDatabaseAfterTheSpareSessionHasEnded(t *testing.T) {
+	server, err := shared()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv(Env, server)
+	other := connect(t, Database(t))
+	conn := <-spare
+	if _, err := other.Exec(t.Context(), "SELECT pg_terminate_backend($1, 60000)", conn.PgConn().PID()); err != nil {
+		t.Fatal(err)
+	}
+	spare <- conn
+	connect(t, Database(t))
+}
+
 // What a test leaves open must not keep its database.
 func TestDatabaseIsDroppedInUse(t *testing.T) {
 	var of string

@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/internal/pgserver"
 	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/test/internal/sqlwait"
 )
 
 // The servers of these tests are their own: the making of a slot waits for every
@@ -37,11 +38,7 @@ func (s *shop) publish() {
 // noSlot waits until the server has no slot, so that it can forget its log.
 func (s *shop) noSlot() {
 	s.t.Helper()
-	for deadline := time.Now().Add(patience); s.text(`SELECT count(*)::text FROM pg_replication_slots`) != "0"; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatal("the slot stays")
-		}
-	}
+	sqlwait.None(s.t, s.db, "the slot is dropped", `SELECT FROM pg_replication_slots`)
 }
 
 // text is the one value of a query.
@@ -72,11 +69,7 @@ func (s *shop) arrive(n int) {
 // settled waits until what was sent is recorded.
 func (s *shop) settled() {
 	s.t.Helper()
-	for deadline := time.Now().Add(patience); s.text(`SELECT count(*)::text FROM postrider.messages WHERE state <> 'sent'`) != "0"; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatal("there are messages that are not recorded as sent")
-		}
-	}
+	sqlwait.None(s.t, s.db, "everything is recorded as sent", `SELECT FROM postrider.messages WHERE state <> 'sent'`)
 }
 
 // Without any setting messages come by the write-ahead log where they are published

@@ -19,6 +19,7 @@ import (
 	"github.com/postrider/postrider/internal/pgserver"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/sqlwait"
 )
 
 // A base backup is taken while producers and a relay are at work, and recovered to
@@ -120,10 +121,7 @@ func TestUpgradeOfTheCluster(t *testing.T) {
 // settled waits until nothing is pending.
 func (s *shop) settled() {
 	s.t.Helper()
-	programs.Eventually(s.t, "everything is recorded", nil, func() error {
-		n := len(s.payloadsOf(`SELECT payload FROM postrider.messages WHERE state = 'pending'`))
-		return programs.Unless(n == 0, "%d messages are pending", n)
-	})
+	sqlwait.None(s.t, s.db, "everything is recorded", `SELECT FROM postrider.messages WHERE state = 'pending'`)
 }
 
 // writable waits until the server has recovered.

@@ -140,10 +140,7 @@ func TestDumpInPlace(t *testing.T) {
 	shell(t, dir, `pg_dump --schema=postrider --file=dump "$SHOP"`, "SHOP="+s.db)
 	since := s.enqueue(100)
 	s.arrive(since)
-	programs.Eventually(t, "record what was sent", nil, func() error { // or the relay could not record it, and would end with 4
-		left := s.payloadsOf(`SELECT payload FROM postrider.messages WHERE state = 'pending'`)
-		return programs.Unless(len(left) == 0, "%d messages are left", len(left))
-	})
+	s.settled() // or the relay could not record it, and would end with 4
 	// It locks the tables in another order than the relay does, so PostgreSQL may end it as a deadlock.
 	programs.Eventually(t, "drop the schema", nil, func() error {
 		err := execute(t.Context(), s.db, `DROP SCHEMA postrider CASCADE`)

@@ -26,6 +26,7 @@ import (
 	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/sqlwait"
 )
 
 // shop is a database with the log, and a queue that its relays send to.
@@ -174,9 +175,7 @@ func (s *shop) healthy() {
 // cleaned waits until old messages were deleted.
 func (s *shop) cleaned() {
 	s.t.Helper()
-	programs.Eventually(s.t, "old messages are deleted", nil, func() error {
-		return programs.Unless(len(s.payloadsOf(`SELECT '\x'::bytea AS payload FROM postrider.retention WHERE low > 0`)) > 0, "none were")
-	})
+	sqlwait.Some(s.t, s.db, "old messages are deleted", `SELECT FROM postrider.retention WHERE low > 0`)
 }
 
 // ages spends transaction ids.

@@ -21,6 +21,7 @@ import (
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/dbgate"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/sqlwait"
 )
 
 // The relay's database and the role that owns it, which is no superuser.
@@ -220,18 +221,7 @@ func (w *world) cpu() time.Duration {
 // recorded waits until every message of the database counts as sent.
 func recorded(t testing.TB, at string) {
 	t.Helper()
-	programs.Eventually(t, "everything is recorded as sent", nil, func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), programs.Patience)
-		defer cancel()
-		conn, err := connect(ctx, at)
-		if err != nil {
-			return err
-		}
-		defer conn.Close(ctx)
-		var left int
-		err = conn.QueryRow(ctx, "SELECT count(*) FROM postrider.messages WHERE state <> 'sent'").Scan(&left)
-		return programs.Unless(err == nil && left == 0, "%d are not (%v)", left, err)
-	})
+	sqlwait.None(t, at, "everything is recorded as sent", `SELECT FROM postrider.messages WHERE state <> 'sent'`)
 }
 
 // end ends the relay as an operator does. Nobody may write any more. It cannot
