@@ -44,7 +44,7 @@ run="go test -count=1 -vet=off -ldflags=-s -json -timeout 30m"
 # examples/stacks runs without it, because with cgo its libraries take long to compile.
 # What takes longest comes first, so that nobody waits for it alone in the end. Packages that mostly
 # wait come next, while others have work for the processors.
-raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./source/wal ./store/memstore ./internal/pgserver ./cmd/postrider ./...)
+raced=$(go list ./source/poll ./store/sqlitestore ./relay ./store/pgstore ./source/wal ./store/memstore ./internal/pgserver ./cmd/postrider ./outbox ./...)
 programs= cgo=0 idle=300ms
 case ${POSTRIDER_TEST_SIZE:-} in middle | full)
 	programs=$RACE cgo=1 idle=600ms # slower programs need more room, or they miss their deadlines

@@ -20,7 +20,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "4") // runs mostly wait
+	// A run keeps half a processor busy. Runs that starve lose their leases, and then need a quarter more.
+	_ = flag.Set("test.parallel", fmt.Sprint(testsize.Pick(2, 4)))
 	os.Exit(programs.Main(m, programs.Postrider))
 }
 
