@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 
 	"github.com/postrider/postrider/internal/testsize"
@@ -46,6 +47,13 @@ func (s *shop) open(t testing.TB, l look) *tab {
 	return b
 }
 
+// fewerFrames lets scripts draw five frames a second instead of sixty. Without a graphics card, the
+// moving dots are a third of the work during an experiment.
+const fewerFrames = `{
+	const frame = requestAnimationFrame;
+	requestAnimationFrame = draw => setTimeout(() => frame(draw), 200);
+}`
+
 // newTab opens an empty tab.
 func newTab(t testing.TB, l look) *tab {
 	t.Helper()
@@ -54,6 +62,11 @@ func newTab(t testing.TB, l look) *tab {
 	b := &tab{t: t, ctx: ctx}
 	b.see(l)
 	b.listen()
+	if testsize.PickOf(1, 0, 0) == 1 {
+		if _, err := chromedp.Call(b.ctx, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: fewerFrames}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	t.Cleanup(func() {
 		if t.Failed() {
 			b.keepPicture("failed-" + strings.ReplaceAll(t.Name(), "/", "-"))
