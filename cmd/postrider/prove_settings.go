@@ -27,6 +27,7 @@ type proveCommand struct {
 	Seed     *uint64  `placeholder:"N" help:"Repeat the faults and transactions of an earlier run (random)."`
 	Faults   []string `placeholder:"NAME" help:"The faults of one round (each that is possible)."`
 	Rounds   int      `default:"2" placeholder:"N" help:"How often each fault happens (2)."`
+	Huge     int      `default:"5000" placeholder:"N" help:"The number of messages in a huge transaction (5000)."`
 	Source   string   `default:"auto" placeholder:"SOURCE" help:"poll, wal (fail if relays cannot stream) or auto (auto)."`
 	Lease    string   `default:"1500ms" placeholder:"DURATION" help:"The relays' lease. Most faults last a little longer. Raise it for distant servers (1500ms)."`
 	Patience string   `default:"1m" placeholder:"DURATION" help:"How long to wait at the end while messages are missing and none arrives (1m)."`
@@ -35,7 +36,7 @@ type proveCommand struct {
 	RestartBroker string `placeholder:"COMMAND" help:"The same for your broker."`
 }
 
-const mostRounds = 1000
+const mostRounds, mostHuge = 1000, 100_000
 
 // settings reads the flags alone. A variable or a file could name a server that the user does not
 // want to test.
@@ -58,6 +59,8 @@ func (c *proveCommand) settings(p *process) (s *config.Config, cfg prove.Config,
 		err = fmt.Errorf("--patience: %q is not a duration of 1s or more", c.Patience)
 	case c.Rounds < 1 || c.Rounds > mostRounds:
 		err = fmt.Errorf("--rounds must be between 1 and %d", mostRounds)
+	case c.Huge < 1 || c.Huge > mostHuge:
+		err = fmt.Errorf("--huge must be between 1 and %d", mostHuge)
 	case !postgres && (s.Source == config.SourceWAL || c.RestartDB != ""):
 		err = errors.New("--source wal and --restart-db need --db postgres://…")
 	case scheme == "" && c.RestartBroker != "":
@@ -69,7 +72,8 @@ func (c *proveCommand) settings(p *process) (s *config.Config, cfg prove.Config,
 			c.Seed = new(uint64(rand.Uint32()))
 		}
 		cfg.Plan, err = prove.NewPlan(prove.Options{
-			Seed: *c.Seed, Postgres: postgres, Lease: s.Lease, Faults: c.Faults, Rounds: c.Rounds, RestartDatabase: c.RestartDB, RestartBroker: c.RestartBroker,
+			Seed: *c.Seed, Postgres: postgres, Lease: s.Lease, Faults: c.Faults, Rounds: c.Rounds, Huge: c.Huge,
+			RestartDatabase: c.RestartDB, RestartBroker: c.RestartBroker,
 		})
 	}
 	if err != nil {
@@ -90,7 +94,7 @@ func brokerOf(s *config.Config) config.Destination {
 
 // again returns the command that repeats the run. It leaves out what may contain a secret.
 func (c *proveCommand) again(s *config.Config) string {
-	text := fmt.Sprintf("postrider prove --seed %d --rounds %d --lease %s --source %s", *c.Seed, c.Rounds, s.Lease, s.Source)
+	text := fmt.Sprintf("postrider prove --seed %d --rounds %d --huge %d --lease %s --source %s", *c.Seed, c.Rounds, c.Huge, s.Lease, s.Source)
 	add := func(given bool, flag, value string) {
 		if given {
 			text += " " + flag + " " + shellword.Quote(value)

@@ -19,6 +19,8 @@ type Options struct {
 	// Faults are the names of the faults in one round. Empty means each that is possible.
 	Faults []string
 	Rounds int
+	// Huge is the number of messages in a huge transaction.
+	Huge int
 	// RestartDatabase and RestartBroker are commands for sh. They may be empty.
 	RestartDatabase, RestartBroker string
 }

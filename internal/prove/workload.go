@@ -13,8 +13,8 @@ import (
 
 const (
 	producers = 3
-	// A huge transaction has more messages than a relay reads at once, or takes from a stream.
-	hugeKeys, hugePerKey = 100, 50
+	// hugePerKey is how many messages of a huge transaction have the same key.
+	hugePerKey = 50
 	// With a larger backlog the producers slow down, so that a slow broker can catch up.
 	largestBacklog = 2000
 )
@@ -103,8 +103,8 @@ func (p *producer) writeLong(ctx context.Context) {
 // huge writes one huge transaction.
 func (w *workload) huge(ctx context.Context) {
 	w.bulk.transact(ctx, "huge", func(t *transaction) error {
-		for key := range hugeKeys {
-			if err := t.enqueue(fmt.Sprint("huge-", key), hugePerKey); err != nil {
+		for done := 0; done < w.plan.Huge; done += hugePerKey {
+			if err := t.enqueue(fmt.Sprint("huge-", done/hugePerKey), min(hugePerKey, w.plan.Huge-done)); err != nil {
 				return err
 			}
 		}

@@ -16,6 +16,7 @@ func TestWrongFlags(t *testing.T) {
 		"--faults db-cut":              "db-cut needs PostgreSQL",
 		"--faults broker-restart":      "needs --restart-broker",
 		"--rounds 0":                   "--rounds",
+		"--huge 0":                     "--huge must be between 1 and",
 		"--lease 1ms":                  "--lease",
 		"--patience soon":              "--patience",
 		"--seed x":                     "--seed",

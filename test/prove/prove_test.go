@@ -82,6 +82,15 @@ func TestWithoutServers(t *testing.T) {
 	}
 }
 
+func TestSizeOfTheHugeTransaction(t *testing.T) {
+	t.Parallel()
+	r := passes(t, nil, "--faults", "stop", "--rounds", "1", "--huge", "123")
+	if n := len(regexp.MustCompile(`"event":"write".*"key":"huge-`).FindAllString(r.file(t, "history.jsonl"), -1)); n != 123 {
+		t.Errorf("it has %d messages", n)
+	}
+	contains(t, "the command that repeats the run", r.Run.Command, " --huge 123 ")
+}
+
 // checkerOfTheDocs runs the Python program of docs/prove.md.
 func checkerOfTheDocs(t *testing.T, r result) string {
 	t.Helper()
