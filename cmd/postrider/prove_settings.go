@@ -27,7 +27,7 @@ type proveCommand struct {
 	Seed     *uint64  `placeholder:"N" help:"Repeat the faults and transactions of an earlier run (random)."`
 	Faults   []string `placeholder:"NAME" help:"The faults of one round (each that is possible)."`
 	Rounds   int      `default:"2" placeholder:"N" help:"How often each fault happens (2)."`
-	Huge     int      `default:"5000" placeholder:"N" help:"The number of messages in a huge transaction (5000)."`
+	Huge     int      `default:"5000" placeholder:"N" help:"The number of messages in a huge transaction, up to 100000 (5000)."`
 	Source   string   `default:"auto" placeholder:"SOURCE" help:"poll, wal (fail if relays cannot stream) or auto (auto)."`
 	Lease    string   `default:"1500ms" placeholder:"DURATION" help:"The relays' lease. Most faults last a little longer. Raise it for distant servers (1500ms)."`
 	Patience string   `default:"1m" placeholder:"DURATION" help:"How long to wait at the end while messages are missing and none arrives (1m)."`
