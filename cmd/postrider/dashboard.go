@@ -70,7 +70,7 @@ Examples:
 // rightsAdvice says what to do if the database has denied something to the dashboard.
 func rightsAdvice(c *config.Config, err error) string {
 	if isHidden(err) {
-		return "switch row level security off for the tables of the outbox. This command prints the SQL: " + c.Command("status")
+		return "switch row level security off for the tables of the outbox, or let this role bypass it. This command prints the SQL: " + c.Command("status")
 	}
 	return "the dashboard's database user needs the role postrider_viewer to read everything, or postrider_operator to act as well"
 }
@@ -191,7 +191,7 @@ func checker(c *config.Config, inRelay bool) func(context.Context) ([]dashboard.
 			return nil, err
 		}
 		for _, f := range report.Findings {
-			if inRelay || !slices.Contains([]string{"role", "rights", "replication"}, f.Name) {
+			if inRelay || f.HidesRows() || !slices.Contains([]string{"role", "rights", "replication"}, f.Name) {
 				checks = append(checks, dashboard.Check(f))
 			}
 		}

@@ -100,11 +100,11 @@ func (o *office) explainHidden(ctx context.Context, err error) error {
 	if unknown != nil || len(rights.Hidden) == 0 {
 		return err
 	}
-	var next []string
+	next := []string{"-- as the owner of the tables:"}
 	for _, table := range rights.Hidden {
 		next = append(next, "ALTER TABLE "+safe(table)+" DISABLE ROW LEVEL SECURITY;")
 	}
-	next = append(next, "-- or, for this role and for the relay's: ALTER ROLE "+safe(pgstore.Identifier(rights.Role))+" BYPASSRLS;")
+	next = append(next, "-- or as a superuser, for this role and for the relay's: ALTER ROLE "+safe(pgstore.Identifier(rights.Role))+" BYPASSRLS;")
 	return &failure{
 		code: exitFinding, next: strings.Join(next, "\n  "),
 		err: fmt.Errorf("row level security hides rows of the outbox from role %s. A relay stops sending if it applies to its role, too: %w", rights.Role, err),

@@ -34,6 +34,12 @@ func checkTables(f *facts) []Finding {
 	return fine(fmt.Sprintf("version %d, %s", t.have, shards))
 }
 
+const hidesRows = "row level security hides rows of "
+
+// HidesRows reports whether the finding is about row level security. That hinders every reader, and
+// not only relays.
+func (f Finding) HidesRows() bool { return strings.HasPrefix(f.Text, hidesRows) }
+
 // checkRights checks whether the role may do on the tables what a relay does.
 func checkRights(f *facts) []Finding {
 	if f.rights.err != nil {
@@ -46,7 +52,7 @@ func checkRights(f *facts) []Finding {
 		for _, table := range r.Hidden {
 			mend = append(mend, "ALTER TABLE "+table+" DISABLE ROW LEVEL SECURITY")
 		}
-		found = wrong("row level security hides rows of "+strings.Join(r.Hidden, ", ")+" from "+r.Role+", so relays can miss messages", mend...)
+		found = wrong(hidesRows+strings.Join(r.Hidden, ", ")+" from "+r.Role+", so relays can miss messages", mend...)
 	}
 	switch {
 	case len(r.Reading) > 0:

@@ -55,6 +55,20 @@ func TestDashboardThatCannotStartNamesRowLevelSecurity(t *testing.T) {
 	world{}.run(t, "dashboard", "--db", w.db, "--http", "127.0.0.1:0").wantExit(1, "switch row level security off", "postrider status")
 }
 
+// Outside a relay, the doctor's page leaves out the rights that only a relay needs. Row level
+// security hinders the dashboard too.
+func TestDashboardsDoctorNamesRowLevelSecurity(t *testing.T) {
+	t.Parallel()
+	w := newWard(t)
+	w.exec(`ALTER TABLE postrider.parked ENABLE ROW LEVEL SECURITY`)
+	p := world{}.start(t, "dashboard", "--db", w.db, "--http", "127.0.0.1:0")
+	p.awaitLog("the dashboard is ready")
+	url := regexp.MustCompile(`url=(\S+)`).FindStringSubmatch(p.stderr.String())[1]
+	if _, page := get(t, url+"doctor"); !strings.Contains(page, "DISABLE ROW LEVEL SECURITY") {
+		t.Errorf("the page has no SQL against it:\n%s", page)
+	}
+}
+
 // A monitor must not be content with what it cannot read.
 func TestStatusCheckFailsWithoutAFigure(t *testing.T) {
 	t.Parallel()
