@@ -64,9 +64,7 @@ func TestDashboardsDoctorNamesRowLevelSecurity(t *testing.T) {
 	p := world{}.start(t, "dashboard", "--db", w.db, "--http", "127.0.0.1:0")
 	p.awaitLog("the dashboard is ready")
 	url := regexp.MustCompile(`url=(\S+)`).FindStringSubmatch(p.stderr.String())[1]
-	if _, page := get(t, url+"doctor"); !strings.Contains(page, "DISABLE ROW LEVEL SECURITY") {
-		t.Errorf("the page has no SQL against it:\n%s", page)
-	}
+	await(t, url+"doctor", 200, "DISABLE ROW LEVEL SECURITY")
 }
 
 // A monitor must not be content with what it cannot read.
