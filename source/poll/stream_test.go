@@ -23,6 +23,10 @@ func TestRandomWritersWithABreakingStream(t *testing.T) {
 		w := newWorldAt(t, pgtest.Server(t).URL("postgres"))
 		stream := startStream(t, w)
 		w.stream = stream
+		// The run shows nothing until the stream has fed a lease and has broken.
+		untested := func() bool { return w.streamed.Load() == 0 || stream.Status().Lost == 0 }
+		deadline := time.Now().Add(3 * time.Minute)
+		w.goOn = func() bool { return untested() && time.Now().Before(deadline) }
 		breaking, stop := context.WithCancel(t.Context())
 		var breaker sync.WaitGroup
 		breaker.Go(func() { w.breakStream(breaking, testsize.Rand(w.seed, "breaker")) })
@@ -34,7 +38,7 @@ func TestRandomWritersWithABreakingStream(t *testing.T) {
 		}
 		st := stream.Status()
 		t.Logf("%d messages came by the stream, which began %d times", w.streamed.Load(), st.Begun)
-		if w.streamed.Load() == 0 || st.Lost == 0 {
+		if untested() {
 			t.Errorf("%d messages came by the stream, which was lost %d times", w.streamed.Load(), st.Lost)
 		}
 	}

@@ -20,15 +20,6 @@ import (
 // long at most while nothing comes: a busy machine may need it for one statement.
 const shortReceive, longReceive = 20 * time.Millisecond, 2 * time.Second
 
-// readsToAKill is how many reads come before a kill, on average. A short run needs its kills
-// sooner. But a lease needs some time before a stream feeds it.
-func (w *world) readsToAKill() int {
-	if w.stream != nil {
-		return 60
-	}
-	return testsize.PickOf(15, 60, 60)
-}
-
 // reader receives, settles, and is killed now and then.
 type reader struct {
 	w       *world
@@ -49,6 +40,16 @@ func (r *reader) run(ctx context.Context, writersDone <-chan struct{}) error {
 	}
 }
 
+// killNow draws whether the next read is the lease's last. A short run needs its kills sooner. But
+// a lease needs some time before a stream feeds it, and seconds on a busy machine. So the first
+// lease lives until that has happened.
+func (r *reader) killNow() bool {
+	if r.w.stream != nil {
+		return r.random.IntN(60) == 0 && r.w.streamed.Load() > 0
+	}
+	return r.random.IntN(testsize.PickOf(15, 60, 60)) == 0
+}
+
 // readUntilKilled reads until a kill (false) or until everything is settled (true).
 func (r *reader) readUntilKilled(ctx context.Context, writersDone <-chan struct{}) (bool, error) {
 	store, err := poll.New(poll.Config{Pool: rewriting{r.w.pool, r.w.rewrite}, InlineGaps: r.w.inline, Stream: r.w.stream})
@@ -64,7 +65,7 @@ func (r *reader) readUntilKilled(ctx context.Context, writersDone <-chan struct{
 	quiet := time.Now()
 	patience := shortReceive
 	for {
-		stop := r.w.kills && r.random.IntN(r.w.readsToAKill()) == 0
+		stop := r.killNow()
 		receive, cancel := context.WithTimeout(ctx, patience)
 		got, err := lease.Receive(receive, 1+r.random.IntN(200))
 		cancel()

@@ -46,11 +46,11 @@ type world struct {
 	pool    *pgxpool.Pool
 	inline  int  // poll.Config.InlineGaps
 	page    int  // poll.Config.PageSize
-	kills   bool // the reader is killed now and then
 	others  bool // messages of other routes stand between
 	hostile bool // somebody holds a transaction id elsewhere in the cluster
 	rewrite func(sql string) string
 	stream  source.Stream
+	goOn    func() bool // while it returns true, the writers add more transactions
 	counter atomic.Int64
 
 	streamed atomic.Int64 // messages that came by the stream
@@ -66,7 +66,7 @@ func newWorld(t testing.TB) *world {
 // newWorldAt is a world in an empty database.
 func newWorldAt(t testing.TB, url string) *world {
 	t.Helper()
-	w := &world{tb: t, seed: testsize.Seed(t), url: url, kills: true, inline: 1000}
+	w := &world{tb: t, seed: testsize.Seed(t), url: url, inline: 1000, goOn: func() bool { return false }}
 	pool, err := pgxpool.New(t.Context(), w.url+"&pool_max_conns=40")
 	if err != nil {
 		t.Fatal(err)
@@ -152,7 +152,7 @@ func (w *world) write(ctx context.Context, random *rand.Rand, transactions int) 
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
-	for range transactions {
+	for n := 0; n < transactions || w.goOn(); n++ {
 		if err := w.writeOnce(ctx, conn, random); err != nil {
 			return err
 		}
