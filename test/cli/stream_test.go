@@ -38,7 +38,7 @@ func (s *shop) publish() {
 // noSlot waits until the server has no slot, so that it can forget its log.
 func (s *shop) noSlot() {
 	s.t.Helper()
-	sqlwait.None(s.t, s.db, "the slot is dropped", `SELECT FROM pg_replication_slots`)
+	sqlwait.None(s.t, patience, s.db, "the slot is dropped", `SELECT FROM pg_replication_slots`)
 }
 
 // text is the one value of a query.
@@ -69,7 +69,7 @@ func (s *shop) arrive(n int) {
 // settled waits until what was sent is recorded.
 func (s *shop) settled() {
 	s.t.Helper()
-	sqlwait.None(s.t, s.db, "everything is recorded as sent", `SELECT FROM postrider.messages WHERE state <> 'sent'`)
+	sqlwait.None(s.t, patience, s.db, "everything is recorded as sent", `SELECT FROM postrider.messages WHERE state <> 'sent'`)
 }
 
 // Without any setting messages come by the write-ahead log where they are published

@@ -121,7 +121,7 @@ func TestUpgradeOfTheCluster(t *testing.T) {
 // settled waits until nothing is pending.
 func (s *shop) settled() {
 	s.t.Helper()
-	sqlwait.None(s.t, s.db, "everything is recorded", `SELECT FROM postrider.messages WHERE state = 'pending'`)
+	sqlwait.None(s.t, programs.Patience, s.db, "everything is recorded", `SELECT FROM postrider.messages WHERE state = 'pending'`)
 }
 
 // writable waits until the server has recovered.

@@ -175,7 +175,7 @@ func (s *shop) healthy() {
 // cleaned waits until old messages were deleted.
 func (s *shop) cleaned() {
 	s.t.Helper()
-	sqlwait.Some(s.t, s.db, "old messages are deleted", `SELECT FROM postrider.retention WHERE low > 0`)
+	sqlwait.Some(s.t, programs.Patience, s.db, "old messages are deleted", `SELECT FROM postrider.retention WHERE low > 0`)
 }
 
 // ages spends transaction ids.

@@ -221,7 +221,7 @@ func (w *world) cpu() time.Duration {
 // recorded waits until every message of the database counts as sent.
 func recorded(t testing.TB, at string) {
 	t.Helper()
-	sqlwait.None(t, at, "everything is recorded as sent", `SELECT FROM postrider.messages WHERE state <> 'sent'`)
+	sqlwait.None(t, programs.Patience, at, "everything is recorded as sent", `SELECT FROM postrider.messages WHERE state <> 'sent'`)
 }
 
 // end ends the relay as an operator does. Nobody may write any more. It cannot

@@ -4,29 +4,33 @@ package sqlwait
 
 import (
 	"context"
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
 // None waits until the query returns no row.
-func None(t testing.TB, url, what, query string) {
+func None(t testing.TB, patience time.Duration, url, what, query string) {
 	t.Helper()
-	until(t, url, what, query, func(rows int) bool { return rows == 0 })
+	until(t, patience, url, what, query, func(rows int) bool { return rows == 0 })
 }
 
 // Some waits until the query returns a row.
-func Some(t testing.TB, url, what, query string) {
+func Some(t testing.TB, patience time.Duration, url, what, query string) {
 	t.Helper()
-	until(t, url, what, query, func(rows int) bool { return rows > 0 })
+	until(t, patience, url, what, query, func(rows int) bool { return rows > 0 })
 }
 
-// until asks again after an error, because the server may be on its way back.
-func until(t testing.TB, url, what, query string, done func(rows int) bool) {
+// until connects again if it has no session, because the server may be on its way back. An error
+// of the query itself fails the test at once.
+func until(t testing.TB, patience time.Duration, url, what, query string, done func(rows int) bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), programs.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	config, err := pgx.ParseConfig(url)
 	if err != nil {
@@ -40,7 +44,7 @@ func until(t testing.TB, url, what, query string, done func(rows int) bool) {
 			_ = conn.Close(ctx)
 		}
 	}()
-	programs.Eventually(t, what, nil, func() (err error) {
+	programs.Within(t, patience, what, nil, func() (err error) {
 		if conn == nil || conn.IsClosed() {
 			if conn, err = pgx.ConnectConfig(ctx, config); err != nil {
 				return err
@@ -48,6 +52,9 @@ func until(t testing.TB, url, what, query string, done func(rows int) bool) {
 		}
 		var rows int
 		if err := conn.QueryRow(ctx, `SELECT count(*) FROM (`+query+`) AS found`).Scan(&rows); err != nil {
+			if _, refused := errors.AsType[*pgconn.PgError](err); refused && !conn.IsClosed() {
+				t.Fatalf("%s: %v", what, err)
+			}
 			return err
 		}
 		return programs.Unless(done(rows), "%d rows of %s", rows, query)
