@@ -27,12 +27,13 @@ type producers struct {
 
 	mu     sync.Mutex
 	ids    []uuid.UUID
+	began  map[uuid.UUID]time.Time // the transaction of each id
 	errors map[string]int
 }
 
 func (o *outboxRig) startProducers(sessions int) *producers {
 	ctx, cancel := context.WithCancel(o.t.Context())
-	c := &producers{office: o, cancel: cancel, errors: map[string]int{}}
+	c := &producers{office: o, cancel: cancel, began: map[uuid.UUID]time.Time{}, errors: map[string]int{}}
 	for i := range sessions {
 		c.done.Go(func() {
 			for ctx.Err() == nil {
@@ -51,7 +52,7 @@ func (o *outboxRig) startProducers(sessions int) *producers {
 // and then.
 func (c *producers) enqueue(session int) {
 	ctx := context.WithoutCancel(c.office.t.Context())
-	id := uuid.New()
+	id, began := uuid.New(), time.Now()
 	err := pgx.BeginFunc(ctx, c.office.pool, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, c.office.sql(`SELECT {s}.enqueue('t', '', key => $1, id => $2)`), fmt.Sprint("k", session), id)
 		time.Sleep(time.Duration(id[0]) * 20 * time.Microsecond)
@@ -59,7 +60,7 @@ func (c *producers) enqueue(session int) {
 	})
 	c.mu.Lock()
 	if err == nil {
-		c.ids = append(c.ids, id)
+		c.ids, c.began[id] = append(c.ids, id), began
 	} else {
 		c.errors[err.Error()]++
 	}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/relay"
@@ -39,12 +41,8 @@ func TestTablesEmptiedUnderLoad(t *testing.T) {
 			o.enqueue(2000, "t")
 			c := o.startProducers(2)
 			o.awaitLong("messages flow", func() bool { return c.committed() > 20 && o.missing("route") == 0 })
-			before := func() int {
-				c.mu.Lock() // what commits from now on begins later
-				defer c.mu.Unlock()
-				o.exec(test.sql)
-				return len(c.ids)
-			}()
+			o.exec(test.sql)
+			emptied, before := time.Now(), c.committed()
 			deletes := strings.Contains(test.sql, "log_0")
 			o.awaitLong("producers go on", func() bool { return c.committed() > before+20 })
 			if test.mends {
@@ -58,8 +56,9 @@ func TestTablesEmptiedUnderLoad(t *testing.T) {
 				}
 			}
 			o.ids = c.ids
-			if deletes { // but for what was under way in each session
-				o.ids = c.ids[min(before+2, len(c.ids)):]
+			if deletes {
+				kept := o.idsInTheTable()
+				o.ids = slices.DeleteFunc(o.ids, func(id uuid.UUID) bool { return c.began[id].Before(emptied) && !slices.Contains(kept, id) })
 			}
 			o.mend("")
 			o.awaitLong("what commits afterwards arrives", func() bool { return o.missing("route") == 0 })
@@ -70,6 +69,15 @@ func TestTablesEmptiedUnderLoad(t *testing.T) {
 			}
 		})
 	}
+}
+
+// idsInTheTable returns the ids of the messages in shard 0.
+func (o *outboxRig) idsInTheTable() (ids []uuid.UUID) {
+	o.t.Helper()
+	if err := o.pool.QueryRow(o.t.Context(), o.sql(`SELECT ARRAY(SELECT id FROM {s}.log_0)`)).Scan(&ids); err != nil {
+		o.t.Fatal(err)
+	}
+	return ids
 }
 
 // A part of the schema is gone: status and the relay's start name it.
