@@ -18,6 +18,9 @@ const Prefix = "adopted_"
 // IDHeader is the header with the id of a row whose id column does not have the type uuid.
 const IDHeader = "outbox-id"
 
+// Version is that of the functions which `postrider adopt` creates. The first ones had version 0.
+const Version = 1
+
 // Stage says how far an adoption is.
 type Stage string
 
@@ -39,6 +42,8 @@ type Table struct {
 
 	Route string `json:"route"`
 	Stage Stage  `json:"stage"`
+	// Version is that of the table's functions.
+	Version int `json:"version,omitempty"`
 	// HasStatus means that the table shows which rows are not sent.
 	HasStatus bool `json:"has_status,omitempty"`
 	// CanMark means that the function mark exists. RelayMarks means that relays call it.
@@ -74,11 +79,11 @@ func (t *Table) EnqueueSQL(table string) string {
 // RemoveSQL returns the statements that remove the trigger, the functions and the record.
 func (t *Table) RemoveSQL() string {
 	functions := t.Object("json") + "(text), " + t.Object("json") + "(bytea)"
-	for _, part := range []string{"trigger", "again", "take", "read", "salt", "mark", "attached"} {
+	for _, part := range []string{"trigger", "again", "take", "read", "salt", "mark", "attached", "text", "utf8", "headers", "claim", "here", "place"} {
 		functions += ", " + t.Object(part)
 	}
-	return fmt.Sprintf("DROP FUNCTION IF EXISTS %s CASCADE; DROP TYPE %s; DELETE FROM %s WHERE name = '%s'",
-		functions, t.Object("message"), pgx.Identifier{t.Schema, "meta"}.Sanitize(), t.Name)
+	return fmt.Sprintf("DROP FUNCTION IF EXISTS %s CASCADE; DROP TYPE %s; DROP TABLE IF EXISTS %s, %s; DROP SEQUENCE IF EXISTS %s; DELETE FROM %s WHERE name = '%s'",
+		functions, t.Object("message"), t.Object("ids"), t.Object("moved"), t.Object("last"), pgx.Identifier{t.Schema, "meta"}.Sanitize(), t.Name)
 }
 
 // Querier is a connection, a pool or a transaction.

@@ -78,15 +78,15 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 func (p *Plan) setID(c *column) {
 	p.id, p.sql.IDColumn, p.sql.ID = c, c.quoted(), c.sql()
 	if !c.is("uuid") {
-		p.sql.ID, p.sql.Salted = p.messageID(c.sql()+"::text"), true
+		p.sql.ID, p.sql.Salted = p.messageID(p.Object("salt")+"()", c.sql()+"::text"), true
 	}
 }
 
 // messageID returns the id of the message for a row's id, which is given as text. It is a hash, in
 // the form of a UUID of version 8, unless the text is a UUID. The salt makes sure that row 1 of two
 // databases does not get the same id, because an inbox would drop one of the two messages.
-func (p *Plan) messageID(text string) string {
-	hash := fmt.Sprintf("overlay(overlay(left(encode(sha256(convert_to(%s() || %s, 'UTF8')), 'hex'), 32) PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid", p.Object("salt"), text)
+func (p *Plan) messageID(salt, text string) string {
+	hash := fmt.Sprintf("overlay(overlay(left(encode(sha256(convert_to(%s || %s, 'UTF8')), 'hex'), 32) PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid", salt, text)
 	if !p.id.is(textTypes...) {
 		return hash
 	}
@@ -126,7 +126,7 @@ func (p *Plan) setHeaders(m mapping) {
 	if s := m["headers"]; !s.none() {
 		value := p.json(s)
 		p.refuseRow("jsonb_typeof("+value+") NOT IN ('object', 'null')", "the headers are not a JSON object")
-		objects = append(objects, fmt.Sprintf("CASE WHEN jsonb_typeof(%[1]s) = 'object' THEN %[1]s ELSE '{}' END", value))
+		objects = append(objects, fmt.Sprintf("CASE WHEN jsonb_typeof(%[1]s) = 'object' THEN %[2]s(%[1]s) ELSE '{}' END", value, p.Object("headers")))
 	}
 	for _, part := range slices.Sorted(maps.Keys(m)) {
 		if name, ok := strings.CutPrefix(part, headerPart); ok && !m[part].none() {
@@ -140,15 +140,19 @@ func (p *Plan) setHeaders(m mapping) {
 	p.sql.Headers = "(" + cmp.Or(strings.Join(objects, " || "), "NULL") + ")::json"
 }
 
-// text returns a source as text.
+// text returns a source as text. No setting of the session changes it.
 func (p *Plan) text(s source) string {
 	switch {
 	case s.column == nil:
 		return literal(s.constant)
-	case len(s.path) == 0:
+	case len(s.path) > 0:
+		return p.json(s) + " #>> '{}'"
+	case s.column.is("bytea"):
+		return p.Object("utf8") + "(" + s.column.sql() + ")"
+	case s.column.is(slices.Concat(idTypes, jsonTypes, []string{"enum", "bool"})...):
 		return s.column.sql() + "::text"
 	}
-	return p.json(s) + " #>> '{}'"
+	return p.Object("text") + "(" + s.column.sql() + ")"
 }
 
 // json returns a source as jsonb.

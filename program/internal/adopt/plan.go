@@ -46,7 +46,7 @@ func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err e
 	}
 	record := adopted.Table{
 		Schema: a.Schema.Name(), Name: fmt.Sprintf("%s%.30s_%x", adopted.Prefix, word, sum[:3]), Source: t.Name,
-		Route: cmp.Or(o.Route, word), Stage: adopted.Overlap, AtCommit: o.AtCommit,
+		Route: cmp.Or(o.Route, word), Stage: adopted.Overlap, AtCommit: o.AtCommit, Version: adopted.Version,
 	}
 	if !routename.Valid(record.Route) {
 		return nil, refuse(routename.Mend, "--route: %.100q is not a name", record.Route)
@@ -103,7 +103,7 @@ func (p *Plan) part(name string, from any) {
 // Script returns the SQL that Install runs, without BEGIN and COMMIT.
 func (a *Adopter) Script(p *Plan) (string, error) {
 	script, err := a.render("install", p)
-	return settingsSQL + script, err
+	return withSettings(script), err
 }
 
 // Install creates the trigger and the paused route, in one transaction. The overlap begins.

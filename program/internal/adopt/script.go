@@ -4,6 +4,8 @@ import (
 	"context"
 	_ "embed" // for script.sql
 	"encoding/json"
+	"fmt"
+	"regexp"
 	"strings"
 	"text/template"
 
@@ -22,23 +24,36 @@ var scripts = template.Must(template.New("").Funcs(template.FuncMap{"literal": l
 
 // render returns one of the scripts in script.sql.
 func (a *Adopter) render(name string, p *Plan) (string, error) {
-	if strings.Contains(a.Schema.Name()+p.table.owner, "$body$") { // only these names stand within such quotes
-		return "", refuse("use another name", "the name of Postrider's schema or of the table's owner contains $body$")
+	if strings.Contains(a.Schema.Name(), "$body$") { // only this name stands within such quotes
+		return "", refuse("use another name", "the name of Postrider's schema contains $body$")
 	}
-	record, err := json.Marshal(p.Table)
+	record, err := json.MarshalIndent(p.Table, "", "") // without a blank, SQLAlchemy takes :true for a parameter
 	if err != nil {
 		return "", err
 	}
 	var b strings.Builder
 	err = scripts.ExecuteTemplate(&b, name, struct {
 		*adopted.Table
-		SQL                                  layoutSQL
-		S, Home, Owner, Record, By, PausedBy string
-		Max                                  map[string]int
-	}{&p.Table, p.sql, pgstore.Identifier(a.Schema.Name()), p.table.schema, p.table.owner, string(record), a.By, admin.PausedByAdopt, map[string]int{
+		SQL                                     layoutSQL
+		S, Home, IDHeader, Record, By, PausedBy string
+		Max                                     map[string]int
+	}{&p.Table, p.sql, pgstore.Identifier(a.Schema.Name()), p.table.schema, adopted.IDHeader, string(record), a.By, admin.PausedByAdopt, map[string]int{
 		"topic": outbox.MaxTopic, "key": outbox.MaxKey, "type": outbox.MaxType, "content_type": outbox.MaxContentType, "payload": outbox.MaxPayload, "headers": outbox.MaxHeaders,
 	}})
 	return b.String(), err
+}
+
+// withSettings puts settingsSQL before a script, and takes it back afterwards. A migration tool
+// goes on in the same transaction.
+func withSettings(script string) string {
+	var keep, restore []string
+	for _, found := range regexp.MustCompile(`SET LOCAL (\w+)`).FindAllStringSubmatch(settingsSQL, -1) {
+		const set = "\n\tPERFORM pg_catalog.set_config('%s', pg_catalog.current_setting('%s'), true);"
+		name := found[1]
+		keep, restore = append(keep, fmt.Sprintf(set, "postrider."+name, name)), append(restore, fmt.Sprintf(set, name, "postrider."+name))
+	}
+	block := func(lines []string) string { return "DO $body$\nBEGIN" + strings.Join(lines, "") + "\nEND\n$body$;\n" }
+	return block(keep) + settingsSQL + script + block(restore)
 }
 
 func (a *Adopter) run(ctx context.Context, tx pgx.Tx, name string, p *Plan) error {

@@ -1,20 +1,45 @@
 {{define "functions"}}
-{{- if .SQL.Salted}}
--- The id of a message is a hash of the row's id and this text, which no other table has.
+{{- if .SQL.Salted}}{{template "ids" .}}{{end}}
 DO $body$
 BEGIN
-	EXECUTE format('CREATE FUNCTION %s() RETURNS text LANGUAGE sql IMMUTABLE RETURN %L', {{literal (.Object "salt")}},
-		concat_ws('/', (pg_control_system()).system_identifier, current_database(), '{{.Name}}', ''));
+	IF to_regtype({{literal (.Object "message")}}) IS NULL THEN
+		CREATE TYPE {{.Object "message"}} AS (
+			id uuid, topic text, key text, type text, payload bytea, content_type text, headers json, not_before timestamptz,
+			status text, state text, problem text);
+	END IF;
 END
 $body$;
-GRANT EXECUTE ON FUNCTION {{.Object "salt"}} TO {{.Owner}};
-{{end}}
-CREATE TYPE {{.Object "message"}} AS (
-	id uuid, topic text, key text, type text, payload bytea, content_type text, headers json, not_before timestamptz,
-	status text, state text, problem text);
+
+-- A value as text, whatever the settings of the session are.
+CREATE OR REPLACE FUNCTION {{.Object "text"}}(value anyelement) RETURNS text LANGUAGE plpgsql STABLE STRICT
+SET search_path = pg_catalog, pg_temp SET DateStyle = 'ISO, MDY' SET TimeZone = 'UTC' SET IntervalStyle = postgres
+SET extra_float_digits = 1 SET bytea_output = hex SET lc_monetary = 'C' SET quote_all_identifiers = off AS $body$
+BEGIN
+	RETURN value::text;
+END
+$body$;
+
+-- Bytes as text. If they are not UTF-8, or have a NUL, they become \x and hexadecimal digits.
+CREATE OR REPLACE FUNCTION {{.Object "utf8"}}(value bytea) RETURNS text LANGUAGE plpgsql STABLE STRICT AS $body$
+BEGIN
+	RETURN convert_from(value, 'UTF8');
+EXCEPTION WHEN data_exception THEN
+	RETURN chr(92) || 'x' || encode(value, 'hex');
+END
+$body$;
+
+-- An object without its null fields. jsonb_strip_nulls would also change the other fields.
+CREATE OR REPLACE FUNCTION {{.Object "headers"}}(object jsonb) RETURNS jsonb LANGUAGE plpgsql IMMUTABLE STRICT AS $body$
+BEGIN
+	IF jsonb_strip_nulls(object) = object THEN
+		RETURN object;
+	END IF;
+	RETURN object - ARRAY(SELECT key FROM jsonb_each(object) WHERE value = 'null');
+END
+$body$;
 {{- range .SQL.Parses}}
 -- NULL for text that is not JSON. The block writes nothing, so it needs no transaction id.
-CREATE FUNCTION {{$.Object "json"}}(value {{.}}) RETURNS jsonb LANGUAGE plpgsql STABLE STRICT SET standard_conforming_strings = on AS $body$
+CREATE OR REPLACE FUNCTION {{$.Object "json"}}(value {{.}}) RETURNS jsonb LANGUAGE plpgsql STABLE STRICT SET standard_conforming_strings = on AS $body$
 BEGIN
 	RETURN regexp_replace({{if eq . "bytea"}}convert_from(value, 'UTF8'){{else}}value{{end}}, '(\\\\)|\\u0000', '\1', 'g')::jsonb; -- jsonb has no NUL
 EXCEPTION WHEN data_exception OR program_limit_exceeded THEN
@@ -25,7 +50,7 @@ $body$;
 
 -- The message of a row. PostgreSQL keeps this function right if a column is renamed, and
 -- refuses to drop a column that it uses.
-CREATE FUNCTION {{.Object "read"}}(r {{.Source}}) RETURNS {{.Object "message"}} LANGUAGE sql STABLE RETURN ROW(
+CREATE OR REPLACE FUNCTION {{.Object "read"}}(r {{.Source}}) RETURNS {{.Object "message"}} LANGUAGE sql STABLE RETURN ROW(
 	{{.SQL.ID}},
 	{{.SQL.Topic}},
 	coalesce({{.SQL.Key}}, ''),
@@ -40,10 +65,13 @@ CREATE FUNCTION {{.Object "read"}}(r {{.Source}}) RETURNS {{.Object "message"}} 
 		{{.}}{{end}} END
 )::{{.Object "message"}};
 
+-- The rows that were enqueued although their status is not pending. Relays may replace that status.
+CREATE TABLE IF NOT EXISTS {{.Object "moved"}} (id text, status text, PRIMARY KEY (id, status));
+
 -- Enqueues a pending row. If it cannot become a message, the row is kept with the reason.
 CREATE TABLE IF NOT EXISTS {{.Object "refused"}} (
 	n bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY, at timestamptz NOT NULL DEFAULT clock_timestamp(), id uuid, reason text NOT NULL, content text NOT NULL);
-CREATE FUNCTION {{.Object "take"}}(r {{.Source}}, unsent boolean DEFAULT false) RETURNS void LANGUAGE plpgsql AS $body$
+CREATE OR REPLACE FUNCTION {{.Object "take"}}(r {{.Source}}, unsent boolean DEFAULT false) RETURNS void LANGUAGE plpgsql AS $body$
 DECLARE
 	m {{.Object "message"}} := {{.Object "read"}}(r);
 BEGIN
@@ -57,6 +85,14 @@ BEGIN
 		WHEN octet_length(m.{{$part}}{{if eq $part "headers"}}::text{{end}}) > {{$max}} THEN 'more than {{$max}} bytes in the {{$part}}'
 {{- end}} END);
 	IF m.problem IS NULL THEN
+{{- if .SQL.Salted}}
+		IF ({{.Object "here"}}()).at IS NULL THEN -- a dump of this database must have its salt
+			INSERT INTO {{.Object "ids"}} SELECT n, now(), salt, place, name, database, relation FROM {{.Object "here"}}();
+		END IF;
+{{- end}}
+		IF m.state = 'other' THEN
+			INSERT INTO {{.Object "moved"}} VALUES ({{if .SQL.Salted}}m.headers ->> '{{.IDHeader}}'{{else}}m.id{{end}}, coalesce(m.status, '')) ON CONFLICT DO NOTHING;
+		END IF;
 		m.id := {{.S}}.enqueue(m.topic, m.payload, m.key, m.type, m.headers, m.content_type, m.not_before, NULL, m.id);
 	ELSE
 		INSERT INTO {{.Object "refused"}} (id, reason, content) VALUES (m.id, m.problem, r::text);
@@ -65,17 +101,21 @@ END
 $body$;
 {{if .AtCommit}}
 -- The row as it is now. If it was deleted, the row as it was inserted.
-CREATE FUNCTION {{.Object "again"}}({{.Source}}) RETURNS {{.Source}} LANGUAGE sql STABLE
+CREATE OR REPLACE FUNCTION {{.Object "again"}}({{.Source}}) RETURNS {{.Source}} LANGUAGE sql STABLE
 RETURN coalesce((SELECT (r.*)::{{.Source}} FROM {{.Source}} AS r WHERE r.{{.SQL.IDColumn}} = ($1).{{.SQL.IDColumn}} LIMIT 1), $1);
 {{end}}
 {{- if eq .Stage "moving"}}
 -- Rows wait here, in their order, until the older ones are enqueued.
 CREATE TABLE {{.Object "waiting"}} (n bigint GENERATED BY DEFAULT AS IDENTITY PRIMARY KEY, r {{.Source}});
 {{end}}
-{{- template "trigger function" .}}
+-- The trigger uses this sequence to put back what lastval() returned before it.
+CREATE SEQUENCE IF NOT EXISTS {{.Object "last"}} MINVALUE -9223372036854775808 CYCLE;
+GRANT SELECT ON SEQUENCE {{.Object "last"}} TO PUBLIC;
+{{template "trigger function" .}}
+ALTER FUNCTION {{.Object "trigger"}} OWNER TO CURRENT_USER;
 {{- if .CanMark}}
 -- Relays call this with their outcomes. The search_path is for the table's own triggers.
-CREATE FUNCTION {{.Object "mark"}}(uuid[], text[], boolean[]) RETURNS void
+CREATE OR REPLACE FUNCTION {{.Object "mark"}}(uuid[], text[], boolean[]) RETURNS void
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, {{.Home}}, pg_temp SET row_security = off BEGIN ATOMIC
 {{- range .SQL.Mark}}
 	{{.}};
@@ -83,7 +123,7 @@ LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, {{.Home}}, pg_temp S
 END;
 {{end}}
 -- For doctor: partitions that were attached later, and have pending rows from before that.
-CREATE FUNCTION {{.Object "attached"}}() RETURNS SETOF text LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
+CREATE OR REPLACE FUNCTION {{.Object "attached"}}() RETURNS SETOF text LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
 DECLARE
 	one record;
 BEGIN
@@ -99,11 +139,17 @@ $body$;
 
 -- The rights follow those on Postrider's tables. A new partition needs the trigger's function.
 REVOKE ALL ON FUNCTION {{.Object "trigger"}}, {{.Object "attached"}}{{if .CanMark}}, {{.Object "mark"}}{{end}} FROM PUBLIC;
-GRANT EXECUTE ON FUNCTION {{.Object "trigger"}} TO {{.Owner}};
 DO $body$
 DECLARE
-	one record;
+	one   record;
+	owner regrole;
 BEGIN
+	IF to_regproc({{literal (.Object "read")}}) IS NULL THEN -- there are two
+		RAISE 'another table was adopted under this name, and was then renamed: undo its adoption first';
+	END IF;
+	owner := (SELECT relowner FROM pg_class WHERE oid = {{template "table" .}});
+	EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO %3$s; GRANT SELECT ON %2$s TO %3$s', {{literal (.Object "trigger")}}, {{literal (.Object "moved")}}, owner);
+	PERFORM setval({{literal (.Object "last")}}, 0);
 	FOR one IN SELECT grantee::regrole, privilege_type FROM pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner)))
 		WHERE oid = ({{literal .S}} || '.parked')::regclass AND grantee <> 0
 	LOOP
@@ -117,16 +163,48 @@ BEGIN
 	END LOOP;
 {{- if .CanMark}}
 	IF current_setting('is_superuser')::boolean THEN -- the table's own triggers must not run as a superuser
-		ALTER FUNCTION {{.Object "mark"}} OWNER TO {{.Owner}};
+		EXECUTE format('ALTER FUNCTION %s OWNER TO %s', {{literal (.Object "mark")}}, owner);
 	END IF;
 {{- end}}
 END
 $body$;
 {{end}}
 
+{{define "table" -}}
+(SELECT typrelid FROM pg_proc AS p JOIN pg_type AS t ON t.oid = proargtypes[0] WHERE p.oid = {{literal (.Object "read")}}::regproc)
+{{- end}}
+
 {{define "install"}}
 {{- template "functions" .}}
 -- This waits for open transactions that have written to the table. Each later row is enqueued.
+-- If the script has run before, the route and its messages stay as they are.
+DO $body$
+DECLARE
+	source  regclass := {{template "table" .}};
+	earlier jsonb;
+	missed  boolean;
+	name    text;
+BEGIN
+	EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', source);
+	DELETE FROM {{.S}}.meta AS m WHERE m.name = '{{.Name}}' AND NOT EXISTS (SELECT FROM {{.S}}.cursor WHERE route = value::jsonb ->> 'route');
+	earlier := (SELECT value FROM {{.S}}.meta AS m WHERE m.name = '{{.Name}}' FOR UPDATE);
+	IF earlier ->> 'route' <> '{{.Route}}' OR earlier ->> 'stage' NOT IN ('overlap', 'switched') THEN
+		RAISE 'the table is adopted for route %, at the stage "%": end that adoption first', earlier ->> 'route', earlier ->> 'stage';
+	END IF;
+	IF earlier IS NOT NULL AND (SELECT bool_and(tgenabled IN ('A', 'O')) FROM pg_trigger WHERE tgname = '{{.Trigger}}') IS NOT TRUE THEN
+		EXECUTE format('SELECT EXISTS (SELECT FROM %s AS r WHERE (%s(r.*)).state = ''pending'')', source, {{literal (.Object "read")}}) INTO missed;
+		IF missed AND earlier ->> 'stage' = 'switched' THEN
+			RAISE '% has pending rows, but its trigger is missing or disabled: postrider status prints the repair', source;
+		END IF;
+{{- if .SQL.Salted}}
+		PERFORM {{.Object "claim"}}(true); -- a new table uses the ids of the old one's rows again
+{{- end}}
+	END IF;
+	FOR name IN SELECT tgname FROM pg_trigger WHERE tgrelid = source AND tgfoid = {{literal (.Object "trigger")}}::regproc LOOP
+		EXECUTE format('DROP TRIGGER %I ON %s', name, source);
+	END LOOP;
+END
+$body$;
 {{if .AtCommit -}}
 CREATE CONSTRAINT TRIGGER {{.Trigger}} AFTER INSERT ON {{.Source}} DEFERRABLE INITIALLY DEFERRED
 {{- else -}}
@@ -150,6 +228,9 @@ BEGIN
 	IF current_setting('transaction_isolation') <> 'read committed' THEN
 		RAISE 'run this script at the isolation level READ COMMITTED';
 	END IF;
+	IF EXISTS (SELECT FROM {{.S}}.meta WHERE name = '{{.Name}}') THEN
+		RETURN;
+	END IF;
 	FOR n IN 0 .. (SELECT value::int - 1 FROM {{.S}}.meta WHERE name = 'shards') LOOP
 		log := {{literal .S}} || '.log_' || n;
 		EXECUTE format('LOCK TABLE %s IN SHARE MODE', log);
@@ -157,18 +238,35 @@ BEGIN
 		INSERT INTO {{.S}}.cursor (route, shard, pos, started, topics_from, topics, token, owner, lease_until, seen)
 		VALUES ('{{.Route}}', n, tail, tail, tail, '{**}', gen_random_uuid(), '', '-infinity', pg_snapshot_xmax(pg_current_snapshot()));
 	END LOOP;
+	DELETE FROM {{.S}}.route WHERE name = '{{.Route}}';
+	INSERT INTO {{.S}}.route (name, paused_at, paused_by, paused_note) VALUES ('{{.Route}}', now(), {{literal .PausedBy}}, 'until the switch');
 END
 $body$;
-DELETE FROM {{.S}}.route WHERE name = '{{.Route}}';
-INSERT INTO {{.S}}.route (name, paused_at, paused_by, paused_note) VALUES ('{{.Route}}', now(), {{literal .PausedBy}}, 'until the switch');
-INSERT INTO {{.S}}.meta VALUES ('{{.Name}}', {{literal .Record}}::jsonb || jsonb_build_object('lsn', pg_current_wal_insert_lsn()));
+INSERT INTO {{.S}}.meta AS m VALUES ('{{.Name}}', {{literal .Record}}::jsonb || jsonb_build_object('lsn', pg_current_wal_insert_lsn()))
+ON CONFLICT (name) DO UPDATE SET value = excluded.value::jsonb || jsonb_build_object('stage', m.value::jsonb -> 'stage', 'lsn', m.value::jsonb -> 'lsn');
 {{template "audit" .}}
 {{end}}
 
 {{define "trigger function"}}
 {{- $row := "NEW"}}{{if .AtCommit}}{{$row = printf "%s(NEW)" (.Object "again")}}{{end}}
 CREATE OR REPLACE FUNCTION {{.Object "trigger"}}() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
+DECLARE
+	before bigint;
+	unused bigint;
 BEGIN
+{{- if .Version}}
+	-- A restore sets sequences after it has loaded all rows. The messages of those rows are in the dump.
+	IF pg_sequence_last_value({{literal (.Object "last")}}) IS NULL THEN
+		IF current_setting('session_replication_role') = 'replica' OR current_setting('check_function_bodies') = 'off' THEN
+			RETURN NULL;
+		END IF;
+		unused := setval({{literal (.Object "last")}}, 0);
+	END IF;
+	BEGIN -- the block writes nothing, so it needs no transaction id
+		before := lastval();
+	EXCEPTION WHEN object_not_in_prerequisite_state OR insufficient_privilege THEN
+	END;
+{{- end}}
 	IF TG_OP = 'UPDATE' THEN
 		INSERT INTO {{.Object "refused"}} (reason, content) VALUES ('an UPDATE changed a pending row or made it pending again, but only an INSERT makes a message', NEW::text);
 	ELSE
@@ -178,6 +276,12 @@ BEGIN
 		PERFORM {{.Object "take"}}({{$row}});
 {{- end}}
 	END IF;
+{{- if .Version}}
+	IF before IS NOT NULL THEN -- each session has its own lastval, so others may use the sequence meanwhile
+		unused := nextval({{literal (.Object "last")}});
+		unused := setval({{literal (.Object "last")}}, before);
+	END IF;
+{{- end}}
 	RETURN NULL;
 END
 $body$;
@@ -211,4 +315,61 @@ DROP FUNCTION IF EXISTS {{.Object "trigger"}} CASCADE;
 {{define "remove"}}
 {{.RemoveSQL}};
 {{template "audit" .}}
+{{end}}
+
+{{define "ids"}}
+-- The id of a message is a hash of a salt and the row's id. The last row of this table has the
+-- salt, the place for which it was made, and the database in which it was last used.
+CREATE TABLE IF NOT EXISTS {{.Object "ids"}} (n bigint, at timestamptz, salt text, place text, name text, database oid, relation oid);
+CREATE OR REPLACE FUNCTION {{.Object "place"}}() RETURNS text LANGUAGE sql STABLE
+RETURN concat_ws('/', (pg_control_system()).system_identifier, (pg_control_checkpoint()).timeline_id, (SELECT oid FROM pg_database WHERE datname = current_database()));
+
+-- The row of ids that holds in this database. If it is not saved yet, it has no time.
+-- CREATE DATABASE with TEMPLATE keeps the oids of tables, and a restored dump does not. Only the
+-- first gets a new salt, and only under a new name: under the old one it replaces the original.
+CREATE OR REPLACE FUNCTION {{.Object "here"}}() RETURNS {{.Object "ids"}} LANGUAGE plpgsql STABLE AS $body$
+DECLARE
+	h {{.Object "ids"}};
+	this_table oid := {{literal (.Object "ids")}}::regclass;
+	this_database oid;
+BEGIN
+	SELECT * INTO h FROM {{.Object "ids"}} ORDER BY n DESC LIMIT 1;
+	IF h.name = current_database() AND h.relation = this_table THEN
+		RETURN h;
+	END IF;
+	this_database := (SELECT oid FROM pg_database WHERE datname = current_database());
+	IF h.salt IS NULL OR h.relation = this_table AND h.database <> this_database THEN
+		h.place := {{.Object "place"}}();
+		h.salt := h.place || '/{{.Name}}/';
+	END IF;
+	RETURN ROW(coalesce(h.n, 0) + 1, NULL::timestamptz, h.salt, h.place, current_database()::text, this_database, this_table);
+END
+$body$;
+
+-- The operator says what a database at another place is: a copy that needs new ids, or the original.
+CREATE OR REPLACE FUNCTION {{.Object "claim"}}(new_ids boolean) RETURNS void LANGUAGE sql BEGIN ATOMIC
+	INSERT INTO {{.Object "ids"}} SELECT n + 1, now(), CASE WHEN new_ids THEN gen_random_uuid() || '/' ELSE salt END, {{.Object "place"}}(), name, d.oid, relation
+	FROM {{.Object "here"}}(), pg_database AS d WHERE datname = current_database();
+END;
+
+DO $body$
+DECLARE
+	old text;
+BEGIN
+	IF EXISTS (SELECT FROM {{.Object "ids"}}) THEN
+		RETURN;
+	END IF;
+	PERFORM {{.Object "claim"}}(false);
+	-- An older version had one salt for ever. It stays the last one in the database for which it was made.
+	IF to_regproc({{literal (.Object "salt")}}) IS NOT NULL THEN
+		old := {{.Object "salt"}}();
+		INSERT INTO {{.Object "ids"}}
+		SELECT CASE WHEN starts_with(old, concat_ws('/', (pg_control_system()).system_identifier, name, '')) THEN n + 1 ELSE 0 END, at, old, place, name, database, relation
+		FROM {{.Object "ids"}};
+	END IF;
+END
+$body$;
+CREATE OR REPLACE FUNCTION {{.Object "salt"}}() RETURNS text LANGUAGE sql STABLE RETURN ({{.Object "here"}}()).salt;
+GRANT SELECT ON {{.Object "ids"}} TO PUBLIC;
+GRANT EXECUTE ON FUNCTION {{.Object "salt"}}, {{.Object "here"}}, {{.Object "place"}} TO PUBLIC;
 {{end}}

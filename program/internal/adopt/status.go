@@ -96,8 +96,11 @@ func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string, del
 	// The route may also send other messages. Only those of this table have the matching id.
 	id, ours := "m.id", ""
 	if !p.id.is("uuid") {
-		id, ours = "m.row_id::"+p.id.Type, " AND m.id = "+p.messageID("m.row_id")
+		id, ours = "m.row_id::"+p.id.Type, " AND m.id IN (SELECT "+p.messageID("salt", "m.row_id")+" FROM "+p.Object("ids")+")"
 	}
+	// Any other status is one that the application has written, and it stays.
+	open := fmt.Sprintf("(%[1]s IN ('pending', 'failed') OR %[1]s = 'other' AND EXISTS (SELECT FROM %[2]s AS o\n\t\t\t\tWHERE o.id = %[4]s::text AND o.status = coalesce(%[3]s, '')))",
+		p.sql.State, p.Object("moved"), cmp.Or(p.sql.Status, "NULL"), p.id.sql())
 	for _, change := range changes {
 		_, err := tx.Exec(ctx, "EXPLAIN "+change[1])
 		if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "22") { // data exception
@@ -105,8 +108,8 @@ func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string, del
 		} else if err != nil {
 			return err
 		}
-		p.sql.Mark = append(p.sql.Mark, fmt.Sprintf("%s\n\t\tWHERE %s IN (SELECT %s FROM unnest($1, $2, $3) AS m (id, row_id, sent) WHERE %s%s OFFSET 0)\n\t\t\tAND %s <> 'sent'",
-			change[1], p.id.sql(), id, change[0], ours, p.sql.State))
+		p.sql.Mark = append(p.sql.Mark, fmt.Sprintf("%s\n\t\tWHERE %s IN (SELECT %s FROM unnest($1, $2, $3) AS m (id, row_id, sent) WHERE %s%s OFFSET 0)\n\t\t\tAND %s",
+			change[1], p.id.sql(), id, change[0], ours, open))
 	}
 	if p.CanMark, p.RelayMarks = true, p.id.Unique; !p.RelayMarks {
 		p.note("Sent rows stay pending, because column %s is not unique. To change that, create a unique index on it first.", p.id.Name)
