@@ -1,6 +1,8 @@
 package conformance
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -188,6 +190,7 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 			if ago := r.now().Sub(first.Since); ago < 55*time.Second || ago > 70*time.Second {
 				r.tb.Errorf("by the store's clock it began %v ago, want a minute", ago)
 			}
+			r.otherRelaysRead("one", 3)
 			r.roster(r.h.Store, "one") // a look keeps the troubles
 			if s := r.routeStatus("route"); len(s.Troubles) != 2 {
 				r.tb.Errorf("after another look: %+v", s.Troubles)
@@ -196,6 +199,7 @@ func sharingTests[Tx any]() []storeTest[Tx] {
 			if s := r.routeStatus("route"); len(s.Troubles) != 0 {
 				r.tb.Errorf("when it is well again: %+v", s.Troubles)
 			}
+			r.otherRelaysRead("one", 0)
 		}},
 		{name: "a new route continues from another route's position", run: func(r *storeRig[Tx]) {
 			store, ok := r.h.Store.(relay.Continuer)
@@ -331,5 +335,23 @@ func (s seenRoster[Tx]) pauses(want ...string) {
 	slices.SortFunc(s.Paused, strings.Compare)
 	if !slices.Equal(s.Paused, want) {
 		s.r.tb.Fatalf("paused are %q, want %q", s.Paused, want)
+	}
+}
+
+// otherRelaysRead checks that another relay finds one report, with so many troubles. A store need not
+// offer that.
+func (r *storeRig[Tx]) otherRelaysRead(owner string, troubles int) {
+	r.tb.Helper()
+	reader, ok := r.second().(interface {
+		Reports(context.Context) (map[string][]byte, error)
+	})
+	if !ok {
+		return
+	}
+	all, err := reader.Reports(r.ctx)
+	r.ok("reports", err)
+	var report relay.Report
+	if err := json.Unmarshal(all[owner], &report); err != nil || len(all) != 1 || len(report.Troubles) != troubles {
+		r.tb.Errorf("another relay reads %q: %v", all, err)
 	}
 }

@@ -82,7 +82,8 @@ type Reopener interface {
 }
 
 // Checker is an optional interface of a Publisher that can check its destination without
-// publishing. `postrider doctor` calls it, and so does a relay when it starts.
+// publishing. `postrider doctor` calls it, and so does a relay when it starts. While one of several
+// relays cannot send, they all call it every few seconds.
 type Checker interface {
 	// Check connects and looks whether the destination exists. It publishes nothing and
 	// creates nothing. An error says why messages cannot be published now, and has the same

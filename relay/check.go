@@ -2,47 +2,38 @@ package relay
 
 import (
 	"context"
-	"time"
 
-	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
-const (
-	// checkTimeout is how long a destination may take to answer.
-	checkTimeout = 10 * time.Second
-	// checkAgain is the wait before the next check if the destination did not answer.
-	checkAgain = 30 * time.Second
-)
-
-// check asks the destination whether it keeps the messages that it acknowledges, and logs a
-// warning if it does not. If the destination is away, check asks again until it answers. It
-// does not log that as a warning: the first Publish call does. But it logs the first error that
-// somebody must mend, because the first message may come much later.
-func (r *route) check(ctx context.Context) {
+// checker returns the check of the route's destination, or nil if the publisher has none. Only one
+// goroutine may call it.
+//
+// The first check that passes logs a warning if the destination does not keep the messages that it
+// acknowledges. A destination that is away gets no warning: the first Publish call logs that. But the
+// first error that somebody must mend is logged, because the first message may come much later.
+func (r *route) checker() func(context.Context) error {
 	checker, ok := wrap.As[outbox.Checker](r.Publisher)
 	if !ok {
-		return
+		return nil
 	}
-	for alarmed := false; ; {
-		asking, cancel := context.WithTimeout(ctx, checkTimeout)
-		found, err := checker.Check(asking)
-		cancel()
-		if err == nil {
+	passed, alarmed := false, false
+	return func(ctx context.Context) error {
+		found, err := checker.Check(ctx)
+		switch {
+		case err == nil && !passed:
+			passed = true
 			for _, w := range found.Warnings {
 				r.log.Warn("destination does not keep messages", "problem", w.Problem, "mend", w.Mend)
 			}
-			return
-		}
-		if outbox.IsAlarm(err) && !alarmed {
+		case err == nil:
+		case outbox.IsAlarm(err) && !alarmed && !passed:
 			alarmed = true
 			r.log.Error("the destination cannot be used; its messages will wait until this is mended", "error", describe(err))
-		} else {
+		default:
 			r.log.Debug("cannot check the destination", "error", describe(err))
 		}
-		if !backoff.Pause(ctx, checkAgain) {
-			return
-		}
+		return err
 	}
 }

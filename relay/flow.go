@@ -24,8 +24,8 @@ import (
 // The route's mutex guards what messages wait for: their keys, outlets and destinations, and
 // the running calls. Nobody waits for a store, a broker or a channel while holding it.
 //
-// budget, ledger, failedLog, shardFailures, outageLog, destinationErrors and share
-// have a mutex of their own. It may be taken while holding the route's, never the other way
+// budget, ledger, failedLog, shardFailures, outageLog, destinationErrors, share, and the types of
+// package yield have a mutex of their own. It may be taken while holding the route's, never the other way
 // round. outageLog takes those of destinationErrors and share while it holds its own, and
 // shardFailures takes that of stallLog.
 

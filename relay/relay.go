@@ -213,7 +213,7 @@ func (r *Relay) maintain(ctx context.Context, others *sync.WaitGroup) {
 		others.Go(func() { r.janitor.run(ctx) })
 	}
 	for _, route := range r.routes {
-		route.background.Go(func() { route.check(ctx) })
+		route.background.Go(func() { route.health.Run(ctx) })
 		if inbox, _ := route.inbox(); inbox.Forget != nil {
 			route.background.Go(func() { inbox.Forget(ctx) })
 		}

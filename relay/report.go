@@ -3,6 +3,7 @@ package relay
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -29,6 +30,9 @@ type Report struct {
 	Troubles []Trouble `json:"troubles"`
 	// Traffic has the first 100 routes of the relay.
 	Traffic []Traffic `json:"traffic,omitempty"`
+	// Sending tells other relays how well this one can send, by route. A route is there only while
+	// some relay cannot send on it. Sending is nil in the reports of older versions.
+	Sending map[string]string `json:"sending,omitzero"`
 }
 
 // Trouble is a series of errors from one destination, or from the store about one shard.
@@ -70,12 +74,15 @@ const (
 )
 
 // troubles returns the troubles of the route, by age, the oldest first. Troubles with
-// destinations are left out while this relay publishes nothing on the route.
+// destinations are left out while this relay publishes nothing on the route, unless it has yielded.
 func (r *route) troubles(now time.Time) (all []Trouble) {
 	for _, f := range r.failing.list() {
 		all = append(all, Trouble{Route: r.Name, Shard: &f.Shard, Class: ClassStore, Error: f.Error, Since: f.Since, Last: f.last, Count: f.count})
 	}
-	if !r.share.works() {
+	if _, paused := r.share.state(); !r.share.works() {
+		if s := r.choice.Status(); s.Yielded && !paused {
+			all = append(all, Trouble{Route: r.Name, Destination: describeName(r.To), Class: outbox.ClassUnavailable.String(), Error: s.Problem, Since: s.Since, Last: now, Count: 1})
+		}
 		return all
 	}
 	for _, row := range r.errors.list(now) {
@@ -109,7 +116,7 @@ func newReporter(r *Relay) *reporter {
 }
 
 // report makes a report if anything has changed.
-func (p *reporter) report(ctx context.Context) {
+func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	now := time.Now()
 	if p.store == nil || now.Before(p.next) {
 		return
@@ -121,13 +128,13 @@ func (p *reporter) report(ctx context.Context) {
 	for i := range troubles {
 		troubles[i].Error = clean.Cut(troubles[i].Error, mostReportedError)
 	}
-	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now)}
+	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now), Sending: sending}
 	switch age := now.Sub(p.said.At); {
-	case !slices.EqualFunc(troubles, p.said.Troubles, sameTrouble):
+	case !slices.EqualFunc(troubles, p.said.Troubles, sameTrouble), !maps.Equal(sending, p.said.Sending):
 		p.next = now.Add(reportEvery)
 	case len(troubles) == 0 && p.relay.backoff.away(): // traffic is not worth another connect
 		return
-	case slices.Equal(report.Traffic, p.said.Traffic) && (age < repeatEvery || len(troubles) == 0 && age < repeatQuiet):
+	case slices.Equal(report.Traffic, p.said.Traffic) && (age < repeatEvery || len(troubles)+len(sending) == 0 && age < repeatQuiet):
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.relay.config.Lease/3)

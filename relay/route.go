@@ -9,6 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -32,6 +33,8 @@ type route struct {
 	budget   *budget
 	limiter  *rate.Limiter // nil: Route.Rate sets no limit
 	share    *share
+	health   *yield.Health
+	choice   yield.Choice
 	limits   Limits // the route's part of Config.Limits
 	figures  figures
 	failing  shardFailures
@@ -67,6 +70,7 @@ type route struct {
 	stopped      time.Time                 // when the route stopped reading, because too much is parked; zero: it reads
 	unloaded     time.Time                 // when unloadSlow last parked messages
 	clock        storeClock
+	sentSeen     uint64 // figures.sent at the last call of facts
 }
 
 func newRoute(relay *Relay, config Route, shards int) *route {
@@ -86,6 +90,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 		share: newShare(shards),
 	}
 	r.work.L = &r.mu
+	r.health = yield.NewHealth(r.checker())
 	r.settleWithin = config.collectTime(relay.config.Lease)
 	r.rules = callRulesOf(&config, relay.config.Lease)
 	r.Concurrency = r.rules.places

@@ -32,6 +32,11 @@ type rosterWatch struct {
 	eager   time.Time    // until then, leases of relays that have left may expire
 	failing bool         // the last look failed
 	said    bool         // the log has a warning about it
+
+	reader  reportReader       // nil: no relay yields
+	reports map[string]*Report // by owner
+	readAt  time.Time
+	sending map[string]string // for Report.Sending
 }
 
 func newRosterWatch(r *Relay, shards int) *rosterWatch {
@@ -42,6 +47,8 @@ func newRosterWatch(r *Relay, shards int) *rosterWatch {
 		l.self.Routes = []string{} // so that no relay hands shards over to it
 		return l
 	}
+	l.reader, _ = wrap.As[reportReader](r.config.Store)
+	l.sending = map[string]string{}
 	for _, route := range r.config.Routes {
 		l.self.Routes = append(l.self.Routes, route.Name)
 	}
@@ -58,7 +65,7 @@ func (l *rosterWatch) run(ctx context.Context) {
 	reports := newReporter(l.relay)
 	for ctx.Err() == nil {
 		l.look(ctx)
-		reports.report(ctx)
+		reports.report(ctx, l.sending)
 		backoff.Pause(ctx, jittered(every))
 	}
 	if l.sharer != nil {
@@ -87,6 +94,7 @@ func (l *rosterWatch) look(ctx context.Context) {
 			l.relay.config.Logger.Info("can read the roster of relays again")
 		}
 		l.failing, l.said = false, false
+		l.readReports(ctx, roster)
 		l.apply(roster)
 	case ctx.Err() != nil:
 	default:
@@ -124,6 +132,7 @@ func (l *rosterWatch) apply(roster Roster) {
 		l.eager = now.Add(l.relay.config.Lease + time.Second)
 	}
 	l.relay.noteRoster(l, len(roster.Members))
+	l.chooseRoutes(roster)
 	division := divide(roster.Members, l.shards)
 	var news []any // of the first route whose share has changed
 	level, others := slog.LevelDebug, -1

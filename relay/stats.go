@@ -60,6 +60,16 @@ type RouteStats struct {
 	HandedOver uint64
 	// Paused means that an operator has paused the route. Its messages wait in the store.
 	Paused bool
+	// Yielded means that this relay cannot send on the route, and leaves its shards to other
+	// relays. It takes them back by itself.
+	Yielded bool
+	// Unfit says why this relay must not replace another relay of the route, as in a rollout: it has
+	// yielded, or it has never reached the destination while another relay may. It is empty if there
+	// is no such reason, and while the route is paused.
+	Unfit string
+	// Stuck means that all known destinations are away, and that their messages or a rate limit are
+	// not the cause. It is false while the route is paused.
+	Stuck bool
 	// ShardsFailing lists the shards that stand still because the store's last answer about
 	// them was an error, by number. A shard leaves the list when something on it is
 	// settled, when its lease is renewed, or when another relay holds it.
@@ -138,6 +148,10 @@ func (r *route) snapshot() RouteStats {
 	out.Begun = r.share.begun()
 	out.ShardsFailing = r.failing.list()
 	r.destinationStats(&out)
+	if s := r.choice.Status(); !out.Paused {
+		out.Yielded, out.Unfit = s.Yielded, s.Problem
+		_, out.Stuck = r.awayState()
+	}
 	return out
 }
 

@@ -8,6 +8,8 @@ type FleetStats struct {
 	Relays int
 	// HomeUp means that the relay can read the roster.
 	HomeUp bool
+	// Yielded means that the relay cannot send, and leaves its databases to other relays.
+	Yielded bool
 	// Started has the databases that this relay should serve. A value is false while the relay
 	// cannot start on that database.
 	Started map[string]bool
@@ -20,6 +22,7 @@ type FleetStats struct {
 //
 //	postrider_fleet_relays        relays on the fleet's roster
 //	postrider_fleet_home_up       1 if this relay can read the roster
+//	postrider_fleet_yielded       1 while this relay cannot send, and leaves its databases to other relays
 //	postrider_database_started    by database: 1 once this relay has connected and found the tables, 0 until then
 func NewFleetCollector(stats func() FleetStats) prometheus.Collector { return &fleetCollector{stats} }
 
@@ -28,12 +31,14 @@ type fleetCollector struct{ stats func() FleetStats }
 var (
 	fleetRelays     = describe("fleet_relays", "Relays on the fleet's roster, as last seen.")
 	fleetHomeUp     = describe("fleet_home_up", "1 if this relay can read the fleet's roster in the home database.")
+	fleetYielded    = describe("fleet_yielded", "1 while this relay cannot send, and leaves its databases to other relays.")
 	databaseStarted = describe("database_started", "1 once this relay has connected to a database of its share and found the tables; 0 until then.", "database")
 )
 
 func (c *fleetCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- fleetRelays
 	ch <- fleetHomeUp
+	ch <- fleetYielded
 	ch <- databaseStarted
 }
 
@@ -41,6 +46,7 @@ func (c *fleetCollector) Collect(ch chan<- prometheus.Metric) {
 	s := c.stats()
 	ch <- prometheus.MustNewConstMetric(fleetRelays, prometheus.GaugeValue, float64(s.Relays))
 	ch <- prometheus.MustNewConstMetric(fleetHomeUp, prometheus.GaugeValue, truth(s.HomeUp))
+	ch <- prometheus.MustNewConstMetric(fleetYielded, prometheus.GaugeValue, truth(s.Yielded))
 	for name, started := range s.Started {
 		ch <- prometheus.MustNewConstMetric(databaseStarted, prometheus.GaugeValue, truth(started), valid([]string{name})...)
 	}

@@ -79,6 +79,7 @@ var parts = map[string]part{
 	"internal/condaforge": {ours: []string{"internal/downloads"}},
 	"internal/pgserver":   {ours: []string{"internal/condaforge", "internal/filelock", "internal/ports"}},
 	"internal/debian":     {ours: []string{"internal/filelock"}},
+	"internal/yield":      {ours: []string{"internal/errtext"}},
 	"internal/maven":      {ours: []string{"internal/downloads"}},
 	"internal/history":    {plain: true},
 	"internal/scheme":     {plain: true},

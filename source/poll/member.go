@@ -30,6 +30,11 @@ func (s *Store) Report(ctx context.Context, owner string, r relay.Report) error 
 	return pgstore.Report(ctx, s.cfg.Pool, s.cfg.Schema, owner, r)
 }
 
+// Reports returns the last report of each relay on the roster, as JSON, by owner.
+func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
+	return pgstore.Reports(ctx, s.cfg.Pool, s.cfg.Schema)
+}
+
 // KeepReceipts stores where sent messages are at the broker. It implements relay.ReceiptKeeper.
 func (s *Store) KeepReceipts(ctx context.Context, route string, shard int, receipts []relay.Receipt) error {
 	return pgstore.KeepReceipts(ctx, s.cfg.Pool, s.cfg.Schema, route, shard, receipts)

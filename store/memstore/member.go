@@ -69,6 +69,19 @@ func (s *Store) Report(_ context.Context, owner string, r relay.Report) error {
 	return nil
 }
 
+// Reports returns the last report of each relay on the roster, as JSON, by owner.
+func (s *Store) Reports(context.Context) (map[string][]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[string][]byte{}
+	for owner, m := range s.members {
+		if m.report != nil && time.Now().Before(m.expires) {
+			all[owner] = slices.Clone(m.report)
+		}
+	}
+	return all, nil
+}
+
 // Leave takes the relay off the roster. It implements relay.Sharer.
 func (s *Store) Leave(_ context.Context, owner string) error {
 	s.mu.Lock()

@@ -29,6 +29,23 @@ func Report(ctx context.Context, db DB, schema Schema, owner string, r relay.Rep
 	return nil
 }
 
+// Reports returns the last report of each relay on the roster, as JSON, by owner.
+func Reports(ctx context.Context, db DB, schema Schema) (map[string][]byte, error) {
+	all := map[string][]byte{}
+	var owner, report string
+	rows, err := db.Query(ctx, schema.sql(reportsSQL))
+	if err == nil {
+		_, err = pgx.ForEachRow(rows, []any{&owner, nil, &report}, func() error {
+			all[owner] = []byte(report)
+			return nil
+		})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the relays' reports: %w", err)
+	}
+	return all, nil
+}
+
 // report adds what a relay reports to the status of its routes.
 func (r *statusReader) report(row pgx.CollectableRow) error {
 	var owner, report string

@@ -1,6 +1,7 @@
 package sqlitestore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -26,6 +27,26 @@ func (s *Store) Report(ctx context.Context, owner string, r relay.Report) error 
 		return fmt.Errorf("sqlitestore: save the relay's problems: %w", err)
 	}
 	return nil
+}
+
+// Reports returns the last report of each relay on the roster, as JSON, by owner.
+func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
+	rows, err := s.readDB.QueryContext(ctx, reportsSQL)
+	if err != nil {
+		return nil, fmt.Errorf("sqlitestore: read the relays' reports: %w", err)
+	}
+	defer rows.Close()
+	all := map[string][]byte{}
+	for err == nil && rows.Next() {
+		var owner string
+		var report []byte
+		err = rows.Scan(&owner, new(any), &report)
+		all[owner] = report
+	}
+	if err = cmp.Or(err, rows.Err()); err != nil {
+		return nil, fmt.Errorf("sqlitestore: read the relays' reports: %w", err)
+	}
+	return all, nil
 }
 
 // overdueSQL leaves out messages that are due at once (0). They have no due time, so they cannot be

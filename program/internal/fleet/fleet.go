@@ -14,12 +14,15 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/yield"
 )
 
 // Member is a relay on the roster.
 type Member struct {
 	Name      string
 	Databases []string // in order
+	State     yield.State
+	Yielded   bool // it cannot send, and lists only the databases that no other relay knows
 }
 
 // Roster lists the relays of a fleet.
@@ -31,7 +34,7 @@ type Roster interface {
 }
 
 // Config describes one relay of a fleet. D is what Serve needs to connect to a database. All fields
-// are required.
+// but Yield are required.
 type Config[D any] struct {
 	Name              string // unique in the fleet
 	Roster            Roster
@@ -42,7 +45,10 @@ type Config[D any] struct {
 	// Same reports whether a database can go on without a restart.
 	Same func(a, b D) bool
 	// Serve works on a database until ctx ends, also if the database is away.
-	Serve  func(ctx context.Context, name string, database D)
+	Serve func(ctx context.Context, name string, database D)
+	// Yield returns how well this relay can send, and whether it leaves its databases to the peers. It
+	// must not wait.
+	Yield  func(peers []yield.Peer) (state yield.State, yielded bool)
 	Logger *slog.Logger
 }
 
@@ -54,8 +60,9 @@ type Fleet[D any] struct {
 	ttl, every time.Duration
 
 	// Only Run uses these fields.
-	members  []Member  // at the last look that succeeded; nil: none has
-	trusting time.Time // until then, relays count that are missing on the roster
+	members  []Member   // at the last look that succeeded; nil: none has
+	trusting time.Time  // until then, relays count that are missing on the roster
+	own      yield.Peer // what the others learn at the next look
 	running  map[string]*service[D]
 	said     time.Time // when the log last said that home is away
 
@@ -94,8 +101,9 @@ func (f *Fleet[D]) State() State {
 func (f *Fleet[D]) Run(ctx context.Context) {
 	for began := time.Now(); ; {
 		databases := f.Databases()
-		self := Member{f.Name, slices.Sorted(maps.Keys(databases))}
+		self := f.self(slices.Sorted(maps.Keys(databases)))
 		f.look(ctx, self)
+		f.choose(databases)
 		// Without any roster, a relay waits for a lease and then serves all databases. Otherwise
 		// nothing would flow after all relays were restarted while home is away.
 		if ctx.Err() == nil && (f.members != nil || time.Since(began) > f.Lease) {

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/postrider/postrider/internal/yield"
 )
 
 const lease = 15 * time.Second
@@ -27,6 +29,7 @@ type world struct {
 	dead      map[string]bool
 	serving   map[string][]string // relays by database
 	starts    int
+	yields    map[string]func([]yield.Peer) (yield.State, bool) // by relay
 }
 
 func newWorld(t *testing.T, databases int) *world {
@@ -67,7 +70,8 @@ func (w *world) Leave(_ context.Context, name string) error {
 func (w *world) start(name string, perDatabase int, lacks ...string) (stop func()) {
 	f := New(Config[string]{
 		Name: name, Roster: w, Lease: lease, RelaysPerDatabase: perDatabase, Logger: slog.New(slog.DiscardHandler),
-		Same: func(a, b string) bool { return a == b },
+		Yield: w.yields[name],
+		Same:  func(a, b string) bool { return a == b },
 		Databases: func() (all map[string]string) {
 			w.do(func() { all = maps.Clone(w.databases) })
 			maps.DeleteFunc(all, func(name, _ string) bool { return slices.Contains(lacks, name) })
@@ -191,7 +195,7 @@ func TestOnlyRelaysThatKnowADatabaseCount(t *testing.T) {
 // Relays of two versions must agree during a rollout.
 func TestRanksNeverChange(t *testing.T) {
 	shop := []string{"shop"}
-	got := Rank([]Member{{"a", shop}, {"b", shop}, {"c", shop}, {"d", shop}}, "shop", 9)
+	got := Rank([]Member{{Name: "a", Databases: shop}, {Name: "b", Databases: shop}, {Name: "c", Databases: shop}, {Name: "d", Databases: shop}}, "shop", 9)
 	if want := []string{"a", "d", "c", "b"}; !slices.Equal(got, want) {
 		t.Errorf("the ranks are %v, want %v", got, want)
 	}

@@ -18,7 +18,7 @@ func Rank(members []Member, database string, n int) []string {
 	}
 	var all []candidate
 	for _, m := range members {
-		if _, knows := slices.BinarySearch(m.Databases, database); knows {
+		if m.knows(database) {
 			all = append(all, candidate{m.Name, sha256.Sum256([]byte(database + "\x00" + m.Name))})
 		}
 	}

@@ -3,10 +3,13 @@ package fleet
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -33,16 +36,43 @@ func (t Table) sql(statement string) string { return fmt.Sprintf(statement, t.Sc
 
 // Look implements Roster.
 func (t Table) Look(ctx context.Context, self Member, ttl time.Duration) ([]Member, error) {
-	databases := append([]string{}, self.Databases...) // nil would be NULL
-	if _, err := t.DB.Exec(ctx, t.sql(joinSQL), self.Name, databases, ttl.Microseconds()); err != nil {
+	if _, err := t.DB.Exec(ctx, t.sql(joinSQL), self.Name, marked(self), ttl.Microseconds()); err != nil {
 		return nil, fmt.Errorf("join the roster: %w", err)
 	}
 	rows, _ := t.DB.Query(ctx, t.sql(membersSQL)) // CollectRows returns the error
-	members, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Member])
+	members, err := pgx.CollectRows(rows, scanMember)
 	if err != nil {
 		return nil, fmt.Errorf("read the roster: %w", err)
 	}
 	return members, nil
+}
+
+// The column databases also has marks. They sort before the names of databases, and no database can
+// have such a name. So older versions ignore them.
+const (
+	stateMark   = "/state="
+	yieldedMark = "/yielded"
+)
+
+func marked(m Member) []string {
+	marks := []string{stateMark + string(m.State)}
+	if m.Yielded {
+		marks = append(marks, yieldedMark)
+	}
+	return append(marks, m.Databases...)
+}
+
+func scanMember(row pgx.CollectableRow) (Member, error) {
+	m := Member{State: yield.Troubled} // an older version tells no state, and may be in the same outage
+	err := row.Scan(&m.Name, &m.Databases)
+	m.Databases = slices.DeleteFunc(m.Databases, func(name string) bool {
+		if state, ok := strings.CutPrefix(name, stateMark); ok {
+			m.State = yield.State(state)
+		}
+		m.Yielded = m.Yielded || name == yieldedMark
+		return strings.HasPrefix(name, "/")
+	})
+	return m, err
 }
 
 // Leave implements Roster.

@@ -32,6 +32,7 @@ type fleetRelay struct {
 	config   *config.Config
 	fleet    *fleet.Fleet[config.Database]
 	stopping func() bool
+	yield    fleetYield
 
 	databases atomic.Pointer[map[string]config.Database]
 	unsettled atomic.Int64 // messages that the stop has left without a recorded outcome
@@ -51,7 +52,7 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	defer home.end()
 	f.fleet = fleet.New(fleet.Config[config.Database]{
 		Name: owner.New(), Roster: home, Lease: c.Lease, RelaysPerDatabase: c.Fleet.RelaysPerDatabase,
-		Databases: f.offered, Same: func(a, b config.Database) bool { return a.URL.Reveal() == b.URL.Reveal() }, Serve: f.serve, Logger: logger,
+		Databases: f.offered, Same: func(a, b config.Database) bool { return a.URL.Reveal() == b.URL.Reveal() }, Serve: f.serve, Yield: f.decide, Logger: logger,
 	})
 	announce(logger, c, listener, "databases", len(c.Fleet.Databases), "home_database", c.Fleet.Home, "name", f.fleet.Name, "schema", c.Schema)
 
@@ -63,6 +64,7 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	defer serve(listener, mux, logger).close(ctx)
 
 	var background sync.WaitGroup
+	f.watchDestinations(ctx, &background)
 	if s.Reload != nil {
 		background.Go(func() { f.follow(ctx) })
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/telemetry"
 )
@@ -43,6 +44,9 @@ func (f *fleetRelay) readiness() (reasons, notes []string) {
 	if working == 0 && len(all) > 0 {
 		reasons = []string{"no database of this relay works"}
 	}
+	if problem := f.yield.choice.Status().Problem; problem != "" {
+		reasons = append(reasons, config.Redact(problem))
+	}
 	return reasons, notes
 }
 
@@ -60,6 +64,7 @@ func (s *servedDatabase) readiness() (reasons, notes []string) {
 func (f *fleetRelay) stats() telemetry.FleetStats {
 	state := f.fleet.State()
 	stats := telemetry.FleetStats{Relays: state.Relays, HomeUp: state.Begun && state.HomeError == nil, Started: map[string]bool{}}
+	stats.Yielded = f.yield.choice.Status().Yielded
 	for _, s := range f.list() {
 		r, _ := s.state()
 		stats.Started[s.name] = r != nil

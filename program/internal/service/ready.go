@@ -73,6 +73,9 @@ func (r *readiness) routeReasons(route *relay.RouteStats) (reasons, notes []stri
 	if route.Paused {
 		say(&notes, "paused by an operator, resume it with: %s", r.command("resume "+shellword.Quote(route.Name)))
 	}
+	if route.Unfit != "" {
+		say(&reasons, "%s", route.Unfit)
+	}
 	// If only one of several destinations is away, an operator should know it, but the
 	// relay still works.
 	to := &reasons

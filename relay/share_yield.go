@@ -1,0 +1,157 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/internal/yield"
+	"github.com/postrider/postrider/outbox"
+)
+
+// A relay that cannot send on a route takes the route out of its entry on the roster. All relays then
+// divide the shards without it, also those of older versions. Package yield decides when. The
+// relays learn each other's states from their reports.
+
+// readReportsEvery is how often a relay reads the reports of the others, if there are others.
+const readReportsEvery = 2 * time.Second
+
+// reportReader is an optional interface of a Reporter. Without it no relay yields.
+type reportReader interface {
+	// Reports returns the last Report of each relay on the roster, as JSON, by owner.
+	Reports(ctx context.Context) (map[string][]byte, error)
+}
+
+// readReports renews l.reports when that is due. After an error nothing is known about the others.
+func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
+	if l.reader == nil || len(roster.Members) < 2 || time.Since(l.readAt) < readReportsEvery {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, l.relay.config.Lease/3)
+	defer cancel()
+	texts, err := l.reader.Reports(ctx)
+	if err != nil {
+		l.relay.config.Logger.Debug("cannot read the reports of other relays", "error", describe(err))
+	}
+	l.readAt, l.reports = time.Now(), make(map[string]*Report, len(texts))
+	for owner, text := range texts {
+		if report := new(Report); json.Unmarshal(text, report) == nil {
+			l.reports[owner] = report
+		}
+	}
+}
+
+// peers returns the other relays by route.
+func (l *rosterWatch) peers(members []Member) map[string][]yield.Peer {
+	all := map[string][]yield.Peer{}
+	for _, m := range members {
+		if l.reader == nil || m.Owner == l.self.Owner {
+			continue
+		}
+		report := l.reports[m.Owner]
+		for _, route := range m.Routes {
+			all[route] = append(all[route], yield.Peer{State: report.state(route)})
+		}
+		if report == nil {
+			continue
+		}
+		for route, state := range report.Sending {
+			if !slices.Contains(m.Routes, route) {
+				all[route] = append(all[route], yield.Peer{State: yield.State(state), Yielded: true})
+			}
+		}
+	}
+	return all
+}
+
+// state returns the relay's state on a route. r is nil if the relay has no report. A relay of an older
+// version reports no state. It counts as one that sends, unless it has troubles.
+func (r *Report) state(route string) yield.State {
+	stops := func(t Trouble) bool {
+		return t.Route == route && (t.Class == ClassStore || t.Class == outbox.ClassUnavailable.String())
+	}
+	switch {
+	case r == nil:
+		return yield.Unknown
+	case r.Sending != nil:
+		return yield.State(r.Sending[route])
+	case slices.ContainsFunc(r.Troubles, stops):
+		return yield.Unknown
+	}
+	return yield.Sends
+}
+
+// chooseRoutes decides which routes this relay offers to serve at its next look.
+func (l *rosterWatch) chooseRoutes(roster Roster) {
+	if l.relay.once != nil {
+		return
+	}
+	peers := l.peers(roster.Members)
+	l.self.Routes, l.sending = []string{}, map[string]string{}
+	for _, r := range l.relay.running() {
+		if slices.Contains(roster.Paused, r.Name) {
+			if !r.choice.Status().Yielded || len(peers[r.Name]) == 0 {
+				l.self.Routes = append(l.self.Routes, r.Name)
+			}
+			continue
+		}
+		own := r.health.Observe(r.facts(), peers[r.Name])
+		yielded, mended := r.choice.Step(own, peers[r.Name], r.log)
+		if mended {
+			r.forgetOutages()
+		}
+		if !yielded {
+			l.self.Routes = append(l.self.Routes, r.Name)
+		}
+		if own.State != yield.Unknown {
+			l.sending[r.Name] = string(own.State)
+		}
+	}
+}
+
+// facts returns what publishing has shown. Only the rosterWatch calls it.
+func (r *route) facts() yield.Facts {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	sent := r.figures.sent.Load()
+	f := yield.Facts{Sent: sent != r.sentSeen, Troubled: len(r.failing.list()) > 0}
+	r.sentSeen = sent
+	f.Away, f.Stuck = r.awayState()
+	if last := r.figures.lastError.Load(); last != nil {
+		f.Error, f.ErrorAt = last.text, last.at
+	}
+	return f
+}
+
+// awayState reports whether some destination may be away, and whether all certainly are. A rate limit is
+// no outage: it would hold for another relay, too. The caller holds mu.
+func (r *route) awayState() (some, all bool) {
+	certain := 0
+	look := func(d *destination) {
+		if d == nil || !d.isAway() || r.errors.row(d.name).throttled {
+			return
+		}
+		some = true
+		if !d.breaker.inDoubt() || d.evidence.inARow >= downAfter {
+			certain++
+		}
+	}
+	look(r.destinations[""])
+	for d := range r.stuck {
+		look(d)
+	}
+	return some, some && certain == len(r.destinations)
+}
+
+// forgetOutages closes the breakers that no message could close.
+func (r *route) forgetOutages() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, d := range r.destinations {
+		if d.isAway() && !d.inFlight() {
+			d.evidence.answered()
+			d.available(time.Now())
+		}
+	}
+}

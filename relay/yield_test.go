@@ -1,0 +1,319 @@
+package relay_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// lineFault decides about a message, or about a check if m is nil.
+type lineFault func(ctx context.Context, m *outbox.Message) error
+
+func wrongPort(context.Context, *outbox.Message) error {
+	return outbox.Unsent(errors.New("connection refused"))
+}
+
+func frozenBroker(ctx context.Context, _ *outbox.Message) error {
+	<-ctx.Done()
+	return outbox.TimedOut(ctx.Err())
+}
+
+// refusing passes checks, and gives err for the messages that match.
+func refusing(err error, match func(*outbox.Message) bool) lineFault {
+	return func(_ context.Context, m *outbox.Message) error {
+		if m != nil && (match == nil || match(m)) {
+			return err
+		}
+		return nil
+	}
+}
+
+var wrongToken = refusing(outbox.Refused(errors.New("401")), nil)
+
+// line is one relay's connection to the broker.
+type line struct {
+	*membroker.Publisher
+	*relay.Relay
+	fault  atomic.Pointer[lineFault]
+	checks atomic.Int32
+}
+
+func (l *line) set(f lineFault) { l.fault.Store(&f) }
+
+func (l *line) meet(ctx context.Context, m *outbox.Message) error {
+	if f := *l.fault.Load(); f != nil {
+		return f(ctx, m)
+	}
+	return nil
+}
+
+func (l *line) Check(ctx context.Context) (outbox.Checked, error) {
+	l.checks.Add(1)
+	return outbox.Checked{}, l.meet(ctx, nil)
+}
+
+func (l *line) route() relay.RouteStats { return l.Stats().Routes[0] }
+
+// olderStore makes a relay behave like one that knows no yielding.
+type olderStore struct {
+	relay.Store
+	relay.Sharer
+	reporter relay.Reporter
+}
+
+func (s olderStore) Report(ctx context.Context, owner string, r relay.Report) error {
+	r.Sending = nil
+	return s.reporter.Report(ctx, owner, r)
+}
+
+// crew is a fleet whose relays each have their own line. A relay named "old…" is of an older version.
+type crew struct {
+	*fleet
+	byTopic bool // each topic is a destination
+}
+
+func withCrew(t *testing.T, name string, test func(c *crew)) {
+	t.Run(name, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := &crew{fleet: newFleet(t, 6)}
+			defer c.end()
+			test(c)
+		})
+	})
+}
+
+func (c *crew) add(name string, f lineFault) *line {
+	l := &line{Publisher: &membroker.Publisher{Broker: c.broker}}
+	if !c.byTopic {
+		l.Queue = "orders"
+	}
+	l.Before = func(ctx context.Context, m outbox.Message) error { return l.meet(ctx, &m) }
+	l.set(f)
+	var store relay.Store = c.store
+	if strings.HasPrefix(name, "old") {
+		store = olderStore{c.store, c.store, c.store}
+	}
+	s := &sailor{}
+	s.Relay, s.stop = start(c.t, relay.Config{Store: store, Owner: name, Routes: []relay.Route{{Name: "orders", Topics: []string{"**"}, Publisher: l}}})
+	synctest.Wait()
+	c.crew[name], l.Relay = s, s.Relay
+	return l
+}
+
+// flow lets time pass while five messages a second come. It calls each after every one.
+func (c *crew) flow(d time.Duration, each ...func()) {
+	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+		c.sent++
+		enqueue(c.t, c.store, message(fmt.Sprint("k", c.sent%29), c.sent))
+		for _, f := range each {
+			f()
+		}
+	}
+}
+
+// still checks that no shard moves while do runs.
+func (c *crew) still(do func()) {
+	c.t.Helper()
+	before := c.handedOver()
+	if do(); c.handedOver() != before {
+		c.t.Errorf("%d shards have moved", c.handedOver()-before)
+	}
+}
+
+// unfit returns a check that the relay must not replace another one.
+func (c *crew) unfit(l *line) func() {
+	return func() {
+		if s := l.route(); s.Unfit == "" {
+			c.t.Fatalf("it counts as fit: %+v", s)
+		}
+	}
+}
+
+func (c *crew) fit(lines ...*line) {
+	c.t.Helper()
+	for _, l := range lines {
+		if s := l.route(); s.Unfit != "" || s.Yielded || s.BreakerOpen {
+			c.t.Errorf("it is not fit: %+v", s)
+		}
+	}
+}
+
+func TestARelayThatCannotSendYields(t *testing.T) {
+	for _, beside := range []string{"a", "old"} {
+		for _, byTopic := range []bool{false, true} {
+			withCrew(t, fmt.Sprintf("a newcomer with a wrong port, beside %s, by topic %t", beside, byTopic), func(c *crew) {
+				c.byTopic = byTopic
+				a := c.add(beside, nil)
+				bad := c.add("bad", wrongPort)
+				c.flow(15*time.Second, c.unfit(bad))
+				c.has("orders", map[string]int{beside: 6, "bad": 0})
+				c.still(func() { c.flow(2*time.Minute, c.unfit(bad)) })
+				wantInOrder(c.t, c.broker.Messages("orders"), c.sent)
+				if s := bad.route(); !s.Yielded || !strings.Contains(s.Unfit, "connection refused") {
+					c.t.Errorf("%+v", s)
+				}
+				bad.set(nil)
+				time.Sleep(6 * time.Second)
+				c.has("orders", map[string]int{beside: 3, "bad": 3})
+				c.fit(a, bad)
+				c.flow(5 * time.Second)
+				c.arrived("orders")
+			})
+		}
+	}
+	withCrew(t, "on an idle route, until it is the last one", func(c *crew) {
+		c.add("a", nil)
+		bad := c.add("bad", wrongPort)
+		for range 60 {
+			c.unfit(bad)()
+			time.Sleep(time.Second)
+		}
+		c.has("orders", map[string]int{"a": 6, "bad": 0})
+		c.leave("a")
+		time.Sleep(2 * soon)
+		c.has("orders", map[string]int{"bad": 6})
+	})
+	withCrew(t, "its broker freezes later", func(c *crew) {
+		a, b := c.add("a", nil), c.add("b", nil)
+		c.flow(time.Minute)
+		if n := a.checks.Load() + b.checks.Load(); n != 2 {
+			c.t.Errorf("%d checks while all is well", n)
+		}
+		a.set(frozenBroker)
+		c.flow(time.Minute)
+		c.has("orders", map[string]int{"a": 0, "b": 6})
+		wantInOrder(c.t, c.broker.Messages("orders"), c.sent)
+		a.set(nil)
+		c.flow(20 * time.Second)
+		c.has("orders", map[string]int{"a": 3, "b": 3})
+		c.fit(a, b)
+		c.arrived("orders")
+	})
+	withCrew(t, "only messages show its fault", func(c *crew) {
+		a, bad := c.add("a", nil), c.add("bad", wrongToken)
+		c.flow(25 * time.Second)
+		c.has("orders", map[string]int{"a": 6, "bad": 0})
+		c.flow(5*time.Minute, c.unfit(bad))
+		if moved := bad.route().HandedOver; moved < 2*3 || moved > 4*3 {
+			c.t.Errorf("it has handed over %d shards, want three after each of a few tries", moved)
+		}
+		bad.set(nil)
+		c.flow(5 * time.Minute)
+		c.has("orders", map[string]int{"a": 3, "bad": 3})
+		c.fit(a, bad)
+		c.arrived("orders")
+	})
+	withCrew(t, "although one destination is away for all", func(c *crew) {
+		c.byTopic = true
+		c.add("a", refusing(outbox.Refused(errors.New("no such queue")), func(m *outbox.Message) bool { return m.Topic == "gone" }))
+		enqueue(c.t, c.store, outbox.Message{Topic: "gone", Key: "g"})
+		c.flow(5 * time.Second)
+		c.add("bad", wrongPort)
+		c.flow(20 * time.Second)
+		c.has("orders", map[string]int{"a": 6, "bad": 0})
+		c.arrived("orders")
+	})
+	withCrew(t, "a single run takes nothing over", func(c *crew) {
+		bad := c.add("bad", wrongPort)
+		c.still(func() {
+			for range 30 {
+				if _, err := c.store.Look(c.t.Context(), relay.Member{Owner: "once", Routes: []string{}}, time.Minute); err != nil {
+					c.t.Fatal(err)
+				}
+				if err := c.store.Report(c.t.Context(), "once", relay.Report{}); err != nil {
+					c.t.Fatal(err)
+				}
+				c.flow(time.Second)
+			}
+		})
+		if s := bad.route(); s.Unfit != "" || s.ShardsHeld != 6 {
+			c.t.Errorf("%+v", s)
+		}
+	})
+}
+
+func TestLeasesStayIfYieldingWouldNotHelp(t *testing.T) {
+	first := func(m *outbox.Message) bool { return m.Key == "k1" }
+	for name, f := range map[string]lineFault{"refused": wrongPort, "frozen": frozenBroker, "denied": wrongToken} {
+		for _, third := range []string{"c", "old"} {
+			withCrew(t, "the broker is "+name+" for all, also for "+third, func(c *crew) {
+				all := []*line{c.add("a", nil), c.add("b", nil), c.add(third, nil)}
+				c.flow(5 * time.Second)
+				c.still(func() {
+					for _, next := range []lineFault{f, nil} {
+						for _, l := range all {
+							l.set(next)
+							c.flow(300 * time.Millisecond)
+						}
+						c.flow(90 * time.Second)
+					}
+				})
+				c.fit(all...)
+				c.arrived("orders")
+			})
+		}
+	}
+	for name, f := range map[string]lineFault{"refused": wrongPort, "frozen": frozenBroker} {
+		withCrew(t, "the broker is "+name+", and only one relay has messages", func(c *crew) {
+			a, b := c.add("a", nil), c.add("b", nil)
+			time.Sleep(5 * time.Second)
+			a.set(f)
+			b.set(f)
+			numbers(c.t, c.store, 3, "k")
+			c.still(func() { time.Sleep(5 * time.Minute) })
+		})
+	}
+	withCrew(t, "all start during an outage", func(c *crew) {
+		a, b := c.add("a", wrongPort), c.add("b", wrongPort)
+		time.Sleep(10 * time.Second)
+		c.fit(a, b)
+		c.still(func() { time.Sleep(time.Minute) })
+	})
+	withCrew(t, "one key fails with each relay: its shard moves away and back once", func(c *crew) {
+		c.add("a", wrongToken)
+		c.add("b", wrongToken)
+		numbers(c.t, c.store, 3, "k")
+		time.Sleep(time.Minute)
+		c.still(func() { time.Sleep(15 * time.Minute) })
+		c.has("orders", map[string]int{"a": 3, "b": 3})
+	})
+	for name, f := range map[string]lineFault{
+		"a message is refused": refusing(outbox.Ambiguous(errors.New("502")), first),
+		"a message is invalid": refusing(outbox.Permanent(errors.New("400")), first),
+		"the rate is limited":  refusing(answer.Throttled(errors.New("429")), nil),
+	} {
+		withCrew(t, name, func(c *crew) {
+			c.add("a", f)
+			c.add("b", f)
+			time.Sleep(5 * time.Second)
+			c.still(func() {
+				numbers(c.t, c.store, 1, "k1") // at first no other message shows who is at fault
+				time.Sleep(time.Minute)
+				c.flow(time.Minute)
+			})
+		})
+	}
+	withCrew(t, "one of several destinations is away", func(c *crew) {
+		c.byTopic = true
+		gone := refusing(outbox.Refused(errors.New("no such queue")), func(m *outbox.Message) bool { return m.Topic == "gone" })
+		c.add("a", gone)
+		c.add("b", gone)
+		c.flow(10 * time.Second)
+		c.still(func() {
+			enqueue(c.t, c.store, outbox.Message{Topic: "gone", Key: "g"})
+			time.Sleep(time.Minute)
+			c.flow(time.Minute)
+		})
+		c.arrived("orders")
+	})
+}
