@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/login/pgurl"
 )
 
 // Values of Database.Kind.
@@ -108,6 +109,9 @@ func parsePostgres(scheme, rest string) (d Database, what, mend string) {
 		return d, broken + ": " + scrub(err.Error(), text, parsed), "see the form " + databaseForms
 	}
 	at := pool.ConnConfig
+	if err := pgurl.Check(at.RuntimeParams[pgurl.Parameter], &at.Config); err != nil {
+		return d, "has a login that cannot work", err.Error()
+	}
 	hosts := []string{net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))}
 	for _, other := range at.Fallbacks { // after a failover, the first host is not the one in use
 		hosts = append(hosts, net.JoinHostPort(other.Host, strconv.Itoa(int(other.Port))))

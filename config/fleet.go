@@ -155,6 +155,9 @@ func (l *loader) databaseFile(f *Fleet, name, path string) (d Database, what, me
 		return d, fileTrouble(err), "write only the URL into it"
 	}
 	if d, what, mend = l.parseMember(f, name, text); what == "" {
+		if what = foreignLogin(d); what != "" {
+			return Database{}, what, "choose another login, or name this database under databases in the settings file"
+		}
 		d.again = &again
 	}
 	return d, what, mend

@@ -7,6 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/postrider/postrider/internal/login/pgurl"
 )
 
 // BeforeConnect reads the user, the password and the certificates again from the file with
@@ -48,6 +50,18 @@ func (d Database) Renew(at *pgconn.Config) error {
 	at.User, at.Password, at.TLSConfig = fresh.User, fresh.Password, fresh.TLSConfig
 	at.Fallbacks = fresh.Fallbacks
 	return nil
+}
+
+// foreignLogin says what is wrong with the login of a URL from databases_folder, or returns "".
+func foreignLogin(d Database) (what string) {
+	at, err := pgconn.ParseConfig(d.URL.Reveal())
+	if err != nil {
+		return "names a file that cannot be read any more"
+	}
+	if err := pgurl.CheckForeign(at.RuntimeParams[pgurl.Parameter], at); err != nil {
+		return "a file in databases_folder " + err.Error()
+	}
+	return ""
 }
 
 func fileTrouble(err error) string {

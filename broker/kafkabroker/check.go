@@ -16,7 +16,7 @@ import (
 var _ outbox.Checker = (*Publisher)(nil)
 
 // Check implements outbox.Checker. It checks that each broker answers at the address that Kafka
-// advertises, and that the topic exists. It creates no topic.
+// advertises, that the topic exists, and that the client may write to it. It creates no topic.
 func (p *Publisher) Check(ctx context.Context) (outbox.Checked, error) {
 	found, started := outbox.Checked{Partly: p.template.Derived()}, time.Now()
 	brokers, err := p.advertised(ctx)
@@ -34,6 +34,9 @@ func (p *Publisher) Check(ctx context.Context) (outbox.Checked, error) {
 	errs, err := topicErrors(ctx, p.client, []string{topic})
 	if err == nil {
 		err = errs[topic]
+	}
+	if err == nil {
+		err = checkWrite(ctx, p.client, topic)
 	}
 	if err != nil {
 		return found, classify(fmt.Errorf("%s: %w", errorPrefix(topic), err), false)

@@ -92,6 +92,7 @@ func TestOpenConnectsToNothing(t *testing.T) {
 
 // What is wrong with every broker's URL is tested where it is read.
 func TestURLs(t *testing.T) {
+	const oauth = "kafka://u:s3cret@host/orders?sasl=oauthbearer&oauth_url="
 	for text, want := range map[string]string{
 		"amqp://host/x":                                  "kafka://",
 		"kafka:///orders":                                "no host",
@@ -106,6 +107,12 @@ func TestURLs(t *testing.T) {
 		"kafka://host/orders?cert_file=x":                "key_file=",
 		"kafka://host/orders?sasl=plain":                 "there is no user",
 		"kafka://:s3cret@host/orders?sasl=plain":         "there is no user",
+		"kafka://host/orders?sasl=AWS_MSK_IAM":           "kafkabroker/mskiam",
+		"kafka://u:s3cret@host/orders?sasl=aws-msk-iam":  "takes no user",
+		"kafka://u:s3cret@host/orders?oauth_scope=a":     "need sasl=oauthbearer",
+		"kafka://u:s3cret@host/orders?sasl=oauthbearer":  "needs oauth_url",
+		oauth + "http://idp/token":                       "must begin with https://",
+		oauth + "https://idp&oauth_extensions=a":         "must be a list",
 		"kafka://u@host/orders":                          "a user and no password",
 		"kafka://u:s3cret@host/orders?sasl=kerberos":     "sasl=kerberos must be the login mechanism",
 		"kafka://u:s3cret@host/orders":                   "sasl= must be the login mechanism",

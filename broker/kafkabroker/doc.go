@@ -78,6 +78,8 @@
 //
 //	kafka://user:password@host:9092,host2:9092/topic?tls=true&sasl=scram-sha-512
 //
+// OpenPublisher lists the other logins: OAuth, and IAM on Amazon MSK.
+//
 // A publisher needs WRITE and DESCRIBE on the topics. Before Kafka 2.8 it also needs
 // IDEMPOTENT_WRITE on the cluster. A consumer needs READ and DESCRIBE on its topics, READ on
 // the group, and WRITE on the dead-letter topics.

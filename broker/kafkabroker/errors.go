@@ -119,7 +119,9 @@ func isCollateral(err error) bool {
 
 // classify gives an error its class. If derived is true, the topic's name came from the
 // message. Then a missing topic is the fault of this message alone, and the error is permanent.
-func classify(err error, derived bool) error { return meaningOf(err).Classify(err, derived) }
+func classify(err error, derived bool) error {
+	return meaningOf(err).Classify(namePermission(err), derived)
+}
 
 // classifyContextEnd returns the error of a message that had no answer when ctx ended. trouble
 // says why no broker could be reached, or is nil. If trouble is itself a time-out, and no setting

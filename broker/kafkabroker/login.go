@@ -9,10 +9,22 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/postrider/postrider/broker/internal/msk"
 	"github.com/postrider/postrider/internal/brokerurl"
 	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/internal/netfault"
 )
+
+// The values of the parameter sasl for logins with tokens.
+const (
+	saslOAuth = "oauthbearer"
+	saslMSK   = "aws-msk-iam"
+)
+
+// mechanismOf also takes the spelling of Kafka's own settings, such as AWS_MSK_IAM.
+func mechanismOf(u *brokerurl.URL) string {
+	return strings.ReplaceAll(strings.ToLower(u.Value(paramSASL)), "_", "-")
+}
 
 // secureOptions returns the client's options for TLS, or none without TLS.
 func secureOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
@@ -21,7 +33,7 @@ func secureOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 		u.TLS = true
 	case "false":
 	case "":
-		u.TLS = u.HasTLSParameters()
+		u.TLS = u.HasTLSParameters() || mechanismOf(u) == saslOAuth || mechanismOf(u) == saslMSK
 	default:
 		return nil, u.Wrong(paramTLS, "is neither true nor false")
 	}
@@ -35,16 +47,28 @@ func secureOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 	return []kgo.Opt{kgo.DialTLSConfig(cfg)}, nil
 }
 
-// loginOptions returns the client's options for SASL, or none if the URL has no user.
+// loginOptions returns the client's options for SASL, or none if the URL asks for no login.
 func loginOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
+	mechanism := mechanismOf(u)
+	switch {
+	case mechanism != saslOAuth && u.Value(paramOAuthURL)+u.Value(paramOAuthScope)+u.Value(paramOAuthExtensions) != "":
+		return nil, errors.New("the URL's parameters that begin with oauth_ need sasl=" + saslOAuth)
+	case mechanism == saslMSK && (u.User != "" || u.HasPassword()):
+		return nil, errors.New("sasl=" + saslMSK + " takes no user and no password, because the credentials come from the AWS SDK")
+	case mechanism == saslMSK && msk.Mechanism == nil:
+		return nil, errors.New("sasl=" + saslMSK + ` needs this line in your program: import _ "github.com/postrider/postrider/broker/kafkabroker/mskiam"`)
+	case mechanism == saslMSK:
+		return []kgo.Opt{kgo.SASL(msk.Mechanism)}, nil
+	case mechanism == saslOAuth && (u.User == "" || !u.HasPassword()):
+		return nil, errors.New("sasl=" + saslOAuth + " needs the client's id as the URL's user, and its secret as the password or in password_file")
+	}
 	secret, err := u.Password()
 	if err != nil {
 		return nil, err
 	}
-	mechanism := strings.ToLower(u.Value(paramSASL))
 	if u.User == "" {
 		if secret != nil || mechanism != "" {
-			return nil, errors.New("there is no user: kafka://user:password@host/topic, or kafka://user@host/topic with password_file=")
+			return nil, errors.New("there is no user: write it and an @ before the host. A login without a user is sasl=" + saslMSK)
 		}
 		return nil, nil
 	}
@@ -69,7 +93,10 @@ func loginOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 		return []kgo.Opt{kgo.SASL(scram.Sha256(hashed))}, nil
 	case "scram-sha-512":
 		return []kgo.Opt{kgo.SASL(scram.Sha512(hashed))}, nil
+	case saslOAuth:
+		bearer, err := oauthBearer(u, secret)
+		return []kgo.Opt{kgo.SASL(bearer)}, err
 	default: // a wrong guess would look like a wrong password
-		return nil, u.Wrong(paramSASL, "must be the login mechanism: plain, scram-sha-256 or scram-sha-512")
+		return nil, u.Wrong(paramSASL, "must be the login mechanism: plain, scram-sha-256, scram-sha-512, "+saslOAuth+" or "+saslMSK)
 	}
 }

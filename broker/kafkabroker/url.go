@@ -24,6 +24,10 @@ const (
 	paramSASL     = "sasl"
 	paramTLS      = "tls"
 
+	paramOAuthURL        = "oauth_url"
+	paramOAuthScope      = "oauth_scope"
+	paramOAuthExtensions = "oauth_extensions"
+
 	paramCompression   = "compression"
 	paramMaxBatchBytes = "max_batch_bytes"
 	paramTombstones    = "tombstones"
@@ -49,9 +53,14 @@ const (
 //	tombstones       true or false: PublisherConfig.Tombstones; default: false
 //	transactional_id PublisherConfig.TransactionalID, for fencing; default: none
 //	client_id        the client's name for the brokers; default: postrider
-//	sasl             how a user logs in: plain, scram-sha-256 or scram-sha-512
+//	sasl             the login: plain, scram-sha-256, scram-sha-512, oauthbearer, or
+//	                 aws-msk-iam, which needs an import of the package mskiam
+//	oauth_url        the token endpoint; user and password are the client's id and secret
+//	oauth_scope      scopes, separated by blanks; default: none
+//	oauth_extensions SASL extensions: name=value,name=value; default: none
 //	password_file    the file with the password, read at each login
-//	tls              true or false; default: true if one of the following is set
+//	tls              true or false; default: true with oauthbearer, aws-msk-iam or one of
+//	                 the following
 //	ca_file          certificates that sign the brokers'; default: the system's
 //	cert_file        the client's own certificate, with key_file
 //	key_file         the key of cert_file
@@ -122,7 +131,7 @@ func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, err
 
 // parseURL reads a URL and returns it with the options for the client.
 func parseURL(text string, params ...string) (*brokerurl.URL, []kgo.Opt, error) {
-	u, err := form.Parse(text, append(params, paramClientID, paramSASL, paramTLS)...)
+	u, err := form.Parse(text, append(params, paramClientID, paramSASL, paramTLS, paramOAuthURL, paramOAuthScope, paramOAuthExtensions)...)
 	if err != nil {
 		return nil, nil, err
 	}

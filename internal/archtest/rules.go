@@ -54,6 +54,7 @@ var parts = map[string]part{
 	"config":       {ours: []string{"outbox", "relay", "internal"}},
 
 	"pgrelay":    {adapter: true, ours: []string{"relay", "source/poll", "store/pgstore"}},
+	"pglogin":    {adapter: true, ours: []string{"internal"}},
 	"outboxtest": {tests: true, ours: []string{"outbox", "inbox", "internal", "store/memstore", "store/pgstore"}},
 
 	"broker/internal": {ours: []string{"outbox", "inbox", "internal"}},

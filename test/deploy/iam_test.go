@@ -28,6 +28,14 @@ var roles = map[string]struct {
 	"large-payloads-consumer.json": {uses: []string{"largepayload/fetch.go"}},
 }
 
+// logins has the actions of the policies for RDS and MSK, where the code calls no API of AWS. Those
+// of MSK stand for the ACLs with which TestRights in test/kafka publishes and consumes.
+var logins = map[string]string{
+	"database.json":     "connect",
+	"relay-msk.json":    "AlterTransactionalId Connect DescribeTopic DescribeTransactionalId ReadData WriteData WriteDataIdempotently",
+	"consumer-msk.json": "AlterGroup Connect DescribeGroup DescribeTopic ReadData WriteData WriteDataIdempotently",
+}
+
 // needs has the actions of each operation that needs others than the one of its own name. Those of
 // KMS count if a customer managed key encrypts the resource. Sources:
 // https://docs.aws.amazon.com/AWSSimpleQueueService/latest/SQSDeveloperGuide/sqs-key-management.html
@@ -47,6 +55,7 @@ var needs = map[string][]string{
 
 // resourceOf returns the pattern of the resources on which an action has an effect, and no wider one.
 func resourceOf(action string) string {
+	const msk = "arn:aws:kafka:REGION:ACCOUNT:"
 	switch action {
 	case "events:ListRules":
 		return `\*`
@@ -54,6 +63,16 @@ func resourceOf(action string) string {
 		return `arn:aws:events:REGION:ACCOUNT:rule/\w+/\*`
 	case "s3:ListBucket":
 		return `arn:aws:s3:::\w+`
+	case "rds-db:connect":
+		return `arn:aws:rds-db:REGION:ACCOUNT:dbuser:RESOURCE_ID/\w+`
+	case "kafka-cluster:Connect", "kafka-cluster:WriteDataIdempotently":
+		return msk + `cluster/CLUSTER/UUID`
+	case "kafka-cluster:DescribeTopic", "kafka-cluster:ReadData", "kafka-cluster:WriteData":
+		return msk + `topic/CLUSTER/UUID/[\w.]+`
+	case "kafka-cluster:DescribeGroup", "kafka-cluster:AlterGroup":
+		return msk + `group/CLUSTER/UUID/\w+`
+	case "kafka-cluster:DescribeTransactionalId", "kafka-cluster:AlterTransactionalId":
+		return msk + `transactional-id/CLUSTER/UUID/\w+-\*`
 	}
 	service, _, _ := strings.Cut(action, ":")
 	if service == "s3" {
@@ -65,8 +84,14 @@ func resourceOf(action string) string {
 // The policies allow the operations that the code asks for, and no others.
 func TestPoliciesAllowWhatTheCodeUses(t *testing.T) {
 	files, err := filepath.Glob("../../deploy/iam/*")
-	if err != nil || len(files) != len(roles) {
-		t.Fatalf("the policies are %v, but %d have a role here: %v", files, len(roles), err)
+	if err != nil || len(files) != len(roles)+len(logins) {
+		t.Fatalf("the policies are %v, but %d have a role here: %v", files, len(roles)+len(logins), err)
+	}
+	for name, want := range logins {
+		actions := strings.Join(slices.Sorted(maps.Keys(allowed(t, name))), " ")
+		if got := strings.NewReplacer("kafka-cluster:", "", "rds-db:", "").Replace(actions); got != want {
+			t.Errorf("%s allows %s, want %s", name, got, want)
+		}
 	}
 	for name, role := range roles {
 		want := map[string]bool{}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/history"
+	"github.com/postrider/postrider/internal/login/pgurl"
 	"github.com/postrider/postrider/program/internal/prove/link"
 )
 
@@ -57,7 +58,9 @@ func newRelay(r *run, number int) (*relay, error) {
 // environ has the settings. A command line would show their passwords to every user.
 func (r *relay) environ() []string {
 	cfg := &r.run.Config
-	env := slices.DeleteFunc(slices.Clone(cfg.Environ), func(v string) bool { return strings.HasPrefix(v, "POSTRIDER_") })
+	env := slices.DeleteFunc(slices.Clone(cfg.Environ), func(v string) bool {
+		return strings.HasPrefix(v, "POSTRIDER_") && !strings.HasPrefix(v, pgurl.CommandVariable+"=")
+	})
 	env = append(env, EnvDatabaseLink+"="+r.toDatabase.Ticket(), EnvBrokerLink+"="+r.toBroker.Ticket(), EnvSink+"="+cfg.Target.Sink,
 		"POSTRIDER_CONFIG="+os.DevNull, "POSTRIDER_DATABASE="+cfg.Database.url, "POSTRIDER_TO="+cfg.Target.To, "POSTRIDER_ROUTE="+cfg.Name,
 		"POSTRIDER_LEASE="+cfg.Plan.Lease.String(), "POSTRIDER_HTTP=off", "POSTRIDER_LOG_FORMAT=json",

@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/broker/eventbridgebroker"
 	"github.com/postrider/postrider/broker/kafkabroker"
+	_ "github.com/postrider/postrider/broker/kafkabroker/mskiam" // for sasl=aws-msk-iam
 	"github.com/postrider/postrider/broker/natsbroker"
 	"github.com/postrider/postrider/broker/pubsubbroker"
 	"github.com/postrider/postrider/broker/rabbitbroker"

@@ -125,7 +125,7 @@ func (n *node) settings(k *Kafka, data string) map[string]string {
 		// Who comes without a login, or with the client's certificate, may do everything.
 		"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users":           "User:ANONYMOUS;User:CN=" + certs.ClientName,
-		"listener.name.login.sasl.enabled.mechanisms":        "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+		"listener.name.login.sasl.enabled.mechanisms":        "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
 		"listener.name.login.plain.sasl.jaas.config":         `org.apache.kafka.common.security.plain.PlainLoginModule required ` + plainUsers() + `;`,
 		"listener.name.login.scram-sha-256.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
 		"listener.name.login.scram-sha-512.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
@@ -134,6 +134,10 @@ func (n *node) settings(k *Kafka, data string) map[string]string {
 		"listener.name.secure.ssl.truststore.type":           "PEM",
 		"listener.name.secure.ssl.truststore.location":       k.Certs.CA,
 		"listener.name.secure.ssl.client.auth":               "required",
+
+		// OAUTHBEARER takes unsigned tokens. A session ends when its token expires.
+		"listener.name.login.oauthbearer.sasl.jaas.config":          "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
+		"listener.name.login.oauthbearer.connections.max.reauth.ms": "3600000",
 
 		// Small and quick.
 		"default.replication.factor":               replicas,

@@ -25,6 +25,7 @@ import (
 	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/pglogin"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/doctor"
@@ -98,6 +99,9 @@ func settingsOf(d config.Database) (*pgxpool.Config, error) {
 	if err != nil { // config has already parsed the URL, so this should not happen
 		return nil, advice.Usage(fmt.Errorf("database %s: the URL is not valid", d), "")
 	}
+	if err := pglogin.Configure(settings.ConnConfig); err != nil {
+		return nil, advice.Usage(fmt.Errorf("database %s: %w", d, errors.Unwrap(err)), "")
+	}
 	settings.BeforeConnect = d.BeforeConnect
 	if Detour != nil {
 		settings.ConnConfig.DialFunc = Detour
@@ -114,7 +118,7 @@ func settingsOf(d config.Database) (*pgxpool.Config, error) {
 func attempts(err error) string {
 	var lines, noTLS []string
 	for line := range strings.Lines(err.Error()) {
-		line = strings.TrimSpace(line)
+		line = strings.Replace(strings.TrimSpace(line), "AfterNetConnect failed: ", "", 1) // the hook of pglogin
 		switch {
 		case line == "" || slices.Contains(lines, line) || slices.Contains(noTLS, line):
 		case strings.HasSuffix(line, "server refused TLS connection"): // pgconn has no type for this error
@@ -140,6 +144,9 @@ func CannotConnect(c *config.Config, err error) error {
 
 // connectAdvice returns what to do after a connect has failed.
 func connectAdvice(d config.Database, err error) string {
+	if next := loginAdvice(d, err); next != "" {
+		return next
+	}
 	const places = "PGPASSWORD, ~/.pgpass or --db-file"
 	pgErr, ok := errors.AsType[*pgconn.PgError](err)
 	switch {

@@ -1,0 +1,23 @@
+// Package mskiam logs in to Amazon MSK by IAM, with the credentials that the AWS SDK finds. Import
+// it to use sasl=aws-msk-iam in the URLs of kafkabroker:
+//
+//	import _ "github.com/postrider/postrider/broker/kafkabroker/mskiam"
+//
+// It is a package of its own, so that other users of Kafka do not link the AWS SDK.
+package mskiam
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/sasl/aws"
+
+	"github.com/postrider/postrider/broker/internal/msk"
+	"github.com/postrider/postrider/internal/awskeys"
+)
+
+func init() {
+	msk.Mechanism = aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
+		keys, err := awskeys.Cache.Get(ctx)
+		return aws.Auth{AccessKey: keys.AccessKeyID, SecretKey: keys.SecretAccessKey, SessionToken: keys.SessionToken}, err
+	})
+}

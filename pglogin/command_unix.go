@@ -1,0 +1,15 @@
+//go:build unix
+
+package pglogin
+
+import (
+	"os/exec"
+	"syscall"
+)
+
+func init() {
+	endChildren = func(cmd *exec.Cmd) {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	}
+}

@@ -1,0 +1,75 @@
+// Package pglogin logs in to PostgreSQL with credentials that expire. The parameter login of the
+// database's URL chooses them:
+//
+//	rds-iam      Amazon RDS and Aurora, with the credentials that the AWS SDK finds
+//	azure-entra  Azure Database for PostgreSQL, with the credentials that the Azure SDK finds
+//	command      the output of the command in the variable POSTRIDER_PASSWORD_COMMAND
+//
+// The package links parts of both SDKs into your program. No other package for PostgreSQL needs it.
+// docs/operate/logins.md has the details.
+package pglogin
+
+import (
+	"context"
+	"fmt"
+	"net"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/postrider/postrider/internal/login/pgurl"
+)
+
+// passwords returns the password for a connection.
+type passwords func(context.Context, *pgconn.Config) (string, error)
+
+// Configure makes each connection that is opened with c, or with a copy of it, get a valid token as
+// its password. It does nothing if the URL has no parameter login. Call it once, after you have set
+// AfterNetConnect and LookupFunc, if you do. It asks for no token.
+//
+// For a pool, pass its ConnConfig. For database/sql, give c to stdlib.OpenDB afterwards.
+//
+// Tokens are renewed in the background, and nothing needs to be closed. If there is no token, the
+// connect fails with a *pgconn.ConnectError that says why. No error contains a token.
+func Configure(c *pgx.ConnConfig) error {
+	kind := c.RuntimeParams[pgurl.Parameter]
+	err := pgurl.Check(kind, &c.Config)
+	var password passwords
+	switch {
+	case err != nil:
+	case kind == pgurl.RDS:
+		password = rdsToken
+	case kind == pgurl.Entra:
+		password = entraToken
+	case kind == pgurl.Command:
+		password, err = commandOutput()
+	}
+	if err != nil {
+		return fmt.Errorf("pglogin: %w", err)
+	}
+	delete(c.RuntimeParams, pgurl.Parameter) // the server would take it for a setting
+	if password != nil {
+		install(&c.Config, kind, password)
+	}
+	return nil
+}
+
+// install sets the password right before the login. A pool's BeforeConnect would be too early if a
+// host does not answer, and connections outside of the pool would not call it.
+func install(c *pgconn.Config, kind string, password passwords) {
+	first, lookUp, next := c.Copy(), c.LookupFunc, c.AfterNetConnect
+	c.LookupFunc = func(ctx context.Context, host string) ([]string, error) {
+		// connect_timeout does not run yet, so a slow first request has time. The login reports errors.
+		_, _ = password(ctx, first)
+		return lookUp(ctx, host)
+	}
+	c.AfterNetConnect = func(ctx context.Context, c *pgconn.Config, conn net.Conn) (_ net.Conn, err error) {
+		if err = pgurl.Check(kind, c); err == nil { // hosts and TLS may have changed
+			c.Password, err = password(ctx, c)
+		}
+		if err != nil || next == nil {
+			return conn, err // pgconn closes conn after an error
+		}
+		return next(ctx, c, conn)
+	}
+}
