@@ -147,13 +147,16 @@ var userName = regexp.MustCompile(`^[A-Za-z0-9_.%-]{1,63}$`)
 // accept a token or a password there, without a user.
 var userAlone = regexp.MustCompile(`(?i)(postgres|postgresql|` + strings.Join(scheme.Where(func(f scheme.Facts) bool { return f.UserAlone }), "|") + `)$`)
 
+// example matches the examples of URLs in our own advice. They must stay readable.
+var example = regexp.MustCompile(`://(user:password|:TOKEN)@host([/?, ]|$)`)
+
 // Redact replaces possible passwords in s. These are the part of a URL before its host,
 // unless it is only a user name, and the values of words such as "password". It may hide
 // too much. An unencoded password can contain any character, so Redact removes everything
 // up to the last @. Use it for texts that this program did not write.
 func Redact(s string) string {
 	scheme, rest, found := strings.Cut(s, "://")
-	if at := strings.LastIndex(rest, "@"); found && at >= 0 {
+	if at := strings.LastIndex(rest, "@"); found && at >= 0 && (strings.Count(s, "@") > 1 || !example.MatchString(s)) {
 		if user := rest[:at]; !userName.MatchString(user) || !userAlone.MatchString(scheme) && !strings.Contains(rest, "password_file=") {
 			rest = redacted + rest[at:]
 		}

@@ -68,7 +68,7 @@ func loginOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 	}
 	if u.User == "" {
 		if secret != nil || mechanism != "" {
-			return nil, errors.New("there is no user: write it and an @ before the host. A login without a user is sasl=" + saslMSK)
+			return nil, errors.New("there is no user: write kafka://user:password@host/topic, or only the user and password_file. A login without a user is sasl=" + saslMSK)
 		}
 		return nil, nil
 	}

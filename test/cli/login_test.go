@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -62,9 +63,9 @@ func noToken(t *testing.T, p *process) *process {
 	return p
 }
 
-func wantDoctor(t *testing.T, w world, db, text string) {
+func wantDoctor(t *testing.T, w world, db, text string, flags ...string) {
 	t.Helper()
-	p := noToken(t, w.run(t, "doctor", "--db", db))
+	p := noToken(t, w.run(t, append([]string{"doctor", "--db", db}, flags...)...))
 	said := p.stdout.String() + p.stderr.String()
 	if p.code == 0 || !strings.Contains(strings.Join(strings.Fields(said), " "), text) {
 		t.Errorf("doctor exits with %d, and should say %q:\n%s", p.code, text, said)
@@ -129,11 +130,12 @@ func tokensExpireUnderLoad(t *testing.T, c *managed, db string) {
 	})
 	load("the stream logs in again", func() bool { return len(c.streams) > before })
 	until(t, fmt.Sprint(enqueued, " messages are sent"), func() bool { return strings.Count(p.stdout.String(), "load") >= enqueued })
-	p.stop()
+	p.signal(syscall.SIGKILL)
+	p.wait()
 }
 
-// The program takes the URLs of Kafka's logins. Its errors have no example that looks like a URL with
-// a password, which would be redacted. There is no message, so it asks no server.
+// The program takes the URLs of Kafka's logins. Its advice is not redacted, although it has an example
+// with a password. There is no message, so it asks no server.
 func TestLoginsInURLs(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.NotFoundHandler())
@@ -143,7 +145,7 @@ func TestLoginsInURLs(t *testing.T) {
 	for to, mistake := range map[string]string{
 		host + "/orders?sasl=aws-msk-iam": "",
 		"id:" + tokenMark + "@" + host + "/orders?sasl=oauthbearer&oauth_url=" + server.URL + "/oauth2/token&oauth_extensions=logicalCluster=lkc-1,identityPoolId=pool-2": "",
-		host + "/orders?sasl=plain":       "there is no user: write it and an @ before the host",
+		host + "/orders?sasl=plain":       "there is no user: write kafka://user:password@host/topic, or",
 		host + "/orders?sasl=oauthbearer": "needs the client's id as the URL's user, and its secret as the password or in password_file",
 	} {
 		p := noToken(t, world{}.run(t, "relay", "--once", "--db", db, "--route", "orders", "--change-route", "--to", "kafka://"+to))
@@ -151,6 +153,7 @@ func TestLoginsInURLs(t *testing.T) {
 			p.wantExit(0)
 		} else {
 			p.wantExit(2, mistake)
+			wantDoctor(t, world{}, db, mistake, "--route", "orders", "--to", "kafka://"+to)
 		}
 	}
 	world{}.run(t, "status", "--db", "postgres://"+host+"/shop?login=command").wantExit(2, "the variable POSTRIDER_PASSWORD_COMMAND is empty")
