@@ -11,12 +11,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/shellword"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -36,12 +38,25 @@ type Adopter struct {
 }
 
 // Refusal is an error that says why a step cannot be done as it was asked for.
-type Refusal struct{ Why, Next string }
+type Refusal struct {
+	Why, Next string
+	// Choices are values of --map that would settle the matter. If there are any, the operator can be asked.
+	Choices []string
+}
 
 func (r *Refusal) Error() string { return r.Why }
 
 func refuse(next, format string, args ...any) error {
 	return &Refusal{Why: fmt.Sprintf(format, args...), Next: next}
+}
+
+// ask returns a Refusal with choices. advice may be empty.
+func ask(choices []string, advice, format string, args ...any) error {
+	var flags []string
+	for _, choice := range choices {
+		flags = append(flags, "--map "+shellword.Quote(choice))
+	}
+	return &Refusal{Why: fmt.Sprintf(format, args...), Next: strings.TrimSpace("add " + strings.Join(flags, " or ") + "\n" + advice), Choices: choices}
 }
 
 // settingsSQL begins every transaction. While we wait for a lock, the application waits behind us.

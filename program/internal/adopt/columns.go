@@ -36,13 +36,18 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 	if err != nil {
 		return err
 	}
+	p.mapping = m
+	if err := p.checkFramework(m); err != nil {
+		return err
+	}
 	for _, name := range []string{"id", "payload"} {
 		if m[name].none() {
-			return refuse("name it with --map "+name+"=COLUMN; "+p.table.columnNames(), "cannot tell which column of %s is the %s", p.Source, name)
+			return &Refusal{Why: fmt.Sprintf("cannot tell which column of %s is the %s", p.Source, name),
+				Next: "name it with --map " + name + "=COLUMN; " + p.table.columnNames(), Choices: p.table.choices(name)}
 		}
 	}
 	if m["topic"].none() {
-		m["topic"] = source{constant: p.table.bare}
+		m["topic"] = source{constant: p.table.bare, guessed: true}
 	}
 	if topic := m["topic"]; topic.unquoted {
 		p.note("There is no column %s, so this word is the topic of all messages.", topic.constant)
@@ -63,16 +68,22 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 		p.part("content_type", s)
 		p.sql.ContentType = fmt.Sprintf("coalesce(%s, %s)", p.text(s), p.sql.ContentType)
 	}
+	if err := p.findValues(ctx, tx, m); err != nil {
+		return err
+	}
+	if err := p.planZone(ctx, tx, m); err != nil {
+		return err
+	}
 	if s := m["not_before"]; !s.none() {
 		p.part("not_before", s)
 		p.refuseRow(s.column.sql()+" > '2200-01-01'", "column "+s.column.Name+" is after the year 2200")
-		p.sql.NotBefore = fmt.Sprintf("CASE WHEN %[1]s > now() AND %[1]s <= '2200-01-01' THEN %[1]s::timestamptz END", s.column.sql())
+		p.sql.NotBefore = fmt.Sprintf("CASE WHEN %[1]s > '2200-01-01' THEN NULL WHEN %[2]s > now() THEN %[2]s END", s.column.sql(), instant(s.column, p.zone))
 	}
 	p.setHeaders(m)
 	if err := p.checkKey(ctx, tx, m); err != nil {
 		return err
 	}
-	return p.planStatus(ctx, tx, m, o.DeleteSent)
+	return p.planStatus(ctx, tx, m)
 }
 
 func (p *Plan) setID(c *column) {
@@ -107,8 +118,17 @@ func (p *Plan) setPayload(s source) {
 }
 
 func (p *Plan) decodePayload(m mapping) error {
-	switch how := strings.ToLower(m["decode"].constant); how {
+	how := strings.ToLower(m["decode"].constant)
+	if !m.gives("decode") && m["payload"].column.is("oid") {
+		how = "large_object"
+	}
+	switch how {
 	case "":
+	case "large_object":
+		object := largeObject(p.text(m["payload"])) + " AND pg_has_role(lomowner, 'USAGE')"
+		p.part("decode", how)
+		p.refuseRow("NOT EXISTS (SELECT "+object+")", "the payload is not the number of a large object whose owner's privileges the trigger has")
+		p.sql.Payload = fmt.Sprintf("(SELECT lo_get(oid, 0, %d) %s)", outbox.MaxPayload+1, object)
 	case "base64":
 		text := "(" + p.text(m["payload"]) + ")"
 		valid := fmt.Sprintf("(%[1]s ~ '^[A-Za-z0-9+/]*={0,2}$' AND length(%[1]s) %% 4 = 0)", text)
@@ -116,16 +136,21 @@ func (p *Plan) decodePayload(m mapping) error {
 		p.refuseRow("NOT "+valid, "the payload is not base64")
 		p.sql.Payload = fmt.Sprintf("CASE WHEN %s THEN decode(%s, 'base64') END", valid, text)
 	default:
-		return refuse("use base64", "--map decode: %q is not known", how)
+		return refuse("use base64 or large_object", "--map decode: %q is not known", how)
 	}
 	return nil
+}
+
+// largeObject returns FROM and WHERE for the large object whose number is a text.
+func largeObject(text string) string {
+	return fmt.Sprintf("FROM pg_largeobject_metadata WHERE oid = CASE WHEN (%[1]s) ~ '^[0-9]{1,10}$' THEN least((%[1]s)::int8, 4294967295)::oid END", text)
 }
 
 func (p *Plan) setHeaders(m mapping) {
 	var objects []string
 	if s := m["headers"]; !s.none() {
 		value := p.json(s)
-		p.refuseRow("jsonb_typeof("+value+") NOT IN ('object', 'null')", "the headers are not a JSON object")
+		p.refuseRow("jsonb_typeof("+value+") NOT IN ('object', 'null') AND "+value+" <> '[]'", "the headers are not a JSON object") // PHP writes no headers as []
 		objects = append(objects, fmt.Sprintf("CASE WHEN jsonb_typeof(%[1]s) = 'object' THEN %[2]s(%[1]s) ELSE '{}' END", value, p.Object("headers")))
 	}
 	for _, part := range slices.Sorted(maps.Keys(m)) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -20,12 +21,23 @@ type earlierRows struct {
 }
 
 // from returns FROM and WHERE for the earlier rows r that may be unsent.
-func (e earlierRows) from() string {
+func (e earlierRows) from() string { return e.where(e.condition()) }
+
+// condition holds for the rows r that may be unsent.
+func (e earlierRows) condition() string {
 	unsent := e.state() + " IN ('pending', 'other')"
 	if e.unsent != "" { // it decides only where the table does not tell
 		unsent += fmt.Sprintf(" AND (%t AND %s = 'pending' OR (%s\n) IS NOT FALSE)", e.HasStatus, e.state(), e.unsent)
 	}
-	return fmt.Sprintf("FROM %s AS r WHERE %s AND NOT EXISTS (SELECT FROM (%s) AS later (id) WHERE later.id = (%s(r.*)).id)", e.Source, unsent, e.later, e.Object("read"))
+	if e.unsent != "" && !strings.EqualFold(e.unsent, "true") { // failed can mean "try again later"
+		unsent = fmt.Sprintf("(%s OR %s = 'failed' AND (%s\n) IS TRUE)", unsent, e.state(), e.unsent)
+	}
+	return unsent
+}
+
+// where returns FROM and WHERE for the earlier rows r that meet a condition.
+func (e earlierRows) where(condition string) string {
+	return fmt.Sprintf("FROM %s AS r WHERE %s AND NOT EXISTS (SELECT FROM (%s) AS later (id) WHERE later.id = (%s(r.*)).id)", e.Source, condition, e.later, e.Object("read"))
 }
 
 func (e earlierRows) state() string { return "(" + e.Object("read") + "(r.*)).state" }
@@ -51,6 +63,20 @@ func (e earlierRows) count(ctx context.Context, tx pgx.Tx) (n int64, err error) 
 		return 0, refuse(next, "%s does not show whether its earlier rows (%d) were sent", e.Source, n)
 	}
 	return n, err
+}
+
+// leftBehind says how many earlier rows will not be sent although they are not marked as sent. It is
+// empty if there are none.
+func (e earlierRows) leftBehind(ctx context.Context, tx pgx.Tx) (string, error) {
+	if !e.HasStatus {
+		return "", nil
+	}
+	var unsent, failed int64
+	err := tx.QueryRow(ctx, fmt.Sprintf("SELECT count(*), count(*) FILTER (WHERE %s = 'failed') %s", e.state(), e.where(e.state()+" IN ('other', 'failed') AND ("+e.condition()+") IS NOT TRUE"))).Scan(&unsent, &failed)
+	if err != nil || unsent == 0 {
+		return "", err
+	}
+	return fmt.Sprintf("Earlier rows that are not sent stay behind (%d, of which %d are failed). Later rows of their keys do not wait for them. If they have to be sent, name their status in a condition for --unsent.", unsent, failed), nil
 }
 
 // blame turns an error in the SQL of a flag into a Refusal.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/shellword"
 )
 
 // mapping says where each part of a message comes from. It is the parsed flag --map.
@@ -17,6 +18,7 @@ type source struct {
 	path     []string
 	constant string
 	unquoted bool // the constant may be a mistyped column
+	guessed  bool // --map does not name it
 }
 
 // part is what may stand before the = in --map.
@@ -32,6 +34,7 @@ var (
 	documentTypes = slices.Concat(textTypes, jsonTypes)
 	idTypes       = slices.Concat([]string{"uuid"}, integerTypes, textTypes)
 	payloadTypes  = slices.Concat(documentTypes, []string{"bytea"})
+	statusTypes   = slices.Concat(textTypes, integerTypes, []string{"enum", "bool"})
 )
 
 var parts = []part{
@@ -39,17 +42,18 @@ var parts = []part{
 	{name: "topic", column: true, fields: true, constant: true, usual: []string{"topic", "destination", "routing_key", "aggregate_type"}},
 	{name: "key", column: true, fields: true, constant: true, usual: []string{"key", "message_key", "partition_key", "aggregate_id"}},
 	{name: "type", column: true, fields: true, constant: true, usual: []string{"event_type", "type", "message_type", "event_name"}},
-	{name: "payload", column: true, fields: true, types: payloadTypes, usual: []string{"payload", "body", "data"}},
+	{name: "payload", column: true, fields: true, types: append([]string{"oid"}, payloadTypes...), usual: []string{"payload", "body", "data"}},
 	{name: "decode", constant: true},
 	{name: "content_type", column: true, fields: true, constant: true, usual: []string{"content_type"}},
 	{name: "headers", column: true, fields: true, types: documentTypes, usual: []string{"headers", "metadata"}},
 	{name: "not_before", column: true, types: timeTypes, usual: []string{"not_before", "send_after", "available_at", "scheduled_at", "deliver_at"}},
-	{name: "status", column: true, types: slices.Concat(textTypes, integerTypes, []string{"enum", "bool"}),
+	{name: "status", column: true, types: statusTypes,
 		usual: []string{"status", "state", "sent", "published", "processed", "dispatched", "is_sent", "is_published", "is_processed"}},
 	{name: "pending", constant: true},
 	{name: "sent", constant: true},
 	{name: "failed", constant: true},
 	{name: "sent_at", column: true, types: timeTypes, usual: []string{"sent_at", "published_at", "processed_at", "dispatched_at"}},
+	{name: "zone", constant: true},
 }
 
 // headerPart begins the name of a part that is one header.
@@ -73,13 +77,7 @@ func parseMapping(t *Table, lists []string) (mapping, error) {
 			}
 		}
 	}
-	for _, p := range parts {
-		if _, given := m[p.name]; !given {
-			if c := t.like(p.usual...); c != nil && p.takes(c) {
-				m[p.name] = source{column: c}
-			}
-		}
-	}
+	m.guess(t)
 	return m, nil
 }
 
@@ -132,6 +130,8 @@ func (p part) parse(t *Table, value string) (source, error) {
 		return s, refuse(t.columnNames(), "--map %s: there is no column %s", p.name, value)
 	case len(s.path) > 0 && (!p.fields || !s.column.is(payloadTypes...) || slices.Contains(s.path, "")):
 		return s, refuse("name a whole column", "--map %s: cannot use the field %s", p.name, value)
+	case p.name == "status" && s.column.is(timeTypes...):
+		return s, refuse("use --map "+shellword.Quote("sent_at="+s.column.Name), "--map status: column %s holds a time", s.column.Name)
 	case !p.takes(s.column):
 		return s, refuse("use a column of the type "+strings.Join(p.types, ", "), "--map %s: column %s has the type %s", p.name, s.column.Name, s.column.Type)
 	}

@@ -31,12 +31,18 @@ const (
 // Order returns the order in which Move sends the earlier rows.
 func (t *Table) Order(o MoveOptions) (string, error) {
 	if o.Order != "" {
-		return o.Order, nil
+		return t.quoteColumns(o.Order), nil
 	}
 	for _, name := range []string{"id", "offset", "seq", "sequence", "position", "created_at", "inserted_at", "occurred_at", "created", "timestamp"} {
 		if c := t.like(name); c.is(integerTypes...) || c.is(timeTypes...) {
 			return c.quoted(), nil
 		}
+	}
+	if c := t.like("sequence_number"); c.is(integerTypes...) {
+		return c.quoted(), nil
+	}
+	if c := t.created(); c != nil {
+		return c.quoted(), nil
 	}
 	return "", refuse("name a column with --order; "+t.columnNames(), "cannot tell in which order the rows of %s were written", t.Name)
 }
@@ -84,6 +90,11 @@ func (a *Adopter) collect(ctx context.Context, tx pgx.Tx, t *Table, o MoveOption
 	return err
 }
 
+// rows returns the earlier rows of a table at the stage Moving.
+func (o MoveOptions) rows(t *Table, record *adopted.Table) earlierRows {
+	return earlierRows{record, t.schema, t.quoteColumns(o.Unsent), fmt.Sprintf("SELECT (%s(w.r)).id FROM %s AS w", record.Object("read"), record.Object("waiting"))}
+}
+
 // collectStatement checks the options. It returns the statement, and how many rows it would collect.
 func collectStatement(ctx context.Context, tx pgx.Tx, t *Table, record *adopted.Table, o MoveOptions) (string, int64, error) {
 	order, err := t.Order(o)
@@ -91,7 +102,7 @@ func collectStatement(ctx context.Context, tx pgx.Tx, t *Table, record *adopted.
 		return "", 0, err
 	}
 	waiting := record.Object("waiting")
-	rows := earlierRows{record, t.schema, o.Unsent, fmt.Sprintf("SELECT (%s(w.r)).id FROM %s AS w", record.Object("read"), waiting)}
+	rows := o.rows(t, record)
 	n, err := rows.count(ctx, tx)
 	if err != nil {
 		return "", 0, err
@@ -113,8 +124,23 @@ func (a *Adopter) PlanMove(ctx context.Context, p *Plan, o MoveOptions) error {
 		if err != nil {
 			return err
 		}
+		left, err := o.rows(p.table, &p.Table).leftBehind(ctx, tx)
+		if err != nil {
+			return err
+		}
+		if left != "" {
+			p.note("%s", left)
+		}
 		order, _ := p.table.Order(o) // collectStatement has checked it
-		p.part("to move", fmt.Sprintf("the unsent rows (%d), ordered by %s; not those that are sent or failed", n, order))
+		p.part("to move", fmt.Sprintf("the unsent rows (%d), ordered by %s; never a row that is marked as sent", n, order))
 		return errDry
 	})
+}
+
+// Refused returns how many rows of an adopted table could not become a message.
+func (a *Adopter) Refused(ctx context.Context, t *Table) (n int64, err error) {
+	err = a.inTx(ctx, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, "SELECT count(*) FROM "+t.Adopted.Object("refused")).Scan(&n)
+	})
+	return n, err
 }

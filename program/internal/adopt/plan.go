@@ -31,10 +31,22 @@ type Plan struct {
 	Parts [][2]string
 	// Notes are what the operator should know before the step.
 	Notes []string
+	// Guessed are the parts that no flag has named.
+	Guessed []string
+	// Noticeable is what the application can notice of the adoption.
+	Noticeable []string
+	// Rehearsal is nil until Rehearse has run, and if it could not run.
+	Rehearsal *Rehearsal
 
-	table *Table
-	id    *column
-	sql   layoutSQL
+	table    *Table
+	id       *column
+	sql      layoutSQL
+	mapping  mapping           // nil for Debezium's layout
+	deletes  bool              // the mark deletes sent rows
+	sample   string            // a query in brackets for the rows that the plan looks at
+	zone     string            // of the columns without one; empty for that of the session
+	zeroTime bool              // unsent rows have a time such as the year 1 instead of NULL
+	values   map[string]string // of the status column, for each state
 }
 
 // Plan looks at a table and changes nothing.
@@ -57,7 +69,7 @@ func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err e
 		}
 	}
 	err = a.inTx(ctx, func(tx pgx.Tx) error {
-		p = &Plan{Table: record, table: t}
+		p = &Plan{Table: record, table: t, deletes: o.DeleteSent}
 		return a.plan(ctx, tx, p, o)
 	})
 	return p, err
@@ -67,6 +79,9 @@ var notInWord = regexp.MustCompile(`[^a-z0-9]+`)
 
 func (a *Adopter) plan(ctx context.Context, tx pgx.Tx, p *Plan, o Options) error {
 	err := a.checkTable(ctx, tx, p.table)
+	if err == nil {
+		p.sample, err = p.table.sample(ctx, tx)
+	}
 	switch {
 	case err != nil:
 	case o.Connector != nil:
@@ -78,7 +93,7 @@ func (a *Adopter) plan(ctx context.Context, tx pgx.Tx, p *Plan, o Options) error
 		return err
 	}
 	if p.AtCommit && !p.id.Unique {
-		return refuse("create a unique index on it", "--at-commit finds each row by column %s, which is not unique", p.id.Name)
+		return refuse("create a unique index, in SQL: "+p.uniqueIndexSQL(), "--at-commit finds each row by column %s, which is not unique", p.id.Name)
 	}
 	routes, err := texts(ctx, tx, `SELECT DISTINCT route FROM `+a.Schema.Table("cursor")+` ORDER BY 1`)
 	for _, route := range routes {
@@ -98,6 +113,9 @@ func (p *Plan) note(format string, args ...any) {
 
 func (p *Plan) part(name string, from any) {
 	p.Parts = append(p.Parts, [2]string{name, fmt.Sprint(from)})
+	if s, ok := from.(source); ok && s.guessed && !s.none() {
+		p.Guessed = append(p.Guessed, name)
+	}
 }
 
 // Script returns the SQL that Install runs, without BEGIN and COMMIT.

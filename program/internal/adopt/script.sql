@@ -78,12 +78,7 @@ BEGIN
 	IF m.state IN ('sent', 'failed') AND NOT unsent THEN
 		RETURN;
 	END IF;
-	m.problem := coalesce(m.problem, CASE
-		WHEN m.state = 'other' AND NOT unsent THEN 'the status is not pending, sent or failed'
-		WHEN coalesce(m.topic, '') = '' THEN 'the topic is empty'
-{{- range $part, $max := .Max}}
-		WHEN octet_length(m.{{$part}}{{if eq $part "headers"}}::text{{end}}) > {{$max}} THEN 'more than {{$max}} bytes in the {{$part}}'
-{{- end}} END);
+	m.problem := {{template "problem" .}};
 	IF m.problem IS NULL THEN
 {{- if .SQL.Salted}}
 		IF ({{.Object "here"}}()).at IS NULL THEN -- a dump of this database must have its salt
@@ -169,6 +164,15 @@ BEGIN
 END
 $body$;
 {{end}}
+
+{{define "problem" -}}
+coalesce(m.problem, CASE
+		WHEN m.state = 'other' AND NOT unsent THEN 'the status is not pending, sent or failed'
+		WHEN coalesce(m.topic, '') = '' THEN 'the topic is empty'
+{{- range $part, $max := .Max}}
+		WHEN octet_length(m.{{$part}}{{if eq $part "headers"}}::text{{end}}) > {{$max}} THEN 'more than {{$max}} bytes in the {{$part}}'
+{{- end}} END)
+{{- end}}
 
 {{define "table" -}}
 (SELECT typrelid FROM pg_proc AS p JOIN pg_type AS t ON t.oid = proargtypes[0] WHERE p.oid = {{literal (.Object "read")}}::regproc)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -14,16 +13,13 @@ import (
 )
 
 // planStatus plans how to tell whether a row was sent, and how to note that it was.
-func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping, deleteSent bool) error {
+func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 	status, sentAt := m["status"].column, m["sent_at"].column
 	var sent, failed []string // the assignments for each outcome
 	p.sql.State = "'pending'"
 	switch {
 	case status != nil:
-		v, err := p.statusValues(ctx, tx, m)
-		if err != nil {
-			return err
-		}
+		v := p.values
 		p.sql.Status = status.sql() + "::text"
 		null := nullValue
 		if status.is("bool") && status.Default == "" && v["pending"] == "false" {
@@ -39,33 +35,38 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping, deleteSent 
 		}
 		p.sql.State += " ELSE 'other' END"
 		p.part("status", m["status"].String()+", with "+strings.Join(described, ", "))
+		for _, name := range append([]string{"status"}, states...) {
+			if !m.gives(name) && (name == "status" || v[name] != "") {
+				p.Guessed = append(p.Guessed, name)
+			}
+		}
 		if sent = []string{status.quoted() + " = " + literal(v["sent"])}; v["failed"] != "" {
 			failed = []string{status.quoted() + " = " + literal(v["failed"])}
 		}
-	case sentAt != nil && sentAt.Default != "":
-		return refuse("name the right column with --map sent_at=COLUMN, or none with --map sent_at=", "column %s has a default, so it cannot show whether a row was sent", sentAt.Name)
 	case sentAt != nil:
-		p.sql.State = "CASE WHEN " + sentAt.sql() + " IS NULL THEN 'pending' ELSE 'sent' END"
-	case !deleteSent:
-		p.note("No column shows which rows are sent, so Postrider changes no row. Name one with --map status=COLUMN, or use --delete-sent.")
+		if err := p.planSentAt(ctx, tx, m); err != nil {
+			return err
+		}
+	case !p.deletes:
+		p.note("No column shows which rows are sent, so Postrider changes no row. Name one with --map status=COLUMN, or with --map sent_at=COLUMN if it holds a time. Or use --delete-sent.")
 		return nil
 	}
 	if sentAt != nil {
 		p.part("sent_at", m["sent_at"])
-		sent = append(sent, sentAt.quoted()+" = now()")
+		sent = append(sent, sentAt.quoted()+" = "+now(sentAt, p.zone))
 	}
 	p.HasStatus = true
 	p.setRenewed(cmp.Or(status, sentAt), m["payload"].column)
 	update := func(set []string) string { return "UPDATE " + p.Source + " AS r SET " + strings.Join(set, ", ") }
 	changes := [][2]string{{"m.sent", update(sent)}}
-	if deleteSent {
+	if p.deletes {
 		p.part("sent rows", "are deleted")
 		changes[0][1] = "DELETE FROM " + p.Source + " AS r"
 	}
 	if failed != nil {
 		changes = append(changes, [2]string{"NOT m.sent", update(failed)})
 	}
-	return p.planMark(ctx, tx, changes, deleteSent)
+	return p.planMark(ctx, tx, changes)
 }
 
 // setRenewed plans the trigger for UPDATEs. status is the column that the state depends on, or nil.
@@ -84,9 +85,9 @@ func (p *Plan) setRenewed(status, payload *column) {
 }
 
 // planMark plans the function that relays call. Each change has a condition and a statement.
-func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string, deletes bool) error {
+func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string) error {
 	var noIdentity bool
-	if err := tx.QueryRow(ctx, noIdentitySQL, p.table.oid, deletes).Scan(&noIdentity); err != nil {
+	if err := tx.QueryRow(ctx, noIdentitySQL, p.table.oid, p.deletes).Scan(&noIdentity); err != nil {
 		return err
 	}
 	if noIdentity {
@@ -111,86 +112,80 @@ func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string, del
 		p.sql.Mark = append(p.sql.Mark, fmt.Sprintf("%s\n\t\tWHERE %s IN (SELECT %s FROM unnest($1, $2, $3) AS m (id, row_id, sent) WHERE %s%s OFFSET 0)\n\t\t\tAND %s",
 			change[1], p.id.sql(), id, change[0], ours, open))
 	}
-	if p.CanMark, p.RelayMarks = true, p.id.Unique; !p.RelayMarks {
-		p.note("Sent rows stay pending, because column %s is not unique. To change that, create a unique index on it first.", p.id.Name)
+	by := p.dividedBy()
+	// The ids of a table that is partitioned by its state cannot have a unique index of their own.
+	if p.CanMark, p.RelayMarks = true, p.id.Unique || by != nil; !p.RelayMarks {
+		p.note("Sent rows stay pending, because column %s is not unique. To change that, first run in SQL: %s", p.id.Name, p.uniqueIndexSQL())
+	}
+	for i := 0; by != nil && i < len(p.sql.Mark); i++ {
+		p.sql.Mark[i] += " AND " + p.unsentPartitions(by)
 	}
 	return nil
 }
 
-// nullValue stands for NULL in --map pending=NULL.
-const nullValue = "NULL"
-
-var states = []string{"pending", "sent", "failed"}
-
-// usualValues are the words that status columns have for each state.
-var usualValues = map[string][]string{
-	"pending": {"pending", "new", "created", "unsent", "unpublished", "unprocessed", "ready", "queued"},
-	"sent":    {"sent", "published", "processed", "dispatched", "delivered", "done", "completed"},
-	"failed":  {"failed", "error", "dead"},
+// dividedBy returns the column with the state if the table is partitioned by it, or nil.
+func (p *Plan) dividedBy() *column {
+	if c := cmp.Or(p.mapping["status"].column, p.mapping["sent_at"].column); c != nil && c.Divides {
+		return c
+	}
+	return nil
 }
 
-// constantDefault matches a default such as 'pending'::text, 0 or false.
-var constantDefault = regexp.MustCompile(`^(?:'([^']+)'::[^(]+|([0-9]+|true|false))$`)
-
-// statusValues returns the value of the status column for each state. That for failed may be empty.
-func (p *Plan) statusValues(ctx context.Context, tx pgx.Tx, m mapping) (map[string]string, error) {
-	c := m["status"].column
-	allowed := c.Allowed
-	if c.is("bool") {
-		allowed = []string{"false", "true"}
+// unsentPartitions returns a condition by which PostgreSQL skips the partitions with sent rows.
+func (p *Plan) unsentPartitions(by *column) string {
+	if p.values != nil {
+		return fmt.Sprintf("(%[1]s IS NULL OR %[1]s <> %s)", by.sql(), literal(p.values["sent"]))
 	}
-	seen, err := texts(ctx, tx, fmt.Sprintf("SELECT DISTINCT v FROM (SELECT %s::text FROM %s AS r LIMIT 10000) AS s (v) WHERE v IS NOT NULL ORDER BY 1 LIMIT 20", c.sql(), p.Source))
-	if err != nil {
-		return nil, err
+	if p.zeroTime {
+		return fmt.Sprintf("(%[1]s IS NULL OR %[1]s < %s)", by.sql(), zeroTime)
 	}
-	if len(allowed) > 0 {
-		seen = allowed
-	}
-	next := "name the values with --map pending=VALUE,sent=VALUE,failed=VALUE"
-	if len(seen) > 0 {
-		next += "; the column has " + strings.Join(seen, ", ")
-	}
-	values, taken := guessValues(c, seen), map[string]bool{}
-	for _, state := range states {
-		if given, ok := m[state]; ok {
-			values[state] = given.constant
-		}
-		switch v := values[state]; {
-		case v == "" && state == "failed":
-		case strings.EqualFold(v, nullValue) && state == "pending":
-			values[state] = nullValue
-		case v == "" || taken[v] || strings.EqualFold(v, nullValue):
-			return nil, refuse(next, "cannot tell which value of column %s means %s", c.Name, state)
-		case len(allowed) > 0 && !slices.Contains(allowed, v):
-			return nil, refuse(next, "column %s does not allow the value %s", c.Name, v)
-		}
-		taken[values[state]] = true
-	}
-	return values, nil
+	return by.sql() + " IS NULL"
 }
 
-// guessValues finds the values by the column's default, and among those that it has.
-func guessValues(c *column, seen []string) map[string]string {
-	values := map[string]string{}
-	for state, words := range usualValues {
-		if i := slices.IndexFunc(seen, func(v string) bool { return slices.Contains(words, strings.ToLower(v)) }); i >= 0 {
-			values[state] = seen[i]
+// uniqueIndexSQL makes the ids unique. PostgreSQL demands the columns by which the table is partitioned.
+func (p *Plan) uniqueIndexSQL() string {
+	how, names := "CONCURRENTLY ", p.id.quoted()
+	for _, c := range p.table.columns {
+		if c.Divides {
+			how = ""
+		}
+		if c.Divides && c != p.id {
+			names += ", " + c.quoted()
 		}
 	}
-	if c.is("bool") {
-		values["pending"], values["sent"] = "false", "true"
-	}
-	if found := constantDefault.FindStringSubmatch(c.Default); found != nil {
-		values["pending"] = found[1] + found[2]
-	}
-	for _, state := range states {
-		switch {
-		case values[state] != "" || len(c.Allowed) > 0:
-		case values["pending"] == "pending":
-			values[state] = state
-		case values["pending"] == "PENDING":
-			values[state] = strings.ToUpper(state)
-		}
-	}
-	return values
+	return fmt.Sprintf("CREATE UNIQUE INDEX %sON %s (%s);", how, p.Source, names)
 }
+
+// zeroTime is above the times that stand for "never": the year 1 of Go and .NET, -infinity and 1970.
+const zeroTime = "'1971-01-01'"
+
+// planSentAt plans the state of a table whose only sign of sending is a time.
+func (p *Plan) planSentAt(ctx context.Context, tx pgx.Tx, m mapping) error {
+	c := m["sent_at"].column
+	const others = "If another column shows which rows are sent, name it with --map sent_at=COLUMN or --map status=COLUMN."
+	p.sql.State = "CASE WHEN coalesce(" + c.sql() + ", '-infinity') < " + zeroTime + " THEN 'pending' ELSE 'sent' END"
+	sameTime := "false"
+	if created := p.table.created(); created != nil && created != c && c.Precision != 0 {
+		sameTime = near(c.sql(), created.sql(), "1 ms")
+	}
+	var atInsert bool
+	err := tx.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(bool_or(%[1]s < %[2]s), false), count(DISTINCT %[1]s) >= 10 AND bool_and((%[3]s) IS TRUE) FROM %[4]s AS r",
+		c.sql(), zeroTime, sameTime, p.sample)).Scan(&p.zeroTime, &atInsert)
+	zeroDefault := zeroConstant.MatchString(c.Default)
+	p.zeroTime = p.zeroTime || zeroDefault || strings.EqualFold(m["pending"].constant, "zero")
+	switch {
+	case err != nil:
+		return err
+	case c.Default != "" && !zeroDefault && !strings.HasPrefix(c.Default, "NULL"):
+		return ask([]string{"sent_at="}, others, "column %s has a default, so it cannot show whether a row was sent", c.Name)
+	case c.NotNull && !p.zeroTime:
+		return ask([]string{"sent_at=", "pending=zero"}, "Use the second if unsent rows have the year 1 there. "+others,
+			"column %s is NOT NULL and the rows have no zero time in it, so each new row would be taken for sent", c.Name)
+	case atInsert && !m.gives("sent_at"):
+		return ask([]string{"sent_at=", "sent_at=" + c.Name}, others, "column %s has the time of the INSERT in all rows, so each new row would be taken for sent", c.Name)
+	}
+	return nil
+}
+
+// zeroConstant matches a default that is below zeroTime.
+var zeroConstant = regexp.MustCompile(`^'(-infinity|0|1[0-8]|19[0-6]|1970)[^']*'::[^(]+(\([0-6]\)[^(]+)?$`)

@@ -30,13 +30,13 @@ const (
 )
 
 // Switch ends the overlap. The route starts at the first message of each shard that the old relay
-// has not sent. Switch returns how many messages wait for the route. It refuses while a row from
-// before the trigger is unsent. unsent is a condition in SQL for rows whose status
-// does not tell. It also replaces the look at Debezium's slot. With dry, Switch changes nothing.
-func (a *Adopter) Switch(ctx context.Context, t *Table, unsent string, dry bool) (waiting int64, err error) {
+// has not sent. Switch returns how many messages wait for the route, and a note about rows that
+// stay behind. It refuses while a row from before the trigger is unsent. unsent is a condition in SQL
+// for rows whose status does not tell. It also replaces the look at Debezium's slot. With dry, Switch changes nothing.
+func (a *Adopter) Switch(ctx context.Context, t *Table, unsent string, dry bool) (waiting int64, left string, err error) {
 	tails, err := a.finalTails(ctx)
 	if err != nil {
-		return 0, err
+		return 0, "", err
 	}
 	read := t.Adopted.Object("read")
 	sentRow := fmt.Sprintf("SELECT FROM %s AS r WHERE (%s(r.*)).id = l.id AND (%[2]s(r.*)).state = 'sent')) AS first", t.Name, read)
@@ -44,7 +44,7 @@ func (a *Adopter) Switch(ctx context.Context, t *Table, unsent string, dry bool)
 		if err := a.checkReady(ctx, tx, t.Adopted); err != nil {
 			return err
 		}
-		if err := a.checkEarlier(ctx, tx, t, unsent, dry); err != nil {
+		if left, err = a.checkEarlier(ctx, tx, t, unsent, dry); err != nil {
 			return err
 		}
 		waiting = 0
@@ -63,7 +63,7 @@ func (a *Adopter) Switch(ctx context.Context, t *Table, unsent string, dry bool)
 		}
 		return a.run(ctx, tx, "switch", t.at(adopted.Switched))
 	})
-	return waiting, err
+	return waiting, left, err
 }
 
 // finalTails returns the highest number of each shard. No row with a number up to it can still
@@ -104,19 +104,23 @@ func (a *Adopter) checkReady(ctx context.Context, tx pgx.Tx, t *adopted.Table) e
 }
 
 // checkEarlier checks that the old relay has sent all rows from before the trigger.
-func (a *Adopter) checkEarlier(ctx context.Context, tx pgx.Tx, t *Table, unsent string, dry bool) error {
+func (a *Adopter) checkEarlier(ctx context.Context, tx pgx.Tx, t *Table, unsent string, dry bool) (left string, err error) {
 	if t.Adopted.Slot != "" && unsent == "" {
-		return checkSlot(ctx, tx, t.Adopted, dry)
+		return "", checkSlot(ctx, tx, t.Adopted, dry)
 	}
 	later := []string{"SELECT id FROM " + t.Adopted.Object("refused")}
 	for shard := range a.Shards {
 		later = append(later, a.Schema.LogSQL("SELECT id FROM {log} WHERE seq > (SELECT started FROM {s}.cursor WHERE shard = {shard} AND route = "+literal(t.Adopted.Route)+")", shard))
 	}
-	n, err := earlierRows{t.Adopted, t.schema, unsent, strings.Join(later, " UNION ALL ")}.count(ctx, tx)
+	rows := earlierRows{t.Adopted, t.schema, t.quoteColumns(unsent), strings.Join(later, " UNION ALL ")}
+	n, err := rows.count(ctx, tx)
 	if err == nil && n > 0 {
 		err = refuse("let the old relay send them, and switch again. If it cannot, use --undo, remove the route, and adopt the table again with --move", "rows from before the trigger are not sent yet (%d)", n)
 	}
-	return err
+	if err != nil {
+		return "", err
+	}
+	return rows.leftBehind(ctx, tx)
 }
 
 func checkSlot(ctx context.Context, tx pgx.Tx, t *adopted.Table, dry bool) error {

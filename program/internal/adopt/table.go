@@ -3,6 +3,7 @@ package adopt
 import (
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -32,6 +33,10 @@ type column struct {
 	Default   string // in SQL
 	Unique    bool
 	Allowed   []string // the labels of an enum, or the texts in a CHECK
+	NotNull   bool
+	Primary   bool // it alone is the primary key
+	Indexed   bool // an index has all rows in its order
+	Divides   bool // the table is partitioned by it
 }
 
 const (
@@ -51,8 +56,12 @@ const (
 				AND (indnkeyatts = 1 OR attrelid IN (SELECT partrelid FROM pg_partitioned_table))),
 			ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid UNION ALL
 				SELECT m[1] FROM pg_constraint AS k, pg_get_constraintdef(k.oid) AS def, regexp_matches(def, '''([^'']+)''', 'g') AS m
-				WHERE contype = 'c' AND (conrelid = attrelid AND conkey = ARRAY[attnum] OR contypid = atttypid) AND def LIKE '% = %')
-		FROM pg_attribute JOIN pg_type AS own ON own.oid = atttypid JOIN pg_type AS t ON t.oid = coalesce(nullif(own.typbasetype, 0), own.oid)
+				WHERE contype = 'c' AND (conrelid = attrelid AND conkey = ARRAY[attnum] OR contypid = atttypid) AND def LIKE '% = %'),
+			attnotnull, EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'p' AND conkey = ARRAY[attnum]),
+			EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisvalid AND indpred IS NULL AND indkey[0] = attnum AND pg_index_column_has_property(indexrelid, 1, 'orderable')),
+			EXISTS (SELECT FROM pg_partitioned_table WHERE partrelid IN (SELECT relid FROM pg_partition_tree(attrelid))
+				AND a.attname IN (SELECT k.attname FROM pg_attribute AS k WHERE k.attrelid = partrelid AND k.attnum = ANY (partattrs)))
+		FROM pg_attribute AS a JOIN pg_type AS own ON own.oid = atttypid JOIN pg_type AS t ON t.oid = coalesce(nullif(own.typbasetype, 0), own.oid)
 		LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 		WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
 
@@ -143,6 +152,19 @@ func (t *Table) like(names ...string) *column {
 	return nil
 }
 
+// sqlWord matches a word of SQL, or anything in quotes.
+var sqlWord = regexp.MustCompile(`'[^']*'|"[^"]*"|[\pL\pN_$]+`)
+
+// quoteColumns puts the names of columns such as OccurredOn into quotes, which a shell likes to remove.
+func (t *Table) quoteColumns(sql string) string {
+	return sqlWord.ReplaceAllStringFunc(sql, func(word string) string {
+		if c := t.column(word); c != nil && t.column(strings.ToLower(word)) == nil {
+			return c.quoted()
+		}
+		return word
+	})
+}
+
 func (t *Table) columnNames() string {
 	var names []string
 	for _, c := range t.columns {
@@ -160,6 +182,11 @@ var (
 )
 
 func (c *column) is(types ...string) bool { return c != nil && slices.Contains(types, c.Type) }
+
+// named reports whether the name matches, without its underscores.
+func (c *column) named(pattern *regexp.Regexp) bool {
+	return pattern.MatchString(strings.ReplaceAll(c.Name, "_", ""))
+}
 
 func (c *column) quoted() string { return pgstore.Identifier(c.Name) }
 

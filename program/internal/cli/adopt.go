@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/debezium"
 	"github.com/postrider/postrider/program/internal/adopt"
@@ -22,7 +23,7 @@ type adoptCommand struct {
 	commonFlags
 	Table string `required:"" placeholder:"NAME" help:"Your outbox table, such as public.outbox."`
 
-	Map          []string `sep:"none" placeholder:"PART=SOURCE" help:"Where the parts of a message come from, such as key=payload.orderId,topic=orders. Parts: id, topic, key, type, payload, decode, content_type, headers, header.NAME, not_before, status, pending, sent, failed, sent_at."`
+	Map          []string `sep:"none" placeholder:"PART=SOURCE" help:"Where the parts of a message come from, such as key=payload.orderId,topic=orders. Parts: id, topic, key, type, payload, decode, content_type, headers, header.NAME, not_before, status, pending, sent, failed, sent_at, zone."`
 	FromDebezium string   `placeholder:"FILE" help:"The JSON of your Debezium connector. The Kafka records stay as they are."`
 	Route        string   `placeholder:"NAME" help:"Name of the new route (the table's name)."`
 	AtCommit     bool     `help:"Read each row at the commit, for applications that update it after the INSERT."`
@@ -32,9 +33,10 @@ type adoptCommand struct {
 	Move   bool   `xor:"step" help:"The old relay is dead: adopt the table, enqueue its unsent rows, and switch."`
 	Undo   bool   `xor:"step" help:"Give the table back to the old relay."`
 	Print  bool   `xor:"step,act" help:"Print only the SQL, for a migration tool."`
-	Unsent string `placeholder:"SQL" help:"With --switch or --move: which earlier rows still have to be sent, if their status does not tell."`
+	Unsent string `placeholder:"SQL" help:"With --switch or --move: which earlier rows still have to be sent, if their status is not pending or sent."`
 	Order  string `placeholder:"SQL" help:"With --move: the order of the unsent rows (a numeric id, or created_at)."`
 
+	SQL           bool          `name:"sql" xor:"act" help:"Show the SQL after the plan."`
 	NoTransaction bool          `help:"With --print: leave out BEGIN and COMMIT."`
 	Yes           bool          `short:"y" xor:"act" help:"Do it. Without this flag the command only says what it would do."`
 	Timeout       time.Duration `placeholder:"DURATION" default:"5m" help:"How long to wait for locks, or for the relay (5m)."`
@@ -47,7 +49,7 @@ func (*adoptCommand) Help() string {
 The steps, each with --db:
 
   postrider migrate up
-  postrider adopt --table outbox                                  # shows the plan
+  postrider adopt --table outbox                                  # rehearses, and shows the plan
   postrider adopt --table outbox --map key=payload.orderId --yes  # creates the trigger
   postrider relay --to sqs://orders --route outbox                # waits for the switch
   postrider adopt --table outbox --switch --yes                   # after the old relay has stopped
@@ -70,7 +72,7 @@ func (c *adoptCommand) Run(p *process, ctx context.Context) error {
 			return err
 		}
 		logger, said := service.NewLogger(p.Stderr, o.config.Log), ""
-		a := &adoption{flags: c, options: options, out: p.Stdout, Adopter: adopt.Adopter{
+		a := &adoption{flags: c, options: options, out: p.Stdout, process: p, Adopter: adopt.Adopter{
 			DB: db.Pool, Schema: db.Schema, Shards: tables.Shards, Timeout: c.Timeout, Command: o.config.Command, By: byFlags{By: c.By}.who(),
 			Waiting: func(why string) {
 				if why != said {
@@ -88,7 +90,7 @@ func adoptError(err error) error {
 	refusal, refused := errors.AsType[*adopt.Refusal](err)
 	switch {
 	case refused:
-		return advice.Usage(errors.New(texts.Safe(refusal.Why)), texts.Safe(refusal.Next))
+		return advice.Usage(errors.New(texts.Safe(refusal.Why)), admintext.Escape(refusal.Next, "\n"))
 	case databases.IsDenied(err):
 		return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: "use a role that owns both your table and Postrider's tables"}
 	case errors.Is(err, adopt.ErrTimeout):

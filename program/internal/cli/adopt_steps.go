@@ -1,10 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"strings"
 
 	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/adopted"
@@ -20,6 +21,9 @@ type adoption struct {
 	flags   *adoptCommand
 	options adopt.Options
 	out     io.Writer
+	process *process
+	// answered has the flags for the operator's answers, each after a blank.
+	answered string
 }
 
 const addYes = "Nothing was changed. To do it, run the same command with --yes."
@@ -59,7 +63,10 @@ func (a *adoption) run(ctx context.Context) error {
 }
 
 func (a *adoption) begin(ctx context.Context, t *adopt.Table) error {
-	plan, err := a.Plan(ctx, t, a.options)
+	plan, err := a.plan(ctx, t)
+	if plan != nil && plan.Rehearsal != nil && err != nil && !a.flags.Print { // it shows why
+		return cmp.Or(a.sayPlan(plan), err)
+	}
 	if err == nil && a.flags.Move {
 		err = a.PlanMove(ctx, plan, a.moveOptions())
 	}
@@ -73,15 +80,18 @@ func (a *adoption) begin(ctx context.Context, t *adopt.Table) error {
 	if !a.flags.NoTransaction {
 		script = string(pgtx.Write) + ";\n" + pgtx.LimitScript + ";\n" + script + "COMMIT;\n"
 	}
-	switch {
-	case a.flags.Print:
+	if a.flags.Print {
 		_, err := io.WriteString(a.out, script)
 		return err
-	case !a.flags.Yes: // the plan comes last, so that it stays on the screen
-		return errors.Join(printLines(a.out, admintext.Escape(script, "\n\t")), a.sayPlan(plan), a.say(addYes))
 	}
 	if err := a.sayPlan(plan); err != nil {
 		return err
+	}
+	switch next := "Nothing was changed. To do it, run the same command with" + a.answered + " --yes."; {
+	case a.flags.SQL:
+		return errors.Join(printLines(a.out, admintext.Escape(script, "\n\t")), a.say(strings.Replace(next, "--yes", "--yes instead of --sql", 1)))
+	case !a.flags.Yes:
+		return a.say(next + " --sql shows the SQL.")
 	}
 	if err := a.Install(ctx, plan); err != nil {
 		return err
@@ -105,11 +115,16 @@ func (a *adoption) move(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.saySwitched(t.Adopted, "Moved "+texts.Count(int(n), "row")+".")
+	done := "Moved " + texts.Count(int(n), "row") + "."
+	refused, err := a.Refused(ctx, t)
+	if refused > 0 {
+		done += " Refused and not sent: " + texts.Count(int(refused), "row") + "."
+	}
+	return errors.Join(a.saySwitched(t.Adopted, done), err)
 }
 
 func (a *adoption) switchOver(ctx context.Context, t *adopt.Table) error {
-	n, err := a.Switch(ctx, t, a.flags.Unsent, !a.flags.Yes)
+	n, left, err := a.Switch(ctx, t, a.flags.Unsent, !a.flags.Yes)
 	if err != nil {
 		return err
 	}
@@ -117,6 +132,7 @@ func (a *adoption) switchOver(ctx context.Context, t *adopt.Table) error {
 	if n > 0 {
 		start += " The old relay may have sent some of these, too."
 	}
+	start = strings.TrimSpace(start + " " + left)
 	if !a.flags.Yes {
 		return a.say("All rows from before the trigger are sent. You can stop the old relay, and switch.", start, addYes)
 	}
@@ -141,17 +157,6 @@ func (a *adoption) undo(ctx context.Context, t *adopt.Table) error {
 		"  2. Stop Postrider's relay, or remove route "+route+" from its settings.",
 		"  3. "+a.Command("route remove "+route+" --yes"),
 		"The table's messages stay stored. A new route would send them again, unless it has the setting \"start: now\".")...)
-}
-
-func (a *adoption) sayPlan(p *adopt.Plan) error {
-	lines := []string{"Each new row of " + p.Source + " becomes a message on route " + p.Route + ":", ""}
-	for _, part := range p.Parts {
-		lines = append(lines, fmt.Sprintf("  %-12s %s", part[0], part[1]))
-	}
-	for _, note := range p.Notes {
-		lines = append(lines, "", "Note: "+note)
-	}
-	return a.say(append(lines, "")...)
 }
 
 func (a *adoption) sayOverlap(t *adopted.Table) error {

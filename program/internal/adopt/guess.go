@@ -1,0 +1,130 @@
+package adopt
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// framework is a library whose outbox table has columns that the usual names would miss or misread.
+type framework struct {
+	name    string
+	columns string // all of these identify the table
+	parts   string // as in --map
+	note    string
+	// obstacle says why a row is not a message. Only --map payload overrules it.
+	obstacle string
+}
+
+const deletesItsRows = "It deletes the rows that it has sent. To do the same, use --delete-sent."
+
+var frameworks = []framework{
+	{name: "ABP", columns: "ExtraProperties EventName EventData CreationTime",
+		parts: "topic=EventName,payload=EventData,content_type='application/json'", note: deletesItsRows},
+	{name: "Brighter", columns: "MessageId Topic Dispatched HeaderBag Body", parts: "headers=HeaderBag,sent_at=Dispatched"},
+	{name: "CAP", columns: "Name Content Retries Added ExpiresAt StatusName",
+		parts: "topic=Name,payload=Content.Value,headers=Content.Headers,status=StatusName,pending=Scheduled,sent=Succeeded,failed=Failed",
+		note:  "Postrider does not set ExpiresAt, so delete old rows yourself. A row with the status Delayed is refused."},
+	{name: "Eventuate Tram", columns: "destination headers payload published creation_time", parts: "key=headers.PARTITION_ID,pending=0,sent=1",
+		note: "Consumers get the payload and the headers without an envelope around them."},
+	{name: "MassTransit", columns: "SequenceNumber MessageId EnqueueTime SentTime Body", parts: "not_before=EnqueueTime,sent_at=", note: deletesItsRows},
+	{name: "NServiceBus", columns: "MessageId Dispatched PersistenceVersion Operations", obstacle: "each row holds a list of messages"},
+	{name: "Spring Modulith", columns: "listener_id serialized_event publication_date completion_date",
+		parts: "payload=serialized_event,header.listener_id=listener_id,status=,sent_at=completion_date",
+		note:  "It writes one row for each listener. Postrider sends and completes them all, also those of listeners inside the application, which are then not retried."},
+	{name: "Symfony Messenger", columns: "body headers queue_name available_at delivered_at", parts: "topic=queue_name,sent_at=", note: deletesItsRows},
+	{name: "transaction-outbox", columns: "invocation nextAttemptTime attempts", obstacle: "each row is a call of a Java method"},
+	{name: "Watermill", columns: "offset uuid payload metadata transaction_id",
+		note: "If its forwarder writes the table, each payload is an envelope. docs/guide/adopt.md shows how to take the message out."},
+	{name: "Wolverine", columns: "owner_id destination deliver_by body message_type", obstacle: "each body is an envelope in Wolverine's own format"},
+}
+
+// framework returns the framework whose columns the table has, or the zero value.
+func (t *Table) framework() framework {
+	for _, f := range frameworks {
+		if !slices.ContainsFunc(strings.Fields(f.columns), func(name string) bool { return t.like(name) == nil }) {
+			return f
+		}
+	}
+	return framework{}
+}
+
+// These match names without underscores.
+var (
+	sentName    = regexp.MustCompile(`(?i)^(date)?(sent|published|processed|dispatched|delivered|relayed|completed)(at|on|date|time|timestamp)?(utc)?$`)
+	createdName = regexp.MustCompile(`(?i)^(date)?(created?|creation|inserted|occurred|added|publication|timestamp)(at|on|date|time|timestamp)?(utc)?$`)
+	statusName  = regexp.MustCompile(`(?i)^((outbox|send|publish|dispatch|delivery|processing)(status|state)|(is)?(delivered|dispatched|relayed))$`)
+	payloadName = regexp.MustCompile(`(?i)^(content|message|msg|event|(event|message)(payload|body|data)|(payload|body|data)json)$`)
+)
+
+// guess fills in the parts that --map has left open: by the framework, by the usual names, and at
+// last by names that are like these.
+func (m mapping) guess(t *Table) {
+	add := func(name string, s source) {
+		if _, known := m[name]; !known {
+			s.guessed = true
+			m[name] = s
+		}
+	}
+	for found := range strings.SplitSeq(t.framework().parts, ",") {
+		name, value, _ := strings.Cut(found, "=")
+		if one := (mapping{}); one.set(t, name, value) == nil { // a column may have another type here
+			add(name, one[name])
+		}
+	}
+	for _, p := range parts {
+		if c := t.like(p.usual...); c != nil && p.takes(c) {
+			add(p.name, source{column: c})
+		}
+	}
+	first := func(name string, fits func(*column) bool) {
+		if i := slices.IndexFunc(t.columns, fits); i >= 0 {
+			add(name, source{column: t.columns[i]})
+		}
+	}
+	first("id", func(c *column) bool { return c.Primary && c.is(idTypes...) })
+	first("payload", func(c *column) bool { return c.named(payloadName) && c.is(payloadTypes...) })
+	first("status", func(c *column) bool { return c.named(statusName) && c.is(statusTypes...) })
+	first("sent_at", func(c *column) bool { return c.named(sentName) && c.is(timeTypes...) && !c.NotNull && c.Default == "" })
+}
+
+// created returns the column with the time of a row's INSERT, or nil.
+func (t *Table) created() *column {
+	if i := slices.IndexFunc(t.columns, func(c *column) bool { return c.named(createdName) && c.is(timeTypes...) }); i >= 0 {
+		return t.columns[i]
+	}
+	return nil
+}
+
+// checkFramework says what the operator should know about the table's framework.
+func (p *Plan) checkFramework(m mapping) error {
+	f := p.table.framework()
+	if f.obstacle != "" && !m.gives("payload") {
+		return refuse("let the application call Postrider's enqueue instead (docs/guide/enqueue.md). To send a column as it is, name it with --map payload=COLUMN",
+			"%s is a table of %s: %s", p.Source, f.name, f.obstacle)
+	}
+	if f.name != "" {
+		p.part("layout", f.name)
+	}
+	if f.note != "" && (f.note != deletesItsRows || !p.deletes) {
+		p.note("The table is %s's. %s", f.name, f.note)
+	}
+	return nil
+}
+
+// gives reports whether --map names the part.
+func (m mapping) gives(part string) bool {
+	s, ok := m[part]
+	return ok && !s.guessed
+}
+
+// choices returns a value of --map for each column that can be this part.
+func (t *Table) choices(name string) (choices []string) {
+	p := parts[slices.IndexFunc(parts, func(p part) bool { return p.name == name })]
+	for _, c := range t.columns {
+		if p.takes(c) {
+			choices = append(choices, name+"="+c.Name)
+		}
+	}
+	return choices
+}

@@ -1,0 +1,129 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/program/internal/adopt"
+	"github.com/postrider/postrider/program/internal/texts"
+)
+
+// plan plans and rehearses. In a terminal it asks about each doubt, and begins again with the answer.
+// It may return a plan together with an error.
+func (a *adoption) plan(ctx context.Context, t *adopt.Table) (*adopt.Plan, error) {
+	answers := bufio.NewScanner(a.process.Stdin)
+	for {
+		plan, err := a.Plan(ctx, t, a.options)
+		if err == nil {
+			err = a.Rehearse(ctx, plan)
+		}
+		doubt, _ := errors.AsType[*adopt.Refusal](err)
+		if doubt == nil || doubt.Choices == nil || !a.process.Terminal {
+			return plan, err
+		}
+		answer := askAbout(ctx, doubt, answers, a.process.Stderr)
+		if answer == "" {
+			return nil, err
+		}
+		a.options.Map = append(a.options.Map, answer)
+		a.answered += " --map " + shellword.Quote(answer)
+	}
+}
+
+// askAbout returns the value of --map that the operator chooses, or nothing.
+func askAbout(ctx context.Context, doubt *adopt.Refusal, answers *bufio.Scanner, out io.Writer) string {
+	fmt.Fprintf(out, "postrider: %s\n", texts.Safe(doubt.Why))
+	for i, choice := range doubt.Choices {
+		if strings.HasSuffix(choice, "=") {
+			choice += " (none)"
+		}
+		fmt.Fprintf(out, "  %d. %s\n", i+1, texts.Safe(choice))
+	}
+	if _, advice, ok := strings.Cut(doubt.Next, "\n"); ok {
+		fmt.Fprintln(out, texts.Safe(advice))
+	}
+	for {
+		fmt.Fprint(out, "Type a number or PART=SOURCE, or nothing to stop: ")
+		read := make(chan bool, 1)
+		go func() { read <- answers.Scan() }()
+		select {
+		case <-ctx.Done():
+			return ""
+		case <-read:
+		}
+		answer := strings.TrimSpace(answers.Text())
+		if n, err := strconv.Atoi(answer); err == nil && n >= 1 && n <= len(doubt.Choices) {
+			return doubt.Choices[n-1]
+		}
+		if answer == "" || strings.Contains(answer, "=") {
+			return answer
+		}
+	}
+}
+
+func (a *adoption) sayPlan(p *adopt.Plan) error {
+	lines := []string{"Each new row of " + p.Source + " becomes a message on route " + p.Route + ":", ""}
+	for _, part := range p.Parts {
+		lines = append(lines, fmt.Sprintf("  %-12s %s", part[0], part[1]))
+	}
+	if p.Guessed != nil {
+		lines = append(lines, "", "Guessed: "+strings.Join(p.Guessed, ", ")+". Use --map to change a part.")
+	}
+	if p.Rehearsal != nil {
+		lines = append(append(lines, ""), rehearsalLines(p.Rehearsal)...)
+	}
+	lines = append(lines, "", "What the application can notice:")
+	for _, text := range p.Noticeable {
+		lines = append(lines, "  - "+text)
+	}
+	for _, note := range p.Notes {
+		lines = append(lines, "", "Note: "+note)
+	}
+	return a.say(append(lines, "")...)
+}
+
+func rehearsalLines(r *adopt.Rehearsal) []string {
+	if r.Rows == 0 {
+		return []string{"The table has no rows to rehearse with. Look at the plan again when it has some."}
+	}
+	lines := []string{"Rehearsed with " + texts.Count(r.Rows, "row") + ", and rolled back:", ""}
+	count := func(n int, what string) { lines = append(lines, fmt.Sprintf("  %5d %s", n, what)) }
+	count(r.Pending, "pending")
+	count(r.Sent, "taken for sent")
+	if r.Failed > 0 {
+		count(r.Failed, "taken for failed")
+	}
+	if r.Other > 0 {
+		count(r.Other, "with another status; a new row with it would be refused")
+	}
+	if r.Delayed > 0 {
+		count(r.Delayed, "would be delayed, by up to "+r.Longest.Round(time.Second).String())
+	} else {
+		count(0, "would be delayed")
+	}
+	for _, reason := range r.Refused {
+		count(reason.Rows, "would be refused: "+reason.Why)
+	}
+	if r.Refused == nil {
+		count(0, "would be refused")
+	}
+	if r.Mark != "" {
+		lines = append(lines, "", "  "+r.Mark)
+	}
+	for _, m := range r.Messages {
+		lines = append(lines, "", fmt.Sprintf("  row %.100s: topic %q, key %.100q, type %q", m.Row, m.Topic, m.Key, m.Type))
+		if m.Headers != "" {
+			lines = append(lines, "    headers "+admintext.Brief(strings.Join(strings.Fields(m.Headers), " "), 100))
+		}
+		lines = append(lines, "    payload "+admintext.Brief(string(m.Payload), 100))
+	}
+	return lines
+}

@@ -1,0 +1,94 @@
+package adopt_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// Tables as frameworks and their users write them. Each has one unsent row before it is adopted.
+func TestCommonTables(t *testing.T) {
+	t.Parallel()
+	const someID = "'0198c0de-0000-7000-8000-000000000001'"
+	for _, c := range []struct {
+		name, columns, row string
+		flags              []string
+		plan               string // a part of it
+		message            string // topic, key, type, payload and headers
+		marked             string // a condition on the table in the end
+	}{
+		{"Symfony", `id bigserial PRIMARY KEY, body text NOT NULL, headers text NOT NULL, queue_name varchar(190) NOT NULL,
+			created_at timestamp(0) NOT NULL, available_at timestamp(0) NOT NULL, delivered_at timestamp(0)`,
+			`1, 'p', '[]', 'mail', now(), now() - interval '1 s', now()`, []string{"--delete-sent", "--unsent", "true"}, "Symfony Messenger", "mail|||p|map[outbox-id:1]", "count(*) = 0"},
+		{"Spring Modulith, where PUBLISHED means pending", `id uuid PRIMARY KEY, listener_id text, event_type text, serialized_event text,
+			publication_date timestamptz NOT NULL, completion_date timestamptz, status text`,
+			someID + `, 'l', 'Made', 'p', now(), NULL, 'PUBLISHED'`, nil, "one row for each listener", "outbox||Made|p|map[listener_id:l]", "count(completion_date) = 1"},
+		{"CAP", `"Id" bigint PRIMARY KEY, "Name" text, "Content" text, "Retries" int, "Added" timestamp, "ExpiresAt" timestamp, "StatusName" varchar(50) NOT NULL`,
+			`1, 'orders', '{"Headers": {"cap-msg-id": "1"}, "Value": {"a": 1}}', 0, now(), NULL, 'Scheduled'`, nil, "CAP", `orders|||{"a": 1}|map[cap-msg-id:1 outbox-id:1]`, `min("StatusName") = 'Succeeded'`},
+		{"Eventuate Tram", `id varchar(99) PRIMARY KEY, destination text, headers text, payload text, published smallint DEFAULT 0, creation_time bigint`,
+			`'a', 'orders', '{"PARTITION_ID": "7"}', 'p'`, []string{"--order", "creation_time"}, "Eventuate", "orders|7||p|map[PARTITION_ID:7 outbox-id:a]", "min(published) = 1"},
+		{"Brighter", `id bigserial PRIMARY KEY, messageid text, topic text, messagetype text, timestamp timestamptz, dispatched timestamptz, headerbag text, body text`,
+			`1, 'm', 'orders', 'MT_EVENT', now(), NULL, '{"h": "v"}', 'p'`, nil, "Brighter", "orders||MT_EVENT|p|map[h:v outbox-id:1]", "count(dispatched) = 1"},
+		{"MassTransit, where SentTime is the time of the INSERT", `"SequenceNumber" bigint PRIMARY KEY, "MessageId" uuid, "EnqueueTime" timestamptz, "SentTime" timestamptz, "Body" text`,
+			`1, ` + someID + `, NULL, now(), 'p'`, []string{"--unsent", "true"}, "use --delete-sent", "outbox|||p|map[]", "count(*) = 1"},
+		{"ABP", `"Id" uuid PRIMARY KEY, "ExtraProperties" text, "EventName" text, "EventData" bytea, "CreationTime" timestamp`,
+			someID + `, '{}', 'made', '1', now()`, []string{"--delete-sent", "--unsent", "true"}, "always 'application/json'", "made||made|1|map[]", "count(*) = 0"},
+		{"Entity Framework", `"Id" uuid PRIMARY KEY, "Type" text, "Content" jsonb, "OccurredOnUtc" timestamptz NOT NULL, "ProcessedOnUtc" timestamptz`,
+			someID + `, 'Made', '1', now()`, []string{"--order", "OccurredOnUtc DESC"}, "column ProcessedOnUtc", "outbox||Made|1|map[]", `count("ProcessedOnUtc") = 1`},
+		{"a time with the name of a status", `number int PRIMARY KEY, event jsonb, "OccurredOn" timestamptz, "Dispatched" timestamptz`,
+			`1, '1'`, nil, `ordered by "OccurredOn"`, "outbox|||1|map[outbox-id:1]", `count("Dispatched") = 1`},
+		{"GORM's zero time", `id bigserial PRIMARY KEY, payload text, processed_at timestamptz NOT NULL`,
+			`1, 'p', '0001-01-01 00:00Z'`, nil, "1 pending", "outbox|||p|map[outbox-id:1]", "min(processed_at) > '2020-01-01'"},
+		{"the zero time as a default", `id bigserial PRIMARY KEY, payload text, sent_at timestamp(3) NOT NULL DEFAULT '-infinity'`,
+			`1, 'p'`, nil, "1 pending", "outbox|||p|map[outbox-id:1]", "min(sent_at) > '2020-01-01'"},
+		{"a CHECK demands a time", `id int PRIMARY KEY, payload text, status text DEFAULT 'pending' CHECK (status IN ('pending', 'delivered')), locked_at timestamptz, left_at timestamptz,
+			CHECK (status <> 'delivered' OR locked_at IS NULL AND left_at IS NOT NULL)`,
+			`1, 'p'`, nil, "column left_at", "outbox|||p|map[outbox-id:1]", "count(left_at) = 1"},
+		{"Hibernate's large objects", `id int PRIMARY KEY, payload oid, published bool`,
+			`1, lo_from_bytea(0, 'p')`, nil, "large_object", "outbox|||p|map[outbox-id:1]", "bool_and(published)"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newRig(t, "CREATE TABLE outbox ("+c.columns+"); INSERT INTO outbox VALUES ("+c.row+")")
+			r.run(0, c.plan, adoptArgs(append(c.flags, "--move")...)...)
+			got := ""
+			for _, m := range r.relay().all() {
+				got += fmt.Sprintf("%s|%s|%s|%s|%v", m.Topic, m.Key, m.Type, m.Payload, m.Headers)
+			}
+			if got != c.message || r.query("SELECT "+c.marked+" FROM outbox") != "t" {
+				t.Errorf("message %s and rows %s, want %s and %s", got, r.query("SELECT outbox::text FROM outbox"), c.message, c.marked)
+			}
+		})
+	}
+}
+
+func TestTablesWhoseRowsAreNoMessages(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, `CREATE TABLE "NServiceBus" ("MessageId" text PRIMARY KEY, "Dispatched" bool, "PersistenceVersion" text, "Operations" jsonb);
+		CREATE TABLE "transaction-outbox" (id text PRIMARY KEY, invocation text, nextattempttime timestamp, attempts int);
+		CREATE TABLE "Wolverine" (id uuid PRIMARY KEY, owner_id int, destination text, deliver_by timestamptz, body bytea, message_type text)`)
+	for _, name := range strings.Fields("NServiceBus transaction-outbox Wolverine") {
+		r.run(2, "is a table of "+name, "adopt", "--table", name)
+	}
+	r.run(0, "column body", "adopt", "--table", "Wolverine", "--map", "payload=body")
+}
+
+// The mark moves each row to another partition. That makes no second message.
+func TestPartitionedByItsState(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, `CREATE TABLE outbox (id bigserial, key text DEFAULT 'k', payload text, published_at timestamptz) PARTITION BY LIST (published_at);
+		CREATE TABLE unsent PARTITION OF outbox FOR VALUES IN (NULL); INSERT INTO outbox (payload) VALUES ('a');
+		CREATE TABLE by_day (id int, payload text, status text DEFAULT 'pending', day int) PARTITION BY LIST (day)`)
+	r.refuses("cannot mark a row as sent: no partition", "--move")
+	r.exec(`CREATE TABLE sent PARTITION OF outbox DEFAULT`)
+	r.adopt("--move")
+	r.exec(`INSERT INTO outbox (payload) VALUES ('b')`)
+	r.relay().gets("a b")
+	r.await(`SELECT payload FROM sent ORDER BY id`, "a b")
+	r.run(0, "", "status", "--check")
+
+	_, index, _ := strings.Cut(r.run(0, "is not unique", "adopt", "--table", "by_day"), "run in SQL:")
+	r.exec(index[:strings.Index(index, ";")])
+	if plan := r.run(0, "", "adopt", "--table", "by_day"); strings.Contains(plan, "is not unique") {
+		t.Errorf("the advice has not helped:\n%s", plan)
+	}
+}
