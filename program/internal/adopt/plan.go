@@ -60,6 +60,9 @@ func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err e
 		Schema: a.Schema.Name(), Name: fmt.Sprintf("%s%.30s_%x", adopted.Prefix, word, sum[:3]), Source: t.Name,
 		Route: cmp.Or(o.Route, word), Stage: adopted.Overlap, AtCommit: o.AtCommit, Version: adopted.Version,
 	}
+	if t.Adopted != nil { // the table may have been renamed
+		record.Name = t.Adopted.Name
+	}
 	if !routename.Valid(record.Route) {
 		return nil, refuse(routename.Mend, "--route: %.100q is not a name", record.Route)
 	}

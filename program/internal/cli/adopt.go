@@ -32,6 +32,7 @@ type adoptCommand struct {
 	Switch bool   `xor:"step" help:"The old relay has stopped: let Postrider send."`
 	Move   bool   `xor:"step" help:"The old relay is dead: adopt the table, enqueue its unsent rows, and switch."`
 	Undo   bool   `xor:"step" help:"Give the table back to the old relay."`
+	Again  bool   `xor:"step" help:"Replace the trigger with that of this version. Give the same --map as the first time."`
 	Print  bool   `xor:"step,act" help:"Print only the SQL, for a migration tool."`
 	Unsent string `placeholder:"SQL" help:"With --switch or --move: which earlier rows still have to be sent, if their status is not pending or sent."`
 	Order  string `placeholder:"SQL" help:"With --move: the order of the unsent rows (a numeric id, or created_at)."`

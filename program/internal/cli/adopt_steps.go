@@ -40,7 +40,7 @@ func (a *adoption) run(ctx context.Context) error {
 	switch {
 	case record == nil && f.Undo:
 		return a.say("Nothing to do: " + t.Name + " is not adopted.")
-	case record == nil && f.Switch:
+	case record == nil && (f.Switch || f.Again):
 		return refuse("is not adopted yet", "   # shows the plan")
 	case record == nil || f.Print:
 		return a.begin(ctx, t)
@@ -52,6 +52,8 @@ func (a *adoption) run(ctx context.Context) error {
 		return a.undo(ctx, t)
 	case record.Stage == adopted.Undoing:
 		return refuse("is not completely given back", "--undo --yes")
+	case f.Again:
+		return a.again(ctx, t)
 	case f.describesLayout() || f.Move && record.Stage == adopted.Overlap:
 		return refuse("is already adopted", "--undo    # first, if you want to adopt it in another way")
 	case record.Stage == adopted.Switched:
@@ -100,6 +102,23 @@ func (a *adoption) begin(ctx context.Context, t *adopt.Table) error {
 		return a.move(ctx)
 	}
 	return a.sayOverlap(&plan.Table)
+}
+
+func (a *adoption) again(ctx context.Context, t *adopt.Table) error {
+	plan, err := a.PlanAgain(ctx, t, a.options)
+	if err != nil {
+		return err
+	}
+	if err := a.sayPlan(plan); err != nil {
+		return err
+	}
+	if !a.flags.Yes {
+		return a.say("This replaces the trigger and its functions. Route "+plan.Route+" and its messages stay as they are.", addYes)
+	}
+	if err := a.Install(ctx, plan); err != nil {
+		return err
+	}
+	return a.say(t.Name + " has the trigger of this version now.")
 }
 
 func (a *adoption) moveOptions() adopt.MoveOptions {

@@ -12,7 +12,8 @@ import (
 // adoptedTable is an adopted table, and the partitions that had unsent rows when they were attached.
 type adoptedTable struct {
 	*adopted.Table
-	attached answer[[]string]
+	attached  answer[[]string]
+	sharedIDs answer[bool]
 }
 
 func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables []adoptedTable, err error) {
@@ -22,7 +23,7 @@ func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables 
 	for _, t := range all {
 		if t.Source != "" {
 			rows, _ := db.Query(ctx, "SELECT "+t.Object("attached")+"()")
-			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string]))})
+			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string])), answered(t.SharedIDs(ctx, db))})
 		}
 	}
 	return tables, err

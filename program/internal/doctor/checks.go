@@ -66,6 +66,7 @@ var checks = []check{
 	{"topics", relays, checkTopics},
 	{"payloads", relays, checkPayloads},
 	{"adopted", relays | postgres, checkAdopted},
+	{"adopted", relays | postgres, checkAdoptedIDs},
 	{"inboxes", destinations, checkInboxes},
 	{"destination", destinations, checkDestinations},
 	{"upload", destinations, checkUploads},

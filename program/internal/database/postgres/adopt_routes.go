@@ -10,7 +10,8 @@ import (
 )
 
 // warnOfAdopted warns if a route takes all topics, and so sends the rows of a table that was adopted
-// for another route. Mostly --route is missing or mistyped.
+// for another route. Mostly --route is missing or mistyped. It also warns of message ids that
+// another database may make, too.
 func (p *DB) warnOfAdopted(ctx context.Context, logger *slog.Logger) {
 	tables, err := adopted.All(ctx, p.Pool, p.Schema.Name())
 	if err != nil && ctx.Err() == nil {
@@ -18,6 +19,10 @@ func (p *DB) warnOfAdopted(ctx context.Context, logger *slog.Logger) {
 	}
 	routes := p.config.Routes
 	for _, t := range tables {
+		if shared, _ := t.SharedIDs(ctx, p.Pool); shared { // doctor reports an error
+			logger.Warn("this database was restored, promoted or copied, and an adopted table makes the same message ids as in the original", "table", t.Source,
+				"mend", "if both databases are in use, messages are dropped as duplicates; postrider doctor prints the next step")
+		}
 		if i := slices.IndexFunc(routes, func(r config.Route) bool { return r.Name != t.Route && slices.Contains(r.Topics, "**") }); i >= 0 {
 			logger.Warn("route also sends the rows of a table that was adopted for another route", "route", routes[i].Name, "table", t.Source,
 				"mend", "if that is not intended, use --route "+t.Route+", or give each route its own topics in a settings file")

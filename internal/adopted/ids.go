@@ -1,0 +1,30 @@
+package adopted
+
+import "context"
+
+// SharedIDs tells whether another database may make the same message ids as this one. An inbox or a
+// broker would then drop messages of one of them. That is so if the ids are hashes, and the database
+// is not at the place for which their salt was made: a restore, a failover and a copy look the same.
+func (t *Table) SharedIDs(ctx context.Context, db Querier) (shared bool, err error) {
+	var hashed bool
+	if err := db.QueryRow(ctx, `SELECT pg_catalog.to_regproc($1) IS NOT NULL`, t.Object("salt")).Scan(&hashed); err != nil || !hashed {
+		return false, err
+	}
+	query := `SELECT (` + t.Object("here") + `()).place <> ` + t.Object("place") + `()`
+	if t.Version == 0 {
+		query = `SELECT NOT starts_with(` + t.Object("salt") + `(), concat_ws('/', (pg_control_system()).system_identifier, current_database(), ''))`
+	}
+	err = db.QueryRow(ctx, query).Scan(&shared)
+	return shared, err
+}
+
+// ClaimSQL returns the statement that ends the doubt of SharedIDs. Version 0 has none.
+func (t *Table) ClaimSQL(newIDs bool) string {
+	if newIDs {
+		return "SELECT " + t.Object("claim") + "(new_ids => true);    -- if the other database is also in use"
+	}
+	return "SELECT " + t.Object("claim") + "(new_ids => false);    -- if this database has replaced it"
+}
+
+// AgainFlags are the flags of Command that replace the functions of an older version.
+const AgainFlags = "--again    # add the --map, --from-debezium and --delete-sent of the first time"
