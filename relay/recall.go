@@ -3,8 +3,11 @@ package relay
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/internal/yield"
 )
 
 // Recaller is an optional interface of a Lease. With it, messages that were parked as
@@ -87,12 +90,38 @@ func (s *settler) recall(seqs []int64) error {
 	if len(seqs) == 0 || !w.usable() || w.ctx.Err() != nil {
 		return nil
 	}
+	return w.recall(seqs)
+}
+
+func (w *worker) recall(seqs []int64) error {
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
 	defer cancel()
 	recaller, _ := wrap.As[Recaller](w.lease)
 	if err := recaller.Recall(ctx, seqs); err != nil {
 		w.breakLease()
 		return fmt.Errorf("recall: %w", err)
+	}
+	return nil
+}
+
+// recallForNext makes the parked messages due if this relay hands the shard over while it cannot send.
+// The next relay may be able to, but does not know why they wait. Call it after the last settle.
+func (w *worker) recallForNext() error {
+	r := w.r
+	_, paused := r.share.state()
+	yielded := r.choice.Status().Yielded || yield.Has(w.ctx)
+	var seqs []int64
+	r.mu.Lock()
+	if _, stuck := r.awayState(); yielded || stuck && !paused && !r.relay.stopping() && r.relay.once == nil {
+		for _, o := range w.outlets {
+			seqs = slices.AppendSeq(seqs, maps.Keys(o.recallable))
+		}
+	}
+	r.mu.Unlock()
+	for part := range slices.Chunk(seqs, mostRecalled) {
+		if err := w.recall(part); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -133,6 +133,9 @@ func (w *worker) run() error {
 	if err == nil && w.r.relay.once != nil {
 		err = w.finish()
 	}
+	if err == nil {
+		err = w.recallForNext()
+	}
 	w.giveUp(err)
 	return err
 }

@@ -20,7 +20,7 @@ import (
 type lineFault func(ctx context.Context, m *outbox.Message) error
 
 func wrongPort(context.Context, *outbox.Message) error {
-	return outbox.Unsent(errors.New("connection refused"))
+	return outbox.Unsent(outbox.Unavailable(errors.New("connection refused")))
 }
 
 func frozenBroker(ctx context.Context, _ *outbox.Message) error {
@@ -155,7 +155,7 @@ func TestARelayThatCannotSendYields(t *testing.T) {
 				c.byTopic = byTopic
 				a := c.add(beside, nil)
 				bad := c.add("bad", wrongPort)
-				c.flow(15*time.Second, c.unfit(bad))
+				c.flow(25*time.Second, c.unfit(bad))
 				c.has("orders", map[string]int{beside: 6, "bad": 0})
 				c.still(func() { c.flow(2*time.Minute, c.unfit(bad)) })
 				wantInOrder(c.t, c.broker.Messages("orders"), c.sent)
@@ -163,7 +163,7 @@ func TestARelayThatCannotSendYields(t *testing.T) {
 					c.t.Errorf("%+v", s)
 				}
 				bad.set(nil)
-				time.Sleep(6 * time.Second)
+				time.Sleep(10 * time.Second)
 				c.has("orders", map[string]int{beside: 3, "bad": 3})
 				c.fit(a, bad)
 				c.flow(5 * time.Second)
@@ -190,18 +190,18 @@ func TestARelayThatCannotSendYields(t *testing.T) {
 			c.t.Errorf("%d checks while all is well", n)
 		}
 		a.set(frozenBroker)
-		c.flow(time.Minute)
+		c.flow(90 * time.Second)
 		c.has("orders", map[string]int{"a": 0, "b": 6})
 		wantInOrder(c.t, c.broker.Messages("orders"), c.sent)
 		a.set(nil)
-		c.flow(20 * time.Second)
+		c.flow(25 * time.Second)
 		c.has("orders", map[string]int{"a": 3, "b": 3})
 		c.fit(a, b)
 		c.arrived("orders")
 	})
 	withCrew(t, "only messages show its fault", func(c *crew) {
 		a, bad := c.add("a", nil), c.add("bad", wrongToken)
-		c.flow(25 * time.Second)
+		c.flow(32 * time.Second)
 		c.has("orders", map[string]int{"a": 6, "bad": 0})
 		c.flow(5*time.Minute, c.unfit(bad))
 		if moved := bad.route().HandedOver; moved < 2*3 || moved > 4*3 {
@@ -219,9 +219,26 @@ func TestARelayThatCannotSendYields(t *testing.T) {
 		enqueue(c.t, c.store, outbox.Message{Topic: "gone", Key: "g"})
 		c.flow(5 * time.Second)
 		c.add("bad", wrongPort)
-		c.flow(20 * time.Second)
+		c.flow(25 * time.Second)
 		c.has("orders", map[string]int{"a": 6, "bad": 0})
 		c.arrived("orders")
+	})
+	withCrew(t, "what it has parked does not wait on", func(c *crew) {
+		c.byTopic = true
+		bad := c.add("bad", wrongPort)
+		for range 12000 {
+			c.sent++
+			enqueue(c.t, c.store, message("", c.sent))
+		}
+		time.Sleep(5 * time.Second)
+		if parked := bad.route().Pending; parked < 8000 {
+			c.t.Fatalf("it has parked only %d", parked)
+		}
+		c.add("a", nil)
+		time.Sleep(40 * time.Second)
+		if n := len(c.broker.Messages("orders")); n != c.sent {
+			c.t.Errorf("%d of %d messages have arrived", n, c.sent)
+		}
 	})
 	withCrew(t, "a single run takes nothing over", func(c *crew) {
 		bad := c.add("bad", wrongPort)
@@ -290,7 +307,7 @@ func TestLeasesStayIfYieldingWouldNotHelp(t *testing.T) {
 	for name, f := range map[string]lineFault{
 		"a message is refused": refusing(outbox.Ambiguous(errors.New("502")), first),
 		"a message is invalid": refusing(outbox.Permanent(errors.New("400")), first),
-		"the rate is limited":  refusing(answer.Throttled(errors.New("429")), nil),
+		"the rate is limited":  refusing(outbox.Unavailable(answer.Throttled(errors.New("429"))), nil),
 	} {
 		withCrew(t, name, func(c *crew) {
 			c.add("a", f)

@@ -1,6 +1,7 @@
 package yield
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"strings"
@@ -10,8 +11,10 @@ import (
 
 const (
 	// patience is how long another relay must be able to help while this one goes on failing. Relays
-	// do not see the begin and the end of an outage at the same moment.
-	patience = 3 * time.Second
+	// do not see the begin and the end of an outage at the same moment, and a state takes some seconds
+	// to reach the others. A relay that has never reached its destination waits less.
+	patience         = 10 * time.Second
+	newcomerPatience = 3 * time.Second
 	// Only a message can show that a Stuck relay works again. So it takes its work back after
 	// firstTry. The wait doubles with each failed try, up to lastTry.
 	firstTry = 30 * time.Second
@@ -70,7 +73,11 @@ func (c *Choice) Step(own View, peers []Peer, log *slog.Logger) (yielded, mended
 // shouldYield wants a failure that came after the help was there. A Stuck relay that came back early
 // stays until its next try was due. So one message that all relays fail on moves ever more rarely.
 func (c *Choice) shouldYield(own View, now time.Time) bool {
-	return !c.helpSince.IsZero() && own.failedAt.Sub(c.helpSince) >= patience && own.failedAt.After(c.changed) &&
+	wait := patience
+	if own.untested {
+		wait = newcomerPatience
+	}
+	return !c.helpSince.IsZero() && own.failedAt.Sub(c.helpSince) >= wait && own.failedAt.After(c.changed) &&
 		(own.State == Unreachable || !now.Before(c.tryAt))
 }
 
@@ -114,4 +121,15 @@ func (c *Choice) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return Status{Yielded: c.yielded, Since: c.changed, Problem: c.problem}
+}
+
+type key struct{}
+
+// With returns a context for the relays that a fleet stops when c yields.
+func With(ctx context.Context, c *Choice) context.Context { return context.WithValue(ctx, key{}, c) }
+
+// Has reports whether ctx comes from With, and its Choice has yielded.
+func Has(ctx context.Context) bool {
+	c, ok := ctx.Value(key{}).(*Choice)
+	return ok && c.Status().Yielded
 }

@@ -50,6 +50,7 @@ type Health struct {
 	checkedAt time.Time // when the last check ended
 	passed    bool      // a check has passed, at any time
 	askedAt   time.Time // since when a relay needs checks; zero: none does
+	away      bool      // Facts.Away at the last call of Observe
 	sentAt    time.Time
 	blamed    bool // it has yielded, and nothing has shown since that it can send
 }
@@ -108,6 +109,10 @@ func (h *Health) Observe(f Facts, peers []Peer) View {
 	if f.Sent {
 		h.sentAt, h.blamed = now, false
 	}
+	if f.Away && !h.away {
+		h.askedAt = time.Time{} // an earlier check says nothing about this outage
+	}
+	h.away = f.Away
 	stuck, unreachable := f.Stuck || h.blamed, h.checkErr != ""
 	h.ask(slices.ContainsFunc(peers, Peer.needsAnswer) || len(peers) > 0 && (f.Away || stuck || unreachable), now)
 
@@ -119,7 +124,7 @@ func (h *Health) Observe(f Facts, peers []Peer) View {
 		v.err, v.failedAt = h.checkErr, h.checkedAt
 	case stuck:
 		v.State, v.failing = Stuck, true
-	case h.askedAt.IsZero(), h.check != nil && h.checkedAt.Before(h.askedAt.Add(-checkEvery)):
+	case h.askedAt.IsZero(), h.check != nil && h.checkedAt.Before(h.askedAt):
 	case f.Away, f.Troubled:
 		v.State = Troubled
 	default:
@@ -137,7 +142,7 @@ func (h *Health) ask(needed bool, now time.Time) {
 	if h.askedAt.IsZero() {
 		h.askedAt = now
 	}
-	if now.Sub(h.checkedAt) >= checkEvery {
+	if h.checkedAt.Before(h.askedAt) || now.Sub(h.checkedAt) >= checkEvery {
 		select {
 		case h.wake <- struct{}{}:
 		default:

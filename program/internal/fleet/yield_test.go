@@ -58,7 +58,7 @@ func TestARelayThatCannotSendYieldsItsDatabases(t *testing.T) {
 		}
 
 		bDown.Store(true)
-		step("b keeps only what a does not know", 15*time.Second, 1)
+		step("b keeps only what a does not know", 25*time.Second, 1)
 		if starts := step("it stays so", 5*time.Minute, 1); starts > 0 {
 			t.Errorf("%d databases have moved", starts)
 		}
@@ -81,7 +81,7 @@ func TestARelayThatCannotSendYieldsItsDatabases(t *testing.T) {
 		bDown.Store(true)
 		step("home is away", time.Minute, even["b"])
 		w.do(func() { w.away = false })
-		step("home is back", 30*time.Second, 1)
+		step("home is back", 40*time.Second, 1)
 		stopA()
 		step("b is the last one", 5*time.Second, 12)
 	})

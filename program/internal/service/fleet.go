@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/owner"
+	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database/postgres"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -71,7 +72,7 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	if routeguard.Prints(c) && !s.guard.insist {
 		background.Go(func() { f.guardOthers(ctx) })
 	}
-	f.fleet.Run(ctx)
+	f.fleet.Run(yield.With(ctx, &f.yield.choice))
 	background.Wait()
 	if n := f.unsettled.Load(); n > 0 {
 		return &relay.UnsettledError{Messages: int(n)}
