@@ -92,3 +92,30 @@ func TestPartitionedByItsState(t *testing.T) {
 		t.Errorf("the advice has not helped:\n%s", plan)
 	}
 }
+
+// Home-made tables of public projects, in our own words. Each has one row.
+func TestHomeMadeTables(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, `CREATE TYPE simulated AS ENUM ('QUEUED', 'SIMULATED_SENT', 'CANCELLED'); CREATE TYPE progress AS ENUM ('pending', 'sending', 'sent', 'failed')`)
+	for i, c := range []struct {
+		columns, row string
+		code         int
+		says         []string
+	}{
+		{`id uuid PRIMARY KEY, event jsonb, created_at timestamptz, published_at timestamptz`, `gen_random_uuid(), '7'`, 0, []string{"column event", "1 pending", "works", "payload 7"}},
+		{`id bigserial, topic text, msg jsonb, status text, created_at timestamp`, `1, 't', '7', 'new'`, 2, []string{"means sent", "--map pending=VALUE,sent=VALUE"}},
+		{`message_id varchar(255) PRIMARY KEY, message_type text, aggregate_id text, custom_headers text, payload text, sent_at timestamp`, `'m', 'made', 'k', '{}', '7'`,
+			0, []string{"not used: custom_headers", "1 pending", "works", `key "k", type "made"`}},
+		{`id text PRIMARY KEY, type text, payload text, processed bool NOT NULL DEFAULT false, "processedAt" timestamp(3)`, `'c', 'made', '7'`, 0, []string{"column processedAt", "1 pending", "works"}},
+		{`id bigint PRIMARY KEY GENERATED ALWAYS AS IDENTITY, broker text, topic text, payload jsonb, published_at timestamp`, `DEFAULT, 'b', 't', '7'`, 0, []string{"not used: broker", "works", `topic "t"`}},
+		{`id text PRIMARY KEY, kind text, "payloadJson" text, "nextAttemptAt" timestamp(3), status text DEFAULT 'pending'`, `'c', 'mail', '7'`, 0, []string{"not used: kind, nextAttemptAt", "works", "payload 7"}},
+		{`id text PRIMARY KEY, body text, status simulated DEFAULT 'QUEUED'`, `'c', '7'`, 2, []string{"means sent", "SIMULATED_SENT"}},
+		{`id text PRIMARY KEY, body text, "sendStatus" progress DEFAULT 'pending'`, `'c', '7'`, 0, []string{"column sendStatus", "sent='sent'", "works"}},
+		{`id text PRIMARY KEY, exchange text, "routingKey" text, "eventName" text, payload jsonb, status text DEFAULT 'PENDING'`, `'c', 'x', 'a.b', 'made', '7', 'PUBLISHED'`,
+			0, []string{"sent='PUBLISHED' Guessed", "not used: exchange", "1 taken for sent", `topic "a.b"`}},
+		{`id serial PRIMARY KEY, aggregate_id uuid, aggregate_type text, payload jsonb, timestamp timestamptz DEFAULT now()`, `1, NULL, 'order', '7'`, 0, []string{`topic "order"`, "No column shows which rows are sent"}},
+	} {
+		r.exec(fmt.Sprintf("CREATE TABLE t%d (%s); INSERT INTO t%[1]d VALUES (%[3]s)", i, c.columns, c.row))
+		r.plan(c.code, fmt.Sprint("t", i), c.says...)
+	}
+}

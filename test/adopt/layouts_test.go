@@ -57,7 +57,8 @@ func TestLayouts(t *testing.T) {
 
 func TestScheduledRowsWait(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, plainTable+`ALTER TABLE outbox ADD send_after timestamp`)
+	r := newRig(t, plainTable+`ALTER TABLE outbox ADD send_after timestamp; DO $$BEGIN EXECUTE format('ALTER DATABASE %I SET timezone = UTC', current_database()); END$$`)
+	r.pool.Reset()
 	r.adopt("--move")
 	r.exec(`INSERT INTO outbox (payload, send_after) VALUES ('later', now() + '2 days'), ('never', 'infinity'), ('a', '-infinity'), ('b', now()), ('c', NULL)`)
 	r.relay().gets("a b c")

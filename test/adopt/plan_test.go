@@ -56,6 +56,7 @@ func TestThePlanRehearses(t *testing.T) {
 		t.Errorf("the rehearsal has changed %s to %s, or left %s", before, after, r.query(leftovers))
 	}
 	r.run(0, "Moved 4 rows. Refused and not sent: 1 row", adoptArgs("--move", "--unsent", "false")...)
+	r.plan(0, "outbox --again", "Rehearsed with 7 rows", "Marking a row as sent works", "This replaces the trigger")
 }
 
 // Without a terminal each doubt is a refusal, and the flag that it names settles it.

@@ -42,6 +42,8 @@ type Refusal struct {
 	Why, Next string
 	// Choices are values of --map that would settle the matter. If there are any, the operator can be asked.
 	Choices []string
+	// Advice explains the choices. It may be empty.
+	Advice string
 }
 
 func (r *Refusal) Error() string { return r.Why }
@@ -56,7 +58,7 @@ func ask(choices []string, advice, format string, args ...any) error {
 	for _, choice := range choices {
 		flags = append(flags, "--map "+shellword.Quote(choice))
 	}
-	return &Refusal{Why: fmt.Sprintf(format, args...), Next: strings.TrimSpace("add " + strings.Join(flags, " or ") + "\n" + advice), Choices: choices}
+	return &Refusal{Why: fmt.Sprintf(format, args...), Next: strings.TrimSuffix("add "+strings.Join(flags, " or ")+". "+advice, ". "), Choices: choices, Advice: advice}
 }
 
 // settingsSQL begins every transaction. While we wait for a lock, the application waits behind us.

@@ -12,7 +12,7 @@ type framework struct {
 	columns string // all of these identify the table
 	parts   string // as in --map
 	note    string
-	// obstacle says why a row is not a message. Only --map payload overrules it.
+	// obstacle says why a row is not a message.
 	obstacle string
 }
 
@@ -39,9 +39,13 @@ var frameworks = []framework{
 	{name: "Wolverine", columns: "owner_id destination deliver_by body message_type", obstacle: "each body is an envelope in Wolverine's own format"},
 }
 
-// framework returns the framework whose columns the table has, or the zero value.
-func (t *Table) framework() framework {
+// framework returns the framework whose columns the table has, or the zero value. If the payload has
+// an unusual name and --map names it, the operator describes the table, and no framework does.
+func (m mapping) framework(t *Table) framework {
 	for _, f := range frameworks {
+		if m.gives("payload") && (f.obstacle != "" || strings.Contains(f.parts, "payload=")) {
+			continue
+		}
 		if !slices.ContainsFunc(strings.Fields(f.columns), func(name string) bool { return t.like(name) == nil }) {
 			return f
 		}
@@ -51,9 +55,9 @@ func (t *Table) framework() framework {
 
 // These match names without underscores.
 var (
-	sentName    = regexp.MustCompile(`(?i)^(date)?(sent|published|processed|dispatched|delivered|relayed|completed)(at|on|date|time|timestamp)?(utc)?$`)
+	sentName    = regexp.MustCompile(`(?i)^(date)?(sent|published|processed|dispatched|delivered|relayed|completed|completion)(at|on|date|time|timestamp)?(utc)?$`)
 	createdName = regexp.MustCompile(`(?i)^(date)?(created?|creation|inserted|occurred|added|publication|timestamp)(at|on|date|time|timestamp)?(utc)?$`)
-	statusName  = regexp.MustCompile(`(?i)^((outbox|send|publish|dispatch|delivery|processing)(status|state)|(is)?(delivered|dispatched|relayed))$`)
+	statusName  = regexp.MustCompile(`(?i)^((outbox|send|publish|dispatch)(status|state)|is(dispatched|relayed))$`)
 	payloadName = regexp.MustCompile(`(?i)^(content|message|msg|event|(event|message)(payload|body|data)|(payload|body|data)json)$`)
 )
 
@@ -66,7 +70,7 @@ func (m mapping) guess(t *Table) {
 			m[name] = s
 		}
 	}
-	for found := range strings.SplitSeq(t.framework().parts, ",") {
+	for found := range strings.SplitSeq(m.framework(t).parts, ",") {
 		name, value, _ := strings.Cut(found, "=")
 		if one := (mapping{}); one.set(t, name, value) == nil { // a column may have another type here
 			add(name, one[name])
@@ -84,7 +88,9 @@ func (m mapping) guess(t *Table) {
 	}
 	first("id", func(c *column) bool { return c.Primary && c.is(idTypes...) })
 	first("payload", func(c *column) bool { return c.named(payloadName) && c.is(payloadTypes...) })
-	first("status", func(c *column) bool { return c.named(statusName) && c.is(statusTypes...) })
+	if m["sent_at"].none() {
+		first("status", func(c *column) bool { return c.named(statusName) && c.is(statusTypes...) })
+	}
 	first("sent_at", func(c *column) bool { return c.named(sentName) && c.is(timeTypes...) && !c.NotNull && c.Default == "" })
 }
 
@@ -98,8 +104,8 @@ func (t *Table) created() *column {
 
 // checkFramework says what the operator should know about the table's framework.
 func (p *Plan) checkFramework(m mapping) error {
-	f := p.table.framework()
-	if f.obstacle != "" && !m.gives("payload") {
+	f := m.framework(p.table)
+	if f.obstacle != "" {
 		return refuse("let the application call Postrider's enqueue instead (docs/guide/enqueue.md). To send a column as it is, name it with --map payload=COLUMN",
 			"%s is a table of %s: %s", p.Source, f.name, f.obstacle)
 	}
@@ -127,4 +133,18 @@ func (t *Table) choices(name string) (choices []string) {
 		}
 	}
 	return choices
+}
+
+// Unused returns the columns of which --map and its defaults make no use.
+func (p *Plan) Unused() (names []string) {
+	used := map[*column]bool{p.table.created(): true}
+	for _, s := range p.mapping {
+		used[s.column] = true
+	}
+	for _, c := range p.table.columns {
+		if p.mapping != nil && !used[c] {
+			names = append(names, c.Name)
+		}
+	}
+	return names
 }

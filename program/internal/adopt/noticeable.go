@@ -40,6 +40,9 @@ func (p *Plan) noticeable(ctx context.Context, tx pgx.Tx) (triggers ownTriggers,
 	if p.AtCommit {
 		p.Noticeable[1] = "A row is sent even if the application deletes it, or cancels or changes it after the commit."
 	}
+	if c := p.mapping["not_before"].column; c.is("timestamp") && p.zone == "" {
+		p.Noticeable = append(p.Noticeable, "The time zone of its session decides what column "+c.Name+" means. To name one zone, use --map zone=NAME.")
+	}
 	if !p.RelayMarks {
 		return triggers, nil
 	}

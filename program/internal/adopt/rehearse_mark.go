@@ -73,6 +73,9 @@ const markableSQL = `SELECT id FROM (
 // markable returns the ids of rows that may be marked. Even an UPDATE that is rolled back overwrites
 // cmin, by which Move orders the rows of one time or transaction.
 func (p *Plan) markable(ctx context.Context, tx pgx.Tx, rows []rehearsed) ([]string, error) {
+	if len(rows) == 0 { // the old relay has just deleted them
+		return nil, nil
+	}
 	var ids []string
 	for _, row := range rows {
 		if row.State != "sent" && row.Row != "" {
@@ -83,8 +86,8 @@ func (p *Plan) markable(ctx context.Context, tx pgx.Tx, rows []rehearsed) ([]str
 	if c := p.table.created(); c != nil {
 		group = c.quoted()
 	}
-	if len(rows) == sampleRows && ids != nil { // the sample may have only a part of the last group
-		cut = ids[len(ids)-1]
+	if last := rows[len(rows)-1].Row; len(rows) == sampleRows && last != "" { // the sample may have only a part of the last group
+		cut, ids = last, append(ids, last)
 	}
 	return texts(ctx, tx, fmt.Sprintf(markableSQL, p.id.quoted(), group, p.rowsByID()), ids, cut, p.Object("mark"))
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/debezium"
 	"github.com/postrider/postrider/program/internal/adopt"
@@ -91,7 +90,7 @@ func adoptError(err error) error {
 	refusal, refused := errors.AsType[*adopt.Refusal](err)
 	switch {
 	case refused:
-		return advice.Usage(errors.New(texts.Safe(refusal.Why)), admintext.Escape(refusal.Next, "\n"))
+		return advice.Usage(errors.New(texts.Safe(refusal.Why)), texts.Safe(refusal.Next))
 	case databases.IsDenied(err):
 		return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: "use a role that owns both your table and Postrider's tables"}
 	case errors.Is(err, adopt.ErrTimeout):
@@ -120,6 +119,8 @@ func (c *adoptCommand) options() (o adopt.Options, err error) {
 		wrong = "--unsent works only with --switch or --move"
 	case c.Order != "" && !c.Move:
 		wrong = "--order works only with --move"
+	case c.SQL && (c.Switch || c.Undo):
+		wrong = "--sql is only for the step that creates the trigger"
 	case c.NoTransaction && !c.Print:
 		wrong = "--no-transaction works only with --print"
 	case c.Timeout < 0:

@@ -2,10 +2,12 @@ package cli
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,17 +19,26 @@ import (
 )
 
 // plan plans and rehearses. In a terminal it asks about each doubt, and begins again with the answer.
-// It may return a plan together with an error.
 func (a *adoption) plan(ctx context.Context, t *adopt.Table) (*adopt.Plan, error) {
 	answers := bufio.NewScanner(a.process.Stdin)
+	makePlan := a.Plan
+	if a.flags.Again {
+		makePlan = a.PlanAgain
+	}
 	for {
-		plan, err := a.Plan(ctx, t, a.options)
+		plan, err := makePlan(ctx, t, a.options)
 		if err == nil {
 			err = a.Rehearse(ctx, plan)
 		}
 		doubt, _ := errors.AsType[*adopt.Refusal](err)
-		if doubt == nil || doubt.Choices == nil || !a.process.Terminal {
+		if doubt == nil {
 			return plan, err
+		}
+		if doubt.Choices == nil || !a.process.Terminal {
+			if plan != nil && plan.Rehearsal != nil && !a.flags.Print { // it shows why
+				return nil, cmp.Or(a.sayPlan(plan), err)
+			}
+			return nil, err
 		}
 		answer := askAbout(ctx, doubt, answers, a.process.Stderr)
 		if answer == "" {
@@ -47,8 +58,8 @@ func askAbout(ctx context.Context, doubt *adopt.Refusal, answers *bufio.Scanner,
 		}
 		fmt.Fprintf(out, "  %d. %s\n", i+1, texts.Safe(choice))
 	}
-	if _, advice, ok := strings.Cut(doubt.Next, "\n"); ok {
-		fmt.Fprintln(out, texts.Safe(advice))
+	if doubt.Advice != "" {
+		fmt.Fprintln(out, texts.Safe(doubt.Advice))
 	}
 	for {
 		fmt.Fprint(out, "Type a number or PART=SOURCE, or nothing to stop: ")
@@ -74,8 +85,11 @@ func (a *adoption) sayPlan(p *adopt.Plan) error {
 	for _, part := range p.Parts {
 		lines = append(lines, fmt.Sprintf("  %-12s %s", part[0], part[1]))
 	}
-	if p.Guessed != nil {
-		lines = append(lines, "", "Guessed: "+strings.Join(p.Guessed, ", ")+". Use --map to change a part.")
+	if lines = append(lines, ""); p.Guessed != nil {
+		lines = append(lines, "Guessed: "+strings.Join(p.Guessed, ", ")+". Use --map to change a part.")
+	}
+	if unused := p.Unused(); unused != nil {
+		lines = append(lines, "Columns that are not used: "+strings.Join(unused, ", ")+".")
 	}
 	if p.Rehearsal != nil {
 		lines = append(append(lines, ""), rehearsalLines(p.Rehearsal)...)
@@ -87,7 +101,20 @@ func (a *adoption) sayPlan(p *adopt.Plan) error {
 	for _, note := range p.Notes {
 		lines = append(lines, "", "Note: "+note)
 	}
-	return a.say(append(lines, "")...)
+	return a.say(slices.Compact(append(lines, ""))...)
+}
+
+// sayNotDone ends a plan without --yes.
+func (a *adoption) sayNotDone(p *adopt.Plan) error {
+	next := "Nothing was changed. To do it, run the same command with" + a.answered + " --yes"
+	if !a.flags.SQL {
+		return a.say(next + ". --sql shows the SQL.")
+	}
+	script, err := a.Script(p)
+	if err != nil {
+		return err
+	}
+	return errors.Join(printLines(a.out, admintext.Escape(script, "\n\t")), a.say(next+" instead of --sql."))
 }
 
 func rehearsalLines(r *adopt.Rehearsal) []string {

@@ -1,13 +1,11 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
 	"strings"
 
-	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/adopted"
 	"github.com/postrider/postrider/internal/pgtx"
 	"github.com/postrider/postrider/program/internal/adopt"
@@ -66,9 +64,6 @@ func (a *adoption) run(ctx context.Context) error {
 
 func (a *adoption) begin(ctx context.Context, t *adopt.Table) error {
 	plan, err := a.plan(ctx, t)
-	if plan != nil && plan.Rehearsal != nil && err != nil && !a.flags.Print { // it shows why
-		return cmp.Or(a.sayPlan(plan), err)
-	}
 	if err == nil && a.flags.Move {
 		err = a.PlanMove(ctx, plan, a.moveOptions())
 	}
@@ -89,11 +84,8 @@ func (a *adoption) begin(ctx context.Context, t *adopt.Table) error {
 	if err := a.sayPlan(plan); err != nil {
 		return err
 	}
-	switch next := "Nothing was changed. To do it, run the same command with" + a.answered + " --yes."; {
-	case a.flags.SQL:
-		return errors.Join(printLines(a.out, admintext.Escape(script, "\n\t")), a.say(strings.Replace(next, "--yes", "--yes instead of --sql", 1)))
-	case !a.flags.Yes:
-		return a.say(next + " --sql shows the SQL.")
+	if !a.flags.Yes {
+		return a.sayNotDone(plan)
 	}
 	if err := a.Install(ctx, plan); err != nil {
 		return err
@@ -105,7 +97,7 @@ func (a *adoption) begin(ctx context.Context, t *adopt.Table) error {
 }
 
 func (a *adoption) again(ctx context.Context, t *adopt.Table) error {
-	plan, err := a.PlanAgain(ctx, t, a.options)
+	plan, err := a.plan(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -113,7 +105,7 @@ func (a *adoption) again(ctx context.Context, t *adopt.Table) error {
 		return err
 	}
 	if !a.flags.Yes {
-		return a.say("This replaces the trigger and its functions. Route "+plan.Route+" and its messages stay as they are.", addYes)
+		return errors.Join(a.say("This replaces the trigger and its functions. Route "+plan.Route+" and its messages stay as they are."), a.sayNotDone(plan))
 	}
 	if err := a.Install(ctx, plan); err != nil {
 		return err
