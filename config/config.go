@@ -72,6 +72,10 @@ type Limits struct {
 	InFlightMessages int      // number of messages in flight
 	ParkedPending    int      // messages parked because their destination is away or slow
 	Connections      int      // connections to the database
+
+	// ServerConnections is a fleet's budget for each PostgreSQL server. With 0 it follows the server's
+	// max_connections.
+	ServerConnections int
 }
 
 // WAL says how the relay learns of messages from PostgreSQL's write-ahead log.

@@ -43,7 +43,7 @@ wal: {slot: shop_1, publication: "the shop's", max_retained: 512MiB}
 lease: 15s
 http: 127.0.0.1:8080
 retention: {sent: 0s, failed: 720h}
-limits: {in_flight_bytes: 64MiB, in_flight_messages: 10000, parked_pending: 200000, connections: 8}
+limits: {in_flight_bytes: 64MiB, in_flight_messages: 10000, parked_pending: 200000, connections: 8, server_connections: 0}
 log_format: json
 log_level: debug
 dashboard:

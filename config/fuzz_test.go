@@ -269,6 +269,7 @@ func TestNamesOfASetting(t *testing.T) {
 		"limits.in_flight_messages": {"--limits-in-flight-messages", "POSTRIDER_LIMITS_IN_FLIGHT_MESSAGES"},
 		"limits.parked_pending":     {"--limits-parked-pending", "POSTRIDER_LIMITS_PARKED_PENDING"},
 		"limits.connections":        {"--limits-connections", "POSTRIDER_LIMITS_CONNECTIONS"},
+		"limits.server_connections": {"--limits-server-connections", "POSTRIDER_LIMITS_SERVER_CONNECTIONS"},
 		"log_format":                {"--log-format", "POSTRIDER_LOG_FORMAT"},
 		"log_level":                 {"--log-level", "POSTRIDER_LOG_LEVEL"},
 

@@ -26,7 +26,7 @@ var scalars = []string{
 	"databases_folder", "home_database", "relays_per_database",
 	"wal.slot", "wal.publication", "wal.max_retained",
 	"retention.sent", "retention.failed",
-	"limits.in_flight_bytes", "limits.in_flight_messages", "limits.parked_pending", "limits.connections",
+	"limits.in_flight_bytes", "limits.in_flight_messages", "limits.parked_pending", "limits.connections", "limits.server_connections",
 	"log_format", "log_level",
 	"dashboard.http", "dashboard.in_relay", "dashboard.read_only", "dashboard.max_age", "dashboard.hide_payloads",
 	"dashboard.token", "dashboard.token_file", "dashboard.viewer_token", "dashboard.viewer_token_file",
@@ -78,6 +78,9 @@ func Load(in Input) (*Config, error) {
 	}
 	if v, ok := l.pick("limits.connections"); ok {
 		c.Limits.Connections = l.int(v, c.Limits.Connections, 2, 1000)
+	}
+	if v, ok := l.pick("limits.server_connections"); ok {
+		c.Limits.ServerConnections = l.int(v, 0, 0, 100_000)
 	}
 	if v, ok := l.pick("log_format"); ok {
 		c.Log.Format = l.choice(v, "text", "text", "json")

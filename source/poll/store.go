@@ -22,6 +22,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/pgtx"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/store/pgstore"
@@ -170,7 +171,7 @@ func markUnreachable(err error) error {
 		return err
 	}
 	if answer, ok := errors.AsType[*pgconn.PgError](err); ok && answer.Code != "57P03" {
-		return err
+		return pgtx.ExplainFull(err)
 	}
 	return &relay.UnreachableError{Err: err}
 }

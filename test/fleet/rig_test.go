@@ -53,7 +53,11 @@ type rig struct {
 }
 
 func newRig(t *testing.T, databases int, lease time.Duration) *rig {
-	r := &rig{t: t, server: pgtest.Server(t, "max_connections=500"), folder: t.TempDir(), settings: filepath.Join(t.TempDir(), "postrider.yaml"), counter: load.NewCounter(0)}
+	return newRigOn(t, 500, databases, lease)
+}
+
+func newRigOn(t *testing.T, maxConnections, databases int, lease time.Duration) *rig {
+	r := &rig{t: t, server: pgtest.Server(t, fmt.Sprint("max_connections=", maxConnections)), folder: t.TempDir(), settings: filepath.Join(t.TempDir(), "postrider.yaml"), counter: load.NewCounter(0)}
 	r.admin = r.pool("postgres")
 	for i := range databases {
 		r.names = append(r.names, fmt.Sprintf("team%03d", i))

@@ -125,6 +125,8 @@ type relayFlags struct {
 	LimitsParkedPending    *string `placeholder:"N" help:"Maximum number of messages that a route with several destinations may park for those that are away (100000)."`
 	LimitsConnections      *string `placeholder:"N" help:"Maximum number of connections to the database (8)."`
 
+	LimitsServerConnections *string `placeholder:"N" help:"Maximum number of connections that all relays of a fleet together have on one server, or 0 for at most half of its max_connections (0)."`
+
 	DashboardInRelay switchFlag     `help:"Serve the dashboard. Add =false to switch it off (true)."`
 	Dashboard        dashboardFlags `embed:"" prefix:"dashboard-"`
 }
@@ -147,6 +149,7 @@ func (f *relayFlags) settings(m map[string]string) {
 	put(m, "limits.in_flight_messages", f.LimitsInFlightMessages)
 	put(m, "limits.parked_pending", f.LimitsParkedPending)
 	put(m, "limits.connections", f.LimitsConnections)
+	put(m, "limits.server_connections", f.LimitsServerConnections)
 	put(m, "dashboard.in_relay", f.DashboardInRelay.text)
 	f.Dashboard.settings(m)
 }

@@ -123,6 +123,9 @@ func report(p *process, err error) int {
 	} else if errors.Is(err, pgtx.ErrEnded) {
 		next = "what was done before that transaction stays done. Run the command again for the rest"
 	}
+	if next == "" {
+		err = pgtx.ExplainFull(err)
+	}
 	if said, ok := errors.AsType[*advice.AlreadySaid](err); ok && said != nil {
 		return code
 	}

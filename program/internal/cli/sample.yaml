@@ -28,6 +28,7 @@ limits:
   in_flight_messages: 10000
   parked_pending: 100000     # parked while a destination is away
   connections: 8             # to PostgreSQL
+  server_connections: 0      # of a fleet on each server; 0: up to half
 
 dashboard:
   http: 127.0.0.1:8090       # of "postrider dashboard"

@@ -11,8 +11,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/doctor"
+	"github.com/postrider/postrider/program/internal/fleet"
 	"github.com/postrider/postrider/program/internal/tail"
 	"github.com/postrider/postrider/relay"
 )
@@ -67,7 +69,10 @@ var ErrInDoubt = errors.New("the database did not confirm the commit")
 type Opening struct {
 	Create   bool // a missing database file may be created
 	Watchful bool // no statement takes long, so a connection that does not answer counts as dead
-	InFleet  bool // it is one of many, so it should cost little while it is idle
+
+	// The following fields are for a database that a relay of a fleet serves. They may be nil.
+	Budget *fleet.Budget          // the connections count against it, and only one stays while it is idle
+	Latest func() config.Database // gives new connections their user and password
 }
 
 // Status is the state of the tables.

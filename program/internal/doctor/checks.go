@@ -5,6 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/pgtx"
 	"github.com/postrider/postrider/program/internal/texts"
 )
 
@@ -81,6 +82,9 @@ func wrong(text string, mend ...string) []Finding   { return []Finding{{"", leve
 func cannotTell(err error, mend ...string) []Finding {
 	if codeOf(err) == codeCanceled {
 		mend = []string{"SELECT pid, pg_blocking_pids(pid), query FROM pg_stat_activity WHERE wait_event_type = 'Lock'    -- who keeps it waiting"}
+	}
+	if pgtx.IsFull(err) {
+		mend = []string{pgtx.FullAdvice}
 	}
 	return warning("cannot check: "+texts.Error(err), mend...)
 }

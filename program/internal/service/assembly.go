@@ -26,8 +26,8 @@ type assembly struct {
 
 // assemble connects to a database, builds its relay, and calls use. Afterwards it closes what it has
 // opened. name is the database's name in a fleet, and is empty for a single relay.
-func (s *shared) assemble(ctx context.Context, c *config.Config, name string, logger *slog.Logger, use func(assembly) error) (err error) {
-	db, tables, err := open(ctx, c, name != "")
+func (s *shared) assemble(ctx context.Context, c *config.Config, name string, o database.Opening, logger *slog.Logger, use func(assembly) error) (err error) {
+	db, tables, err := open(ctx, c, o)
 	if err != nil {
 		return unlessStopped(ctx, err)
 	}
@@ -81,11 +81,12 @@ func (a assembly) run(ctx context.Context) error {
 }
 
 // open connects to a relay's database, and checks its tables.
-func open(ctx context.Context, c *config.Config, inFleet bool) (database.Database, database.Status, error) {
-	if inFleet && c.Database.Kind == "" {
+func open(ctx context.Context, c *config.Config, o database.Opening) (database.Database, database.Status, error) {
+	if c.Database.Kind == "" { // only in a fleet
 		return nil, database.Status{}, errors.New("its file in databases_folder has no usable URL")
 	}
-	return databases.OpenMigrated(ctx, c, database.Opening{Watchful: true, InFleet: inFleet})
+	o.Watchful = true
+	return databases.OpenMigrated(ctx, c, o)
 }
 
 func newRelay(c *config.Config, store relay.Store, routes []relay.Route, logger *slog.Logger) (*relay.Relay, error) {

@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/internal/owner"
 	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/database/postgres"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/fleet"
@@ -32,9 +33,11 @@ type fleetRelay struct {
 	*shared
 	config   *config.Config
 	fleet    *fleet.Fleet[config.Database]
+	budgets  *fleet.Budgets
 	stopping func() bool
 	yield    fleetYield
 
+	servers   atomic.Pointer[map[string]int] // how many databases each server has
 	databases atomic.Pointer[map[string]config.Database]
 	unsettled atomic.Int64 // messages that the stop has left without a recorded outcome
 
@@ -48,12 +51,13 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	f := &fleetRelay{shared: s, config: c, served: map[string]*servedDatabase{}, refused: map[string]error{}}
 	logger, listener := s.Logger, s.listener
 	f.stopping = func() bool { return ctx.Err() != nil }
-	f.databases.Store(&c.Fleet.Databases)
+	f.keep(c.Fleet.Databases)
+	f.budgets = &fleet.Budgets{Setting: c.Limits.ServerConnections, Demand: f.demand, Logger: logger}
 	home := &homeRoster{settings: func() *config.Config { return c.ForDatabase(c.Fleet.Home, f.current()[c.Fleet.Home]) }}
 	defer home.end()
 	f.fleet = fleet.New(fleet.Config[config.Database]{
 		Name: owner.New(), Roster: home, Lease: c.Lease, RelaysPerDatabase: c.Fleet.RelaysPerDatabase,
-		Databases: f.offered, Same: func(a, b config.Database) bool { return a.URL.Reveal() == b.URL.Reveal() }, Serve: f.serve, Yield: f.decide, Logger: logger,
+		Databases: f.offered, Same: sameDatabase, Serve: f.serve, Yield: f.decide, Logger: logger,
 	})
 	announce(logger, c, listener, "databases", len(c.Fleet.Databases), "home_database", c.Fleet.Home, "name", f.fleet.Name, "schema", c.Schema)
 
@@ -82,6 +86,34 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 
 func (f *fleetRelay) current() map[string]config.Database { return *f.databases.Load() }
 
+func (f *fleetRelay) keep(all map[string]config.Database) {
+	servers := countByServer(all)
+	f.servers.Store(&servers)
+	f.databases.Store(&all)
+}
+
+func countByServer(all map[string]config.Database) map[string]int {
+	servers := map[string]int{}
+	for _, d := range all {
+		servers[ServerOf(d)]++
+	}
+	return servers
+}
+
+// ServerOf names the server of a fleet's database.
+func ServerOf(d config.Database) string { return fleet.Server(d.URL.Reveal()) }
+
+func (f *fleetRelay) demand(server string) fleet.Demand {
+	relays := max(f.fleet.State().Relays, 1)
+	return fleet.Demand{Databases: (*f.servers.Load())[server] * min(f.config.Fleet.RelaysPerDatabase, relays), Relays: relays}
+}
+
+// sameDatabase is true after a new user or password. So the working connections stay, even if the
+// server does not know the new login yet.
+func sameDatabase(a, b config.Database) bool {
+	return a.Kind == b.Kind && fleet.SameButLogin(a.URL.Reveal(), b.URL.Reveal())
+}
+
 // follow reads the list of databases again and again, until ctx ends. A mistake in the settings
 // changes nothing, and is logged once.
 func (f *fleetRelay) follow(ctx context.Context) {
@@ -106,7 +138,7 @@ func (f *fleetRelay) follow(ctx context.Context) {
 				next[name] = before
 			}
 		}
-		f.databases.Store(&next)
+		f.keep(next)
 	}
 }
 
@@ -136,7 +168,7 @@ func (h *homeRoster) connect(ctx context.Context, c *config.Config) error {
 		h.giveUp = giveUp
 		go func() {
 			defer giveUp()
-			db, _, err := open(lasting, c, true)
+			db, _, err := open(lasting, c, database.Opening{})
 			p, ok := db.(*postgres.DB)
 			if err == nil && !ok {
 				err = errors.Join(errors.New("a fleet works only on PostgreSQL"), db.Close())

@@ -12,6 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -43,9 +44,17 @@ func (f *fleetRelay) serve(ctx context.Context, name string, d config.Database) 
 	s := &servedDatabase{name: name, config: f.config.ForDatabase(name, d), logger: f.Logger.With("database", name)}
 	f.note(name, s)
 	defer f.note(name, nil)
+	budget, leave := f.budgets.Join(ServerOf(d))
+	defer leave()
+	opening := database.Opening{Budget: budget, Latest: func() config.Database {
+		if now := f.current()[name]; sameDatabase(now, d) {
+			return f.config.ForDatabase(name, now).Database
+		}
+		return s.config.Database
+	}}
 	var said time.Time
 	for wait := (backoff.Backoff{Most: 4 * time.Second}); ; {
-		err := f.relayMember(ctx, s)
+		err := f.relayMember(ctx, s, opening)
 		if u, ok := errors.AsType[*relay.UnsettledError](err); ok {
 			s.logger.Warn("stopped serving the database; some messages may be sent again", "messages", u.Messages)
 			if f.stopping() {
@@ -84,10 +93,11 @@ func (f *fleetRelay) note(name string, s *servedDatabase) {
 }
 
 // relayMember connects, and relays messages until ctx ends.
-func (f *fleetRelay) relayMember(ctx context.Context, s *servedDatabase) error {
-	return f.assemble(ctx, s.config, s.name, s.logger, func(a assembly) error {
+func (f *fleetRelay) relayMember(ctx context.Context, s *servedDatabase, o database.Opening) error {
+	c := f.config.ForDatabase(s.name, o.Latest())
+	return f.assemble(ctx, c, s.name, o, s.logger, func(a assembly) error {
 		s.set(a.relay, nil)
-		s.logger.Info("this relay serves the database", "url", s.config.Database)
+		s.logger.Info("this relay serves the database", "url", c.Database)
 		defer s.logger.Info("this relay no longer serves the database")
 		a.db.Report(ctx, s.logger)
 		return a.run(ctx)

@@ -9,6 +9,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/routeguard"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -55,7 +56,7 @@ func (f *fleetRelay) guardOthers(ctx context.Context) {
 				continue
 			}
 			c := f.config.ForDatabase(name, d)
-			if db, _, err := open(ctx, c, true); err == nil { // the relay that serves it logs its troubles
+			if db, _, err := open(ctx, c, database.Opening{}); err == nil { // the relay that serves it logs its troubles
 				conflict, _ := findConflict(ctx, c, db, routeguard.Diverts)
 				_ = db.Close() // it has only read
 				if conflict != nil {

@@ -129,7 +129,7 @@ func Run(ctx context.Context, c *config.Config, o Options) (err error) {
 // relayDatabase relays the messages of the only database until ctx ends.
 func (s *shared) relayDatabase(ctx context.Context, c *config.Config) error {
 	logger := s.Logger
-	return s.assemble(ctx, c, "", logger, func(a assembly) error {
+	return s.assemble(ctx, c, "", database.Opening{}, logger, func(a assembly) error {
 		announce(logger, c, s.listener, aboutDatabase(c, a.db, a.shards)...)
 		a.db.Report(ctx, logger)
 		if s.once != nil && s.listener == nil {

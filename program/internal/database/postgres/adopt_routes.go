@@ -13,7 +13,7 @@ import (
 // for another route. Mostly --route is missing or mistyped. It also warns of message ids that
 // another database may make, too.
 func (p *DB) warnOfAdopted(ctx context.Context, logger *slog.Logger) {
-	tables, err := adopted.All(ctx, p.Pool, p.Schema.Name())
+	tables, err := adopted.All(ctx, p.db(), p.Schema.Name())
 	if err != nil && ctx.Err() == nil {
 		logger.Warn("cannot check the routes of adopted tables", "error", err)
 	}

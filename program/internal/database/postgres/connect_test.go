@@ -17,6 +17,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database"
 )
 
 // A connect_timeout in the URL that is longer than ours counts, for the first connection
@@ -34,7 +35,7 @@ func TestConnectTimeoutOfTheURL(t *testing.T) {
 	}
 	for _, watchful := range []bool{false, true} {
 		c := &config.Config{Database: slow, DirectDatabase: slow, Limits: config.Limits{Connections: 2}}
-		p, err := connectPostgres(t.Context(), c, watchful)
+		p, err := connectPostgres(t.Context(), c, database.Opening{Watchful: watchful})
 		if err != nil {
 			t.Fatalf("watchful %v: %v", watchful, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/postrider/postrider/telemetry"
 )
 
-// Collectors leaves out the connections in a fleet, where a database has two pools.
+// Collectors leaves out the connections in a fleet, where their limit changes.
 func (p *DB) Collectors() []prometheus.Collector {
 	if p.frugal != nil {
 		return []prometheus.Collector{telemetry.NewStoreCollector(telemetry.StoreConfig{Status: pgstore.NewAdmin(p.frugal, p.Schema).Status})}

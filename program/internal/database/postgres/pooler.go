@@ -22,7 +22,9 @@ func refused(err error) bool {
 // while conn is open. A proxy such as Neon's only passes connections on, and does not do
 // this, although it also shows the client a different process number.
 func shares(ctx context.Context, conn *pgx.Conn, pid uint32) bool {
-	other, err := pgx.ConnectConfig(ctx, conn.Config())
+	c := conn.Config()
+	c.Tracer = nil // in a fleet, connections would otherwise wait for each other's place in the budget
+	other, err := pgx.ConnectConfig(ctx, c)
 	if err != nil {
 		return true // assume a pooler: its statements always work
 	}

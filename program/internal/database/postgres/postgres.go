@@ -51,35 +51,51 @@ type DB struct {
 	Schema  pgstore.Schema
 	session session
 	config  *config.Config
-	inFleet bool
-	frugal  *fleet.Pool // the store's pool in a fleet; otherwise nil
+	frugal  *fleet.Pool // the pool in a fleet; otherwise nil
 	stream  *wal.Stream // nil: messages come only by polling
 }
 
 // Open connects to the database.
 func Open(ctx context.Context, c *config.Config, o database.Opening) (database.Database, error) {
-	p, err := connectPostgres(ctx, c, o.Watchful)
+	p, err := connectPostgres(ctx, c, o)
 	if err != nil {
 		return nil, err
 	}
-	p.inFleet = o.InFleet
 	return p, nil
 }
 
-func connectPostgres(ctx context.Context, c *config.Config, watchful bool) (*DB, error) {
+// db returns the pool for the statements of a running relay.
+func (p *DB) db() pgstore.DB {
+	if p.frugal != nil {
+		return p.frugal
+	}
+	return p.Pool
+}
+
+func connectPostgres(ctx context.Context, c *config.Config, o database.Opening) (*DB, error) {
 	settings, err := settingsOf(c.Database)
 	if err != nil {
 		return nil, err
 	}
 	settings.MaxConns = int32(c.Limits.Connections) // fits: the setting allows at most 1000
 	settings.MinConns = min(settings.MinConns, settings.MaxConns)
+	if o.Latest != nil {
+		settings.BeforeConnect = func(ctx context.Context, at *pgx.ConnConfig) error { return o.Latest().BeforeConnect(ctx, at) }
+	}
+	if o.Budget != nil {
+		settings.MinConns, settings.MinIdleConns, settings.ConnConfig.Tracer = 0, 0, o.Budget.Tracer()
+	}
 	ofURL := settings.ConnConfig.ConnectTimeout
 	settings.ConnConfig.ConnectTimeout = cmp.Or(ofURL, connectTimeout)
 	session, err := adapt(ctx, settings, c)
 	if err != nil {
 		return nil, err
 	}
-	if watchful {
+	budget := o.Budget
+	if session.pooled { // the pooler decides how many connections the server gets
+		budget, settings.ConnConfig.Tracer = nil, nil
+	}
+	if o.Watchful {
 		settings.ConnConfig.ConnectTimeout = ofURL // Watchful has a shorter default
 		pgstore.Watchful(settings, 0)
 		if !session.pooled {
@@ -90,7 +106,11 @@ func connectPostgres(ctx context.Context, c *config.Config, watchful bool) (*DB,
 	if err != nil {
 		return nil, advice.Usage(fmt.Errorf("database %s: %w", c.Database, err), "")
 	}
-	return &DB{Pool: pool, Schema: pgstore.Schema(c.Schema), session: session, config: c}, nil
+	p := &DB{Pool: pool, Schema: pgstore.Schema(c.Schema), session: session, config: c}
+	if o.Budget != nil {
+		p.frugal = fleet.NewPool(pool, budget)
+	}
+	return p, nil
 }
 
 // settingsOf returns the settings for connections to the database.
@@ -165,6 +185,8 @@ func connectAdvice(d config.Database, err error) string {
 	case ok && refusedParameter(d, pgErr) != "":
 		return "remove or correct the URL's parameter " + refusedParameter(d, pgErr) +
 			": the server gets each parameter that is not libpq's as a setting. For TLS, write sslmode=verify-full and sslrootcert=FILE"
+	case pgtx.IsFull(err):
+		return pgtx.FullAdvice
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "start the server, or correct the host and port in the URL (--db, --db-file)"
 	}
@@ -229,7 +251,7 @@ func (p *DB) warnOfNamesake(ctx context.Context, logger *slog.Logger) {
 func (p *DB) direct(ctx context.Context) (*DB, error) {
 	c := *p.config
 	c.Database, c.DirectDatabase = c.DirectDatabase, config.Database{}
-	direct, err := connectPostgres(ctx, &c, false)
+	direct, err := connectPostgres(ctx, &c, database.Opening{})
 	if err != nil {
 		return nil, err
 	}
@@ -270,12 +292,12 @@ func sameDatabase(ctx context.Context, a, b *pgxpool.Pool) (same bool, err error
 }
 
 func (p *DB) Status(ctx context.Context) (database.Status, error) {
-	s, err := pgstore.ReadStatus(ctx, p.Pool, p.Schema)
+	s, err := pgstore.ReadStatus(ctx, p.db(), p.Schema)
 	return database.Status{Shards: s.Shards, Version: s.Version, Known: s.Known, CompatibleFrom: s.CompatibleFrom, Missing: s.Pending}, p.session.explain(err)
 }
 
 func (p *DB) Relays(ctx context.Context) ([]admin.RelayStatus, error) {
-	relays, err := pgstore.Members(ctx, p.Pool, p.Schema)
+	relays, err := pgstore.Members(ctx, p.db(), p.Schema)
 	return relays, p.session.explain(err)
 }
 
@@ -310,7 +332,7 @@ func (p *DB) report(logger *slog.Logger) {
 // there, so even reading the list of running relays fails.
 func (p *DB) Primary(ctx context.Context) error {
 	var standby bool
-	if err := p.Pool.QueryRow(ctx, `SELECT pg_catalog.pg_is_in_recovery()`).Scan(&standby); err != nil {
+	if err := p.db().QueryRow(ctx, `SELECT pg_catalog.pg_is_in_recovery()`).Scan(&standby); err != nil {
 		err = p.session.explain(err)
 		if _, explained := errors.AsType[*advice.Failure](err); explained {
 			return err
@@ -332,8 +354,8 @@ func (p *DB) Store(ctx context.Context, logger *slog.Logger) (store relay.Store,
 	if err := p.Primary(ctx); err != nil {
 		return nil, err
 	}
-	if p.inFleet {
-		return p.fleetStore(ctx)
+	if p.frugal != nil {
+		return p.fleetStore()
 	}
 	reads := poll.Config{Pool: p.Pool, Schema: p.Schema}
 	if p.stream, err = p.openStream(ctx, logger); err != nil {
@@ -349,17 +371,12 @@ func (p *DB) Store(ctx context.Context, logger *slog.Logger) (store relay.Store,
 const idlePoll = time.Second
 
 // fleetStore returns a store that only polls, and has one connection while it is idle.
-func (p *DB) fleetStore(ctx context.Context) (relay.Store, error) {
-	pool, err := fleet.NewPool(ctx, p.Pool)
+func (p *DB) fleetStore() (relay.Store, error) {
+	store, err := poll.New(poll.Config{Pool: p.frugal, Schema: p.Schema, IdleInterval: idlePoll})
 	if err != nil {
 		return nil, err
 	}
-	p.frugal = pool
-	store, err := poll.New(poll.Config{Pool: pool, Schema: p.Schema, IdleInterval: idlePoll})
-	if err != nil {
-		return nil, err
-	}
-	pool.Idle = store.Idle
+	p.frugal.SetIdle(store.Idle)
 	return store, nil
 }
 
@@ -367,10 +384,10 @@ func (p *DB) Admin(ctx context.Context, _ bool) (admin.Store, error) {
 	if err := p.Primary(ctx); err != nil {
 		return nil, err
 	}
-	return pgstore.NewAdmin(p.Pool, p.Schema), nil
+	return pgstore.NewAdmin(p.db(), p.Schema), nil
 }
 
-func (p *DB) Ping(ctx context.Context) error { return p.Pool.Ping(ctx) }
+func (p *DB) Ping(ctx context.Context) error { return pgtx.ExplainFull(p.Pool.Ping(ctx)) }
 
 func (p *DB) Close() error {
 	if p.frugal != nil {
@@ -381,7 +398,7 @@ func (p *DB) Close() error {
 }
 
 func (p *DB) Examine(ctx context.Context, patient *doctor.Patient) error {
-	if err := p.Ping(ctx); err != nil {
+	if err := p.Pool.Ping(ctx); err != nil {
 		return CannotConnect(p.config, err)
 	}
 	patient.Postgres = p.patient()

@@ -6,12 +6,13 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/prove"
 )
 
 // Scratch creates the outbox of a run of postrider prove in a new schema.
 func Scratch(ctx context.Context, c *config.Config, run *prove.Config) error {
-	p, err := connectPostgres(ctx, c, false) // each of its hosts has a time limit of its own
+	p, err := connectPostgres(ctx, c, database.Opening{}) // each of its hosts has a time limit of its own
 	if err != nil {
 		return err
 	}
