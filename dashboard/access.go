@@ -83,6 +83,9 @@ func (d *Dashboard) authorize(r *http.Request) (User, error) {
 }
 
 func (d *Dashboard) identify(r *http.Request) (User, error) {
+	if front, ok := r.Context().Value(frontKey{}).(*Dashboard); ok {
+		d = front // one login serves all databases of a fleet
+	}
 	a := &d.config.Access
 	for _, way := range []func(*http.Request) (User, bool){a.Identify, a.fromProxy, a.fromBearer, d.fromCookie} {
 		if way == nil {

@@ -10,6 +10,7 @@
 //	view.go    what the templates can ask for
 //	figure.go  reads in the background, so that a page never waits long
 //	action.go  counts messages, waits for a confirmation, and changes them
+//	fleet.go   the page that lists the databases of a fleet
 package dashboard
 
 import (
@@ -24,6 +25,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/overview"
 )
 
 // Config describes a Dashboard. Only Store is required.
@@ -69,6 +71,7 @@ type Check struct {
 type Dashboard struct {
 	config  Config
 	admin   *admin.Admin
+	fleet   overview.Fleet // nil: the dashboard shows one database
 	handler http.Handler
 	work    background
 	figures figures
@@ -97,8 +100,12 @@ func New(c Config) (*Dashboard, error) {
 	d := &Dashboard{config: c, admin: admin.New(limit(c.Store, cmp.Or(c.Connections, 2)))}
 	d.work.ctx, d.work.cancel = context.WithCancel(context.Background())
 	mux := http.NewServeMux()
-	d.addPages(mux)
-	d.addAPI(mux)
+	if d.fleet, _ = c.Store.(overview.Fleet); d.fleet != nil {
+		d.addFleet(mux)
+	} else {
+		d.addPages(mux)
+		d.addAPI(mux)
+	}
 	d.handler = http.NewCrossOriginProtection().Handler(mux)
 	return d, nil
 }

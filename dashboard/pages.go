@@ -67,6 +67,11 @@ func (d *Dashboard) addPages(mux *http.ServeMux) {
 	mux.Handle("POST /action", d.forPeople(d.actionForm))
 	mux.Handle("POST /pause", d.forPeople(d.pauseForm))
 	mux.Handle("POST /resume", d.forPeople(d.pauseForm))
+	d.addCommon(mux)
+}
+
+// addCommon adds what needs no login.
+func (d *Dashboard) addCommon(mux *http.ServeMux) {
 	mux.HandleFunc("POST /login", d.login)
 	mux.HandleFunc("POST /logout", d.logout)
 	mux.HandleFunc("GET /login", func(w http.ResponseWriter, _ *http.Request) { redirect(w, "") })
@@ -117,6 +122,7 @@ func (d *Dashboard) render(r *http.Request, user User) (*view, error) {
 	v := &view{d: d, page: pages[path], Path: path, Query: r.Form, User: user, code: http.StatusOK,
 		deadline: time.Now().Add(pageWaits), loaded: map[string]any{}}
 	_, v.LoggedIn = d.fromCookie(r)
+	v.InFleet = r.Context().Value(frontKey{}) != nil
 	for _, name := range []string{v.template, "frame"} { // the content first, so that it gets the time
 		var b strings.Builder
 		if err := templates().ExecuteTemplate(&b, name, v); err != nil {

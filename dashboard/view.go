@@ -19,6 +19,7 @@ type view struct {
 	Query    url.Values
 	User     User
 	LoggedIn bool
+	InFleet  bool
 	Body     template.HTML
 
 	d          *Dashboard

@@ -57,7 +57,7 @@ func TestBudgetLeavesConnectionsFree(t *testing.T) {
 	if !testsize.Full() {
 		t.Parallel()
 	}
-	limit, databases := testsize.Pick(36, 100), testsize.Pick(8, 30)
+	limit, databases := testsize.Pick(40, 100), testsize.Pick(8, 30)
 	const reserved = 3 // for superusers
 	r := newRigOn(t, limit, databases, 15*time.Second)
 	finish, peaks := r.load(testsize.Pick(2, 10), r.names...), r.peaks()
@@ -106,6 +106,9 @@ func TestFleetLargerThanItsBudget(t *testing.T) {
 	}
 	r.atMost(budget)
 	one.Stop()
+	if said := r.command(0, "doctor", flag); !strings.Contains(said, "warning  server 127.0.0.1:") || !strings.Contains(said, "too large for its budget") {
+		t.Errorf("doctor says:\n%s", said)
+	}
 }
 
 // The file gets the new password before the server does.

@@ -19,7 +19,7 @@ func TestRefusing(t *testing.T) {
 		w.suffer([]trouble{
 			{"out of connections", func(w *world) func() {
 				return w.hog(asRole(w.t, w.server.URL("postgres")))
-			}, `connection slots are reserved|too many clients`},
+			}, `(connection slots are reserved|too many clients).*raise max_connections`},
 			{"out of connections, superusers too", func(w *world) func() {
 				return w.hog(w.server.URL("postgres"))
 			}, `connection slots are reserved|too many clients`},

@@ -48,6 +48,8 @@ func (d *dashboardCommand) settings(m map[string]string) {
 func (*dashboardCommand) Help() string {
 	return `Serves web pages that show what is wrong and let you act, and a JSON API under api/v1. It needs only the database. Each relay serves the same under /dashboard/.
 
+With the settings of a fleet, the first page lists all databases, and links to the dashboard of each.
+
 For an address that other machines can reach, give a token (--token-file or POSTRIDER_DASHBOARD_TOKEN), or name a proxy that logs users in (--user-header and --proxies).
 
 Examples:
@@ -57,7 +59,7 @@ Examples:
 }
 
 func (d *dashboardCommand) Run(p *process, ctx context.Context) error {
-	c, err := load(p, &d.commonFlags, d, config.Input{Database: true, Section: "dashboard"})
+	c, err := load(p, &d.commonFlags, d, config.Input{Database: true, Fleet: true, Section: "dashboard"})
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/routename"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/publishers"
 	"github.com/postrider/postrider/program/internal/service"
@@ -23,6 +24,8 @@ type doctorCommand struct {
 func (*doctorCommand) Help() string {
 	return `Checks the server, the role, the tables, the settings, the routes and the connections to their destinations. For each problem it prints the SQL, the setting or the command that fixes it. It publishes nothing, and changes nothing unless you give --test-upload. Run it with the relay's settings: it takes the same flags, variables and file.
 
+With the settings of a fleet it prints one line for each database, and checks the connection budget of each server. --db NAME shows all checks of one database.
+
 Exit codes: 0 no errors, 1 errors, 2 wrong command line or settings, 3 cannot connect to the database.
 
 Examples:
@@ -36,14 +39,33 @@ func (d *doctorCommand) Run(p *process, ctx context.Context) error {
 	if d.MaxTransaction <= 0 {
 		return advice.Usage(fmt.Errorf("--max-transaction %s: it must be more than 0", d.MaxTransaction), "")
 	}
-	c, err := load(p, &d.commonFlags, &d.relayFlags, config.Input{Database: true, CheckRoute: publishers.CheckRoute(ctx), KeepRefused: true})
+	c, err := load(p, &d.commonFlags, &d.relayFlags, config.Input{Database: true, Fleet: true, CheckRoute: publishers.CheckRoute(ctx), KeepRefused: true})
 	if err != nil {
 		return err
 	}
 	service.Warn(service.NewLogger(p.Stderr, c.Log), c.Warnings)
+	if c.Fleet != nil || d.DB != nil && routename.Valid(*d.DB) {
+		c.Dashboard.InRelay = false // relays of a fleet serve none
+	}
+	command := fleetCommand{words: "doctor", json: d.JSON, one: d.one}
+	if c.Fleet != nil {
+		budgets := &service.BudgetCheck{Config: c}
+		command.servers = budgets.Findings
+		command.one = func(p *process, ctx context.Context, one *config.Config) (string, error) {
+			line, err := d.one(p, ctx, one)
+			if line != "" {
+				budgets.Ask(ctx, one)
+			}
+			return line, err
+		}
+	}
+	return command.run(p, ctx, c)
+}
+
+func (d *doctorCommand) one(p *process, ctx context.Context, c *config.Config) (line string, err error) {
 	report, unreachable := service.Examine(ctx, *c, d.MaxTransaction, d.ChangeRoute, d.TestUpload)
 	if report == nil {
-		return unreachable
+		return "", unreachable
 	}
 	if d.JSON {
 		err = printJSON(p.Stdout, report)
@@ -56,9 +78,9 @@ func (d *doctorCommand) Run(p *process, ctx context.Context) error {
 	}
 	switch {
 	case unreachable != nil:
-		return unreachable
+		return "", unreachable
 	case err == nil && report.Errors > 0:
-		return &advice.AlreadySaid{Err: errors.New("something is wrong")}
+		err = &advice.AlreadySaid{Err: errors.New("something is wrong")}
 	}
-	return err
+	return texts.Safe(report.Summary()), err
 }

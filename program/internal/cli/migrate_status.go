@@ -19,6 +19,8 @@ import (
 func (*migrateStatus) Help() string {
 	return `Exit codes: 0 the tables are up to date, 1 migrations are missing, 2 a later version has migrated the tables and this one cannot use them.
 
+With the settings of a fleet it prints one line for each database, and exits with 1 unless all are up to date.
+
 Before and after an upgrade:
 
   postrider migrate status --json | jq '{version, known, missing, relays: [.relays[].owner]}'`
@@ -41,19 +43,23 @@ type tables struct {
 }
 
 func (m *migrateStatus) Run(p *process, ctx context.Context) error {
-	c, err := load(p, &m.commonFlags, nil, config.Input{Database: true})
+	c, err := load(p, &m.commonFlags, nil, config.Input{Database: true, Fleet: true})
 	if err != nil {
 		return err
 	}
 	service.Warn(service.NewLogger(p.Stderr, c.Log), c.Warnings)
+	return fleetCommand{words: "migrate status", json: m.JSON, one: m.one}.run(p, ctx, c)
+}
+
+func (m *migrateStatus) one(p *process, ctx context.Context, c *config.Config) (line string, err error) {
 	db, err := openForMigration(ctx, c, false)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer db.Close()
 	s, refusal := db.Status(ctx)
 	if refusal != nil && s.Version <= s.Known {
-		return databases.TablesError(c, refusal)
+		return "", databases.TablesError(c, refusal)
 	}
 	t := tables{
 		Database: c.Database.String(), Schema: databases.Schema(c), Shards: s.Shards, Version: s.Version, Known: s.Known, CompatibleFrom: s.CompatibleFrom,
@@ -62,7 +68,7 @@ func (m *migrateStatus) Run(p *process, ctx context.Context) error {
 	if s.Version > 0 && refusal == nil {
 		relays, err := db.Relays(ctx)
 		if err != nil {
-			return databases.TablesError(c, err)
+			return "", databases.TablesError(c, err)
 		}
 		t.Relays = append(t.Relays, relays...)
 	}
@@ -71,15 +77,16 @@ func (m *migrateStatus) Run(p *process, ctx context.Context) error {
 	} else {
 		err = t.print(p.Stdout, c)
 	}
+	line = fmt.Sprintf("version %d, ", t.Version)
 	switch {
 	case err != nil:
-		return err
+		return "", err
 	case refusal != nil:
-		return databases.TablesError(c, refusal)
+		return "", databases.TablesError(c, refusal)
 	case len(t.Missing) > 0:
-		return &advice.AlreadySaid{Err: errors.New("migrations are missing")}
+		return line + "missing " + strings.Join(t.Missing, ", "), &advice.AlreadySaid{Err: errors.New("migrations are missing")}
 	}
-	return nil
+	return line + "up to date, " + texts.Count(len(t.Relays), "relay"), nil
 }
 
 func (t *tables) print(w io.Writer, c *config.Config) error {

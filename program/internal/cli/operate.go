@@ -43,6 +43,7 @@ type office struct {
 	config *config.Config
 	json   bool
 	db     database.Database
+	line   string // the result in a few words, for the output of a fleet
 }
 
 // openOffice connects to the database. write means that the command changes something.
@@ -52,6 +53,10 @@ func openOffice(p *process, ctx context.Context, flags *adminFlags, write bool) 
 		return nil, err
 	}
 	service.Warn(service.NewLogger(p.Stderr, c.Log), c.Warnings)
+	return openOfficeOf(p, ctx, c, flags.JSON, write)
+}
+
+func openOfficeOf(p *process, ctx context.Context, c *config.Config, json, write bool) (*office, error) {
 	c.Limits.Connections = min(c.Limits.Connections, 2)
 	db, err := databases.Open(ctx, c, database.Opening{})
 	if err != nil {
@@ -61,7 +66,7 @@ func openOffice(p *process, ctx context.Context, flags *adminFlags, write bool) 
 	if err != nil {
 		return nil, errors.Join(databases.AdminError(c, err), db.Close())
 	}
-	return &office{Admin: admin.New(store), p: p, config: c, json: flags.JSON, db: db}, nil
+	return &office{Admin: admin.New(store), p: p, config: c, json: json, db: db}, nil
 }
 
 // inOffice connects to the database, runs a command, and closes the connection.
@@ -70,7 +75,12 @@ func inOffice(p *process, ctx context.Context, flags *adminFlags, write bool, ru
 	if err != nil {
 		return err
 	}
-	err = run(ctx, o)
+	return o.work(ctx, run)
+}
+
+// work runs a command, and closes the connection.
+func (o *office) work(ctx context.Context, run func(ctx context.Context, o *office) error) error {
+	err := run(ctx, o)
 	if err != nil {
 		err = databases.AdminError(o.config, o.db.Explain(ctx, err))
 	}

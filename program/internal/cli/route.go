@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/shellword"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -22,13 +23,15 @@ type pauseCommand struct {
 func (*pauseCommand) Help() string {
 	return `Pauses a route until you resume it, even if relays restart. Its relays finish what they are sending, and stop within a second. Messages wait, and none is lost.
 
+With the settings of a fleet it pauses the route in all databases. --db NAME chooses one.
+
 Example:
 
   postrider pause orders --note 'the queue moves'`
 }
 
 func (c *pauseCommand) Run(p *process, ctx context.Context) error {
-	return inOffice(p, ctx, &c.adminFlags, true, func(ctx context.Context, o *office) error {
+	return inEachOffice(p, ctx, &c.adminFlags, "pause "+shellword.Quote(c.Route), true, func(ctx context.Context, o *office) error {
 		changed, err := o.Pause(ctx, c.Route, c.who(), c.Note)
 		return o.told(err, changed, c.Route, "paused", "was already paused")
 	})
@@ -41,7 +44,7 @@ type resumeCommand struct {
 }
 
 func (c *resumeCommand) Run(p *process, ctx context.Context) error {
-	return inOffice(p, ctx, &c.adminFlags, true, func(ctx context.Context, o *office) error {
+	return inEachOffice(p, ctx, &c.adminFlags, "resume "+shellword.Quote(c.Route), true, func(ctx context.Context, o *office) error {
 		changed, err := o.Resume(ctx, c.Route, c.who(), c.Note)
 		return o.told(err, changed, c.Route, "resumed", "was not paused")
 	})
@@ -60,7 +63,8 @@ func (o *office) told(err error, changed bool, route, done, already string) erro
 	if !changed {
 		done = already
 	}
-	return printLines(o.p.Stdout, "route "+texts.Safe(route)+" "+done)
+	o.line = "route " + texts.Safe(route) + " " + done
+	return printLines(o.p.Stdout, o.line)
 }
 
 type routeCommand struct {

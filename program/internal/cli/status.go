@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/databases"
+	"github.com/postrider/postrider/program/internal/service"
 	"github.com/postrider/postrider/program/internal/texts"
 )
 
@@ -28,6 +29,8 @@ func (*statusCommand) Help() string {
 	return `First lists the problems, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The main causes of failures and the blocked keys follow.
 
 PENDING is an estimate: it also counts messages of other topics and of rolled-back transactions.
+
+With the settings of a fleet it prints one line for each database. --db NAME shows all about one.
 
 Examples:
 
@@ -46,7 +49,7 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 	if s.MaxAge <= 0 {
 		return advice.Usage(fmt.Errorf("--max-age %s: it must be more than 0", s.MaxAge), "")
 	}
-	return inOffice(p, ctx, &s.adminFlags, false, func(ctx context.Context, o *office) error {
+	return inEachOffice(p, ctx, &s.adminFlags, "status", false, func(ctx context.Context, o *office) error {
 		status, err := o.Status(ctx, databases.StatusOptions(o.config))
 		if err != nil {
 			return err
@@ -60,6 +63,11 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 			problems = append(problems, found{f, texts.Next(o.config, f)})
 			bad = bad || f.Bad
 		}
+		var findings []admin.Finding
+		for _, f := range problems {
+			findings = append(findings, f.Finding)
+		}
+		o.line = service.Summarize(&status, findings).String()
 		why := o.readCauses(ctx, &status)
 		if o.json {
 			err = printJSON(p.Stdout, struct {

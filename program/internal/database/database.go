@@ -69,6 +69,7 @@ var ErrInDoubt = errors.New("the database did not confirm the commit")
 type Opening struct {
 	Create   bool // a missing database file may be created
 	Watchful bool // no statement takes long, so a connection that does not answer counts as dead
+	Brief    bool // connections are closed after a few seconds without use
 
 	// The following fields are for a database that a relay of a fleet serves. They may be nil.
 	Budget *fleet.Budget          // the connections count against it, and only one stays while it is idle

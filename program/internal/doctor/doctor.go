@@ -11,6 +11,7 @@ import (
 	"database/sql"
 	"fmt"
 	"regexp"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -136,6 +137,17 @@ func (r *Report) add(check string, f Finding) {
 
 // bareSQL matches a line that contains only SQL, or SQL and a comment after it.
 var bareSQL = regexp.MustCompile(`^(ALTER|CREATE|DROP|GRANT|INSERT|ROLLBACK|SELECT|UPDATE|VACUUM) `)
+
+// Summary returns the report in one line, with the first of its worst findings. Escape it.
+func (r *Report) Summary() string {
+	text := texts.Count(r.Errors, "error") + ", " + texts.Count(r.Warnings, "warning")
+	for _, level := range []string{levelError, levelWarning} {
+		if i := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Level == level }); i >= 0 {
+			return text + "; " + r.Findings[i].Name + ": " + r.Findings[i].Text
+		}
+	}
+	return text
+}
 
 // Lines returns the report for people: one line for each Finding, and below it what fixes the
 // problem. A line can contain text from the database, so escape it.

@@ -2,9 +2,12 @@ package doctor
 
 import (
 	"fmt"
+	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -38,4 +41,15 @@ func checkLease(f *facts) []Finding {
 		return fine(fmt.Sprintf("%s, long enough for all routes", c.Lease))
 	}
 	return found
+}
+
+// checkDashboard says if the relay's dashboard needs no login. That is the default, so it is no warning.
+func checkDashboard(f *facts) []Finding {
+	c := f.Config
+	address, err := netip.ParseAddrPort(c.HTTP)
+	local := err == nil && address.Addr().IsLoopback() || strings.HasPrefix(strings.ToLower(c.HTTP), "localhost:")
+	if d := &c.Dashboard; !local || !d.InRelay || d.ReadOnly || d.Guarded() {
+		return nil
+	}
+	return fine(texts.OpenDashboard + " of the relay, on " + c.HTTP + ". " + texts.CloseDashboard)
 }

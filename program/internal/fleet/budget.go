@@ -25,6 +25,9 @@ const (
 	mostConnects = 4
 	slowConnect  = 200 * time.Millisecond
 
+	// rolloutTakes is how long databases may take turns without a warning, if the budget is large enough.
+	rolloutTakes = 15 * time.Second
+
 	tick          = 100 * time.Millisecond
 	censusEvery   = 2 * time.Second
 	censusTimeout = 30 * time.Second
@@ -62,7 +65,8 @@ type Budget struct {
 	elsewhere int       // the connections in census.Ours that are not in held
 	held      []*permit // oldest first
 	waiting   []*permit
-	warned    time.Time
+
+	turnsBegan, lastTurn, warned time.Time
 }
 
 // permit allows one connection.
@@ -102,11 +106,13 @@ func (all *Budgets) Join(server string) (b *Budget, leave func()) {
 
 // limit returns how many connections this relay may have: one for each database at least, and one for
 // short checks, if the budget allows that. Hold mu.
-func (b *Budget) limit() int {
+func (b *Budget) limit() int { return b.limitWithout(0) }
+
+func (b *Budget) limitWithout(room int) int {
 	if b.counted.IsZero() {
 		return b.databases + 1
 	}
-	budget := b.census.Budget(b.of.Setting)
+	budget := b.census.Budget(b.of.Setting) - room
 	part := (budget-overhead*b.demand.Relays)*b.databases/max(b.demand.Databases, b.census.Databases, b.databases, 1) + 1
 	if budget >= b.demand.Need() {
 		part = max(part, b.databases+1)
@@ -180,7 +186,8 @@ func (b *Budget) size(p *Pool, busy bool, open int) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.book(p, busy, max(open-1, 0))
-	spare := b.limit() - 1 - b.databases
+	// Extra connections leave room for a rollout, in which databases have two relays for a moment.
+	spare := b.limitWithout(b.demand.Databases/2) - 1 - b.databases
 	if !busy || spare <= 0 {
 		return 1
 	}
@@ -233,9 +240,16 @@ func (b *Budget) overdue() (evict []func()) {
 			evict, p.evict = append(evict, p.evict), nil
 		}
 	}
-	if evict != nil && time.Since(b.warned) >= time.Minute {
+	if evict == nil {
+		return nil
+	}
+	if time.Since(b.lastTurn) > rolloutTakes/3 {
+		b.turnsBegan = time.Now()
+	}
+	b.lastTurn = time.Now()
+	budget, need := b.census.Budget(b.of.Setting), b.demand.Need()
+	if (budget < need || time.Since(b.turnsBegan) > rolloutTakes) && time.Since(b.warned) >= time.Minute {
 		b.warned = time.Now()
-		budget, need := b.census.Budget(b.of.Setting), b.demand.Need()
 		evict = append(evict, func() {
 			b.of.Logger.Warn("the server's connection budget is used up, so databases take turns and messages wait longer", "server", b.server,
 				"budget", budget, "fleet_needs", need, "mend", "raise max_connections or limits.server_connections, or use a pooler")

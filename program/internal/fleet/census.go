@@ -34,13 +34,13 @@ func TakeCensus(ctx context.Context, db querier) (c Census, err error) {
 
 // Budget returns how many connections Postrider may have on the server. A setting above 0 is the
 // budget. The default is half of the server's connections. It is lower if other clients have so many
-// that less than a fifth would stay free.
+// that less than a quarter would stay free.
 func (c Census) Budget(setting int) int {
 	if setting > 0 {
 		return setting
 	}
 	usable := c.Max - c.Reserved
-	return max(min(usable/2, usable-c.Max/5-(c.All-c.Ours)), 0)
+	return max(min(usable/2, usable-c.Max/4-(c.All-c.Ours)), 0)
 }
 
 // Demand is what a fleet asks of one server.

@@ -92,7 +92,7 @@ func TestLimitOfARelay(t *testing.T) {
 		"one of two":                 {0, 15, 0, 0, Demand{30, 2}, 23},
 		"an old relay has many":      {0, 15, 0, 40, Demand{30, 2}, 8},
 		"an old relay has all":       {0, 15, 0, 97, Demand{30, 2}, 3},
-		"the applications have many": {0, 30, 60, 0, Demand{30, 1}, 16},
+		"the applications have many": {0, 30, 60, 0, Demand{30, 1}, 11},
 		"the setting wins":           {90, 30, 60, 0, Demand{30, 1}, 89},
 		"more databases than fit":    {0, 120, 0, 0, Demand{120, 1}, 47},
 	} {

@@ -39,6 +39,11 @@ func (t Table) Look(ctx context.Context, self Member, ttl time.Duration) ([]Memb
 	if _, err := t.DB.Exec(ctx, t.sql(joinSQL), self.Name, marked(self), ttl.Microseconds()); err != nil {
 		return nil, fmt.Errorf("join the roster: %w", err)
 	}
+	return t.Members(ctx)
+}
+
+// Members returns the relays on the roster.
+func (t Table) Members(ctx context.Context) ([]Member, error) {
 	rows, _ := t.DB.Query(ctx, t.sql(membersSQL)) // CollectRows returns the error
 	members, err := pgx.CollectRows(rows, scanMember)
 	if err != nil {

@@ -83,7 +83,7 @@ func (a assembly) run(ctx context.Context) error {
 // open connects to a relay's database, and checks its tables.
 func open(ctx context.Context, c *config.Config, o database.Opening) (database.Database, database.Status, error) {
 	if c.Database.Kind == "" { // only in a fleet
-		return nil, database.Status{}, errors.New("its file in databases_folder has no usable URL")
+		return nil, database.Status{}, errNoURL
 	}
 	o.Watchful = true
 	return databases.OpenMigrated(ctx, c, o)

@@ -42,6 +42,16 @@ func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, until
 		return advice.Usage(fmt.Errorf("cannot listen on %s: %w", c.Dashboard.HTTP, err), "choose another address with --http")
 	}
 	defer func() { _ = listener.Close() }() // the server may have closed it already
+	if c.Fleet != nil {
+		ctx, release := untilStopped()
+		defer release()
+		handler, stop, err := startFleetDashboard(ctx, c, listener, logger)
+		if err != nil {
+			return err
+		}
+		defer stop()
+		return serveUntil(ctx, listener, handler, logger)
+	}
 	c.Limits.Connections = min(c.Limits.Connections, 4)
 	db, _, err := databases.OpenMigrated(ctx, c, database.Opening{})
 	if databases.IsDenied(err) {
@@ -58,6 +68,10 @@ func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, until
 		return err
 	}
 	defer stop()
+	return serveUntil(ctx, listener, handler, logger)
+}
+
+func serveUntil(ctx context.Context, listener net.Listener, handler http.Handler, logger *slog.Logger) error {
 	s := serve(listener, handler, logger)
 	defer s.close(ctx)
 	select {
@@ -98,39 +112,68 @@ type restricted interface {
 
 // startDashboard runs a dashboard until ctx ends or stop is called. stop waits for its end.
 func startDashboard(ctx context.Context, c *config.Config, db database.Database, listener net.Listener, inRelay bool, logger *slog.Logger) (_ http.Handler, stop func(), err error) {
-	s, url, connections := c.Dashboard, "http://"+listener.Addr().String()+"/", c.Limits.Connections
+	url := "http://" + listener.Addr().String() + "/"
 	if inRelay {
-		url, connections = url+"dashboard/", max(connections/4, 1)
+		url += "dashboard/"
 	}
-	attrs := []any{"url", url, "login", s.Guarded()}
-	store, err := db.Admin(ctx, !s.ReadOnly)
+	d, readOnly, err := newDashboard(ctx, c, db, inRelay)
 	if err != nil {
 		return nil, nil, err
 	}
+	announceDashboard(logger, c, url, readOnly)
+	return d, runDashboard(ctx, d), nil
+}
+
+func announceDashboard(logger *slog.Logger, c *config.Config, url string, readOnly bool) {
+	attrs := []any{"url", url, "login", c.Dashboard.Guarded()}
+	switch {
+	case readOnly && !c.Dashboard.ReadOnly:
+		attrs = append(attrs, "note", "to act, the database user needs the role postrider_operator")
+	case !readOnly && !c.Dashboard.Guarded():
+		attrs = append(attrs, "note", texts.OpenDashboard+". "+texts.CloseDashboard)
+	}
+	logger.Info("the dashboard is ready", append(attrs, "read_only", readOnly)...)
+}
+
+func runDashboard(ctx context.Context, d *dashboard.Dashboard) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { _ = d.Run(ctx) }) // it returns nil
+	return func() { cancel(); running.Wait() }
+}
+
+func accessOf(s *config.Dashboard) dashboard.Access {
+	return dashboard.Access{
+		Token: s.Token.Reveal(), ViewerToken: s.ViewerToken.Reveal(),
+		UserHeader: s.UserHeader, Proxies: s.Proxies, Operators: s.Operators, LocalName: texts.LocalUser(),
+	}
+}
+
+// newDashboard returns the dashboard of one database. readOnly is also true if the role may not act.
+func newDashboard(ctx context.Context, c *config.Config, db database.Database, inRelay bool) (_ *dashboard.Dashboard, readOnly bool, err error) {
+	s, connections := c.Dashboard, c.Limits.Connections
+	if inRelay {
+		connections = max(connections/4, 1)
+	}
+	store, err := db.Admin(ctx, !s.ReadOnly)
+	if err != nil {
+		return nil, false, err
+	}
 	if roles, ok := store.(restricted); ok && !s.ReadOnly {
-		if may, err := roles.MayAct(ctx); err == nil && !may { // after an error, the first action finds out
-			s.ReadOnly, attrs = true, append(attrs, "note", "to act, the database user needs the role postrider_operator")
-		}
+		may, err := roles.MayAct(ctx)
+		s.ReadOnly = err == nil && !may // after an error, the first action finds out
 	}
 	d, err := dashboard.New(dashboard.Config{
 		Store: store, Name: databases.OutboxName(c), ReadOnly: s.ReadOnly, HidePayloads: s.HidePayloads, MaxAge: s.MaxAge,
-		Status: databases.StatusOptions(c), Connections: connections,
-		Access: dashboard.Access{
-			Token: s.Token.Reveal(), ViewerToken: s.ViewerToken.Reveal(),
-			UserHeader: s.UserHeader, Proxies: s.Proxies, Operators: s.Operators, LocalName: texts.LocalUser(),
-		},
+		Status: databases.StatusOptions(c), Connections: connections, Access: accessOf(&s),
 		Doctor:  checker(c, inRelay),
 		Steps:   func(f admin.Finding) []string { return texts.Next(c, f) },
 		Explain: func(err error) string { return explainInDashboard(c, err) },
 	})
 	if err != nil {
-		return nil, nil, advice.Usage(err, "")
+		return nil, false, advice.Usage(err, "")
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { _ = d.Run(ctx) }) // it returns nil
-	logger.Info("the dashboard is ready", append(attrs, "read_only", s.ReadOnly)...)
-	return d, func() { cancel(); running.Wait() }, nil
+	return d, s.ReadOnly, nil
 }
 
 // checker returns a function that runs the doctor. Calls take turns, because each opens connections.
@@ -145,7 +188,7 @@ func checker(c *config.Config, inRelay bool) func(context.Context) ([]dashboard.
 			return nil, err
 		}
 		for _, f := range report.Findings {
-			if inRelay || f.HidesRows() || !slices.Contains([]string{"role", "rights", "replication"}, f.Name) {
+			if inRelay || f.HidesRows() || !slices.Contains([]string{"role", "rights", "replication", "dashboard"}, f.Name) {
 				checks = append(checks, dashboard.Check(f))
 			}
 		}

@@ -64,7 +64,7 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	f.registry.MustRegister(telemetry.NewFleetCollector(f.stats))
 	mux := healthAndMetrics(f.registry, f.readiness, logger)
 	mux.HandleFunc("/dashboard/", func(w http.ResponseWriter, _ *http.Request) {
-		respond(w, http.StatusNotFound, "no dashboard: this relay serves several databases", "run "+c.Command("dashboard --db NAME"))
+		respond(w, http.StatusNotFound, "no dashboard: this relay serves several databases", "run "+c.Command("dashboard"))
 	})
 	defer serve(listener, mux, logger).close(ctx)
 
@@ -185,7 +185,7 @@ func (h *homeRoster) connect(ctx context.Context, c *config.Config) error {
 	}
 }
 
-func (h *homeRoster) table() fleet.Table { return fleet.Table{DB: h.db.Pool, Schema: h.db.Schema} }
+func (h *homeRoster) table() fleet.Table { return h.db.Roster() }
 
 func (h *homeRoster) Look(ctx context.Context, self fleet.Member, ttl time.Duration) ([]fleet.Member, error) {
 	c := h.settings()

@@ -19,7 +19,7 @@ func (p *DB) warnOfAdopted(ctx context.Context, logger *slog.Logger) {
 	}
 	routes := p.config.Routes
 	for _, t := range tables {
-		if shared, _ := t.SharedIDs(ctx, p.Pool); shared { // doctor reports an error
+		if shared, _ := t.SharedIDs(ctx, p.db()); shared { // doctor reports an error
 			logger.Warn("this database was restored, promoted or copied, and an adopted table makes the same message ids as in the original", "table", t.Source,
 				"mend", "if both databases are in use, messages are dropped as duplicates; postrider doctor prints the next step")
 		}

@@ -79,6 +79,9 @@ func connectPostgres(ctx context.Context, c *config.Config, o database.Opening) 
 	}
 	settings.MaxConns = int32(c.Limits.Connections) // fits: the setting allows at most 1000
 	settings.MinConns = min(settings.MinConns, settings.MaxConns)
+	if o.Brief {
+		settings.MinConns, settings.MinIdleConns, settings.MaxConnIdleTime, settings.HealthCheckPeriod = 0, 0, 3*time.Second, time.Second
+	}
 	if o.Latest != nil {
 		settings.BeforeConnect = func(ctx context.Context, at *pgx.ConnConfig) error { return o.Latest().BeforeConnect(ctx, at) }
 	}
@@ -386,6 +389,15 @@ func (p *DB) Admin(ctx context.Context, _ bool) (admin.Store, error) {
 	}
 	return pgstore.NewAdmin(p.db(), p.Schema), nil
 }
+
+// Census counts the server's connections. pooled means that they are those of a pooler.
+func (p *DB) Census(ctx context.Context) (_ fleet.Census, pooled bool, err error) {
+	census, err := fleet.TakeCensus(ctx, p.Pool)
+	return census, p.session.pooled, err
+}
+
+// Roster returns the roster of a fleet whose home this database is.
+func (p *DB) Roster() fleet.Table { return fleet.Table{DB: p.Pool, Schema: p.Schema} }
 
 func (p *DB) Ping(ctx context.Context) error { return pgtx.ExplainFull(p.Pool.Ping(ctx)) }
 
