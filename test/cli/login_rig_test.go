@@ -81,7 +81,7 @@ func newManaged(t *testing.T, kind, server string) *managed {
 		_ = listener.Close()
 		service.Close()
 		c.with(func() {
-			for _, mistake := range c.mistakes {
+			for _, mistake := range c.mistakes[:min(3, len(c.mistakes))] {
 				t.Error(mistake)
 			}
 		})
