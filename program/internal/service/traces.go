@@ -109,23 +109,40 @@ func spanExporter(ctx context.Context, ownsGlobals bool) (sdk.SpanExporter, erro
 	case kind != "" && !strings.Contains(kind, "otlp"):
 		return nil, errors.New("OTEL_TRACES_EXPORTER must be otlp or none")
 	}
-	if u, err := url.Parse(endpoint); endpoint != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-		return nil, fmt.Errorf("%s must be a URL such as http://collector:4318, without quotation marks", name)
+	protocolName, protocol := otlpVariable("PROTOCOL")
+	protocol = strings.ToLower(protocol)
+	var forGRPC []otlptracegrpc.Option
+	if address, ok := grpcURL(endpoint); ok && (protocol == "" || protocol == "grpc") {
+		protocol, forGRPC = "grpc", append(forGRPC, otlptracegrpc.WithEndpointURL(address))
+	} else if u, err := url.Parse(endpoint); endpoint != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
+		return nil, fmt.Errorf("%s must be a URL such as http://collector:4318, or host:port for grpc, without quotation marks", name)
 	}
 	if ownsGlobals {
 		otel.SetLogger(logr.Discard()) // it would print malformed headers, which hold secrets
 	}
-	name, protocol := otlpVariable("PROTOCOL")
-	switch cmp.Or(strings.ToLower(protocol), "http/protobuf") {
+	switch cmp.Or(protocol, "http/protobuf") {
 	case "http/protobuf":
 		if finite.Is(ctx) {
 			return orNone(otlptracehttp.New(ctx, otlptracehttp.WithProxy(withoutKeepAlive)))
 		}
 		return orNone(otlptracehttp.New(ctx))
 	case "grpc":
-		return orNone(otlptracegrpc.New(ctx))
+		return orNone(otlptracegrpc.New(ctx, forGRPC...))
 	}
-	return nil, fmt.Errorf("%s must be http/protobuf or grpc", name)
+	return nil, fmt.Errorf("%s must be http/protobuf or grpc", protocolName)
+}
+
+// grpcURL returns the URL for an endpoint of the form host:port, which only gRPC has. The exporter
+// would ignore such an endpoint if the host is an IP address.
+func grpcURL(endpoint string) (address string, ok bool) {
+	u, err := url.Parse("https://" + endpoint)
+	if err != nil || u.Host != endpoint || u.Hostname() == "" || u.Port() == "" {
+		return "", false
+	}
+	if _, insecure := otlpVariable("INSECURE"); strings.EqualFold(insecure, "true") {
+		u.Scheme = "http"
+	}
+	return u.String(), true
 }
 
 // withoutKeepAlive chooses the usual proxy, and has the request's connection closed afterwards. The
