@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -31,8 +33,23 @@ type ruleGroup struct {
 	} `json:"rules"`
 }
 
+// fleets are the metrics of fleets with the same job and databases, each in its own namespace.
+const fleets = `postrider_store_up{namespace="well",database="a"} 1
+postrider_database_started{namespace="well",database="a"} 1
+postrider_database_started{namespace="well",database="a",relay="new"} 0
+postrider_store_up{namespace="down",database="a"} 0
+postrider_store_up{namespace="down",database="b"} 1
+postrider_database_started{namespace="down",database="a"} 1
+postrider_store_up{namespace="unstarted",database="a"} 1
+postrider_database_started{namespace="unstarted",database="b"} 0
+postrider_database_started{namespace="unstarted",database="c"} 0
+postrider_store_up{namespace="denied",database="a"} 1
+postrider_shards_failing{namespace="denied",database="a",route="r"} 4
+postrider_fleet_yielded{namespace="denied"} 1
+`
+
 // monitored starts a relay with one message that is sent and one that fails, and a Prometheus that
-// scrapes it as the operator would. It returns the address of Prometheus's API.
+// scrapes it as the operator would, and also fleets. It returns the address of Prometheus's API.
 func monitored(t *testing.T, rules []ruleGroup) string {
 	t.Helper()
 	redis := redisserver.ForTest(t, redisserver.Options{})
@@ -44,6 +61,9 @@ func monitored(t *testing.T, rules []ruleGroup) string {
 	must(t, errors.Join(err, conn.Close(t.Context())))
 	relay := programs.Start(t, programs.Environment(t), programs.Postrider, "relay", "--db", db, "--route", "orders", "--to", redis.URL()+"?stream={type}", "--http", "127.0.0.1:0")
 
+	others := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, fleets) }))
+	t.Cleanup(others.Close)
+
 	dir := t.TempDir()
 	text, err := yaml.Marshal(map[string]any{"groups": rules})
 	must(t, err)
@@ -53,7 +73,9 @@ func monitored(t *testing.T, rules []ruleGroup) string {
 	must(t, os.WriteFile(filepath.Join(dir, "prometheus.yaml"), fmt.Appendf(nil, `
 global: {scrape_interval: 3s, scrape_timeout: 3s, evaluation_interval: 1s}
 rule_files: [rules.yaml, %q]
-scrape_configs: [{job_name: postrider-relay, static_configs: [{targets: [%q], labels: {namespace: shop}}]}]`, alerts, relay.Said("http=")), 0o644))
+scrape_configs:
+  - {job_name: postrider-relay, static_configs: [{targets: [%q], labels: {namespace: shop}}]}
+  - {job_name: fleet, static_configs: [{targets: [%q]}]}`, alerts, relay.Said("http="), others.Listener.Addr()), 0o644))
 	free, err := ports.Free(1)
 	must(t, err)
 	address := fmt.Sprint("127.0.0.1:", free[0])
@@ -93,30 +115,54 @@ func TestAlertsAndDashboards(t *testing.T) {
 		firing, err := series(api, `ALERTS{alertstate="firing", alertname="PostriderFailed", route="orders"}`)
 		return errors.Join(err, programs.Unless(len(firing) == 2, "these fire: %v", firing))
 	})
+	for _, alert := range []string{`alertname="PostriderBlind", namespace="down"`, `alertname="PostriderYielded", namespace="denied"`} {
+		programs.Eventually(t, "an alert sees one namespace: "+alert, nil, func() error {
+			found, err := series(api, "ALERTS{"+alert+"}")
+			return errors.Join(err, programs.Unless(len(found) == 1, "there are %v", found))
+		})
+	}
 
 	files, err := filepath.Glob("../../deploy/grafana/*.json")
 	if must(t, err); len(files) == 0 {
 		t.Fatal("there are no dashboards")
 	}
-	variables := strings.NewReplacer("$job", "postrider-relay", "$database", ".*", "$route", ".*", "$__rate_interval", "5m")
+	variables := strings.NewReplacer("$job", "postrider-relay", "$namespace", "shop", "$database", ".*", "$route", ".*", "$__rate_interval", "5m")
 	mayBeEmpty := []string{"Destinations that are away", "Write-ahead log kept for the slot", "Databases of each relay"}
+	unreadable := ""
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		must(t, err)
 		var dashboard struct {
-			Panels []struct {
+			Templating struct{ List []struct{ Name string } }
+			Panels     []struct {
 				Title   string
 				Targets []struct{ Expr string }
 			}
 		}
 		must(t, json.Unmarshal(text, &dashboard))
+		if !slices.Contains(dashboard.Templating.List, struct{ Name string }{"namespace"}) {
+			t.Errorf("%s has no variable for the namespace", file)
+		}
 		for _, panel := range dashboard.Panels {
 			for _, target := range panel.Targets {
+				if strings.Count(target.Expr, "{") != strings.Count(target.Expr, `namespace=~"$namespace"`) {
+					t.Errorf("%s mixes namespaces: %s", panel.Title, target.Expr)
+				}
+				if panel.Title == "Databases that cannot be read" {
+					unreadable = target.Expr
+				}
 				programs.Eventually(t, panel.Title, nil, func() error {
 					found, err := series(api, variables.Replace(target.Expr))
 					return errors.Join(err, programs.Unless(found != nil || slices.Contains(mayBeEmpty, panel.Title), "%s finds nothing", target.Expr))
 				})
 			}
 		}
+	}
+	for namespace, want := range map[string]int{"well": 0, "down": 1, "unstarted": 2, "denied": 1, "silent": 1} {
+		tile := variables.Replace(strings.NewReplacer("$job", "fleet", "$namespace", namespace).Replace(unreadable))
+		programs.Eventually(t, "the tile of unreadable databases in "+namespace, nil, func() error {
+			found, err := series(api, fmt.Sprintf("(%s) == %d", tile, want))
+			return errors.Join(err, programs.Unless(len(found) == 1, "%s is not %d", tile, want))
+		})
 	}
 }

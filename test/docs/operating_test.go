@@ -181,8 +181,8 @@ func TestDocumentedMetricsExist(t *testing.T) {
 		}
 		for _, m := range regexp.MustCompile(`by \(([a-z, ]+)\) \((postrider_[a-z_]+)`).FindAllStringSubmatch(string(text), -1) {
 			for label := range strings.SplitSeq(m[1], ", ") {
-				// A fleet adds the label database, and Prometheus the label instance.
-				if !slices.Contains(strings.Split(there[m[2]]+",database,instance", ","), label) {
+				// A fleet adds the label database, and Prometheus the labels instance and namespace.
+				if !slices.Contains(strings.Split(there[m[2]]+",database,instance,namespace", ","), label) {
 					t.Errorf("%s: %s has no label %s, it has %s", file, m[2], label, there[m[2]])
 				}
 			}

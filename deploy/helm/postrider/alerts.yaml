@@ -4,62 +4,68 @@ groups:
   - name: postrider
     rules:
       - alert: PostriderLate
-        expr: max by (database, route) (postrider_oldest_pending_age_seconds) > 60 unless on (database, route) max by (database, route) (postrider_route_paused) > 0
+        expr: max by (namespace, database, route) (postrider_oldest_pending_age_seconds) > 60 unless on (namespace, database, route) max by (namespace, database, route) (postrider_route_paused) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: A message has waited for more than a minute, on a route that is not paused.
       - alert: PostriderFailed
-        expr: max by (database, route) (postrider_parked_messages{state="failed"}) > 0
+        expr: max by (namespace, database, route) (postrider_parked_messages{state="failed"}) > 0
         labels: {severity: warning}
         annotations:
           summary: Messages have failed. They stay until you retry or discard them.
       - alert: PostriderMustAct
-        expr: max by (database, route) (postrider_alarm) > 0
+        expr: max by (namespace, database, route) (postrider_alarm) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: Messages cannot be sent, because a password, a right or a queue is missing.
       - alert: PostriderDestinationAway
-        expr: max by (database, route, destination) (postrider_destination_away_seconds) > 300
+        expr: max by (namespace, database, route, destination) (postrider_destination_away_seconds) > 300
         labels: {severity: critical}
         annotations:
           summary: A destination has not worked for more than 5 minutes.
+      - alert: PostriderYielded
+        expr: max by (namespace, database, route) (postrider_route_yielded) > 0 or max by (namespace) (postrider_fleet_yielded) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A relay cannot send, and other relays do its work. Its log and /readyz say why.
       - alert: PostriderShardFailing
-        expr: max by (database, route) (postrider_shards_failing) > 0
+        expr: max by (namespace, database, route) (postrider_shards_failing) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: A relay cannot read messages, because the database answers with an error.
       - alert: PostriderOrphaned
-        expr: max by (database, route) (postrider_route_orphaned) > 0
+        expr: max by (namespace, database, route) (postrider_route_orphaned) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: No running relay has this route in its settings.
       - alert: PostriderCleanFails
-        expr: sum by (database) (increase(postrider_clean_failures_total[15m])) > 3
+        expr: sum by (namespace, database) (increase(postrider_clean_failures_total[15m])) > 3
         labels: {severity: warning}
         annotations:
           summary: Old messages cannot be deleted, so the tables grow.
       - alert: PostriderPauseForgotten
-        expr: max by (database, route) (postrider_route_paused) > 0 and on (database, route) max by (database, route) (postrider_oldest_pending_age_seconds) > 3600
+        expr: max by (namespace, database, route) (postrider_route_paused) > 0 and on (namespace, database, route) max by (namespace, database, route) (postrider_oldest_pending_age_seconds) > 3600
         labels: {severity: warning}
         annotations:
           summary: A route is paused, and a message has waited for more than an hour.
       - alert: PostriderUnrouted
-        expr: max by (database) (postrider_unrouted_messages) > 0
+        expr: max by (namespace, database) (postrider_unrouted_messages) > 0
         labels: {severity: warning}
         annotations:
           summary: There are new messages that no route takes.
       - alert: PostriderBlind
-        expr: max by (database) (postrider_store_up) < 1 or absent(postrider_store_up)
+        expr: max by (namespace, database) (postrider_store_up) < 1 or absent(postrider_store_up)
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: The relays cannot read their metrics from the database, or no relay reports any.
       - alert: PostriderHalfBlind
-        expr: min by (database) (postrider_unknown_figures) > 0
+        expr: min by (namespace, database) (postrider_unknown_figures) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -67,32 +73,32 @@ groups:
 
       # These need a relay that may stream the write-ahead log.
       - alert: PostriderPolls
-        expr: max(postrider_wal_streaming) < 1
+        expr: max by (namespace) (postrider_wal_streaming) < 1
         for: 15m
         labels: {severity: info}
         annotations:
           summary: No relay streams the write-ahead log. The relays get the messages by polling.
       - alert: PostriderSlotGrows
-        expr: max(postrider_wal_retained_bytes) > 0.8 * max(postrider_wal_retained_limit_bytes)
+        expr: max by (namespace) (postrider_wal_retained_bytes) > 0.8 * max by (namespace) (postrider_wal_retained_limit_bytes)
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: PostgreSQL keeps much write-ahead log for the relay. Above the limit the relay drops its slot.
       - alert: PostriderSlotGivenUp
-        expr: sum(increase(postrider_wal_given_up_total[1h])) > 0
+        expr: sum by (namespace) (increase(postrider_wal_given_up_total[1h])) > 0
         labels: {severity: warning}
         annotations:
           summary: The relay has dropped its slot, because PostgreSQL kept too much write-ahead log for it.
 
       # These need a fleet.
       - alert: PostriderNotStarted
-        expr: max by (database) (postrider_database_started) < 1
+        expr: max by (namespace, database) (postrider_database_started) < 1
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: No relay can start on this database. Their log and /readyz say why.
       - alert: PostriderHomeAway
-        expr: max(postrider_fleet_home_up) < 1
+        expr: max by (namespace) (postrider_fleet_home_up) < 1
         for: 5m
         labels: {severity: warning}
         annotations:
