@@ -90,6 +90,7 @@ metadata:
     app.kubernetes.io/component: relay
 spec:
   replicas: 2
+  minReadySeconds: 30
   selector:
     matchLabels:
       app.kubernetes.io/name: postrider
@@ -129,6 +130,29 @@ spec:
               app.kubernetes.io/name: postrider
               app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: relay
+      initContainers:
+        - name: migration
+          image: "registry.example/postrider:devel"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          args: [migrate, up, --timeout=1m]
+          env:
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: POSTRIDER_CONFIG, value: /settings/postrider.yaml}
+            - {name: POSTRIDER_DATABASE_FILE, value: "/database/url"}
+          resources:
+            limits:
+              memory: 128Mi
+            requests:
+              cpu: 50m
+              memory: 32Mi
+          volumeMounts:
+            - {name: settings, mountPath: /settings, readOnly: true}
+            - {name: database, mountPath: /database, readOnly: true}
       containers:
         - name: relay
           image: "registry.example/postrider:devel"
@@ -141,7 +165,7 @@ spec:
           args: [relay]
           env:
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-            - {name: POSTRIDER_HTTP, value: "[$(POD_IP)]:8080"}
+            - {name: POSTRIDER_HTTP, value: "[0.0.0.0]:8080"}
             - {name: POSTRIDER_CONFIG, value: /settings/postrider.yaml}
             - {name: POSTRIDER_DASHBOARD_IN_RELAY, value: "false"}
             - {name: POSTRIDER_DATABASE_FILE, value: "/database/url"}
@@ -161,60 +185,5 @@ spec:
             - {name: database, mountPath: /database, readOnly: true}
       volumes:
         - {name: settings, configMap: {name: postrider-settings}}
-        - {name: database, secret: {secretName: "postrider-database"}}
----
-# This hook runs before the chart's other objects exist. So it uses none of them.
-apiVersion: batch/v1
-kind: Job
-metadata:
-  name: postrider-migration
-  labels:
-    app.kubernetes.io/name: postrider
-    app.kubernetes.io/instance: "postrider"
-    app.kubernetes.io/component: migration
-spec:
-  backoffLimit: 2
-  ttlSecondsAfterFinished: 600
-  template:
-    metadata:
-      labels:
-        app.kubernetes.io/name: postrider
-        app.kubernetes.io/instance: "postrider"
-        app.kubernetes.io/component: migration
-      annotations:
-        checksum/settings: "97e602c332b1fd14263becd43ae4613385670d2c6ece813f592e580cf1f8a31c"
-    spec:
-      enableServiceLinks: false
-      automountServiceAccountToken: false
-      securityContext:
-        fsGroup: 65532
-        runAsGroup: 65532
-        runAsNonRoot: true
-        runAsUser: 65532
-        seccompProfile:
-          type: RuntimeDefault
-      restartPolicy: Never
-      containers:
-        - name: migration
-          image: "registry.example/postrider:devel"
-          imagePullPolicy: IfNotPresent
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          # Helm waits five minutes for a hook. Three tries end before that.
-          args: [migrate, up, --timeout=1m]
-          env:
-            - {name: POSTRIDER_DATABASE_FILE, value: "/database/url"}
-            - {name: POSTRIDER_LOG_FORMAT, value: "json"}
-          resources:
-            limits:
-              memory: 128Mi
-            requests:
-              cpu: 50m
-              memory: 32Mi
-          volumeMounts:
-            - {name: database, mountPath: /database, readOnly: true}
-      volumes:
-        - {name: database, secret: {secretName: "postrider-database"}}
+        - name: database
+          secret: {secretName: "postrider-database"}

@@ -1,4 +1,4 @@
-# The values from which postrider.yaml is made. To write that file again, run:
+# The values from which postrider.yaml is made, together with migration.inRelay. To write that file again, run:
 #
 #   go test ./test/deploy -run TestPlainManifests -update
 image: {repository: registry.example/postrider}

@@ -54,10 +54,16 @@ priorityClassName: high
 // helm runs Helm with the least values and then the given ones. It reaches no cluster.
 func helm(t *testing.T, values string, args ...string) (string, error) {
 	t.Helper()
+	return helmWith(t, values, append(args, chart, "--kube-version", "1.27.0")...)
+}
+
+// helmWith needs the chart among the arguments. It reaches a cluster only with --kubeconfig.
+func helmWith(t *testing.T, values string, args ...string) (string, error) {
+	t.Helper()
 	home := t.TempDir()
 	file := filepath.Join(home, "values.yaml")
 	must(t, os.WriteFile(file, []byte(values), 0o600))
-	cmd := exec.CommandContext(t.Context(), program(t, "helm"), append(args, chart, "--namespace", "shop", "--kube-version", "1.27.0", "-f", leastValues, "-f", file)...)
+	cmd := exec.CommandContext(t.Context(), program(t, "helm"), append(args, "--namespace", "shop", "-f", leastValues, "-f", file)...)
 	var stderr bytes.Buffer
 	cmd.Env, cmd.Stderr = []string{"HOME=" + home}, &stderr
 	out, err := cmd.Output()
@@ -170,6 +176,8 @@ func TestChartObjects(t *testing.T) {
 		"a drain takes one at a time":         budget.Spec.MaxUnavailable.IntValue() == 1 && onlyRelays(budget.Spec.Selector),
 		"a rollout starts a new relay first":  relays.Spec.Strategy.RollingUpdate.MaxUnavailable.IntValue() == 0,
 		"a relay has time to stop":            float64(*pod.Spec.TerminationGracePeriodSeconds) > relay.DefaultLease.Seconds()/2+5,
+		"and waits for its first messages":    relays.Spec.MinReadySeconds == 30,
+		"port-forward reaches a relay":        slices.Contains(pod.Spec.Containers[0].Env, core.EnvVar{Name: "POSTRIDER_HTTP", Value: "[0.0.0.0]:8080"}),
 		"an outage restarts no relay":         pod.Spec.Containers[0].LivenessProbe.HTTPGet.Path == "/healthz",
 		"new settings restart the relays":     !cmp.Equal(changed.Spec.Template.Annotations, pod.Annotations),
 		"large numbers stay whole":            strings.Contains(get[core.ConfigMap](t, all, "ConfigMap postrider-settings").Data["postrider.yaml"], ": 1000000\n"),
@@ -220,6 +228,18 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		`settings: {routes: [{name: r, topics: [t], to: "redis://h?stream=s&password=hunter2"}]}`:    "password_file",
 		`settings: {routes: [{name: r, topics: [t], to: "redis://h?password_file=/secrets/r/key"}]}`: "Secret r: add it",
 		`{prometheusRule: {enabled: true, disabled: [Late]}, serviceMonitor: {enabled: true}}`:       "no alert Late",
+
+		`sidecars: [{name: proxy}]`:                          "need Kubernetes 1.29",
+		`volumes: [{name: database}]`:                        "rename the volume",
+		`database: {fleet: [{name: a, secret: a}]}`:          "only one of",
+		`migration: {fleet: [{name: a, secret: a}]}`:         "set database.home",
+		`migration: {inRelay: true, existingSecret: owner}`:  "owner's URL",
+		`{migration: {inRelay: true}, database: {home: a}}`:  "in a fleet",
+		`migration: {serviceAccount: {annotations: {a: b}}}`: "serviceAccount.create",
+
+		`migration: {serviceAccount: {create: true, name: postrider}}`:                                 "the relays' account",
+		`database: {existingSecret: "", home: b, fleet: [{name: a, secret: a}]}`:                       "set database.home",
+		`database: {existingSecret: "", home: a, fleet: [{name: a, secret: a}, {name: a, secret: b}]}`: "twice",
 	} {
 		if _, err := helm(t, values, "template", "postrider"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %v, want %q and no secret", values, err, want)
@@ -231,10 +251,12 @@ func TestChartRefusesWrongValues(t *testing.T) {
 
 var update = flag.Bool("update", false, "write deploy/kubernetes/postrider.yaml")
 
+const plainManifest = "../../deploy/kubernetes/postrider.yaml"
+
 func TestPlainManifests(t *testing.T) {
 	t.Parallel()
-	const file = "../../deploy/kubernetes/postrider.yaml"
-	text, err := helm(t, "", "template", "postrider")
+	const file = plainManifest
+	text, err := helm(t, "migration: {inRelay: true}", "template", "postrider")
 	must(t, err)
 	text = regexp.MustCompile(`(?m)^(# Source: .*|\s*app.kubernetes.io/managed-by: Helm|\s*annotations:\n(\s*helm.sh/.*\n?)+)\n`).ReplaceAllString(text, "")
 	if *update {

@@ -34,10 +34,16 @@ type pod struct {
 	env []string
 }
 
-func (c *cluster) pod(spec core.PodSpec) *pod {
+func (c *cluster) pod(template core.PodTemplateSpec) *pod {
+	c.t.Helper()
+	return c.container(template, template.Spec.Containers[0])
+}
+
+func (c *cluster) container(template core.PodTemplateSpec, container core.Container) *pod {
 	c.t.Helper()
 	c.pods++
-	p := &pod{t: c.t, Container: spec.Containers[0], ip: fmt.Sprint("127.0.0.", c.pods+1)}
+	spec := template.Spec
+	p := &pod{t: c.t, Container: container, ip: fmt.Sprint("127.0.0.", c.pods+1)}
 	root := c.t.TempDir()
 	var moves, values []string
 	for _, m := range p.VolumeMounts {
@@ -48,7 +54,7 @@ func (c *cluster) pod(spec core.PodSpec) *pod {
 	moved := strings.NewReplacer(moves...)
 	for _, m := range p.VolumeMounts {
 		volume := spec.Volumes[slices.IndexFunc(spec.Volumes, func(v core.Volume) bool { return v.Name == m.Name })]
-		c.mount(filepath.Join(root, m.MountPath), c.files(volume), moved)
+		c.mount(filepath.Join(root, m.MountPath), c.files(volume, template.Annotations), moved)
 	}
 	for _, e := range p.Env {
 		value := strings.NewReplacer(values...).Replace(e.Value)
@@ -61,14 +67,35 @@ func (c *cluster) pod(spec core.PodSpec) *pod {
 	return p
 }
 
-func (c *cluster) files(v core.Volume) map[string]string {
+func (c *cluster) files(v core.Volume, annotations map[string]string) map[string]string {
 	c.t.Helper()
-	if v.ConfigMap != nil {
+	files := map[string]string{}
+	switch {
+	case v.ConfigMap != nil:
 		return get[core.ConfigMap](c.t, c.objects, "ConfigMap "+v.ConfigMap.Name).Data
+	case v.CSI != nil:
+		return c.secret(v.CSI.VolumeAttributes["secretProviderClass"])
+	case v.DownwardAPI != nil:
+		for _, item := range v.DownwardAPI.Items {
+			files[item.Path] = annotations[strings.TrimSuffix(strings.TrimPrefix(item.FieldRef.FieldPath, "metadata.annotations['"), "']")]
+		}
+	case v.Projected != nil:
+		for _, source := range v.Projected.Sources {
+			for _, item := range source.Secret.Items {
+				files[item.Path] = c.secret(source.Secret.Name)[item.Key]
+			}
+		}
+	default:
+		return c.secret(v.Secret.SecretName)
 	}
-	files, ok := c.secrets[v.Secret.SecretName]
+	return files
+}
+
+func (c *cluster) secret(name string) map[string]string {
+	c.t.Helper()
+	files, ok := c.secrets[name]
 	if !ok {
-		c.t.Fatalf("there is no Secret %s", v.Secret.SecretName)
+		c.t.Fatalf("there is no Secret %s", name)
 	}
 	return files
 }

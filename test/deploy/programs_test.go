@@ -10,7 +10,10 @@ import (
 )
 
 // packages are the packages of conda-forge, by their program.
-var packages = map[string]string{"helm": "kubernetes-helm=3.19.0", "goreleaser": "goreleaser=2.11.2", "prometheus": "prometheus=2.34.0"}
+var packages = map[string]string{
+	"helm": "kubernetes-helm=3.19.0", "goreleaser": "goreleaser=2.11.2", "prometheus": "prometheus=2.34.0",
+	"kube-apiserver": "kubernetes-server=1.34.3", "kubectl": "kubernetes-client=1.34.3", "etcd": "etcd=3.4.16",
+}
 
 // program returns the path of a program from conda-forge. Without micromamba it takes the one on the
 // PATH, or skips the test.

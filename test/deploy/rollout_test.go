@@ -51,7 +51,7 @@ func rollOut(t *testing.T, kafka *kafkaserver.Kafka, home string, keys ...string
 	// The lease is longer than the test's patience. So only a handover lets the new relays work.
 	c.objects = render(t, fmt.Sprintf(`
 database: {home: %q}
-relay: {port: %d}
+relay: {host: $(POD_IP), port: %d}
 dashboard: {enabled: true, tokenSecret: login, host: 127.0.0.1, port: %d}
 settings: {lease: 5m, routes: [{name: all, topics: ["**"], to: %q}]}`, home, free[0], free[1], to))
 	var loads []*load.Load
@@ -64,11 +64,11 @@ settings: {lease: 5m, routes: [{name: all, topics: ["**"], to: %q}]}`, home, fre
 		loads = append(loads, &load.Load{Pool: pool, Name: key, Rate: 200 / len(keys), Writers: 1})
 	}
 
-	c.pod(get[batch.Job](t, c.objects, "Job postrider-migration").Spec.Template.Spec).complete()
+	c.pod(get[batch.Job](t, c.objects, "Job postrider-migration").Spec.Template).complete()
 	relays := get[apps.Deployment](t, c.objects, "Deployment postrider-relay").Spec
 	var running []*programs.Process
 	for range *relays.Replicas {
-		running = append(running, c.pod(relays.Template.Spec).start())
+		running = append(running, c.pod(relays.Template).start())
 	}
 	writing, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -90,7 +90,7 @@ settings: {lease: 5m, routes: [{name: all, topics: ["**"], to: %q}]}`, home, fre
 	}
 	for i, old := range running {
 		inKafka(committed() + 100)
-		running[i] = c.pod(relays.Template.Spec).start()
+		running[i] = c.pod(relays.Template).start()
 		old.Stop()
 		if strings.Contains(old.Output.String(), `"fenced":true`) {
 			t.Error("Kafka has shut a relay out")
@@ -103,7 +103,7 @@ settings: {lease: 5m, routes: [{name: all, topics: ["**"], to: %q}]}`, home, fre
 	}
 	inKafka(committed())
 
-	dashboard := c.pod(get[apps.Deployment](t, c.objects, "Deployment postrider-dashboard").Spec.Template.Spec)
+	dashboard := c.pod(get[apps.Deployment](t, c.objects, "Deployment postrider-dashboard").Spec.Template)
 	dashboard.ip = "127.0.0.1"
 	running = append(running, dashboard.start())
 	status := "http://" + dashboard.address(intstr.FromString("http")) + "/api/v1/status"

@@ -4,11 +4,13 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []  # only the names, such as [registry]
 
-# The Secret with the database's URL. The chart creates no Secrets.
+# Where the database's URL is. Set one of existingSecret, fleet and volume. The chart creates no Secrets.
 database:
-  existingSecret: ""  # required
+  existingSecret: ""
+  fleet: []   # a Secret for each database, such as [{name: shop, secret: shop-app, key: uri}]
+  volume: {}  # a volume with a file for each key, such as {csi: {…}}
   key: url
-  # For a fleet: each key of the Secret is a database, and this one holds the roster.
+  # For a fleet: the database that holds the roster. Each key of existingSecret or volume is then a database.
   home: ""
 
 # The settings file. It becomes a ConfigMap, so it must hold no password.
@@ -22,9 +24,18 @@ secrets: []
 env: []
 envFrom: []
 
+# These four are for all pods, also that of the migration. Write them as Kubernetes does.
+sidecars: []        # they start before Postrider and stop after it; needs Kubernetes 1.29
+initContainers: []  # they run after the sidecars have started
+volumes: []
+volumeMounts: []    # in Postrider's containers
+
 relay:
   replicas: 2
-  port: 8080  # health and metrics
+  host: 0.0.0.0  # includes loopback, which `kubectl port-forward` needs; or $(POD_IP)
+  port: 8080     # health and metrics
+  # A rollout goes on when a new relay has been ready for so long. Only a message shows some faults.
+  minReadySeconds: 30
   # To stop without repeats, a relay needs its longest publish_timeout and 5 s: 12.5 s by default.
   # For a webhook it needs the URL's timeout and 5 s: 20 s by default.
   terminationGracePeriodSeconds: 45
@@ -37,9 +48,18 @@ relay:
 # `postrider migrate up` runs before each installation and upgrade.
 migration:
   enabled: true
-  existingSecret: ""  # with the URL of the tables' owner; the default is the relays' Secret
+  inRelay: false      # in an init container of each relay, without a Job; not for a fleet
+  # The URL of the tables' owner, as under database. The default is the relays' URL.
+  existingSecret: ""
+  fleet: []
+  volume: {}
   key: url
   shards: null        # only for new tables; the default is 4
+  # The Job runs before the chart creates the relays' account. For a role in the cloud it needs its own.
+  serviceAccount:
+    create: false
+    name: ""          # with create, the default is the Job's; without, it names an account of yours
+    annotations: {}   # the default is serviceAccount.annotations
   resources:
     requests: {cpu: 50m, memory: 32Mi}
     limits: {memory: 128Mi}
@@ -48,8 +68,12 @@ dashboard:
   enabled: false
   host: 0.0.0.0       # includes loopback, which `kubectl port-forward` needs
   port: 8090
-  existingSecret: ""  # with the URL of an operator; the default is the relays' Secret
+  # The URL of an operator, as under database. The default is the relays' URL.
+  existingSecret: ""
+  fleet: []
+  volume: {}
   key: url
+  allDatabases: false  # shows the whole fleet, not only its home; dashboard.fleet implies it
   tokenSecret: ""     # with the key "token"; required without settings.dashboard.user_header
   resources:
     requests: {cpu: 20m, memory: 48Mi}
@@ -77,6 +101,7 @@ networkPolicy:
   metricsFrom: [{namespaceSelector: {}}]
   dashboardFrom: []
   # Rules for the way to databases, brokers and collectors. With any, all else but DNS is closed.
+  # They also apply to the migration.
   egress: []
 
 podAnnotations: {}

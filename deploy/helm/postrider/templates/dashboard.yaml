@@ -4,7 +4,7 @@
 {{- if not (or $d.tokenSecret (dig "dashboard" "user_header" "" .Values.settings)) }}
 {{- fail "set dashboard.tokenSecret or settings.dashboard.user_header: the dashboard needs a login" }}
 {{- end }}
-{{- $key := ternary (.Values.database.home | default .Values.database.key) $d.key (empty $d.existingSecret) -}}
+{{- $key := ternary (.Values.database.home | default .Values.database.key) $d.key (empty (include "postrider.source" $dashboard)) -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- include "postrider.metadata" $dashboard | nindent 2 }}
@@ -18,6 +18,9 @@ spec:
     spec:
       {{- include "postrider.pod" . | nindent 6 }}
       serviceAccountName: {{ include "postrider.serviceAccount" . }}
+      {{- with include "postrider.initContainers" . }}
+      initContainers: {{- nindent 8 . }}
+      {{- end }}
       containers:
         - name: dashboard
           {{- include "postrider.container" . | nindent 10 }}
@@ -25,7 +28,11 @@ spec:
           env:
             - {name: POSTRIDER_DASHBOARD_HTTP, value: "[{{ $d.host }}]:{{ $d.port }}"}
             - {name: POSTRIDER_CONFIG, value: /settings/postrider.yaml}
+            {{- if and .Values.database.home (or $d.allDatabases $d.fleet) }}
+            - {name: POSTRIDER_DATABASES_FOLDER, value: /database}
+            {{- else }}
             - {name: POSTRIDER_DATABASE_FILE, value: {{ printf "/database/%s" $key | quote }}}
+            {{- end }}
             {{- if $d.tokenSecret }}
             - {name: POSTRIDER_DASHBOARD_TOKEN_FILE, value: /login/token}
             {{- end }}
@@ -35,7 +42,6 @@ spec:
           readinessProbe: {tcpSocket: {port: http}, periodSeconds: 5}
           resources: {{- toYaml $d.resources | nindent 12 }}
           volumeMounts:
-            - {name: settings, mountPath: /settings, readOnly: true}
             {{- if $d.tokenSecret }}
             - {name: login, mountPath: /login, readOnly: true}
             {{- end }}
@@ -45,11 +51,11 @@ spec:
         {{- with $d.tokenSecret }}
         - {name: login, secret: {secretName: {{ quote . }}}}
         {{- end }}
-        {{- include "postrider.volumes" (list . $d.existingSecret) | nindent 8 }}
+        {{- include "postrider.volumes" $dashboard | nindent 8 }}
 ---
 apiVersion: v1
 kind: Service
-metadata: {{- include "postrider.metadata" $dashboard | nindent 2 }}
+metadata: {{- include "postrider.serviceMetadata" $dashboard | nindent 2 }}
 spec:
   selector: {{- include "postrider.selector" $dashboard | nindent 4 }}
   ports:

@@ -1,7 +1,27 @@
-{{- if .Values.migration.enabled }}
+{{- if and .Values.migration.enabled (not .Values.migration.inRelay) }}
 {{- $migration := list . "migration" }}
-{{- $own := .Values.migration.existingSecret -}}
-# This hook runs before the chart's other objects exist. So it uses none of them.
+{{- $account := .Values.migration.serviceAccount | default dict }}
+{{- $accountName := $account.name }}
+{{- if $account.create }}
+{{- $accountName = $accountName | default (printf "%s-migration" (include "postrider.name" .)) }}
+{{- if eq (quote $accountName) (include "postrider.serviceAccount" .) }}{{ fail "migration.serviceAccount.name is the relays' account: Helm would delete it after the Job" }}{{ end }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ quote $accountName }}
+  annotations:
+    {{- include "postrider.beforeJob" . | nindent 4 }}
+    {{- with $account.annotations | default .Values.serviceAccount.annotations }}{{ toYaml . | nindent 4 }}{{ end }}
+automountServiceAccountToken: false
+{{- else if $account.annotations }}
+{{- fail "set migration.serviceAccount.create: the chart annotates only an account that it creates" }}
+{{- end }}
+{{- /* Routes can be too large for an annotation. The relays' direct URL would win over the owner's URL. */}}
+{{- $settings := omit .Values.settings "routes" "dashboard" }}
+{{- if include "postrider.source" $migration }}{{ $settings = omit $settings "direct_database" "direct_database_file" }}{{ end }}
+---
+# This hook runs before the chart's ConfigMap exists or is updated. So its pod carries the settings.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -13,25 +33,24 @@ spec:
   backoffLimit: 2
   ttlSecondsAfterFinished: 600
   template:
-    metadata: {{- include "postrider.podMetadata" $migration | nindent 6 }}
+    metadata:
+      {{- include "postrider.podMetadata" $migration | nindent 6 }}
+        postrider/settings: | {{- toYaml $settings | nindent 10 }}
     spec:
       {{- include "postrider.pod" . | nindent 6 }}
-      {{- if not .Values.serviceAccount.create }}
+      {{- if $accountName }}
+      serviceAccountName: {{ quote $accountName }}
+      {{- else if not .Values.serviceAccount.create }}
       serviceAccountName: {{ include "postrider.serviceAccount" . }}
       {{- end }}
       restartPolicy: Never
-      containers:
-        - name: migration
-          {{- include "postrider.container" . | nindent 10 }}
-          # Helm waits five minutes for a hook. Three tries end before that.
-          args: [migrate, up, --timeout=1m{{ with .Values.migration.shards }}, --shards={{ . }}{{ end }}]
-          env:
-            {{- include "postrider.database" (list . (ternary .Values.database.key .Values.migration.key (empty $own))) | nindent 12 }}
-            {{- range $key, $value := pick .Values.settings "schema" "log_format" }}
-            - {name: POSTRIDER_{{ upper $key }}, value: {{ quote $value }}}
-            {{- end }}
-            {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
-          resources: {{- toYaml .Values.migration.resources | nindent 12 }}
-          volumeMounts: {{- include "postrider.mounts" . | nindent 12 }}
-      volumes: {{- include "postrider.volumes" (list . $own) | nindent 8 }}
+      {{- with include "postrider.initContainers" . }}
+      initContainers: {{- nindent 8 . }}
+      {{- end }}
+      containers: {{- include "postrider.migration" . | nindent 8 }}
+      volumes:
+        - name: settings
+          downwardAPI:
+            items: [{path: postrider.yaml, fieldRef: {fieldPath: "metadata.annotations['postrider/settings']"}}]
+        {{- include "postrider.volumes" $migration | nindent 8 }}
 {{- end }}

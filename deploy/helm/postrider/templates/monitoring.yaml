@@ -18,7 +18,7 @@ spec:
 {{- if not (contains (printf "alert: %s\n" .) ($.Files.Get "alerts.yaml")) }}{{ fail (printf "prometheusRule.disabled: there is no alert %s" .) }}{{ end }}
 {{- end }}
 {{- /* Each rule looks only at this release. The operator names a job after its Service. */}}
-{{- $job := printf "%s-relay" (include "postrider.name" .) }}
+{{- $job := printf "%s-relay" (include "postrider.serviceName" .) }}
 {{- $ours := printf "namespace=%q,job=%q" .Release.Namespace $job }}
 {{- $rules := list }}
 {{- range (first (.Files.Get "alerts.yaml" | fromYaml).groups).rules }}

@@ -4,11 +4,17 @@
 {{- if .Values.dashboard.enabled }}
 {{- $components = append $components (dict "name" "dashboard" "port" "http" "from" $policy.dashboardFrom) }}
 {{- end }}
+{{- if and $policy.egress .Values.migration.enabled (not .Values.migration.inRelay) }}
+{{- $components = append $components (dict "name" "migration") }}
+{{- end }}
 {{- range $components }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {{- include "postrider.metadata" (list $ .name) | nindent 2 }}
+  {{- if eq .name "migration" }}
+  annotations: {{- include "postrider.beforeJob" $ | nindent 4 }}
+  {{- end }}
 spec:
   podSelector:
     matchLabels: {{- include "postrider.selector" (list $ .name) | nindent 6 }}

@@ -7,8 +7,12 @@
 {{- if regexMatch `://[^/@\s"]*:[^$\s"][^\s"]*@|password=[^$]` (toJson $settings) }}
 {{- fail "a URL in settings has a password: list a Secret in secrets, and write password_file=/secrets/SECRET/KEY" }}
 {{- end }}
+{{- $mounted := .Values.secrets }}
+{{- range .Values.volumeMounts }}
+{{- if hasPrefix "/secrets/" .mountPath }}{{ $mounted = append $mounted (index (splitList "/" .mountPath) 2) }}{{ end }}
+{{- end }}
 {{- range regexFindAll `[="]/secrets/[^/"]+` (toJson $settings) -1 }}
-{{- if not (has (base .) $.Values.secrets) }}{{ fail (printf "settings use a file of the Secret %s: add it to secrets" (base .)) }}{{ end }}
+{{- if not (has (base .) $mounted) }}{{ fail (printf "settings use a file of the Secret %s: add it to secrets" (base .)) }}{{ end }}
 {{- end }}
 {{- range list "token" "viewer_token" }}
 {{- if regexMatch "^[^$]" (dig "dashboard" . "" $settings | toString) }}{{ fail (printf "remove settings.dashboard.%s: give the token in a Secret" .) }}{{ end }}
