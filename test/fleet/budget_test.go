@@ -133,7 +133,7 @@ func TestNewPasswordKeepsWorkingConnections(t *testing.T) {
 	r.flows("before the server has the password", r.names...)
 	r.flows("again", r.names...)
 	if strings.Contains(one.Output.String(), "no longer serves") {
-		t.Fatalf("the relay has left a database:\n%s", one.Output)
+		t.Fatalf("the relay has left a database:\n%s", one.Output.String())
 	}
 	r.exec("ALTER ROLE relay PASSWORD 'second'")
 	r.exec("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'relay'")
