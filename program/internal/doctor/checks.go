@@ -62,7 +62,7 @@ var checks = []check{
 	{"integrity", sqlite, checkIntegrity},
 
 	{"lease", 0, checkLease},
-	{"dashboard", 0, checkDashboard},
+	{"dashboard", database, checkDashboard},
 	{"relays", relays, checkRelays},
 	{"routes", relays, checkRoutes},
 	{"topics", relays, checkTopics},
