@@ -27,6 +27,7 @@ type Relay struct {
 	recording  context.Context // the context of writes to the store; goes on after a stop has begun
 	alone      chan struct{}   // of capacity one; holds a value while a message is published alone
 	janitor    *janitor        // nil: there are no old messages to delete
+	sources    sourceWatch     // which adopted tables make no messages
 	overdue    chan struct{}   // closed when a stop no longer waits for publishers
 	failing    stallLog        // logs shards that the store gives no lease on, or whose lease was lost
 	held       stallLog        // logs shards of this relay's share that another relay still holds
@@ -209,6 +210,7 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 
 // maintain starts what a relay does beside its routes until ctx ends.
 func (r *Relay) maintain(ctx context.Context, others *sync.WaitGroup) {
+	others.Go(func() { r.watchSources(ctx) })
 	if r.janitor != nil {
 		others.Go(func() { r.janitor.run(ctx) })
 	}

@@ -60,6 +60,8 @@ type RouteStats struct {
 	HandedOver uint64
 	// Paused means that an operator has paused the route. Its messages wait in the store.
 	Paused bool
+	// SourceBroken means that the route's adopted table no longer makes messages.
+	SourceBroken bool
 	// Yielded means that this relay cannot send on the route, and leaves its shards to other
 	// relays. It takes them back by itself.
 	Yielded bool
@@ -127,7 +129,9 @@ func (r *Relay) Stats() Stats {
 	out.Members = r.members
 	r.mu.Unlock()
 	for _, route := range r.running() {
-		out.Routes = append(out.Routes, route.snapshot())
+		s := route.snapshot()
+		s.SourceBroken = r.sources.why(route.Name) != ""
+		out.Routes = append(out.Routes, s)
 	}
 	if r.janitor != nil {
 		out.Clean = r.janitor.snapshot()

@@ -31,6 +31,7 @@ import (
 //	postrider_shards_held                        shards on which this relay has the lease
 //	postrider_shards_quota                       shards that this relay should have
 //	postrider_shards_handed_over_total           shards given up to other relays with everything settled
+//	postrider_route_source_broken                1 while the route's adopted table does not make messages
 //	postrider_route_yielded                      1 while this relay cannot send, and leaves its shards to other relays
 //	postrider_paused                             1 while an operator has paused the route
 //	postrider_destinations                       destinations to which the route has published lately
@@ -76,6 +77,7 @@ var (
 	shardsFailing = describe("shards_failing", "Shards that this relay cannot read, because the store answers with an error.", "route")
 	quota         = describe("shards_quota", "Shards that this relay should have.", "route")
 	handedOver    = describe("shards_handed_over_total", "Shards given up to other relays with everything settled.", "route")
+	sourceBroken  = describe("route_source_broken", "1 while the route's adopted table does not make messages.", "route")
 	yielded       = describe("route_yielded", "1 while this relay cannot send, and leaves its shards to other relays.", "route")
 	paused        = describe("paused", "1 while an operator has paused the route, as this relay last saw.", "route")
 	breakerOpen   = describe("breaker_open", "1 while a destination is away.", "route")
@@ -94,7 +96,7 @@ var (
 
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{received, outcomes, unavailable, fenced, leasesLost, duplicates, inFlight,
-		inFlightBytes, oldest, shardsHeld, quota, handedOver, yielded, paused, shardsFailing, breakerOpen, breakerTime, destinations, away,
+		inFlightBytes, oldest, shardsHeld, quota, handedOver, sourceBroken, yielded, paused, shardsFailing, breakerOpen, breakerTime, destinations, away,
 		awayTime, awayAlarm, awayParked, readStopped, alarm, lastError, storeFailures, relays, limitMessages, limitBytes, limitPending, rateWait, cleaned, cleanFailures} {
 		ch <- d
 	}
@@ -143,6 +145,7 @@ func collectRoute(ch chan<- prometheus.Metric, r *relay.RouteStats, now time.Tim
 	gauge(shardsHeld, float64(r.ShardsHeld))
 	gauge(quota, float64(r.Quota))
 	counter(handedOver, r.HandedOver)
+	gauge(sourceBroken, truth(r.SourceBroken))
 	gauge(yielded, truth(r.Yielded))
 	gauge(paused, truth(r.Paused))
 	gauge(shardsFailing, float64(len(r.ShardsFailing)))

@@ -39,6 +39,7 @@ type Table struct {
 	// Source is the table's present name in SQL. It is empty if somebody has dropped the table.
 	Source string `json:"-"`
 	OID    uint32 `json:"-"`
+	bare   string // Source without schema and quotes
 
 	Route string `json:"route"`
 	Stage Stage  `json:"stage"`
@@ -56,6 +57,12 @@ type Table struct {
 	Publication string `json:"publication,omitempty"`
 	// LSN is the end of the write-ahead log when the trigger was created.
 	LSN string `json:"lsn,omitempty"`
+	// Watched is the name in SQL under which the table was adopted. The first records lack it.
+	Watched string `json:"table,omitempty"`
+	// Options belong to package adopt. The first records lack them.
+	Options json.RawMessage `json:"options,omitempty"`
+	// Repaired means that a move takes only the rows that the trigger has missed.
+	Repaired bool `json:"repaired,omitempty"`
 }
 
 // Object returns the name in SQL of one of the adoption's functions, tables or types.
@@ -82,8 +89,8 @@ func (t *Table) RemoveSQL() string {
 	for _, part := range []string{"trigger", "again", "take", "read", "salt", "mark", "attached", "text", "utf8", "headers", "claim", "here", "place"} {
 		functions += ", " + t.Object(part)
 	}
-	return fmt.Sprintf("DROP FUNCTION IF EXISTS %s CASCADE; DROP TYPE %s; DROP TABLE IF EXISTS %s, %s; DROP SEQUENCE IF EXISTS %s; DELETE FROM %s WHERE name = '%s'",
-		functions, t.Object("message"), t.Object("ids"), t.Object("moved"), t.Object("last"), pgx.Identifier{t.Schema, "meta"}.Sanitize(), t.Name)
+	return fmt.Sprintf("DROP FUNCTION IF EXISTS %s CASCADE; DROP TYPE %s; DROP TABLE IF EXISTS %s, %s; DROP SEQUENCE IF EXISTS %s, %s; DELETE FROM %s WHERE name = '%s'",
+		functions, t.Object("message"), t.Object("ids"), t.Object("moved"), t.Object("last"), t.Object("skipped"), pgx.Identifier{t.Schema, "meta"}.Sanitize(), t.Name)
 }
 
 // Querier is a connection, a pool or a transaction.
@@ -94,7 +101,7 @@ type Querier interface {
 
 // sourceSQL finds the table by the argument of its function. That also works after the table was
 // renamed or restored.
-const sourceSQL = `SELECT coalesce(min(c.oid), 0), coalesce(min(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname)), '')
+const sourceSQL = `SELECT coalesce(min(c.oid), 0), coalesce(min(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname)), ''), coalesce(min(c.relname::text), '')
 	FROM pg_catalog.pg_proc AS p JOIN pg_catalog.pg_class AS c ON c.reltype = p.proargtypes[0] WHERE p.oid = to_regproc($1)`
 
 // All returns the adopted tables of Postrider's schema.
@@ -108,7 +115,7 @@ func All(ctx context.Context, db Querier, schema string) ([]*Table, error) {
 		return t, json.Unmarshal([]byte(record), t)
 	})
 	for i := 0; err == nil && i < len(all); i++ {
-		err = db.QueryRow(ctx, sourceSQL, all[i].Object("read")).Scan(&all[i].OID, &all[i].Source)
+		err = db.QueryRow(ctx, sourceSQL, all[i].Object("read")).Scan(&all[i].OID, &all[i].Source, &all[i].bare)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read which tables are adopted: %w", err)

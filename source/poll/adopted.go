@@ -52,3 +52,22 @@ func (l *lease) markAdopted(ctx context.Context, outcomes []relay.Outcome) error
 	}
 	return &relay.ShardError{Err: fmt.Errorf("write the status of rows in %s: %w", t.Source, err)}
 }
+
+// BrokenSources returns, by route, why an adopted table no longer makes messages. A relay calls it regularly.
+func (s *Store) BrokenSources(ctx context.Context) (map[string]string, error) {
+	all, err := adopted.All(ctx, s.cfg.Pool, s.cfg.Schema.Name())
+	if err != nil {
+		return nil, err
+	}
+	broken := map[string]string{}
+	for _, t := range all {
+		fault, err := t.Check(ctx, s.cfg.Pool)
+		if err != nil {
+			return nil, err
+		}
+		if fault.Why != "" {
+			broken[t.Route] = fault.String()
+		}
+	}
+	return broken, nil
+}

@@ -1,6 +1,7 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -14,10 +15,10 @@ import (
 const KindAdopted admin.Kind = "adopted"
 
 const (
-	// adoptedTriggerSQL also looks at the copies of the trigger on partitions.
-	adoptedTriggerSQL = `SELECT count(*) > 0, coalesce(bool_and(tgenabled IN ('A', 'O')), false), coalesce(has_table_privilege(to_regclass($2), 'SELECT'), false),
-			EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = $3::text AND database = current_database() AND NOT active)
-		FROM pg_catalog.pg_trigger WHERE tgname = $1::text::name`
+	adoptedSQL = `SELECT coalesce(has_table_privilege(to_regclass($1), 'SELECT'), false),
+		EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = $2::text AND database = current_database() AND NOT active),
+		coalesce(CASE WHEN has_sequence_privilege(to_regclass($3), 'SELECT') THEN pg_sequence_last_value(to_regclass($3)) END, 0)`
+	watchNameSQL   = `UPDATE %s SET value = value::jsonb || jsonb_build_object('table', %s) WHERE name = %s`
 	refusedRowsSQL = `SELECT count(*), coalesce(min(reason), '') FROM (SELECT reason FROM %s LIMIT %d) AS r`
 	maxRefusedRows = 10_000
 )
@@ -43,10 +44,16 @@ func findAdopted(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOp
 }
 
 func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []admin.Finding, err error) {
-	if t.Source == "" {
-		return []admin.Finding{{Bad: true, Text: "its adopted table or a column of it was dropped, so each INSERT fails; end the adoption, and adopt the table again with --move",
-			Mend: t.RemoveSQL()}}, nil
+	fault, err := t.Check(ctx, tx)
+	switch {
+	case err != nil:
+		return nil, err
+	case fault.Name == "" && t.Source == "":
+		return []admin.Finding{{Bad: true, Text: "its adopted table was dropped; create it again, or end the adoption", Mend: t.RemoveSQL()}}, nil
+	case fault.Why != "" && t.Stage != adopted.Moving:
+		found = append(found, admin.Finding{Bad: true, Text: fault.String() + ", so new rows may not be sent", Next: "postrider " + t.RepairCommand(fault)})
 	}
+	t.Source = cmp.Or(fault.Name, t.Source)
 	add := func(bad bool, text, mend, flags string) {
 		f := admin.Finding{Bad: bad, Text: "table " + t.Source + " " + text, Mend: mend}
 		if flags != "" {
@@ -55,24 +62,28 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 		found = append(found, f)
 	}
 	refused := t.Object("refused")
-	var exists, enabled, readable, slotLeft bool
-	if err := tx.QueryRow(ctx, adoptedTriggerSQL, t.Trigger(), refused, t.Slot).Scan(&exists, &enabled, &readable, &slotLeft); err != nil {
+	var readable, slotLeft bool
+	var skipped int64
+	if err := tx.QueryRow(ctx, adoptedSQL, refused, t.Slot, t.Object("skipped")).Scan(&readable, &slotLeft, &skipped); err != nil {
 		return nil, err
 	}
 	switch {
 	case t.Stage == adopted.Undoing:
 		add(true, "is not completely given back, and its new rows wait for the old relay", "", "--undo --yes")
-	case !exists:
-		add(true, "has lost its trigger, so its new rows are not sent", "", "--undo --yes    # then adopt it again with --move")
-	case !enabled:
-		add(true, "has a disabled trigger, so its new rows are not sent", "ALTER TABLE "+t.Source+" ENABLE ALWAYS TRIGGER "+t.Trigger(), "")
-		found[0].Next = "then: " + t.EnqueueSQL(t.Source)
 	case t.Stage == adopted.Moving:
 		add(true, "has rows that wait until the move is finished", "", "--move --yes    # if it is not running")
 	case t.Stage == adopted.Overlap:
 		add(false, "waits for the switch from its old relay", "", "--switch --yes    # after you have stopped the old relay")
 	case slotLeft:
 		add(true, "no longer needs Debezium's slot "+t.Slot+", for which the server keeps its write-ahead log", "SELECT pg_drop_replication_slot("+Literal(t.Slot)+")", "")
+	}
+	if fault.Renamed {
+		add(false, "was renamed after its adoption; nothing reports it if another table takes its new name",
+			fmt.Sprintf(watchNameSQL, Schema(t.Schema).Table("meta"), Literal(t.Source), Literal(t.Name)), "")
+	}
+	if skipped > 0 {
+		add(false, fmt.Sprintf("has got rows that were already marked as sent or failed (%d), and these make no message; if that is intended, reset the count", skipped),
+			"SELECT setval("+Literal(t.Object("skipped"))+", 1, false)", "")
 	}
 	if !readable {
 		add(false, "may have refused rows, which this role cannot read", "GRANT SELECT ON "+refused+" TO "+Identifier(tx.Conn().Config().User), "")

@@ -104,6 +104,9 @@ func TestDoctorFindsMissedRows(t *testing.T) {
 		for _, sql := range regexp.MustCompile(`(ALTER TABLE public|SELECT "postrider"|DROP FUNCTION).*;`).FindAllString(out, -1) {
 			r.exec(sql)
 		}
+		if command := regexp.MustCompile(`adopt --table .* --repair --yes`).FindString(out); command != "" {
+			r.run(0, "makes messages again", strings.Fields(command)...)
+		}
 	}
 	mend("route outbox takes the rows of public.outbox")
 	b := r.relay()

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -83,7 +84,7 @@ func (a *Adopter) collect(ctx context.Context, tx pgx.Tx, t *Table, o MoveOption
 	if err != nil || first.RowsAffected() == 0 {
 		return err
 	}
-	statement, _, err := collectStatement(ctx, tx, t, t.Adopted, o)
+	statement, _, err := a.collectStatement(ctx, tx, t, t.Adopted, o)
 	if err == nil {
 		_, err = tx.Exec(ctx, statement)
 	}
@@ -96,13 +97,16 @@ func (o MoveOptions) rows(t *Table, record *adopted.Table) earlierRows {
 }
 
 // collectStatement checks the options. It returns the statement, and how many rows it would collect.
-func collectStatement(ctx context.Context, tx pgx.Tx, t *Table, record *adopted.Table, o MoveOptions) (string, int64, error) {
+func (a *Adopter) collectStatement(ctx context.Context, tx pgx.Tx, t *Table, record *adopted.Table, o MoveOptions) (string, int64, error) {
 	order, err := t.Order(o)
+	waiting, rows := record.Object("waiting"), o.rows(t, record)
+	if record.Repaired {
+		order = cmp.Or(order, "age(r.xmin) DESC")
+		rows, err = a.missedRows(ctx, tx, rows)
+	}
 	if err != nil {
 		return "", 0, err
 	}
-	waiting := record.Object("waiting")
-	rows := o.rows(t, record)
 	n, err := rows.count(ctx, tx)
 	if err != nil {
 		return "", 0, err
@@ -120,7 +124,7 @@ func (a *Adopter) PlanMove(ctx context.Context, p *Plan, o MoveOptions) error {
 		if err := a.run(ctx, tx, "functions", p); err != nil {
 			return err
 		}
-		_, n, err := collectStatement(ctx, tx, p.table, &p.Table, o)
+		_, n, err := a.collectStatement(ctx, tx, p.table, &p.Table, o)
 		if err != nil {
 			return err
 		}

@@ -3,10 +3,7 @@ package adopt
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
-	"regexp"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -51,14 +48,12 @@ type Plan struct {
 
 // Plan looks at a table and changes nothing.
 func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err error) {
-	word := cmp.Or(strings.Trim(notInWord.ReplaceAllString(strings.ToLower(t.bare), "_"), "_"), "outbox")
-	sum := sha256.Sum256([]byte(a.Schema.Name() + "/" + t.Name))
 	if o.Route == "" && routename.Valid(t.bare) {
 		o.Route = t.bare
 	}
 	record := adopted.Table{
-		Schema: a.Schema.Name(), Name: fmt.Sprintf("%s%.30s_%x", adopted.Prefix, word, sum[:3]), Source: t.Name,
-		Route: cmp.Or(o.Route, word), Stage: adopted.Overlap, AtCommit: o.AtCommit, Version: adopted.Version,
+		Schema: a.Schema.Name(), Name: adopted.RecordName(a.Schema.Name(), t.Name, t.bare), Source: t.Name, Watched: t.Name,
+		Route: cmp.Or(o.Route, adopted.Word(t.bare)), Stage: adopted.Overlap, AtCommit: o.AtCommit, Version: adopted.Version,
 	}
 	if t.Adopted != nil { // the table may have been renamed
 		record.Name = t.Adopted.Name
@@ -73,12 +68,13 @@ func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err e
 	}
 	err = a.inTx(ctx, func(tx pgx.Tx) error {
 		p = &Plan{Table: record, table: t, deletes: o.DeleteSent}
-		return a.plan(ctx, tx, p, o)
+		if err := a.plan(ctx, tx, p, o); err != nil {
+			return err
+		}
+		return p.store(o)
 	})
 	return p, err
 }
-
-var notInWord = regexp.MustCompile(`[^a-z0-9]+`)
 
 func (a *Adopter) plan(ctx context.Context, tx pgx.Tx, p *Plan, o Options) error {
 	err := a.checkTable(ctx, tx, p.table)

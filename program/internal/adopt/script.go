@@ -36,8 +36,10 @@ func (a *Adopter) render(name string, p *Plan) (string, error) {
 		*adopted.Table
 		SQL                                     layoutSQL
 		S, Home, IDHeader, Record, By, PausedBy string
+		Owner                                   string
+		CountsSkipped                           bool // not if marking a row inserts it into another partition
 		Max                                     map[string]int
-	}{&p.Table, p.sql, pgstore.Identifier(a.Schema.Name()), p.table.schema, adopted.IDHeader, string(record), a.By, admin.PausedByAdopt, map[string]int{
+	}{&p.Table, p.sql, pgstore.Identifier(a.Schema.Name()), p.table.schema, adopted.IDHeader, string(record), a.By, admin.PausedByAdopt, p.table.owner, p.dividedBy() == nil, map[string]int{
 		"topic": outbox.MaxTopic, "key": outbox.MaxKey, "type": outbox.MaxType, "content_type": outbox.MaxContentType, "payload": outbox.MaxPayload, "headers": outbox.MaxHeaders,
 	}})
 	return b.String(), err

@@ -19,6 +19,8 @@ type Table struct {
 	Name string
 	// Adopted is nil unless the table is adopted.
 	Adopted *adopted.Table
+	// Orphaned is the adoption of this name, if its functions are gone or belong to another table.
+	Orphaned *adopted.Table
 
 	oid           uint32
 	bare          string // the name without schema and quotes
@@ -111,6 +113,8 @@ func (a *Adopter) Find(ctx context.Context, name string) (t *Table, err error) {
 		all, err := adopted.All(ctx, tx, a.Schema.Name())
 		if i := slices.IndexFunc(all, func(other *adopted.Table) bool { return other.OID == t.oid }); i >= 0 {
 			t.Adopted = all[i]
+		} else if i := slices.IndexFunc(all, func(other *adopted.Table) bool { return other.Watches(t.Name, t.bare) }); i >= 0 {
+			t.Orphaned = all[i]
 		}
 		return err
 	})

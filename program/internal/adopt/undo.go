@@ -29,7 +29,11 @@ const (
 //
 // The route stays. If it were removed, a running relay would start it again at the oldest message.
 func (a *Adopter) Undo(ctx context.Context, t *Table) (notes []string, err error) {
+	if err := a.stopMarking(ctx, t); err != nil {
+		return nil, err
+	}
 	p := t.at("undone")
+	p.Source = t.Name
 	if t.Adopted.Stage == adopted.Switched {
 		if err := a.createSlot(ctx, p); err != nil {
 			return nil, err
@@ -115,11 +119,30 @@ func (a *Adopter) drain(ctx context.Context, t *Table) error {
 				return notYet{fmt.Errorf("the trigger is gone, but a relay has still to send the last messages of route %s", record.Route)}
 			}
 		}
-		for shard := 0; shard < a.Shards && record.CanMark && !record.RelayMarks; shard++ {
-			if _, err := tx.Exec(ctx, "SELECT "+record.Object("mark")+a.Schema.LogSQL(markStoredSQL, shard), record.Route); err != nil {
-				return err
-			}
+		if !record.CanMark || record.RelayMarks {
+			return nil
 		}
-		return nil
+		return a.markStored(ctx, tx, record)
+	})
+}
+
+func (a *Adopter) markStored(ctx context.Context, tx pgx.Tx, record *adopted.Table) error {
+	for shard := range a.Shards {
+		if _, err := tx.Exec(ctx, "SELECT "+record.Object("mark")+a.Schema.LogSQL(markStoredSQL, shard), record.Route); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stopMarking lets relays go on without the function mark, if somebody has dropped it.
+func (a *Adopter) stopMarking(ctx context.Context, t *Table) error {
+	record := t.Adopted
+	return a.step(ctx, t, func(tx pgx.Tx) error {
+		lost, err := tx.Exec(ctx, `UPDATE `+a.Schema.Table("meta")+` SET value = value::jsonb - 'can_mark' - 'relay_marks' WHERE name = $1 AND to_regproc($2) IS NULL`, record.Name, record.Object("mark"))
+		if lost.RowsAffected() > 0 {
+			record.CanMark, record.RelayMarks = false, false
+		}
+		return err
 	})
 }

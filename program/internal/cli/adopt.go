@@ -32,9 +32,10 @@ type adoptCommand struct {
 	Move   bool   `xor:"step" help:"The old relay is dead: adopt the table, enqueue its unsent rows, and switch."`
 	Undo   bool   `xor:"step" help:"Give the table back to the old relay."`
 	Again  bool   `xor:"step" help:"Replace the trigger with that of this version. Give the same --map as the first time."`
+	Repair bool   `xor:"step" help:"The table no longer makes messages: create its trigger again, and enqueue the missed rows."`
 	Print  bool   `xor:"step,act" help:"Print only the SQL, for a migration tool."`
-	Unsent string `placeholder:"SQL" help:"With --switch or --move: which earlier rows still have to be sent, if their status is not pending or sent."`
-	Order  string `placeholder:"SQL" help:"With --move: the order of the unsent rows (a numeric id, or created_at)."`
+	Unsent string `placeholder:"SQL" help:"With --switch, --move or --repair: which earlier rows still have to be sent, if their status is not pending or sent."`
+	Order  string `placeholder:"SQL" help:"With --move or --repair: the order of the unsent rows (a numeric id, or created_at)."`
 
 	SQL           bool          `name:"sql" xor:"act" help:"Show the SQL after the plan."`
 	NoTransaction bool          `help:"With --print: leave out BEGIN and COMMIT."`
@@ -115,12 +116,12 @@ func (c *adoptCommand) options() (o adopt.Options, err error) {
 		wrong = "--map and --delete-sent do not work with --from-debezium"
 	case (c.Switch || c.Undo) && c.describesLayout():
 		wrong = "--map, --from-debezium, --route, --at-commit and --delete-sent are only for the step that creates the trigger"
-	case c.Unsent != "" && !c.Switch && !c.Move:
-		wrong = "--unsent works only with --switch or --move"
-	case c.Order != "" && !c.Move:
-		wrong = "--order works only with --move"
-	case c.SQL && (c.Switch || c.Undo):
+	case c.SQL && (c.Switch || c.Undo || c.Repair):
 		wrong = "--sql is only for the step that creates the trigger"
+	case c.Unsent != "" && !c.Switch && !c.Move && !c.Repair:
+		wrong = "--unsent works only with --switch or --move, or with --repair"
+	case c.Order != "" && !c.Move && !c.Repair:
+		wrong = "--order works only with --move or --repair"
 	case c.NoTransaction && !c.Print:
 		wrong = "--no-transaction works only with --print"
 	case c.Timeout < 0:

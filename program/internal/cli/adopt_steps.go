@@ -31,6 +31,9 @@ func (a *adoption) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if t.Orphaned != nil && (a.flags.Repair || a.flags.Undo) {
+		t.Adopted = t.Orphaned
+	}
 	f, record := a.flags, t.Adopted
 	refuse := func(why, flags string) error {
 		return &adopt.Refusal{Why: t.Name + " " + why, Next: a.Command((&adopted.Table{Source: t.Name}).Command(flags))}
@@ -38,11 +41,13 @@ func (a *adoption) run(ctx context.Context) error {
 	switch {
 	case record == nil && f.Undo:
 		return a.say("Nothing to do: " + t.Name + " is not adopted.")
-	case record == nil && (f.Switch || f.Again):
+	case record == nil && t.Orphaned != nil && !f.Print:
+		return refuse("has lost its trigger, but route "+t.Orphaned.Route+" still expects its rows", "--repair")
+	case record == nil && (f.Switch || f.Again || f.Repair):
 		return refuse("is not adopted yet", "   # shows the plan")
 	case record == nil || f.Print:
 		return a.begin(ctx, t)
-	case record.Stage == adopted.Moving && f.Move && f.Yes:
+	case record.Stage == adopted.Moving && (f.Move || f.Repair) && f.Yes:
 		return a.move(ctx)
 	case record.Stage == adopted.Moving:
 		return refuse("has rows that wait until the move is finished", "--move --yes")
@@ -50,6 +55,8 @@ func (a *adoption) run(ctx context.Context) error {
 		return a.undo(ctx, t)
 	case record.Stage == adopted.Undoing:
 		return refuse("is not completely given back", "--undo --yes")
+	case f.Repair:
+		return a.repair(ctx, t)
 	case f.Again:
 		return a.again(ctx, t)
 	case f.describesLayout() || f.Move && record.Stage == adopted.Overlap:

@@ -14,6 +14,7 @@ type adoptedTable struct {
 	*adopted.Table
 	attached  answer[[]string]
 	sharedIDs answer[bool]
+	fault     answer[adopted.Fault]
 }
 
 func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables []adoptedTable, err error) {
@@ -23,14 +24,14 @@ func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables 
 	for _, t := range all {
 		if t.Source != "" {
 			rows, _ := db.Query(ctx, "SELECT "+t.Object("attached")+"()")
-			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string])), answered(t.SharedIDs(ctx, db))})
+			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string])), answered(t.SharedIDs(ctx, db)), answered(t.Check(ctx, db))})
 		}
 	}
 	return tables, err
 }
 
 // checkAdopted reports rows that came into an adopted table without an INSERT. The check of the
-// routes reports disabled triggers and refused rows.
+// routes reports faults and refused rows.
 func checkAdopted(f *facts) (found []Finding) {
 	if f.adopted.err != nil && f.status.err == nil {
 		return cannotTell(f.adopted.err)
@@ -39,7 +40,7 @@ func checkAdopted(f *facts) (found []Finding) {
 		switch {
 		case t.attached.err != nil:
 			found = append(found, cannotTell(t.attached.err)...)
-		case len(t.attached.is) == 0:
+		case len(t.attached.is) == 0 && t.fault.is.Why == "":
 			found = append(found, fine("route "+t.Route+" takes the rows of "+t.Source)...)
 		}
 		for _, partition := range t.attached.is {

@@ -19,6 +19,9 @@ func (p *DB) warnOfAdopted(ctx context.Context, logger *slog.Logger) {
 	}
 	routes := p.config.Routes
 	for _, t := range tables {
+		if fault, _ := t.Check(ctx, p.db()); fault.Why != "" { // a single run ends before the relay's own check
+			logger.Error("rows of the adopted table are not sent", "route", t.Route, "problem", fault.String(), "mend", "postrider status prints the repair")
+		}
 		if shared, _ := t.SharedIDs(ctx, p.db()); shared { // doctor reports an error
 			logger.Warn("this database was restored, promoted or copied, and an adopted table makes the same message ids as in the original", "table", t.Source,
 				"mend", "if both databases are in use, messages are dropped as duplicates; postrider doctor prints the next step")

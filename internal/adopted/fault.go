@@ -1,0 +1,141 @@
+package adopted
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+)
+
+var notInWord = regexp.MustCompile(`[^a-z0-9]+`)
+
+// Word returns a table's name, without schema and quotes, as a part of other names.
+func Word(bare string) string {
+	return cmp.Or(strings.Trim(notInWord.ReplaceAllString(strings.ToLower(bare), "_"), "_"), "outbox")
+}
+
+// RecordName returns the name of a new record. source is the table's name in SQL, with its schema.
+func RecordName(schema, source, bare string) string {
+	sum := sha256.Sum256([]byte(schema + "/" + source))
+	return fmt.Sprintf("%s%.30s_%x", Prefix, Word(bare), sum[:3])
+}
+
+// Fault says why the table that has the adopted name does not make messages as it should. The zero
+// value means that it does.
+type Fault struct {
+	// Name is the adopted name. If no table has it, it is the table's new name, or empty if there is none.
+	Name string
+	// Why continues a sentence that begins with the table.
+	Why string
+	// Rebuild means that the repair has to create the functions again.
+	Rebuild bool
+	// Renamed is no fault. It means that the table's new name is not watched.
+	Renamed bool
+}
+
+func (f Fault) String() string { return "table " + cmp.Or(f.Name, "of the adoption") + " " + f.Why }
+
+const (
+	// namedSQL finds the relation with the adopted name. The first records have only a hash of that
+	// name. A view of the adopted table passes each INSERT on to it, unless it has a trigger or a rule.
+	namedSQL = `SELECT c.oid, name, relname::text, relkind = 'v' AND NOT relhastriggers AND (
+			SELECT bool_and(ev_type = '1') AND bool_or(refobjid = $4) FROM pg_catalog.pg_rewrite AS r
+			JOIN pg_catalog.pg_depend ON classid = 'pg_catalog.pg_rewrite'::regclass AND objid = r.oid WHERE ev_class = c.oid)
+		FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace, format('%I.%I', nspname, relname) AS name
+		WHERE relkind IN ('r', 'p', 'v', 'f') AND CASE WHEN $1 <> '' THEN name = $1
+			ELSE starts_with(encode(sha256(convert_to($2 || '/' || name, 'UTF8')), 'hex'), right($3, 6)) END`
+
+	// waySQL follows an INSERT from the table to Postrider's tables, and returns the first obstacle.
+	// It reads only the catalog, so it needs no privileges and waits for no lock.
+	waySQL = `WITH RECURSIVE tree (relation) AS (SELECT $1::oid UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = relation),
+			fired AS (SELECT oid, proowner, prosecdef, prosrc FROM pg_catalog.pg_proc WHERE oid = to_regproc($2))
+		SELECT why, step = 1 FROM (
+			SELECT 1, 'has lost the function ' || name || ', perhaps with a dropped column' FROM unnest($3::text[]) AS name WHERE to_regproc(name) IS NULL
+			UNION ALL SELECT 2, 'has the rule ' || quote_ident(rulename) || ', which replaces each INSERT and has to be dropped'
+				FROM pg_catalog.pg_rewrite WHERE ev_class = $1 AND ev_type = '3' AND is_instead AND ev_enabled <> 'D'
+			UNION ALL SELECT 3, CASE WHEN tgenabled IS NULL THEN 'has lost its trigger' WHEN tgenabled = 'O' THEN 'has a trigger that is no longer ALWAYS' ELSE 'has a disabled trigger' END
+					|| CASE WHEN relation = $1 THEN '' ELSE ' on ' || relation::regclass END
+				FROM tree LEFT JOIN pg_catalog.pg_trigger ON tgrelid = relation AND tgfoid = (SELECT oid FROM fired) AND tgtype & 7 = 5 AND tgqual IS NULL -- after each inserted row
+				WHERE tgenabled IS DISTINCT FROM 'A'
+			UNION ALL SELECT 4, 'has a trigger whose function was changed' FROM fired WHERE NOT prosecdef OR prosrc !~ '_(take|waiting)"'
+			UNION ALL SELECT 5, 'has a trigger whose owner ' || proowner::regrole || ' may not enqueue' FROM fired WHERE NOT has_function_privilege(proowner, to_regproc($4), 'EXECUTE')
+		) AS obstacle (step, why) ORDER BY step, length(why) LIMIT 1`
+)
+
+// Check tells whether an INSERT into the table of the adopted name still makes a message. The
+// application knows only the name, but the trigger stays with its table if that is renamed.
+func (t *Table) Check(ctx context.Context, db Querier) (f Fault, err error) {
+	if t.Stage == Undoing {
+		return f, nil
+	}
+	named, oid, err := t.named(ctx, db)
+	switch f.Name = cmp.Or(named, t.Source); {
+	case err != nil:
+		return f, fmt.Errorf("find the table of route %s: %w", t.Route, err)
+	case f.Name == "":
+		f.Why = "was dropped"
+	case t.Source == "":
+		f.Why, f.Rebuild = "has lost its functions, because it or a column of it was dropped", true
+	case named != "" && oid != t.OID:
+		f.Why, f.Rebuild = "was replaced, and its trigger has stayed on "+t.Source, true
+	}
+	if f.Why != "" {
+		return f, nil
+	}
+	f.Renamed = named == ""
+	functions := []string{t.Object("trigger"), t.Object("take")}
+	if t.CanMark {
+		functions = append(functions, t.Object("mark"))
+	}
+	if t.AtCommit {
+		functions = append(functions, t.Object("again"))
+	}
+	err = db.QueryRow(ctx, waySQL, t.OID, functions[0], functions, pgx.Identifier{t.Schema, "enqueue"}.Sanitize()).Scan(&f.Why, &f.Rebuild)
+	if err != nil && !errors.Is(err, pgx.ErrNoRows) {
+		return f, fmt.Errorf("check the trigger of %s: %w", t.Source, err)
+	}
+	return f, nil
+}
+
+// named returns the table that takes an INSERT with the adopted name. name is empty if there is none.
+func (t *Table) named(ctx context.Context, db Querier) (name string, oid uint32, err error) {
+	if t.Source != "" && t.Watches(t.Source, t.bare) {
+		return t.Source, t.OID, nil
+	}
+	var one struct {
+		oid        uint32
+		name, bare string
+		passesOn   bool
+	}
+	rows, _ := db.Query(ctx, namedSQL, t.Watched, t.Schema, t.Name, t.OID)
+	_, err = pgx.ForEachRow(rows, []any{&one.oid, &one.name, &one.bare, &one.passesOn}, func() error {
+		if t.Watches(one.name, one.bare) && !one.passesOn {
+			name, oid = one.name, one.oid
+		}
+		return nil
+	})
+	return name, oid, err
+}
+
+// Watches reports whether source is the adopted name. bare is that name without schema and quotes.
+func (t *Table) Watches(source, bare string) bool {
+	return source == t.Watched || t.Watched == "" && RecordName(t.Schema, source, bare) == t.Name
+}
+
+// RepairCommand returns the words after "postrider" of the command that repairs a fault with a Name.
+func (t *Table) RepairCommand(f Fault) string {
+	const flags = "add the --map, --from-debezium and --delete-sent of the first time"
+	named := &Table{Source: f.Name}
+	switch {
+	case !f.Rebuild || t.Options != nil:
+		return named.Command("--repair --yes")
+	case t.Source == "": // nothing is left by which the repair could check its guesses
+		return named.Command("--repair    # shows the plan; " + flags)
+	}
+	return named.Command("--repair --yes    # " + flags)
+}

@@ -1,0 +1,41 @@
+package cli
+
+import (
+	"context"
+
+	"github.com/postrider/postrider/program/internal/adopt"
+	"github.com/postrider/postrider/program/internal/texts"
+)
+
+func (a *adoption) repair(ctx context.Context, t *adopt.Table) error {
+	plan, missed, err := a.PlanRepair(ctx, t, a.options, a.moveOptions())
+	if err != nil {
+		return err
+	}
+	rebuilds := plan.Parts != nil
+	if rebuilds {
+		if err := a.sayPlan(plan); err != nil {
+			return err
+		}
+	}
+	if !a.flags.Yes {
+		return a.say("This creates the trigger on "+t.Name+" again, and enqueues "+texts.Count(int(missed), "missed row")+".", addYes)
+	}
+	if err := a.Repair(ctx, plan); err != nil {
+		return err
+	}
+	done := t.Name + " makes messages again."
+	if !plan.Repaired {
+		return a.say(done + " The old relay sends the rows that the trigger has missed.")
+	}
+	t.Adopted = &plan.Table
+	if missed, err = a.Move(ctx, t, a.moveOptions()); err != nil {
+		return err
+	}
+	if rebuilds && plan.RelayMarks {
+		if err := a.MarkStored(ctx, t.Adopted); err != nil {
+			return err
+		}
+	}
+	return a.say(done, "Enqueued "+texts.Count(int(missed), "missed row")+". A row that was deleted meanwhile is not sent.")
+}

@@ -1,0 +1,55 @@
+package relay
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/wrap"
+)
+
+// sourceEvery is how often a relay checks the adopted tables.
+const sourceEvery = 15 * time.Second
+
+// sourceChecker is a Store whose routes can get their messages from tables of the application.
+type sourceChecker interface {
+	BrokenSources(ctx context.Context) (map[string]string, error)
+}
+
+// sourceWatch reports adopted tables that no longer make messages. Their routes would only look idle.
+type sourceWatch struct {
+	broken atomic.Pointer[map[string]string] // why, by route
+}
+
+func (w *sourceWatch) why(route string) string {
+	if broken := w.broken.Load(); broken != nil {
+		return (*broken)[route]
+	}
+	return ""
+}
+
+// watchSources checks until ctx ends. It ignores errors of the store, because the routes report them.
+func (r *Relay) watchSources(ctx context.Context) {
+	store, ok := wrap.As[sourceChecker](r.config.Store)
+	for ok && backoff.Pause(ctx, sourceEvery) {
+		if r.backoff.away() {
+			continue
+		}
+		call, cancel := context.WithTimeout(ctx, sourceEvery)
+		broken, err := store.BrokenSources(call)
+		if cancel(); err != nil {
+			continue
+		}
+		for _, route := range r.routes {
+			switch why := broken[route.Name]; {
+			case why == r.sources.why(route.Name):
+			case why == "":
+				route.log.Info("the adopted table makes messages again")
+			default:
+				route.log.Error("rows of the adopted table are not sent", "problem", why, "mend", "postrider status prints the repair")
+			}
+		}
+		r.sources.broken.Store(&broken)
+	}
+}
