@@ -40,7 +40,8 @@ const (
 )
 
 var binaryConverters = []string{
-	"io.debezium.converters.BinaryDataConverter", "io.debezium.converters.ByteArrayConverter", "org.apache.kafka.connect.converters.ByteArrayConverter",
+	"io.debezium.converters.BinaryDataConverter", "io.debezium.converters.ByteArrayConverter", "io.debezium.converters.ByteBufferConverter",
+	"org.apache.kafka.connect.converters.ByteArrayConverter",
 }
 
 // changesRecords has the beginnings of options that change records. Such an option is refused
@@ -58,10 +59,11 @@ func ReadConnector(text string) (*Connector, error) {
 	if err != nil {
 		return nil, err
 	}
+	server := o.fromServer()
 	o.findRouter()
 	c := &Connector{
 		ID:            o.take("table.field.event.id", "id"),
-		Key:           o.take("table.field.event.key", "aggregateid"),
+		Key:           o.take("table.field.event.key", o.take("table.field.event.payload.id", "aggregateid")),
 		Payload:       o.take("table.field.event.payload", "payload"),
 		Type:          o.take("table.field.event.type", "type"),
 		Timestamp:     o.take("table.field.event.timestamp", ""),
@@ -77,6 +79,9 @@ func ReadConnector(text string) (*Connector, error) {
 		Envelope:  slices.ContainsFunc(c.Placements, func(p Placement) bool { return p.Place == "envelope" }),
 		JSONKey:   o.isJSON(c, "key.converter"),
 		JSONValue: o.isJSON(c, "value.converter", binaryConverters...),
+	}
+	if c.Format.JSONHeaders = server && o.values["header.converter"] == jsonConverter; c.Format.JSONHeaders {
+		o.isJSON(c, "header.converter")
 	}
 	c.Topic, err = newTopic(o.take("route.topic.regex", "(?<routedByValue>.*)"), o.take("route.topic.replacement", "outbox.event.${routedByValue}"))
 	if !slotname.Valid(c.Slot) {
@@ -123,8 +128,12 @@ func (o *options) refuse(name, format string, args ...any) {
 
 // findRouter sets the prefix. It refuses all other transformations.
 func (o *options) findRouter() {
+	routers := 0
 	for _, name := range list(o.take("transforms", "")) {
 		if prefix := "transforms." + name + "."; o.values[prefix+"type"] == router {
+			if routers++; routers == 2 {
+				o.refuse("transforms", "there are several routers: make a copy of the file that lists only the one for this table")
+			}
 			o.prefix = prefix
 		} else {
 			o.refuse(prefix+"type", "the only transformation that is supported is %s", router)
@@ -164,7 +173,7 @@ func (o *options) isJSON(c *Connector, name string, more ...string) bool {
 	o.oneOf(name+".encoding", "UTF-8", "UTF8")
 	is := o.oneOf(name, append([]string{stringConverter, jsonConverter}, more...)...) == jsonConverter
 	if is && !strings.EqualFold(o.take(name+".schemas.enable", "true"), "false") {
-		o.refuse(name+".schemas.enable", "records that contain their schema are not supported, only false")
+		o.refuse(name+".schemas.enable", "records that contain their schema are not supported, only false: set it to false in the connector first")
 	}
 	return is
 }

@@ -21,12 +21,13 @@ const Header = "postrider-debezium"
 
 // Format says how key and value become bytes. It is the same for all rows of a table.
 type Format struct {
-	Expand    bool `json:"expand,omitempty"`     // table.expand.json.payload
-	Tombstone bool `json:"tombstone,omitempty"`  // route.tombstone.on.empty.payload
-	Envelope  bool `json:"envelope,omitempty"`   // the value is an object with the field payload
-	JSONKey   bool `json:"json_key,omitempty"`   // key.converter is the JsonConverter
-	JSONValue bool `json:"json_value,omitempty"` // value.converter is the JsonConverter
-	Binary    bool `json:"binary,omitempty"`     // the payload's column has the type bytea
+	Expand      bool `json:"expand,omitempty"`       // table.expand.json.payload
+	Tombstone   bool `json:"tombstone,omitempty"`    // route.tombstone.on.empty.payload
+	Envelope    bool `json:"envelope,omitempty"`     // the value is an object with the field payload
+	JSONKey     bool `json:"json_key,omitempty"`     // key.converter is the JsonConverter
+	JSONValue   bool `json:"json_value,omitempty"`   // value.converter is the JsonConverter
+	JSONHeaders bool `json:"json_headers,omitempty"` // header.converter is the JsonConverter, as in Debezium Server
+	Binary      bool `json:"binary,omitempty"`       // the payload's column has the type bytea
 }
 
 // description is stored with messages, so later versions must be able to read it.
@@ -64,7 +65,7 @@ func MakeRecord(header string, payload []byte) (Record, error) {
 	}
 	r := Record{Key: convert(d.Key, d.Format.JSONKey), Value: d.value(payload), Partition: d.Partition}
 	for _, h := range d.Headers {
-		r.Headers = append(r.Headers, RecordHeader{h.Name, convert(h.Value, false)})
+		r.Headers = append(r.Headers, RecordHeader{h.Name, convert(h.Value, d.Format.JSONHeaders)})
 	}
 	if d.Timestamp != nil {
 		if r.Timestamp = time.UnixMilli(*d.Timestamp); *d.Timestamp < 0 || r.Timestamp.Year() > 2200 {

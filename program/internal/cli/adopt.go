@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/debezium"
 	"github.com/postrider/postrider/program/internal/adopt"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database/postgres"
@@ -23,7 +22,7 @@ type adoptCommand struct {
 	Table string `required:"" placeholder:"NAME" help:"Your outbox table, such as public.outbox."`
 
 	Map          []string `sep:"none" placeholder:"PART=SOURCE" help:"Where the parts of a message come from, such as key=payload.orderId,topic=orders. Parts: id, topic, key, type, payload, decode, content_type, headers, header.NAME, not_before, status, pending, sent, failed, sent_at, zone."`
-	FromDebezium string   `placeholder:"FILE" help:"The JSON of your Debezium connector. The Kafka records stay as they are."`
+	FromDebezium string   `placeholder:"FILE" help:"Your Debezium connector, as JSON, properties or Strimzi's YAML. The Kafka records stay as they are."`
 	Route        string   `placeholder:"NAME" help:"Name of the new route (the table's name)."`
 	AtCommit     bool     `help:"Read each row at the commit, for applications that update it after the INSERT."`
 	DeleteSent   bool     `help:"Delete each row after it is sent."`
@@ -136,7 +135,7 @@ func (c *adoptCommand) options() (o adopt.Options, err error) {
 	}
 	text, err := clean.ReadText(c.FromDebezium)
 	if err == nil {
-		o.Connector, err = debezium.ReadConnector(text)
+		o.Connector, err = adopt.ReadConnector(text)
 	}
 	if err != nil {
 		return o, advice.Usage(fmt.Errorf("--from-debezium %s: %s", c.FromDebezium, texts.Safe(strings.ReplaceAll(err.Error(), "\n", "; "))), "docs/guide/adopt.md shows such a file, and lists the options")
