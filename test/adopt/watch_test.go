@@ -1,6 +1,9 @@
 package adopt_test
 
 import (
+	"errors"
+	"io"
+	"net/http"
 	"regexp"
 	"strings"
 	"testing"
@@ -72,11 +75,20 @@ func TestRelayNoticesABrokenTable(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, watchedTable)
 	r.adopt(append(watchedFlags, "--move")...)
-	relay := programs.Start(t, r.env, programs.Postrider, "relay", "--to", "stdout:", "--route", "outbox")
+	relay := programs.Start(t, r.env, programs.Postrider, "relay", "--to", "stdout:", "--route", "outbox", "--http", "127.0.0.1:0")
 	r.exec(`INSERT INTO outbox (payload) VALUES ('a')`)
 	r.await(`SELECT status FROM outbox`, "sent")
 	r.exec(partitionOutbox + `INSERT INTO outbox (payload) VALUES ('b')`)
 	relay.Said("table public.outbox was replaced")
+	programs.Eventually(t, "the metric is 1", nil, func() error {
+		answer, err := http.Get("http://" + relay.Said("http=") + "/metrics")
+		if err != nil {
+			return err
+		}
+		defer answer.Body.Close()
+		text, err := io.ReadAll(answer.Body)
+		return errors.Join(err, programs.Unless(strings.Contains(string(text), `postrider_route_source_broken{route="outbox"} 1`), "it is not"))
+	})
 	r.refuses("--repair")
 	r.run(0, "enqueues 1 missed row", "adopt", "--table", "outbox", "--repair")
 	r.run(2, "no longer the table", "adopt", "--table", "outbox_old", "--repair", "--yes")

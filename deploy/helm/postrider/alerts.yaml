@@ -31,6 +31,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A relay cannot send, and other relays do its work. Its log and /readyz say why.
+      - alert: PostriderSourceBroken
+        expr: max by (namespace, database, route) (postrider_route_source_broken) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: An adopted table no longer makes messages.
       - alert: PostriderShardFailing
         expr: max by (namespace, database, route) (postrider_shards_failing) > 0
         for: 1m
