@@ -48,6 +48,9 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 	}
 	if m["topic"].none() {
 		m["topic"] = source{constant: p.table.bare, guessed: true}
+		if i := slices.IndexFunc(p.table.columns, func(c *column) bool { return c.named(placeName) }); i >= 0 {
+			p.note("All messages get the same topic, but column %s may say where each row goes. To use a column, add --map topic=COLUMN.", p.table.columns[i].Name)
+		}
 	}
 	if topic := m["topic"]; topic.unquoted {
 		p.note("There is no column %s, so this word is the topic of all messages.", topic.constant)

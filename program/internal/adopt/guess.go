@@ -55,10 +55,16 @@ func (m mapping) framework(t *Table) framework {
 
 // These match names without underscores.
 var (
-	sentName    = regexp.MustCompile(`(?i)^(date)?(sent|published|processed|dispatched|delivered|relayed|completed|completion)(at|on|date|time|timestamp)?(utc)?$`)
-	createdName = regexp.MustCompile(`(?i)^(date)?(created?|creation|inserted|occurred|added|publication|timestamp)(at|on|date|time|timestamp)?(utc)?$`)
-	statusName  = regexp.MustCompile(`(?i)^((outbox|send|publish|dispatch)(status|state)|is(dispatched|relayed))$`)
-	payloadName = regexp.MustCompile(`(?i)^(content|message|msg|event|(event|message)(payload|body|data)|(payload|body|data)json)$`)
+	sentName      = regexp.MustCompile(`(?i)^(date)?(sent|published|processed|dispatched|delivered|relayed|completed|completion)(at|on|date|time|timestamp)?(utc)?$`)
+	createdName   = regexp.MustCompile(`(?i)^(date)?(created?|creation|inserted|occurred|added|publication|timestamp)(at|on|date|time|timestamp)?(utc)?$`)
+	statusName    = regexp.MustCompile(`(?i)^(outbox|message|send|publish|dispatch)(status|state)$`)
+	flagName      = regexp.MustCompile(`(?i)^(is(dispatched|relayed)|consumed)$`)
+	keyName       = regexp.MustCompile(`(?i)^(event|record|ordering)key$`)
+	typeName      = regexp.MustCompile(`(?i)^(recordtype|(event|message)typename)$`)
+	delayName     = regexp.MustCompile(`(?i)^((process|publish|deliver|dispatch)after|scheduledfor)$`)
+	abandonedName = regexp.MustCompile(`(?i)^(abandoned|dead|deadlettered|discarded)(at|on)(utc)?$`)
+	placeName     = regexp.MustCompile(`(?i)^(subject|destinations|(topic|queue|channel|stream|exchange)(name)?)$`)
+	payloadName   = regexp.MustCompile(`(?i)^(content|message|msg|event|(event|message)(payload|body|data)|(payload|body|data)json)$`)
 )
 
 // guess fills in the parts that --map has left open: by the framework, by the usual names, and at
@@ -77,7 +83,7 @@ func (m mapping) guess(t *Table) {
 		}
 	}
 	for _, p := range parts {
-		if c := t.like(p.usual...); c != nil && p.takes(c) {
+		if c := t.like(p.usual...); c != nil && p.takes(c) && (p.name != "headers" || !c.is("bytea")) { // bytes need not be JSON
 			add(p.name, source{column: c})
 		}
 	}
@@ -88,11 +94,23 @@ func (m mapping) guess(t *Table) {
 	}
 	first("id", func(c *column) bool { return c.Primary && c.is(idTypes...) })
 	first("payload", func(c *column) bool { return c.named(payloadName) && c.is(payloadTypes...) })
-	if m["sent_at"].none() {
+	first("key", func(c *column) bool { return c.named(keyName) && c.is(idTypes...) && !c.Unique })
+	first("type", func(c *column) bool { return c.named(typeName) && c.is(textTypes...) })
+	first("not_before", func(c *column) bool { return c.named(delayName) && c.is(timeTypes...) })
+	if !m.gives("sent_at") || m["sent_at"].none() { // beside a status, a time such as processed_at may mean anything
 		first("status", func(c *column) bool { return c.named(statusName) && c.is(statusTypes...) })
 	}
-	first("sent_at", func(c *column) bool { return c.named(sentName) && c.is(timeTypes...) && !c.NotNull && c.Default == "" })
+	if m["sent_at"].none() {
+		first("status", func(c *column) bool { return c.named(flagName) && c.is(statusTypes...) })
+	}
+	first("sent_at", func(c *column) bool { return c.named(sentName) && c.laterTime() })
+	if m["status"].none() && !m["sent_at"].none() {
+		first("abandoned_at", func(c *column) bool { return c.named(abandonedName) && c.laterTime() })
+	}
 }
+
+// laterTime reports whether the column is a time that a new row can leave empty.
+func (c *column) laterTime() bool { return c.is(timeTypes...) && !c.NotNull && c.Default == "" }
 
 // created returns the column with the time of a row's INSERT, or nil.
 func (t *Table) created() *column {

@@ -63,7 +63,7 @@ func (p *Plan) sampleFields(ctx context.Context, tx pgx.Tx, c *column) ([]string
 func (p *Plan) suggestKeys(fields []string) string {
 	var names, flags []string
 	for _, c := range p.table.columns {
-		if c != p.id && c.is(idTypes...) {
+		if c != p.id && c.is(idTypes...) && !c.Unique { // a unique key orders nothing
 			names = append(names, c.Name)
 		}
 	}

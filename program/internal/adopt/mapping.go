@@ -37,6 +37,8 @@ var (
 	statusTypes   = slices.Concat(textTypes, integerTypes, []string{"enum", "bool"})
 )
 
+var usualSentAt = []string{"sent_at", "published_at", "processed_at", "dispatched_at"}
+
 var parts = []part{
 	{name: "id", column: true, types: idTypes, usual: []string{"id", "uuid", "event_id", "message_id"}},
 	{name: "topic", column: true, fields: true, constant: true, usual: []string{"topic", "destination", "routing_key", "aggregate_type"}},
@@ -45,14 +47,15 @@ var parts = []part{
 	{name: "payload", column: true, fields: true, types: append([]string{"oid"}, payloadTypes...), usual: []string{"payload", "body", "data"}},
 	{name: "decode", constant: true},
 	{name: "content_type", column: true, fields: true, constant: true, usual: []string{"content_type"}},
-	{name: "headers", column: true, fields: true, types: documentTypes, usual: []string{"headers", "metadata"}},
+	{name: "headers", column: true, fields: true, types: payloadTypes, usual: []string{"headers", "metadata"}},
 	{name: "not_before", column: true, types: timeTypes, usual: []string{"not_before", "send_after", "available_at", "scheduled_at", "deliver_at"}},
 	{name: "status", column: true, types: statusTypes,
 		usual: []string{"status", "state", "sent", "published", "processed", "dispatched", "is_sent", "is_published", "is_processed"}},
 	{name: "pending", constant: true},
 	{name: "sent", constant: true},
 	{name: "failed", constant: true},
-	{name: "sent_at", column: true, types: timeTypes, usual: []string{"sent_at", "published_at", "processed_at", "dispatched_at"}},
+	{name: "sent_at", column: true, types: timeTypes, usual: usualSentAt},
+	{name: "abandoned_at", column: true, types: timeTypes},
 	{name: "zone", constant: true},
 }
 

@@ -17,7 +17,10 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 	status, sentAt := m["status"].column, m["sent_at"].column
 	var sent, failed []string // the assignments for each outcome
 	p.sql.State = "'pending'"
+	abandoned := m["abandoned_at"].column
 	switch {
+	case abandoned != nil && (status != nil || sentAt == nil || sentAt == abandoned):
+		return refuse("leave it out", "--map abandoned_at is only for a table that has another column as sent_at, and no status")
 	case status != nil:
 		v := p.values
 		p.sql.Status = status.sql() + "::text"
@@ -43,6 +46,9 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 		if sent = []string{status.quoted() + " = " + literal(v["sent"])}; v["failed"] != "" {
 			failed = []string{status.quoted() + " = " + literal(v["failed"])}
 		}
+		if err := p.noteEarlyTime(ctx, tx, m["sent_at"]); err != nil {
+			return err
+		}
 	case sentAt != nil:
 		if err := p.planSentAt(ctx, tx, m); err != nil {
 			return err
@@ -54,6 +60,10 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 	if sentAt != nil {
 		p.part("sent_at", m["sent_at"])
 		sent = append(sent, sentAt.quoted()+" = "+now(sentAt, p.zone))
+	}
+	if abandoned != nil {
+		p.part("abandoned_at", m["abandoned_at"])
+		sent = append(sent, abandoned.quoted()+" = NULL")
 	}
 	p.HasStatus = true
 	p.setRenewed(cmp.Or(status, sentAt), m["payload"].column)
@@ -75,7 +85,11 @@ func (p *Plan) setRenewed(status, payload *column) {
 		if status == nil {
 			return p.sql.State
 		}
-		return strings.Replace(p.sql.State, status.sql(), row+"."+status.quoted(), 1)
+		state := strings.Replace(p.sql.State, status.sql(), row+"."+status.quoted(), 1)
+		if c := p.mapping["abandoned_at"].column; c != nil {
+			state = strings.Replace(state, "WHEN "+c.sql()+" >=", "WHEN "+row+"."+c.quoted()+" >=", 1)
+		}
+		return state
 	}
 	changed := state("OLD") + " IN ('sent', 'failed')"
 	if !p.AtCommit {
@@ -163,19 +177,32 @@ const zeroTime = "'1971-01-01'"
 func (p *Plan) planSentAt(ctx context.Context, tx pgx.Tx, m mapping) error {
 	c := m["sent_at"].column
 	const others = "If another column shows which rows are sent, name it with --map sent_at=COLUMN or --map status=COLUMN."
-	p.sql.State = "CASE WHEN coalesce(" + c.sql() + ", '-infinity') < " + zeroTime + " THEN 'pending' ELSE 'sent' END"
+	unsent := "'pending'"
+	if abandoned := m["abandoned_at"].column; abandoned != nil {
+		unsent = "CASE WHEN " + abandoned.sql() + " >= " + zeroTime + " THEN 'failed' ELSE 'pending' END"
+	}
+	p.sql.State = "CASE WHEN coalesce(" + c.sql() + ", '-infinity') < " + zeroTime + " THEN " + unsent + " ELSE 'sent' END"
+	var rivals []string
+	for _, name := range usualSentAt {
+		if other := p.table.like(name); other != c && other.laterTime() {
+			rivals = append(rivals, "sent_at="+other.Name)
+		}
+	}
 	sameTime := "false"
 	if created := p.table.created(); created != nil && created != c && c.Precision != 0 {
 		sameTime = near(c.sql(), created.sql(), "1 ms")
 	}
-	var atInsert bool
-	err := tx.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(bool_or(%[1]s < %[2]s), false), count(DISTINCT %[1]s) >= 10 AND bool_and((%[3]s) IS TRUE) FROM %[4]s AS r",
-		c.sql(), zeroTime, sameTime, p.sample)).Scan(&p.zeroTime, &atInsert)
+	var atInsert, allSent bool
+	err := tx.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(bool_or(%[1]s < %[2]s), false), count(DISTINCT %[1]s) >= 10 AND bool_and((%[3]s) IS TRUE), count(*) > 0 AND count(*) = count(%[1]s) FROM %[4]s AS r",
+		c.sql(), zeroTime, sameTime, p.sample)).Scan(&p.zeroTime, &atInsert, &allSent)
 	zeroDefault := zeroConstant.MatchString(c.Default)
 	p.zeroTime = p.zeroTime || zeroDefault || strings.EqualFold(m["pending"].constant, "zero")
 	switch {
 	case err != nil:
 		return err
+	case rivals != nil && allSent && !p.zeroTime && !m.gives("sent_at"):
+		return ask(append(rivals, "sent_at="+c.Name), "Choose the column that is empty until a row is sent.",
+			"several columns may hold the time of sending, and by column %s all rows would be taken for sent", c.Name)
 	case c.Default != "" && !zeroDefault && !strings.HasPrefix(c.Default, "NULL"):
 		return ask([]string{"sent_at="}, others, "column %s has a default, so it cannot show whether a row was sent", c.Name)
 	case c.NotNull && !p.zeroTime:
@@ -185,6 +212,19 @@ func (p *Plan) planSentAt(ctx context.Context, tx pgx.Tx, m mapping) error {
 		return ask([]string{"sent_at=", "sent_at=" + c.Name}, others, "column %s has the time of the INSERT in all rows, so each new row would be taken for sent", c.Name)
 	}
 	return nil
+}
+
+// noteEarlyTime notes if a guessed sent_at beside a status seems to hold another time than that of sending.
+func (p *Plan) noteEarlyTime(ctx context.Context, tx pgx.Tx, s source) error {
+	if s.column == nil || !s.guessed {
+		return nil
+	}
+	var early bool
+	err := tx.QueryRow(ctx, fmt.Sprintf("SELECT bool_and((%s >= %s) IS TRUE) IS TRUE FROM %s AS r WHERE %s = 'pending'", s.column.sql(), zeroTime, p.sample, p.sql.State)).Scan(&early)
+	if early {
+		p.note("The pending rows already have a time in column %s, and Postrider overwrites it. To keep it, add --map sent_at=", s.column.Name)
+	}
+	return err
 }
 
 // zeroConstant matches a default that is below zeroTime.
