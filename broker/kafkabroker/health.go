@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/internal/netfault"
@@ -32,6 +33,7 @@ const proof = 3
 // broker.
 type health struct {
 	failing atomic.Bool // something failed, and no advertised broker has answered since
+	tokens  *tokenLogin // nil: the login needs none
 
 	mu                sync.Mutex
 	failingSince      time.Time           // the first failure after the last success
@@ -81,7 +83,18 @@ func isSeed(broker kgo.BrokerMetadata) bool { return broker.NodeID < 0 }
 var (
 	_ kgo.HookBrokerConnect = (*health)(nil)
 	_ kgo.HookBrokerRead    = (*health)(nil)
+	_ kgo.HookNewClient     = (*health)(nil)
 )
+
+// OnNewClient implements kgo.HookNewClient.
+func (h *health) OnNewClient(client *kgo.Client) {
+	mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism)
+	for _, mechanism := range mechanisms {
+		if tokens, ok := mechanism.(*tokenLogin); ok {
+			h.tokens = tokens
+		}
+	}
+}
 
 // OnBrokerConnect implements kgo.HookBrokerConnect. Errors of TLS and SASL arrive here too.
 func (h *health) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
@@ -190,12 +203,12 @@ func (h *health) loginMissing() bool {
 
 // trouble returns why no broker could be reached since start. It returns nil if one could be
 // reached, or if the client did not try. A wrong setting counts even then, since the client's
-// next try can take longer than a call.
+// next try can take longer than a call. So does a login that waits for its token.
 func (h *health) trouble(start time.Time) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.lastFailure.Before(start) && h.rounds < proof && h.closedAtOnce < proof {
-		return nil
+		return h.tokens.trouble()
 	}
 	return h.err
 }

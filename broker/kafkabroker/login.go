@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -20,6 +22,28 @@ const (
 	saslOAuth = "oauthbearer"
 	saslMSK   = "aws-msk-iam"
 )
+
+// tokenLogin is a mechanism that knows whether a login waits for its token. Otherwise a token service
+// that does not answer would look like a broker that does not.
+type tokenLogin struct {
+	sasl.Mechanism
+	source  string
+	waiting atomic.Int32
+}
+
+func (l *tokenLogin) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+	l.waiting.Add(1)
+	defer l.waiting.Add(-1)
+	return l.Mechanism.Authenticate(ctx, host)
+}
+
+// trouble returns an error while a login waits. l may be nil.
+func (l *tokenLogin) trouble() error {
+	if l == nil || l.waiting.Load() == 0 {
+		return nil
+	}
+	return &netfault.NoPassword{Err: errors.New(l.source + " has not answered yet")}
+}
 
 // mechanismOf also takes the spelling of Kafka's own settings, such as AWS_MSK_IAM.
 func mechanismOf(u *brokerurl.URL) string {
@@ -58,7 +82,7 @@ func loginOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 	case mechanism == saslMSK && msk.Mechanism == nil:
 		return nil, errors.New("sasl=" + saslMSK + ` needs this line in your program: import _ "github.com/postrider/postrider/broker/kafkabroker/mskiam"`)
 	case mechanism == saslMSK:
-		return []kgo.Opt{kgo.SASL(msk.Mechanism)}, nil
+		return []kgo.Opt{kgo.SASL(&tokenLogin{Mechanism: msk.Mechanism, source: "the source of AWS credentials"})}, nil
 	case mechanism == saslOAuth && (u.User == "" || !u.HasPassword()):
 		return nil, errors.New("sasl=" + saslOAuth + " needs the client's id as the URL's user, and its secret as the password or in password_file")
 	}
@@ -95,7 +119,7 @@ func loginOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 		return []kgo.Opt{kgo.SASL(scram.Sha512(hashed))}, nil
 	case saslOAuth:
 		bearer, err := oauthBearer(u, secret)
-		return []kgo.Opt{kgo.SASL(bearer)}, err
+		return []kgo.Opt{kgo.SASL(&tokenLogin{Mechanism: bearer, source: paramOAuthURL})}, err
 	default: // a wrong guess would look like a wrong password
 		return nil, u.Wrong(paramSASL, "must be the login mechanism: plain, scram-sha-256, scram-sha-512, "+saslOAuth+" or "+saslMSK)
 	}

@@ -49,6 +49,8 @@ type Cache[T any] struct {
 	running    int
 	busySince  time.Time // of the oldest request that has got no value since
 	timer      *time.Timer
+	warned     time.Time // of the last warning
+	troubled   bool      // no value has come since then
 }
 
 type request struct {
@@ -138,6 +140,7 @@ func (c *Cache[T]) start() *request {
 			err = fmt.Errorf("no answer in %v: %w", limit, err)
 		}
 		c.end(r, value, expires.Round(0), err) // the monotonic clock stands still while a machine sleeps
+		c.report(r)
 	}()
 	return r
 }

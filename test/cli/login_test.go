@@ -130,6 +130,11 @@ func tokensExpireUnderLoad(t *testing.T, c *managed, db string) {
 	})
 	load("the stream logs in again", func() bool { return len(c.streams) > before })
 	until(t, fmt.Sprint(enqueued, " messages are sent"), func() bool { return strings.Count(p.stdout.String(), "load") >= enqueued })
+	if c.kind != "command" {
+		c.with(func() { c.down = true })
+		p.awaitLog(`level=WARN msg="cannot renew the credentials`)
+		defer c.with(func() { c.down = false })
+	}
 	p.signal(syscall.SIGKILL)
 	p.wait()
 }

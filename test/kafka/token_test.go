@@ -180,6 +180,23 @@ func TestOAuthExtensions(t *testing.T) {
 	}
 }
 
+// Kafka answers, so the error must not send the operator there.
+func TestAFrozenTokenServiceIsNamed(t *testing.T) {
+	t.Parallel()
+	r := newTokenRig(t, "OAUTHBEARER", func([]byte) ([]byte, error) { return nil, nil })
+	asked, stop := context.WithCancel(t.Context())
+	defer stop()
+	frozen := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		stop()
+		<-t.Context().Done()
+	}))
+	t.Cleanup(frozen.Close)
+	p := open(t, "kafka://client:s3cret@"+r.Seeds()[0]+"/"+r.topic(1, nil)+"?sasl=oauthbearer&tls=false&oauth_url="+frozen.URL)
+	if _, err := p.Check(asked); !contains(err, "oauth_url") || !outbox.IsAlarm(err) {
+		t.Errorf("want an alarm that names the token service: %v", err)
+	}
+}
+
 // The message of AWS_MSK_IAM is a signed query as JSON, with names in lower case.
 func TestMSKLogin(t *testing.T) {
 	key := presigned.Key{ID: "ASIAKEY", Secret: "s3cret", Session: "s3cret/session+"}

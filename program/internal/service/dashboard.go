@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -33,6 +34,7 @@ const guardAdvice = "give a token in POSTRIDER_DASHBOARD_TOKEN or dashboard.toke
 // Dashboard serves only the dashboard. When the database is open, it calls untilStopped, and then
 // runs until that context ends.
 func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, untilStopped func() (context.Context, context.CancelFunc)) (err error) {
+	defer login.LogTo(logger)()
 	address, err := net.ResolveTCPAddr("tcp", c.Dashboard.HTTP)
 	if err == nil && !mayServeDashboard(c, address) {
 		return advice.Usage(fmt.Errorf("other machines could use the dashboard on %s without logging in", c.Dashboard.HTTP), guardAdvice)

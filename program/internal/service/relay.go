@@ -17,6 +17,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -82,6 +83,7 @@ type ownStop struct{ error }
 // database.
 func Run(ctx context.Context, c *config.Config, o Options) (err error) {
 	logger := o.Logger
+	defer login.LogTo(logger)()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stopPrinting := func(why error) { cancel(ownStop{why}) }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"strings"
 	"sync"
@@ -66,6 +67,32 @@ func TestTokensAreRenewedBeforeTheyExpire(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// lines is a log that a test can read while it is written.
+type lines chan string
+
+func (l lines) Write(p []byte) (int, error) { l <- string(p); return len(p), nil }
+
+func TestAFailedRenewalIsLoggedBeforeTheTokenExpires(t *testing.T) {
+	for _, name := range []string{"down", "frozen"} {
+		synctest.Test(t, func(t *testing.T) {
+			log := make(lines, 100)
+			defer login.LogTo(slog.New(slog.NewTextHandler(log, nil)))()
+			tokens := service(time.Hour, troubles[name], time.Second, 35*time.Minute, new(atomic.Int32))
+			_, _ = tokens.Get(t.Context())
+			time.Sleep(50 * time.Minute)
+			_, _ = tokens.Get(t.Context()) // renewals end when it is garbage
+			var said string
+			for len(log) > 0 {
+				said += <-log
+			}
+			if n := strings.Count(said, "WARN"); n < 1 || n > 6 || !strings.Contains(said, " expires=") ||
+				strings.Count(said, "renewed again") != 1 || !strings.HasSuffix(said, "renewed again\"\n") {
+				t.Errorf("%s for five minutes:\n%s", name, said)
+			}
+		})
 	}
 }
 
