@@ -133,7 +133,9 @@ func (r *route) awayState() (some, all bool) {
 			return
 		}
 		some = true
-		if !d.breaker.inDoubt() || d.evidence.inARow >= downAfter {
+		// With few keys, downAfter is never reached. A wrong secret shows from the first message on.
+		neverWorked := d.passes == 0 && (d.evidence.inARow > 1 || r.errors.row(d.name).alarm)
+		if !d.breaker.inDoubt() || d.evidence.inARow >= downAfter || neverWorked {
 			certain++
 		}
 	}

@@ -213,6 +213,17 @@ func TestARelayThatCannotSendYields(t *testing.T) {
 		c.fit(a, bad)
 		c.arrived("orders")
 	})
+	withCrew(t, "a newcomer whose few messages may be at fault", func(c *crew) {
+		c.add("a", nil)
+		c.add("bad", refusing(outbox.Ambiguous(outbox.Refused(errors.New("401"))), nil))
+		time.Sleep(5 * time.Second)
+		for ; c.sent < 12; c.sent++ {
+			enqueue(c.t, c.store, message(fmt.Sprint("k", c.sent), c.sent+1))
+		}
+		time.Sleep(30 * time.Second)
+		c.has("orders", map[string]int{"a": 6, "bad": 0})
+		c.arrived("orders")
+	})
 	withCrew(t, "although one destination is away for all", func(c *crew) {
 		c.byTopic = true
 		c.add("a", refusing(outbox.Refused(errors.New("no such queue")), func(m *outbox.Message) bool { return m.Topic == "gone" }))
