@@ -22,13 +22,23 @@ import (
 // endChildren makes the time limit of a command end its children too, where the system can do that.
 var endChildren = func(*exec.Cmd) {}
 
-// commandOutput returns the passwords that the command prints for one database.
-func commandOutput() (passwords, error) {
+// commandOutput returns the passwords that the command prints for one database. It makes c report a
+// password that the server refuses.
+func commandOutput(c *pgconn.Config) (passwords, error) {
 	words, err := split(clean.Trim(os.Getenv(pgurl.CommandVariable)))
 	if err != nil {
 		return nil, fmt.Errorf("%s=%s needs a command, but the variable %s %w", pgurl.Parameter, pgurl.Command, pgurl.CommandVariable, err)
 	}
 	var caches sync.Map // by user, who can change with the file that holds the URL
+	next := c.OnPgError
+	c.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool {
+		if strings.HasPrefix(err.Code, "28") { // the class of refused logins
+			for _, cache := range caches.Range {
+				cache.(*login.Cache[string]).Refused()
+			}
+		}
+		return next == nil || next(conn, err)
+	}
 	return func(ctx context.Context, c *pgconn.Config) (string, error) {
 		database := []string{"PGHOST=" + c.Host, "PGPORT=" + strconv.Itoa(int(c.Port)), "PGUSER=" + c.User, "PGDATABASE=" + c.Database}
 		cache, _ := caches.LoadOrStore(c.User, login.NewCache(func(ctx context.Context) (string, time.Time, error) {

@@ -25,7 +25,7 @@ type passwords func(context.Context, *pgconn.Config) (string, error)
 
 // Configure makes each connection that is opened with c, or with a copy of it, get a valid token as
 // its password. It does nothing if the URL has no parameter login. Call it once, after you have set
-// AfterNetConnect and LookupFunc, if you do. It asks for no token.
+// AfterNetConnect, LookupFunc and OnPgError, if you do. It asks for no token.
 //
 // For a pool, pass its ConnConfig. For database/sql, give c to stdlib.OpenDB afterwards.
 //
@@ -42,7 +42,7 @@ func Configure(c *pgx.ConnConfig) error {
 	case kind == pgurl.Entra:
 		password = entraToken
 	case kind == pgurl.Command:
-		password, err = commandOutput()
+		password, err = commandOutput(&c.Config)
 	}
 	if err != nil {
 		return fmt.Errorf("pglogin: %w", err)

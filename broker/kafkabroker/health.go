@@ -109,6 +109,9 @@ func (h *health) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ n
 		}
 		return
 	}
+	if _, network := errors.AsType[*net.OpError](err); !network && h.tokens != nil && h.tokens.refused != nil {
+		h.tokens.refused() // brokers refuse a token in several ways
+	}
 	if h.closedDuringLogin[broker.NodeID] {
 		delete(h.closedDuringLogin, broker.NodeID)
 		err = &settingError{fmt.Errorf("the broker closed the connection during the login: check user, password and mechanism: %w", err)}

@@ -28,6 +28,7 @@ const (
 type tokenLogin struct {
 	sasl.Mechanism
 	source  string
+	refused func() // may be nil
 	waiting atomic.Int32
 }
 
@@ -119,7 +120,7 @@ func loginOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 		return []kgo.Opt{kgo.SASL(scram.Sha512(hashed))}, nil
 	case saslOAuth:
 		bearer, err := oauthBearer(u, secret)
-		return []kgo.Opt{kgo.SASL(&tokenLogin{Mechanism: bearer, source: paramOAuthURL})}, err
+		return []kgo.Opt{kgo.SASL(bearer)}, err
 	default: // a wrong guess would look like a wrong password
 		return nil, u.Wrong(paramSASL, "must be the login mechanism: plain, scram-sha-256, scram-sha-512, "+saslOAuth+" or "+saslMSK)
 	}

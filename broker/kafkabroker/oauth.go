@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
@@ -23,7 +22,7 @@ import (
 var extension = regexp.MustCompile(`^([A-Za-z]+)=([ -~]+)$`)
 
 // oauthBearer logs in with tokens of the client credentials grant. The URL's user is the client's id.
-func oauthBearer(u *brokerurl.URL, secret func() (string, error)) (sasl.Mechanism, error) {
+func oauthBearer(u *brokerurl.URL, secret func() (string, error)) (*tokenLogin, error) {
 	endpoint := u.Value(paramOAuthURL)
 	at, err := url.Parse(endpoint)
 	if err != nil || at.Host == "" || at.User != nil || at.Scheme != "https" && (at.Scheme != "http" || !login.IsLocal(at.Hostname())) {
@@ -44,10 +43,11 @@ func oauthBearer(u *brokerurl.URL, secret func() (string, error)) (sasl.Mechanis
 		}
 		return askForToken(ctx, &clientcredentials.Config{ClientID: u.User, ClientSecret: clientSecret, TokenURL: endpoint, Scopes: strings.Fields(u.Value(paramOAuthScope))})
 	})
-	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
+	bearer := oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		token, err := tokens.Get(ctx)
 		return oauth.Auth{Token: token, Extensions: extensions}, err
-	}), nil
+	})
+	return &tokenLogin{Mechanism: bearer, source: paramOAuthURL, refused: tokens.Refused}, nil
 }
 
 func askForToken(ctx context.Context, c *clientcredentials.Config) (string, time.Time, error) {

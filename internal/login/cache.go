@@ -85,6 +85,16 @@ func (c *Cache[T]) Get(ctx context.Context) (T, error) {
 	return *new(T), &netfault.NoPassword{Err: err}
 }
 
+// Refused notes that a server has refused the credentials, which may have been revoked. Then Get asks
+// for new ones, once these are older than overtake.
+func (c *Cache[T]) Refused() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.from != nil && c.from.ended.Add(overtake).Before(c.freshUntil) {
+		c.freshUntil = c.from.ended.Add(overtake)
+	}
+}
+
 // usable reports whether the value may work. Like wait, start and renewIn, it needs the mutex.
 func (c *Cache[T]) usable() bool {
 	return c.from != nil && (c.expires.IsZero() || time.Now().Before(c.expires))

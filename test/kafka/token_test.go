@@ -180,6 +180,25 @@ func TestOAuthExtensions(t *testing.T) {
 	}
 }
 
+func TestARevokedTokenIsReplacedBeforeItExpires(t *testing.T) {
+	t.Parallel()
+	parameters, issued := identityProvider(t, time.Hour)
+	r := newTokenRig(t, "OAUTHBEARER", func([]byte) ([]byte, error) {
+		if issued.Load() < 2 {
+			return nil, errors.New("the token is revoked")
+		}
+		return nil, nil
+	})
+	p := open(t, "kafka://client:s3cret@"+r.Seeds()[0]+"/"+r.topic(1, nil)+"?"+parameters)
+	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		if _, err := p.Check(t.Context()); err == nil {
+			return
+		} else if time.Now().After(end) {
+			t.Fatalf("after %d tokens: %v", issued.Load(), err)
+		}
+	}
+}
+
 // Kafka answers, so the error must not send the operator there.
 func TestAFrozenTokenServiceIsNamed(t *testing.T) {
 	t.Parallel()

@@ -155,7 +155,8 @@ func TestErrorsOfLibrariesShowNoToken(t *testing.T) {
 }
 
 // A consumer with database/sql logs in with the output of a command.
-func TestPasswordCommand(t *testing.T) {
+// commandURL returns the URL of a new database. Its password is in the variable THE_PASSWORD.
+func commandURL(t *testing.T) *url.URL {
 	at, err := url.Parse(pgtest.Database(t))
 	if err != nil {
 		t.Fatal(err)
@@ -166,6 +167,31 @@ func TestPasswordCommand(t *testing.T) {
 	query := at.Query()
 	query.Set("login", "command")
 	at.User, at.RawQuery = url.User(at.User.Username()), query.Encode()
+	return at
+}
+
+func TestARevokedPasswordIsReplacedBeforeItExpires(t *testing.T) {
+	c, err := pgx.ParseConfig(commandURL(t).String())
+	t.Setenv("POSTRIDER_PASSWORD_COMMAND", `sh -c 'echo "${REVOKED:-$THE_PASSWORD}"; echo 2100-01-01T00:00:00Z'`)
+	if err != nil || pglogin.Configure(c) != nil {
+		t.Fatal("the URL is refused: ", err)
+	}
+	db := stdlib.OpenDB(*c)
+	defer db.Close()
+	t.Setenv("REVOKED", "old")
+	if err := db.PingContext(t.Context()); !strings.Contains(fmt.Sprint(err), "28P01") {
+		t.Fatal("the revoked password is not refused: ", err)
+	}
+	t.Setenv("REVOKED", "")
+	for end := time.Now().Add(time.Minute); db.PingContext(t.Context()) != nil; time.Sleep(100 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the command was not asked again")
+		}
+	}
+}
+
+func TestPasswordCommand(t *testing.T) {
+	at := commandURL(t)
 	for command, want := range map[string]string{
 		`printenv THE_PASSWORD`: "",
 		`sh -c 'test "$PGDATABASE" = "$THE_DATABASE" && printf "%s\r\n" "$THE_PASSWORD"'`: "",
