@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -138,13 +139,22 @@ func (r *Report) add(check string, f Finding) {
 // bareSQL matches a line that contains only SQL, or SQL and a comment after it.
 var bareSQL = regexp.MustCompile(`^(ALTER|CREATE|DROP|GRANT|INSERT|ROLLBACK|SELECT|UPDATE|VACUUM) `)
 
-// Summary returns the report in one line, with the first of its worst findings. Escape it.
+// Summary returns the report in one line, with the first of its worst findings and the names of the
+// others. Escape it.
 func (r *Report) Summary() string {
 	text := texts.Count(r.Errors, "error") + ", " + texts.Count(r.Warnings, "warning")
+	var names []string
 	for _, level := range []string{levelError, levelWarning} {
-		if i := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Level == level }); i >= 0 {
-			return text + "; " + r.Findings[i].Name + ": " + r.Findings[i].Text
+		for _, f := range r.Findings {
+			if f.Level == level && !slices.Contains(names, f.Name) {
+				if names = append(names, f.Name); len(names) == 1 {
+					text += "; " + f.Name + ": " + f.Text
+				}
+			}
 		}
+	}
+	if len(names) > 1 {
+		text += "; also: " + strings.Join(names[1:], ", ")
 	}
 	return text
 }

@@ -161,3 +161,13 @@ func TestNoAnswerIsNoGoodNews(t *testing.T) {
 		}
 	}
 }
+
+func TestSummaryNamesEachProblem(t *testing.T) {
+	r := Report{Errors: 1, Warnings: 2, Findings: []Finding{
+		{Level: levelWarning, Name: "commits"}, {Level: "ok", Name: "tables"},
+		{Level: levelError, Name: "grants", Text: "one is missing"}, {Level: levelWarning, Name: "destination"},
+	}}
+	if got := r.Summary(); got != "1 error, 2 warnings; grants: one is missing; also: commits, destination" {
+		t.Error(got)
+	}
+}
