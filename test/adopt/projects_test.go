@@ -111,3 +111,10 @@ func TestAbandonedRows(t *testing.T) {
 	r.exec(`UPDATE outbox SET dead_at = NULL`)
 	r.run(1, "refused", "status", "--check")
 }
+
+// Such a column may be about the order, not about the message. So the plan only names it.
+func TestAColumnThatMayBeTheStatus(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, `CREATE TABLE outbox (id serial PRIMARY KEY, payload text, delivery_state text, sent_at timestamptz)`)
+	r.run(0, "neither reads nor changes column delivery_state", adoptArgs()...)
+}

@@ -60,7 +60,9 @@ func TestBrokenTableIsReportedAndRepaired(t *testing.T) {
 			r.exec(`INSERT INTO outbox (payload) VALUES ('waits')`)
 			r.exec(c[1])
 			r.exec(`SET LOCAL session_replication_role = replica; INSERT INTO outbox (payload) VALUES ('a'), ('b')`)
-			r.run(0, "makes messages again", r.printedRepair(c[0])...)
+			if out := r.run(0, "makes messages again", r.printedRepair(c[0])...); strings.Contains(out, "Other routes") {
+				t.Errorf("the repair takes its own route for another: %s", out)
+			}
 			r.exec(`SET LOCAL session_replication_role = replica; INSERT INTO outbox (payload) VALUES ('c')`)
 			b := r.relay()
 			b.gets("waits a b c")

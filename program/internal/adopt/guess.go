@@ -58,6 +58,7 @@ var (
 	sentName      = regexp.MustCompile(`(?i)^(date)?(sent|published|processed|dispatched|delivered|relayed|completed|completion)(at|on|date|time|timestamp)?(utc)?$`)
 	createdName   = regexp.MustCompile(`(?i)^(date)?(created?|creation|inserted|occurred|added|publication|timestamp)(at|on|date|time|timestamp)?(utc)?$`)
 	statusName    = regexp.MustCompile(`(?i)^(outbox|message|send|publish|dispatch)(status|state)$`)
+	mayBeStatus   = regexp.MustCompile(`(?i)(status|state)$`)
 	flagName      = regexp.MustCompile(`(?i)^(is(dispatched|relayed)|consumed)$`)
 	keyName       = regexp.MustCompile(`(?i)^(event|record|ordering)key$`)
 	typeName      = regexp.MustCompile(`(?i)^(recordtype|(event|message)typename)$`)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -100,7 +101,7 @@ func (a *Adopter) plan(ctx context.Context, tx pgx.Tx, p *Plan, o Options) error
 			return refuse("choose another name with --route, or remove it: "+a.Command("route remove "+route), "route %s already exists", route)
 		}
 	}
-	if len(routes) > 0 {
+	if routes = slices.DeleteFunc(routes, func(route string) bool { return route == p.Route }); len(routes) > 0 {
 		p.note("Other routes exist, such as %s. A route sends every message whose topic it takes, and with --to it takes all topics. So first give each route its own topics in a settings file.", routes[0])
 	}
 	return err

@@ -53,6 +53,11 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 		if err := p.planSentAt(ctx, tx, m); err != nil {
 			return err
 		}
+		for _, c := range p.table.columns {
+			if !m.gives("status") && c.named(mayBeStatus) && c.is(statusTypes...) {
+				p.note("Postrider neither reads nor changes column %s. If it shows which rows are sent, name it with --map status=COLUMN.", c.Name)
+			}
+		}
 	case !p.deletes:
 		p.note("No column shows which rows are sent, so Postrider changes no row. Name one with --map status=COLUMN, or with --map sent_at=COLUMN if it holds a time. Or use --delete-sent.")
 		return nil

@@ -94,7 +94,9 @@ func (a *adoption) sayPlan(p *adopt.Plan) error {
 	if p.Rehearsal != nil {
 		lines = append(append(lines, ""), rehearsalLines(p.Rehearsal)...)
 	}
-	lines = append(lines, "", "What the application can notice:")
+	if p.Noticeable != nil {
+		lines = append(lines, "", "What the application can notice:")
+	}
 	for _, text := range p.Noticeable {
 		lines = append(lines, "  - "+text)
 	}
