@@ -92,7 +92,7 @@ func (p *Set) createClients(ctx context.Context) error {
 	}
 	c.Region = clean.Trim(c.Region)
 	if c.Credentials != nil {
-		c.Credentials = cleanKeys{c.Credentials}
+		c.Credentials = cleanKeys{followKeyFile(c.Credentials)}
 	}
 	if detour.Dial != nil {
 		client, ok := c.HTTPClient.(*awshttp.BuildableClient) // it is set if there is a CA bundle
