@@ -41,6 +41,9 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			r.figures.unavailable.Add(1)
 			unavailable = append(unavailable, i)
 		default:
+			if it.delivery.Attempts == 0 {
+				r.rejected++
+			}
 			d.answered()
 			w.retry(it, err)
 		}
@@ -67,6 +70,7 @@ func (d *destination) answered() {
 func (d *destination) passed(c *call, it *item, now time.Time) {
 	s := c.outlet.w.suspects[it.delivery.Seq]
 	d.answered()
+	d.r.rejected = 0
 	d.evidence.passed(s, c.number, now)
 	if s != nil && s.unprepared && !d.isAway() {
 		d.r.errors.end(d.name) // its alarm is over

@@ -71,6 +71,7 @@ type route struct {
 	unloaded     time.Time                 // when unloadSlow last parked messages
 	clock        storeClock
 	sentSeen     uint64 // figures.sent at the last call of facts
+	rejected     int    // messages that have spent their first attempt since one got through
 }
 
 func newRoute(relay *Relay, config Route, shards int) *route {

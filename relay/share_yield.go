@@ -118,6 +118,9 @@ func (r *route) facts() yield.Facts {
 	f := yield.Facts{Sent: sent != r.sentSeen, Troubled: len(r.failing.list()) > 0}
 	r.sentSeen = sent
 	f.Away, f.Stuck = r.awayState()
+	if r.rejected >= downAfter { // a relay that has sent before has more likely met bad messages
+		f.Troubled, f.Stuck = true, f.Stuck || sent == 0
+	}
 	if last := r.figures.lastError.Load(); last != nil {
 		f.Error, f.ErrorAt = last.text, last.at
 	}

@@ -40,6 +40,8 @@ func refusing(err error, match func(*outbox.Message) bool) lineFault {
 
 var wrongToken = refusing(outbox.Refused(errors.New("401")), nil)
 
+var serverError = refusing(errors.New("500"), nil)
+
 // line is one relay's connection to the broker.
 type line struct {
 	*membroker.Publisher
@@ -224,6 +226,22 @@ func TestARelayThatCannotSendYields(t *testing.T) {
 		c.has("orders", map[string]int{"a": 6, "bad": 0})
 		c.arrived("orders")
 	})
+	withCrew(t, "a newcomer whose messages all spend attempts", func(c *crew) {
+		a := c.add("a", nil)
+		bad := c.add("bad", serverError)
+		time.Sleep(5 * time.Second)
+		for ; c.sent < 100; c.sent++ { // a key waits behind its first message, so it takes many keys
+			enqueue(c.t, c.store, message(fmt.Sprint("new", c.sent), c.sent+1))
+		}
+		c.flow(35 * time.Second)
+		c.has("orders", map[string]int{"a": 6, "bad": 0})
+		c.unfit(bad)()
+		bad.set(nil)
+		c.flow(5 * time.Minute)
+		c.has("orders", map[string]int{"a": 3, "bad": 3})
+		c.fit(a, bad)
+		c.arrived("orders")
+	})
 	withCrew(t, "although one destination is away for all", func(c *crew) {
 		c.byTopic = true
 		c.add("a", refusing(outbox.Refused(errors.New("no such queue")), func(m *outbox.Message) bool { return m.Topic == "gone" }))
@@ -301,6 +319,20 @@ func TestLeasesStayIfYieldingWouldNotHelp(t *testing.T) {
 			c.still(func() { time.Sleep(5 * time.Minute) })
 		})
 	}
+	withCrew(t, "messages spend attempts with the newcomer and with the others", func(c *crew) {
+		a := c.add("a", nil)
+		c.flow(5 * time.Second)
+		a.set(serverError)
+		b := c.add("b", serverError)
+		time.Sleep(5 * time.Second)
+		c.still(func() {
+			for i := range 200 {
+				enqueue(c.t, c.store, message(fmt.Sprint("new", i), i))
+				time.Sleep(200 * time.Millisecond)
+			}
+		})
+		c.fit(a, b)
+	})
 	withCrew(t, "all start during an outage", func(c *crew) {
 		a, b := c.add("a", wrongPort), c.add("b", wrongPort)
 		time.Sleep(10 * time.Second)
