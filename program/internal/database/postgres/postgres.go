@@ -7,22 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
-	"net/url"
-	"regexp"
-	"slices"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/internal/pgtx"
 	"github.com/postrider/postrider/pglogin"
@@ -133,83 +125,6 @@ func settingsOf(d config.Database) (*pgxpool.Config, error) {
 		settings.ConnConfig.RuntimeParams["application_name"] = "postrider"
 	}
 	return settings, nil
-}
-
-// attempts makes one line of a connect error. pgx repeats the same text for each address,
-// and for tries with and without TLS. If the server speaks no TLS, pgx tries again without
-// it. Only the reason of that second try matters.
-func attempts(err error) string {
-	var lines, noTLS []string
-	for line := range strings.Lines(err.Error()) {
-		line = strings.Replace(strings.TrimSpace(line), "AfterNetConnect failed: ", "", 1) // the hook of pglogin
-		switch {
-		case line == "" || slices.Contains(lines, line) || slices.Contains(noTLS, line):
-		case strings.HasSuffix(line, "server refused TLS connection"): // pgconn has no type for this error
-			noTLS = append(noTLS, line)
-		default:
-			lines = append(lines, line)
-		}
-	}
-	noTLS = slices.DeleteFunc(noTLS, func(first string) bool {
-		address, _, _ := strings.Cut(first, "tls error")
-		return slices.ContainsFunc(lines, func(second string) bool { return strings.HasPrefix(second, address) })
-	})
-	return strings.Join(append(lines, noTLS...), " ")
-}
-
-// CannotConnect returns the failure for an error of a connect.
-func CannotConnect(c *config.Config, err error) error {
-	return &advice.Failure{
-		Code: advice.ExitConnect, Err: fmt.Errorf("cannot connect to the database %s: %s", c.Database, attempts(err)),
-		Next: connectAdvice(c.Database, err),
-	}
-}
-
-// connectAdvice returns what to do after a connect has failed.
-func connectAdvice(d config.Database, err error) string {
-	if next := loginAdvice(d, err); next != "" {
-		return next
-	}
-	const places = "PGPASSWORD, ~/.pgpass or --db-file"
-	pgErr, ok := errors.AsType[*pgconn.PgError](err)
-	switch {
-	case ok && pgErr.Code == "28P01": // invalid_password
-		if settings, err := settingsOf(d); err == nil {
-			switch password := settings.ConnConfig.Password; {
-			case password == "":
-				return "no password is set: use " + places
-			case password != clean.Trim(password):
-				return "the password begins or ends with a space, a line end or a byte order mark: remove that, unless it belongs to the password"
-			case clean.Quoted(password):
-				return "the password is in quotation marks: remove them, unless they belong to the password"
-			}
-		}
-		return "correct the password or the user (the URL, " + places + ")"
-	case ok && refusedParameter(d, pgErr) != "":
-		return "remove or correct the URL's parameter " + refusedParameter(d, pgErr) +
-			": the server gets each parameter that is not libpq's as a setting. For TLS, write sslmode=verify-full and sslrootcert=FILE"
-	case pgtx.IsFull(err):
-		return pgtx.FullAdvice
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return "start the server, or correct the host and port in the URL (--db, --db-file)"
-	}
-	return "check the URL, the password (" + places + "), and that this machine may connect"
-}
-
-// refusedParameter returns the parameter of the URL that the server's error is about, or "". The
-// error has no field for it, and its text can be in any language.
-func refusedParameter(d config.Database, refusal *pgconn.PgError) string {
-	at, err := url.Parse(d.URL.Reveal())
-	// The codes are undefined_object, cant_change_runtime_param, invalid_parameter_value and invalid_name.
-	if err != nil || !slices.Contains([]string{"42704", "55P02", "22023", "42602"}, refusal.Code) {
-		return ""
-	}
-	for _, name := range slices.Sorted(maps.Keys(at.Query())) {
-		if named, _ := regexp.MatchString(`(?i)["«»] ?`+regexp.QuoteMeta(name)+` ?["«»]`, refusal.Message); named {
-			return name
-		}
-	}
-	return ""
 }
 
 // Migrate uses the direct connection if the settings name one.
