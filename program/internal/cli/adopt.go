@@ -21,7 +21,7 @@ type adoptCommand struct {
 	commonFlags
 	Table string `required:"" placeholder:"NAME" help:"Your outbox table, such as public.outbox."`
 
-	Map          []string `sep:"none" placeholder:"PART=SOURCE" help:"Where the parts of a message come from, such as key=payload.orderId,topic=orders. Parts: id, topic, key, type, payload, decode, content_type, headers, header.NAME, not_before, status, pending, sent, failed, sent_at, zone."`
+	Map          []string `sep:"none" placeholder:"PART=SOURCE" help:"Where the parts of a message come from, such as key=payload.orderId,topic=orders. Parts: id, topic, key, type, payload, decode, content_type, headers, header.NAME, not_before, status, pending, sent, failed, sent_at, abandoned_at, zone."`
 	FromDebezium string   `placeholder:"FILE" help:"Your Debezium connector, as JSON, properties or Strimzi's YAML. The Kafka records stay as they are."`
 	Route        string   `placeholder:"NAME" help:"Name of the new route (the table's name)."`
 	AtCommit     bool     `help:"Read each row at the commit, for applications that update it after the INSERT."`
