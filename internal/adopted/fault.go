@@ -129,13 +129,12 @@ func (t *Table) Watches(source, bare string) bool {
 
 // RepairCommand returns the words after "postrider" of the command that repairs a fault with a Name.
 func (t *Table) RepairCommand(f Fault) string {
-	const flags = "add the --map, --from-debezium and --delete-sent of the first time"
 	named := &Table{Source: f.Name}
 	switch {
 	case !f.Rebuild || t.Options != nil:
 		return named.Command("--repair --yes")
 	case t.Source == "": // nothing is left by which the repair could check its guesses
-		return named.Command("--repair    # shows the plan; " + flags)
+		return named.Command("--repair    # shows the plan; " + AddFirstFlags)
 	}
-	return named.Command("--repair --yes    # " + flags)
+	return named.Command("--repair --yes    # " + AddFirstFlags)
 }

@@ -26,5 +26,9 @@ func (t *Table) ClaimSQL(newIDs bool) string {
 	return "SELECT " + t.Object("claim") + "(new_ids => false);    -- if this database has replaced it"
 }
 
-// AgainFlags are the flags of Command that replace the functions of an older version.
-const AgainFlags = "--again    # add the --map, --from-debezium and --delete-sent of the first time"
+const (
+	// AddFirstFlags is the advice for a command that needs the mapping of the adoption.
+	AddFirstFlags = "add the --map, --from-debezium and --delete-sent of the first time"
+	// AgainFlags are the flags of Command that replace the functions of an older version.
+	AgainFlags = "--again    # " + AddFirstFlags
+)

@@ -1,7 +1,6 @@
 package sqlitestore
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -31,19 +30,15 @@ func (s *Store) Report(ctx context.Context, owner string, r relay.Report) error 
 
 // Reports returns the last report of each relay on the roster, as JSON, by owner.
 func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
-	rows, err := s.readDB.QueryContext(ctx, reportsSQL)
-	if err != nil {
-		return nil, fmt.Errorf("sqlitestore: read the relays' reports: %w", err)
-	}
-	defer rows.Close()
 	all := map[string][]byte{}
-	for err == nil && rows.Next() {
+	err := eachRow(ctx, s.readDB, reportsSQL, nil, func(scan func(...any) error) error {
 		var owner string
 		var report []byte
-		err = rows.Scan(&owner, new(any), &report)
+		err := scan(&owner, new(any), &report)
 		all[owner] = report
-	}
-	if err = cmp.Or(err, rows.Err()); err != nil {
+		return err
+	})
+	if err != nil {
 		return nil, fmt.Errorf("sqlitestore: read the relays' reports: %w", err)
 	}
 	return all, nil

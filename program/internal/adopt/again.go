@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/adopted"
 )
 
 // PlanAgain plans to replace the functions of an adopted table with those of this version. The
-// route, its stage and its messages stay. No record has the flags of the first time, so PlanAgain
+// route, its stage and its messages stay. The first records lack their flags, so PlanAgain
 // refuses options that take a part of the message from somewhere else.
 func (a *Adopter) PlanAgain(ctx context.Context, t *Table, o Options) (*Plan, error) {
 	old := t.Adopted
@@ -110,6 +112,6 @@ func sameSources(before, after map[string]partSources) error {
 	if changes == nil {
 		return nil
 	}
-	return refuse("add the --map, --from-debezium and --delete-sent of the first time; --map PART= leaves a part out. For another mapping, use --undo first",
+	return refuse(adopted.AddFirstFlags+"; --map PART= leaves a part out. For another mapping, use --undo first",
 		"--again must keep the mapping, but %s", strings.Join(changes, "; "))
 }

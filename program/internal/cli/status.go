@@ -55,17 +55,14 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 			return err
 		}
 		problems := []found{}
+		var findings []admin.Finding
 		bad := false
 		for _, f := range status.Findings(s.MaxAge) {
 			if s.Once && f.Kind == admin.KindOrphaned && !isLate(status, f.Route, s.MaxAge) {
 				continue
 			}
-			problems = append(problems, found{f, texts.Next(o.config, f)})
+			problems, findings = append(problems, found{f, texts.Next(o.config, f)}), append(findings, f)
 			bad = bad || f.Bad
-		}
-		var findings []admin.Finding
-		for _, f := range problems {
-			findings = append(findings, f.Finding)
 		}
 		o.line = service.Summarize(&status, findings).String()
 		why := o.readCauses(ctx, &status)

@@ -104,8 +104,12 @@ func countByServer(all map[string]config.Database) map[string]int {
 func ServerOf(d config.Database) string { return fleet.Server(d.URL.Reveal()) }
 
 func (f *fleetRelay) demand(server string) fleet.Demand {
-	relays := max(f.fleet.State().Relays, 1)
-	return fleet.Demand{Databases: (*f.servers.Load())[server] * min(f.config.Fleet.RelaysPerDatabase, relays), Relays: relays}
+	return demandOf(f.config.Fleet, (*f.servers.Load())[server], max(f.fleet.State().Relays, 1))
+}
+
+// demandOf returns what so many relays ask of a server with so many databases.
+func demandOf(c *config.Fleet, databases, relays int) fleet.Demand {
+	return fleet.Demand{Databases: databases * min(c.RelaysPerDatabase, relays), Relays: relays}
 }
 
 // sameDatabase is true after a new user or password. So the working connections stay, even if the

@@ -74,7 +74,7 @@ func (b *BudgetCheck) Findings() []doctor.Finding {
 	}
 	for _, server := range slices.Sorted(maps.Keys(b.servers)) {
 		facts := b.servers[server]
-		need := fleet.Demand{Databases: counts[server] * min(c.Fleet.RelaysPerDatabase, relays), Relays: relays}.Need()
+		need := demandOf(c.Fleet, counts[server], relays).Need()
 		budget, usable := facts.census.Budget(c.Limits.ServerConnections), facts.census.Max-facts.census.Reserved
 		others := facts.census.All - facts.census.Ours
 		f := doctor.Finding{Name: server, Level: "warning", Mend: []string{}, Text: fmt.Sprintf("the fleet needs %d connections for %s and %s, and its budget is %d (max_connections is %d, other clients have %d)",
