@@ -157,9 +157,15 @@ type RouteStatus struct {
 	// that is alive serves it.
 	Orphaned bool          `json:"orphaned"`
 	Shards   []ShardStatus `json:"shards"`
-	// Pending is about how many messages wait for their first outcome. It also counts
-	// numbers that no transaction used, and messages of other topics.
+	// Pending is how many messages of the route's topics wait for their first outcome.
 	Pending int64 `json:"pending"`
+	// PendingEstimated is the part of Pending that was not counted. It comes from a sample if the route
+	// has more than 32,768 unread messages of any topic. If the store could not look at them in time,
+	// it is the number of all of them.
+	PendingEstimated int64 `json:"pending_estimated,omitempty"`
+	// PendingAtLeast means that more messages wait than Pending says. StatusOptions.CountUpTo limits
+	// the count of those that are parked or replayed.
+	PendingAtLeast bool `json:"pending_at_least,omitempty"`
 	// OldestPending is when the oldest of these messages was enqueued. For a replayed
 	// message it is when the replay was requested. It is zero if no message waits.
 	OldestPending time.Time `json:"oldest_pending_at,omitzero"`
@@ -207,6 +213,7 @@ func (r *RouteStatus) Add(s ShardStatus) {
 	}
 	r.Shards = append(r.Shards, s)
 	r.Pending += s.Tail - s.Position + s.Unsettled
+	r.PendingEstimated += s.Tail - s.Position
 	if s.To != "" && !slices.Contains(r.Destinations, s.To) {
 		r.Destinations = append(r.Destinations, s.To)
 	}
@@ -259,7 +266,7 @@ type Unrouted struct {
 
 // Removed says what the removal of a route has deleted.
 type Removed struct {
-	// Pending is about how many messages the route had not sent yet.
+	// Pending is about how many messages of its topics the route had not sent yet.
 	Pending int64 `json:"pending"`
 	// Parked is the number of parked messages that were deleted.
 	Parked int64 `json:"parked"`

@@ -24,6 +24,7 @@ func Admin[Tx any](t *testing.T, factory Factory[Tx]) {
 	}{
 		{"list", adminListTests[Tx]()},
 		{"status", adminStatusTests[Tx]()},
+		{"backlog", adminBacklogTests[Tx]()},
 		{"act", adminActTests[Tx]()},
 		{"routes", adminRouteTests[Tx]()},
 	} {

@@ -135,7 +135,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 			}
 			r.close(lease)
 		}},
-		{name: "a dead route of other topics is late all the same", run: func(r *storeRig[Tx]) {
+		{name: "a route is late only with messages of its own", run: func(r *storeRig[Tx]) {
 			lease := r.acquire(topics("b"))
 			r.close(lease)
 			var many []outbox.Message
@@ -143,8 +143,12 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 				many = append(many, outbox.Message{Topic: "a"})
 			}
 			r.enqueue(many...)
-			if s := r.routeStatus("route"); s.OldestPending.IsZero() || s.Pending != 1500 {
-				r.tb.Errorf("more waits than was looked at: %+v", s)
+			if s := r.routeStatus("route"); !s.OldestPending.IsZero() || s.Pending != 0 {
+				r.tb.Errorf("none of its topics waits: %+v", s)
+			}
+			r.enqueue(outbox.Message{Topic: "b"})
+			if s := r.routeStatus("route"); s.OldestPending.IsZero() || s.Pending != 1 {
+				r.tb.Errorf("one waits behind many others: %+v", s)
 			}
 		}},
 		{name: "topics that no route takes", run: func(r *storeRig[Tx]) {
@@ -168,7 +172,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 		{name: "relays that take different topics", shards: 2, run: func(r *storeRig[Tx]) {
 			r.acquire(shard(0), owner("one"), topics("a", "b"))
 			r.acquire(shard(1), owner("two"), topics("b", "c"))
-			r.enqueue(messages("", numbered(40)...)...)
+			r.enqueue(slices.Repeat([]outbox.Message{{Topic: "b"}}, 40)...)
 			s := r.routeStatus("route")
 			if !slices.Equal(s.Topics, []string{"a", "b", "c"}) || !slices.Equal(s.Shards[0].Topics, []string{"a", "b"}) || !slices.Equal(s.Shards[1].Topics, []string{"b", "c"}) {
 				r.tb.Errorf("topics: %+v", s)

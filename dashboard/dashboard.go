@@ -156,7 +156,7 @@ func (d *Dashboard) status(ctx context.Context, o admin.StatusOptions) (*admin.S
 	}
 	for i := range s.Routes {
 		if r := &s.Routes[i]; r.OldestPending.IsZero() && s.Knows(admin.FigureOldestPending) {
-			r.Pending = 0 // the estimate counts only other topics and rollbacks
+			r.Pending, r.PendingEstimated = 0, 0 // only other topics and rollbacks were counted
 		}
 	}
 	d.ahead.Store(int64(time.Until(s.At)))

@@ -286,7 +286,9 @@ components:
         paused_note: {type: string}
         orphaned: {type: boolean, description: "No relay serves it"}
         shards: {type: array, items: {$ref: "#/components/schemas/Shard"}}
-        pending: {type: integer, format: int64, description: "An estimate"}
+        pending: {type: integer, format: int64, description: "Messages of its topics that wait for their first outcome"}
+        pending_estimated: {type: integer, format: int64, description: "The part of pending that is an estimate. Missing if all were counted"}
+        pending_at_least: {type: boolean, description: "More messages wait than were counted"}
         oldest_pending_at: {type: string, format: date-time}
         oldest_due_at: {type: string, format: date-time}
         parked: {type: array, items: {$ref: "#/components/schemas/StateCount"}}

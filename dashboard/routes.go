@@ -112,11 +112,13 @@ func (s state) Rate(name string) string {
 
 // Count returns how many messages have a state on a route, or on all if name is empty.
 func (s state) Count(name string, of outbox.State) string {
-	sum, more := int64(0), ""
+	sum, about, more := int64(0), "", ""
 	for r := range s.routes(name) {
 		n, atLeast := r.Count(of)
 		if of == outbox.StatePending {
-			n = r.Pending
+			if n, atLeast = r.Pending, r.PendingAtLeast; r.PendingEstimated > 0 {
+				about = "≈ "
+			}
 		}
 		if sum += n; atLeast {
 			more = "+"
@@ -125,10 +127,7 @@ func (s state) Count(name string, of outbox.State) string {
 	if of != outbox.StatePending && !s.Knows(admin.FigureParked) {
 		return "?"
 	}
-	if of == outbox.StatePending && sum > 0 {
-		return "≈ " + count(sum)
-	}
-	return count(sum) + more
+	return about + count(sum) + more
 }
 
 // Oldest returns how long the oldest message has waited on a route, or on any if name is empty.

@@ -148,7 +148,8 @@ func (a *Admin) RemoveRoute(_ context.Context, route string, force bool, entry *
 		if c == nil {
 			continue
 		}
-		removed.Pending += int64(len(s.shards[shard])) - c.pos + c.unsettled.Len()
+		pending, _ := c.pending(s.shards[shard])
+		removed.Pending += pending
 		removed.Parked += int64(len(c.parked))
 		c.token++ // this fences the lease
 		delete(s.cursors, at)

@@ -11,10 +11,6 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// lookAhead is how many messages of other topics oldestPending skips. After that many, it takes the
-// next message, whatever its topic.
-const lookAhead = 1000
-
 // Status returns figures about the routes, the relays and the stored messages. It implements
 // admin.Reader.
 func (a *Admin) Status(_ context.Context, o admin.StatusOptions) (admin.Status, error) {
@@ -62,14 +58,16 @@ func (s *Store) routeStatus(name string, countUpTo int, now time.Time) admin.Rou
 			}
 		}
 		r.Add(one)
-		setIfOlder(&r.OldestPending, c.oldestPending(s.shards[shard]))
+		n, oldest := c.pending(s.shards[shard])
+		r.Pending, r.PendingEstimated = r.Pending-r.PendingEstimated-one.Unsettled+n, 0 // Add counts each number
+		setIfOlder(&r.OldestPending, oldest)
 		c.countParked(&r, counts, countUpTo, now)
 	}
 	for _, state := range admin.States {
 		switch count := counts[state]; {
 		case count == nil:
 		case state == outbox.StatePending: // the route has read it and put it back untried
-			r.Pending += count.Count
+			r.Pending, r.PendingAtLeast = r.Pending+count.Count, count.AtLeast
 			setIfOlder(&r.OldestPending, count.Oldest)
 		default:
 			r.Parked = append(r.Parked, *count)
@@ -85,24 +83,30 @@ func setIfOlder(at *time.Time, other time.Time) {
 	}
 }
 
-// oldestPending returns when the oldest message was enqueued that the route has not read or not
-// settled. It returns the zero time if there is none.
-func (c *cursor) oldestPending(log []row) time.Time {
-	waiting := slices.Collect(c.unsettled.All())
-	for n := c.pos + 1; n <= int64(len(log)); n++ {
-		waiting = append(waiting, n)
-	}
-	looked := 0
-	for _, n := range waiting {
+// pending counts the messages that the route has not read or not settled. It also returns when the
+// first of them was enqueued, or the zero time if there is none.
+func (c *cursor) pending(log []row) (count int64, oldest time.Time) {
+	waiting := c.unsettled.Clone()
+	waiting.Add(c.pos+1, int64(len(log)))
+	takes := map[string]bool{}
+	for n := range waiting.All() {
 		r := &log[n-1]
 		if r.tx.state != txCommitted {
 			continue
 		}
-		if looked++; c.takesTopic(r.message.Topic) || looked > lookAhead {
-			return r.message.CreatedAt
+		own, known := takes[r.message.Topic]
+		if !known {
+			own = c.takesTopic(r.message.Topic)
+			takes[r.message.Topic] = own
+		}
+		if !own {
+			continue
+		}
+		if count++; count == 1 {
+			oldest = r.message.CreatedAt
 		}
 	}
-	return time.Time{}
+	return count, oldest
 }
 
 // countParked adds the parked messages to the counts. It counts up to upTo messages of each state.

@@ -41,7 +41,7 @@ const figureTimeout = 5 * time.Second
 
 // figure is a part of the Status. The Status leaves it out if reading it takes too long.
 type figure struct {
-	name admin.Figure
+	name admin.Figure // empty if the figure only improves an estimate, so that nothing is unknown without it
 	read func() error
 }
 
@@ -66,7 +66,7 @@ func (r *statusReader) figures(ctx context.Context, tx pgx.Tx, all []figure) err
 		if _, err := tx.Exec(ctx, "ROLLBACK TO SAVEPOINT figure"); err != nil {
 			return err
 		}
-		if r.status.Knows(f.name) {
+		if f.name != "" && r.status.Knows(f.name) {
 			r.status.Unknown = append(r.status.Unknown, f.name)
 		}
 	}

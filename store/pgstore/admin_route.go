@@ -20,7 +20,7 @@ const (
 
 	// lockRouteSQL locks the cursors before anything is changed. A relay that wants to take a
 	// shard waits for that lock. Then it sees that the route is paused.
-	lockRouteSQL = `SELECT shard, pos, (SELECT coalesce(sum(upper(r) - lower(r)), 0)::bigint FROM unnest(unsettled) AS r),
+	lockRouteSQL = `SELECT shard, pos, topics, (SELECT coalesce(sum(upper(r) - lower(r)), 0)::bigint FROM unnest(unsettled) AS r),
 			CASE WHEN lease_until > clock_timestamp() THEN owner ELSE '' END
 		FROM {s}.cursor WHERE route = $1 ORDER BY shard FOR UPDATE`
 	servedBySQL = `SELECT owner FROM {s}.member WHERE $1 = ANY (routes) AND expires > clock_timestamp() LIMIT 1`
@@ -144,11 +144,12 @@ func (a *Admin) keepRelaysAway(ctx context.Context, tx pgx.Tx, route string, for
 	if err != nil {
 		return 0, err
 	}
-	var shard int
-	var pos, unsettled int64
+	var s admin.ShardStatus
+	routes := make([]admin.RouteStatus, 1)
 	var owner, holder string
-	if _, err := pgx.ForEachRow(rows, []any{&shard, &pos, &unsettled, &holder}, func() error {
-		pending += max(tails[shard]-pos, 0) + unsettled
+	if _, err := pgx.ForEachRow(rows, []any{&s.Shard, &s.Position, &s.Topics, &s.Unsettled, &holder}, func() error {
+		s.Tail = max(tails[s.Shard], s.Position)
+		routes[0].Add(s)
 		if holder != "" {
 			owner = holder
 		}
@@ -164,9 +165,12 @@ func (a *Admin) keepRelaysAway(ctx context.Context, tx pgx.Tx, route string, for
 	if owner != "" && !force {
 		return 0, fmt.Errorf("%w: %s", admin.ErrServed, owner)
 	}
+	if err := countBacklog(ctx, tx, a.schema, routes); err != nil {
+		return 0, err
+	}
 	if _, err := tx.Exec(ctx, a.schema.sql(removePauseSQL), route, errorText(by)); err != nil {
 		return 0, err
 	}
 	_, err = tx.Exec(ctx, a.schema.sql(endRouteLeasesSQL), route)
-	return pending, err
+	return routes[0].Pending, err
 }

@@ -126,6 +126,7 @@ func (r *statusReader) read(ctx context.Context, tx pgx.Tx, o admin.StatusOption
 	for _, find := range finders {
 		figures = append(figures, figure{admin.FigureProblems, func() error { return find(ctx, tx, r.schema, o, &r.status) }})
 	}
+	figures = append(figures, figure{read: func() error { return countBacklog(ctx, tx, r.schema, r.status.Routes) }})
 	if err := r.figures(ctx, tx, figures); err != nil {
 		return err
 	}
@@ -232,7 +233,7 @@ func (r *statusReader) count(row pgx.CollectableRow) error {
 	c.Oldest = valueOrZero(oldest)
 	route := r.route(name)
 	if c.State == outbox.StatePending { // the route has read it and put it back untried
-		route.Pending += c.Count
+		route.Pending, route.PendingAtLeast = route.Pending+c.Count, c.AtLeast
 		if route.OldestPending.IsZero() || c.Oldest.Before(route.OldestPending) {
 			route.OldestPending = c.Oldest
 		}

@@ -105,18 +105,19 @@ func keepRelaysAway(ctx context.Context, tx *sql.Tx, route string, force bool, b
 	case !force:
 		return 0, fmt.Errorf("%w: %s", admin.ErrServed, owner)
 	}
-	r := statusReader{ctx: ctx, tx: tx}
+	r := statusReader{ctx: ctx, tx: tx, options: admin.StatusOptions{RoutesOnly: true}}
 	for _, err := range r.read() {
 		if err != nil {
 			return 0, err
 		}
 	}
-	for _, s := range r.route(route).Shards {
-		pending += s.Tail - s.Position + s.Unsettled
+	routes := []admin.RouteStatus{*r.route(route)}
+	if err := countBacklog(ctx, tx, routes); err != nil {
+		return 0, err
 	}
 	if _, err := tx.ExecContext(ctx, pauseSQL, route, by, "being removed"); err != nil {
 		return 0, err
 	}
 	_, err = tx.ExecContext(ctx, endRouteLeasesSQL, route)
-	return pending, err
+	return routes[0].Pending, err
 }

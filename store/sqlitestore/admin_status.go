@@ -111,7 +111,7 @@ func (r *statusReader) read() []error {
 	for shard := range layout.Shards {
 		errs = append(errs, r.topics(shard))
 	}
-	return errs
+	return append(errs, countBacklog(r.ctx, r.tx, r.status.Routes))
 }
 
 func (r *statusReader) route(name string) *admin.RouteStatus {
@@ -246,7 +246,7 @@ func (r *statusReader) parked(route *admin.RouteStatus) error {
 		switch {
 		case count.Count == 0:
 		case state == outbox.StatePending: // the route has read it and put it back untried
-			route.Pending += count.Count
+			route.Pending, route.PendingAtLeast = route.Pending+count.Count, count.AtLeast
 			if route.OldestPending.IsZero() || count.Oldest.Before(route.OldestPending) {
 				route.OldestPending = count.Oldest
 			}

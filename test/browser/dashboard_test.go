@@ -180,7 +180,7 @@ func TestDashboardPauseOutlastsARestart(t *testing.T) {
 		relay = start()
 		b.visit(relay.Said("url="))
 		b.sees("Route orders is paused")
-		b.until(figureIs("pending", "≈ 1"))
+		b.until(figureIs("pending", "1"))
 		b.follow("Resume", "by anna")
 		b.sees("Reason: moving")
 		if strings.Contains(relay.Output.String(), "order.created") {

@@ -90,7 +90,7 @@ func (c *routeList) Run(p *process, ctx context.Context) error {
 		t.row("ROUTE", "TOPICS", "PENDING", "PARKED", "SERVED BY", "ON FAILURE", "TO")
 		for i := range s.Routes {
 			r := &s.Routes[i]
-			t.row(texts.Safe(r.Name), texts.Safe(strings.Join(r.Topics, ",")), fmt.Sprint(r.Pending), parked(r), texts.Safe(served(&s, r)), texts.Safe(cmp.Or(r.OnFailure, "?")), destinations(r))
+			t.row(texts.Safe(r.Name), texts.Safe(strings.Join(r.Topics, ",")), pending(r), parked(r), texts.Safe(served(&s, r)), texts.Safe(cmp.Or(r.OnFailure, "?")), destinations(r))
 		}
 		return t.flush()
 	})

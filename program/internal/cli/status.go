@@ -28,7 +28,7 @@ type statusCommand struct {
 func (*statusCommand) Help() string {
 	return `First lists the problems, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The main causes of failures and the blocked keys follow.
 
-PENDING is an estimate: it also counts messages of other topics and of rolled-back transactions.
+PENDING counts the messages of the route's topics. ~ marks an estimate, and + means at least.
 
 With the settings of a fleet it prints one line for each database. --db NAME shows all about one.
 
@@ -158,7 +158,7 @@ func (o *office) printRoutes(s *admin.Status) error {
 		if !s.Knows(admin.FigureOldestPending) {
 			oldest = "?"
 		}
-		cells := []string{texts.Safe(r.Name), admintext.Brief(strings.Join(r.Topics, ","), 40), fmt.Sprint(r.Pending), oldest}
+		cells := []string{texts.Safe(r.Name), admintext.Brief(strings.Join(r.Topics, ","), 40), pending(r), oldest}
 		for _, state := range []outbox.State{outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded} {
 			n, more := r.Count(state)
 			cell := fmt.Sprint(n)
@@ -173,6 +173,18 @@ func (o *office) printRoutes(s *admin.Status) error {
 		t.row(append(cells, texts.Safe(served(s, r)), destinations(r))...)
 	}
 	return t.flush()
+}
+
+// pending returns how many messages of a route are pending.
+func pending(r *admin.RouteStatus) string {
+	text := fmt.Sprint(r.Pending)
+	if r.PendingEstimated > 0 {
+		text = "~" + text
+	}
+	if r.PendingAtLeast {
+		text += "+"
+	}
+	return text
 }
 
 // served names the relays that serve the route, with the number of shards of each.
