@@ -39,7 +39,8 @@ type Config struct {
 	// ReadOnly makes every user a viewer.
 	ReadOnly bool
 	// HidePayloads names routes, or is "*" for all messages. The dashboard shows neither the payload
-	// nor the header values of a message with a topic of these routes.
+	// nor the header values of a message with a topic of these routes, nor what a webhook's receiver
+	// answered to it.
 	HidePayloads []string
 	// MaxAge is how long a message may wait before that is a problem. The default is
 	// admin.DefaultMaxAge, 1 minute.
@@ -70,6 +71,7 @@ type Check struct {
 // with a slash. Remove that path with http.StripPrefix. It is safe for concurrent use.
 type Dashboard struct {
 	config  Config
+	store   hidingStore
 	admin   *admin.Admin
 	fleet   overview.Fleet // nil: the dashboard shows one database
 	handler http.Handler
@@ -97,7 +99,8 @@ func New(c Config) (*Dashboard, error) {
 	if c.Explain == nil {
 		c.Explain = error.Error
 	}
-	d := &Dashboard{config: c, admin: admin.New(limit(c.Store, cmp.Or(c.Connections, 2)))}
+	store := hidingStore{limit(c.Store, cmp.Or(c.Connections, 2)), c.HidePayloads}
+	d := &Dashboard{config: c, store: store, admin: admin.New(store)}
 	d.work.ctx, d.work.cancel = context.WithCancel(context.Background())
 	mux := http.NewServeMux()
 	if d.fleet, _ = c.Store.(overview.Fleet); d.fleet != nil {

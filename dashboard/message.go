@@ -12,7 +12,6 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/relay"
 )
 
 // message is everything about one message.
@@ -48,41 +47,32 @@ func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, e
 	}
 	detail := &all[0]
 	m.Message = admintext.MessageOf(detail)
-	if m.Hidden = d.whyHidden(ctx, detail); m.Hidden != "" {
-		m.Payload, m.PayloadText, m.Headers = []byte{}, nil, map[string]string{}
-		for name := range detail.Message.Headers {
-			m.Headers[name] = ""
-		}
-	}
 	if m.History, err = d.admin.History(ctx, detail); err != nil {
 		_, m.HistoryError = d.explain(err)
+	}
+	var on []string
+	for _, r := range m.Routes {
+		on = append(on, r.Route)
+	}
+	if m.Hidden = d.store.rule(ctx)(m.Topic, on...); m.Hidden != "" {
+		m.hide()
 	}
 	return m, nil
 }
 
-// whyHidden says why a message's payload must not be shown. It returns an empty string if it may be.
-// In doubt it hides: the name of a route may be misspelled, or its relay may not have started yet.
-func (d *Dashboard) whyHidden(ctx context.Context, m *admin.Detail) string {
-	hidden := d.config.HidePayloads
-	if len(hidden) == 0 {
-		return ""
+// hide removes the payload, the header values and the answers of receivers.
+func (m *message) hide() {
+	names := map[string]string{}
+	for name := range m.Headers {
+		names[name] = ""
 	}
-	if slices.Contains(hidden, "*") {
-		return "A setting hides all payloads."
+	m.Payload, m.PayloadText, m.Headers = []byte{}, nil, names
+	for i := range m.Routes {
+		hideAnswer(&m.Routes[i].Error)
 	}
-	s, err := d.admin.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1})
-	for _, name := range hidden {
-		why := "A setting hides the payloads of route " + name + "."
-		route := s.Route(name)
-		if err != nil || route == nil || len(route.Topics) == 0 {
-			return why + " Its topics are not known, so all payloads are hidden."
-		}
-		takes, err := relay.Matcher(route.Topics)
-		if err != nil || takes(m.Message.Topic) || slices.ContainsFunc(m.Routes, func(r admin.RouteStanding) bool { return r.Route == name }) {
-			return why
-		}
+	for i := range m.History.Attempts {
+		hideAnswer(&m.History.Attempts[i].Error)
 	}
-	return ""
 }
 
 // shownPayload is the maximum number of bytes of a payload on a page.

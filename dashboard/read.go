@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/admintext"
@@ -81,6 +82,12 @@ func (d *Dashboard) readChecks(ctx context.Context, _ url.Values) (checkList, er
 		return checkList{}, refuse(http.StatusNotFound, "this dashboard has no checks: run postrider doctor")
 	}
 	checks, err := d.config.Doctor(ctx)
+	if len(d.config.HidePayloads) > 0 {
+		checks = slices.Clone(checks)
+		for i := range checks {
+			hideAnswer(&checks[i].Text)
+		}
+	}
 	return checkList{checks}, err
 }
 

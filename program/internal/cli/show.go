@@ -5,7 +5,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +21,7 @@ import (
 type showCommand struct {
 	adminFlags
 	Message string `arg:"" help:"The message's id, or its place (SHARD/NUMBER, such as 2/4711)."`
-	Payload bool   `help:"Print only the payload, byte for byte."`
+	Payload bool   `help:"Print only the payload, byte for byte. On a terminal, unprintable characters are escaped."`
 }
 
 func (*showCommand) Help() string {
@@ -57,7 +59,7 @@ func (s *showCommand) Run(p *process, ctx context.Context) error {
 		for i := range all {
 			switch {
 			case s.Payload:
-				_, err = p.Stdout.Write(all[i].Message.Payload)
+				err = writePayload(p.Stdout, all[i].Message.Payload)
 			case s.JSON:
 				err = printJSON(p.Stdout, admintext.MessageOf(&all[i]))
 			default:
@@ -69,6 +71,15 @@ func (s *showCommand) Run(p *process, ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// writePayload writes the exact bytes, except to a terminal. That would obey control characters.
+func writePayload(w io.Writer, payload []byte) error {
+	if f, ok := w.(*os.File); ok && isTerminal(f) {
+		return printLines(w, strings.TrimSuffix(admintext.Escape(string(payload), "\n\t"), "\n"))
+	}
+	_, err := w.Write(payload)
+	return err
 }
 
 // shownPayload is the maximum number of bytes of a payload in the output for people.

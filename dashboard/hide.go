@@ -1,0 +1,88 @@
+package dashboard
+
+import (
+	"context"
+	"regexp"
+	"slices"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/relay"
+)
+
+// hidingStore leaves out what Config.HidePayloads hides. Filters get only what is left, so nobody
+// can find hidden text by searching for it.
+type hidingStore struct {
+	limitedStore
+	routes []string
+}
+
+// whyHidden says why the payload of a message must not be shown. on are routes that have the
+// message. It returns an empty string if the payload may be shown.
+type whyHidden func(topic string, on ...string) string
+
+// rule reads the topics of the hidden routes. In doubt it hides: the name of a route may be
+// misspelled, or its relay may not have started yet.
+func (s hidingStore) rule(ctx context.Context) whyHidden {
+	always := func(why string) whyHidden { return func(string, ...string) string { return why } }
+	if len(s.routes) == 0 {
+		return always("")
+	}
+	if slices.Contains(s.routes, "*") {
+		return always("A setting hides all payloads.")
+	}
+	why := func(route string) string { return "A setting hides the payloads of route " + route + "." }
+	status, err := s.limitedStore.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1, RoutesOnly: true})
+	takes := make([]func(string) bool, len(s.routes))
+	for i, name := range s.routes {
+		route := status.Route(name)
+		if err == nil && route != nil && len(route.Topics) > 0 {
+			takes[i], err = relay.Matcher(route.Topics)
+		}
+		if err != nil || takes[i] == nil {
+			return always(why(name) + " Its topics are not known, so all payloads are hidden.")
+		}
+	}
+	return func(topic string, on ...string) string {
+		for i, name := range s.routes {
+			if takes[i](topic) || slices.Contains(on, name) {
+				return why(name)
+			}
+		}
+		return ""
+	}
+}
+
+// answer matches an error of webhookbroker from the status on. Receivers often repeat the payload.
+var answer = regexp.MustCompile(`(?s)(the receiver answered \d+[^:,;]*)(: |, to ).*`)
+
+// hideAnswer removes the words of a webhook's receiver from an error. The status stays.
+func hideAnswer(text *string) { *text = answer.ReplaceAllString(*text, "$1: (hidden)") }
+
+func (s hidingStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error) {
+	w, err := s.limitedStore.Scan(ctx, scan)
+	if len(s.routes) > 0 && slices.ContainsFunc(w.Items, func(m admin.Item) bool { return answer.MatchString(m.Error) }) {
+		hidden := s.rule(ctx)
+		for i := range w.Items {
+			if m := &w.Items[i]; hidden(m.Topic, m.Route) != "" {
+				hideAnswer(&m.Error)
+			}
+		}
+	}
+	return w, err
+}
+
+// Status hides the answers on all routes, because it does not say which message they are about.
+func (s hidingStore) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
+	status, err := s.limitedStore.Status(ctx, o)
+	if len(s.routes) == 0 {
+		return status, err
+	}
+	for i := range status.Routes {
+		r := &status.Routes[i]
+		hideAnswer(&r.LastError)
+		for j := range r.Troubles {
+			hideAnswer(&r.Troubles[j].Error)
+		}
+	}
+	return status, err
+}
