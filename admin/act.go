@@ -143,7 +143,7 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	if !ok {
 		return result, fmt.Errorf("%q is not an action on messages", r.Action)
 	}
-	asked := r.Filter
+	asked := r.Filter.recorded()
 	if err := r.Filter.Validate(); err != nil {
 		return result, err
 	}
@@ -175,7 +175,7 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 // narrow checks the filter, and fills in the usual states and the end time.
 func (r *Request) narrow(all, usual []outbox.State, now time.Time) error {
 	f := &r.Filter
-	if f.Route == "" && f.Topic == "" && f.Key == nil && f.Type == "" && f.Since.IsZero() && f.Until.IsZero() && !f.byError() && !r.Wide {
+	if f.Route == "" && f.Topic == "" && f.Key == nil && f.Type == "" && f.Since.IsZero() && f.Until.IsZero() && !f.byAdmin() && !r.Wide {
 		return ErrTooWide
 	}
 	if len(f.States) == 0 {

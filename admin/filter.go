@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -81,6 +82,14 @@ type Filter struct {
 	Error string `json:"error,omitempty"`
 	// Cause is the cause of the last error, as Standing.Cause and Group name it.
 	Cause string `json:"cause,omitempty"`
+	// KeyPrefix is the beginning of the key.
+	KeyPrefix string `json:"key_prefix,omitempty"`
+	// Header is NAME=VALUE, or only NAME for any value. In the name, upper and lower case count as
+	// the same. The audit does not record the value.
+	Header string `json:"header,omitempty"`
+	// Payload is a part of the payload. Upper and lower case count as the same. The audit does not
+	// record it. Header and Payload read each message that fits the other fields.
+	Payload string `json:"payload,omitempty"`
 }
 
 // Validate returns an error if no message can fit the filter.
@@ -93,7 +102,10 @@ func (f *Filter) Validate() error {
 	if f.Cause != "" && !isCause(f.Cause) {
 		return fmt.Errorf("%q is not a cause: take one from the groups of failures, such as 3f9a1c07be52", f.Cause)
 	}
-	texts := []string{f.Route, f.Topic, f.Type, f.Error}
+	if strings.HasPrefix(f.Header, "=") {
+		return errors.New("the header has no name: write NAME=VALUE, or only NAME")
+	}
+	texts := []string{f.Route, f.Topic, f.Type, f.Error, f.KeyPrefix, f.Header, f.Payload}
 	if f.Key != nil {
 		texts = append(texts, *f.Key)
 	}
@@ -108,8 +120,10 @@ func (f *Filter) Validate() error {
 	return nil
 }
 
-// byError reports whether the filter looks at errors. Admin does that, and not the store. Otherwise
-// a store that does not know these fields would let an action change too many messages.
+// byAdmin reports whether the filter has fields that Admin applies, and not the store. Otherwise a
+// store that does not know these fields would let an action change too many messages.
+func (f *Filter) byAdmin() bool { return f.byError() || f.KeyPrefix != "" || f.byContent() }
+
 func (f *Filter) byError() bool { return f.Error != "" || f.Cause != "" }
 
 func (f *Filter) fitsError(s *Standing) bool {

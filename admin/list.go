@@ -40,7 +40,8 @@ type Query struct {
 	// DefaultLimit, 50.
 	Limit int
 	// Look is about how many messages List looks at. After that the page ends, even if it
-	// is not full. The default is DefaultLook, 2,000,000.
+	// is not full. The default is DefaultLook, 2,000,000. Reading a message for Filter.Header or
+	// Filter.Payload counts as 20 messages, and one more for each 128 bytes.
 	Look int
 }
 
@@ -74,13 +75,13 @@ func (a *Admin) List(ctx context.Context, q Query) (Page, error) {
 	if q.Look <= 0 {
 		q.Look = DefaultLook
 	}
-	limit := pageSize(q.Limit)
+	limit, work := pageSize(q.Limit), 0
 	page := Page{Messages: []Item{}}
 	missing, err := a.walk(ctx, q.Filter, q.After, func() int { return limit - len(page.Messages) }, func(route string, shard int, w Window) bool {
 		page.Messages = append(page.Messages, w.Items...)
-		page.Looked += w.Looked
+		page.Looked, work = page.Looked+w.Looked, work+w.Looked+w.work
 		page.Next = &Ref{Route: route, Place: Place{shard, w.Last}}
-		return len(page.Messages) < limit && page.Looked < q.Look
+		return len(page.Messages) < limit && work < q.Look
 	})
 	if errors.Is(err, errStopped) {
 		return page, nil
@@ -150,17 +151,23 @@ func (a *Admin) walk(ctx context.Context, f Filter, after *Ref, limit func() int
 	return nil, nil
 }
 
+// scan is the store's Scan with the whole filter.
 func (a *Admin) scan(ctx context.Context, s Scan) (Window, error) {
-	want := s.Limit
-	if s.Filter.byError() {
+	want, f := s.Limit, &s.Filter
+	if f.byAdmin() {
 		s.Limit = s.Look
 	}
 	w, err := a.store.Scan(ctx, s)
-	if s.Filter.byError() {
-		w.Items = slices.DeleteFunc(w.Items, func(m Item) bool { return !s.Filter.fitsError(&m.Standing) })
-		if len(w.Items) > want {
-			w.Items, w.Last, w.More = w.Items[:want], w.Items[want-1].Seq, true
-		}
+	if err != nil {
+		return w, err
+	}
+	w.Items = slices.DeleteFunc(w.Items, func(m Item) bool { return !f.fitsError(&m.Standing) || !strings.HasPrefix(m.Key, f.KeyPrefix) })
+	read, err := a.sift(ctx, f, w.Items, want)
+	if w.Items, w.work = read.kept, read.work; len(read.unread) > 0 {
+		w.Last, w.More, w.Looked = read.unread[0].Seq-1, true, w.Looked-len(read.unread)
+	}
+	if len(w.Items) > want {
+		w.Items, w.Last, w.More = w.Items[:want], w.Items[want-1].Seq, true
 	}
 	for i := range w.Items {
 		m := &w.Items[i]

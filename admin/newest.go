@@ -41,7 +41,8 @@ type NewestPage struct {
 	Messages []Item
 	// Next has the highest number of each shard that is still to be searched. It is nil on the last page.
 	Next []Place
-	// Looked is the number of messages that Newest has looked at. A page ends at about DefaultLook.
+	// Looked is the number of messages that Newest has looked at. A page ends at about DefaultLook,
+	// counted as in Query.Look.
 	Looked int
 }
 
@@ -55,15 +56,16 @@ func (a *Admin) Newest(ctx context.Context, q NewestQuery) (NewestPage, error) {
 	}
 	limit, looked := pageSize(q.Limit), 0
 	for {
+		work := 0
 		for i := range shards {
 			n, err := a.searchBack(ctx, &shards[i], routes, q.Filter)
 			if err != nil {
 				return NewestPage{}, err
 			}
-			looked += n
+			looked, work = looked+n, work+shards[i].work
 		}
 		page := mergeShards(slices.Clone(shards), limit)
-		if page.Looked = looked; len(page.Messages) >= limit || page.Next == nil || looked >= DefaultLook {
+		if page.Looked = looked; len(page.Messages) >= limit || page.Next == nil || looked+work >= DefaultLook {
 			return page, nil
 		}
 		if q.Progress != nil {
@@ -77,6 +79,7 @@ type shardSearch struct {
 	Place        // the highest number that is still to be searched
 	low   int64  // no message up to this number fits
 	step  int64  // how many numbers the next window has
+	work  int    // what reading the contents has cost so far
 	found []Item // the highest number first
 }
 
@@ -131,8 +134,10 @@ func (a *Admin) searchBack(ctx context.Context, s *shardSearch, routes []string,
 	}
 	after, most := max(s.Seq-s.step, s.low), 0
 	var found []Item
+	heads := f // the contents are read afterwards, once for all routes
+	heads.Header, heads.Payload = "", ""
 	for _, route := range routes {
-		w, err := a.scan(ctx, Scan{Route: route, Shard: s.Shard, After: after, UpTo: s.Seq, Filter: f, Look: window, Limit: window})
+		w, err := a.scan(ctx, Scan{Route: route, Shard: s.Shard, After: after, UpTo: s.Seq, Filter: heads, Look: window, Limit: window})
 		if err != nil || w.More && w.Last < s.Seq {
 			s.step = max(s.step/4, 1)
 			return looked + w.Looked, err
@@ -140,11 +145,15 @@ func (a *Admin) searchBack(ctx context.Context, s *shardSearch, routes []string,
 		found, looked, most = append(found, w.Items...), looked+w.Looked, max(most, w.Looked)
 	}
 	slices.SortStableFunc(found, func(a, b Item) int { return cmp.Compare(b.Seq, a.Seq) })
-	s.found, s.Seq = append(s.found, found...), after
-	if most <= window/2 {
+	read, err := a.sift(ctx, &f, found, len(found))
+	if len(read.unread) > 0 {
+		after = read.unread[0].Seq
+		s.step = s.Seq - after
+	} else if most <= window/2 {
 		s.step *= 2
 	}
-	return looked, nil
+	s.found, s.Seq, s.work = append(s.found, read.kept...), after, s.work+read.work
+	return looked - len(read.unread), err
 }
 
 // mergeShards takes the newest messages that were found. It changes shards.

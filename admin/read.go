@@ -45,8 +45,8 @@ type Scan struct {
 	// After is the number after which the scan begins. UpTo is the last number to look at.
 	// If UpTo is 0, the scan goes to the end.
 	After, UpTo int64
-	// Filter selects messages by States, Topic, Key, Type, Since and Until. Scan ignores
-	// its other fields.
+	// Filter selects messages by States, Topic, Key, Type, Since and Until. Scan may also
+	// use KeyPrefix. It ignores the other fields.
 	Filter Filter
 	// Look is the maximum number of messages to look at. Limit is the maximum number to
 	// return. Both must be positive.
@@ -62,6 +62,8 @@ type Window struct {
 	Looked int
 	// More means that there may be messages after Last.
 	More bool
+
+	work int // what reading the contents has cost
 }
 
 // Item is a message on one route.

@@ -171,6 +171,23 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 				r.tb.Errorf("the blocked one is %+v", follower)
 			}
 		}},
+		{name: "filters on the key's beginning, headers and payload", run: func(r *storeRig[Tx]) {
+			with := func(name, key, payload string, headers map[string]string) outbox.Message {
+				return outbox.Message{Topic: "orders", Type: name, Key: key, Payload: []byte(payload), Headers: headers}
+			}
+			r.enqueue(with("a", "é%-1", `{"to":"Änna"}`, map[string]string{"Tenant": "a=b"}), with("b", "é%-2", "\x00\xff änna", map[string]string{"tenant": ""}),
+				with("c", "éx", "100%", nil), with("d", "", "", nil))
+			lease := r.acquire()
+			r.settle(lease, failed(r.take(lease, 4)[1]))
+			r.lists(admin.Filter{KeyPrefix: "é%"}, "a", "b")
+			r.lists(admin.Filter{KeyPrefix: "É"})
+			r.lists(admin.Filter{Header: "tenant"}, "a", "b")
+			r.lists(admin.Filter{Header: "tenant=a=b"}, "a")
+			r.lists(admin.Filter{Header: "tenant="}, "b")
+			r.lists(admin.Filter{Payload: "ÄNNA"}, "a", "b")
+			r.lists(admin.Filter{Payload: "%"}, "c")
+			r.lists(admin.Filter{Payload: "änna", Header: "tenant", KeyPrefix: "é", States: []outbox.State{outbox.StateFailed}}, "b")
+		}},
 		{name: "filters", shards: 2, run: func(r *storeRig[Tx]) {
 			in := func(topic, key, name string) outbox.Message {
 				return outbox.Message{Topic: topic, Key: key, Type: name}

@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"context"
+	"net/http"
 	"regexp"
 	"slices"
 
@@ -85,4 +86,23 @@ func (s hidingStore) Status(ctx context.Context, o admin.StatusOptions) (admin.S
 		}
 	}
 	return status, err
+}
+
+// Contents leaves out hidden messages, so that no filter on headers or payloads finds them.
+func (s hidingStore) Contents(ctx context.Context, items []admin.Item, most int, each func(int64, map[string]string, []byte)) error {
+	why, hidden := s.rule(ctx), map[int64]bool{}
+	for i := range items {
+		if m := &items[i]; why(m.Topic, m.Route) != "" {
+			hidden[m.Seq] = true
+		}
+	}
+	return s.limitedStore.Contents(ctx, slices.DeleteFunc(slices.Clone(items), func(m admin.Item) bool { return hidden[m.Seq] }), most, each)
+}
+
+// maySearch refuses a search that could find nothing, because all that it would read is hidden.
+func (s hidingStore) maySearch(f *admin.Filter) error {
+	if f.Header+f.Payload != "" && (slices.Contains(s.routes, "*") || slices.Contains(s.routes, f.Route)) {
+		return refuse(http.StatusForbidden, "a setting hides these payloads and headers, so they cannot be searched: search by key, type or time")
+	}
+	return nil
 }

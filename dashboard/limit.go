@@ -93,3 +93,8 @@ func (s limitedStore) Changed(ctx context.Context, entry int64, after admin.Ref,
 func (s limitedStore) Tails(ctx context.Context, shards int) (map[int]int64, error) {
 	return inTurn(ctx, s, func() (map[int]int64, error) { return admin.ReadTails(ctx, s.Store, shards) })
 }
+
+func (s limitedStore) Contents(ctx context.Context, items []admin.Item, most int, each func(int64, map[string]string, []byte)) error {
+	_, err := inTurn(ctx, s, func() (any, error) { return nil, admin.ReadContents(ctx, s.Store, items, most, each) })
+	return err
+}

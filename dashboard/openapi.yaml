@@ -42,6 +42,9 @@ paths:
         - $ref: "#/components/parameters/error"
         - $ref: "#/components/parameters/cause"
         - $ref: "#/components/parameters/message"
+        - $ref: "#/components/parameters/key_prefix"
+        - $ref: "#/components/parameters/header"
+        - $ref: "#/components/parameters/payload"
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Groups"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -72,6 +75,9 @@ paths:
         - $ref: "#/components/parameters/error"
         - $ref: "#/components/parameters/cause"
         - $ref: "#/components/parameters/message"
+        - $ref: "#/components/parameters/key_prefix"
+        - $ref: "#/components/parameters/header"
+        - $ref: "#/components/parameters/payload"
         - $ref: "#/components/parameters/after"
         - $ref: "#/components/parameters/limit"
       responses:
@@ -214,6 +220,9 @@ components:
     error: {name: error, in: query, description: "A part of the last error", schema: {type: string}}
     cause: {name: cause, in: query, description: "The cause of a group", schema: {type: string}}
     message: {name: message, in: query, description: "Ids or places", schema: {type: array, items: {type: string}}}
+    key_prefix: {name: key_prefix, in: query, description: "The beginning of the key", schema: {type: string}}
+    header: {name: header, in: query, description: "NAME=VALUE, or NAME for any value. Hidden messages never match", schema: {type: string}}
+    payload: {name: payload, in: query, description: "A part of the payload. Hidden messages never match", schema: {type: string}}
     after: {name: after, in: query, description: "From the previous page", schema: {type: string}}
     before: {name: before, in: query, description: "From the previous page", schema: {type: integer, format: int64}}
     limit: {name: limit, in: query, description: "1 to 10000. The default is 50", schema: {type: integer, format: int64}}
@@ -584,6 +593,9 @@ components:
         until: {type: string, format: date-time}
         error: {type: string}
         cause: {type: string}
+        key_prefix: {type: string}
+        header: {type: string, description: "NAME=VALUE, or NAME. The audit has … for the value"}
+        payload: {type: string, description: "A part of the payload. The audit has … instead"}
     Order:
       type: object
       required: [action, filter]

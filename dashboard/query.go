@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 )
 
 // filterNames are the parameters that select messages. Pages and API have the same.
-var filterNames = []string{"state", "route", "topic", "key", "no_key", "type", "since", "until", "error", "cause", "message"}
+var filterNames = []string{"state", "route", "topic", "key", "no_key", "type", "since", "until", "error", "cause", "message", "key_prefix", "header", "payload"}
 
 // checkNames refuses unknown parameters. A misspelled filter would select too many messages.
 func checkNames(q url.Values, known []string) error {
@@ -42,6 +43,7 @@ func (d *Dashboard) filter(ctx context.Context, q url.Values, more ...string) (a
 	text := admintext.Filter{
 		States: words(q["state"]), Messages: words(q["message"]), Route: get("route"), Topic: q.Get("topic"), Type: q.Get("type"),
 		Since: get("since"), Until: get("until"), Error: get("error"), Cause: get("cause"),
+		KeyPrefix: q.Get("key_prefix"), Header: get("header"), Payload: get("payload"),
 	}
 	switch key, none := q.Get("key"), get("no_key"); {
 	case none != "" && (none != "true" || key != ""):
@@ -57,7 +59,7 @@ func (d *Dashboard) filter(ctx context.Context, q url.Values, more ...string) (a
 		}
 	}
 	f, err := text.Parse(layout.Now, "")
-	return f, badRequest(err)
+	return f, cmp.Or(badRequest(err), d.store.maySearch(&f))
 }
 
 // words splits the values of a parameter at commas and blanks.
@@ -67,7 +69,10 @@ func words(values []string) []string {
 
 // parameters returns the parameters that Dashboard.filter reads as f.
 func parameters(f admin.Filter) url.Values {
-	q := url.Values{"route": {f.Route}, "topic": {f.Topic}, "type": {f.Type}, "error": {f.Error}, "cause": {f.Cause}}
+	q := url.Values{
+		"route": {f.Route}, "topic": {f.Topic}, "type": {f.Type}, "error": {f.Error}, "cause": {f.Cause},
+		"key_prefix": {f.KeyPrefix}, "header": {f.Header}, "payload": {f.Payload},
+	}
 	for _, state := range f.States {
 		q.Add("state", string(state))
 	}

@@ -116,6 +116,7 @@ func (v *view) Ago(t time.Time) string {
 }
 func (v *view) In(t time.Time) string { return duration(admin.Age(v.d.now(), t).Round(time.Second)) }
 
+func (v *view) Hides() []string           { return v.d.config.HidePayloads }
 func (v *view) Name() string              { return v.d.config.Name }
 func (v *view) MaxAge() string            { return duration(v.d.config.MaxAge) }
 func (v *view) AllStates() []outbox.State { return admin.States }

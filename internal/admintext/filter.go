@@ -21,12 +21,16 @@ type Filter struct {
 	States, Messages                               []string
 	Key                                            *string
 	Route, Topic, Type, Since, Until, Error, Cause string
+	KeyPrefix, Header, Payload                     string
 }
 
 // Parse reports all mistakes together. now is the present time by the database's clock. prefix
 // stands before the names of fields in errors.
 func (f *Filter) Parse(now time.Time, prefix string) (admin.Filter, error) {
-	out := admin.Filter{Route: f.Route, Topic: f.Topic, Key: f.Key, Type: f.Type, Error: f.Error, Cause: f.Cause}
+	out := admin.Filter{
+		Route: f.Route, Topic: f.Topic, Key: f.Key, Type: f.Type, Error: f.Error, Cause: f.Cause,
+		KeyPrefix: f.KeyPrefix, Header: f.Header, Payload: f.Payload,
+	}
 	var errs []error
 	for _, s := range f.States {
 		out.States = append(out.States, outbox.State(s))

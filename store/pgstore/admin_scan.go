@@ -19,7 +19,7 @@ const (
 
 	// messageFilterSQL is the part of the filter that is the same on every route.
 	messageFilterSQL = `($9::text IS NULL OR key = $9) AND ($10::text = '' OR type = $10) AND ($8::text = '' OR {s}.takes_topic(ARRAY[$8::text], topic))
-			AND ($11::timestamptz IS NULL OR created_at >= $11) AND ($12::timestamptz IS NULL OR created_at < $12)`
+			AND ($11::timestamptz IS NULL OR created_at >= $11) AND ($12::timestamptz IS NULL OR created_at < $12) AND starts_with(key, $13::text)`
 
 	scanResultSQL = ` SELECT i.looked, i.last, f.* FROM (SELECT count(*) AS looked, max(seq) AS last FROM looked) AS i LEFT JOIN LATERAL (
 			SELECT seq, id, topic, key, type, created_at, not_before, expires, state, attempts, error, due_at, changed_at, holds, replay, error_class
@@ -103,7 +103,7 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (admin.Window, error) {
 func (a *Admin) scan(ctx context.Context, tx pgx.Tx, statement string, s admin.Scan, from, to int64, w *admin.Window) error {
 	f := s.Filter
 	rows, err := tx.Query(ctx, statement, s.Route, s.Shard, from, to, s.Look, s.Limit,
-		statesOrNull(f.States), f.Topic, f.Key, f.Type, timeOrNull(f.Since), timeOrNull(f.Until))
+		statesOrNull(f.States), f.Topic, f.Key, f.Type, timeOrNull(f.Since), timeOrNull(f.Until), f.KeyPrefix)
 	if err != nil {
 		return err
 	}

@@ -33,11 +33,12 @@ const (
 	SELECT seq FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND seq > ?3 AND seq <= ?4 ORDER BY seq LIMIT ?5`
 
 	// lookSQL counts the messages of scanLogSQL, and returns the last number. scanNamedSQL returns
-	// those that may have the key ?5 and the type ?6. Reading each row in Go is much slower.
+	// those that may have the key ?5, the type ?6 and a key that begins with ?7. Reading each row in
+	// Go is much slower.
 	lookSQL      = `SELECT count(*), coalesce(max(seq), ?3) FROM (` + scanNumbers + `)`
 	scanNamedSQL = `SELECT` + scanColumns + `FROM (
 	SELECT seq FROM {log} WHERE ` + isNamed + ` UNION SELECT seq FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND ` + isNamed + `) AS n` + scanJoins
-	isNamed = `seq > ?3 AND seq <= ?4 AND (?5 IS NULL OR key = ?5) AND (?6 = '' OR type = ?6)`
+	isNamed = `seq > ?3 AND seq <= ?4 AND (?5 IS NULL OR key = ?5) AND (?6 = '' OR type = ?6) AND substr(coalesce(key, ?7), 1, length(?7)) = ?7`
 
 	// scanParkedSQL reads only parked messages, of the state ?6.
 	scanParkedSQL = `SELECT` + scanColumns + `FROM (
@@ -157,9 +158,9 @@ func scanRows(ctx context.Context, tx *sql.Tx, s admin.Scan, p *position, from, 
 		items = append(items, item)
 		return nil
 	}
-	if f := &s.Filter; !f.ParkedOnly() && (f.Key != nil || f.Type != "") {
+	if f := &s.Filter; !f.ParkedOnly() && (f.Key != nil || f.Type != "" || f.KeyPrefix != "") {
 		if err = tx.QueryRowContext(ctx, logSQL(lookSQL, s.Shard), s.Route, s.Shard, from, to, s.Look).Scan(&w.Looked, &w.Last); err == nil {
-			err = eachRow(ctx, tx, logSQL(scanNamedSQL, s.Shard), []any{s.Route, s.Shard, from, w.Last, f.Key, f.Type}, each)
+			err = eachRow(ctx, tx, logSQL(scanNamedSQL, s.Shard), []any{s.Route, s.Shard, from, w.Last, f.Key, f.Type, f.KeyPrefix}, each)
 		}
 		return items, err
 	}

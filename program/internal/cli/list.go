@@ -40,6 +40,7 @@ Examples:
   postrider list --state failed
   postrider list --group
   postrider list --route orders --key 4711 --since 2h
+  postrider list --payload 'anna@example.com' --since 2h
   postrider list --topic 'billing.**' --state sent --json`
 }
 
@@ -197,7 +198,9 @@ func messageCells(m *admin.Item, layout admin.Layout, wide bool) []string {
 func (l *listCommand) next(after *admin.Ref) string {
 	words := []string{"list"}
 	add := func(flag, value string) {
-		if value != "" {
+		if strings.HasPrefix(value, "-") { // it would be taken for a flag
+			words = append(words, flag+"="+shellword.Quote(value))
+		} else if value != "" {
 			words = append(words, flag, shellword.Quote(value))
 		}
 	}
@@ -207,7 +210,10 @@ func (l *listCommand) next(after *admin.Ref) string {
 	if l.Key != nil {
 		words = append(words, "--key="+shellword.Quote(*l.Key))
 	}
+	add("--key-prefix", l.KeyPrefix)
 	add("--type", l.Type)
+	add("--header", l.Header)
+	add("--payload", l.Payload)
 	add("--since", l.Since)
 	add("--until", l.Until)
 	add("--error", l.Error)

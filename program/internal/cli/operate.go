@@ -109,6 +109,10 @@ type filterFlags struct {
 	Until string   `placeholder:"TIME" help:"Only messages enqueued before this time."`
 	Error string   `placeholder:"TEXT" help:"Only messages whose last error contains this text, in upper or lower case."`
 	Cause string   `placeholder:"CAUSE" help:"Only messages with this cause, as list --group prints it."`
+
+	KeyPrefix string `placeholder:"TEXT" help:"Only messages whose key begins with this text."`
+	Header    string `placeholder:"NAME=VALUE" help:"Only messages with this header. NAME alone means any value."`
+	Payload   string `placeholder:"TEXT" help:"Only messages whose payload contains this text, in upper or lower case. --since and --until shorten the search."`
 }
 
 // filter converts the flags and the named messages to a filter. now is the present time by
@@ -116,7 +120,7 @@ type filterFlags struct {
 func (f *filterFlags) filter(messages []string, now time.Time) (admin.Filter, error) {
 	text := admintext.Filter{
 		States: f.State, Messages: messages, Route: f.Route, Topic: f.Topic, Key: f.Key, Type: f.Type,
-		Since: f.Since, Until: f.Until, Error: f.Error, Cause: f.Cause,
+		Since: f.Since, Until: f.Until, Error: f.Error, Cause: f.Cause, KeyPrefix: f.KeyPrefix, Header: f.Header, Payload: f.Payload,
 	}
 	out, err := text.Parse(now, "--")
 	if err != nil {

@@ -230,7 +230,10 @@ func which(f *admin.Filter) string {
 	if f.Key != nil {
 		add("key", fmt.Sprintf("%q", *f.Key))
 	}
+	add("key prefix", f.KeyPrefix)
 	add("type", f.Type)
+	add("header", f.Header)
+	add("payload", f.Payload)
 	add("error", f.Error)
 	add("cause", f.Cause)
 	if !f.Since.IsZero() {

@@ -1,0 +1,61 @@
+package dashboard_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/test/internal/incident"
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+// command runs postrider, and checks that it prints the texts. Several blanks count as one.
+func command(t *testing.T, o *incident.Outbox, line string, texts ...string) string {
+	t.Helper()
+	code, out, said := programs.Run(t, programs.Environment(t, "POSTRIDER_DB="+o.URL), programs.Postrider, strings.Fields(line)...)
+	if err := lacks(strings.Join(strings.Fields(out), " "), texts); code != 0 || err != nil {
+		t.Fatalf("%s: exit %d, %v, %s", line, code, err, said)
+	}
+	return out
+}
+
+func TestSearchByContent(t *testing.T) {
+	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+		o.Relay("one")
+		order, bill := incident.Order("customer-1"), incident.Order("customer-2")
+		order.Payload, order.Headers = []byte("for -Lovelace"), map[string]string{"tenant": "north"}
+		bill.Topic, bill.Payload, bill.Headers = "billing", order.Payload, map[string]string{"tenant": "north"}
+		o.Enqueue(bill, incident.Order("other"))
+		o.Poison(order, "no")
+		for shard := range o.Count("cursor WHERE route = 'orders'") { // only the parked copy is left
+			o.Exec(fmt.Sprintf("DELETE FROM @log_%d WHERE id IN (SELECT id FROM @parked WHERE state = 'failed')", shard))
+		}
+		finds := func(hide []string, query string, wantOrder, wantBill bool) {
+			t.Helper()
+			c := newClient(t, o.Dashboard(dashboard.Config{HidePayloads: hide}))
+			got := c.api("GET /messages?"+query, "", 200)
+			if strings.Contains(got, order.ID.String()) != wantOrder || strings.Contains(got, bill.ID.String()) != wantBill || strings.Contains(got, "other") {
+				t.Errorf("hide %q, %s: %s", hide, query, got)
+			}
+		}
+		for _, query := range []string{"payload=lovelace&since=1h", "header=tenant%3Dnorth"} {
+			finds(nil, query, true, true)
+			finds([]string{"orders"}, query, false, true)
+			finds([]string{"orders"}, query+"&state=failed", false, false)
+			newClient(t, o.Dashboard(dashboard.Config{HidePayloads: []string{"*"}})).api("GET /messages?"+query, "", 403, "cannot be searched")
+		}
+		finds(nil, "payload=lovelace&until=1h", false, false)
+		finds([]string{"*"}, "key_prefix=cust", true, true)
+
+		c := newClient(t, o.Dashboard(dashboard.Config{HidePayloads: []string{"orders"}}))
+		c.page("messages?payload=lovelace", 200, "They are not searched", "customer-2")
+		c.api("GET /messages?header=%3Dx", "", 400, "has no name")
+		c.prepare(`{"action":"retry","filter":{"payload":"lovelace"}}`, `"matched":0,`)
+
+		const flags = "--key-prefix cust --header tenant=north --payload=-lovelace"
+		command(t, o, "list --limit 1 "+flags, bill.ID.String(), "--key-prefix cust --header 'tenant=north' --payload=-lovelace")
+		command(t, o, "discard --yes "+flags, "changed 1 message")
+		command(t, o, "audit", "key prefix cust, header tenant=…, payload …")
+	})
+}
