@@ -24,7 +24,7 @@ var knowBrokers = []string{
 	"program/internal/publishers/aws.go", // the clients for the openers on AWS
 	"program/internal/prove/target",      // the openers' column Target
 	"broker", "internal/awsmsg",          // their own folders
-	"inbox/redisinbox", // Redis as a database
+	"inbox/redisinbox", "program/internal/inboxes/redis.go", // Redis as a database
 }
 
 // knowDatabases may ask for one kind of database.Database. Adopt and fleets need PostgreSQL.

@@ -27,6 +27,7 @@ type cli struct {
 	Tail       tailCommand       `cmd:"" help:"Show new messages as they are enqueued."`
 	Keys       keysCommand       `cmd:"" help:"List the keys whose messages wait for an earlier one."`
 	Show       showCommand       `cmd:"" help:"Show everything about one message."`
+	Verify     verifyCommand     `cmd:"" help:"Find messages that were sent, but that a consumer has never handled."`
 	Retry      retryCommand      `cmd:"" help:"Send failed messages again."`
 	Release    releaseCommand    `cmd:"" help:"Send the messages that a failed message of their key blocks."`
 	Discard    discardCommand    `cmd:"" help:"Give up messages that wait or have failed."`

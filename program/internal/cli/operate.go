@@ -43,6 +43,7 @@ type office struct {
 	config *config.Config
 	json   bool
 	db     database.Database
+	store  admin.Store
 	line   string // the result in a few words, for the output of a fleet
 }
 
@@ -66,7 +67,7 @@ func openOfficeOf(p *process, ctx context.Context, c *config.Config, json, write
 	if err != nil {
 		return nil, errors.Join(databases.AdminError(c, err), db.Close())
 	}
-	return &office{Admin: admin.New(store), p: p, config: c, json: json, db: db}, nil
+	return &office{Admin: admin.New(store), p: p, config: c, json: json, db: db, store: store}, nil
 }
 
 // inOffice connects to the database, runs a command, and closes the connection.

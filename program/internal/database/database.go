@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/postrider/postrider/admin"
@@ -37,6 +38,9 @@ type Database interface {
 	Enqueue(ctx context.Context, msgs []outbox.Message) error
 	// Read reads new messages, with only the privileges of a viewer. Call Admin first.
 	tail.Source
+	// Handled returns those of the messages that the inbox has for the consumer, each with the time
+	// of its record. It needs no table but the inbox's.
+	Handled(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
 	// Primary returns an error if the database is a standby.
 	Primary(ctx context.Context) error
 	// Ping checks whether the database answers.

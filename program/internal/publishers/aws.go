@@ -84,6 +84,15 @@ func (p *Set) connect(ctx context.Context, region string) error {
 	return nil
 }
 
+// AWSSettings returns the settings with which publishers reach AWS. If region is not empty, it
+// replaces the region of the environment.
+func AWSSettings(ctx context.Context, region string) (aws.Config, error) {
+	var p Set
+	err := p.connect(ctx, region)
+	p.settings.Region = cmp.Or(region, p.settings.Region)
+	return p.settings, err
+}
+
 // createClients takes the settings from the SDK's environment and files.
 func (p *Set) createClients(ctx context.Context) error {
 	c, err := awsconfig.LoadDefaultConfig(ctx)

@@ -1,0 +1,86 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/postrider/postrider/program/internal/texts"
+	"github.com/postrider/postrider/program/internal/verify"
+)
+
+// print prints the verdict, the counts, and the missing messages.
+func (v *verifyCommand) print(p *process, r *verify.Report, inbox string) error {
+	if err := p.printVerdicts(verdictLines(r, inbox)...); err != nil || r.Missing == 0 {
+		return err
+	}
+	t := newTable(p.Stdout)
+	t.row()
+	t.row("MISSING", "TOPIC", "ENQUEUED FROM", "TO")
+	for _, g := range r.Groups {
+		t.row(strconv.Itoa(g.Count), cmp.Or(cell(g.Topic, 60, false), "(all others)"), g.First.Format(time.RFC3339), g.Last.Format(time.RFC3339))
+	}
+	t.row()
+	t.row("PLACE", "ENQUEUED", "TOPIC", "KEY", "TYPE", "ID")
+	for _, m := range r.Messages {
+		t.row(m.Place.String(), m.CreatedAt.Format(time.RFC3339), cell(m.Topic, 40, false), cell(m.Key, 40, false), cell(m.Type, 30, false), m.ID.String())
+	}
+	if more := r.Missing - len(r.Messages); more > 0 {
+		t.row(fmt.Sprintf("and %d more: raise --limit to see them", more))
+	}
+	if !v.Replay {
+		t.row()
+		t.row("Look at the broker's dead letters first. To send exactly these messages again, add --replay.")
+	}
+	return t.flush()
+}
+
+func verdictLines(r *verify.Report, inbox string) []string {
+	route, consumer := texts.Safe(r.Route), texts.Safe(r.Consumer)
+	var verdict string
+	switch {
+	case r.Compared == 0:
+		return []string{fmt.Sprintf("note: nothing to compare: route %s has no stored message of these topics and times", route)}
+	case r.Missing > 0:
+		verdict = fmt.Sprintf("WRONG: %s has not handled %s that route %s has sent", consumer, texts.Count(r.Missing, "message"), route)
+	case r.Undecided+r.Unknown > 0:
+		verdict = fmt.Sprintf("note: no message is known to be missing, but for %d it cannot be said", r.Undecided+r.Unknown)
+	default:
+		verdict = fmt.Sprintf("No problems. %s has handled all that route %s has sent.", consumer, route)
+	}
+	lines := []string{verdict, "",
+		fmt.Sprintf("Compared %s since %s with the inbox in %s:", texts.Count(r.Compared, "message"), r.Oldest.Format(time.RFC3339), texts.Safe(inbox))}
+	add := func(n int, what string) {
+		if n > 0 {
+			lines = append(lines, fmt.Sprintf("  %*d %s", len(strconv.Itoa(r.Compared)), n, what))
+		}
+	}
+	add(r.Handled, "handled")
+	add(r.Missing, "missing")
+	add(r.NotSent, "not sent: waiting, failed, expired or discarded")
+	add(r.Unknown, "unknown: older than the inbox remembers (inbox_retention), or from before the route's topics changed")
+	if r.Behind {
+		add(r.Undecided, "undecided: the consumer is still catching up. Run this again later, or raise --max-wait")
+	} else {
+		add(r.Undecided, fmt.Sprintf("undecided: one run follows at most %d messages. Choose fewer with --since, --until or --topic", verify.MaxSuspects))
+	}
+	if r.Handled == 0 && r.Missing > 0 {
+		lines = append(lines, "note: the inbox knows none of these messages. Check --consumer and --inbox, and that the consumer runs")
+	}
+	return lines
+}
+
+func replayedLines(done *verify.Replayed, missing int) []string {
+	lines := []string{"", "replay: changed " + texts.Count(done.Changed, "message")}
+	if done.AuditID != 0 {
+		lines[1] += fmt.Sprintf(" (audit entry %d). Run verify again after a relay has sent them.", done.AuditID)
+	}
+	if done.Forgotten > 0 {
+		lines = append(lines, texts.Count(done.Forgotten, "message")+" skipped, because consumers may have forgotten them; postrider replay --force sends them, but consumers may handle them twice")
+	}
+	if left := missing - done.Changed - done.Forgotten; left > 0 {
+		lines = append(lines, texts.Count(left, "message")+" not replayed: run verify again")
+	}
+	return lines
+}

@@ -1,0 +1,283 @@
+// Package verify compares what a route has sent with a consumer's inbox.
+//
+// The store does not record when a message was sent. So the first look notes the messages that
+// count as sent and are not in the inbox: the suspects. They are missing if the consumer then
+// handles none of them for a whole grace period. A consumer that still handles some is only behind.
+package verify
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+)
+
+const (
+	// page is how many messages one call to the store or the inbox is about.
+	page = admin.MaxOperation
+	// MaxSuspects bounds the memory. A suspect takes 32 bytes.
+	MaxSuspects = 500_000
+	// firstPause is the time before the second look. Each further pause is twice as long.
+	firstPause = 250 * time.Millisecond
+)
+
+// Inbox says which of the messages a consumer has handled.
+type Inbox interface {
+	Handled(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
+}
+
+// Check says what to compare.
+type Check struct {
+	Store           admin.Store
+	Inbox           Inbox
+	Route, Consumer string
+	// Takes reports whether the consumer takes a topic.
+	Takes func(topic string) bool
+	// Since and Until limit when the messages were enqueued. Each may be zero.
+	Since, Until time.Time
+	// Remembers is how long this inbox keeps its records. 0 means the route's inbox_retention.
+	Remembers time.Duration
+	// Grace is how long the consumer must handle no suspect, before the suspects are missing.
+	Grace time.Duration
+	// MaxWait is how long to wait for a consumer that is behind.
+	MaxWait time.Duration
+	// Limit is how many missing messages the report names.
+	Limit int
+	// Progress is told what is being done, in a few words.
+	Progress func(format string, args ...any)
+
+	maxSuspects int // for tests; 0 means MaxSuspects
+}
+
+// Forever is the value of Check.Remembers for an inbox that deletes no record.
+const Forever time.Duration = 1<<63 - 1
+
+// suspect is a message that counts as sent, and that the inbox lacks.
+type suspect struct {
+	seq int64
+	id  uuid.UUID
+	due int64 // the earliest time at which it can have been sent, in microseconds since 1970
+}
+
+// batch has the suspects of one page, in the order of their numbers.
+type batch struct {
+	shard    int
+	suspects []suspect
+}
+
+// Run is a comparison that has ended.
+type Run struct {
+	Report
+
+	check   Check
+	batches []batch       // after the comparison they hold the missing messages
+	held    int           // the number of suspects in batches
+	ahead   time.Duration // how far the store's clock is ahead of ours, at most
+	// routeRemembers is how long all consumers of the route remember a message.
+	routeRemembers time.Duration
+}
+
+// Compare does the check. It only reads. The error is admin.ErrNoRoute if the store does not know
+// the route.
+func Compare(ctx context.Context, c Check) (*Run, error) {
+	began := time.Now()
+	layout, err := c.Store.Layout(ctx)
+	if err != nil {
+		return nil, err
+	}
+	status, err := c.Store.Status(ctx, admin.StatusOptions{RoutesOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	route := status.Route(c.Route)
+	if route == nil {
+		return nil, fmt.Errorf("%w: %q (known routes: %q)", admin.ErrNoRoute, c.Route, layout.Routes)
+	}
+	r := &Run{check: c, ahead: layout.Now.Sub(began), routeRemembers: Forever}
+	r.Report = Report{Route: c.Route, Consumer: c.Consumer, At: layout.Now.UTC(), Groups: []Group{}, Messages: []Message{}}
+	if d, ends := layout.InboxRetention[c.Route]; ends {
+		r.routeRemembers = d
+	}
+	if c.Remembers == 0 {
+		r.check.Remembers = r.routeRemembers
+	}
+	if c.maxSuspects == 0 {
+		r.check.maxSuspects = MaxSuspects
+	}
+	for _, shard := range route.Shards {
+		if err := r.scan(ctx, shard.Shard, 0, shard.Tail, func(items []admin.Item) error { return r.firstLook(ctx, shard.Shard, items) }); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.await(ctx); err != nil {
+		return nil, err
+	}
+	return r, r.conclude(ctx)
+}
+
+// scan gives each the consumer's messages after one number and up to another, page by page.
+func (r *Run) scan(ctx context.Context, shard int, after, last int64, each func([]admin.Item) error) error {
+	c := &r.check
+	for more := true; more && after < last; {
+		s := admin.Scan{Route: c.Route, Shard: shard, After: after, Filter: admin.Filter{Since: c.Since, Until: c.Until}, Look: page, Limit: page}
+		if after > 0 { // without both limits, a store can jump to Since
+			s.UpTo = last
+		}
+		w, err := c.Store.Scan(ctx, s)
+		if err != nil {
+			return err
+		}
+		if err := each(slices.DeleteFunc(w.Items, func(m admin.Item) bool { return m.Seq > last || !c.Takes(m.Topic) })); err != nil {
+			return err
+		}
+		after, more = w.Last, w.More
+	}
+	return nil
+}
+
+// firstLook counts the messages of a page, and keeps the suspects.
+func (r *Run) firstLook(ctx context.Context, shard int, items []admin.Item) error {
+	ids := make([]uuid.UUID, len(items))
+	for i := range items {
+		ids[i] = items[i].ID
+	}
+	handled, err := r.check.Inbox.Handled(ctx, r.Consumer, ids)
+	if err != nil {
+		return err
+	}
+	var suspects []suspect
+	for i := range items {
+		m := &items[i]
+		r.include(m.CreatedAt)
+		switch _, ok := handled[m.ID]; {
+		case ok:
+			r.Handled++
+		case r.excuse(m):
+		case r.held == r.check.maxSuspects:
+			r.Undecided++
+			r.Full = true
+		default:
+			suspects = append(suspects, suspect{m.Seq, m.ID, due(m)})
+			r.held++
+		}
+	}
+	if suspects != nil {
+		r.batches = append(r.batches, batch{shard, slices.Clone(suspects)})
+	}
+	r.check.Progress("compared %d messages, %d are not in the inbox", r.Compared, r.held)
+	return nil
+}
+
+// excuse reports whether there is a reason why the inbox lacks the message. If so, it counts it.
+func (r *Run) excuse(m *admin.Item) bool {
+	switch {
+	case m.State != outbox.StateSent && m.State != admin.Unknown:
+		r.NotSent++
+	case m.State == admin.Unknown, r.isOlder(due(m), r.check.Remembers):
+		r.Unknown++
+	default:
+		return false
+	}
+	return true
+}
+
+func due(m *admin.Item) int64 { return max(m.CreatedAt.UnixMicro(), m.NotBefore.UnixMicro()) }
+
+// isOlder reports whether an inbox that remembers for so long may have forgotten a message by now.
+// A nanosecond stands for a consumer without an inbox.
+func (r *Run) isOlder(due int64, remembers time.Duration) bool {
+	return remembers <= time.Nanosecond || remembers != Forever && time.Since(time.UnixMicro(due))+r.ahead >= remembers
+}
+
+// await looks the suspects up again and again. It ends when none is left, or when the consumer has
+// handled none for the grace period. It gives up on a consumer that is still behind after MaxWait.
+func (r *Run) await(ctx context.Context) error {
+	began := time.Now()
+	end := began.Add(r.check.Grace)
+	for pause := firstPause; r.held > 0; pause = min(2*pause, time.Minute) {
+		r.check.Progress("%d messages are not in the inbox: waiting until %s UTC for the consumer", r.held, end.UTC().Format(time.TimeOnly))
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(min(pause, time.Until(end))):
+		}
+		before, last := r.held, !time.Now().Before(end)
+		if err := r.lookAgain(ctx); err != nil {
+			return err
+		}
+		switch {
+		case r.held == before && last:
+			return nil
+		case r.held == before:
+		case time.Since(began) >= r.check.MaxWait:
+			r.Undecided += r.held
+			r.Behind, r.batches, r.held = r.held > 0, nil, 0
+		default:
+			end = time.Now().Add(r.check.Grace)
+		}
+	}
+	return nil
+}
+
+// lookAgain drops the suspects that the consumer has handled by now.
+func (r *Run) lookAgain(ctx context.Context) error {
+	for i := range r.batches {
+		b := &r.batches[i]
+		handled, err := r.check.Inbox.Handled(ctx, r.Consumer, b.ids())
+		if err != nil {
+			return err
+		}
+		before := len(b.suspects)
+		b.suspects = slices.DeleteFunc(b.suspects, func(s suspect) bool { _, ok := handled[s.id]; return ok })
+		r.Handled += before - len(b.suspects)
+		r.held -= before - len(b.suspects)
+	}
+	r.batches = slices.DeleteFunc(r.batches, func(b batch) bool { return len(b.suspects) == 0 })
+	return nil
+}
+
+func (b *batch) ids() []uuid.UUID {
+	ids := make([]uuid.UUID, len(b.suspects))
+	for i, s := range b.suspects {
+		ids[i] = s.id
+	}
+	return ids
+}
+
+// conclude reads the remaining suspects again. Those that have no excuse by now are missing.
+func (r *Run) conclude(ctx context.Context) error {
+	for i := range r.batches {
+		b := &r.batches[i]
+		unseen := make(map[int64]suspect, len(b.suspects))
+		for _, s := range b.suspects {
+			unseen[s.seq] = s
+		}
+		after, last := b.suspects[0].seq-1, b.suspects[len(b.suspects)-1].seq
+		b.suspects = b.suspects[:0]
+		err := r.scan(ctx, b.shard, after, last, func(items []admin.Item) error {
+			for j := range items {
+				m := &items[j]
+				if s, ok := unseen[m.Seq]; ok && s.id == m.ID { // after a failover, the number may be another message's
+					delete(unseen, m.Seq)
+					if !r.excuse(m) {
+						b.suspects = append(b.suspects, s)
+						r.miss(m, r.check.Limit)
+					}
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		r.Unknown += len(unseen) // they were deleted meanwhile
+		r.check.Progress("%d messages are missing so far", r.Missing)
+	}
+	r.sort()
+	return nil
+}
