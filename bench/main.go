@@ -195,6 +195,7 @@ var sections = []section{
 	{"wal", (*bench).walSection},
 	{"retention", (*bench).retentionSection},
 	{"handlers", (*bench).handlersSection},
+	{"verify", (*bench).verifySection},
 	{"brokers", (*bench).brokersSection},
 	{"receivers", (*bench).receiversSection},
 	{"kafka", (*bench).kafkaSection},
