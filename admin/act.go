@@ -92,6 +92,11 @@ type Result struct {
 	// Forgotten is the number of messages that a replay without Force left out, because the
 	// consumers may have forgotten that they handled them.
 	Forgotten int64 `json:"forgotten,omitempty"`
+	// Behind is the number of blocked messages that a release lets go, or would on a dry run. It is
+	// 0 if the store is no KeyReader.
+	Behind int64 `json:"behind,omitempty"`
+	// CauseText is the Filter's Cause in words. It is empty if no message has that cause.
+	CauseText string `json:"cause_text,omitempty"`
 	// AuditID is the ID of the entry in the audit table. It is 0 if nothing was changed.
 	AuditID int64 `json:"audit_id,omitempty"`
 	// NotFound lists the messages that the request names and that do not exist.
@@ -144,6 +149,7 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 		return result, fmt.Errorf("%q is not an action on messages", r.Action)
 	}
 	asked := r.Filter.recorded()
+	asked.CauseText = ""
 	if err := r.Filter.Validate(); err != nil {
 		return result, err
 	}
@@ -159,6 +165,10 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	entry := &Entry{By: r.By, Action: string(r.Action), Route: asked.Route, Filter: &asked, Note: r.Note}
 	var failed error
 	missing, err := a.walk(ctx, r.Filter, nil, func() int { return MaxOperation }, func(route string, shard int, w Window) bool {
+		if asked.Cause != "" && asked.CauseText == "" && len(w.Items) > 0 {
+			asked.CauseText = causeText(w.Items[0].Error)
+			result.CauseText = asked.CauseText
+		}
 		failed = a.change(ctx, &r, &result, entry, &layout, route, shard, w.Items)
 		if result.AuditID = entry.ID; failed == nil && r.Progress != nil {
 			failed = r.Progress(result)
@@ -215,13 +225,21 @@ func (a *Admin) change(ctx context.Context, r *Request, result *Result, entry *E
 	if r.DryRun {
 		result.Found.add(op)
 	}
+	behind, err := a.behind(ctx, op, touched) // before a relay sends them
+	if err != nil {
+		return err
+	}
 	var changed []int64
 	if !r.DryRun && len(op.Seqs) > 0 {
-		var err error
 		if changed, err = a.store.Change(ctx, op, entry); err != nil {
 			return err
 		}
 		result.Changed += int64(len(changed))
+	}
+	for seq, n := range behind {
+		if r.DryRun || slices.Contains(changed, seq) {
+			result.Behind += n
+		}
 	}
 	if r.Each == nil {
 		return nil

@@ -3,12 +3,18 @@ package admin
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/postrider/postrider/internal/clean"
 )
 
 // causeBytes is how many bytes of a hash name a cause.
 const causeBytes = 6
+
+// mostCauseText is the maximum number of bytes of Filter.CauseText.
+const mostCauseText = 120
 
 // Cause returns a short name for the reason of the last error. Errors have the same Cause if they
 // have the same class, and their texts differ only in ids and numbers.
@@ -75,3 +81,32 @@ func writeWord(b *strings.Builder, word string) {
 }
 
 func hasDigit(text string) bool { return strings.ContainsFunc(text, unicode.IsDigit) }
+
+var (
+	// errorSource is the package that an error names first.
+	errorSource = regexp.MustCompile(`^[a-z]+broker: `)
+	// httpAnswer finds who has answered, and the answer from its status on.
+	httpAnswer = regexp.MustCompile(`(?s)^(.*?)(?:: )?the receiver answered (\d{3} .*)$`)
+	// quoted finds a text in quotation marks, also one that was cut off.
+	quoted = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"?`)
+)
+
+// Title returns the Text for people, with the reason first. For a webhook that is the HTTP status.
+func (g *Group) Title() string {
+	text := errorSource.ReplaceAllString(g.Text, "")
+	switch parts := httpAnswer.FindStringSubmatch(text); {
+	case parts == nil:
+		return text
+	case parts[1] == "":
+		return parts[2]
+	default:
+		return parts[2] + ", from " + parts[1]
+	}
+}
+
+// causeText returns the cause of an error in a few words. The audit keeps them for long. So they lack
+// what the error quotes, because a receiver may repeat the payload.
+func causeText(err string) string {
+	g := Group{Text: groupText(quoted.ReplaceAllString(err, `"…"`))}
+	return clean.Cut(g.Title(), mostCauseText)
+}

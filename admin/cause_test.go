@@ -43,3 +43,17 @@ func TestGroupShowsTheHTTPStatus(t *testing.T) {
 		}
 	}
 }
+
+func TestCauseInWords(t *testing.T) {
+	for text, want := range map[string][2]string{
+		`webhookbroker: http://10.0.0.1:80/mail: the receiver answered 422 Unprocessable Entity: "no \"Anna\""`: {
+			`422 Unprocessable Entity: "no \"Anna\"", from http://#:#/mail`, `422 Unprocessable Entity: "…", from http://#:#/mail`},
+		`the receiver answered 404 Not Found`: {"404 Not Found", "404 Not Found"},
+		`sqsbroker: 7 is not "Ann`:            {`# is not "Ann`, `# is not "…"`},
+	} {
+		g := Group{Text: groupText(text)}
+		if got := [2]string{g.Title(), causeText(text)}; got != want {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}

@@ -82,6 +82,8 @@ type Filter struct {
 	Error string `json:"error,omitempty"`
 	// Cause is the cause of the last error, as Standing.Cause and Group name it.
 	Cause string `json:"cause,omitempty"`
+	// CauseText is the Cause in words. It selects nothing. Act sets it in the audit's Entry.
+	CauseText string `json:"cause_text,omitempty"`
 	// KeyPrefix is the beginning of the key.
 	KeyPrefix string `json:"key_prefix,omitempty"`
 	// Header is NAME=VALUE, or only NAME for any value. In the name, upper and lower case count as

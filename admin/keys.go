@@ -74,3 +74,27 @@ func (a *Admin) item(ctx context.Context, at Ref) (*Item, error) {
 	}
 	return &w.Items[0], nil
 }
+
+// behind counts the blocked messages that a release lets go, by the number of the message that holds
+// their key.
+func (a *Admin) behind(ctx context.Context, op Operation, touched []Touched) (map[int64]int64, error) {
+	reader, ok := a.store.(KeyReader)
+	if !ok || op.Action != Release {
+		return nil, nil
+	}
+	counts := map[int64]int64{}
+	for i := range touched {
+		m := &touched[i]
+		if m.Left != "" || !m.Holds || m.Key == "" {
+			continue
+		}
+		found, err := reader.BlockedKeys(ctx, KeyQuery{Route: op.Route, Key: m.Key, Limit: 1})
+		if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+			return nil, err
+		}
+		if len(found.Keys) > 0 && found.Keys[0].Head != nil && found.Keys[0].Head.Place == m.Place {
+			counts[m.Seq] = found.Keys[0].Waiting
+		}
+	}
+	return counts, nil
+}

@@ -51,6 +51,9 @@ type Status struct {
 	Routes []RouteStatus `json:"routes"`
 	// Relays are the relays that are alive.
 	Relays []RelayStatus `json:"relays"`
+	// RelaySeen is when the last relay stopped, or began to count as gone. It is zero if that is
+	// not known.
+	RelaySeen time.Time `json:"-"`
 	// Unrouted lists topics of recent messages that no route takes.
 	Unrouted []Unrouted `json:"unrouted"`
 	Stored   Stored     `json:"stored"`

@@ -45,6 +45,11 @@ type Traffic struct {
 	Sent uint64 `json:"sent"`
 	// Rate is the number of messages a second, during the last few seconds.
 	Rate float64 `json:"rate"`
+	// MaxAttempts is the number of attempts after which a message fails. The waits between them grow
+	// from FirstWait to at most LongestWait, in seconds. Older relays report none of these.
+	MaxAttempts int     `json:"max_attempts,omitempty"`
+	FirstWait   float64 `json:"first_wait_seconds,omitempty"`
+	LongestWait float64 `json:"longest_wait_seconds,omitempty"`
 	// At is the time of the report, by the database's clock.
 	At time.Time `json:"at"`
 }

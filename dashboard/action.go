@@ -53,6 +53,7 @@ type action struct {
 	// Matched is the number of messages that were counted. The action changes no others.
 	Matched   int64           `json:"matched"`
 	Forgotten int64           `json:"forgotten"`
+	Behind    int64           `json:"behind,omitempty"`
 	Changed   int64           `json:"changed"`
 	AuditID   int64           `json:"audit_id,omitempty"`
 	By        string          `json:"by,omitempty"`
@@ -60,11 +61,17 @@ type action struct {
 	Examples  []admin.Item    `json:"examples,omitempty"`
 	Skipped   []admin.Touched `json:"skipped,omitempty"`
 
+	routes   []onRoute // the counted messages
 	found    *admin.Found
 	readyAt  time.Time
 	started  bool
 	stopping bool
 	err      error
+}
+
+type onRoute struct {
+	name     string
+	messages int64
 }
 
 // Busy reports whether the action is counting or changing messages.
@@ -229,11 +236,18 @@ func (d *Dashboard) act(ctx context.Context, a *action, r admin.Request) {
 
 func (a *action) count(r admin.Result) {
 	if a.Changed, a.AuditID = r.Changed, r.AuditID; r.DryRun {
-		a.Matched, a.Forgotten = r.Matched, r.Forgotten
+		a.Matched, a.Forgotten, a.Behind, a.Filter.CauseText = r.Matched, r.Forgotten, r.Behind, r.CauseText
 	}
 }
 
 func (a *action) list(m admin.Touched) {
+	if m.Left == "" && !a.started {
+		i := slices.IndexFunc(a.routes, func(r onRoute) bool { return r.name == m.Route })
+		if i < 0 {
+			i, a.routes = len(a.routes), append(a.routes, onRoute{name: m.Route})
+		}
+		a.routes[i].messages++
+	}
 	switch {
 	case m.Left != "" && len(a.Skipped) < maxSkipped:
 		a.Skipped = append(a.Skipped, m)

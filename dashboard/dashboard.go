@@ -80,6 +80,8 @@ type Dashboard struct {
 	actions actions
 	samples samples
 	ahead   atomic.Int64 // how far the database's clock is ahead of ours, in nanoseconds
+	// lastRead is the time of the last Status that could be read.
+	lastRead atomic.Pointer[time.Time]
 }
 
 // New checks the Config and reports all its problems. It starts nothing.
@@ -163,6 +165,7 @@ func (d *Dashboard) status(ctx context.Context, o admin.StatusOptions) (*admin.S
 		}
 	}
 	d.ahead.Store(int64(time.Until(s.At)))
+	d.lastRead.Store(new(s.At))
 	d.samples.add(&s)
 	return &s, nil
 }

@@ -347,6 +347,9 @@ components:
         to: {type: string}
         sent: {type: integer, format: int64, description: "Since the relay started"}
         rate: {type: number, description: "Messages a second"}
+        max_attempts: {type: integer, format: int64, description: "After these a message fails. Older relays do not report it"}
+        first_wait_seconds: {type: number, description: "The wait after the first attempt"}
+        longest_wait_seconds: {type: number, description: "The limit of the wait between two attempts"}
         at: {type: string, format: date-time}
     Relay:
       type: object
@@ -593,6 +596,7 @@ components:
         until: {type: string, format: date-time}
         error: {type: string}
         cause: {type: string}
+        cause_text: {type: string, description: "The cause in words, in actions and in the audit. It selects nothing"}
         key_prefix: {type: string}
         header: {type: string, description: "NAME=VALUE, or NAME. The audit has … for the value"}
         payload: {type: string, description: "A part of the payload. The audit has … instead"}
@@ -619,6 +623,7 @@ components:
         state: {type: string, enum: [counting, ready, running, done, stopped, failed]}
         matched: {type: integer, format: int64, description: "The action changes no other messages"}
         forgotten: {type: integer, format: int64, description: "Left out of a replay without force"}
+        behind: {type: integer, format: int64, description: "The blocked messages that a release lets go"}
         changed: {type: integer, format: int64}
         audit_id: {type: integer, format: int64}
         by: {type: string}

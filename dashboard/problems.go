@@ -15,6 +15,7 @@ import (
 type state struct {
 	*admin.Status
 	// Problems has those first that need an operator. Among them, the oldest comes first.
+	// The overview shows them as cards.
 	Problems []problem `json:"problems"`
 }
 
@@ -65,11 +66,7 @@ func (d *Dashboard) readStatus(ctx context.Context, _ url.Values) (state, error)
 	}
 	problems := []problem{}
 	for _, f := range s.Findings(d.config.MaxAge) {
-		p := d.problem(f)
-		if f.Kind == admin.KindOrphaned && slices.ContainsFunc(s.Found, func(f admin.Finding) bool { return f.Kind == admin.KindDisk }) {
-			p.Advice, p.Steps = "Make room on the disk first. A relay that cannot write looks as if it were gone.", nil
-		}
-		problems = append(problems, p)
+		problems = append(problems, d.problem(s, f))
 	}
 	// Problems of the database have no time. They come first, because they may cause the others.
 	// Topics without a route come last.
@@ -79,7 +76,7 @@ func (d *Dashboard) readStatus(ctx context.Context, _ url.Values) (state, error)
 	return state{s, problems}, nil
 }
 
-func (d *Dashboard) problem(f admin.Finding) problem {
+func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 	wording := cmp.Or(wordings[f.Kind], [2]string{"The database needs attention", ""})
 	p := problem{Finding: f, Title: strings.Replace(wording[0], "NAME", cmp.Or(f.Topic, f.Route), 1), Advice: wording[1]}
 	switch {
@@ -88,6 +85,9 @@ func (d *Dashboard) problem(f admin.Finding) problem {
 		p.Steps = d.config.Steps(f)
 	default:
 		p.Steps = strings.FieldsFunc(f.Mend+"\n"+f.Next, func(r rune) bool { return r == '\n' })
+	}
+	if f.Kind == admin.KindOrphaned && slices.ContainsFunc(s.Found, func(f admin.Finding) bool { return f.Kind == admin.KindDisk }) {
+		p.Advice, p.Steps = "Make room on the disk first. A relay that cannot write looks as if it were gone.", nil
 	}
 	if f.Kind == admin.KindStuck && f.Next != "" {
 		p.Advice = "If the number of waiting messages falls, the handler is catching up. If not, it is slow, or its process is frozen."
@@ -108,7 +108,7 @@ func (p problem) Level() string {
 
 // Facts is the finding's text without the title and the error, which the page already shows.
 func (p problem) Facts() string {
-	return strings.TrimPrefix(capital(strings.TrimSuffix(p.Text, p.Error)), p.Title+": ")
+	return strings.TrimPrefix(capital(inPageStyle(strings.TrimSuffix(p.Text, p.Error))), p.Title+": ")
 }
 
 // HasButton reports whether the dashboard can do what the steps describe.

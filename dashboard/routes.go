@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -158,14 +159,47 @@ func (s state) routes(name string) iter.Seq[*admin.RouteStatus] {
 	}
 }
 
-// Leases returns how many shards a relay works on, on all routes together.
-func (s state) Leases(relay string) (n int) {
+// Shares says on how many shards of each route a relay works. It names the first routes only.
+func (s state) Shares(relay string) string {
+	var all []string
 	for r := range s.routes("") {
+		n := 0
 		for _, shard := range r.Shards {
 			if shard.Owner == relay {
 				n++
 			}
 		}
+		if n > 0 {
+			all = append(all, fmt.Sprintf("%d of %s of %s", n, plural("shard", s.Shards), r.Name))
+		}
 	}
-	return n
+	if more := len(all) - cardRoutes; more > 0 {
+		all = append(all[:cardRoutes], "and "+plural("other route", more))
+	}
+	return cmp.Or(strings.Join(all, ", "), "no shard")
+}
+
+// Policy says what happens to a message that the broker refuses, as far as that is known.
+func (r *route) Policy() string {
+	var all []string
+	seconds := func(n float64) string { return duration(time.Duration(n * float64(time.Second))) }
+	for _, t := range r.Traffic {
+		text := "A refused message gets " + plural("attempt", t.MaxAttempts) + "."
+		if t.MaxAttempts > 1 {
+			text += " The wait between them begins at " + seconds(t.FirstWait) + ", and is at most " + seconds(t.LongestWait) + "."
+		}
+		if t.MaxAttempts > 0 && !slices.Contains(all, text) {
+			all = append(all, text)
+		}
+	}
+	if len(all) > 1 {
+		all = []string{"Its relays have different settings for retries."}
+	}
+	switch r.OnFailure {
+	case "hold":
+		all = append(all, "A failed message holds its key (on_failure: hold).")
+	case "release":
+		all = append(all, "After a failed message its key goes on (on_failure: release).")
+	}
+	return strings.Join(all, " ")
 }

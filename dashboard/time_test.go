@@ -109,6 +109,8 @@ func TestSilentDatabaseIsNotShownAsFlowing(t *testing.T) {
 		if _, last := watch(t, d, 7*time.Second); !strings.Contains(last, "has not answered") {
 			t.Error(last)
 		}
+		shows(t, d, "GET /", "for 7 s", "It last could at 2000-01-01 00:00:05 UTC")
+		shows(t, d, "GET /audit", "<title>(!) No database")
 		s.statusHangs.Store(false)
 		if _, last := watch(t, d, statusTimeout); !strings.Contains(last, "Everything flows") {
 			t.Error(last)

@@ -123,10 +123,21 @@ func (v *view) AllStates() []outbox.State { return admin.States }
 func (v *view) Incomplete() bool          { return v.incomplete }
 func (v *view) Streams() bool             { return v.live || v.incomplete }
 
-// WindowTitle puts the number of problems into the browser's tab.
+// LastRead returns when the database last answered. It is zero if it has never done so.
+func (v *view) LastRead() time.Time {
+	if at := v.d.lastRead.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
+}
+
+// WindowTitle puts the number of problems into the browser's tab, or that the database is away.
 func (v *view) WindowTitle() string {
 	title := v.Title + " · Postrider"
-	if n := len(v.Status().Value.Problems); n > 0 {
+	if v.Status().Error != "" {
+		return "(!) No database · " + title
+	}
+	if n := v.Status().Value.CardCount(); n > 0 {
 		return "(" + count(n) + ") " + title
 	}
 	return title

@@ -11,6 +11,11 @@ type Traffic struct {
 	Sent uint64 `json:"sent"`
 	// Rate is the number of messages a second, during the last few seconds.
 	Rate float64 `json:"rate"`
+	// MaxAttempts is that of the route's RetryPolicy. FirstWait and LongestWait are its Initial and
+	// its Max, in seconds.
+	MaxAttempts int     `json:"max_attempts,omitempty"`
+	FirstWait   float64 `json:"first_wait_seconds,omitempty"`
+	LongestWait float64 `json:"longest_wait_seconds,omitempty"`
 }
 
 const (
@@ -36,7 +41,8 @@ func (m *trafficMeter) read(routes []*route, now time.Time) []Traffic {
 	}
 	all := make([]Traffic, len(routes))
 	for i, r := range routes {
-		all[i] = Traffic{Route: r.Name, To: describeName(r.To), Sent: r.figures.sent.Load()}
+		all[i] = Traffic{Route: r.Name, To: describeName(r.To), Sent: r.figures.sent.Load(),
+			MaxAttempts: r.Retry.MaxAttempts, FirstWait: r.Retry.Initial.Seconds(), LongestWait: r.Retry.Max.Seconds()}
 		if i < len(m.last) {
 			all[i].Rate = float64(all[i].Sent-m.last[i].Sent) / passed.Seconds()
 		}

@@ -9,6 +9,8 @@ const silentAfter = 6000; // milliseconds; the server sends an event every secon
 let more = "streams" in page.dataset;
 let frozen = false;
 let source, watchdog;
+let title = document.title;
+let shownAt = new Date();
 
 // A hidden tab gives its connection back, because browsers allow only six for each server.
 function connect() {
@@ -26,7 +28,9 @@ function connect() {
 function expectEvent() {
   clearTimeout(watchdog);
   watchdog = setTimeout(() => {
+    offline.querySelector("time").textContent = `${shownAt.toISOString().slice(0, 19).replace("T", " ")} UTC`;
     offline.hidden = false;
+    document.title = `(!) Out of date · ${title}`;
     connect();
   }, silentAfter);
 }
@@ -35,7 +39,8 @@ function show(next) {
   const fresh = document.createElement("template");
   fresh.innerHTML = next.body;
   patchChildren(page, fresh.content);
-  document.title = next.title;
+  document.title = title = next.title;
+  shownAt = new Date();
   offline.hidden = true;
   more = next.more;
   if (more) expectEvent();

@@ -95,6 +95,7 @@ func (r *statusReader) read(ctx context.Context, tx pgx.Tx, o admin.StatusOption
 		{pausedRoutesSQL, r.paused},
 		{membersSQL, r.member},
 		{reportsSQL, r.report},
+		{relaySeenSQL, func(row pgx.CollectableRow) error { return row.Scan(&r.status.RelaySeen) }},
 	} {
 		batch.Queue(r.schema.sql(q.sql)).Query(forEachRow(q.each))
 	}

@@ -34,7 +34,12 @@ const (
 		ON CONFLICT (owner) DO UPDATE SET routes = excluded.routes, expires = excluded.expires,
 			joined_at = CASE WHEN m.expires > clock_timestamp() THEN m.joined_at ELSE excluded.joined_at END`
 
-	leaveSQL = `DELETE FROM {s}.member WHERE owner = $1`
+	// leaveSQL keeps the row until the next relay joins, so that people see when this one stopped.
+	// No clock that is set back revives it.
+	leaveSQL = `UPDATE {s}.member SET expires = '-infinity', report = NULL, reported_at = clock_timestamp() WHERE owner = $1`
+
+	relaySeenSQL = `SELECT max(at) FROM (SELECT CASE WHEN isfinite(expires) THEN expires ELSE reported_at END FROM {s}.member
+		WHERE expires <= clock_timestamp()) AS gone (at) WHERE isfinite(at) HAVING count(*) > 0`
 )
 
 // Look puts the relay on the roster, or keeps it there, and returns the roster. It writes only if

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	reportSQL  = `UPDATE {s}.member SET report = $2, reported_at = clock_timestamp() WHERE owner = $1`
+	reportSQL  = `UPDATE {s}.member SET report = $2, reported_at = clock_timestamp() WHERE owner = $1 AND expires > '-infinity'`
 	reportsSQL = `SELECT owner, reported_at, report::text FROM {s}.member
 		WHERE expires > clock_timestamp() AND report IS NOT NULL AND reported_at IS NOT NULL ORDER BY owner COLLATE "C"`
 )

@@ -96,7 +96,7 @@ func (r *statusReader) read() []error {
 	for _, q := range []struct {
 		sql  string
 		each func(scan func(...any) error) error
-	}{{cursorsSQL, r.cursor}, {pausedRoutesSQL, r.paused}, {membersSQL, r.member}, {reportsSQL, r.report}, {overdueSQL, r.overdue}} {
+	}{{cursorsSQL, r.cursor}, {pausedRoutesSQL, r.paused}, {membersSQL, r.member}, {reportsSQL, r.report}, {relaySeenSQL, r.relaySeen}, {overdueSQL, r.overdue}} {
 		if err := eachRow(r.ctx, r.tx, q.sql, nil, q.each); err != nil {
 			return []error{err}
 		}

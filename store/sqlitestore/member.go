@@ -24,7 +24,9 @@ const (
 	// forgetMembersSQL deletes old rows a minute after they have expired. Until then people can see
 	// them.
 	forgetMembersSQL = `DELETE FROM postrider_member WHERE expires < ` + nowSQL + ` - 60000000`
-	leaveSQL         = `DELETE FROM postrider_member WHERE owner = ?`
+	// leaveSQL keeps the row until the next relay joins, so that people see when this one stopped.
+	leaveSQL     = `UPDATE postrider_member SET expires = 0, report = NULL, reported = ` + nowSQL + ` WHERE owner = ?`
+	relaySeenSQL = `SELECT iif(expires > 0, expires, reported) AS at FROM postrider_member WHERE expires <= ` + nowSQL + ` AND at > 0 ORDER BY at DESC LIMIT 1`
 )
 
 // Look puts the relay on the roster, or keeps it there, and returns the roster. It writes only if
@@ -101,4 +103,11 @@ func (s *Store) Leave(ctx context.Context, owner string) error {
 		return fmt.Errorf("sqlitestore: leave the roster: %w", err)
 	}
 	return nil
+}
+
+func (r *statusReader) relaySeen(scan func(...any) error) error {
+	var at int64
+	err := scan(&at)
+	r.status.RelaySeen = time.UnixMicro(at).UTC()
+	return err
 }

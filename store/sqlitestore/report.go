@@ -12,7 +12,7 @@ import (
 var _ relay.Reporter = (*Store)(nil)
 
 const (
-	reportSQL  = `UPDATE postrider_member SET report = ?2, reported = ` + nowSQL + ` WHERE owner = ?1`
+	reportSQL  = `UPDATE postrider_member SET report = ?2, reported = ` + nowSQL + ` WHERE owner = ?1 AND expires > 0`
 	reportsSQL = `SELECT owner, reported, report FROM postrider_member WHERE expires > ` + nowSQL + ` AND report IS NOT NULL AND reported IS NOT NULL ORDER BY owner`
 )
 

@@ -116,7 +116,7 @@ func TestDashboardClearsAnIncident(t *testing.T) {
 		b.follow("Blocked keys", "")
 		o.Poison(incident.Order("customer-7"), "try later")
 		b.follow("Release", "customer-7")
-		b.follow("Release 1 message", "")
+		b.follow("Release 2 blocked messages", "")
 		o.Await(1, "parked WHERE key = 'customer-7'")
 		if sent := o.Sent.Load(); sent != 602 {
 			t.Errorf("%d were sent after the release", sent)
@@ -174,7 +174,8 @@ func TestDashboardPauseOutlastsARestart(t *testing.T) {
 		b.write("note", "moving")
 		b.follow("Pause the route", "")
 		relay.Kill()
-		b.sees("this page is out of date")
+		b.sees("this page is out of date. It is from 20")
+		b.until(`document.title.startsWith("(!) Out of date")`)
 
 		o.Enqueue(incident.Order("k"))
 		relay = start()

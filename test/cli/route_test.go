@@ -130,7 +130,7 @@ func TestToDoesNotWidenARouteOrEndItsHold(t *testing.T) {
 
 		dashboard := s.world().start(t, "dashboard", "--db", db, "--http", "127.0.0.1:0")
 		address := regexp.MustCompile(`url=(\S+)`).FindStringSubmatch(dashboard.awaitLog("url="))[1]
-		await(t, address, http.StatusOK, "No relay serves route billing")
+		await(t, address, http.StatusOK, "No relay runs")
 		_, page := get(t, address)
 		doctor := fmt.Sprint(diagnose(t, db, "--to", to, "--route", "billing").want(t, "route billing", "", "no relay serves it").Mend)
 		for _, advice := range []string{s.run("status"), page, doctor} {

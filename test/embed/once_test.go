@@ -262,7 +262,7 @@ func TestRunOnceLeavesNothingBehind(t *testing.T) {
 		left := s.count(t, "pg_stat_activity WHERE datname = current_database() AND application_name = 'once'")
 		return programs.Unless(left == 0 && spans.Load() > 0, "%d connections, %d requests with spans", left, spans.Load())
 	})
-	if s.count(t, "pg_replication_slots WHERE database = current_database()")+s.count(t, "postrider.member") > 0 {
+	if s.count(t, "pg_replication_slots WHERE database = current_database()")+s.count(t, "postrider.member WHERE expires > now()") > 0 {
 		t.Error("a replication slot or a row of the roster is left")
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/texts"
 )
 
 // actFlags are the flags of all actions on messages.
@@ -113,7 +114,11 @@ func (o *office) mayAct(ctx context.Context, request admin.Request) (*admin.Foun
 	if err != nil || result.Matched <= 1 {
 		return result.Found, err
 	}
-	return result.Found, o.p.confirm(fmt.Sprintf("%s %d messages", request.Action, result.Matched), "use --dry-run to list them, or --yes to do it")
+	what := fmt.Sprintf("%s %d messages", request.Action, result.Matched)
+	if result.CauseText != "" {
+		what += " (" + texts.Safe(result.CauseText) + ")"
+	}
+	return result.Found, o.p.confirm(what+andBehind(result, "send"), "use --dry-run to list them, or --yes to do it")
 }
 
 // confirm asks the operator a question. It returns an error if the answer is no, or if
@@ -138,10 +143,18 @@ func (o *office) act(ctx context.Context, request admin.Request, layout admin.La
 	if o.json {
 		out = &actJSON{w: o.p.Stdout}
 	}
-	request.Each = out.each
+	changed := map[string]int{} // by route
+	request.Each = func(m admin.Touched) {
+		if out.each(m); m.Changed {
+			changed[m.Route]++
+		}
+	}
 	result, err := o.actWithProgress(ctx, request)
 	if printing := out.end(result, err != nil); err == nil {
 		err = printing
+	}
+	if err == nil && !o.json && result.Changed > 0 && request.Action != admin.Discard {
+		err = printLines(o.p.Stdout, o.pauses(ctx, request.Action, changed)...)
 	}
 	switch {
 	case err != nil && result.Changed > 0:

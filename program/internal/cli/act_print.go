@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/shellword"
 	"github.com/postrider/postrider/program/internal/texts"
 )
 
@@ -65,16 +67,49 @@ func (a *actTable) end(r admin.Result, failed bool) error {
 	case r.Matched == 0:
 		return printLines(a.w, fmt.Sprintf("%s: no messages match", r.Action))
 	case r.DryRun:
-		return printLines(a.w, fmt.Sprintf("%s: would change %s", r.Action, texts.Count(int(r.Matched), "message")))
+		return printLines(a.w, fmt.Sprintf("%s: would change %s", r.Action, texts.Count(int(r.Matched), "message"))+andBehind(r, "send"))
 	}
 	line := fmt.Sprintf("%s: changed %s", r.Action, texts.Count(int(r.Changed), "message"))
 	if left := r.Matched - r.Changed; left > 0 {
 		line += fmt.Sprintf(", %d skipped", left)
 	}
+	line += andBehind(r, "freed")
 	if r.AuditID != 0 {
 		line += fmt.Sprintf(" (audit entry %d)", r.AuditID)
 	}
 	return printLines(a.w, line)
+}
+
+// andBehind continues a sentence about a release with the messages that it lets go.
+func andBehind(r admin.Result, verb string) string {
+	if r.Behind == 0 {
+		return ""
+	}
+	return ", and " + verb + " " + texts.Count(int(r.Behind), "blocked message")
+}
+
+// pauses returns a line for each paused route on which an action has changed messages.
+func (o *office) pauses(ctx context.Context, action admin.Action, changed map[string]int) (lines []string) {
+	status, err := o.Status(ctx, admin.StatusOptions{RoutesOnly: true})
+	if err != nil { // the action itself has worked
+		return []string{"cannot tell whether a route is paused: " + texts.Safe(texts.Error(err))}
+	}
+	for i := range status.Routes {
+		r := &status.Routes[i]
+		if !r.Paused || changed[r.Name] == 0 {
+			continue
+		}
+		what := texts.Count(changed[r.Name], "message")
+		if action == admin.Release {
+			what = "the blocked messages"
+		}
+		line := "route " + r.Name + " is paused: " + what + " will wait"
+		if r.PausedBy != admin.PausedByAdopt {
+			line += " until you resume it: " + o.config.Command("resume "+shellword.Quote(r.Name))
+		}
+		lines = append(lines, texts.Safe(line))
+	}
+	return lines
 }
 
 // actJSON prints one JSON object. It writes the array of messages while they come.

@@ -40,7 +40,7 @@ func (o *office) printGroups(all admin.Groups, most int, wide bool, now time.Tim
 		if all.Partial {
 			count += "+"
 		}
-		t.row(g.Cause, texts.Safe(g.Route), texts.Safe(string(g.State)), texts.Safe(g.Class), count, ago(g.First, now, admin.Short), ago(g.Last, now, admin.Short), cell(g.Text, 100, wide))
+		t.row(g.Cause, texts.Safe(g.Route), texts.Safe(string(g.State)), texts.Safe(g.Class), count, ago(g.First, now, admin.Short), ago(g.Last, now, admin.Short), cell(g.Title(), 100, wide))
 		rest -= g.Count
 	}
 	if err := t.flush(); err != nil {

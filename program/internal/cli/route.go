@@ -235,7 +235,7 @@ func which(f *admin.Filter) string {
 	add("header", f.Header)
 	add("payload", f.Payload)
 	add("error", f.Error)
-	add("cause", f.Cause)
+	add("cause", strings.TrimSpace(f.Cause+" "+f.CauseText))
 	if !f.Since.IsZero() {
 		add("since", stamp(f.Since))
 	}

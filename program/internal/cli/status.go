@@ -26,7 +26,7 @@ type statusCommand struct {
 }
 
 func (*statusCommand) Help() string {
-	return `First lists the problems, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The main causes of failures and the blocked keys follow.
+	return `First lists the problems, causes before their effects, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The main causes of failures and the blocked keys follow.
 
 PENDING counts the messages of the route's topics. ~ marks an estimate, and + means at least.
 
@@ -74,7 +74,7 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 				causes
 			}{o.config.Database.String(), status, problems, why})
 		} else {
-			err = cmp.Or(o.printStatus(&status, problems), o.printCauses(why, status.At))
+			err = cmp.Or(o.printStatus(&status, admintext.Problems(&status, findings, *cmp.Or(why.Failures, &admin.Groups{}))), o.printCauses(why, status.At))
 		}
 		if err == nil && bad && s.Check {
 			return &advice.AlreadySaid{Err: errors.New("something is wrong")}
@@ -92,7 +92,7 @@ func isLate(s admin.Status, route string, maxAge time.Duration) bool {
 	return slices.ContainsFunc(s.Findings(maxAge), func(f admin.Finding) bool { return f.Route == route && f.Kind == admin.KindStuck })
 }
 
-func (o *office) printStatus(s *admin.Status, problems []found) error {
+func (o *office) printStatus(s *admin.Status, problems []admintext.Problem) error {
 	lines := []string{fmt.Sprintf("%s, %s, %s, at %s", texts.Safe(databases.OutboxName(o.config)), texts.Count(s.Shards, "shard"), texts.Count(len(s.Relays), "relay"), s.At.UTC().Format(time.RFC3339)), stored(s), ""}
 	none := len(s.Routes) == 0 && len(s.Relays) == 0
 	if none {
@@ -109,17 +109,7 @@ func (o *office) printStatus(s *admin.Status, problems []found) error {
 		if none && f.Kind == admin.KindUnrouted {
 			continue
 		}
-		mark := "note: "
-		if f.Bad {
-			mark = "WRONG: "
-		}
-		if f.Route != "" {
-			mark += "route " + texts.Safe(f.Route) + ": "
-		}
-		lines = append(lines, mark+texts.Safe(f.Text))
-		for _, n := range f.Next {
-			lines = append(lines, "    "+texts.Safe(n))
-		}
+		lines = append(lines, o.problemLines(f, s.At)...)
 	}
 	if !none && len(problems) == 0 {
 		lines = append(lines, "No problems.")

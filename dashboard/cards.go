@@ -1,0 +1,104 @@
+package dashboard
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/admintext"
+)
+
+const (
+	// cardCounts is about how many failures the overview reads to find their largest cause.
+	cardCounts = 10_000
+	// cardRoutes is how many routes a card lists.
+	cardRoutes = 5
+)
+
+// card is a problem as the overview shows it. Several routes may share it.
+type card struct {
+	problem
+	// Parts are the first of these routes, and More is the number of the others.
+	Parts []part
+	More  int
+	// NoRelay means that no relay runs at all.
+	NoRelay bool
+}
+
+type part struct{ Route, Facts string }
+
+// Cards returns the problems, causes before their effects.
+func (v *view) Cards() (cards []card) {
+	s := v.Status().Value
+	var groups admin.Groups
+	if slices.ContainsFunc(s.Problems, func(p problem) bool { return p.Kind == admin.KindFailed || p.Kind == admin.KindRetrying }) {
+		groups = load(v, "largest causes", func(ctx context.Context, _ func(admin.Groups)) (admin.Groups, error) {
+			return v.d.admin.Groups(ctx, admin.Filter{}, func(g admin.Groups) bool { return g.Messages < cardCounts })
+		}).Value
+	}
+	for _, p := range s.folded(groups) {
+		cards = append(cards, v.d.card(s.Status, p))
+	}
+	return cards
+}
+
+func (s state) folded(groups admin.Groups) []admintext.Problem {
+	findings := make([]admin.Finding, len(s.Problems))
+	for i := range s.Problems {
+		findings[i] = s.Problems[i].Finding
+	}
+	return admintext.Problems(s.Status, findings, groups)
+}
+
+// CardCount returns how many problems the overview shows.
+func (s state) CardCount() int { return len(s.folded(admin.Groups{})) }
+
+func (d *Dashboard) card(s *admin.Status, p admintext.Problem) card {
+	shown := p.Parts[:min(len(p.Parts), cardRoutes)]
+	c := card{problem: d.problem(s, p.Finding), More: len(p.Parts) - len(shown), NoRelay: p.NoRelay}
+	for _, f := range shown {
+		c.Parts = append(c.Parts, part{f.Route, inPageStyle(admintext.Part(f))})
+		for _, step := range d.problem(s, f).Steps {
+			if !slices.Contains(c.Steps, step) {
+				c.Steps = append(c.Steps, step)
+			}
+		}
+	}
+	switch {
+	case p.NoRelay:
+		c.Title, c.Advice = "No relay runs", strings.Replace(c.Advice, " with this route", "", 1)
+		if c.Parts == nil {
+			c.Parts = []part{{p.Route, inPageStyle(admintext.Part(p.Finding))}}
+		}
+	case p.Routes() > 1 && p.Kind == admin.KindAway:
+		c.Title = plural("route", p.Routes()) + " cannot send to their destinations"
+	case p.Routes() > 1:
+		c.Title = "The database stops " + plural("route", p.Routes())
+	}
+	return c
+}
+
+// Waiting returns how many messages the route would try to send if nothing stopped it.
+func (r *route) Waiting() int64 { return admintext.Waiting(r.RouteStatus) }
+
+// delay says that messages of an action wait, because their route stands still.
+type delay struct {
+	problem
+	Messages int64
+}
+
+// Delays returns what keeps the messages of an action from being sent.
+func (v *view) Delays(a action) (all []delay) {
+	if a.Action == admin.Discard || a.State != ready && a.State != running && a.State != done { // the count may still change routes
+		return nil
+	}
+	for _, on := range a.routes {
+		if r := v.Status().Value.ByName(on.name); r != nil {
+			if p := r.Obstacle(); p != nil && p.Kind != admin.KindStuck {
+				all = append(all, delay{*p, on.messages})
+			}
+		}
+	}
+	return all
+}
