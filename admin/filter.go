@@ -97,8 +97,8 @@ type Filter struct {
 // Validate returns an error if no message can fit the filter.
 func (f *Filter) Validate() error {
 	for _, s := range f.States {
-		if !slices.Contains(States, s) {
-			return fmt.Errorf("%q is not a state: the states are %s", s, join(States))
+		if !slices.Contains(States, s) && s != NoRoute {
+			return fmt.Errorf("%q is not a state: the states are %s, %s", s, join(States), NoRoute)
 		}
 	}
 	if f.Cause != "" && !isCause(f.Cause) {

@@ -105,7 +105,7 @@ var errStopped = errors.New("stopped")
 // stops and returns errStopped. walk returns the messages that the filter names and that do
 // not exist.
 func (a *Admin) walk(ctx context.Context, f Filter, after *Ref, limit func() int, each func(route string, shard int, w Window) bool) ([]NotFound, error) {
-	layout, routes, err := a.routes(ctx, f.Route)
+	layout, routes, err := a.routesOf(ctx, &f)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (a *Admin) walk(ctx context.Context, f Filter, after *Ref, limit func() int
 		for shard := first; shard < end; shard++ {
 			var from int64
 			if after != nil {
-				if route < after.Route || route == after.Route && shard < after.Shard {
+				if compareRoutes(route, after.Route) < 0 || route == after.Route && shard < after.Shard {
 					continue
 				}
 				if route == after.Route && shard == after.Shard {
@@ -157,7 +157,7 @@ func (a *Admin) scan(ctx context.Context, s Scan) (Window, error) {
 	if f.byAdmin() {
 		s.Limit = s.Look
 	}
-	w, err := a.store.Scan(ctx, s)
+	w, err := a.scanStore(ctx, s)
 	if err != nil {
 		return w, err
 	}
@@ -241,7 +241,7 @@ func (a *Admin) walkPlaces(ctx context.Context, f Filter, layout Layout, routes 
 const gone = "no message is there: it was deleted after it was sent, rolled back, or never written"
 
 func compare(a, b Ref) int {
-	return cmp.Or(cmp.Compare(a.Route, b.Route), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.Seq, b.Seq))
+	return cmp.Or(compareRoutes(a.Route, b.Route), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.Seq, b.Seq))
 }
 
 // noneOf returns ErrNotFound with everything that was named.

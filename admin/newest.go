@@ -91,7 +91,7 @@ func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shard
 	if err := f.Validate(); err != nil {
 		return nil, nil, err
 	}
-	layout, routes, err := a.routes(ctx, f.Route)
+	layout, routes, err := a.routesOf(ctx, &f)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -112,7 +112,7 @@ func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shard
 		}
 		s := shardSearch{Place: Place{shard, tail}, low: tail, step: int64(pageSize(q.Limit))}
 		for _, route := range routes { // where would List begin?
-			w, err := a.store.Scan(ctx, Scan{Route: route, Shard: shard, Filter: f, Look: 1, Limit: 1})
+			w, err := a.scanStore(ctx, Scan{Route: route, Shard: shard, Filter: f, Look: 1, Limit: 1})
 			if err != nil {
 				return nil, nil, err
 			}

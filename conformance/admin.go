@@ -188,6 +188,25 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 			r.lists(admin.Filter{Payload: "%"}, "c")
 			r.lists(admin.Filter{Payload: "änna", Header: "tenant", KeyPrefix: "é", States: []outbox.State{outbox.StateFailed}}, "b")
 		}},
+		{name: "messages that no route takes", run: func(r *storeRig[Tx]) {
+			if _, ok := r.h.Admin.(admin.UnroutedReader); !ok {
+				return
+			}
+			none := admin.Filter{States: []outbox.State{admin.NoRoute}}
+			r.enqueue(outbox.Message{Topic: "mail", Key: "k", Type: "a"}, message("", "parked"), message("", "taken"), outbox.Message{Topic: "mail", Type: "b"})
+			r.lists(none, "a", "parked", "taken", "b")
+			lease := r.acquire(topics("orders"))
+			r.settle(lease, failed(r.take(lease, 2)[0]))
+			first := r.lists(none, "a", "b")[0]
+			r.lists(admin.Filter{}, "parked", "taken")
+			r.lists(admin.Filter{States: []outbox.State{admin.NoRoute, outbox.StateFailed}}, "parked", "a", "b")
+			r.lists(admin.Filter{States: none.States, Key: new("k")}, "a")
+			r.lists(admin.Filter{States: none.States, Places: []admin.Place{first.Place}}, "a")
+			r.lists(admin.Filter{States: none.States, Route: "route"})
+			r.close(lease)
+			r.acquire(topics("mail")) // a parked message stays on its route
+			r.lists(none, "taken")
+		}},
 		{name: "filters", shards: 2, run: func(r *storeRig[Tx]) {
 			in := func(topic, key, name string) outbox.Message {
 				return outbox.Message{Topic: topic, Key: key, Type: name}

@@ -18,7 +18,7 @@ type buttons struct {
 
 // ForFilter returns the actions that work on all states of the filter in the address.
 func (v *view) ForFilter() buttons {
-	states := slices.DeleteFunc(slices.Clone(admin.States), func(s outbox.State) bool { return !v.Chosen(s) })
+	states := slices.DeleteFunc(v.AllStates(), func(s outbox.State) bool { return !v.Chosen(s) })
 	return v.buttons(address("actions", v.Filter()), " all that match", states...)
 }
 

@@ -29,6 +29,7 @@ var formats = template.FuncMap{
 	"stamp":      func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 	"exact":      func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000 UTC") },
 	"join":       func(texts []string) string { return admintext.Escape(strings.Join(texts, ", "), "") },
+	"stateName":  admintext.State,
 	"link":       link,
 	"address":    address,
 	"parameters": parameters,

@@ -98,3 +98,7 @@ func (s limitedStore) Contents(ctx context.Context, items []admin.Item, most int
 	_, err := inTurn(ctx, s, func() (any, error) { return nil, admin.ReadContents(ctx, s.Store, items, most, each) })
 	return err
 }
+
+func (s limitedStore) ScanUnrouted(ctx context.Context, scan admin.Scan) (admin.Window, error) {
+	return optional(ctx, s, func(r admin.UnroutedReader) (admin.Window, error) { return r.ScanUnrouted(ctx, scan) })
+}

@@ -23,15 +23,32 @@ type messageList struct {
 	Searching bool   `json:"-"`
 }
 
-// readMessages takes messages from an index if the filter allows that. Otherwise it searches from the
-// newest message, because people mostly look for recent ones.
-func (d *Dashboard) readMessages(ctx context.Context, q url.Values, show func(messageList)) (messageList, error) {
+// readMessages returns a list for the API.
+func (d *Dashboard) readMessages(ctx context.Context, q url.Values) (messageList, error) {
 	f, err := d.filter(ctx, q, "after", "limit")
 	if err != nil {
 		return messageList{}, err
 	}
+	return d.listMessages(ctx, q, admin.NewestQuery{Filter: f})
+}
+
+// readRows returns a list for a page. It also has the messages that no route takes.
+func (d *Dashboard) readRows(ctx context.Context, q url.Values, show func(messageList)) (messageList, error) {
+	f, err := d.filter(ctx, q, "after", "limit")
+	if err != nil {
+		return messageList{}, err
+	}
+	return d.listMessages(ctx, q, admin.NewestQuery{Filter: admintext.WithUnrouted(f), Progress: func(p admin.NewestPage) {
+		show(messageList{Messages: p.Messages, NewestFirst: true, Looked: p.Looked, Searching: true})
+	}})
+}
+
+// listMessages takes messages from an index if the filter allows that. Otherwise it searches from the
+// newest message, because people mostly look for recent ones.
+func (d *Dashboard) listMessages(ctx context.Context, q url.Values, search admin.NewestQuery) (messageList, error) {
+	f := search.Filter
 	if indexed := f.ParkedOnly() || f.Only(outbox.StatePending) || f.Error+f.Cause != "" || len(f.IDs)+len(f.Places) > 0; !indexed {
-		return d.searchMessages(ctx, q, f, show)
+		return d.searchMessages(ctx, q, search)
 	}
 	after, limit, err := paging(q)
 	if err != nil {
@@ -41,14 +58,12 @@ func (d *Dashboard) readMessages(ctx context.Context, q url.Values, show func(me
 	return messageList{Messages: page.Messages, Looked: page.Looked, NotFound: page.NotFound, After: admintext.After(page.Next)}, err
 }
 
-func (d *Dashboard) searchMessages(ctx context.Context, q url.Values, f admin.Filter, show func(messageList)) (messageList, error) {
+func (d *Dashboard) searchMessages(ctx context.Context, q url.Values, query admin.NewestQuery) (messageList, error) {
 	limit, err := number("limit", q.Get("limit"), admin.MaxLimit)
 	if err != nil {
 		return messageList{}, err
 	}
-	query := admin.NewestQuery{Filter: f, Limit: int(limit), Progress: func(p admin.NewestPage) {
-		show(messageList{Messages: p.Messages, NewestFirst: true, Looked: p.Looked, Searching: true})
-	}}
+	query.Limit = int(limit)
 	for _, word := range words(q["after"]) {
 		place, err := admin.ParsePlace(word)
 		if err != nil {

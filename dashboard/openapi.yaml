@@ -231,7 +231,7 @@ components:
     action: {name: id, in: path, required: true, schema: {type: string}}
     name: {name: name, in: path, required: true, schema: {type: string}}
   schemas:
-    State: {type: string, enum: [pending, retrying, blocked, scheduled, failed, expired, discarded, sent, unknown]}
+    State: {type: string, enum: [pending, retrying, blocked, scheduled, failed, expired, discarded, sent, unknown, unrouted], description: "A list has unrouted messages only if the filter names that state. Their route is empty"}
     Error:
       type: object
       required: [error]

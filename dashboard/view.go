@@ -59,7 +59,7 @@ func (v *view) Keys(route, key string) figure[admin.BlockedKeys] {
 
 func (v *view) Messages() figure[messageList] {
 	return load(v, address("messages", v.Query), func(ctx context.Context, show func(messageList)) (messageList, error) {
-		return v.d.readMessages(ctx, v.Query, show)
+		return v.d.readRows(ctx, v.Query, show)
 	})
 }
 
@@ -119,7 +119,7 @@ func (v *view) In(t time.Time) string { return duration(admin.Age(v.d.now(), t).
 func (v *view) Hides() []string           { return v.d.config.HidePayloads }
 func (v *view) Name() string              { return v.d.config.Name }
 func (v *view) MaxAge() string            { return duration(v.d.config.MaxAge) }
-func (v *view) AllStates() []outbox.State { return admin.States }
+func (v *view) AllStates() []outbox.State { return append(slices.Clone(admin.States), admin.NoRoute) }
 func (v *view) Incomplete() bool          { return v.incomplete }
 func (v *view) Streams() bool             { return v.live || v.incomplete }
 

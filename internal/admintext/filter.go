@@ -5,6 +5,7 @@ package admintext
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -57,6 +58,23 @@ func (f *Filter) Parse(now time.Time, prefix string) (admin.Filter, error) {
 		*t.into = at
 	}
 	return out, errors.Join(append(errs, out.Validate())...)
+}
+
+// WithUnrouted lets a filter that names no state and no error also select messages that no route
+// takes. Lists for people use it. Programs get such messages only if they ask for them.
+func WithUnrouted(f admin.Filter) admin.Filter {
+	if len(f.States) == 0 && f.Error == "" && f.Cause == "" {
+		f.States = append(slices.Clone(admin.States), admin.NoRoute)
+	}
+	return f
+}
+
+// State returns a state in words.
+func State(s outbox.State) string {
+	if s == admin.NoRoute {
+		return "no route"
+	}
+	return string(s)
 }
 
 // ParseMessage reads the ID or the place of a message.

@@ -24,6 +24,9 @@ func (a *Admin) Scan(_ context.Context, scan admin.Scan) (admin.Window, error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
 	c := a.store.cursors[cursorKey{scan.Route, scan.Shard}]
+	if scan.Route == "" {
+		c = &cursor{}
+	}
 	if c == nil {
 		return w, nil // the route has not begun with this shard
 	}
@@ -35,7 +38,12 @@ func (a *Admin) Scan(_ context.Context, scan admin.Scan) (admin.Window, error) {
 			continue
 		}
 		w.Last, w.Looked = n, w.Looked+1
-		item := c.item(row, p, admin.Ref{Route: scan.Route, Place: admin.Place{Shard: scan.Shard, Seq: n}})
+		var item admin.Item
+		if at := (admin.Ref{Route: scan.Route, Place: admin.Place{Shard: scan.Shard, Seq: n}}); scan.Route == "" {
+			item = a.unroutedItem(row, at)
+		} else {
+			item = c.item(row, p, at)
+		}
 		if item.State != "" && fits(&item) {
 			w.Items = append(w.Items, item)
 		}
@@ -45,6 +53,35 @@ func (a *Admin) Scan(_ context.Context, scan admin.Scan) (admin.Window, error) {
 		}
 	}
 	return w, nil
+}
+
+// ScanUnrouted returns the next messages of a shard that no route takes. It implements
+// admin.UnroutedReader.
+func (a *Admin) ScanUnrouted(ctx context.Context, scan admin.Scan) (admin.Window, error) {
+	return a.Scan(ctx, scan)
+}
+
+// Tails returns the highest number in use, by shard. It implements admin.TailReader.
+func (a *Admin) Tails(context.Context, int) (map[int]int64, error) {
+	a.store.mu.Lock()
+	defer a.store.mu.Unlock()
+	tails := map[int]int64{}
+	for shard, log := range a.store.shards {
+		tails[shard] = int64(len(log))
+	}
+	return tails, nil
+}
+
+// unroutedItem describes a message that no route takes. If a route takes it, the item has no state.
+func (a *Admin) unroutedItem(row *row, at admin.Ref) admin.Item {
+	for key, c := range a.store.cursors {
+		if key.shard == at.Shard && c.item(row, c.parked[at.Seq], at).State != "" {
+			return admin.Item{}
+		}
+	}
+	item := (&cursor{started: at.Seq}).item(row, nil, at)
+	item.State = admin.NoRoute
+	return item
 }
 
 // item describes a message on the route. p is nil if the message is not parked. If the route does

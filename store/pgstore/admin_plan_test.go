@@ -135,6 +135,9 @@ func TestOperatorsStatementsAreBounded(t *testing.T) {
 	}
 	_, err = store.Scan(t.Context(), admin.Scan{Route: "orders", After: 4, UpTo: 5, Look: 1, Limit: 1})
 	ok(err)
+	_, err = store.ScanUnrouted(t.Context(), admin.Scan{After: int64(rows / 8), Look: 1000, Limit: 100})
+	ok(err)
+	ok(store.Contents(t.Context(), []admin.Item{one}, 100, func(int64, map[string]string, []byte) {}))
 	_, err = store.Find(t.Context(), one.ID)
 	ok(err)
 	_, err = store.Find(t.Context(), uuid.Must(uuid.NewV7()))

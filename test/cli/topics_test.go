@@ -28,8 +28,8 @@ func TestListCountsMessagesWithoutARoute(t *testing.T) {
 		s := newShop(t, db)
 		s.put(outbox.Message{Topic: "orders"}, outbox.Message{Topic: "mail"}, outbox.Message{Topic: "mail"})
 		for args, want := range map[string]string{
-			"":                             "1 message with topic orders lately, which no route takes\n",
-			"--topic m*":                   "but:\n2 messages with topic mail lately, which no route takes\nwhat to do: postrider status --db ",
+			"":                             "\nno route: nobody sends it",
+			"--topic m* --state pending":   "but:\n2 messages with topic mail lately, which no route takes\nwhat to do: postrider status --db ",
 			"--topic other":                "no messages\n",
 			"--state failed":               "no messages\n",
 			"--topic mail --state pending": "2 messages with topic mail",

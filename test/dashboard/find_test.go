@@ -59,3 +59,18 @@ func TestSearchByContent(t *testing.T) {
 		command(t, o, "audit", "key prefix cust, header tenant=…, payload …")
 	})
 }
+
+func TestMessagesWithoutARoute(t *testing.T) {
+	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+		o.Relay("one")
+		m := incident.Order("parcel-7")
+		m.Topic = "shipping"
+		o.Enqueue(m)
+		c := newClient(t, o.Dashboard(dashboard.Config{}))
+		c.page("messages?key=parcel-7", 200, `unrouted">no route<`, "shipping")
+		c.api("GET /messages?key=parcel-7", "", 200, `"messages":[]`)
+		c.api("GET /messages?state=unrouted", "", 200, m.ID.String(), `"route":""`)
+		c.api("POST /actions", `{"action":"discard","filter":{"states":["unrouted"]}}`, 400, "wrong state")
+		command(t, o, "list --key parcel-7 --limit 1", "- no route", m.ID.String(), "--after /")
+	})
+}

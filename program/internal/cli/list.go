@@ -33,7 +33,7 @@ type listCommand struct {
 func (*listCommand) Help() string {
 	return `Lists messages and their states, sorted by route, shard and number. To choose a message in other commands, give its PLACE (shard/number) or its ID.
 
-Messages whose topic no route takes have no state and are not listed. If the list is empty, the command says how many of them there are.
+Messages that no route takes come last, as "no route". --state unrouted lists only them. With --json they are listed only if --state names them.
 
 Examples:
 
@@ -66,6 +66,9 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 		}
 		if l.Group {
 			return o.listGroups(ctx, f, l, layout.Now)
+		}
+		if !o.json {
+			f = admintext.WithUnrouted(f)
 		}
 		page, err := o.List(ctx, admin.Query{Filter: f, After: after, Limit: l.Limit})
 		if err != nil {
@@ -109,6 +112,11 @@ func (o *office) printPage(ctx context.Context, page admin.Page, layout admin.La
 			return err
 		}
 	}
+	if slices.ContainsFunc(page.Messages, func(m admin.Item) bool { return m.State == admin.NoRoute }) {
+		if err := printLines(o.p.Stdout, "no route: nobody sends it, because no route takes its topic, or the route began after it"); err != nil {
+			return err
+		}
+	}
 	if err := printLines(o.p.Stdout, o.whyPending(ctx, page)...); err != nil || page.Next == nil {
 		return err
 	}
@@ -145,10 +153,10 @@ func (o *office) whyPending(ctx context.Context, page admin.Page) (lines []strin
 // whyUnknown explains the state admin.Unknown.
 const whyUnknown = "the route read past it before the route took new topics, so it is not known whether it was sent"
 
-// printNone explains an empty list. Messages may exist although no route takes them.
+// printNone explains an empty list. Messages that no route takes wait, but are not pending.
 func (o *office) printNone(ctx context.Context, f *admin.Filter) error {
 	var lines []string
-	if f.Route == "" && f.IDs == nil && f.Places == nil && (f.States == nil || slices.Contains(f.States, outbox.StatePending)) {
+	if f.Route == "" && f.IDs == nil && f.Places == nil && slices.Contains(f.States, outbox.StatePending) && !slices.Contains(f.States, admin.NoRoute) {
 		status, err := o.Status(ctx, admin.StatusOptions{})
 		if err != nil { // the list itself has worked
 			return printLines(o.p.Stdout, "no messages on any route")
@@ -184,7 +192,7 @@ func printNotFound(w io.Writer, missing []admin.NotFound) error {
 // messageCells returns a message's cells in a list. It shortens long ones, unless wide is
 // true.
 func messageCells(m *admin.Item, layout admin.Layout, wide bool) []string {
-	state := string(m.State)
+	state := admintext.State(m.State)
 	if m.Holds {
 		state += " (holds its key)"
 	}
