@@ -32,6 +32,8 @@ type NewestQuery struct {
 	From []Place
 	// Limit works as in Query. A page has all routes of its last message, so it may be a little longer.
 	Limit int
+	// ByMessage makes Limit and Looked count a message once, and not once for each route.
+	ByMessage bool
 	// Progress is called now and then with what was found so far. It may be nil.
 	Progress func(NewestPage)
 }
@@ -58,14 +60,14 @@ func (a *Admin) Newest(ctx context.Context, q NewestQuery) (NewestPage, error) {
 	for {
 		work := 0
 		for i := range shards {
-			n, err := a.searchBack(ctx, &shards[i], routes, q.Filter)
+			n, err := a.searchBack(ctx, &shards[i], routes, &q)
 			if err != nil {
 				return NewestPage{}, err
 			}
 			looked, work = looked+n, work+shards[i].work
 		}
-		page := mergeShards(slices.Clone(shards), limit)
-		if page.Looked = looked; len(page.Messages) >= limit || page.Next == nil || looked+work >= DefaultLook {
+		page, full := mergeShards(slices.Clone(shards), limit, q.ByMessage)
+		if page.Looked = looked; full || page.Next == nil || looked+work >= DefaultLook {
 			return page, nil
 		}
 		if q.Progress != nil {
@@ -79,7 +81,7 @@ type shardSearch struct {
 	Place        // the highest number that is still to be searched
 	low   int64  // no message up to this number fits
 	step  int64  // how many numbers the next window has
-	work  int    // what reading the contents has cost so far
+	work  int    // the work so far that Looked does not count
 	found []Item // the highest number first
 }
 
@@ -128,13 +130,13 @@ func (a *Admin) beginSearch(ctx context.Context, q *NewestQuery) (shards []shard
 
 // searchBack searches the next window of a shard. Windows grow, and without a limit where old messages
 // were deleted. If a window then has too many messages, the next call tries a smaller one.
-func (a *Admin) searchBack(ctx context.Context, s *shardSearch, routes []string, f Filter) (looked int, err error) {
+func (a *Admin) searchBack(ctx context.Context, s *shardSearch, routes []string, q *NewestQuery) (looked int, err error) {
 	if s.Seq <= s.low {
 		return 0, nil
 	}
 	after, most := max(s.Seq-s.step, s.low), 0
 	var found []Item
-	heads := f // the contents are read afterwards, once for all routes
+	heads := q.Filter // the contents are read afterwards, once for all routes
 	heads.Header, heads.Payload = "", ""
 	for _, route := range routes {
 		w, err := a.scan(ctx, Scan{Route: route, Shard: s.Shard, After: after, UpTo: s.Seq, Filter: heads, Look: window, Limit: window})
@@ -145,7 +147,7 @@ func (a *Admin) searchBack(ctx context.Context, s *shardSearch, routes []string,
 		found, looked, most = append(found, w.Items...), looked+w.Looked, max(most, w.Looked)
 	}
 	slices.SortStableFunc(found, func(a, b Item) int { return cmp.Compare(b.Seq, a.Seq) })
-	read, err := a.sift(ctx, &f, found, len(found))
+	read, err := a.sift(ctx, &q.Filter, found, len(found))
 	if len(read.unread) > 0 {
 		after = read.unread[0].Seq
 		s.step = s.Seq - after
@@ -153,13 +155,17 @@ func (a *Admin) searchBack(ctx context.Context, s *shardSearch, routes []string,
 		s.step *= 2
 	}
 	s.found, s.Seq, s.work = append(s.found, read.kept...), after, s.work+read.work
-	return looked - len(read.unread), err
+	if looked -= len(read.unread); q.ByMessage { // the other routes are work all the same
+		most -= len(slices.CompactFunc(read.unread, func(a, b Item) bool { return a.Seq == b.Seq }))
+		s.work, looked = s.work+looked-most, most
+	}
+	return looked, err
 }
 
 // mergeShards takes the newest messages that were found. It changes shards.
-func mergeShards(shards []shardSearch, limit int) NewestPage {
-	page := NewestPage{Messages: []Item{}}
-	for len(page.Messages) < limit {
+func mergeShards(shards []shardSearch, limit int, byMessage bool) (page NewestPage, full bool) {
+	page.Messages = []Item{}
+	for taken := 1; !full; taken++ {
 		var newest *shardSearch
 		for i, s := range shards {
 			if len(s.found) > 0 && (newest == nil || s.found[0].CreatedAt.After(newest.found[0].CreatedAt)) {
@@ -172,6 +178,7 @@ func mergeShards(shards []shardSearch, limit int) NewestPage {
 		for seq := newest.found[0].Seq; len(newest.found) > 0 && newest.found[0].Seq == seq; newest.found = newest.found[1:] {
 			page.Messages = append(page.Messages, newest.found[0])
 		}
+		full = taken >= limit || !byMessage && len(page.Messages) >= limit
 	}
 	for _, s := range shards {
 		if len(s.found) > 0 {
@@ -180,5 +187,5 @@ func mergeShards(shards []shardSearch, limit int) NewestPage {
 			page.Next = append(page.Next, s.Place)
 		}
 	}
-	return page
+	return page, full
 }

@@ -77,6 +77,8 @@ type Item struct {
 	NotBefore time.Time `json:"not_before,omitzero"`
 	Expires   time.Time `json:"expires,omitzero"`
 	Standing            // its state on Route
+	// Preview is a short part of the payload, or "(binary)". Only Admin.Preview sets it.
+	Preview string `json:"preview,omitempty"`
 }
 
 // Standing is the state of a message on a route.

@@ -32,7 +32,7 @@ func (d *Dashboard) endpoints() []endpoint {
 		{"GET", "/samples", nil, func(*http.Request, User) (any, error) { return map[string]any{"samples": d.samples.list()}, nil }},
 		{"GET", "/failures", filterNames, reads(whole(d.readGroups))},
 		{"GET", "/keys", []string{"route", "key", "limit"}, reads(d.readKeys)},
-		{"GET", "/messages", slices.Concat(filterNames, []string{"after", "limit"}), reads(d.readMessages)},
+		{"GET", "/messages", slices.Concat(filterNames, []string{"after", "limit", "preview"}), reads(d.readMessages)},
 		{"GET", "/message", []string{"id"}, reads(d.readMessage)},
 		{"GET", "/payload", []string{"id"}, reads(d.readPayload)},
 		{"GET", "/audit", []string{"before", "limit"}, reads(d.readAudit)},

@@ -9,7 +9,13 @@ import (
 
 // prepareForm counts the messages of the filter in the address, and leads to the confirmation.
 func (d *Dashboard) prepareForm(w http.ResponseWriter, r *http.Request, _ User) error {
-	filter, err := d.filter(r.Context(), r.URL.Query())
+	q := r.URL.Query()
+	if r.PostForm.Has("chosen") { // rows of a list. The form always sends the field, so no row never means all
+		if q["message"] = words(r.PostForm["chosen"]); len(q["message"]) == 0 {
+			return refuse(http.StatusBadRequest, "no message is chosen: go back, and tick at least one row")
+		}
+	}
+	filter, err := d.filter(r.Context(), q)
 	if err != nil {
 		return err
 	}

@@ -21,26 +21,43 @@ type messageList struct {
 	// After is the parameter for the next page. It is empty on the last one.
 	After     string `json:"after,omitempty"`
 	Searching bool   `json:"-"`
+	// PreviewError says why a page has no previews.
+	PreviewError string `json:"-"`
 }
 
 // readMessages returns a list for the API.
 func (d *Dashboard) readMessages(ctx context.Context, q url.Values) (messageList, error) {
-	f, err := d.filter(ctx, q, "after", "limit")
+	f, err := d.filter(ctx, q, "after", "limit", "preview")
 	if err != nil {
 		return messageList{}, err
 	}
-	return d.listMessages(ctx, q, admin.NewestQuery{Filter: f})
+	preview := q.Get("preview")
+	if preview != "" && preview != "true" && preview != "false" {
+		return messageList{}, refuse(http.StatusBadRequest, "preview: %q is neither true nor false", preview)
+	}
+	list, err := d.listMessages(ctx, q, admin.NewestQuery{Filter: f})
+	if err == nil && preview == "true" {
+		err = d.admin.Preview(ctx, list.Messages, f.Payload)
+	}
+	return list, err
 }
 
-// readRows returns a list for a page. It also has the messages that no route takes.
+// readRows returns a list for a page. It also has previews, and the messages that no route takes.
 func (d *Dashboard) readRows(ctx context.Context, q url.Values, show func(messageList)) (messageList, error) {
 	f, err := d.filter(ctx, q, "after", "limit")
 	if err != nil {
 		return messageList{}, err
 	}
-	return d.listMessages(ctx, q, admin.NewestQuery{Filter: admintext.WithUnrouted(f), Progress: func(p admin.NewestPage) {
+	list, err := d.listMessages(ctx, q, admin.NewestQuery{Filter: admintext.WithUnrouted(f), ByMessage: true, Progress: func(p admin.NewestPage) {
 		show(messageList{Messages: p.Messages, NewestFirst: true, Looked: p.Looked, Searching: true})
 	}})
+	if err != nil {
+		return list, err
+	}
+	if err := d.admin.Preview(ctx, list.Messages, f.Payload); err != nil {
+		_, list.PreviewError = d.explain(err)
+	}
+	return list, nil
 }
 
 // listMessages takes messages from an index if the filter allows that. Otherwise it searches from the

@@ -80,6 +80,7 @@ paths:
         - $ref: "#/components/parameters/payload"
         - $ref: "#/components/parameters/after"
         - $ref: "#/components/parameters/limit"
+        - $ref: "#/components/parameters/preview"
       responses:
         "200": {description: OK, content: {application/json: {schema: {$ref: "#/components/schemas/Messages"}}}}
         default: {$ref: "#/components/responses/Error"}
@@ -223,6 +224,7 @@ components:
     key_prefix: {name: key_prefix, in: query, description: "The beginning of the key", schema: {type: string}}
     header: {name: header, in: query, description: "NAME=VALUE, or NAME for any value. Hidden messages never match", schema: {type: string}}
     payload: {name: payload, in: query, description: "A part of the payload. Hidden messages never match", schema: {type: string}}
+    preview: {name: preview, in: query, description: "Give true for a short part of each payload", schema: {type: boolean}}
     after: {name: after, in: query, description: "From the previous page", schema: {type: string}}
     before: {name: before, in: query, description: "From the previous page", schema: {type: integer, format: int64}}
     limit: {name: limit, in: query, description: "1 to 10000. The default is 50", schema: {type: integer, format: int64}}
@@ -457,6 +459,7 @@ components:
       type: object
       required: [route, shard, seq, id, topic, key, type, created_at, state, attempts]
       properties:
+        preview: {type: string, description: "A short part of the payload, on request. Missing if it is hidden"}
         route: {type: string}
         shard: {type: integer, format: int64}
         seq: {type: integer, format: int64}

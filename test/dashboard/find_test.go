@@ -74,3 +74,34 @@ func TestMessagesWithoutARoute(t *testing.T) {
 		command(t, o, "list --key parcel-7 --limit 1", "- no route", m.ID.String(), "--after /")
 	})
 }
+
+func TestRowsAndPreviews(t *testing.T) {
+	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+		o.Relay("one")()
+		o.Exec("UPDATE @cursor SET topics = (SELECT topics FROM @cursor WHERE route = 'orders' LIMIT 1)") // both routes take orders
+		long, binary := incident.Order("k"), incident.Order("k")
+		long.Payload, binary.Payload = []byte("first\n  "+strings.Repeat("é", 200)+"Needle"), []byte{0, 1}
+		o.Enqueue(incident.Order("k"), binary, long)
+		c := newClient(t, o.Dashboard(dashboard.Config{}))
+		page := c.page("messages?limit=2", 200, "2 messages on this page", "first éé", "é…", "(binary)")
+		if rows, states := strings.Count(page, "<tr data-key"), strings.Count(page, `badge pending`); rows != 2 || states != 4 {
+			t.Errorf("%d rows with %d states", rows, states)
+		}
+		if got := c.api("GET /messages?limit=2", "", 200); strings.Count(got, `"seq"`) != 2 || strings.Contains(got, "preview") {
+			t.Errorf("the API counts a message on each route, and has no previews: %s", got)
+		}
+		c.api("GET /messages?payload=needle&preview=true", "", 200, `"preview":"…éé`, `éNeedle"`)
+		command(t, o, "list --preview --limit 1", "PAYLOAD", `{"order":9007199254740993`, "--preview")
+
+		c = newClient(t, o.Dashboard(dashboard.Config{HidePayloads: []string{"orders"}}))
+		if all := c.page("messages", 200, "not shown") + c.api("GET /messages?preview=true", "", 200); strings.Contains(all, "éé") {
+			t.Errorf("a preview shows a hidden payload: %s", all)
+		}
+		if code, _ := c.do("POST", "actions?state=pending", "action=discard&chosen="); code != 400 {
+			t.Errorf("a form without a chosen row: %d", code)
+		}
+
+		o.Exec("ALTER TABLE @parked RENAME COLUMN payload TO gone")
+		newClient(t, o.Dashboard(dashboard.Config{})).page("messages", 200, "3 messages", "payloads of shard", "not shown")
+	})
+}

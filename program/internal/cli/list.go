@@ -27,6 +27,7 @@ type listCommand struct {
 	Limit    int      `default:"50" placeholder:"N" help:"Maximum number to print (50)."`
 	Group    bool     `help:"Count failed and retrying messages by cause, instead of listing them."`
 	Wide     bool     `help:"Print long topics, keys, types and errors in full."`
+	Preview  bool     `help:"Also print a short part of each payload."`
 	After    string   `placeholder:"PLACE" help:"Continue after this place (ROUTE/SHARD/NUMBER), which the list before printed at its end."`
 }
 
@@ -40,7 +41,7 @@ Examples:
   postrider list --state failed
   postrider list --group
   postrider list --route orders --key 4711 --since 2h
-  postrider list --payload 'anna@example.com' --since 2h
+  postrider list --payload 'anna@example.com' --since 2h --preview
   postrider list --topic 'billing.**' --state sent --json`
 }
 
@@ -71,6 +72,9 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 			f = admintext.WithUnrouted(f)
 		}
 		page, err := o.List(ctx, admin.Query{Filter: f, After: after, Limit: l.Limit})
+		if err == nil && l.Preview {
+			err = o.Preview(ctx, page.Messages, f.Payload)
+		}
 		if err != nil {
 			return err
 		}
@@ -100,9 +104,15 @@ func (o *office) printPage(ctx context.Context, page admin.Page, layout admin.La
 		return nil // printNone says why
 	}
 	t := newTable(o.p.Stdout)
-	t.row("PLACE", "ROUTE", "STATE", "AGE", "TOPIC", "KEY", "TYPE", "ATTEMPTS", "ID", "ERROR")
+	row := func(cells []string, preview string) {
+		if l.Preview {
+			cells = append(cells, preview)
+		}
+		t.row(cells...)
+	}
+	row([]string{"PLACE", "ROUTE", "STATE", "AGE", "TOPIC", "KEY", "TYPE", "ATTEMPTS", "ID", "ERROR"}, "PAYLOAD")
 	for i := range page.Messages {
-		t.row(messageCells(&page.Messages[i], layout, l.Wide)...)
+		row(messageCells(&page.Messages[i], layout, l.Wide), cell(page.Messages[i].Preview, 80, l.Wide))
 	}
 	if err := t.flush(); err != nil {
 		return err
@@ -231,6 +241,9 @@ func (l *listCommand) next(after *admin.Ref) string {
 	}
 	if l.Wide {
 		words = append(words, "--wide")
+	}
+	if l.Preview {
+		words = append(words, "--preview")
 	}
 	add("--after", admintext.After(after))
 	for _, m := range l.Messages {
