@@ -79,8 +79,8 @@ func (d *Dashboard) card(s *admin.Status, p admintext.Problem) card {
 	return c
 }
 
-// Waiting returns how many messages the route would try to send if nothing stopped it.
-func (r *route) Waiting() int64 { return admintext.Waiting(r.RouteStatus) }
+// Waiting says how many messages the route would try to send if nothing stopped it.
+func (r *route) Waiting() string { return inPageStyle(admintext.Waiting(r.RouteStatus)) }
 
 // delay says that messages of an action wait, because their route stands still.
 type delay struct {

@@ -117,6 +117,27 @@ func (p *Problem) Routes() int {
 	return len(names)
 }
 
+// Line returns the problem in one line, without its Parts. It is not escaped.
+func (p *Problem) Line(now time.Time) string {
+	gone := "no relay runs"
+	if !p.Since.IsZero() {
+		gone += fmt.Sprintf(", last seen %s ago, at %s", admin.Short(admin.Age(p.Since, now)), p.Since.UTC().Format(time.RFC3339))
+	}
+	switch several := p.Routes() > 1; {
+	case several && p.NoRelay:
+		return gone
+	case several && p.Kind == admin.KindAway:
+		return fmt.Sprintf("%d routes cannot send: %s", p.Routes(), p.Error)
+	case several:
+		return fmt.Sprintf("the database stops %d routes: %s", p.Routes(), p.Error)
+	case p.NoRelay:
+		return "route " + p.Route + ": " + p.Text + "; " + gone
+	case p.Route != "":
+		return "route " + p.Route + ": " + p.Text
+	}
+	return p.Text
+}
+
 // sharpen gives the problem its true start, and not the age of its oldest message. Of several errors
 // it quotes the most frequent one.
 func (p *Problem) sharpen(s *admin.Status, groups admin.Groups) {
@@ -133,8 +154,8 @@ func (p *Problem) sharpen(s *admin.Status, groups admin.Groups) {
 			p.Since = s.RelaySeen
 		}
 	case p.Kind == admin.KindPaused && p.Next == "":
-		if n := Waiting(r); n > 0 {
-			p.Text += "; " + messages(n) + " will wait until you resume it"
+		if waiting := Waiting(r); waiting != "" {
+			p.Text += "; " + waiting + " will wait until you resume it"
 		}
 	case p.Kind == admin.KindFailed:
 		if first := p.quoteLargest(groups, outbox.StateFailed); !first.IsZero() && !groups.Partial {
@@ -165,13 +186,23 @@ func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time
 	return slices.MinFunc(groups, func(a, b admin.Group) int { return a.First.Compare(b.First) }).First
 }
 
-// Waiting returns how many messages a route would try to send if nothing stopped it.
-func Waiting(r *admin.RouteStatus) int64 {
-	retrying, _ := r.Count(outbox.StateRetrying)
-	if r.OldestPending.IsZero() { // Pending counts only other topics and rollbacks
-		return retrying
+// Waiting says how many messages a route would try to send if nothing stopped it. It is empty if
+// there are none.
+func Waiting(r *admin.RouteStatus) string {
+	n, more := r.Count(outbox.StateRetrying)
+	estimated := false
+	if !r.OldestPending.IsZero() { // otherwise Pending can count only other topics and rollbacks
+		n, more, estimated = n+r.Pending, more || r.PendingAtLeast, r.PendingEstimated > 0
 	}
-	return r.Pending + retrying
+	switch {
+	case n == 0:
+		return ""
+	case more:
+		return "more than " + messages(n)
+	case estimated:
+		return "about " + messages(n)
+	}
+	return messages(n)
 }
 
 // Part returns what the finding of one route adds to a problem that several routes share.

@@ -27,14 +27,14 @@ func TestCausesComeFirstAndOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		status admin.Status
 		groups admin.Groups
-		want   []string // Bad, kind, route, age, parts, and the end of the text
+		want   []string // Bad, kind, route, age, parts, and the end of the line
 	}{
 		"no relay": {
 			status: admin.Status{RelaySeen: ago(1), Routes: []admin.RouteStatus{
 				{Name: "a", Orphaned: true}, {Name: "b", Orphaned: true, OldestPending: ago(9), Parked: parked(outbox.StateRetrying, 2)},
 				{Name: "c", Orphaned: true, Parked: parked(outbox.StateFailed, 1)},
 			}},
-			want: []string{"true orphaned c 1m0s 3|", "true failed c 1h30m0s 0|not recorded"},
+			want: []string{"true orphaned c 1m0s 3|no relay runs, last seen 1m0s ago, at 2026-11-30T02:59:00Z", "true failed c 1h30m0s 0|not recorded"},
 		},
 		"some routes lack a relay": {
 			status: admin.Status{Relays: relays, RelaySeen: ago(1), Routes: []admin.RouteStatus{
@@ -54,7 +54,7 @@ func TestCausesComeFirstAndOnce(t *testing.T) {
 				{Name: "a", OldestPending: ago(50)}, {Name: "b", Troubles: away("refused", ago(3))}, {Name: "c", Troubles: away("refused", ago(4))},
 				{Name: "d", Troubles: away("no queue", ago(2))},
 			}},
-			want: []string{"true away c 4m0s 2|refused", "true away d 2m0s 0|no queue", "true stuck a 50m0s 0|"},
+			want: []string{"true away c 4m0s 2|2 routes cannot send: refused", "true away d 2m0s 0|no queue", "true stuck a 50m0s 0|"},
 		},
 		"three causes": {
 			status: admin.Status{Relays: relays, Routes: []admin.RouteStatus{{Name: "a", LastError: "rare", Parked: parked(outbox.StateFailed, 10)}}},
@@ -71,9 +71,23 @@ func TestCausesComeFirstAndOnce(t *testing.T) {
 		}
 		for i, p := range got {
 			facts, end, _ := strings.Cut(c.want[i], "|")
-			if is := fmt.Sprint(p.Bad, " ", p.Kind, " ", p.Route, " ", admin.Age(p.Since, now), " ", len(p.Parts)); is != facts || !strings.HasSuffix(p.Text, end) {
-				t.Errorf("%s: %s|%s, want %s", name, is, p.Text, c.want[i])
+			if is := fmt.Sprint(p.Bad, " ", p.Kind, " ", p.Route, " ", admin.Age(p.Since, now), " ", len(p.Parts)); is != facts || !strings.HasSuffix(p.Line(now), end) {
+				t.Errorf("%s: %s|%s, want %s", name, is, p.Line(now), c.want[i])
 			}
+		}
+	}
+}
+
+func TestWaitingSaysHowExactItIs(t *testing.T) {
+	old := time.Unix(1, 0)
+	for want, r := range map[string]admin.RouteStatus{
+		"":                     {Pending: 5},
+		"5 messages":           {Pending: 5, OldestPending: old},
+		"about 5 messages":     {Pending: 5, PendingEstimated: 4, OldestPending: old},
+		"more than 7 messages": {Pending: 5, OldestPending: old, Parked: []admin.StateCount{{State: outbox.StateRetrying, Count: 2, AtLeast: true}}},
+	} {
+		if got := Waiting(&r); got != want {
+			t.Errorf("%q, want %q", got, want)
 		}
 	}
 }

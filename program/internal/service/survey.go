@@ -10,6 +10,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
@@ -82,7 +83,7 @@ func askOne[T any](ctx context.Context, c *config.Config, name string, ask func(
 
 var errNoURL = errors.New("its file in databases_folder has no usable URL")
 
-// Summarize returns the state of a database in one line, with the first of its worst findings. The text
+// Summarize returns the state of a database in one line, with the first of its problems. The text
 // is safe for a terminal.
 func Summarize(s *admin.Status, findings []admin.Finding) overview.Line {
 	var pending int64
@@ -96,16 +97,13 @@ func Summarize(s *admin.Status, findings []admin.Finding) overview.Line {
 	case len(findings) == 0:
 		return overview.Line{Level: overview.Good, Text: "no problems; " + figures}
 	}
-	level, first := overview.Warn, findings[0]
-	if i := slices.IndexFunc(findings, func(f admin.Finding) bool { return f.Bad }); i >= 0 {
-		level, first = overview.Bad, findings[i]
+	level, problems := overview.Warn, admintext.Problems(s, findings, admin.Groups{})
+	if slices.ContainsFunc(findings, func(f admin.Finding) bool { return f.Bad }) {
+		level = overview.Bad
 	}
-	text := first.Text
-	if first.Route != "" {
-		text = "route " + first.Route + ": " + text
-	}
-	if len(findings) > 1 {
-		text += fmt.Sprintf(" (and %d more)", len(findings)-1)
+	text := problems[0].Line(s.At)
+	if len(problems) > 1 {
+		text += fmt.Sprintf(" (and %d more)", len(problems)-1)
 	}
 	return overview.Line{Level: level, Text: texts.Safe(text) + "; " + figures}
 }
