@@ -24,6 +24,7 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/inbox/redisinbox"
 	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -130,7 +131,7 @@ func (s *shop) consume(handle inbox.Handler) (stop func()) {
 // drain lets a consumer take all that is in the stream.
 func (s *shop) drain(handle inbox.Handler) {
 	defer s.consume(handle)()
-	programs.Eventually(s, "the consumer is done", nil, func() error {
+	programs.Within(s, programs.Patience*time.Duration(testsize.Pick(1, 5)), "the consumer is done", nil, func() error {
 		info, err := s.redis.XInfoStream(s.Context(), stream).Result()
 		if err != nil {
 			return err
