@@ -122,6 +122,8 @@ type Route struct {
 	JSONData, DataRef bool
 	// LargePayloads says which payloads go to S3.
 	LargePayloads LargePayloads
+	// Consumers are those whose inboxes Postrider may read.
+	Consumers []Consumer
 	// At says where the route is written. Messages about the route show it.
 	At string
 }

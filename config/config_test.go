@@ -82,6 +82,7 @@ routes:
     dataref: true
     source_uri: /shop
     large_payloads: {to: s3://shop/large, above: 1MiB, keep: keep}
+    consumers: [{name: billing, inbox: "postgres://h/billing", inbox_schema: events, inbox_retention: 720h, topics: [orders], since: "2026-11-30T16:00:00Z"}]
     on_failure: hold
     inbox_retention: 168h
     rate: 12.5
@@ -118,6 +119,10 @@ func TestEverySettingOfTheFile(t *testing.T) {
 			Name: "audit", Topics: []string{"**"}, To: Destination{"sqs", "audit-{topic}.fifo"},
 			Start: "now", Continue: "default", Order: "none", Encoding: "base64", OnFailure: "hold", Retry: retry, InboxRetention: 168 * time.Hour, Rate: 12.5,
 			Concurrency: 8, PublishTimeout: 3 * time.Second, Format: "cloudevents", ContentMode: "structured", SourceURI: "/shop", JSONData: true, DataRef: true,
+			Consumers: []Consumer{{
+				Name: "billing", Inbox: NewSecret("postgres://h/billing"), InboxSchema: "events", InboxRetention: 720 * time.Hour,
+				Topics: []string{"orders"}, Since: time.Date(2026, 11, 30, 16, 0, 0, 0, time.UTC),
+			}},
 			LargePayloads: LargePayloads{To: "s3://shop/large", Above: 1 << 20, Keep: relay.Keep}, At: "postrider.yaml:36:5",
 		}},
 	}

@@ -90,6 +90,22 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 			}
 			route["large_payloads"] = keys
 		}
+		var consumers []any
+		for _, c := range r.Consumers {
+			var topics []string
+			for _, topic := range c.Topics {
+				topics = append(topics, plain(topic))
+			}
+			keys := map[string]any{"name": plain(c.Name), "inbox": plain(c.Inbox.Reveal()), "topics": topics, "since": c.Since.Format(time.RFC3339Nano)}
+			if c.InboxSchema != "" {
+				keys["inbox_schema"] = plain(c.InboxSchema)
+			}
+			if c.InboxRetention != r.InboxRetention {
+				keys["inbox_retention"] = retained(c.InboxRetention)
+			}
+			consumers = append(consumers, keys)
+			route["consumers"] = consumers
+		}
 		if r.PublishTimeout == 0 {
 			delete(route, "publish_timeout")
 		}

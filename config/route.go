@@ -84,6 +84,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 		return field{key: key, scalar: func(v value) { seen[key] = v; read(v) }}
 	}
 	topics := false
+	consumers := func() {} // they take a default from the route, so they are read last
 	retry := []field{
 		set("max_attempts", func(v value) { rt.Retry.MaxAttempts = l.int(v, relay.DefaultMaxAttempts, 1, 1_000_000) }),
 		set("initial", func(v value) {
@@ -120,6 +121,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 		set("dataref", func(v value) { rt.DataRef = l.bool(v) }),
 		{key: "retry", node: func(n *yaml.Node, setting string) { f.mapping(n, setting, retry) }},
 		{key: "large_payloads", node: func(n *yaml.Node, setting string) { rt.LargePayloads = l.largePayloads(n, setting) }},
+		{key: "consumers", node: func(n *yaml.Node, setting string) { consumers = func() { l.consumers(n, setting, &rt) } }},
 		set("on_failure", func(v value) { rt.OnFailure = l.choice(v, rt.OnFailure, "release", "hold") }),
 		set("inbox_retention", func(v value) { rt.InboxRetention = l.kept(v, relay.Keep, "0s if not all consumers have an inbox") }),
 		set("rate", func(v value) { rt.Rate = l.float(v, 0, 0, 1e9) }),
@@ -151,6 +153,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 			l.bad(v, "is shorter than initial ("+short(rt.Retry.Initial)+")", "make max the longest wait, initial the first")
 		}
 	}
+	consumers()
 	l.completeFormat(seen, &rt, c.Schema)
 	l.checkRoute(seen["to"], &rt)
 	if v, ok := seen["encoding"]; ok && rt.Encoding != "raw" && rt.To.Scheme != "" && !rt.To.takesOnlyText() {

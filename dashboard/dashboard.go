@@ -55,6 +55,8 @@ type Config struct {
 	Steps func(admin.Finding) []string
 	// Explain returns the text that users see for an error of Store. The default is its Error.
 	Explain func(error) string
+	// Consumers is set by the program postrider, from its settings. Without it no page shows consumers.
+	Consumers overview.Consumers
 }
 
 // Check is one result of Config.Doctor.

@@ -19,6 +19,7 @@ func tour(b *tab, o *incident.Outbox, say func(string) string, look func(name st
 	b.t.Helper()
 	address := o.Dashboard(dashboard.Config{
 		Name: say("postgres://shop@db.example:5432/shop, schema postrider"), Access: dashboard.Access{LocalName: say("anna")},
+		Consumers: consumers(say),
 		Doctor: func(context.Context) ([]dashboard.Check, error) {
 			return []dashboard.Check{
 				{Name: "server", Level: "ok", Text: "PostgreSQL 18"},
@@ -29,6 +30,8 @@ func tour(b *tab, o *incident.Outbox, say func(string) string, look func(name st
 	b.visit(address)
 	b.sees("No relay has run yet")
 	stop := o.Relay(say("relay-1"))
+	b.sees("is behind")
+	look("behind")
 	o.Fail(20)
 	head := incident.Order(say("customer-4711"))
 	head.Topic, head.Type, head.ContentType, head.Payload = "orders"+say(""), say(head.Type), say("application/json"), []byte(say(incident.Payload))
@@ -40,6 +43,7 @@ func tour(b *tab, o *incident.Outbox, say func(string) string, look func(name st
 	}
 	b.sees("3 problems") // these came through the stream
 	b.sees("Messages a second")
+	b.sees("is sent, but not handled yet")
 	look("overview")
 	for _, page := range []string{"failures", "routes", "resume?route=billing", "relays", "doctor", "messages?key=" + url.QueryEscape(head.Key), "message?id=" + head.ID.String(), "keys"} {
 		b.visit(address + page)

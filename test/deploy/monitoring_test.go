@@ -46,6 +46,11 @@ postrider_database_started{namespace="unstarted",database="c"} 0
 postrider_store_up{namespace="denied",database="a"} 1
 postrider_shards_failing{namespace="denied",database="a",route="r"} 4
 postrider_fleet_yielded{namespace="denied"} 1
+postrider_consumer_delay_seconds{namespace="well",database="a",route="r",consumer="quick"} 299
+postrider_consumer_delay_seconds{namespace="well",database="a",route="r",consumer="slow"} 301
+postrider_consumer_inbox_up{namespace="well",database="a",route="r",consumer="quick"} 1
+postrider_consumer_inbox_up{namespace="well",database="a",route="r",consumer="quick",relay="new"} 0
+postrider_consumer_inbox_up{namespace="well",database="a",route="r",consumer="away"} 0
 `
 
 // monitored starts a relay with one message that is sent and one that fails, and a Prometheus that
@@ -119,6 +124,13 @@ func TestAlertsAndDashboards(t *testing.T) {
 		programs.Eventually(t, "an alert sees one namespace: "+alert, nil, func() error {
 			found, err := series(api, "ALERTS{"+alert+"}")
 			return errors.Join(err, programs.Unless(len(found) == 1, "there are %v", found))
+		})
+	}
+
+	for alert, consumer := range map[string]string{"PostriderConsumerLate": "slow", "PostriderInboxAway": "away"} {
+		programs.Eventually(t, alert+" sees one consumer", nil, func() error {
+			found, err := series(api, `ALERTS{alertname="`+alert+`"}`)
+			return errors.Join(err, programs.Unless(len(found) == 1 && found[0]["consumer"] == consumer, "there are %v", found))
 		})
 	}
 

@@ -77,6 +77,20 @@ groups:
         annotations:
           summary: The database is so slow that some metrics are missing.
 
+      # These need consumers in a route's settings.
+      - alert: PostriderConsumerLate
+        expr: max by (namespace, database, route, consumer) (postrider_consumer_delay_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A consumer has not handled a sent message that is more than 5 minutes old.
+      - alert: PostriderInboxAway
+        expr: max by (namespace, database, route, consumer) (postrider_consumer_inbox_up) < 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: No relay can read a consumer's inbox, so its delay is not known. Messages are sent as usual.
+
       # These need a relay that may stream the write-ahead log.
       - alert: PostriderPolls
         expr: max by (namespace) (postrider_wal_streaming) < 1

@@ -95,6 +95,17 @@ func (r row) file(value string) string {
 	if sub, ok := strings.CutPrefix(r.key(), "large_payloads."); ok && sub != "to" { // which the others need
 		entry = strings.Replace(cmp.Or(entry, "large_payloads: {}"), "{", "{to: s3://shop, ", 1)
 	}
+	if sub, ok := strings.CutPrefix(r.key(), "consumers."); ok { // a list, whose entries need a name and an inbox
+		keys := map[string]string{"name": "c", "inbox": "postgres://h/c"}
+		if value != "" {
+			keys[sub] = value
+		}
+		entry = "consumers: [{"
+		for _, key := range slices.Sorted(maps.Keys(keys)) {
+			entry += key + ": " + keys[key] + ", "
+		}
+		entry += "}]"
+	}
 	if len(r.names) == 1 {
 		return "database: postgres://h/d\nroutes:\n- {name: r, topics: [a], to: sqs://q, " + entry + "}\n"
 	}
@@ -127,7 +138,7 @@ func keysOf(t *testing.T, form string) []string {
 func TestSettingsPageIsComplete(t *testing.T) {
 	known := map[string]bool{} // by name: the page has it
 	sections := map[string]string{"wal": "wal: {%s}", "retention": "retention: {%s}", "limits": "limits: {%s}", "dashboard": "dashboard: {%s}", "retry": "routes: [{retry: {%s}}]",
-		"large_payloads": "routes: [{large_payloads: {%s}}]"}
+		"large_payloads": "routes: [{large_payloads: {%s}}]", "consumers": "routes: [{consumers: [{%s}]}]"}
 	for _, key := range slices.Concat(keysOf(t, "%s"), keysOf(t, "routes: [{%s}]")) {
 		if form, ok := sections[key]; ok {
 			for _, sub := range keysOf(t, form) {
@@ -322,8 +333,8 @@ func TestSampleFile(t *testing.T) {
 	for _, r := range settings {
 		key := r.key()[strings.LastIndex(r.key(), ".")+1:]
 		before := `^[ #-]*(\{)?`
-		if section, _, _ := strings.Cut(r.key(), "."); section == "large_payloads" || section == "wal" { // they stand in one line
-			before = `^ *#` + section + `: \{(.*, )?`
+		if section, _, _ := strings.Cut(r.key(), "."); section == "large_payloads" || section == "wal" || section == "consumers" { // they stand in one line
+			before = `^ *#` + section + `: \[?\{(.*, )?`
 		}
 		if key != "" && !regexp.MustCompile(`(?m)`+before+key+`: `).MatchString(sample) {
 			t.Errorf("the sample lacks %s", r.key())

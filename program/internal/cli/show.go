@@ -61,9 +61,9 @@ func (s *showCommand) Run(p *process, ctx context.Context) error {
 			case s.Payload:
 				err = writePayload(p.Stdout, all[i].Message.Payload)
 			case s.JSON:
-				err = printJSON(p.Stdout, admintext.MessageOf(&all[i]))
+				err = o.printDetailJSON(ctx, &all[i])
 			default:
-				err = o.printDetail(&all[i], layout)
+				err = o.printDetail(ctx, &all[i], layout)
 			}
 			if err != nil {
 				return err
@@ -85,7 +85,7 @@ func writePayload(w io.Writer, payload []byte) error {
 // shownPayload is the maximum number of bytes of a payload in the output for people.
 const shownPayload = 4096
 
-func (o *office) printDetail(d *admin.Detail, layout admin.Layout) error {
+func (o *office) printDetail(ctx context.Context, d *admin.Detail, layout admin.Layout) error {
 	m := &d.Message
 	t := newTable(o.p.Stdout)
 	t.row("id", m.ID.String())
@@ -107,6 +107,9 @@ func (o *office) printDetail(d *admin.Detail, layout admin.Layout) error {
 		return err
 	}
 	if err := o.printStandings(d, layout); err != nil {
+		return err
+	}
+	if err := o.printHandlings(o.handlings(ctx, d)); err != nil {
 		return err
 	}
 	return o.printPayload(m.Payload)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/relay"
@@ -22,6 +23,7 @@ type assembly struct {
 	db     database.Database
 	shards int
 	relay  *relay.Relay
+	delays *consumers.Watch
 }
 
 // assemble connects to a database, builds its relay, and calls use. Afterwards it closes what it has
@@ -63,11 +65,24 @@ func (s *shared) assemble(ctx context.Context, c *config.Config, name string, o 
 	if err != nil {
 		return err
 	}
-	for _, collector := range append(db.Collectors(), timings, telemetry.NewCollector(rl.Stats)) {
+	delays, err := watchConsumers(ctx, s.consumers, db, logger)
+	if err != nil {
+		return unlessStopped(ctx, err)
+	}
+	for _, collector := range append(db.Collectors(), timings, telemetry.NewCollector(rl.Stats), telemetry.NewConsumerCollector(delays.Metrics)) {
 		metrics.MustRegister(collector)
 		defer metrics.Unregister(collector)
 	}
-	return use(assembly{db: db, shards: tables.Shards, relay: rl})
+	return use(assembly{db: db, shards: tables.Shards, relay: rl, delays: delays})
+}
+
+// watchConsumers returns what measures the consumers' delays for one database. It asks no inbox.
+func watchConsumers(ctx context.Context, set *consumers.Set, db database.Database, logger *slog.Logger) (*consumers.Watch, error) {
+	if set.Empty() {
+		return set.Watch(nil, logger), nil
+	}
+	store, err := db.Admin(ctx, false)
+	return set.Watch(store, logger), err
 }
 
 // run relays messages until ctx ends.

@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/dashboard"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/texts"
@@ -44,10 +45,12 @@ func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, until
 		return advice.Usage(fmt.Errorf("cannot listen on %s: %w", c.Dashboard.HTTP, err), "choose another address with --http")
 	}
 	defer func() { _ = listener.Close() }() // the server may have closed it already
+	set := consumers.New(c.Routes)
+	defer set.Close()
 	if c.Fleet != nil {
 		ctx, release := untilStopped()
 		defer release()
-		handler, stop, err := startFleetDashboard(ctx, c, listener, logger)
+		handler, stop, err := startFleetDashboard(ctx, c, set, listener, logger)
 		if err != nil {
 			return err
 		}
@@ -65,7 +68,11 @@ func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, until
 	defer func() { err = errors.Join(err, db.Close()) }()
 	ctx, release := untilStopped()
 	defer release()
-	handler, stop, err := startDashboard(ctx, c, db, listener, false, logger)
+	delays, err := watchConsumers(ctx, set, db, logger)
+	if err != nil {
+		return err
+	}
+	handler, stop, err := startDashboard(ctx, c, db, delays, listener, false, logger)
 	if err != nil {
 		return err
 	}
@@ -89,7 +96,7 @@ func mayServeDashboard(c *config.Config, address net.Addr) bool {
 }
 
 // addDashboard lets a relay serve the dashboard, if the settings allow that. listener may be nil.
-func addDashboard(ctx context.Context, mux *http.ServeMux, listener net.Listener, c *config.Config, db database.Database, logger *slog.Logger) (stop func(), err error) {
+func addDashboard(ctx context.Context, mux *http.ServeMux, listener net.Listener, c *config.Config, db database.Database, delays *consumers.Watch, logger *slog.Logger) (stop func(), err error) {
 	if listener == nil || !c.Dashboard.InRelay {
 		return func() {}, nil
 	}
@@ -99,7 +106,7 @@ func addDashboard(ctx context.Context, mux *http.ServeMux, listener net.Listener
 		})
 		return func() {}, nil
 	}
-	handler, stop, err := startDashboard(ctx, c, db, listener, true, logger)
+	handler, stop, err := startDashboard(ctx, c, db, delays, listener, true, logger)
 	if err != nil {
 		return nil, err
 	}
@@ -113,12 +120,12 @@ type restricted interface {
 }
 
 // startDashboard runs a dashboard until ctx ends or stop is called. stop waits for its end.
-func startDashboard(ctx context.Context, c *config.Config, db database.Database, listener net.Listener, inRelay bool, logger *slog.Logger) (_ http.Handler, stop func(), err error) {
+func startDashboard(ctx context.Context, c *config.Config, db database.Database, delays *consumers.Watch, listener net.Listener, inRelay bool, logger *slog.Logger) (_ http.Handler, stop func(), err error) {
 	url := "http://" + listener.Addr().String() + "/"
 	if inRelay {
 		url += "dashboard/"
 	}
-	d, readOnly, err := newDashboard(ctx, c, db, inRelay)
+	d, readOnly, err := newDashboard(ctx, c, db, delays, inRelay)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -152,7 +159,7 @@ func accessOf(s *config.Dashboard) dashboard.Access {
 }
 
 // newDashboard returns the dashboard of one database. readOnly is also true if the role may not act.
-func newDashboard(ctx context.Context, c *config.Config, db database.Database, inRelay bool) (_ *dashboard.Dashboard, readOnly bool, err error) {
+func newDashboard(ctx context.Context, c *config.Config, db database.Database, delays *consumers.Watch, inRelay bool) (_ *dashboard.Dashboard, readOnly bool, err error) {
 	s, connections := c.Dashboard, c.Limits.Connections
 	if inRelay {
 		connections = max(connections/4, 1)
@@ -167,7 +174,7 @@ func newDashboard(ctx context.Context, c *config.Config, db database.Database, i
 	}
 	d, err := dashboard.New(dashboard.Config{
 		Store: store, Name: databases.OutboxName(c), ReadOnly: s.ReadOnly, HidePayloads: s.HidePayloads, MaxAge: s.MaxAge,
-		Status: databases.StatusOptions(c), Connections: connections, Access: accessOf(&s),
+		Status: databases.StatusOptions(c), Connections: connections, Access: accessOf(&s), Consumers: delays,
 		Doctor:  checker(c, inRelay),
 		Steps:   func(f admin.Finding) []string { return texts.Next(c, f) },
 		Explain: func(err error) string { return explainInDashboard(c, err) },

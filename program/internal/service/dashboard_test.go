@@ -20,7 +20,7 @@ func (publicListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv4zero, Po
 func TestPublicRelayWithoutTokenHasNoDashboard(t *testing.T) {
 	mux, w := http.NewServeMux(), httptest.NewRecorder()
 	c := &config.Config{Dashboard: config.Dashboard{InRelay: true}}
-	_, err := addDashboard(t.Context(), mux, publicListener{}, c, nil, slog.New(slog.DiscardHandler))
+	_, err := addDashboard(t.Context(), mux, publicListener{}, c, nil, nil, slog.New(slog.DiscardHandler))
 	mux.ServeHTTP(w, httptest.NewRequest("GET", "/dashboard/api/v1/messages", nil))
 	if err != nil || w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "POSTRIDER_DASHBOARD_TOKEN") {
 		t.Errorf("%v, %d %s", err, w.Code, w.Body)

@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
 )
@@ -30,9 +31,11 @@ const (
 type fleetDashboard struct {
 	admin.Store // nil: a dashboard does not call it
 
-	ctx     context.Context
-	config  *config.Config
-	members map[string]*shownDatabase
+	ctx       context.Context
+	config    *config.Config
+	members   map[string]*shownDatabase
+	consumers *consumers.Set
+	logger    *slog.Logger
 
 	mu sync.Mutex
 }
@@ -47,8 +50,8 @@ type shownDatabase struct {
 	dashboard *dashboard.Dashboard // nil until somebody asks for it
 }
 
-func startFleetDashboard(ctx context.Context, c *config.Config, listener net.Listener, logger *slog.Logger) (_ http.Handler, stop func(), err error) {
-	f := &fleetDashboard{ctx: ctx, config: c, members: map[string]*shownDatabase{}}
+func startFleetDashboard(ctx context.Context, c *config.Config, set *consumers.Set, listener net.Listener, logger *slog.Logger) (_ http.Handler, stop func(), err error) {
+	f := &fleetDashboard{ctx: ctx, config: c, members: map[string]*shownDatabase{}, consumers: set, logger: logger}
 	for name := range c.Fleet.Databases {
 		f.members[name] = &shownDatabase{}
 	}
@@ -159,7 +162,11 @@ func (f *fleetDashboard) Dashboard(ctx context.Context, name string) (http.Handl
 	if err != nil {
 		return nil, err
 	}
-	if m.dashboard, _, err = newDashboard(ctx, c, db, false); err != nil {
+	delays, err := watchConsumers(ctx, f.consumers, db, f.logger.With("database", name))
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	if m.dashboard, _, err = newDashboard(ctx, c, db, delays, false); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	m.db = db

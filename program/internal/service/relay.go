@@ -19,6 +19,7 @@ import (
 	"github.com/postrider/postrider/internal/finite"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/publishers"
@@ -46,11 +47,12 @@ type Options struct {
 // shared is what all databases of one call of Run have in common.
 type shared struct {
 	Options
-	routes   []relay.Route // all databases share their publishers
-	guard    guard
-	traces   *traces
-	listener net.Listener // nil: there is no HTTP
-	registry *prometheus.Registry
+	routes    []relay.Route // all databases share their publishers
+	guard     guard
+	traces    *traces
+	listener  net.Listener // nil: there is no HTTP
+	registry  *prometheus.Registry
+	consumers *consumers.Set
 }
 
 // mostWarnings is the maximum number of warnings about settings in the log.
@@ -106,6 +108,8 @@ func Run(ctx context.Context, c *config.Config, o Options) (err error) {
 	traces := startTraces(opening, logger, o.OwnsTelemetry)
 	defer traces.stop(ctx)
 	s := &shared{Options: o, routes: made, guard: guard{insist: o.ChangeRoute, stop: stopPrinting}, traces: traces, listener: listener, registry: processRegistry()}
+	s.consumers = consumers.New(c.Routes)
+	defer s.consumers.Close()
 	if c.Fleet != nil {
 		err = s.relayFleet(ctx, c)
 	} else {
@@ -140,7 +144,7 @@ func (s *shared) relayDatabase(ctx context.Context, c *config.Config) error {
 		watch := newLogWatch(a.db, a.shards, logger)
 		defer watch.start(ctx)()
 		mux := healthAndMetrics(s.registry, (&readiness{ctx: ctx, relay: a.relay, db: a.db, log: watch, command: c.Command}).ask, logger)
-		stopDashboard, err := addDashboard(ctx, mux, s.listener, c, a.db, logger)
+		stopDashboard, err := addDashboard(ctx, mux, s.listener, c, a.db, a.delays, logger)
 		if err != nil {
 			return unlessStopped(ctx, err)
 		}

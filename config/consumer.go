@@ -1,0 +1,135 @@
+package config
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/relay"
+)
+
+// Consumer is a consumer of a route whose inbox Postrider may read.
+type Consumer struct {
+	// Name is the name that the consumer gives to its inbox.
+	Name string
+	// Inbox is the URL of the inbox.
+	Inbox Secret
+	// InboxFile is the file that the URL came from. It is empty if there is none.
+	InboxFile string
+	// InboxSchema is the inbox's schema on PostgreSQL. Empty means DefaultSchema.
+	InboxSchema string
+	// InboxRetention is how long the inbox remembers a message. The default is that of the route.
+	InboxRetention time.Duration
+	// Topics are the patterns of the topics that the consumer takes. The default is "**".
+	Topics []string
+	// Since is the consumer's start. It need not handle messages that were enqueued earlier.
+	Since time.Time
+}
+
+const inboxForms = "postgres://user@host:5432/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE"
+
+// otherInbox matches the URLs of inboxes that are in no SQL database.
+var otherInbox = regexp.MustCompile(`^(?i)(rediss?|dynamodb)://`)
+
+// consumers reads the consumers of a route. Call it when the route's other settings are known.
+func (l *loader) consumers(n *yaml.Node, setting string, rt *Route) {
+	l.tree.sequence(n, setting, `a list such as [{name: billing, inbox: "${BILLING_URL}"}]`, func(n *yaml.Node, setting string) {
+		rt.Consumers = append(rt.Consumers, l.consumer(n, setting, rt))
+	})
+}
+
+func (l *loader) consumer(n *yaml.Node, setting string, rt *Route) Consumer {
+	f, c := l.tree, Consumer{InboxRetention: rt.InboxRetention}
+	var named bool
+	var inboxes int
+	var kind string
+	var schema value
+	f.mapping(n, setting, []field{
+		{key: "name", scalar: func(v value) {
+			c.Name, named = l.str(v.needed(), "", "the name that the consumer gives to its inbox"), true
+			if c.Name != "" && slices.ContainsFunc(rt.Consumers, func(other Consumer) bool { return other.Name == c.Name }) {
+				l.bad(v, quote(v.shown)+" is the name of another consumer of this route", "name each consumer once")
+			}
+		}},
+		{key: "inbox", scalar: func(v value) {
+			inboxes++
+			if text := l.str(v.needed(), "", inboxForms); text != "" {
+				c.Inbox, kind = l.inbox(v, text)
+			}
+		}},
+		{key: "inbox_file", scalar: func(v value) {
+			inboxes++
+			if c.InboxFile = l.str(v.needed(), "", "the path of a file that holds the URL"); c.InboxFile == "" {
+				return
+			}
+			if text, ok := l.secretFile(v, c.InboxFile, "URL"); ok {
+				c.Inbox, kind = l.inbox(v, clean.Trim(text))
+			}
+		}},
+		{key: "inbox_schema", scalar: func(v value) { c.InboxSchema, schema = l.schema(v, Database{}), v }},
+		{key: "inbox_retention", scalar: func(v value) {
+			if c.InboxRetention = relay.Keep; !strings.EqualFold(v.text, keepForever) {
+				c.InboxRetention = l.duration(v, relay.Keep, time.Minute, maxRetention)
+			}
+		}},
+		{key: "topics", node: func(n *yaml.Node, setting string) {
+			f.sequence(n, setting, `a list such as [orders, "billing.*"]`, func(n *yaml.Node, setting string) {
+				c.Topics = append(c.Topics, l.topic(f.scalar(n, setting)))
+			})
+		}},
+		{key: "since", scalar: func(v value) { c.Since = l.moment(v) }},
+	})
+	if c.Topics == nil {
+		c.Topics = []string{"**"}
+	}
+	if resolve(n).Kind != yaml.MappingNode {
+		return c // mapping has reported it
+	}
+	if !named {
+		l.problems.add(f.at(n), setting, "has no name", "write \"name: \" and the name that the consumer gives to its inbox")
+	}
+	if inboxes == 0 {
+		l.problems.add(f.at(n), setting, "has no inbox", "write \"inbox: \" and one of "+inboxForms)
+	} else if inboxes > 1 {
+		l.problems.add(f.at(n), setting, "has both inbox and inbox_file", "keep one of the two")
+	}
+	if c.InboxSchema != "" && !c.Inbox.IsZero() && kind != Postgres {
+		l.bad(schema, "is only for an inbox in PostgreSQL", "remove it")
+	}
+	if c.InboxRetention == time.Nanosecond { // this stands for 0s
+		l.problems.add(f.at(n), setting, "has no inbox_retention, and that of its route is 0s", "write how long this inbox remembers a message, such as \"inbox_retention: 720h\", or keep")
+	}
+	return c
+}
+
+// inbox checks the URL of an inbox. kind is Postgres, SQLite or empty. After a mistake the URL is empty.
+func (l *loader) inbox(v value, text string) (url Secret, kind string) {
+	if otherInbox.MatchString(text) {
+		return NewSecret(text), ""
+	}
+	d, what, mend := parseDatabase(text)
+	if what != "" {
+		l.bad(v, what, strings.NewReplacer(databaseForms, inboxForms, "--db-file", "inbox_file").Replace(mend))
+		return Secret{}, ""
+	}
+	return NewSecret(text), d.Kind
+}
+
+// moment reads a day in UTC, or a time with its zone.
+func (l *loader) moment(v value) time.Time {
+	const example = "2026-11-30 or 2026-11-30T16:00:00Z"
+	if !l.usable(v, "a time", example, "!!str", "!!timestamp") {
+		return time.Time{}
+	}
+	for _, layout := range []string{time.DateOnly, time.RFC3339} {
+		if t, err := time.Parse(layout, v.text); err == nil {
+			return t.UTC()
+		}
+	}
+	l.bad(v, quote(v.shown)+" is not a time", "write "+example)
+	return time.Time{}
+}

@@ -1,0 +1,116 @@
+// Package consumers reads the inboxes that the settings name. It says whether a message was handled,
+// and how far each consumer is behind. Nothing that sends messages waits for it.
+package consumers
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// closeWaits is how long Close waits. Closing a frozen connection takes much longer.
+const closeWaits = 500 * time.Millisecond
+
+// Set has the consumers of all routes. It opens an inbox at the first look-up. All databases of a
+// fleet share it. It is safe for concurrent use.
+type Set struct {
+	all    []*consumer
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
+}
+
+type consumer struct {
+	config.Consumer
+	route string
+	takes func(topic string) bool
+	inbox inbox
+	// measuring lets the databases of a fleet take turns at the inbox.
+	measuring sync.Mutex
+}
+
+type inbox interface {
+	handled(ctx context.Context, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
+	close()
+}
+
+// New returns the consumers of routes that config.Load has checked.
+func New(routes []config.Route) *Set {
+	s := &Set{}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	for _, r := range routes {
+		for _, c := range r.Consumers {
+			takes, _ := relay.Matcher(c.Topics) // Load has tried it
+			s.all = append(s.all, &consumer{Consumer: c, route: r.Name, takes: takes, inbox: newRemote(c)})
+		}
+	}
+	return s
+}
+
+// Empty reports whether the settings name no consumer.
+func (s *Set) Empty() bool { return len(s.all) == 0 }
+
+// Close ends all measurements, and closes the inboxes.
+func (s *Set) Close() {
+	s.cancel()
+	var closing sync.WaitGroup
+	for _, c := range s.all {
+		closing.Go(c.inbox.close)
+	}
+	closed := make(chan struct{})
+	go func() { closing.Wait(); close(closed) }()
+	select {
+	case <-closed:
+	case <-time.After(closeWaits):
+	}
+}
+
+// Names returns the names of a route's consumers.
+func (s *Set) Names(route string) (names []string) {
+	for _, c := range s.all {
+		if c.route == route {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// Handling looks a message up in the inbox of a consumer that Names has returned.
+func (s *Set) Handling(ctx context.Context, route, name string, m *outbox.Message) overview.Handling {
+	c := s.all[slices.IndexFunc(s.all, func(c *consumer) bool { return c.route == route && c.Name == name })]
+	h := overview.Handling{Route: route, Consumer: name, State: overview.NotHandled}
+	handled, err := c.inbox.handled(ctx, []uuid.UUID{m.ID})
+	switch at, ok := handled[m.ID]; {
+	case ok:
+		h.State, h.At = overview.Handled, at.UTC()
+	case !c.takes(m.Topic):
+		h.State, h.Why = overview.NotTaken, fmt.Sprintf("its topics are %q", c.Topics)
+	case m.CreatedAt.Before(c.Since):
+		h.State, h.Why = overview.NotTaken, "it began later, at "+c.Since.Format(time.RFC3339)
+	case err != nil:
+		h.State, h.Why = overview.Unknown, err.Error()
+	case c.mayHaveForgotten(due(m.CreatedAt, m.NotBefore), time.Now()):
+		h.State, h.Why = overview.Unknown, "the message is older than inbox_retention, so the inbox may have forgotten it"
+	}
+	return h
+}
+
+func (c *consumer) mayHaveForgotten(due, now time.Time) bool {
+	return c.InboxRetention != relay.Keep && now.Sub(due) >= c.InboxRetention
+}
+
+// due returns the earliest time at which a message can have been sent.
+func due(created, notBefore time.Time) time.Time {
+	if notBefore.After(created) {
+		return notBefore
+	}
+	return created
+}
