@@ -144,6 +144,9 @@ func (a *Admin) walk(ctx context.Context, f Filter, after *Ref, limit func() int
 				if w.More && len(w.Items) < want {
 					look = min(4*look, window)
 				}
+				if w.work > 0 { // sift would leave most of a larger window unread
+					look = min(look, windowWork/contentWork*3/4)
+				}
 				from, more = w.Last, w.More
 			}
 		}
