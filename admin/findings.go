@@ -33,6 +33,9 @@ type Finding struct {
 	// intended.
 	Bad   bool   `json:"bad"`
 	Route string `json:"route,omitempty"`
+	// CatchingUp means that the backlog of a late route shrinks. Only KindStuck has it. The Finding
+	// is Bad all the same, because the messages are late.
+	CatchingUp bool `json:"catching_up,omitempty"`
 	// Topic is the topic that no route takes. Only KindUnrouted has it.
 	Topic string `json:"topic,omitempty"`
 	// Text describes the finding for people. It can contain text from the database, so

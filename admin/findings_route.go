@@ -53,6 +53,9 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		if late && !slices.ContainsFunc(stopped, func(f Finding) bool { return f.Bad }) {
 			add(KindStuck, true, "%s", waits)
 		}
+	case late && r.Trend.Left() > 0:
+		all = append(all, Finding{Kind: KindStuck, Bad: true, CatchingUp: true, Since: r.since(KindStuck),
+			Text: waits + "; it is catching up, and will be done in about " + Short(r.Trend.Left()), Next: "wait: its relays are sending the backlog"})
 	case late:
 		add(KindStuck, true, "%s, although a relay serves it: %s", waits, strings.Join(r.Owners(), ", "))
 	case Age(r.oldest(outbox.StateBlocked), now) > maxAge && r.oldest(outbox.StateFailed).IsZero() && r.oldest(outbox.StateRetrying).IsZero():

@@ -169,6 +169,9 @@ type RouteStatus struct {
 	// PendingAtLeast means that more messages wait than Pending says. StatusOptions.CountUpTo limits
 	// the count of those that are parked or replayed.
 	PendingAtLeast bool `json:"pending_at_least,omitempty"`
+	// Trend says how the backlog changes. It is nil if no message has waited for 5 seconds, or if
+	// there is no earlier look to compare with. Stores leave it nil: see Status.SetTrends.
+	Trend *Trend `json:"trend,omitempty"`
 	// OldestPending is when the oldest of these messages was enqueued. For a replayed
 	// message it is when the replay was requested. It is zero if no message waits.
 	OldestPending time.Time `json:"oldest_pending_at,omitzero"`

@@ -81,6 +81,7 @@ type Dashboard struct {
 	figures figures
 	actions actions
 	samples samples
+	looks   looks
 	ahead   atomic.Int64 // how far the database's clock is ahead of ours, in nanoseconds
 	// lastRead is the time of the last Status that could be read.
 	lastRead atomic.Pointer[time.Time]
@@ -150,12 +151,14 @@ func (d *Dashboard) Run(ctx context.Context) error {
 		}
 		ctx, cancel := context.WithTimeout(ctx, sampleEvery)
 		// An error leaves a gap in the charts.
-		_, _ = guarded(func() (*admin.Status, error) { return d.status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1}) })
+		_, _ = guarded(func() (*admin.Status, error) {
+			return d.status(ctx, admin.StatusOptions{CountUpTo: d.config.Status.CountUpTo, LookBack: 1})
+		})
 		cancel()
 	}
 }
 
-// status reads the Status, and takes a sample and the database's time from it.
+// status reads the Status with its trends, and takes a sample and the database's time from it.
 func (d *Dashboard) status(ctx context.Context, o admin.StatusOptions) (*admin.Status, error) {
 	s, err := d.admin.Status(ctx, o)
 	if err != nil {
@@ -168,6 +171,7 @@ func (d *Dashboard) status(ctx context.Context, o admin.StatusOptions) (*admin.S
 	}
 	d.ahead.Store(int64(time.Until(s.At)))
 	d.lastRead.Store(new(s.At))
+	d.looks.setTrends(&s)
 	d.samples.add(&s)
 	return &s, nil
 }

@@ -274,6 +274,7 @@ components:
       properties:
         kind: {type: string}
         bad: {type: boolean, description: "Somebody must act"}
+        catching_up: {type: boolean, description: "The messages are late, but the backlog shrinks"}
         title: {type: string}
         text: {type: string}
         advice: {type: string}
@@ -300,6 +301,7 @@ components:
         pending: {type: integer, format: int64, description: "Messages of its topics that wait for their first outcome"}
         pending_estimated: {type: integer, format: int64, description: "The part of pending that is an estimate. Missing if all were counted"}
         pending_at_least: {type: boolean, description: "More messages wait than were counted"}
+        trend: {$ref: "#/components/schemas/Trend"}
         oldest_pending_at: {type: string, format: date-time}
         oldest_due_at: {type: string, format: date-time}
         parked: {type: array, items: {$ref: "#/components/schemas/StateCount"}}
@@ -307,6 +309,13 @@ components:
         last_error_at: {type: string, format: date-time}
         troubles: {type: array, items: {$ref: "#/components/schemas/Trouble"}}
         traffic: {type: array, items: {$ref: "#/components/schemas/Traffic"}}
+    Trend:
+      type: object
+      description: "How a backlog changes. Missing if no message has waited for 5 seconds, or if it is not known yet"
+      required: [per_second]
+      properties:
+        per_second: {type: number, description: "Negative if the backlog shrinks"}
+        seconds_left: {type: integer, format: int64, description: "Missing unless the route is catching up"}
     Shard:
       type: object
       required: [shard, owner, topics, position, tail, unsettled]

@@ -38,7 +38,7 @@ var wordings = map[admin.Kind][2]string{
 	admin.KindOrphaned: {"No relay serves route NAME",
 		"Start a relay with this route. If one should be running, read its log: perhaps it cannot log in to the database, or cannot write to it."},
 	admin.KindStuck: {"Messages of route NAME wait too long",
-		"If the number of waiting messages falls, the relay is catching up. If not, check the relay's health and its log."},
+		"If the backlog grows, messages come faster than the relays send them. If it stays the same, check the relay's health and its log."},
 	admin.KindPaused: {"Route NAME is paused",
 		"If the reason for the pause is over, resume the route. Its messages wait until then."},
 	admin.KindFailed: {"Messages have failed on route NAME",
@@ -90,7 +90,10 @@ func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 		p.Advice, p.Steps = "Make room on the disk first. A relay that cannot write looks as if it were gone.", nil
 	}
 	if f.Kind == admin.KindStuck && f.Next != "" {
-		p.Advice = "If the number of waiting messages falls, the handler is catching up. If not, it is slow, or its process is frozen."
+		p.Advice = "The handler is slow, or its process is frozen."
+	}
+	if f.CatchingUp {
+		p.Title, p.Advice, p.Steps = "Route "+f.Route+" is catching up", "Nothing, if you can wait that long. Its relays are sending the backlog.", nil
 	}
 	if f.Kind == admin.KindPaused && f.Next != "" {
 		p.Advice = "It belongs to an adopted table, whose old relay still sends the messages."
@@ -100,7 +103,7 @@ func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 
 // Level is "bad" or "warn". The worse one sorts first.
 func (p problem) Level() string {
-	if p.Bad {
+	if p.Bad && !p.CatchingUp {
 		return "bad"
 	}
 	return "warn"

@@ -81,6 +81,8 @@ var obstacles = map[admin.Kind]string{
 // Word says how the route is doing.
 func (r *route) Word() string {
 	switch obstacle := r.Obstacle(); {
+	case obstacle != nil && obstacle.CatchingUp:
+		return "catching up"
 	case obstacle != nil:
 		return obstacles[obstacle.Kind]
 	case r.Problems != nil:

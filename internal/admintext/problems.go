@@ -38,7 +38,7 @@ func Problems(s *admin.Status, findings []admin.Finding, groups admin.Groups) (a
 	}
 	rank := func(f admin.Finding) int {
 		depth := depths[f.Kind]
-		if stands := depth == 1 || depth == 2; f.Bad || stands && troubled[f.Route] {
+		if stands := depth == 1 || depth == 2; f.Bad && !f.CatchingUp || stands && troubled[f.Route] {
 			return depth
 		}
 		return depth + len(depths)

@@ -73,7 +73,7 @@ func (f fleetCommand) run(p *process, ctx context.Context, c *config.Config) err
 	results, err := f.collect(p, names, service.Survey(ctx, c, names, func(ctx context.Context, c *config.Config) (r fleetResult, err error) {
 		var out bytes.Buffer
 		quiet := *p
-		quiet.Stdout = &out
+		quiet.Stdout, quiet.inFleet = &out, true
 		if r.line, err = f.one(&quiet, ctx, c); f.json {
 			r.Result = out.Bytes()
 		}

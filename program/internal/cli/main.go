@@ -39,6 +39,7 @@ type process struct {
 	Signals chan os.Signal
 
 	overdue *time.Timer // calls Exit if the command takes too long; may be nil
+	inFleet bool        // the command runs for each database of a fleet
 }
 
 // isTerminal reports whether f is a device other than the null device. It treats every such

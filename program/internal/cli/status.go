@@ -28,7 +28,7 @@ type statusCommand struct {
 func (*statusCommand) Help() string {
 	return `First lists the problems, causes before their effects, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The main causes of failures and the blocked keys follow.
 
-PENDING counts the messages of the route's topics. ~ marks an estimate, and + means at least.
+PENDING counts the messages of the route's topics. ~ marks an estimate, and + means at least. If relays work on a backlog, status looks again after 2 seconds, and tells the trend and the time left.
 
 With the settings of a fleet it prints one line for each database. --db NAME shows all about one.
 
@@ -50,7 +50,11 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 		return advice.Usage(fmt.Errorf("--max-age %s: it must be more than 0", s.MaxAge), "")
 	}
 	return inEachOffice(p, ctx, &s.adminFlags, "status", false, func(ctx context.Context, o *office) error {
-		status, err := o.Status(ctx, databases.StatusOptions(o.config))
+		look := o.StatusWithTrends
+		if o.p.inFleet { // the waits of many databases would add up
+			look = o.Status
+		}
+		status, err := look(ctx, databases.StatusOptions(o.config))
 		if err != nil {
 			return err
 		}
@@ -162,7 +166,7 @@ func (o *office) printRoutes(s *admin.Status) error {
 		}
 		t.row(append(cells, texts.Safe(served(s, r)), destinations(r))...)
 	}
-	return t.flush()
+	return cmp.Or(t.flush(), printLines(o.p.Stdout, trendLines(s)...))
 }
 
 // pending returns how many messages of a route are pending.

@@ -11,7 +11,9 @@ import (
 // problemLines returns a problem and the steps that help, safe for a terminal.
 func (o *office) problemLines(p admintext.Problem, now time.Time) []string {
 	head := "note: "
-	if p.Bad {
+	if p.CatchingUp {
+		head = "LATE: "
+	} else if p.Bad {
 		head = "WRONG: "
 	}
 	lines, steps := []string{texts.Safe(head + p.Line(now))}, texts.Next(o.config, p.Finding)
