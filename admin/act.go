@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/erased"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -258,6 +259,8 @@ func (a *Admin) change(ctx context.Context, r *Request, result *Result, entry *E
 func (a Action) refuses(item *Item) string {
 	all := a.Takes()
 	switch {
+	case item.Expires.Equal(erased.Expires):
+		return "it is erased"
 	case !slices.Contains(all, item.State):
 		return fmt.Sprintf("it is %s: %s works only on these states: %s", item.State, a, join(all))
 	case item.State == outbox.StatePending && item.ChangedAt.IsZero():

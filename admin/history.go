@@ -84,7 +84,21 @@ func (a *Admin) Changed(ctx context.Context, entry int64, after Ref, limit int) 
 	changes := make([]Change, len(refs))
 	for i := 0; i < len(refs) && err == nil; i++ {
 		changes[i].Ref = refs[i]
-		changes[i].Now, err = a.item(ctx, refs[i])
+		if refs[i].Route == "" {
+			changes[i].Now, err = a.itemOnAnyRoute(ctx, refs[i].Place)
+		} else {
+			changes[i].Now, err = a.item(ctx, refs[i])
+		}
 	}
 	return changes, err
+}
+
+// itemOnAnyRoute returns the message on the first route that takes it, or nil. It is for an
+// erasure, which names no route.
+func (a *Admin) itemOnAnyRoute(ctx context.Context, at Place) (item *Item, err error) {
+	layout, err := a.store.Layout(ctx)
+	for i := 0; i < len(layout.Routes) && item == nil && err == nil; i++ {
+		item, err = a.item(ctx, Ref{layout.Routes[i], at})
+	}
+	return item, err
 }

@@ -41,7 +41,7 @@ var parts = map[string]part{
 	"inbox":  {plain: true, ours: []string{"outbox", "internal"}},
 	"admin":  {plain: true, ours: []string{"outbox", "internal"}},
 
-	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal", "store/internal"}},
+	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal", "internal/erasure", "store/internal"}},
 	"source":       {ours: []string{"outbox", "relay"}},
 	"source/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
 	"broker/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal", "broker/internal"}},
@@ -77,6 +77,7 @@ var parts = map[string]part{
 	"conformance":         {tests: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
 	"internal":            {ours: []string{"outbox"}},
 	"internal/admintext":  {adapter: true, ours: []string{"admin", "outbox", "internal/duration"}},
+	"internal/erasure":    {adapter: true, ours: []string{"admin", "internal"}},
 	"internal/awsmsg":     {adapter: true, ours: []string{"outbox", "internal"}},
 	"internal/condaforge": {ours: []string{"internal/downloads"}},
 	"internal/pgserver":   {ours: []string{"internal/condaforge", "internal/filelock", "internal/ports"}},

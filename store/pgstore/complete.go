@@ -35,7 +35,7 @@ func expectedObjects(shards int) (relations, functions []string) {
 	for shard := range shards {
 		relations = append(relations, LogName(shard), LogName(shard)+"_seq")
 	}
-	return relations, []string{"takes_topic", "shard_of", "enqueue", "enqueue_text", "enqueue_message", "checked_payload", "lock_keys", "enqueued", "inbox_record", "inbox_forget"}
+	return relations, []string{"takes_topic", "shard_of", "enqueue", "enqueue_text", "enqueue_message", "checked_payload", "lock_keys", "enqueued", "inbox_record", "inbox_forget", "keep_erased", "hide_erased_errors"}
 }
 
 // readVersion reads the version and the number of shards. The error is ErrIncomplete if

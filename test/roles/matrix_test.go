@@ -72,7 +72,7 @@ viewer
   takes_topic: EXECUTE
 
 operator
-  audit: SELECT, INSERT (who action route filter count note), UPDATE (count)
+  audit: SELECT, INSERT (who action route filter count note), UPDATE (filter count note)
   audit_id_seq: SELECT
   audit_part: SELECT, INSERT every
   checked_payload: EXECUTE
@@ -80,15 +80,15 @@ operator
   fleet: SELECT
   gap: SELECT, DELETE, LOCK
   inbox: SELECT
-  log: SELECT
+  log: SELECT, UPDATE (xid not_before expires key content_type headers payload)
   log_seq: SELECT
   mark: SELECT, DELETE, LOCK
-  member: SELECT
+  member: SELECT, UPDATE (erased_at)
   messages: SELECT
   meta: SELECT
-  parked: SELECT, INSERT every, UPDATE (state due_at attempts changed_at expires headers payload), DELETE, LOCK
+  parked: SELECT, INSERT every, UPDATE (state closes due_at attempts error changed_at key expires content_type headers payload error_class history), DELETE, LOCK
   parked_arrival_seq: SELECT, nextval
-  receipt: SELECT
+  receipt: SELECT, DELETE, LOCK
   retention: SELECT
   route: SELECT, INSERT every, UPDATE every, DELETE, LOCK
   shard_of: EXECUTE

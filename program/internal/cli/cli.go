@@ -32,6 +32,7 @@ type cli struct {
 	Release    releaseCommand    `cmd:"" help:"Send the messages that a failed message of their key blocks."`
 	Discard    discardCommand    `cmd:"" help:"Give up messages that wait or have failed."`
 	Replay     replayCommand     `cmd:"" help:"Send messages again that were already sent."`
+	Erase      eraseCommand      `cmd:"" help:"Remove the payloads and headers of messages for good."`
 	Pause      pauseCommand      `cmd:"" help:"Pause a route until you resume it."`
 	Resume     resumeCommand     `cmd:"" help:"Resume a paused route."`
 	Route      routeCommand      `cmd:"" help:"List routes, or remove one."`

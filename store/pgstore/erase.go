@@ -1,0 +1,158 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/erasure"
+	"github.com/postrider/postrider/internal/pgtx"
+)
+
+const (
+	// noHiddenRowsSQL makes a statement fail if a policy would hide rows from it.
+	noHiddenRowsSQL = `SELECT set_config('row_security', 'off', true)`
+
+	erasableSQL = `($2::text IS NULL OR key = $2) AND ($3::text = '' OR {s}.takes_topic(ARRAY[$3::text], topic)) AND ($4::text = '' OR type = $4)
+		AND ($5::timestamptz IS NULL OR created_at >= $5) AND ($6::timestamptz IS NULL OR created_at < $6)
+		AND (NOT $7::boolean OR id = ANY ($8::text[]::uuid[]) OR seq = ANY ($9::bigint[]))`
+	selectErasableSQL = `SELECT seq, id FROM {log} WHERE ` + erasableSQL + `
+		UNION SELECT seq, id FROM {s}.parked WHERE shard = $1 AND ` + erasableSQL + ` ORDER BY seq`
+
+	// lockAllCursorsSQL waits for settles and operators' actions. Unlike a lock on rows, it also keeps a
+	// new route from reading a message before the erasure has committed.
+	lockAllCursorsSQL = `LOCK TABLE {s}.cursor IN EXCLUSIVE MODE`
+
+	// eraseLogSQL compares the ids, because after a failover a number may belong to another message.
+	// The update gives the row a new xmin. A row that was copied from another cluster would then look
+	// like a new one with a used number (reusedNumberSQL). So it loses its xid.
+	eraseLogSQL = `UPDATE {log} AS l SET payload = '', headers = NULL, content_type = $4, not_before = NULL, expires = $5::timestamptz,
+			key = CASE WHEN $3 THEN '' ELSE l.key::text END,
+			xid = CASE WHEN l.xid < ` + nextXidSQL + ` AND (l.xmin::text::bigint - l.xid::xid::text::bigint)::bit(32)::integer >= 0 THEN l.xid ELSE '0' END
+		FROM unnest($1::bigint[], $2::text[]::uuid[]) AS o (seq, id) WHERE l.seq = o.seq AND l.id = o.id`
+
+	// eraseParkedSQL opens the keys at once. The next lease makes their blocked messages due.
+	eraseParkedSQL = `UPDATE {s}.parked AS p SET payload = '', headers = NULL, content_type = $4, expires = $5::timestamptz, error = '', error_class = '', history = '[]',
+			key = CASE WHEN $3 THEN '' ELSE p.key END, state = 'discarded', closes = false, due_at = NULL, changed_at = clock_timestamp()
+		FROM unnest($1::bigint[], $2::text[]::uuid[]) AS o (seq, id) WHERE p.shard = $6 AND p.seq = o.seq AND p.id = o.id`
+
+	eraseReceiptsSQL = `DELETE FROM {s}.receipt WHERE shard = $1 AND seq = ANY ($2::bigint[])`
+
+	emptyAuditSQL = `UPDATE {s}.audit SET filter = NULL, note = $1 WHERE action <> 'erase' AND filter IS NOT NULL AND `
+	eraseAuditSQL = emptyAuditSQL + `id IN (SELECT audit_id FROM {s}.audit_part WHERE shard = $2 AND last_seq >= ($3::bigint[])[1] AND seqs && $3::bigint[])`
+	eraseKeySQL   = emptyAuditSQL + `$2::text <> '' AND (filter ->> 'key' = $2 OR starts_with($2, filter ->> 'key_prefix'))`
+
+	// fenceErasedSQL leaves a lease alone if its route has settled all of the messages, and has parked
+	// none. lease_until stays, so no other relay takes the shard while the old one may still publish.
+	fenceErasedSQL = `UPDATE {s}.cursor AS c SET token = gen_random_uuid() WHERE shard = $1 AND EXISTS (
+			SELECT FROM unnest($2::bigint[]) AS o (seq) WHERE o.seq > c.pos OR c.unsettled @> o.seq
+				OR EXISTS (SELECT FROM {s}.gap AS g WHERE g.route = c.route AND g.shard = $1 AND g.numbers @> o.seq)
+				OR EXISTS (SELECT FROM {s}.parked AS p WHERE p.route = c.route AND p.shard = $1 AND p.seq = o.seq))
+		RETURNING token::text`
+
+	leasedSQL     = `SELECT EXISTS (SELECT FROM {s}.cursor WHERE token = ANY ($1::text[]::uuid[]) AND lease_until > clock_timestamp())`
+	hideErrorsSQL = `UPDATE {s}.member SET erased_at = clock_timestamp()`
+)
+
+// eraseLockWait limits the wait for a lock, because all relays wait behind an erasure.
+const eraseLockWait = 3 * time.Second
+
+// Eraser returns what 'postrider erase' needs. It is not for other programs.
+func (a *Admin) Eraser() erasure.Store { return eraser{a} }
+
+type eraser struct{ *Admin }
+
+func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p erasure.Page, err error) {
+	err = pgtx.Run(ctx, e.db, pgtx.Read, pgtx.Patience, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, noHiddenRowsSQL); err != nil {
+			return err
+		}
+		rows, _ := tx.Query(ctx, e.schema.LogSQL(selectErasableSQL, shard), shard, s.Key, s.Topic, s.Type, timeOrNull(s.Since), timeOrNull(s.Until),
+			s.Named(), uuid.UUIDs(s.IDs).Strings(), s.Seqs(shard))
+		var seq int64
+		var id [16]byte
+		_, err := pgx.ForEachRow(rows, []any{&seq, &id}, func() error {
+			p.Seqs, p.IDs = append(p.Seqs, seq), append(p.IDs, id)
+			return nil
+		})
+		return err
+	})
+	return p, err
+}
+
+func (e eraser) Erase(ctx context.Context, p erasure.Page, keys bool, entry *admin.Entry, count int64) (tokens []string, err error) {
+	written, ids := *entry, uuid.UUIDs(p.IDs).Strings()
+	var batch pgx.Batch
+	queue := func(sql string, args ...any) *pgx.QueuedQuery {
+		return batch.Queue(e.schema.LogSQL(sql, p.Shard), args...)
+	}
+	queue(noHiddenRowsSQL)
+	queue(keepUncleanedSQL, e.schema.Name(), p.Shard)
+	queue(lockAllCursorsSQL)
+	queue(eraseLogSQL, p.Seqs, ids, keys, erased.ContentType, erased.Expires)
+	queue(eraseParkedSQL, p.Seqs, ids, keys, erased.ContentType, erased.Expires, p.Shard)
+	queue(eraseAuditSQL, erasure.Note, p.Shard, p.Seqs)
+	if keys {
+		queue(eraseReceiptsSQL, p.Shard, p.Seqs)
+	}
+	queue(fenceErasedSQL, p.Shard, p.Seqs).Query(collect(&tokens, pgx.RowTo[string]))
+	err = e.write(ctx, func(tx pgx.Tx) error {
+		if err := pgtx.LimitLockWait(ctx, tx, eraseLockWait); err != nil {
+			return err
+		}
+		if err := pgtx.SendEach(ctx, tx, &batch); err != nil {
+			return err
+		}
+		if err := e.recordEntry(ctx, tx, &written, count); err != nil {
+			return err
+		}
+		return e.recordPart(ctx, tx, written.ID, admin.Operation{Shard: p.Shard}, p.Seqs)
+	})
+	if errors.Is(asBusy(err), errBusy) {
+		return nil, errors.Join(errors.New("another transaction has locked the tables for too long: run the command again"), err)
+	}
+	if err == nil {
+		*entry = written
+	}
+	return tokens, err
+}
+
+func (e eraser) Leased(ctx context.Context, tokens []string) (leased bool, err error) {
+	err = e.db.QueryRow(ctx, e.schema.sql(leasedSQL), tokens).Scan(&leased)
+	return leased, err
+}
+
+func (e eraser) Finish(ctx context.Context, key string, entry *admin.Entry) error {
+	written := *entry
+	err := e.write(ctx, func(tx pgx.Tx) error {
+		tag, err := tx.Exec(ctx, e.schema.sql(eraseKeySQL), erasure.Note, key)
+		if err != nil || tag.RowsAffected() == 0 && written.ID == 0 {
+			return err
+		}
+		if err := e.recordEntry(ctx, tx, &written, 0); err != nil { // fails on a server that lacks the earlier steps
+			return err
+		}
+		_, err = tx.Exec(ctx, e.schema.sql(hideErrorsSQL))
+		return err
+	})
+	if err == nil {
+		*entry = written
+	}
+	return err
+}
+
+func (e eraser) Adopted(ctx context.Context) (names []string, err error) {
+	tables, err := adopted.All(ctx, e.db, e.schema.Name())
+	for _, t := range tables {
+		if t.Source != "" {
+			names = append(names, t.Source)
+		}
+	}
+	return names, err
+}
