@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/erased"
 	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -38,6 +39,7 @@ func message(n int64) admin.Item {
 type world struct {
 	admin.Reader
 	deleted int64 // up to this number
+	erased  int64 // likewise
 	has     func(n int64) bool
 	err     error
 	scans   int
@@ -50,7 +52,11 @@ func (w *world) Status(context.Context, admin.StatusOptions) (admin.Status, erro
 func (w *world) Scan(_ context.Context, s admin.Scan) (found admin.Window, _ error) {
 	w.scans++
 	for n := max(s.After, w.deleted) + 1; n <= s.UpTo; n++ {
-		found.Items = append(found.Items, message(n))
+		m := message(n)
+		if n <= w.erased {
+			m.Expires = erased.Expires
+		}
+		found.Items = append(found.Items, m)
 	}
 	return found, nil
 }
@@ -96,6 +102,7 @@ func TestDelayIsTheAgeOfTheOldestLackingMessage(t *testing.T) {
 		"far behind":         {world: world{has: upTo(123_456)}, oldest: 123_457, scans: 35},
 		"never ran":          {world: world{has: upTo(0)}, oldest: 1, scans: 35},
 		"old ones deleted":   {world: world{has: upTo(0), deleted: 700_000}, oldest: 700_001, scans: 35},
+		"old ones erased":    {world: world{has: upTo(0), erased: 700_000}, oldest: 700_001, scans: 35},
 		"a stuck partition":  {world: world{has: func(n int64) bool { return n < 900_000 || n%8 != 0 }}, oldest: 900_000, scans: 35},
 		"takes one topic":    {world: world{has: func(n int64) bool { return n%10 == 0 }}, Consumer: config.Consumer{Topics: []string{"rare"}}, scans: 1},
 		"began later":        {world: world{has: func(n int64) bool { return n >= last-5 }}, Consumer: config.Consumer{Since: now.Add(-5 * time.Second)}, scans: 1},

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/erased"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -83,7 +84,7 @@ func (s *search) take(ctx context.Context, shard int, end int64) (sample, error)
 		got.from = items[0].Seq - 1
 	}
 	items = slices.DeleteFunc(items, func(m admin.Item) bool {
-		return m.CreatedAt.Before(s.Since) || s.mayHaveForgotten(due(m.CreatedAt, m.NotBefore), s.now)
+		return m.CreatedAt.Before(s.Since) || m.Expires.Equal(erased.Expires) || s.mayHaveForgotten(due(m.CreatedAt, m.NotBefore), s.now)
 	})
 	ids := make([]uuid.UUID, len(items))
 	for i := range items {

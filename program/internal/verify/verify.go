@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/erased"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -178,7 +179,7 @@ func (r *Run) excuse(m *admin.Item) bool {
 	switch {
 	case m.State != outbox.StateSent && m.State != admin.Unknown:
 		r.NotSent++
-	case m.State == admin.Unknown, r.isOlder(due(m), r.check.Remembers):
+	case m.State == admin.Unknown, m.Expires.Equal(erased.Expires), r.isOlder(due(m), r.check.Remembers):
 		r.Unknown++
 	default:
 		return false

@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/erased"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -313,5 +314,25 @@ func TestAnInboxThatFailsGivesNoVerdict(t *testing.T) {
 		if _, err := Compare(w.t.Context(), w.check); !errors.Is(err, away) {
 			w.t.Error(err)
 		}
+	})
+}
+
+// erasedStore shows each message as an erased one. The store in memory cannot erase.
+type erasedStore struct{ admin.Store }
+
+func (s erasedStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error) {
+	w, err := s.Store.Scan(ctx, scan)
+	for i := range w.Items {
+		w.Items[i].Expires = erased.Expires
+	}
+	return w, err
+}
+
+// Nothing can send an erased message again, so --check would fail until retention deletes it.
+func TestErasedMessageIsNotMissing(t *testing.T) {
+	inWorld(t, relay.Keep, func(w *world) {
+		w.handle(0, w.send(3, outbox.Message{Topic: "orders"})[:1])
+		w.check.Store = erasedStore{w.check.Store}
+		w.compare(counts{handled: 1, unknown: 2})
 	})
 }
