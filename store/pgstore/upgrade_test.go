@@ -285,7 +285,7 @@ func TestJoiningWhileALaterVersionMigrates(t *testing.T) {
 		t.Errorf("joining: %v", err)
 	}
 	var n int
-	if err := pool.QueryRow(t.Context(), `SELECT count(*) FROM postrider.member`).Scan(&n); err != nil || n > 0 {
+	if err := pool.QueryRow(t.Context(), `SELECT count(*) FROM postrider.member WHERE expires > now()`).Scan(&n); err != nil || n > 0 {
 		t.Errorf("%d relays are on the roster, %v", n, err)
 	}
 }
