@@ -58,7 +58,7 @@ var parts = map[string]part{
 	"outboxtest": {tests: true, ours: []string{"outbox", "inbox", "internal", "store/memstore", "store/pgstore"}},
 
 	"broker/internal": {ours: []string{"outbox", "inbox", "internal"}},
-	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal"}},
+	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal", "internal/erasure"}},
 
 	"program":                     {wires: true},
 	"program/internal/adopt":      {adapter: true, ours: []string{"admin", "outbox", "store/pgstore", "internal"}},

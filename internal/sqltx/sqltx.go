@@ -75,6 +75,21 @@ func Value(ctx context.Context, q Querier, query string, into any) error {
 	return sql.ErrNoRows
 }
 
+// EachRow runs a query and calls each with every row.
+func EachRow(ctx context.Context, q Querier, query string, args []any, each func(scan func(...any) error) error) error {
+	rows, err := q.QueryContext(ctx, query, args...)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		if err := each(rows.Scan); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
 // Run runs fn in a transaction. It commits if fn returns nil, and otherwise rolls back. It
 // returns the error of fn unchanged. Its own errors begin with who.
 func Run(ctx context.Context, db *sql.DB, who string, fn func(*sql.Tx) error) error {

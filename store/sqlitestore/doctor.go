@@ -5,11 +5,13 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
+
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
 // FileFacts is about a database file.
@@ -43,7 +45,7 @@ const maxDamage = 5
 func QuickCheck(ctx context.Context, db *sql.DB, limit time.Duration) (damage []string, err error) {
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err = eachRow(bounded, db, fmt.Sprintf("PRAGMA quick_check(%d)", maxDamage), nil, func(scan func(...any) error) error {
+	err = sqltx.EachRow(bounded, db, fmt.Sprintf("PRAGMA quick_check(%d)", maxDamage), nil, func(scan func(...any) error) error {
 		var line string
 		err := scan(&line)
 		if line != "ok" {
@@ -63,28 +65,7 @@ func QuickCheck(ctx context.Context, db *sql.DB, limit time.Duration) (damage []
 	return damage, nil
 }
 
-// recentTopicsLimit is how many of the newest messages of each shard Topics reads.
-const recentTopicsLimit = 1000
-
 // Topics returns the topics of recent messages, sorted, each once. shards is the number of shards.
 func Topics(ctx context.Context, db *sql.DB, shards int) (topics []string, err error) {
-	seen := map[string]bool{}
-	for shard := range shards {
-		err := eachRow(ctx, db, logSQL(recentTopicsSQL, shard), []any{recentTopicsLimit}, func(scan func(...any) error) error {
-			var topic string
-			var count, newest int64
-			if err := scan(&topic, &count, &newest); err != nil {
-				return err
-			}
-			if !seen[topic] {
-				seen[topic], topics = true, append(topics, topic)
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, fmt.Errorf("sqlitestore: read the topics of recent messages: %w", err)
-		}
-	}
-	slices.Sort(topics)
-	return topics, nil
+	return sqlstore.Topics(ctx, sqlstore.SQLite, db, shards)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/store/internal/places"
+	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
 // Inbox records what consumers have handled, in the transaction of the handler's effect. The
@@ -30,7 +31,7 @@ var (
 const (
 	recordHandledSQL = `INSERT INTO postrider_inbox (consumer, id) VALUES (?, ?) ON CONFLICT DO NOTHING`
 	forgetHandledSQL = `DELETE FROM postrider_inbox WHERE consumer = ?1 AND id IN (SELECT id FROM postrider_inbox
-	WHERE consumer = ?1 AND handled_at <= ` + nowSQL + ` - ?2 ORDER BY handled_at LIMIT ?3)`
+	WHERE consumer = ?1 AND handled_at <= ` + sqlstore.SQLiteNow + ` - ?2 ORDER BY handled_at LIMIT ?3)`
 )
 
 // forgetPage is how many records one transaction deletes.

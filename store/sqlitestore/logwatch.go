@@ -5,14 +5,9 @@ import (
 	"database/sql"
 	"sync"
 	"time"
-)
 
-// logVersion stands for the state of a shard's message table. If two versions differ, somebody may
-// have enqueued in between, in any process. They say nothing else.
-type logVersion struct {
-	connectionNumber int   // of the connection that was asked
-	lastNumber       int64 // the last number in the shard's message table
-}
+	"github.com/postrider/postrider/store/internal/sqlstore"
+)
 
 // logWatch notices new messages for all leases of a Store, with one connection. So waiting costs
 // the same for any number of leases.
@@ -41,15 +36,15 @@ const (
 )
 
 // version returns the present state of a shard's message table.
-func (w *logWatch) version(ctx context.Context, shard int) (logVersion, error) {
+func (w *logWatch) version(ctx context.Context, shard int) (sqlstore.LogVersion, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.conn == nil || time.Since(w.askedAt) >= answerLifetime {
 		if err := w.ask(ctx); err != nil {
-			return logVersion{}, err
+			return sqlstore.LogVersion{}, err
 		}
 	}
-	return logVersion{w.connectionNumber, w.lastNumbers[logTable(shard)]}, nil
+	return sqlstore.LogVersion{Generation: int64(w.connectionNumber), Last: w.lastNumbers[logTable(shard)]}, nil
 }
 
 // ask reads the present state of the message tables, if there was a commit. The caller holds mu.

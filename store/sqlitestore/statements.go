@@ -4,8 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"sync"
-
-	"github.com/postrider/postrider/internal/sqltx"
 )
 
 // preparedStatements are prepared queries that leases run all the time. SQLite takes longer to
@@ -47,41 +45,4 @@ func (s *preparedStatements) prepare(ctx context.Context, text string) (*sql.Stm
 	}
 	s.byText[text] = made
 	return made, nil
-}
-
-// preparingTx runs statements in a transaction, and prepares each of them only once. It is for
-// statements that run for each message or key. The end of the transaction closes them.
-type preparingTx struct {
-	tx     *sql.Tx
-	byText map[string]*sql.Stmt
-}
-
-func preparing(tx *sql.Tx) *preparingTx {
-	return &preparingTx{tx: tx, byText: map[string]*sql.Stmt{}}
-}
-
-// exec returns the number of rows that the statement has changed.
-func (p *preparingTx) exec(ctx context.Context, text string, args ...any) (int64, error) {
-	statement, err := p.prepare(ctx, text)
-	if err != nil {
-		return 0, err
-	}
-	return sqltx.Affected(statement.ExecContext(ctx, args...))
-}
-
-// scan reads the one value that the statement returns. The error is sql.ErrNoRows if there is none.
-func (p *preparingTx) scan(ctx context.Context, value any, text string, args ...any) error {
-	statement, err := p.prepare(ctx, text)
-	if err != nil {
-		return err
-	}
-	return statement.QueryRowContext(ctx, args...).Scan(value)
-}
-
-func (p *preparingTx) prepare(ctx context.Context, text string) (statement *sql.Stmt, err error) {
-	if statement = p.byText[text]; statement == nil {
-		statement, err = p.tx.PrepareContext(ctx, text)
-		p.byText[text] = statement
-	}
-	return statement, err
 }

@@ -12,6 +12,7 @@ import (
 	_ "modernc.org/sqlite" // driver "sqlite"
 
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
 // Options are the settings of a Store. The zero value is ready to use.
@@ -28,11 +29,11 @@ func (o Options) check() error {
 	return nil
 }
 
-// Store is an outbox in one SQLite file. It implements relay.Store and is safe
-// for concurrent use. Any number of processes on one machine may have the same
-// file open.
+// Store is an outbox in one SQLite file. It implements relay.Store, relay.Sharer, relay.Cleaner,
+// relay.Continuer, relay.Reporter and relay.ReceiptKeeper, and is safe for concurrent use. Any number
+// of processes on one machine may have the same file open.
 type Store struct {
-	shards int
+	*sharedStore
 
 	file     *file
 	released sync.Once
@@ -51,13 +52,9 @@ type Store struct {
 	// prepared are queries on readDB that leases run all the time.
 	prepared preparedStatements
 	logWatch logWatch
-
-	mu         sync.Mutex
-	lastStates map[cursorKey]cursorState // where leases stood whose cursor's row is gone
-
-	cleaning sync.Mutex
-	cleaner  cleaner
 }
+
+type sharedStore = sqlstore.Store
 
 var _ relay.Store = (*Store)(nil)
 
@@ -120,7 +117,7 @@ func (s *Store) prepare(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	s.shards = v.Shards
+	s.sharedStore = sqlstore.NewStore(engine{store: s}, v.Shards, s.readDB, s.settleDB)
 	s.logWatch.db, s.logWatch.file, s.prepared.db = s.readDB, s.file, s.readDB
 	return nil
 }
@@ -143,9 +140,6 @@ func DSN(path string, pragmas ...string) string {
 // can change. While you are in a transaction, read through that transaction.
 func (s *Store) DB() *sql.DB { return s.appDB }
 
-// Shards returns the number of shards. It was fixed when the store was created.
-func (s *Store) Shards(context.Context) (int, error) { return s.shards, nil }
-
 // Close closes the Store's connections, DB included.
 func (s *Store) Close() error {
 	errs := []error{s.logWatch.close()}
@@ -160,10 +154,6 @@ func (s *Store) Close() error {
 	}
 	return nil
 }
-
-// nowSQL is the time of the database's clock, in microseconds since 1970. It ticks in milliseconds,
-// and does not change within a statement.
-const nowSQL = `(CAST(round(unixepoch('subsec') * 1000) AS INTEGER) * 1000)`
 
 // logTable returns the name of the table with a shard's messages.
 func logTable(shard int) string { return fmt.Sprintf("postrider_log_%d", shard) }

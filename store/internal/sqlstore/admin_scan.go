@@ -1,0 +1,225 @@
+package sqlstore
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	// If a blocked message has no copy, its columns come from the message table.
+	scanColumns = ` n.seq, coalesce(l.id, p.id), coalesce(l.topic, p.topic), coalesce(l.key, p.key), coalesce(l.type, p.type), coalesce(l.created_at, p.created_at),
+	coalesce(l.not_before, p.not_before), coalesce(l.expires, p.expires), p.state, coalesce(p.attempts, 0), coalesce(p.error, ''), p.due, p.changed_at, coalesce(p.state = 'failed' AND p.closes AND p.due IS NULL, 0), coalesce(p.replay, 0), coalesce(p.error_class, '') `
+
+	scanJoins = ` LEFT JOIN {log} AS l ON l.seq = n.seq LEFT JOIN postrider_parked AS p ON p.route = ?1 AND p.shard = ?2 AND p.seq = n.seq ORDER BY n.seq`
+
+	// scanLogSQL reads a message table, and the parked messages that are not in it any more. ?1 is
+	// the route and ?2 the shard. It begins after number ?3, ends with ?4, and returns up to ?5
+	// messages.
+	scanLogSQL = `SELECT` + scanColumns + `FROM (` + scanNumbers + `) AS n` + scanJoins
+	// MySQL would read both tables to their ends without the inner limits.
+	scanNumbers = `{sqlite}` + logNumbers + ` UNION ` + parkedNumbers + `
+	{mysql}(` + logNumbers + firstNumbers + `) UNION (` + parkedNumbers + firstNumbers + `){end}` + firstNumbers
+	logNumbers    = `SELECT seq FROM {log} WHERE seq > ?3 AND seq <= ?4`
+	parkedNumbers = `SELECT seq FROM postrider_parked {index PRIMARY} WHERE route = ?1 AND shard = ?2 AND seq > ?3 AND seq <= ?4`
+	firstNumbers  = ` ORDER BY seq LIMIT ?5`
+
+	// lookSQL counts the messages of scanLogSQL, and returns the last number. scanNamedSQL returns
+	// those that may have the key ?5, the type ?6 and a key that begins with ?7. Reading each row in
+	// Go is much slower.
+	lookSQL      = `SELECT count(*), coalesce(max(seq), ?3) FROM (` + scanNumbers + `) AS n`
+	scanNamedSQL = `SELECT` + scanColumns + `FROM (
+	SELECT seq FROM {log} WHERE ` + isNamed + ` UNION SELECT seq FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND ` + isNamed + `) AS n` + scanJoins
+	isNamed = `seq > ?3 AND seq <= ?4 AND (?5 IS NULL OR key = ?5) AND (?6 = '' OR type = ?6) AND substr(coalesce(key, ?7), 1, length(?7)) = ?7`
+
+	// scanParkedSQL reads only parked messages, of the state ?6.
+	scanParkedSQL = `SELECT` + scanColumns + `FROM (
+	SELECT seq FROM postrider_parked {index by_state} WHERE route = ?1 AND shard = ?2 AND seq > ?3 AND seq <= ?4 AND state = ?6 ORDER BY seq LIMIT ?5) AS n` + scanJoins
+
+	positionSQL     = `SELECT pos, unsettled, started, topics, topics_from FROM postrider_cursor WHERE route = ? AND shard = ?`
+	firstPendingSQL = `SELECT min(seq) FROM postrider_parked WHERE route = ? AND state = 'pending' AND shard = ?`
+)
+
+// maxNumber is greater than the number of any message.
+const maxNumber = 1 << 62
+
+// position is how far a route has read a shard.
+type position struct {
+	pos, started, topicsFrom int64
+	unsettled                numset.Set
+	takesTopic               func(topic string) bool
+}
+
+func readPosition(ctx context.Context, tx *transaction, route string, shard int) (p position, err error) {
+	var unsettled, topics string
+	err = tx.QueryRowContext(ctx, positionSQL, route, shard).Scan(&p.pos, &unsettled, &p.started, &topics, &p.topicsFrom)
+	if err != nil {
+		return p, err
+	}
+	if p.unsettled, err = decodeNumbers(unsettled); err != nil {
+		return p, err
+	}
+	patterns, err := decodeTopics(topics)
+	if err != nil {
+		return p, err
+	}
+	p.takesTopic, err = relay.Matcher(patterns)
+	return p, err
+}
+
+// Scan returns the next messages of one shard of one route that match the filter. It implements
+// admin.Reader.
+func (a *Admin) Scan(ctx context.Context, s admin.Scan) (w admin.Window, err error) {
+	w = admin.Window{Last: s.After}
+	fits, err := filterFunc(s.Filter)
+	if err == nil {
+		err = a.read(ctx, func(tx *transaction) error {
+			p, err := readPosition(ctx, tx, s.Route, s.Shard)
+			if errors.Is(err, sql.ErrNoRows) {
+				return nil // the route has not begun with this shard
+			}
+			if err != nil {
+				return err
+			}
+			return scanWindow(ctx, tx, s, &p, fits, &w)
+		})
+	}
+	if err != nil {
+		return admin.Window{}, a.db.errorf("list messages of shard %d of route %q: %w", s.Shard, s.Route, err)
+	}
+	return w, nil
+}
+
+func scanWindow(ctx context.Context, tx *transaction, s admin.Scan, p *position, fits func(*admin.Item) bool, w *admin.Window) error {
+	from, to := s.After, cmp.Or(s.UpTo, maxNumber)
+	switch f := &s.Filter; {
+	case f.ParkedOnly():
+	case f.Only(outbox.StatePending):
+		var returned sql.NullInt64
+		if err := tx.QueryRowContext(ctx, firstPendingSQL, s.Route, s.Shard).Scan(&returned); err != nil {
+			return err
+		}
+		low := p.pos
+		if r := p.unsettled.Ranges(); len(r) > 0 {
+			low = min(low, r[0].First-1)
+		}
+		if returned.Valid {
+			low = min(low, returned.Int64-1)
+		}
+		from = max(from, low)
+	case f.Only(outbox.StateSent, admin.Unknown):
+		to = min(to, p.pos)
+	}
+	if from >= to {
+		return nil
+	}
+	items, err := scanRows(ctx, tx, s, p, from, to, w)
+	if err != nil {
+		return err
+	}
+	w.Looked = max(w.Looked, len(items))
+	w.More = w.Looked >= s.Look
+	for _, item := range items {
+		w.Last = max(w.Last, item.Seq)
+		if item.State == "" || !fits(&item) {
+			continue
+		}
+		w.Items = append(w.Items, item)
+		if len(w.Items) == s.Limit {
+			w.Last, w.More = item.Seq, true
+			break
+		}
+	}
+	return nil
+}
+
+// scanRows reads up to s.Look messages. If the route does not take a message, its item has no
+// state. If it leaves messages out, it sets w.Looked and w.Last.
+func scanRows(ctx context.Context, tx *transaction, s admin.Scan, p *position, from, to int64, w *admin.Window) (items []admin.Item, err error) {
+	each := func(scan func(...any) error) error {
+		item, err := scanItem(scan, p)
+		if err != nil {
+			return fmt.Errorf("number %d: %w", item.Seq, err)
+		}
+		item.Route, item.Shard = s.Route, s.Shard
+		items = append(items, item)
+		return nil
+	}
+	if f := &s.Filter; !f.ParkedOnly() && (f.Key != nil || f.Type != "" || f.KeyPrefix != "") {
+		if err = tx.QueryRowContext(ctx, logSQL(lookSQL, s.Shard), s.Route, s.Shard, from, to, s.Look).Scan(&w.Looked, &w.Last); err == nil {
+			err = sqltx.EachRow(ctx, tx, logSQL(scanNamedSQL, s.Shard), []any{s.Route, s.Shard, from, w.Last, f.Key, f.Type, f.KeyPrefix}, each)
+		}
+		return items, err
+	}
+	if !s.Filter.ParkedOnly() {
+		err = sqltx.EachRow(ctx, tx, logSQL(scanLogSQL, s.Shard), []any{s.Route, s.Shard, from, to, s.Look}, each)
+		return items, err
+	}
+	for _, state := range s.Filter.States {
+		if err := sqltx.EachRow(ctx, tx, logSQL(scanParkedSQL, s.Shard), []any{s.Route, s.Shard, from, to, s.Look, state}, each); err != nil {
+			return nil, err
+		}
+	}
+	slices.SortFunc(items, func(a, b admin.Item) int { return cmp.Compare(a.Seq, b.Seq) })
+	items = slices.CompactFunc(items, func(a, b admin.Item) bool { return a.Seq == b.Seq })
+	return items[:min(len(items), s.Look)], nil
+}
+
+func scanItem(scan func(...any) error, p *position) (item admin.Item, err error) {
+	var id []byte
+	var topic, key, typ, state sql.NullString
+	var created, notBefore, expires, due, changed sql.NullInt64
+	err = scan(&item.Seq, &id, &topic, &key, &typ, &created, &notBefore, &expires, &state, &item.Attempts, &item.Error, &due, &changed, &item.Holds, &item.Replay, &item.Class)
+	if err != nil {
+		return item, err
+	}
+	if id != nil { // nil: the message table has lost a blocked message
+		if item.ID, err = uuid.FromBytes(id); err != nil {
+			return item, err
+		}
+	}
+	item.Topic, item.Key, item.Type, item.CreatedAt = topic.String, key.String, typ.String, fromMicros(created)
+	item.NotBefore, item.Expires, item.DueAt, item.ChangedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(due), fromMicros(changed)
+	switch n := item.Seq; {
+	case state.Valid:
+		item.State = outbox.State(state.String)
+		if item.State == outbox.StateFailed || item.State == outbox.StateDiscarded {
+			item.DueAt = time.Time{} // it is due only to tell the relay what an operator did
+		}
+	case n <= p.started || !p.takesTopic(item.Topic):
+	case n > p.pos || p.unsettled.Has(n):
+		item.State = outbox.StatePending
+	case n > p.topicsFrom:
+		item.State = outbox.StateSent
+	default:
+		item.State = admin.Unknown
+	}
+	return item, nil
+}
+
+// filterFunc returns a function that reports whether a message matches the filter.
+func filterFunc(f admin.Filter) (func(*admin.Item) bool, error) {
+	takes := func(string) bool { return true }
+	if f.Topic != "" {
+		var err error
+		if takes, err = relay.Matcher([]string{f.Topic}); err != nil {
+			return nil, err
+		}
+	}
+	return func(i *admin.Item) bool {
+		return (len(f.States) == 0 || slices.Contains(f.States, i.State)) && takes(i.Topic) && (f.Key == nil || *f.Key == i.Key) &&
+			(f.Type == "" || f.Type == i.Type) && (f.Since.IsZero() || !i.CreatedAt.Before(f.Since)) && (f.Until.IsZero() || i.CreatedAt.Before(f.Until))
+	}, nil
+}

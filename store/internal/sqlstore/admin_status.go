@@ -1,0 +1,325 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	cursorsSQL      = `SELECT route, shard, pos, unsettled, topics, owner, expires > {now}, expires, ` + describedSQL + ` FROM postrider_cursor AS c ORDER BY route, shard`
+	pausedRoutesSQL = `SELECT name, paused_at, paused_by, paused_note FROM postrider_route WHERE paused_at IS NOT NULL ORDER BY name`
+	membersSQL      = `SELECT owner, routes, joined, expires FROM postrider_member WHERE expires > {now} ORDER BY owner`
+	nextTopicsSQL   = `SELECT topic, created_at FROM {log} WHERE seq > ?1 AND seq <= ?2 ORDER BY seq LIMIT ?3`
+	countParkedSQL  = `SELECT count(*) FROM (SELECT 1 FROM postrider_parked {index by_state} WHERE route = ? AND state = ? AND shard = ? LIMIT ?) AS p`
+	oldestParkedSQL = `SELECT coalesce(p.created_at, l.created_at) FROM postrider_parked AS p {index by_state} LEFT JOIN {log} AS l ON l.seq = p.seq
+	WHERE p.route = ? AND p.state = ? AND p.shard = ? ORDER BY p.seq LIMIT 1`
+	// oldestPendingSQL returns when the oldest pending message was enqueued. For a replayed message
+	// it takes the time when an operator asked for the replay, however old the message is.
+	oldestPendingSQL = `SELECT min(CASE WHEN p.replay <> 0 THEN p.changed_at ELSE coalesce(p.created_at, l.created_at) END)
+	FROM (SELECT seq, replay, changed_at, created_at FROM postrider_parked {index by_state} WHERE route = ? AND state = ? AND shard = ? ORDER BY seq LIMIT ?) AS p LEFT JOIN {log} AS l ON l.seq = p.seq`
+	lastErrorSQL    = `SELECT error, changed_at FROM postrider_parked {index by_state} WHERE route = ? AND state = ? AND shard = ? ORDER BY seq DESC LIMIT 1`
+	recentTopicsSQL = `SELECT topic, count(*), max(created_at) FROM (SELECT topic, created_at FROM {log} ORDER BY seq DESC LIMIT ?) AS l GROUP BY topic ORDER BY topic`
+)
+
+// describedSQL selects the destination and on_failure of the cursor c. They are empty if an older
+// relay had the last lease. But a failed message that closes its key proves hold.
+const describedSQL = `CASE WHEN described_by = owner THEN destination ELSE '' END,
+	CASE WHEN described_by = owner THEN on_failure ELSE {sqlite}coalesce((SELECT 'hold' FROM (
+		SELECT state FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = c.shard AND {closing} ORDER BY key LIMIT 1000
+	) WHERE state = 'failed' LIMIT 1), ''){mysql}''{end} END`
+
+// lookAhead is how many messages oldest looks at for one that the route takes.
+const lookAhead = 1000
+
+// Status returns figures about the routes, the relays and the stored messages. It implements
+// admin.Reader.
+func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
+	r := statusReader{admin: a, ctx: ctx, options: o.Normal(), status: admin.Status{Routes: []admin.RouteStatus{}, Relays: []admin.RelayStatus{}, Unrouted: []admin.Unrouted{}}}
+	err := a.read(ctx, func(tx *transaction) error {
+		r.tx = tx
+		return errors.Join(r.read()...)
+	})
+	if err != nil {
+		return admin.Status{}, a.db.errorf("read the routes' state: %w", err)
+	}
+	return r.status, nil
+}
+
+// stored reads when the oldest message was enqueued.
+func (r *statusReader) stored() (err error) {
+	s := &r.status.Stored
+	for shard := 0; shard < r.status.Shards && err == nil; shard++ {
+		var at int64
+		err = r.tx.QueryRowContext(r.ctx, `SELECT created_at FROM `+logTable(shard)+` ORDER BY seq LIMIT 1`).Scan(&at)
+		switch oldest := time.UnixMicro(at).UTC(); {
+		case errors.Is(err, sql.ErrNoRows):
+			err = nil
+		case err == nil && (s.Oldest.IsZero() || oldest.Before(s.Oldest)):
+			s.Oldest = oldest
+		}
+	}
+	return err
+}
+
+// statusReader collects the parts of a Status.
+type statusReader struct {
+	admin         *Admin
+	ctx           context.Context
+	tx            *transaction
+	options       admin.StatusOptions
+	status        admin.Status
+	topicMatchers []func(string) bool
+}
+
+func (r *statusReader) read() []error {
+	var layout admin.Layout
+	if err := r.admin.readLayout(r.ctx, r.tx, &layout); err != nil {
+		return []error{err}
+	}
+	r.status.At, r.status.Shards = layout.Now, layout.Shards
+	for _, name := range layout.Routes {
+		r.status.Routes = append(r.status.Routes, admin.RouteStatus{
+			Name: name, Topics: []string{}, Orphaned: true, Shards: []admin.ShardStatus{}, Parked: []admin.StateCount{},
+		})
+	}
+	cursors, err := collect(r.ctx, r.tx, scanCursor, cursorsSQL)
+	for i := 0; i < len(cursors) && err == nil; i++ {
+		err = r.cursor(&cursors[i])
+	}
+	if err != nil {
+		return []error{err}
+	}
+	for _, q := range []struct {
+		sql  string
+		each func(scan func(...any) error) error
+	}{{pausedRoutesSQL, r.paused}, {membersSQL, r.member}, {reportsSQL, r.report}, {relaySeenSQL, r.relaySeen}, {overdueSQL, r.overdue}} {
+		if err := sqltx.EachRow(r.ctx, r.tx, q.sql, nil, q.each); err != nil {
+			return []error{err}
+		}
+	}
+	if r.options.RoutesOnly {
+		return nil
+	}
+	errs := []error{r.stored()}
+	for i := range r.status.Routes {
+		errs = append(errs, r.parked(&r.status.Routes[i]))
+	}
+	for shard := range layout.Shards {
+		errs = append(errs, r.topics(shard))
+	}
+	return append(errs, countBacklog(r.ctx, r.tx, r.status.Routes), r.admin.database.AddStatus(r.ctx, r.tx.tx, &r.status))
+}
+
+func (r *statusReader) route(name string) *admin.RouteStatus {
+	return r.status.Route(name) // the layout has all routes
+}
+
+func decodeTopics(text string) (topics []string, err error) {
+	if err := json.Unmarshal([]byte(text), &topics); err != nil {
+		return nil, fmt.Errorf("decode the route's topics: %w", err)
+	}
+	return topics, nil
+}
+
+// cursorStatus is a row of cursorsSQL.
+type cursorStatus struct {
+	admin.ShardStatus
+	route, owner, unsettled, topics string
+	held                            bool
+	expires                         int64
+}
+
+func scanCursor(scan func(...any) error, c *cursorStatus) error {
+	return scan(&c.route, &c.Shard, &c.Position, &c.unsettled, &c.topics, &c.owner, &c.held, &c.expires, &c.To, &c.OnFailure)
+}
+
+func (r *statusReader) cursor(c *cursorStatus) error {
+	name, s := c.route, c.ShardStatus
+	set, err := decodeNumbers(c.unsettled)
+	if err != nil {
+		return fmt.Errorf("the cursor of route %q, shard %d, is damaged: %w", name, s.Shard, err)
+	}
+	route := r.route(name)
+	if s.Topics, err = decodeTopics(c.topics); err != nil {
+		return err
+	}
+	match, err := relay.Matcher(s.Topics)
+	if err != nil {
+		return err
+	}
+	r.topicMatchers = append(r.topicMatchers, match)
+	if err := r.tx.QueryRowContext(r.ctx, logSQL(lastNumberSQL, s.Shard)).Scan(&s.Tail); err != nil {
+		return err
+	}
+	if s.Tail < s.Position {
+		r.status.Log = append(r.status.Log, wentBack(name, s.Shard, s.Tail, s.Position))
+	}
+	s.Tail, s.Unsettled = max(s.Tail, s.Position), set.Len()
+	if c.held {
+		s.Owner, route.Orphaned = c.owner, false
+	}
+	if c.expires > 0 {
+		s.LeaseUntil = time.UnixMicro(c.expires).UTC()
+	}
+	route.Add(s)
+	if r.options.RoutesOnly {
+		return nil
+	}
+	return r.oldest(route, s, set, match)
+}
+
+// oldest finds the oldest message that the route has not read or not settled. It looks at the next
+// 1000 messages. If none of them has a topic of the route, it takes the message after them instead.
+func (r *statusReader) oldest(route *admin.RouteStatus, s admin.ShardStatus, unsettled numset.Set, match func(string) bool) error {
+	ranges := unsettled.Ranges()
+	ranges = append(slices.Clone(ranges[:min(len(ranges), 100)]), numset.Range{First: s.Position + 1, Last: maxNumber})
+	for _, numbers := range ranges {
+		var at int64
+		found, looked := false, 0
+		err := sqltx.EachRow(r.ctx, r.tx, logSQL(nextTopicsSQL, s.Shard), []any{numbers.First - 1, numbers.Last, lookAhead + 1}, func(scan func(...any) error) error {
+			if found {
+				return nil
+			}
+			var topic string
+			if err := scan(&topic, &at); err != nil {
+				return err
+			}
+			looked++
+			found = match(topic) || looked > lookAhead
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if found {
+			if t := time.UnixMicro(at).UTC(); route.OldestPending.IsZero() || t.Before(route.OldestPending) {
+				route.OldestPending = t
+			}
+			return nil
+		}
+	}
+	return nil
+}
+
+func (r *statusReader) paused(scan func(...any) error) error {
+	var name, by, note string
+	var at int64
+	if err := scan(&name, &at, &by, &note); err != nil {
+		return err
+	}
+	route := r.route(name)
+	route.Paused, route.PausedAt, route.PausedBy, route.PausedNote = true, time.UnixMicro(at).UTC(), by, note
+	return nil
+}
+
+func (r *statusReader) member(scan func(...any) error) error {
+	m, routes, err := scanMember(scan)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal([]byte(routes), &m.Routes); err != nil {
+		return fmt.Errorf("the routes of relay %q: %w", m.Owner, err)
+	}
+	for _, name := range m.Routes {
+		r.route(name).Orphaned = false
+	}
+	r.status.Relays = append(r.status.Relays, m)
+	return nil
+}
+
+// parked counts the parked messages of a route.
+func (r *statusReader) parked(route *admin.RouteStatus) error {
+	for _, state := range admin.States {
+		count := admin.StateCount{State: state}
+		for _, s := range route.Shards {
+			var n int64
+			if err := r.tx.QueryRowContext(r.ctx, countParkedSQL, route.Name, state, s.Shard, r.options.CountUpTo).Scan(&n); err != nil {
+				return err
+			}
+			if n == 0 {
+				continue
+			}
+			count.Count += n
+			count.AtLeast = count.AtLeast || n >= int64(r.options.CountUpTo)
+			if err := r.parkedOf(route, state, s.Shard, &count); err != nil {
+				return err
+			}
+		}
+		switch {
+		case count.Count == 0:
+		case state == outbox.StatePending: // the route has read it and put it back untried
+			route.Pending, route.PendingAtLeast = route.Pending+count.Count, count.AtLeast
+			if route.OldestPending.IsZero() || count.Oldest.Before(route.OldestPending) {
+				route.OldestPending = count.Oldest
+			}
+		default:
+			route.Parked = append(route.Parked, count)
+		}
+	}
+	return nil
+}
+
+// parkedOf looks at the first and the last message of a state on one shard.
+func (r *statusReader) parkedOf(route *admin.RouteStatus, state outbox.State, shard int, count *admin.StateCount) error {
+	var first sql.NullInt64
+	query, args := oldestParkedSQL, []any{route.Name, state, shard}
+	if state == outbox.StatePending {
+		query, args = oldestPendingSQL, append(args, r.options.CountUpTo)
+	}
+	if err := r.tx.QueryRowContext(r.ctx, logSQL(query, shard), args...).Scan(&first); err != nil {
+		return err
+	}
+	if at := fromMicros(first); count.Oldest.IsZero() || at.Before(count.Oldest) {
+		count.Oldest = at
+	}
+	if state != outbox.StateRetrying && state != outbox.StateFailed && state != outbox.StatePending {
+		return nil
+	}
+	var text string
+	var changed int64
+	if err := r.tx.QueryRowContext(r.ctx, lastErrorSQL, route.Name, state, shard).Scan(&text, &changed); err != nil {
+		return err
+	}
+	if at := time.UnixMicro(changed).UTC(); text != "" && at.After(route.LastErrorAt) {
+		route.LastError, route.LastErrorAt = text, at
+	}
+	return nil
+}
+
+// topics adds the topics that no route takes, of a shard's recent messages.
+func (r *statusReader) topics(shard int) error {
+	return sqltx.EachRow(r.ctx, r.tx, logSQL(recentTopicsSQL, shard), []any{r.options.LookBack}, func(scan func(...any) error) error {
+		var u admin.Unrouted
+		var newest int64
+		if err := scan(&u.Topic, &u.Messages, &newest); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(r.topicMatchers, func(takes func(string) bool) bool { return takes(u.Topic) }) {
+			return nil
+		}
+		u.Newest = time.UnixMicro(newest).UTC()
+		i, found := slices.BinarySearchFunc(r.status.Unrouted, u.Topic, func(x admin.Unrouted, topic string) int { return strings.Compare(x.Topic, topic) })
+		if !found {
+			r.status.Unrouted = slices.Insert(r.status.Unrouted, i, u)
+			return nil
+		}
+		known := &r.status.Unrouted[i]
+		known.Messages += u.Messages
+		if u.Newest.After(known.Newest) {
+			known.Newest = u.Newest
+		}
+		return nil
+	})
+}

@@ -1,0 +1,226 @@
+package sqlstore
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/erasure"
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	// erasableSQL leaves the topic to the caller. ?7 has the ids as JSON, and ?8 the numbers.
+	erasableSQL = `(?2 IS NULL OR key = ?2) AND (?3 = '' OR type = ?3) AND coalesce(created_at, 0) BETWEEN ?4 AND ?5
+	AND (NOT ?6 OR id IN (SELECT unhex(replace(value, '-', '')) FROM {texts ?7} AS j) OR seq {in ?8})`
+	selectErasableSQL = `SELECT seq, id, topic FROM {log} WHERE ` + erasableSQL + `
+	UNION SELECT seq, id, coalesce(topic, '') FROM postrider_parked WHERE shard = ?1 AND seq NOT IN (SELECT seq FROM {log}) AND ` + erasableSQL + ` ORDER BY seq`
+
+	// In the following statements, ?1 is the shard and ?2 has the numbers.
+	erasedIDsSQL = `SELECT seq, id FROM {log} WHERE seq {in ?2}`
+	eraseLogSQL  = `UPDATE {log} SET payload = x'', headers = '{}', content_type = ?4, not_before = NULL, expires = ?5,
+	key = CASE WHEN ?3 THEN '' ELSE key END WHERE seq {in ?2}`
+	// eraseParkedSQL opens the keys at once. The next lease makes their blocked messages due.
+	eraseParkedSQL = `UPDATE postrider_parked SET payload = x'', headers = '{}', content_type = ?4, expires = ?5, error = '', error_class = '', history = '[]',
+	key = CASE WHEN ?3 THEN '' ELSE key END, state = 'discarded', closes = 0, due = NULL, changed_at = {now}
+	WHERE shard = ?1 AND seq {in ?2}`
+	// withoutCopySQL returns the parked rows that have only the number of their message.
+	withoutCopySQL   = `SELECT route, seq FROM postrider_parked WHERE shard = ?1 AND id IS NULL AND seq {in ?2}`
+	eraseReceiptsSQL = `DELETE FROM postrider_receipt WHERE ?3 AND shard = ?1 AND seq {in ?2}`
+
+	emptyAuditSQL  = `UPDATE postrider_audit SET filter = NULL, note = '` + erasure.Note + `' WHERE action <> 'erase' AND filter IS NOT NULL AND `
+	erasedAuditSQL = `SELECT DISTINCT audit_id FROM postrider_audit_part AS p, {numbers p.seqs} AS s WHERE shard = ?1 AND last_seq >= ?3 AND s.value {in ?2}`
+	eraseAuditSQL  = emptyAuditSQL + `id {in ?}`
+	eraseKeySQL    = emptyAuditSQL + `?1 <> '' AND json_valid({utf8 filter}) AND ({sqlite}filter ->> 'key' = ?1 OR instr(?1, filter ->> 'key_prefix') = 1
+	{mysql}json_unquote(json_extract({utf8 filter}, '$.key')) = CAST(?1 AS BINARY) OR instr(CAST(?1 AS BINARY), json_unquote(json_extract({utf8 filter}, '$.key_prefix'))) = 1{end})`
+
+	erasedCursorsSQL = `SELECT route, token, pos, unsettled, EXISTS (SELECT 1 FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = ?1 AND p.seq {in ?2})
+	FROM postrider_cursor AS c WHERE shard = ?1`
+	// fenceSQL leaves expires, so no other relay takes the shard while the old one may still publish.
+	fenceSQL  = `UPDATE postrider_cursor SET token = token + 1 WHERE route = ? AND shard = ?`
+	leasesSQL = `SELECT concat(route, '/', shard, '/', token) FROM postrider_cursor WHERE expires > {now}`
+
+	// hideErrorsSQL fires a trigger on SQLite. On MySQL, the next report goes through hideErased.
+	hideErrorsSQL   = `UPDATE postrider_member SET erased = {now}{sqlite}{mysql}, report = NULL{end}`
+	sinceErasureSQL = `SELECT {now} - erased FROM postrider_member WHERE owner = ?` + forUpdate
+)
+
+// Eraser returns what 'postrider erase' needs. It is not for other programs.
+func (a *Admin) Eraser() erasure.Store { return eraser{a} }
+
+type eraser struct{ *Admin }
+
+func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p erasure.Page, err error) {
+	takes, err := relay.Matcher([]string{cmp.Or(s.Topic, "**")})
+	if err == nil {
+		err = e.database.Number(ctx)
+	}
+	if err != nil {
+		return p, err
+	}
+	first, last := int64(math.MinInt64), int64(math.MaxInt64)
+	if !s.Since.IsZero() {
+		first = s.Since.UnixMicro()
+	}
+	if !s.Until.IsZero() {
+		last = s.Until.UnixMicro() - 1
+	}
+	args := []any{shard, s.Key, s.Type, first, last, s.Named(), jsonList(s.IDs), numbers(s.Seqs(shard))}
+	err = sqltx.EachRow(ctx, e.db, logSQL(selectErasableSQL, shard), args, func(scan func(...any) error) error {
+		var seq int64
+		var bytes []byte
+		var topic string
+		err := scan(&seq, &bytes, &topic)
+		if err == nil && takes(topic) {
+			var id uuid.UUID // a parked row has none if somebody has deleted its message
+			copy(id[:], bytes)
+			p.Seqs, p.IDs = append(p.Seqs, seq), append(p.IDs, id)
+		}
+		return err
+	})
+	return p, err
+}
+
+func (e eraser) Erase(ctx context.Context, p erasure.Page, keys bool, entry *admin.Entry, count int64) (tokens []string, err error) {
+	written := *entry
+	err = e.db.inTx(ctx, func(tx *transaction) error {
+		if err := tx.lock(ctx, lockShardSQL, p.Shard); err != nil {
+			return err
+		}
+		if err := checkSameMessages(ctx, tx, p); err != nil {
+			return err
+		}
+		if err := eraseRows(ctx, tx, p, keys); err != nil {
+			return err
+		}
+		if tokens, err = fenceErased(ctx, tx, p); err != nil {
+			return err
+		}
+		if err := recordEntry(ctx, tx, &written, count); err != nil {
+			return err
+		}
+		return recordPart(ctx, tx, written.ID, admin.Operation{Shard: p.Shard}, p.Seqs)
+	})
+	if err == nil {
+		*entry = written
+	}
+	return tokens, err
+}
+
+// checkSameMessages returns an error if a number of the page belongs to another message now.
+func checkSameMessages(ctx context.Context, tx *transaction, p erasure.Page) error {
+	return sqltx.EachRow(ctx, tx, logSQL(erasedIDsSQL, p.Shard), []any{p.Shard, numbers(p.Seqs)}, func(scan func(...any) error) error {
+		var seq int64
+		var id []byte
+		err := scan(&seq, &id)
+		if err == nil && len(id) == len(uuid.Nil) && uuid.UUID(id) != p.IDs[slices.Index(p.Seqs, seq)] {
+			err = errors.New("the database has failed over or was restored since the messages were counted: run the command again")
+		}
+		return err
+	})
+}
+
+// eraseRows empties the messages, their parked copies, and the audit entries about them.
+func eraseRows(ctx context.Context, tx *transaction, p erasure.Page, keys bool) error {
+	args := []any{p.Shard, numbers(p.Seqs), keys, erased.ContentType, erased.Expires.UnixMicro()}
+	scanRef := func(scan func(...any) error, r *admin.Ref) error { return scan(&r.Route, &r.Seq) }
+	withoutCopy, err := collect(ctx, tx, scanRef, withoutCopySQL, args...)
+	if err != nil {
+		return err
+	}
+	entries, err := collect(ctx, tx, scanValue[int64], erasedAuditSQL, p.Shard, numbers(p.Seqs), p.Seqs[0])
+	if err != nil {
+		return err
+	}
+	each := tx.batch()
+	for _, statement := range []string{eraseLogSQL, eraseParkedSQL, eraseReceiptsSQL} {
+		each.exec(ctx, logSQL(statement, p.Shard), args...)
+	}
+	for _, r := range withoutCopy {
+		each.exec(ctx, logSQL(fillCopySQL, p.Shard), r.Route, p.Shard, r.Seq)
+	}
+	each.exec(ctx, eraseAuditSQL, numbers(entries))
+	return each.flush(ctx)
+}
+
+// fenceErased gives new tokens to the leases of the shard, and returns them in the form of leasesSQL. It
+// leaves a lease alone if its route has settled all of the messages, and has parked none.
+func fenceErased(ctx context.Context, tx *transaction, p erasure.Page) (tokens []string, err error) {
+	var routes []string
+	err = sqltx.EachRow(ctx, tx, erasedCursorsSQL, []any{p.Shard, numbers(p.Seqs)}, func(scan func(...any) error) error {
+		var route string
+		var c cursor
+		var parked bool
+		if err := scan(&route, &c.token, &c.pos, &c.unsettled, &parked); err != nil {
+			return err
+		}
+		unsettled, err := decodeNumbers(c.unsettled)
+		if parked || slices.Max(p.Seqs) > c.pos || slices.ContainsFunc(p.Seqs, unsettled.Has) {
+			routes, tokens = append(routes, route), append(tokens, fmt.Sprintf("%s/%d/%d", route, p.Shard, c.token+1))
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	each := tx.batch()
+	for _, route := range routes {
+		each.exec(ctx, fenceSQL, route, p.Shard)
+	}
+	return tokens, each.flush(ctx)
+}
+
+func (e eraser) Leased(ctx context.Context, tokens []string) (bool, error) {
+	leases, err := collect(ctx, e.db, scanValue[string], leasesSQL)
+	return slices.ContainsFunc(leases, func(token string) bool { return slices.Contains(tokens, token) }), err
+}
+
+func (e eraser) Finish(ctx context.Context, key string, entry *admin.Entry) error {
+	written := *entry
+	err := e.db.inTx(ctx, func(tx *transaction) error {
+		n, err := sqltx.Affected(tx.ExecContext(ctx, eraseKeySQL, key))
+		if err != nil || n == 0 && written.ID == 0 {
+			return err
+		}
+		if err := recordEntry(ctx, tx, &written, 0); err != nil {
+			return err
+		}
+		_, err = tx.ExecContext(ctx, hideErrorsSQL)
+		return err
+	})
+	if err == nil {
+		*entry = written
+	}
+	return err
+}
+
+func (eraser) Adopted(context.Context) ([]string, error) { return nil, nil }
+
+// hideErased hides a report's errors from before the last erasure, because they may quote a message.
+func hideErased(ctx context.Context, tx *transaction, owner string, r *relay.Report) error {
+	if len(r.Troubles) == 0 {
+		return nil
+	}
+	var ago sql.NullInt64
+	if err := tx.QueryRowContext(ctx, sinceErasureSQL, owner).Scan(&ago); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return err
+	}
+	const transit = 10 * time.Second // how long a report may take to arrive
+	r.Troubles = slices.Clone(r.Troubles)
+	for i, t := range r.Troubles {
+		if ago.Valid && r.At.Add(transit).Sub(t.Last).Microseconds() > ago.Int64 {
+			r.Troubles[i].Error = "(hidden by an erasure)"
+		}
+	}
+	return nil
+}

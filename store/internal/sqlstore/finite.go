@@ -1,0 +1,32 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"math"
+	"time"
+
+	"github.com/postrider/postrider/internal/finite"
+)
+
+// Finish implements finite.Lease.
+func (l *lease) Finish(ctx context.Context) (finite.Next, error) {
+	var micros sql.NullInt64
+	if err := l.reads.QueryRowContext(ctx, firstDueSQL, l.claim.Route, l.claim.Shard).Scan(&micros); err != nil {
+		return finite.Next{}, l.store.dialect.errorf("read when the next parked message is due: %w", err)
+	}
+	return finite.Next{Any: micros.Valid, In: time.Duration(min(max(micros.Int64, 0), math.MaxInt64/1000)) * time.Microsecond}, nil
+}
+
+// awaitNumbers makes a single run include the messages that had no number when it took the lease.
+func (l *lease) awaitNumbers(ctx context.Context) error {
+	if l.numbered || !l.reads.mysql {
+		return nil
+	}
+	err := l.store.engine.Number(ctx)
+	if err == nil {
+		err = l.reads.QueryRowContext(ctx, logSQL(lastNumberSQL, l.claim.Shard)).Scan(&l.lastNumber)
+	}
+	l.numbered = err == nil
+	return err
+}

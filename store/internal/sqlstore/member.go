@@ -1,0 +1,115 @@
+package sqlstore
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/postrider/postrider/relay"
+)
+
+var _ relay.Sharer = (*Store)(nil)
+
+const (
+	// rosterSQL returns the relays at work, and after them the paused routes. The third column is
+	// true while a relay's row has more than two thirds of its time left.
+	rosterSQL = `SELECT owner, routes, expires > {now} + ?1 * 2 / 3, 0 AS paused, joined FROM postrider_member WHERE expires > {now}
+	UNION ALL SELECT name, '[]', 0, 1, 0 FROM postrider_route WHERE paused_at IS NOT NULL
+	ORDER BY paused, joined, owner`
+	joinSQL = `INSERT INTO postrider_member (owner, routes, joined, expires) VALUES (?1, ?2, {now}, {now} + ?3)
+	{upsert owner} joined = CASE WHEN expires > {now} THEN joined ELSE {now} END, routes = ?2, expires = {now} + ?3`
+	// oldMembersSQL selects rows a minute after they have expired. Until then people can see them.
+	oldMembersSQL = ` FROM postrider_member WHERE expires < {now} - 60000000`
+	// leaveSQL keeps the row until the next relay joins, so that people see when this one stopped.
+	leaveSQL     = `UPDATE postrider_member SET expires = 0, report = NULL, reported = {now} WHERE owner = ?`
+	relaySeenSQL = `SELECT CASE WHEN expires > 0 THEN expires ELSE reported END AS at FROM postrider_member
+	WHERE expires <= {now} AND (expires > 0 OR reported > 0) ORDER BY at DESC LIMIT 1`
+)
+
+// Look puts the relay on the roster, or keeps it there, and returns the roster. It writes only if
+// the relay's row is gone or wrong, or if a third of ttl has passed since the last write. The error
+// wraps ErrNewer if a later version has migrated the tables and this version cannot use them. Such
+// a relay must not count, because it cannot take a shard. Look implements relay.Sharer.
+func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+	routes, err := json.Marshal(self.Routes)
+	if err != nil {
+		return relay.Roster{}, s.dialect.errorf("encode the names of routes: %w", err)
+	}
+	if _, err := s.engine.CheckTables(ctx, s.reads.db); err != nil {
+		return relay.Roster{}, s.dialect.errorf("read the roster: %w", err)
+	}
+	roster, known, fresh, err := s.roster(ctx, self, string(routes), ttl)
+	if err != nil {
+		return relay.Roster{}, s.dialect.errorf("read the roster: %w", err)
+	}
+	if !known {
+		roster.Members = append(roster.Members, self) // it joins after all others
+	}
+	if fresh {
+		return roster, nil
+	}
+	var old bool
+	if _, err = s.writes.exec(ctx, joinSQL, self.Owner, string(routes), leaseMicros(ttl)); err == nil {
+		err = s.reads.QueryRowContext(ctx, `SELECT count(*) > 0`+oldMembersSQL).Scan(&old)
+	}
+	if old {
+		_, err = s.writes.exec(ctx, `DELETE`+oldMembersSQL)
+	}
+	if err != nil {
+		return relay.Roster{}, s.dialect.errorf("join the roster: %w", err)
+	}
+	// A later version may have migrated the tables, and emptied the roster, since the first check.
+	if _, err := s.engine.CheckTables(ctx, s.reads.db); err != nil {
+		if s.engine.TooNew(err) {
+			err = errors.Join(err, s.Leave(ctx, self.Owner))
+		}
+		return relay.Roster{}, s.dialect.errorf("read the roster again: %w", err)
+	}
+	return roster, nil
+}
+
+// roster reads which relays are at work. known is true if the relay itself is among them. fresh is
+// true if its row can stay as it is.
+func (s *Store) roster(ctx context.Context, self relay.Member, routes string, ttl time.Duration) (roster relay.Roster, known, fresh bool, err error) {
+	rows, err := s.reads.QueryContext(ctx, rosterSQL, ttl.Microseconds())
+	if err != nil {
+		return roster, false, false, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var name, serves string
+		var young, paused bool
+		var joined int64
+		if err := rows.Scan(&name, &serves, &young, &paused, &joined); err != nil {
+			return roster, false, false, err
+		}
+		if paused {
+			roster.Paused = append(roster.Paused, name)
+			continue
+		}
+		m := relay.Member{Owner: name}
+		if name == self.Owner {
+			m, known, fresh = self, true, young && serves == routes
+		} else if json.Unmarshal([]byte(serves), &m.Routes) != nil {
+			continue // its routes are unknown until it writes its row again
+		}
+		roster.Members = append(roster.Members, m)
+	}
+	return roster, known, fresh, rows.Err()
+}
+
+// Leave takes the relay off the roster. It implements relay.Sharer.
+func (s *Store) Leave(ctx context.Context, owner string) error {
+	if _, err := s.writes.exec(ctx, leaveSQL, owner); err != nil {
+		return s.dialect.errorf("leave the roster: %w", err)
+	}
+	return nil
+}
+
+func (r *statusReader) relaySeen(scan func(...any) error) error {
+	var at int64
+	err := scan(&at)
+	r.status.RelaySeen = time.UnixMicro(at).UTC()
+	return err
+}

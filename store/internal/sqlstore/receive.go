@@ -1,0 +1,379 @@
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	// The pause before a lease asks for commits again is short after messages have come, and then
+	// grows.
+	minPollInterval = 2 * time.Millisecond
+	maxPollInterval = 25 * time.Millisecond
+	// pageSize is how many rows one statement reads.
+	pageSize = 500
+	// maxWait is the longest time for which a lease waits before it asks again what is due.
+	// Somebody may have set the clock.
+	maxWait = time.Second
+)
+
+// collected is the result of collect.
+type collected struct {
+	deliveries []relay.Delivery
+	// collectAgain is true if collect found only messages of other topics, or if a settle came
+	// between.
+	collectAgain bool
+	// untilDue is how long it takes until a parked message becomes due. It is negative if none
+	// will.
+	untilDue time.Duration
+}
+
+// Receive hands out up to max messages, from the parked ones and from the message table. It waits
+// until there is one.
+func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) {
+	if max <= 0 {
+		return nil, l.store.dialect.errorf("cannot receive %d messages: ask for one or more", max)
+	}
+	if finite.Is(ctx) {
+		if err := l.awaitNumbers(ctx); err != nil {
+			return nil, l.receiveError(ctx, err)
+		}
+	}
+	for {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		settleCount := l.countSettles()
+		before, err := l.store.engine.LogVersion(ctx, l.claim.Shard)
+		if err == nil {
+			err = l.checkNumbers(ctx, before)
+		}
+		if err != nil {
+			return nil, l.receiveError(ctx, err)
+		}
+		got, err := l.collect(ctx, max, before)
+		if err != nil {
+			return nil, l.receiveError(ctx, err)
+		}
+		if len(got.deliveries) > 0 {
+			l.pollInterval = minPollInterval
+			return got.deliveries, nil
+		}
+		if got.collectAgain {
+			continue
+		}
+		if finite.Is(ctx) {
+			return nil, nil
+		}
+		if err := l.wait(ctx, before, settleCount, got.untilDue); err != nil {
+			return nil, l.receiveError(ctx, err)
+		}
+	}
+}
+
+// receiveError returns the error of the context if that has ended. Otherwise it adds the shard and
+// the route to err.
+func (l *lease) receiveError(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return l.store.dialect.errorf("receive from shard %d of route %q: %w", l.claim.Shard, l.claim.Route, err)
+}
+
+// wait returns when something was enqueued or settled, or when a parked message may be due. The
+// collect after maxWait finds what operators have changed.
+func (l *lease) wait(ctx context.Context, before LogVersion, settleCount int, due time.Duration) error {
+	if err := l.store.engine.Stalled(); err != nil {
+		return err
+	}
+	end := time.Now().Add(maxWait)
+	if due >= 0 && due < maxWait {
+		end = time.Now().Add(due)
+	}
+	for {
+		left := time.Until(end)
+		if left <= 0 {
+			return nil
+		}
+		timer := time.NewTimer(min(l.pollInterval, left))
+		select {
+		case <-ctx.Done():
+			timer.Stop()
+			return ctx.Err()
+		case <-before.Outdated:
+		case <-timer.C:
+		}
+		l.pollInterval = min(l.pollInterval*3/2, maxPollInterval)
+		now, err := l.store.engine.LogVersion(ctx, l.claim.Shard)
+		if err != nil || now != before || l.countSettles() != settleCount {
+			return err
+		}
+	}
+}
+
+// countSettles returns how many settles have ended. Each may have made parked messages due.
+func (l *lease) countSettles() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.settleCount
+}
+
+// collect takes the messages that are there now. One time the parked messages come first, and the
+// next time those of the message table. So neither makes the other wait for long. If the second one
+// fails, the messages of the first one are handed out all the same.
+func (l *lease) collect(ctx context.Context, limit int, now LogVersion) (collected, error) {
+	collectLog := func(ctx context.Context, limit int) (collected, error) {
+		if now == l.emptyLog {
+			return collected{untilDue: -1}, nil
+		}
+		got, err := l.collectLog(ctx, limit)
+		if err == nil && len(got.deliveries) == 0 && !got.collectAgain {
+			l.emptyLog = now
+		}
+		return got, err
+	}
+	first, second := collectLog, l.collectParked
+	l.parkedFirst = !l.parkedFirst
+	if l.parkedFirst {
+		first, second = second, first
+	}
+	got, err := first(ctx, limit)
+	if err != nil || len(got.deliveries) == limit || pageFull(got.deliveries) {
+		return got, err
+	}
+	more, err := second(ctx, limit-len(got.deliveries))
+	if err != nil && len(got.deliveries) > 0 {
+		return got, nil // the next collect gets the error again
+	}
+	return collected{
+		deliveries:   append(got.deliveries, more.deliveries...),
+		collectAgain: got.collectAgain || more.collectAgain,
+		untilDue:     max(got.untilDue, more.untilDue), // the message table has no due times
+	}, err
+}
+
+// collectLog reads messages from the message table. Messages that were unsettled when the lease was
+// taken come first, and then new ones.
+func (l *lease) collectLog(ctx context.Context, limit int) (collected, error) {
+	l.mu.Lock()
+	backlog, pos := l.backlog.Clone(), l.pos
+	l.mu.Unlock()
+
+	limit = min(limit, l.pageRows)
+	if backlog.Empty() {
+		if finite.Is(ctx) && pos >= l.lastNumber {
+			return collected{untilDue: -1}, nil
+		}
+		rows, err := l.readMessages(ctx, nil, l.queries.readNew, pos, min(l.stride.Page(limit, pageSize), l.pageRows))
+		if err != nil || len(rows) == 0 {
+			return collected{untilDue: -1}, err
+		}
+		ds := readable(l.takeNew(rows, limit))
+		return collected{deliveries: ds, collectAgain: len(ds) == 0, untilDue: -1}, nil
+	}
+	var (
+		rows []row
+		err  error
+	)
+	last := pos
+	for _, r := range backlog.Ranges() {
+		if rows, err = l.readMessages(ctx, rows, l.queries.readRange, r.First, r.Last, limit-len(rows)); err != nil {
+			return collected{}, err
+		}
+		if len(rows) == limit || bytesOf(rows) >= relay.PageBytes {
+			last = rows[len(rows)-1].Seq
+			break
+		}
+	}
+	ds := readable(l.takeBacklog(rows, last))
+	return collected{deliveries: ds, collectAgain: len(ds) == 0, untilDue: -1}, nil
+}
+
+// takeNew moves pos over new rows. It returns the rows whose topic matches, and stops when it has
+// as many as most says.
+func (l *lease) takeNew(rows []row, most int) []row {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ds, passed := rows[:0], 0
+	for _, d := range rows {
+		l.pos = d.Seq
+		passed++
+		if l.takesTopic(d.Message.Topic) {
+			l.unsettled.Add(d.Seq, d.Seq)
+			if ds = append(ds, d); len(ds) == most {
+				break
+			}
+		}
+	}
+	l.stride.Saw(passed, len(ds), pageSize)
+	return ds
+}
+
+// takeBacklog removes the numbers up to last from backlog. If a row is missing, or its topic does
+// not match any more, its number is also removed from unsettled.
+func (l *lease) takeBacklog(rows []row, last int64) []row {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var wanted numset.Set
+	ds := rows[:0]
+	for _, d := range rows {
+		if l.takesTopic(d.Message.Topic) {
+			d.Again = d.Seq <= l.readBefore
+			wanted.Add(d.Seq, d.Seq)
+			ds = append(ds, d)
+		}
+	}
+	read := l.backlog.UpTo(last)
+	for _, r := range read.Ranges() {
+		l.backlog.Remove(r.First, r.Last)
+		l.unsettled.Remove(r.First, r.Last)
+	}
+	for _, r := range wanted.Ranges() {
+		l.unsettled.Add(r.First, r.Last)
+	}
+	return ds
+}
+
+const (
+	// dueSQL lists the messages that are due, in order. ?1 route, ?2 shard. It leaves out the
+	// scheduled messages that became due after ?3. SQLite needs no limit, since it reads row by row.
+	dueSQL = `SELECT arrival, seq FROM postrider_parked {index by_due} WHERE route = ?1 AND shard = ?2 AND due <= {now}
+	AND (+due <= ?3 OR +state <> 'scheduled') ORDER BY due, arrival{sqlite}{mysql} LIMIT ?4{end}`
+	// firstDueSQL returns in how many microseconds the first message is due. When a query compares
+	// an index with a parameter, SQLite prepares the query again for each value. It does not do so
+	// for an expression. The + makes one.
+	firstDueSQL = `SELECT min(due) - {now} FROM postrider_parked WHERE route = +?1 AND shard = +?2 AND due IS NOT NULL`
+	// nextDueSQL does the same for messages that are not due yet.
+	nextDueSQL = `SELECT min(due) - {now} FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND due > {now}`
+)
+
+// collectParked takes parked messages that are due and that are not in flight on this lease.
+func (l *lease) collectParked(ctx context.Context, limit int) (collected, error) {
+	l.mu.Lock()
+	settleCount, changingParked := l.settleCount, l.changingParked
+	l.mu.Unlock()
+	if changingParked {
+		return collected{untilDue: minPollInterval}, nil
+	}
+
+	if wait, err := l.untilDue(ctx, firstDueSQL); err != nil || wait != 0 {
+		return collected{untilDue: wait}, err // most of the time, nothing is due
+	}
+	arrivals, err := l.dueArrivals(ctx, min(limit, l.pageRows))
+	if err != nil {
+		return collected{}, err
+	}
+	if len(arrivals) == 0 { // everything that is due is in flight
+		wait, err := l.untilDue(ctx, nextDueSQL)
+		return collected{untilDue: wait}, err
+	}
+	rows, err := l.readMessages(ctx, nil, l.queries.readParked, jsonList(arrivals))
+	if err != nil {
+		return collected{}, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.settleCount != settleCount || l.changingParked {
+		return collected{collectAgain: true, untilDue: -1}, nil // the settle may have changed what was read
+	}
+	for i := range rows {
+		l.inFlight[rows[i].Seq] = true
+		rows[i].Again = rows[i].dueSince <= l.takenAt
+	}
+	ds := readable(rows)
+	return collected{deliveries: ds, collectAgain: len(ds) == 0, untilDue: -1}, nil
+}
+
+// untilDue returns how long it takes until a parked message is due. It is negative if none will be.
+func (l *lease) untilDue(ctx context.Context, query string) (time.Duration, error) {
+	var micros sql.NullInt64
+	if err := l.reads.QueryRowContext(ctx, query, l.claim.Route, l.claim.Shard).Scan(&micros); err != nil {
+		return 0, fmt.Errorf("read when the next parked message is due: %w", err)
+	}
+	if !micros.Valid {
+		return -1, nil
+	}
+	return time.Duration(min(max(micros.Int64, 0), maxWait.Microseconds())) * time.Microsecond, nil
+}
+
+// dueArrivals returns the arrival numbers of the first messages that are due and not in flight.
+func (l *lease) dueArrivals(ctx context.Context, max int) ([]int64, error) {
+	scheduledUntil := int64(math.MaxInt64)
+	if finite.Is(ctx) {
+		scheduledUntil = l.takenAt
+	}
+	l.mu.Lock()
+	limit := max + len(l.inFlight)
+	l.mu.Unlock()
+	rows, err := l.reads.QueryContext(ctx, dueSQL, l.claim.Route, l.claim.Shard, scheduledUntil, limit)
+	if err != nil {
+		return nil, fmt.Errorf("read the messages that are due: %w", err)
+	}
+	defer rows.Close()
+	var arrivals []int64
+	for len(arrivals) < max && rows.Next() {
+		var arrival, seq int64
+		if err := rows.Scan(&arrival, &seq); err != nil {
+			return nil, fmt.Errorf("read the messages that are due: %w", err)
+		}
+		l.mu.Lock()
+		inFlight := l.inFlight[seq]
+		l.mu.Unlock()
+		if !inFlight {
+			arrivals = append(arrivals, arrival)
+		}
+	}
+	if err := rows.Err(); err != nil {
+		return nil, fmt.Errorf("read the messages that are due: %w", err)
+	}
+	return arrivals, nil
+}
+
+// pageFull reports whether the deliveries have as many bytes as a page may.
+func pageFull(ds []relay.Delivery) bool {
+	bytes := 0
+	for i := range ds {
+		bytes += len(ds[i].Message.Payload)
+	}
+	return bytes >= relay.PageBytes
+}
+
+func bytesOf(rows []row) (bytes int) {
+	for i := range rows {
+		bytes += len(rows[i].Message.Payload)
+	}
+	return bytes
+}
+
+// readMessages adds the rows of a query to all, readable or not. It stops when they have as many
+// bytes as a page. The next collect reads the rest.
+func (l *lease) readMessages(ctx context.Context, all []row, query string, args ...any) ([]row, error) {
+	rows, err := l.reads.QueryContext(ctx, query, args...)
+	if err != nil {
+		return nil, fmt.Errorf("read messages: %w", err)
+	}
+	defer rows.Close()
+	parked := query == l.queries.readParked
+	for bytes := bytesOf(all); bytes < relay.PageBytes && rows.Next(); {
+		r, err := scanRow(rows, parked)
+		if err != nil {
+			return nil, fmt.Errorf("read messages: %w", err)
+		}
+		all = append(all, r)
+		bytes += len(r.Message.Payload)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, fmt.Errorf("read messages: %w", err)
+	}
+	if l.reads.mysql && len(all) > 0 { // a server also sends the rows that nobody reads
+		l.pageRows = min(relay.PageBytes/max(bytesOf(all)/len(all), 1)+1, pageSize)
+	}
+	return all, nil
+}

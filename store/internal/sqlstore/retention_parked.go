@@ -1,0 +1,65 @@
+package sqlstore
+
+import (
+	"context"
+
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/relay"
+)
+
+// The queries have the same parameters: ?1 route, ?2 state, ?3 shard, ?4 after which number, ?5
+// how many to look at, ?6 for how long messages are kept, in microseconds.
+const (
+	parkedPageSQL = `SELECT seq, closes = 0 AND due IS NULL AND changed_at <= {now} - ?6
+		AND NOT EXISTS (SELECT 1 FROM {log} AS l WHERE l.seq = p.seq) AS free
+	FROM postrider_parked AS p {index by_state} WHERE route = ?1 AND state = ?2 AND shard = ?3 AND seq > ?4 ORDER BY seq LIMIT ?5`
+	countOldParkedSQL = `SELECT count(*), coalesce(max(seq), 0), coalesce(sum(free), 0) FROM (` + parkedPageSQL + `) AS page`
+	oldParkedSQL      = `SELECT seq FROM (` + parkedPageSQL + `) AS page WHERE free`
+
+	deleteParkedSQL = `DELETE FROM postrider_parked WHERE route = ? AND shard = ? AND seq {in ?}`
+)
+
+// cleanParked deletes one page of parked messages that have ended. A message that is still in the
+// message table stays, because it would count as sent without its row. A message also stays if the
+// relay does not know its change yet, or if it keeps its key closed.
+func (s *Store) cleanParked(ctx context.Context, keep relay.Retention) (deleted int64, more bool, err error) {
+	c := &s.cleaner
+	line, after, ok, err := c.parked.Next(func() ([]parkedLine, error) { return s.parkedLines(ctx, keep) })
+	if err != nil || !ok {
+		return 0, false, err
+	}
+	args := []any{line.route, line.state, line.shard, after, cleanPage, keep.Of(line.state).Microseconds()}
+	var rows, last, free int64
+	err = s.reads.QueryRowContext(ctx, logSQL(countOldParkedSQL, line.shard), args...).Scan(&rows, &last, &free)
+	if err == nil && free > 0 {
+		err = s.writes.inTx(ctx, func(tx *transaction) error {
+			if err := tx.lock(ctx, lockCursorSQL, line.route, line.shard); err != nil {
+				return err
+			}
+			old, err := collect(ctx, tx, scanValue[int64], logSQL(oldParkedSQL, line.shard), args...)
+			if err == nil {
+				deleted, err = sqltx.Affected(tx.ExecContext(ctx, deleteParkedSQL, line.route, line.shard, numbers(old)))
+			}
+			return err
+		})
+	}
+	if err != nil {
+		c.parked.Fail()
+		return 0, false, err
+	}
+	return deleted, c.parked.Step(last, rows == cleanPage), nil
+}
+
+func (s *Store) parkedLines(ctx context.Context, keep relay.Retention) (lines []parkedLine, err error) {
+	err = sqltx.EachRow(ctx, s.reads, cleanRoutesSQL, nil, func(scan func(...any) error) error {
+		var route string
+		err := scan(&route)
+		for shard := range s.shards {
+			for _, state := range keep.Ends() {
+				lines = append(lines, parkedLine{route, shard, state})
+			}
+		}
+		return err
+	})
+	return lines, err
+}

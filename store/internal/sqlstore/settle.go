@@ -1,0 +1,208 @@
+package sqlstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	// settleCursorSQL comes first in every transaction that settles. It finds the row only if that
+	// has the lease's token. A dump that was restored on a running server has the token, too, but an
+	// earlier position.
+	settleCursorSQL = `UPDATE postrider_cursor SET pos = ?, unsettled = ?, expires = {now} + ?, deaths = CASE WHEN ? THEN 0 ELSE deaths END
+	WHERE route = ? AND shard = ? AND token = ?{sqlite}{mysql} AND pos >= ?{end}`
+	// parkBlockedSQL parks a message from the message table as blocked. The row has only the number
+	// of the message.
+	parkBlockedSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at)
+	VALUES (?1, ?2, ?3, ?4, 'blocked', ?7, CASE WHEN NOT ?7 THEN 0 END, ?5, ?6, {now})`
+	// parkDeletedSQL is for a message that somebody has deleted from the message table while it was
+	// in flight. The message fails, and its row has what the relay knows of it.
+	parkDeletedSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at, id, topic, type, created_at)
+	VALUES (?1, ?2, ?3, ?4, 'failed', ?7, CASE WHEN ?7 THEN 0 END, ?5, ?6, {now}, ?8, ?9, ?10, {now})`
+	unparkSQL = `DELETE FROM postrider_parked WHERE route = ? AND shard = ? AND seq = ?`
+	// attemptSQL is an attempt in a message's history. It has the parameters of parkAgainSQL.
+	attemptSQL = `json_object('number', ?6, 'at', {sqlite}strftime('%Y-%m-%dT%H:%M:%fZ'){mysql}date_format(utc_timestamp(6), '%Y-%m-%dT%H:%i:%s.%fZ'){end},
+		'class', {utf8 ?9}, 'error', substr({utf8 ?7}, 1, 400))`
+	// arriveAgainSQL is for a scheduled message that finds its key closed. It takes its place only now.
+	arriveAgainSQL = `{sqlite}UPDATE postrider_parked SET arrival = (SELECT max(arrival) + 1 FROM postrider_parked)
+	{mysql}REPLACE INTO postrider_parked (` + parkedColumns + `) SELECT ` + parkedColumns + ` FROM postrider_parked{end}` + oneParkedSQL + ` AND state = 'scheduled'`
+	parkedColumns = `route, shard, seq, key, state, closes, due, replay, attempts, error, error_class, history, changed_at,
+		id, topic, type, payload, content_type, headers, not_before, expires, created_at`
+	// parkAgainSQL changes a parked row. If an operator discarded a message while it was in flight, it
+	// stays discarded. It becomes due once more if the lease counts it. ?1 route, ?2 shard, ?3 number, ?4
+	// state, ?5 retry after, ?6 attempts, ?7 error, ?8 closes, ?9 class. The history keeps 20 attempts.
+	parkAgainSQL = `UPDATE postrider_parked SET
+		state = CASE state WHEN 'discarded' THEN state ELSE ?4 END,
+		closes = ?8,
+		due = CASE WHEN state = 'discarded' THEN CASE WHEN ?8 THEN 0 END
+			WHEN ?4 IN ('retrying', 'pending') THEN {now} + ?5
+			WHEN ?4 = 'scheduled' THEN coalesce(not_before, 0)
+			WHEN ?4 = 'blocked' AND NOT ?8 THEN 0 END,
+		attempts = ?6, error = CASE ?4 WHEN 'blocked' THEN error ELSE ?7 END, changed_at = {now},
+		error_class = CASE ?4 WHEN 'blocked' THEN error_class ELSE ?9 END,
+		history = CASE ?9 WHEN '' THEN history ELSE {sqlite}json_insert(json_remove(history, '$[#-20]'), '$[#]',
+			{mysql}json_array_append(json_remove({utf8 history}, if(json_length({utf8 history}) < 20, '$[20]', '$[0]')), '$',{end} ` + attemptSQL + `) END
+	WHERE route = ?1 AND shard = ?2 AND seq = ?3`
+	// operatorSettledSQL is for a message that an operator has settled, once the lease knows of
+	// that. The other columns stay as the operator left them.
+	operatorSettledSQL = `UPDATE postrider_parked SET closes = 0, due = CASE WHEN state NOT IN ('failed', 'discarded') THEN due END
+	WHERE route = ? AND shard = ? AND seq = ?`
+)
+
+// errParkedTwice makes the relay load the state again.
+var errParkedTwice = errors.New("a message was already parked, so someone has set the cursor back: the relay counts again which messages block each key")
+
+// Settle records the outcomes in one transaction and extends the lease. The error wraps
+// relay.ErrFenced if another relay has taken over.
+func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+	if err := checkOutcomes(outcomes); err != nil {
+		return l.store.dialect.errorf("settle: %w", err)
+	}
+	l.announceSettle(outcomes)
+	before := time.Now()
+	var twice bool
+	recorded := l.lastState
+	err := l.write(ctx, func(ctx context.Context, tx *transaction) (err error) {
+		twice, err = l.recordOutcomes(ctx, tx, outcomes, &recorded)
+		return err
+	})
+	if err == nil && twice {
+		err = errParkedTwice
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.changingParked = false
+	if err != nil {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return l.store.dialect.errorf("settle %d messages of shard %d of route %q: %w", len(outcomes), l.claim.Shard, l.claim.Route, err)
+	}
+	l.lastState = recorded
+	l.deadline = before.Add(l.claim.TTL)
+	l.settleCount++
+	for _, o := range outcomes {
+		switch {
+		case o.Returned(), o.Delivery.Parked && o.Kept:
+		case o.Delivery.Parked:
+			delete(l.inFlight, o.Delivery.Seq)
+		default:
+			l.unsettled.Remove(o.Delivery.Seq, o.Delivery.Seq)
+		}
+	}
+	return nil
+}
+
+// announceSettle tells Receive what a settle is about to change. A message that stays in flight
+// becomes due in the database, but Receive must not hand it out again. If messages are given back,
+// Receive must not hand out those behind them.
+func (l *lease) announceSettle(outcomes []relay.Outcome) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, o := range outcomes {
+		if o.Kept {
+			l.inFlight[o.Delivery.Seq] = true
+		}
+		l.changingParked = l.changingParked || o.Kept || o.Delivery.Parked && o.State == outbox.StateBlocked
+	}
+}
+
+func checkOutcomes(outcomes []relay.Outcome) error {
+	for _, o := range outcomes {
+		switch o.State {
+		case outbox.StateSent, outbox.StateRetrying, outbox.StateFailed, outbox.StateBlocked,
+			outbox.StateScheduled, outbox.StateExpired, outbox.StatePending:
+		case outbox.StateDiscarded:
+			if o.Delivery.State != outbox.StateDiscarded {
+				return fmt.Errorf("message %s: only an operator can discard it", o.Delivery.Message.ID)
+			}
+		default:
+			return fmt.Errorf("message %s: %q is not an outcome", o.Delivery.Message.ID, o.State)
+		}
+	}
+	return nil
+}
+
+// recordOutcomes does the work of Settle in its transaction. It sets at to the state that it
+// records. twice is true if a message from the message table was parked already.
+func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []relay.Outcome, at *cursorState) (twice bool, err error) {
+	l.mu.Lock()
+	pos, unsettled := l.pos, l.unsettled.Clone()
+	l.mu.Unlock()
+	for _, o := range outcomes {
+		if !o.Delivery.Parked && !o.Returned() {
+			unsettled.Remove(o.Delivery.Seq, o.Delivery.Seq)
+		}
+	}
+	at.pos, at.unsettled = pos, encodeNumbers(unsettled)
+	moved, err := sqltx.Affected(tx.ExecContext(ctx, settleCursorSQL, pos, at.unsettled, leaseMicros(l.claim.TTL), l.survived, l.claim.Route, l.claim.Shard, l.token, l.lastState.pos))
+	if err != nil {
+		return false, fmt.Errorf("move the cursor: %w", err)
+	}
+	if moved == 0 {
+		return false, l.fencedError(ctx, tx)
+	}
+	each, where := tx.batch(), map[int]*int{}
+	var changes []int // the outcomes that change parked rows
+	for i := range outcomes {
+		o := &outcomes[i]
+		if o.Returned() || o.State == outbox.StateSent && !o.Delivery.Parked {
+			continue
+		}
+		changes, where[i] = append(changes, i), new(inParked)
+		if !o.Delivery.Parked {
+			each.scan(ctx, where[i], l.queries.whereIs, l.claim.Route, l.claim.Shard, o.Delivery.Seq)
+		}
+	}
+	if err := each.flush(ctx); err != nil {
+		return false, err
+	}
+	var keys []string
+	for _, i := range changes {
+		o := &outcomes[i]
+		l.recordOutcome(ctx, each, o, *where[i])
+		twice = twice || *where[i] == inParked && !o.Delivery.Parked
+		keys = append(keys, o.Delivery.Message.Key)
+	}
+	return twice, orderKeys(ctx, each, l.claim.Route, l.claim.Shard, keys)
+}
+
+// recordOutcome records an outcome that changes a parked row. where is the result of whereIsSQL.
+func (l *lease) recordOutcome(ctx context.Context, each *batch, o *relay.Outcome, where int) {
+	d, m := &o.Delivery, &o.Delivery.Message
+	exec := func(query string, args ...any) {
+		each.exec(ctx, query, append([]any{l.claim.Route, l.claim.Shard, d.Seq}, args...)...)
+	}
+	closes := o.Closes(l.claim.Hold)
+	outcome := []any{o.State, o.RetryAfter.Microseconds(), o.Attempts, strings.ToValidUTF8(o.Error, "\uFFFD"), closes, o.Class}
+	switch {
+	case o.State == outbox.StateSent:
+		exec(unparkSQL)
+	case d.Changed():
+		exec(operatorSettledSQL)
+	case where == inParked && o.State == outbox.StateBlocked:
+		exec(arriveAgainSQL)
+		exec(parkAgainSQL, outcome...)
+	case where == inParked:
+		exec(parkAgainSQL, outcome...)
+		exec(l.queries.fillCopy)
+	case o.State == outbox.StateBlocked:
+		exec(parkBlockedSQL, m.Key, o.Attempts, o.Error, closes)
+	case where == inLog:
+		exec(l.queries.park, outcome...)
+		if m.ContentType == erased.ContentType {
+			exec(actions[admin.Discard].change)
+		}
+	default:
+		exec(parkDeletedSQL, m.Key, o.Attempts, errGoneFromLog.Error(), closes, m.ID[:], m.Topic, m.Type)
+	}
+}

@@ -1,0 +1,86 @@
+// Package sqlstore is what the stores for SQLite and MySQL share: leases, parked messages, retention
+// and the operators' store. In both, a shard's numbers become visible in their order, so a reader
+// never meets a gap. An Engine provides the rest, and a Dialect translates the SQL.
+package sqlstore
+
+import (
+	"context"
+	"database/sql"
+	"sync"
+
+	"github.com/postrider/postrider/admin"
+)
+
+// Database is what an Admin needs from its kind of database.
+type Database interface {
+	Dialect() *Dialect
+	// CheckTables returns an error if this program cannot use the tables.
+	CheckTables(ctx context.Context, q Querier) (shards int, err error)
+	// Number returns when all messages that were committed before the call are in the message tables.
+	Number(ctx context.Context) error
+	// AddStatus adds what only this kind of database knows.
+	AddStatus(ctx context.Context, tx *sql.Tx, s *admin.Status) error
+}
+
+// Engine is what a Store needs from its kind of database. It is safe for concurrent use.
+type Engine interface {
+	Database
+	// Origin tells the database from all its copies. After a restore or a failover, a copy may have
+	// the token of a lease, but other messages under the same numbers.
+	Origin(ctx context.Context) (int64, error)
+	// Query runs a query of a lease. On another origin, the error is an OtherOrigin.
+	Query(ctx context.Context, origin int64, text string, args ...any) (*sql.Rows, error)
+	// Write runs fn in a transaction. On another origin, the error is an OtherOrigin. Unless durable
+	// is true, a power failure may undo the commit.
+	Write(ctx context.Context, origin int64, durable bool, fn func(context.Context, *sql.Tx) error) error
+	// LogVersion is cheap, because each lease calls it every few milliseconds.
+	LogVersion(ctx context.Context, shard int) (LogVersion, error)
+	// TooNew reports whether an error of CheckTables comes from the migration of a later version.
+	TooNew(error) bool
+	// Stalled returns an error while new messages cannot get numbers.
+	Stalled() error
+}
+
+// AnyOrigin lets Engine.Write run on every origin.
+const AnyOrigin = -1
+
+// OtherOrigin is the error of a statement that has reached a copy of the lease's database.
+type OtherOrigin struct{ Reason error }
+
+func (o OtherOrigin) Error() string { return o.Reason.Error() }
+
+// LogVersion stands for the state of a shard's message table. If two versions differ, the table may
+// have grown in between. They say nothing else. The zero value is no version.
+type LogVersion struct {
+	Generation int64           // of the connection that was asked
+	Last       int64           // the last number in the table
+	Outdated   <-chan struct{} // is closed when there is a newer version; may be nil
+}
+
+// Store implements relay.Store and its optional interfaces. It is safe for concurrent use. Public
+// types embed it, so each exported method is public.
+type Store struct {
+	engine        Engine
+	dialect       *Dialect
+	shards        int
+	reads, writes pool // for statements that belong to no lease
+
+	mu         sync.Mutex
+	lastStates map[cursorKey]cursorState // where leases stood whose cursor's row is gone
+
+	cleaning sync.Mutex
+	cleaner  cleaner
+}
+
+// NewStore returns a Store. The two pools may be the same. They stay the caller's.
+func NewStore(e Engine, shards int, reads, writes *sql.DB) *Store {
+	d := e.Dialect()
+	return &Store{engine: e, dialect: d, shards: shards, reads: d.pool(reads), writes: d.pool(writes)}
+}
+
+// Shards returns the number of shards. It was fixed when the store was created.
+func (s *Store) Shards(context.Context) (int, error) { return s.shards, nil }
+
+func (s *Store) write(ctx context.Context, origin int64, durable bool, fn func(context.Context, *transaction) error) error {
+	return s.engine.Write(ctx, origin, durable, func(ctx context.Context, tx *sql.Tx) error { return fn(ctx, s.dialect.transaction(tx)) })
+}
