@@ -42,10 +42,17 @@ func blocks(t *testing.T, language string) (all []string) {
 	return all
 }
 
+// blocksOf returns the blocks of a page. With "page.md#Heading" it returns only those of that section.
 func blocksOf(t *testing.T, file, language string) []string {
 	t.Helper()
+	page, heading, isSection := strings.Cut(file, "#")
+	text := textOf(t, page)
+	if isSection {
+		_, text, _ = strings.Cut(text, "\n## "+heading+"\n")
+		text, _, _ = strings.Cut(text, "\n## ")
+	}
 	var all []string
-	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(textOf(t, file), -1) {
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		all = append(all, m[1])
 	}
 	if len(all) == 0 {
