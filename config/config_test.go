@@ -286,7 +286,7 @@ func TestDatabaseForms(t *testing.T) {
 			t.Errorf("%s: %q, %v; want %q", text, d, err, shown)
 		}
 	}
-	for _, text := range []string{"", "shop.db", "mysql://h/x", "postgres:h", "postgres://u:p@h:x/d", "sqlite:", "sqlite://", "sqlite://shop.db",
+	for _, text := range []string{"", "shop.db", "oracle://h/x", "postgres:h", "postgres://u:p@h:x/d", "sqlite:", "sqlite://", "sqlite://shop.db",
 		"sqlite::memory:", "sqlite:dir/", "sqlite:a?mode=ro", "host=h dbname=x", "postgres://h/d?sslmode=perhaps", "postgres://u:12/x@h/d", "postgres://u:1#2@h/d"} {
 		d, err := ParseDatabase(text)
 		if err == nil {

@@ -30,7 +30,7 @@ type Consumer struct {
 	Since time.Time
 }
 
-const inboxForms = "postgres://user@host:5432/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE"
+const inboxForms = "postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE"
 
 // otherInbox matches the URLs of inboxes that are in no SQL database.
 var otherInbox = regexp.MustCompile(`^(?i)(rediss?|dynamodb)://`)
@@ -106,7 +106,7 @@ func (l *loader) consumer(n *yaml.Node, setting string, rt *Route) Consumer {
 	return c
 }
 
-// inbox checks the URL of an inbox. kind is Postgres, SQLite or empty. After a mistake the URL is empty.
+// inbox checks the URL of an inbox. kind is that of a Database, or empty. After a mistake the URL is empty.
 func (l *loader) inbox(v value, text string) (url Secret, kind string) {
 	if otherInbox.MatchString(text) {
 		return NewSecret(text), ""

@@ -43,7 +43,7 @@ func TestMistakesInConsumers(t *testing.T) {
 		"[{name: a, inbox: 'sqlite:a'}, {name: a, inbox: 'sqlite:b'}]": "another consumer",
 		"[{name: a, inbox: 'sqlite:a', inbox_file: url.txt}]":          "keep one of the two",
 		"[{name: a, inbox_file: none.txt}]":                            "name a file that can be read",
-		"[{name: a, inbox: 'mysql://me:s3cret@h/d'}]":                  "dynamodb://TABLE",
+		"[{name: a, inbox: 'oracle://me:s3cret@h/d'}]":                 "dynamodb://TABLE",
 		"[{name: a, inbox: 'postgres://me:s3cret/@h/d'}]":              "or inbox_file",
 		"[{name: a, inbox: 'sqlite:a', inbox_schema: s}]":              "only for an inbox in PostgreSQL",
 		"[{name: a, inbox: 'sqlite:a', topics: ['a.#']}]":              "another system's pattern",

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"log/slog"
 	"net"
 	"net/url"
@@ -13,20 +14,23 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/pgurl"
+	"github.com/postrider/postrider/internal/mysqlurl"
 )
 
 // Values of Database.Kind.
 const (
 	Postgres = "postgres"
 	SQLite   = "sqlite"
+	MySQL    = "mysql" // also MariaDB
 )
 
 // Database says where the messages are stored. When it is printed or logged, it shows no
 // password.
 type Database struct {
-	Kind string // Postgres or SQLite; empty: the setting is missing
-	// URL is the URL for pgx. It is set only with Postgres.
+	Kind string // Postgres, MySQL or SQLite; empty: the setting is missing
+	// URL is set with Postgres, where pgx takes it, and with MySQL.
 	URL Secret
 	// Path is the path of the database file. It is set only with SQLite.
 	Path string
@@ -41,7 +45,10 @@ func (d Database) String() string { return d.shown }
 // LogValue returns the same as String.
 func (d Database) LogValue() slog.Value { return slog.StringValue(d.shown) }
 
-const databaseForms = "postgres://user@host:5432/name or sqlite:PATH"
+const (
+	postgresForm  = "postgres://user@host:5432/name"
+	databaseForms = postgresForm + ", " + mysqlurl.Form + " or sqlite:PATH"
+)
 
 // mendURL gives general advice about a wrong URL. A detailed message would quote parts of
 // the URL. If the URL is split at the wrong place, such a part may contain the password.
@@ -74,8 +81,10 @@ func parseDatabase(exact string) (d Database, what, mend string) {
 		return d, "is empty", "write " + databaseForms
 	case found && (scheme == "postgres" || scheme == "postgresql"):
 		return parsePostgres(scheme, rest)
+	case mysqlurl.Is(text):
+		return parseMySQL(text)
 	case found && word(scheme) && strings.HasPrefix(rest, "//"):
-		if n := closest(scheme, []string{"postgres", "postgresql", "sqlite"}); n != "" {
+		if n := closest(scheme, []string{"postgres", "postgresql", "mysql", "mariadb", "sqlite"}); n != "" {
 			return d, "unknown scheme " + quote(scheme), "did you mean " + n + "? Write " + databaseForms
 		}
 		return d, "unknown scheme " + quote(scheme), "write " + databaseForms
@@ -109,7 +118,7 @@ func parsePostgres(scheme, rest string) (d Database, what, mend string) {
 		return d, broken + ": " + scrub(err.Error(), text, parsed), "see the form " + databaseForms
 	}
 	at := pool.ConnConfig
-	if err := pgurl.Check(at.RuntimeParams[pgurl.Parameter], &at.Config); err != nil {
+	if err := pgurl.Check(at.RuntimeParams[login.Parameter], &at.Config); err != nil {
 		return d, "has a login that cannot work", err.Error()
 	}
 	hosts := []string{net.JoinHostPort(at.Host, strconv.Itoa(int(at.Port)))}
@@ -124,6 +133,14 @@ func parsePostgres(scheme, rest string) (d Database, what, mend string) {
 		shown.Host, shown.RawQuery = "", "host="+at.Host
 	}
 	return Database{Kind: Postgres, URL: NewSecret(text), shown: shown.String()}, "", ""
+}
+
+func parseMySQL(text string) (d Database, what, mend string) {
+	u, err := mysqlurl.Read(text)
+	if bad, ok := errors.AsType[*mysqlurl.Error](err); ok {
+		return d, bad.What, bad.Mend
+	}
+	return Database{Kind: MySQL, URL: NewSecret(text), shown: u.String()}, "", ""
 }
 
 // socketAsParameter turns //user@%2Fdir:port/name into //user@/name?host=%2Fdir&port=port.

@@ -169,7 +169,7 @@ func (l *loader) parseMember(f *Fleet, name, text string) (d Database, what, men
 		return d, "another database has this name", "remove one of the two"
 	}
 	if d, what, mend = parseDatabase(text); what == "" && d.Kind != Postgres {
-		return Database{}, "a fleet works only with PostgreSQL", "run a relay of its own beside an SQLite file"
+		return Database{}, "a fleet works only with PostgreSQL", "run a relay of its own for each MySQL database or SQLite file"
 	}
 	if what == "" {
 		if other, taken := l.members[d.URL.Reveal()]; taken {
@@ -177,7 +177,7 @@ func (l *loader) parseMember(f *Fleet, name, text string) (d Database, what, men
 		}
 		l.members[d.URL.Reveal()] = name
 	}
-	return d, what, strings.Replace(mend, " or sqlite:PATH", "", 1)
+	return d, what, strings.Replace(mend, databaseForms, postgresForm, 1)
 }
 
 // chooseDatabase decides whether a command works on the fleet or on one database.

@@ -32,7 +32,7 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 		},
 		"log_format": c.Log.Format, "log_level": c.Log.Level,
 	}
-	if c.Database.Kind != SQLite {
+	if c.Database.Kind != SQLite && c.Database.Kind != MySQL {
 		wal := map[string]any{"max_retained": c.WAL.MaxRetained.String()}
 		for key, name := range map[string]string{"slot": c.WAL.Slot, "publication": c.WAL.Publication} {
 			if name != "" {
@@ -42,7 +42,7 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 		top["wal"] = wal
 	}
 	switch c.Database.Kind {
-	case Postgres:
+	case Postgres, MySQL:
 		top["database"] = plain(c.Database.URL.Reveal())
 	case SQLite:
 		top["database"] = plain("sqlite:" + c.Database.Path)

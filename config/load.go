@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/login/pgurl"
+	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -275,7 +275,7 @@ func (l *loader) http(v value, fallback, orOff string) string {
 // probably misspelled settings. It ignores all other variables with the prefix POSTRIDER_,
 // because orchestrators create such variables from the names of services.
 func (l *loader) strangers() []Problem {
-	known := []string{"POSTRIDER_CONFIG", "POSTRIDER_TO", "POSTRIDER_ROUTE", pgurl.CommandVariable}
+	known := []string{"POSTRIDER_CONFIG", "POSTRIDER_TO", "POSTRIDER_ROUTE", login.CommandVariable}
 	for _, key := range scalars {
 		known = append(known, variables(key)...)
 	}

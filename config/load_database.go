@@ -18,6 +18,8 @@ func (l *loader) databases(c *Config) {
 	c.DirectDatabase, _ = l.database("direct_database")
 	if d := c.DirectDatabase; d.Kind == SQLite || d.Kind != "" && c.Database.Kind == SQLite {
 		l.problems.add(origin{}, "direct_database", "works only with PostgreSQL: an SQLite file has no pooler", "remove it")
+	} else if d.Kind == MySQL || d.Kind != "" && c.Database.Kind == MySQL {
+		l.problems.add(origin{}, "direct_database", "works only with PostgreSQL", "remove it")
 	} else if d.Kind != "" && c.Fleet != nil {
 		l.problems.add(origin{}, "direct_database", "works only with one database", "remove it, and give migrate up the URLs of the servers themselves")
 	}
@@ -67,6 +69,8 @@ func (l *loader) schema(v value, d Database) string {
 	switch {
 	case d.Kind == SQLite && name != DefaultSchema:
 		l.bad(v, "SQLite has no schemas: its tables start with postrider_", "remove the setting")
+	case d.Kind == MySQL && name != DefaultSchema:
+		l.bad(v, "works only with PostgreSQL: on MySQL the tables are in the URL's database, and start with postrider_", "remove the setting")
 	case len(name) > maxIdentifier:
 		l.bad(v, fmt.Sprintf("is longer than %d bytes, which is PostgreSQL's limit", maxIdentifier), "choose a shorter name")
 	case strings.HasPrefix(name, "pg_"):

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/pgurl"
 )
 
@@ -26,19 +27,12 @@ func (d Database) Renew(at *pgconn.Config) error {
 	if d.Kind != Postgres {
 		return nil
 	}
-	now := d
-	if d.again != nil {
-		text, err := (*d.again)()
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if err != nil {
-			return errors.New("the file with the database's URL " + fileTrouble(err))
-		}
-		var what string
-		if now, what, _ = parseDatabase(text); what != "" {
-			return errors.New("the URL in the database's file " + what)
-		}
+	now, err := d.Current()
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
 	}
 	fresh, err := pgconn.ParseConfig(now.URL.Reveal())
 	if err != nil {
@@ -52,13 +46,34 @@ func (d Database) Renew(at *pgconn.Config) error {
 	return nil
 }
 
+// Current reads the URL again if it came from a file, and otherwise returns d. If the file no
+// longer exists, the error is fs.ErrNotExist.
+func (d Database) Current() (Database, error) {
+	if d.again == nil {
+		return d, nil
+	}
+	text, err := (*d.again)()
+	if errors.Is(err, fs.ErrNotExist) {
+		return Database{}, fs.ErrNotExist
+	}
+	if err != nil {
+		return Database{}, errors.New("the file with the database's URL " + fileTrouble(err))
+	}
+	now, what, _ := parseDatabase(text)
+	if what != "" {
+		return Database{}, errors.New("the URL in the database's file " + what)
+	}
+	now.again = d.again
+	return now, nil
+}
+
 // foreignLogin says what is wrong with the login of a URL from databases_folder, or returns "".
 func foreignLogin(d Database) (what string) {
 	at, err := pgconn.ParseConfig(d.URL.Reveal())
 	if err != nil {
 		return "names a file that cannot be read any more"
 	}
-	if err := pgurl.CheckForeign(at.RuntimeParams[pgurl.Parameter], at); err != nil {
+	if err := pgurl.CheckForeign(at.RuntimeParams[login.Parameter], at); err != nil {
 		return "a file in databases_folder " + err.Error()
 	}
 	return ""

@@ -160,7 +160,7 @@ func TestProblems(t *testing.T) {
 		"little retained":   {"wal: {max_retained: 8MiB}\n", `postrider.yaml:1:21: wal.max_retained: "8MiB" is out of range; use 16MiB to 1TiB`},
 		"lease too short":   {"lease: 10ms\n", `postrider.yaml:1:8: lease: "10ms" is out of range; use 1s to 10m`},
 		"self alias":        {"routes: &a [*a]\n", "postrider.yaml:1:13: routes[0]: is a list, but must be a mapping"},
-		"direct_database":   {"direct_database: x\n", `postrider.yaml:1:18: direct_database: is not the URL of a database; write postgres://user@host:5432/name or sqlite:PATH`},
+		"direct_database":   {"direct_database: x\n", `postrider.yaml:1:18: direct_database: is not the URL of a database; write postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := Load(Input{ReadFile: files(map[string]string{DefaultFile: tc.yaml})})

@@ -30,6 +30,10 @@ func (l *loader) source(v value, d Database) string {
 		l.bad(v, "SQLite cannot stream", "use auto or poll")
 		return SourceAuto
 	}
+	if source == SourceWAL && d.Kind == MySQL {
+		l.bad(v, "streaming works only with PostgreSQL: the relay does not read MySQL's binlog", "use auto or poll")
+		return SourceAuto
+	}
 	return source
 }
 
@@ -45,7 +49,7 @@ func (l *loader) wal(c *Config) {
 		switch {
 		case !ok:
 			continue
-		case c.Database.Kind == SQLite:
+		case c.Database.Kind == SQLite || c.Database.Kind == MySQL:
 			l.bad(v, "works only with PostgreSQL", "remove it")
 			continue
 		case c.Source == SourcePoll:

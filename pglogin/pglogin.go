@@ -13,15 +13,16 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/pgurl"
+	"github.com/postrider/postrider/internal/login/tokens"
 )
-
-// passwords returns the password for a connection.
-type passwords func(context.Context, *pgconn.Config) (string, error)
 
 // Configure makes each connection that is opened with c, or with a copy of it, get a valid token as
 // its password. It does nothing if the URL has no parameter login. Call it once, after you have set
@@ -32,31 +33,37 @@ type passwords func(context.Context, *pgconn.Config) (string, error)
 // Tokens are renewed in the background, and nothing needs to be closed. If there is no token, the
 // connect fails with a *pgconn.ConnectError that says why. No error contains a token.
 func Configure(c *pgx.ConnConfig) error {
-	kind := c.RuntimeParams[pgurl.Parameter]
+	kind := c.RuntimeParams[login.Parameter]
 	err := pgurl.Check(kind, &c.Config)
-	var password passwords
-	switch {
-	case err != nil:
-	case kind == pgurl.RDS:
-		password = rdsToken
-	case kind == pgurl.Entra:
-		password = entraToken
-	case kind == pgurl.Command:
-		password, err = commandOutput(&c.Config)
+	var source *tokens.Source
+	if err == nil && kind != "" {
+		source, err = tokens.New(kind)
 	}
 	if err != nil {
 		return fmt.Errorf("pglogin: %w", err)
 	}
-	delete(c.RuntimeParams, pgurl.Parameter) // the server would take it for a setting
-	if password != nil {
-		install(&c.Config, kind, password)
+	delete(c.RuntimeParams, login.Parameter) // the server would take it for a setting
+	if source != nil {
+		install(&c.Config, kind, source)
 	}
 	return nil
 }
 
 // install sets the password right before the login. A pool's BeforeConnect would be too early if a
 // host does not answer, and connections outside of the pool would not call it.
-func install(c *pgconn.Config, kind string, password passwords) {
+func install(c *pgconn.Config, kind string, source *tokens.Source) {
+	password := func(ctx context.Context, c *pgconn.Config) (string, error) {
+		port := strconv.Itoa(int(c.Port))
+		env := []string{"PGHOST=" + c.Host, "PGPORT=" + port, "PGUSER=" + c.User, "PGDATABASE=" + c.Database}
+		return source.Password(ctx, tokens.Account{Host: c.Host, Port: port, User: c.User, Env: env})
+	}
+	onError := c.OnPgError
+	c.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool {
+		if strings.HasPrefix(err.Code, "28") { // the class of refused logins
+			source.Refused()
+		}
+		return onError == nil || onError(conn, err)
+	}
 	first, lookUp, next := c.Copy(), c.LookupFunc, c.AfterNetConnect
 	c.LookupFunc = func(ctx context.Context, host string) ([]string, error) {
 		// connect_timeout does not run yet, so a slow first request has time. The login reports errors.

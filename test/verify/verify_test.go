@@ -253,7 +253,7 @@ func TestMistakes(t *testing.T) {
 		says string
 		args []string
 	}{
-		{2, "dynamodb://TABLE", []string{"--inbox", "mysql://" + at + "/d"}},
+		{2, "dynamodb://TABLE", []string{"--inbox", "oracle://" + at + "/d"}},
 		{2, `"stream" is not known`, []string{"--inbox", "redis://" + at + "?stream=x"}},
 		{2, "only an inbox in PostgreSQL has a schema", []string{"--inbox-schema", "x"}},
 		{2, "the region is missing", []string{"--inbox", "dynamodb://inbox"}},

@@ -52,7 +52,7 @@ type cli struct {
 // commonFlags are the settings of every command that uses a database.
 type commonFlags struct {
 	Config          string  `short:"c" placeholder:"FILE" help:"YAML file with the settings (./postrider.yaml, if it exists)."`
-	DB              *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name or sqlite:PATH. Give the password in PGPASSWORD or ~/.pgpass instead, or add login=rds-iam, azure-entra or command to its parameters."`
+	DB              *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH. Give the password in PGPASSWORD, ~/.pgpass or MYSQL_PWD instead, or add login=rds-iam, azure-entra or command to its parameters."`
 	DBFile          *string `name:"db-file" aliases:"database-file" placeholder:"FILE" help:"File with the database's URL."`
 	DatabasesFolder *string `placeholder:"FOLDER" help:"Folder with one file for each database of a fleet. --db NAME chooses one of them."`
 	Schema          *string `placeholder:"NAME" help:"PostgreSQL schema of the tables (postrider)."`

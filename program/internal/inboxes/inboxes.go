@@ -15,7 +15,7 @@ import (
 )
 
 // Forms lists the URLs of inboxes, for people.
-const Forms = "postgres://user@host:5432/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE"
+const Forms = "postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE"
 
 // lookTimeout limits one call of Handled.
 const lookTimeout = time.Minute
@@ -35,7 +35,7 @@ type Inbox struct {
 	close  func() error
 }
 
-// Open opens an inbox. It connects to PostgreSQL and SQLite at once, and to the others at the first
+// Open opens an inbox. It connects to an SQL database at once, and to the others at the first
 // look-up. The error has the exit code advice.ExitUsage for a wrong address, and advice.ExitConnect
 // if the inbox does not answer. It contains no password.
 func Open(ctx context.Context, at Address) (*Inbox, error) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/history"
-	"github.com/postrider/postrider/internal/login/pgurl"
+	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/prove/link"
 )
 
@@ -59,7 +59,7 @@ func newRelay(r *run, number int) (*relay, error) {
 func (r *relay) environ() []string {
 	cfg := &r.run.Config
 	env := slices.DeleteFunc(slices.Clone(cfg.Environ), func(v string) bool {
-		return strings.HasPrefix(v, "POSTRIDER_") && !strings.HasPrefix(v, pgurl.CommandVariable+"=")
+		return strings.HasPrefix(v, "POSTRIDER_") && !strings.HasPrefix(v, login.CommandVariable+"=")
 	})
 	env = append(env, EnvDatabaseLink+"="+r.toDatabase.Ticket(), EnvBrokerLink+"="+r.toBroker.Ticket(), EnvSink+"="+cfg.Target.Sink,
 		"POSTRIDER_CONFIG="+os.DevNull, "POSTRIDER_DATABASE="+cfg.Database.url, "POSTRIDER_TO="+cfg.Target.To, "POSTRIDER_ROUTE="+cfg.Name,

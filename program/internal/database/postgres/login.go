@@ -7,7 +7,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/login/pgurl"
+	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/login/tokens"
 	"github.com/postrider/postrider/internal/netfault"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/store/pgstore"
@@ -25,21 +26,17 @@ func loginAdvice(d config.Database, err error) string {
 	pgErr, ok := errors.AsType[*pgconn.PgError](err)
 	refused := ok && (pgErr.Code == "28P01" || pgErr.Code == "28000") // invalid_password, invalid_authorization_specification
 	user := connect.Config.User
-	switch kind := u.Query().Get(pgurl.Parameter); {
-	case missing && kind == pgurl.RDS:
-		return "give this process an IAM role, or set AWS_PROFILE"
-	case missing && kind == pgurl.Entra:
-		return "give this process a managed identity or a workload identity, or run az login"
-	case missing && kind == pgurl.Command:
-		return "run the command in " + pgurl.CommandVariable + " yourself to see its output. Postrider runs it without a shell"
-	case refused && kind == pgurl.RDS:
+	switch kind := u.Query().Get(login.Parameter); {
+	case missing:
+		return tokens.IfMissing[kind]
+	case refused && kind == login.RDS:
 		return "the IAM role needs rds-db:connect on arn:aws:rds-db:REGION:ACCOUNT:dbuser:RESOURCE_ID/" + texts.Safe(user) + " (deploy/iam/database.json). " +
 			"The server needs IAM authentication, the URL its own endpoint, and the user this grant: GRANT rds_iam TO " + texts.Safe(pgstore.Identifier(user)) + ";"
-	case refused && kind == pgurl.Entra:
+	case refused && kind == login.Entra:
 		return "the server needs Microsoft Entra authentication, and the URL's user must be the role of this identity. " +
 			"An Entra administrator creates it in the database postgres: SELECT pgaadauth_create_principal('NAME_OF_THE_IDENTITY', false, false);"
-	case refused && kind == pgurl.Command:
-		return "correct the user, or the command in " + pgurl.CommandVariable + " so that it prints a valid password"
+	case refused && kind == login.Command:
+		return "correct the user, or the command in " + login.CommandVariable + " so that it prints a valid password"
 	}
 	return ""
 }

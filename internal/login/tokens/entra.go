@@ -1,4 +1,4 @@
-package pglogin
+package tokens
 
 import (
 	"context"
@@ -11,17 +11,15 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/login"
-	"github.com/postrider/postrider/internal/login/pgurl"
 )
 
 // entraTokens has a *login.Cache[string] for each scope. One token serves all databases of a fleet.
 var entraTokens sync.Map
 
-func entraToken(ctx context.Context, c *pgconn.Config) (string, error) {
-	scope, _ := pgurl.EntraScope(c.Host)
+func entraToken(ctx context.Context, a Account) (string, error) {
+	scope, _ := login.EntraScope(a.Host)
 	cache, _ := entraTokens.LoadOrStore(scope, login.NewCache(func(ctx context.Context) (string, time.Time, error) { return askEntra(ctx, scope) }))
 	return cache.(*login.Cache[string]).Get(ctx)
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package pglogin
+package tokens
 
 import (
 	"os/exec"

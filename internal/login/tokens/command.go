@@ -1,4 +1,4 @@
-package pglogin
+package tokens
 
 import (
 	"context"
@@ -6,50 +6,27 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/login"
-	"github.com/postrider/postrider/internal/login/pgurl"
 )
 
 // endChildren makes the time limit of a command end its children too, where the system can do that.
 var endChildren = func(*exec.Cmd) {}
 
-// commandOutput returns the passwords that the command prints for one database. It makes c report a
-// password that the server refuses.
-func commandOutput(c *pgconn.Config) (passwords, error) {
-	words, err := split(clean.Trim(os.Getenv(pgurl.CommandVariable)))
-	if err != nil {
-		return nil, fmt.Errorf("%s=%s needs a command, but the variable %s %w", pgurl.Parameter, pgurl.Command, pgurl.CommandVariable, err)
-	}
-	var caches sync.Map // by user, who can change with the file that holds the URL
-	next := c.OnPgError
-	c.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool {
-		if strings.HasPrefix(err.Code, "28") { // the class of refused logins
-			for _, cache := range caches.Range {
-				cache.(*login.Cache[string]).Refused()
-			}
+// commandOutput returns the password that the command prints.
+func (s *Source) commandOutput(ctx context.Context, a Account) (string, error) {
+	cache, _ := s.caches.LoadOrStore(a.User, login.NewCache(func(ctx context.Context) (string, time.Time, error) {
+		password, expires, err := run(ctx, s.command, a.Env)
+		if err != nil {
+			err = fmt.Errorf("the command in %s %w", login.CommandVariable, err)
 		}
-		return next == nil || next(conn, err)
-	}
-	return func(ctx context.Context, c *pgconn.Config) (string, error) {
-		database := []string{"PGHOST=" + c.Host, "PGPORT=" + strconv.Itoa(int(c.Port)), "PGUSER=" + c.User, "PGDATABASE=" + c.Database}
-		cache, _ := caches.LoadOrStore(c.User, login.NewCache(func(ctx context.Context) (string, time.Time, error) {
-			password, expires, err := run(ctx, words, database)
-			if err != nil {
-				err = fmt.Errorf("the command in %s %w", pgurl.CommandVariable, err)
-			}
-			return password, expires, err
-		}))
-		return cache.(*login.Cache[string]).Get(ctx)
-	}, nil
+		return password, expires, err
+	}))
+	return cache.(*login.Cache[string]).Get(ctx)
 }
 
 // split cuts a command at blanks outside of quotation marks. No other character is special.
