@@ -90,6 +90,9 @@ var parts = map[string]part{
 	"internal/pgtest":     {tests: true, ours: []string{"internal/pgserver", "internal/testsize"}},
 	"internal/testsize":   {tests: true},
 	"internal/vectors":    {tests: true, ours: []string{"outbox", "cloudevents", "internal"}},
+
+	"internal/mysqlserver": {adapter: true, ours: []string{"internal/condaforge", "internal/debian", "internal/downloads", "internal/ports"}},
+	"internal/mysqltest":   {tests: true, ours: []string{"internal/mysqlserver", "internal/testsize"}},
 }
 
 // also holds further imports for some adapters. The two readers of PostgreSQL's log share its
@@ -104,7 +107,7 @@ var also = map[string][]string{
 
 // forTests are the packages that only tests may import, so that no test helper gets into the
 // product.
-var forTests = []string{"conformance", "internal/pgtest", "internal/testsize", "internal/vectors", "outboxtest", "testing"}
+var forTests = []string{"conformance", "internal/mysqltest", "internal/pgtest", "internal/testsize", "internal/vectors", "outboxtest", "testing"}
 
 // servers is the package that starts server processes. In the product only `postrider prove` does.
 const servers = "internal/pgserver"

@@ -59,15 +59,15 @@ type Querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// Value reads the only column of a query's first row. Without a row it returns sql.ErrNoRows.
-func Value(ctx context.Context, q Querier, query string, into any) error {
+// Value reads the columns of a query's first row. Without a row it returns sql.ErrNoRows.
+func Value(ctx context.Context, q Querier, query string, into ...any) error {
 	rows, err := q.QueryContext(ctx, query)
 	if err != nil {
 		return err
 	}
 	defer rows.Close()
 	if rows.Next() {
-		return rows.Scan(into)
+		return rows.Scan(into...)
 	}
 	if err := rows.Err(); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/postrider/postrider/internal/outdated"
+	"github.com/postrider/postrider/store/internal/migration"
 )
 
 // DefaultShards is the number of shards of a new store if Options names none.
@@ -43,15 +43,7 @@ type Version struct {
 // Usable returns an error if this program cannot use the tables. It wraps ErrNewer if they are too
 // new, and ErrNoTables if they are missing or lack a migration.
 func (v Version) Usable() error {
-	switch {
-	case v.CompatibleFrom > v.Known:
-		return fmt.Errorf("%w (they have version %d, this program knows %d)", ErrNewer, v.Have, v.Known)
-	case len(v.Pending) > 0 && v.Have > 0:
-		return &outdated.Error{Missing: v.Pending, Kind: ErrNoTables}
-	case len(v.Pending) > 0:
-		return fmt.Errorf("%w (missing: %v)", ErrNoTables, v.Pending)
-	}
-	return nil
+	return migration.Version(v).Usable(ErrNewer, ErrNoTables)
 }
 
 // Migrate creates Postrider's tables in db, or brings them up to date.
@@ -157,24 +149,22 @@ func ScriptFrom(version, shards int) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if version < 0 || version > len(h) {
-		return "", fmt.Errorf("from: the tables have no version %d, only 1 to %d", version, len(h))
-	}
-	if version == len(h) {
-		return fmt.Sprintf("-- The tables have the latest version (%d): there is nothing to do.\n", version), nil
-	}
+	return h.steps.Script(version, func() string { return h.script(version, shards) })
+}
+
+func (h history) script(version, shards int) string {
 	script := createMetaSQL + ";\n"
 	if version > 0 {
 		script = fmt.Sprintf(checkMetaSQL, version, shards)
 	}
-	for _, m := range h[version:] {
-		script += m.script(shards)
+	for _, m := range h.steps[version:] {
+		script += withOptionalInbox(m.Script(shards))
 	}
-	if version > 0 && h.compatibleFrom() > version {
+	if version > 0 && h.steps.CompatibleFrom() > version {
 		script += endLeasesSQL + ";\n"
 	}
 	return script + fmt.Sprintf("INSERT OR REPLACE INTO postrider_meta (name, value) VALUES ('shards', %d), ('version', %d), ('compatible_from', %d);\n",
-		shards, len(h), h.compatibleFrom()), nil
+		shards, len(h.steps), h.steps.CompatibleFrom())
 }
 
 const (
@@ -193,10 +183,6 @@ INSERT INTO postrider_check (version, shards) VALUES (
 DROP TABLE postrider_check;
 `
 	hasMetaSQL = `SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = 'postrider_meta'`
-	versionSQL = `SELECT
-	coalesce((SELECT value FROM postrider_meta WHERE name = 'version'), 0),
-	coalesce((SELECT value FROM postrider_meta WHERE name = 'compatible_from'), (SELECT value FROM postrider_meta WHERE name = 'version'), 0),
-	coalesce((SELECT value FROM postrider_meta WHERE name = 'shards'), 0)`
 	setMetaSQL = `INSERT INTO postrider_meta (name, value) VALUES (?, ?) ON CONFLICT (name) DO UPDATE SET value = excluded.value`
 )
 
@@ -221,20 +207,15 @@ func version(ctx context.Context, q querier) (Version, error) {
 }
 
 func (h history) version(ctx context.Context, q querier) (Version, error) {
-	v := Version{Known: len(h)}
 	var has int
 	if err := q.QueryRowContext(ctx, hasMetaSQL).Scan(&has); err != nil {
 		return Version{}, err
 	}
-	if has > 0 {
-		if err := q.QueryRowContext(ctx, versionSQL).Scan(&v.Have, &v.CompatibleFrom, &v.Shards); err != nil {
-			return Version{}, err
-		}
+	if has == 0 {
+		return Version(h.steps.NoTables()), nil
 	}
-	for _, m := range h[min(v.Have, v.Known):] {
-		v.Pending = append(v.Pending, m.name)
-	}
-	return v, nil
+	v, err := h.steps.Version(ctx, q)
+	return Version(v), err
 }
 
 // checkUsable returns an error if this program cannot use the present tables.
@@ -254,30 +235,29 @@ func (h history) apply(ctx context.Context, q querier, o Options) error {
 	if err := v.Usable(); errors.Is(err, ErrNewer) {
 		return err
 	}
-	if v.Have > 0 && o.Shards != 0 && o.Shards != v.Shards {
-		return fmt.Errorf("the store was created with %d shards, which cannot be changed to %d", v.Shards, o.Shards)
+	if v.Shards, err = migration.Version(v).ShardsAfter(o.Shards, DefaultShards); err != nil {
+		return err
 	}
 	if len(v.Pending) == 0 {
 		return nil
 	}
 	if v.Have == 0 {
-		v.Shards = cmp.Or(o.Shards, DefaultShards)
 		if _, err := q.ExecContext(ctx, createMetaSQL); err != nil {
 			return err
 		}
 	}
-	for _, m := range h[v.Have:] {
-		if _, err := q.ExecContext(ctx, m.script(v.Shards)); err != nil {
-			return fmt.Errorf("%s: %w", m.name, err)
+	for _, m := range h.steps[v.Have:] {
+		if _, err := q.ExecContext(ctx, withOptionalInbox(m.Script(v.Shards))); err != nil {
+			return fmt.Errorf("%s: %w", m.Name, err)
 		}
 	}
-	from := h.compatibleFrom()
+	from := h.steps.CompatibleFrom()
 	if v.Have > 0 && from > v.Have {
 		if _, err := q.ExecContext(ctx, endLeasesSQL); err != nil {
 			return err
 		}
 	}
-	for name, value := range map[string]int{"version": len(h), "shards": v.Shards, "compatible_from": from} {
+	for name, value := range map[string]int{"version": len(h.steps), "shards": v.Shards, "compatible_from": from} {
 		if _, err := q.ExecContext(ctx, setMetaSQL, name, value); err != nil {
 			return err
 		}

@@ -35,7 +35,7 @@ func MigrateInbox(ctx context.Context, db *sql.DB) (created bool, err error) {
 		if err := q.QueryRowContext(ctx, lacksInboxSQL).Scan(&created); err != nil || !created {
 			return err
 		}
-		_, err := q.ExecContext(ctx, inboxStatements.FindString(h[0].once))
+		_, err := q.ExecContext(ctx, inboxStatements.FindString(h.steps[0].Once))
 		return err
 	})
 	return created && err == nil, err

@@ -1,0 +1,104 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/postrider/postrider/store/internal/migration"
+)
+
+// DefaultShards is the number of shards of new tables if Options names none.
+const DefaultShards = 4
+
+// MaxShards is the highest number of shards.
+const MaxShards = 64
+
+// Options are the settings of Migrate.
+type Options struct {
+	// Shards is the number of shards. It cannot be changed later. 0 means the number that the tables
+	// have, or DefaultShards.
+	Shards int
+}
+
+func (o Options) check() error {
+	if o.Shards < 0 || o.Shards > MaxShards {
+		return fmt.Errorf("mysqlstore: shards: %d is not between 1 and %d", o.Shards, MaxShards)
+	}
+	return nil
+}
+
+// Migrate creates Postrider's tables in the database of db, or brings them up to date.
+//
+// The server cannot roll changes of tables back. After an error, or if the process is killed, call
+// Migrate again: the tables get their new version only when they are complete. Several processes
+// may call Migrate at once, and applications may keep running.
+//
+// Migrate does not change tables that a later version has migrated. The error wraps ErrNewer only
+// if this version cannot use them. It wraps ErrUnsupported if the server is not supported.
+func Migrate(ctx context.Context, db *sql.DB, o Options) error {
+	if err := o.check(); err != nil {
+		return err
+	}
+	return inMigration(ctx, db, func(conn *sql.Conn, h migration.History) error {
+		v, err := version(ctx, conn)
+		if err != nil {
+			return err
+		}
+		if err := v.Usable(); errors.Is(err, ErrNewer) {
+			return err
+		}
+		shards, err := migration.Version(v).ShardsAfter(o.Shards, DefaultShards)
+		if err != nil || len(v.Pending) == 0 {
+			return err
+		}
+		return runScript(ctx, conn, splitScript(migrationScript(h, v.Have, shards))...)
+	})
+}
+
+// MigrateInbox creates only the inbox's tables. It is for the database of a consumer that enqueues
+// nothing. created is false if they were there already. A later Migrate adds the other tables and
+// keeps the inbox's records. Several processes may call it at once.
+func MigrateInbox(ctx context.Context, db *sql.DB) (created bool, err error) {
+	err = inMigration(ctx, db, func(conn *sql.Conn, h migration.History) error {
+		_, err := conn.ExecContext(ctx, "SELECT 1 FROM postrider_inbox, postrider_inbox_lock LIMIT 0")
+		if created = hasCode(err, codeNoTable); !created {
+			return err
+		}
+		var statements []string
+		for _, s := range splitScript(h[0].Once) {
+			if strings.Contains(s, "IF NOT EXISTS postrider_inbox") {
+				statements = append(statements, s)
+			}
+		}
+		return runScript(ctx, conn, statements...)
+	})
+	return created && err == nil, err
+}
+
+// payloadCheck is the check that refuses large payloads.
+const payloadCheck = "postrider_payload_has_at_most_16777216_bytes"
+
+// AllowLargePayloads lets the tables take payloads of up to outbox.MaxLargePayload bytes. Call it
+// after Migrate. It copies no row, so applications and relays can keep running. A second call
+// changes nothing. The server's max_allowed_packet must be larger than the payloads. See also
+// outbox.Writer.WithLargePayloads.
+func AllowLargePayloads(ctx context.Context, db *sql.DB) error {
+	return inMigration(ctx, db, func(conn *sql.Conn, _ migration.History) error {
+		v, err := version(ctx, conn)
+		if err != nil {
+			return err
+		}
+		if err := v.Usable(); err != nil {
+			return err
+		}
+		var name, definition string
+		err = conn.QueryRowContext(ctx, "SHOW CREATE TABLE postrider_outbox").Scan(&name, &definition)
+		if err != nil || !strings.Contains(definition, payloadCheck) {
+			return err
+		}
+		return runScript(ctx, conn, "ALTER TABLE postrider_outbox DROP CONSTRAINT "+payloadCheck)
+	})
+}

@@ -1,0 +1,95 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/postrider/postrider/store/internal/migration"
+)
+
+const (
+	// migrationSessionSQL makes a session independent of the user's settings. With wait_timeout, the
+	// server ends the session of a frozen client, and so frees its locks.
+	migrationSessionSQL = `SET NAMES utf8mb4, autocommit = 1, completion_type = 0, sql_safe_updates = 0,
+	sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', wait_timeout = 10`
+	// migrationLockSQL waits a second for the lock. Names of locks are the same in all databases, and
+	// have at most 64 characters.
+	migrationLockSQL = `SELECT DATABASE() IS NOT NULL, GET_LOCK(CONCAT_WS(' ', 'postrider migrate', CRC32(DATABASE())), 1) <=> 1`
+	// shortWaitSQL limits how long a statement waits for a table, because all users of the table wait
+	// behind it. MariaDB then does not wait at all. MySQL takes its lowest value, one second.
+	shortWaitSQL = `SET lock_wait_timeout = IF(@@version LIKE '%MariaDB%', 0, 1)`
+)
+
+// busyTableTimeout is how long a migration tries to change a table that is in use.
+const busyTableTimeout = time.Minute
+
+// inMigration runs change on a connection that holds the database's lock for migrations.
+func inMigration(ctx context.Context, db *sql.DB, change func(*sql.Conn, migration.History) error) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("mysqlstore: migrate: %w", err)
+		}
+	}()
+	h, err := knownMigrations()
+	if err != nil {
+		return err
+	}
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	// This closes the connection, so that its settings and its lock do not return to the pool.
+	defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
+	if err := checkServer(ctx, conn); err != nil {
+		return err
+	}
+	if _, err := conn.ExecContext(ctx, migrationSessionSQL); err != nil {
+		return err
+	}
+	for {
+		var hasDatabase, locked bool
+		switch err := conn.QueryRowContext(ctx, migrationLockSQL).Scan(&hasDatabase, &locked); {
+		case err != nil:
+			return fmt.Errorf("wait for other migrations: %w", err)
+		case !hasDatabase:
+			return errors.New("the connection has no database: add its name after the address, as in /shop")
+		case locked:
+			return change(conn, h)
+		}
+	}
+}
+
+// runScript runs the statements of a migration.
+func runScript(ctx context.Context, conn *sql.Conn, statements ...string) error {
+	for _, s := range append([]string{shortWaitSQL}, statements...) {
+		if err := execWhenFree(ctx, conn, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// execWhenFree repeats a statement while transactions use its table. Its pauses are longer than its
+// attempts, so that the table is free most of the time.
+func execWhenFree(ctx context.Context, conn *sql.Conn, statement string) error {
+	for end := time.Now().Add(busyTableTimeout); ; {
+		began := time.Now()
+		_, err := conn.ExecContext(ctx, statement)
+		if !hasCode(err, codeLockTimeout) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-time.After(min(20*time.Millisecond+3*time.Since(began), 3*time.Second)):
+			if time.Now().Before(end) {
+				continue
+			}
+		}
+		return fmt.Errorf("open transactions use the tables: end them (see information_schema.innodb_trx), then migrate again: %w", err)
+	}
+}
