@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/inboxrecord"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -271,22 +272,17 @@ func (a Action) refuses(item *Item) string {
 }
 
 // forgotten says why the message may have its effect again if it is replayed. It returns an
-// empty string if the consumers of its route still remember it. The store does not record
-// when a message was sent. The earliest possible time is when it was enqueued and due.
+// empty string if the consumers of its route still remember it.
 func (l *Layout) forgotten(item *Item) string {
 	remember, ends := l.InboxRetention[item.Route]
-	sent := item.CreatedAt
-	if item.NotBefore.After(sent) {
-		sent = item.NotBefore
-	}
-	age := Age(sent, l.Now)
+	due := inboxrecord.Due(item.CreatedAt, item.NotBefore)
 	switch {
-	case !ends || remember > time.Nanosecond && age < remember:
+	case !ends || !inboxrecord.MayBeForgotten(due, l.Now, remember):
 		return ""
-	case remember <= time.Nanosecond:
+	case remember <= inboxrecord.NoInbox:
 		return "not all consumers of the route have an inbox: they may handle it twice"
 	}
-	return fmt.Sprintf("it is %s old, but the route's consumers remember messages for %s: they may handle it twice", Short(age), Short(remember))
+	return fmt.Sprintf("it is %s old, but the route's consumers remember messages for %s: they may handle it twice", Short(Age(due, l.Now)), Short(remember))
 }
 
 // Pause pauses a route. Its relays finish what they have begun, and send nothing more until

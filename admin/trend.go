@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
 )
 
 // Trend says how the backlog of a route changes.
@@ -37,10 +39,8 @@ func (a *Admin) StatusWithTrends(ctx context.Context, o StatusOptions) (Status, 
 	if first.Unknown != nil { // the database is too slow to be asked twice
 		return first, nil
 	}
-	select {
-	case <-ctx.Done():
+	if !backoff.Pause(ctx, shortestTrend+10*time.Millisecond) { // some clocks tick in milliseconds
 		return Status{}, ctx.Err()
-	case <-time.After(shortestTrend + 10*time.Millisecond): // some clocks tick in milliseconds
 	}
 	second, err := a.Status(ctx, o)
 	second.SetTrends(&first)

@@ -25,7 +25,7 @@ func (v *view) Handlings(on admin.RouteStanding, m message) (all []handling) {
 	if consumers == nil {
 		return nil
 	}
-	about := &outbox.Message{ID: m.ID, Topic: m.Topic, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore}
+	about := &outbox.Message{ID: m.ID, Topic: m.Topic, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires}
 	for _, name := range consumers.Names(route) {
 		key := url.Values{"route": {route}, "consumer": {name}, "id": {m.Place.String()}}
 		f := read(v, "handling", key, func(ctx context.Context, _ url.Values) (overview.Handling, error) {

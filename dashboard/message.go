@@ -12,6 +12,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/erased"
 )
 
 // message is everything about one message.
@@ -59,6 +60,9 @@ func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, e
 	}
 	return m, nil
 }
+
+// Erased reports whether an operator has erased the message.
+func (m message) Erased() bool { return m.Expires.Equal(erased.Expires) }
 
 // hide removes the payload, the header values and the answers of receivers.
 func (m *message) hide() {

@@ -28,6 +28,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/inboxrecord"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -193,8 +194,7 @@ func (s *Store) Record(ctx context.Context, tx *Tx, consumer string, id uuid.UUI
 	if consumer == "" {
 		return false, errors.New("dynamoinbox: the consumer has no name")
 	}
-	// The ID has a fixed length, so two different pairs never share a key.
-	key := id.String() + "#" + consumer
+	key := inboxrecord.DynamoKey(id, consumer)
 	if tx.records[key] {
 		return false, nil
 	}

@@ -47,6 +47,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/inboxrecord"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -189,8 +190,7 @@ func (s *Store) Record(ctx context.Context, tx *Tx, consumer string, id uuid.UUI
 	if consumer == "" {
 		return false, errors.New("redisinbox: the consumer has no name")
 	}
-	// The ID has a fixed length, so two different pairs never share a key.
-	key := s.config.Prefix + id.String() + ":" + consumer
+	key := inboxrecord.RedisKey(s.config.Prefix, id, consumer)
 	for _, known := range tx.records {
 		if known == key {
 			return false, nil

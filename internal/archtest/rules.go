@@ -67,7 +67,7 @@ var parts = map[string]part{
 	"program/internal/prove":      {adapter: true, wires: true},
 	"program/internal/routeguard": {adapter: true, ours: []string{"admin", "config", "internal"}},
 	"program/internal/texts":      {adapter: true, ours: []string{"admin", "config", "internal", "internal/admintext", "program/internal/routeguard"}},
-	"program/internal/verify":     {adapter: true, ours: []string{"admin", "internal/erased", "outbox"}},
+	"program/internal/verify":     {adapter: true, ours: []string{"admin", "internal", "outbox"}},
 
 	"cmd":      {wires: true},
 	"examples": {wires: true},

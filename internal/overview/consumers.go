@@ -22,6 +22,7 @@ const (
 	Handled    = "handled"
 	NotHandled = "not_handled"
 	NotTaken   = "not_taken" // the consumer need not handle the message
+	Erased     = "erased"    // the inbox lacks the message, and nothing can send it any more
 	Unknown    = "unknown"
 )
 
@@ -41,6 +42,8 @@ func (h Handling) Text(stamp func(time.Time) string) string {
 	switch {
 	case h.State == NotHandled:
 		return "not handled by " + h.Consumer + " yet"
+	case h.State == Erased:
+		return "not handled by " + h.Consumer + ": it is erased, so no relay will send it"
 	case h.State == NotTaken:
 		return "not meant for " + h.Consumer + ": " + h.Why
 	case h.State == Unknown:

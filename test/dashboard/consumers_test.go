@@ -57,6 +57,14 @@ func TestConsumersOfAMessage(t *testing.T) {
 		c.ok(lacks(out, []string{"route orders: handled by billing at 20", "route orders: not handled by mail yet"}))
 		_, out, _ = programs.Run(t, env, programs.Postrider, "show", m.ID.String(), "--json")
 		c.ok(lacks(out, []string{`"handled_at"`, `"not_handled"`, `"not_taken"`, `"payload_text"`}))
+
+		c.says(o, "erase --yes "+m.ID.String())
+		page := c.page("message?id="+m.ID.String(), 200, "Handled by billing", "Not handled by mail: it is erased", "has erased the payload")
+		if strings.Contains(page, "Replay") || strings.Contains(page, "Expires") {
+			t.Errorf("an erased message can neither be replayed nor expire: %s", page)
+		}
+		c.page("messages", 200, ">erased<")
+		c.says(o, "show "+m.ID.String(), "yes, so it has no payload")
 	})
 }
 

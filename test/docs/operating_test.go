@@ -141,10 +141,12 @@ func aShop(t *testing.T, path string) {
 
 // The metrics that the documents name are there, with the labels that they use.
 func TestDocumentedMetricsExist(t *testing.T) {
-	there := map[string]string{"postrider_connections": "state"} // the command adds this one
+	there := map[string]string{ // the command adds these
+		"postrider_connections": "state", "postrider_consumer_delay_seconds": "route,consumer", "postrider_consumer_inbox_up": "route,consumer",
+	}
 	descs := make(chan *prometheus.Desc, 1000)
 	for _, c := range []prometheus.Collector{
-		telemetry.NewCollector(func() relay.Stats { return relay.Stats{} }), telemetry.NewTimings(), telemetry.NewConsumerCollector(nil),
+		telemetry.NewCollector(func() relay.Stats { return relay.Stats{} }), telemetry.NewTimings(),
 		telemetry.NewStoreCollector(telemetry.StoreConfig{Status: func(context.Context, admin.StatusOptions) (admin.Status, error) { return admin.Status{}, nil }}),
 		telemetry.NewFleetCollector(func() telemetry.FleetStats { return telemetry.FleetStats{} }),
 		telemetry.NewStreamCollector(telemetry.StreamConfig{Stats: func() telemetry.StreamStats { return telemetry.StreamStats{} }}),
@@ -164,7 +166,7 @@ func TestDocumentedMetricsExist(t *testing.T) {
 	for _, file := range []string{
 		"README.md", "docs/operate/runbook.md", "docs/operate/monitor.md", "docs/guide/production.md", "docs/operate/scale.md", "docs/operate/deploy.md",
 		"telemetry/prometheus.go", "telemetry/store.go", "telemetry/stream.go", "telemetry/timings.go", "telemetry/fleet.go",
-		"telemetry/consumers.go", "docs/operate/consumers.md",
+		"program/internal/consumers/metrics.go", "docs/operate/consumers.md",
 		"deploy/helm/postrider/alerts.yaml", "deploy/grafana/postrider.json", "deploy/grafana/postrider-relays.json",
 	} {
 		text, err := os.ReadFile("../../" + file)

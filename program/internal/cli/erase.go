@@ -43,8 +43,8 @@ Examples:
   postrider erase --topic signup --until 30d --yes`
 }
 
-// erased is the result of the command, and its JSON.
-type erased struct {
+// eraseResult is the result of the command, and its JSON.
+type eraseResult struct {
 	DryRun     bool     `json:"dry_run"`
 	Matched    int      `json:"matched"`
 	Erased     int64    `json:"erased"`
@@ -86,7 +86,7 @@ func (e *eraseCommand) Run(p *process, ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		result := erased{DryRun: e.DryRun, Matched: plan.Count(), KeysRemain: !e.KeysToo, NotFound: plan.Missing()}
+		result := eraseResult{DryRun: e.DryRun, Matched: plan.Count(), KeysRemain: !e.KeysToo, NotFound: plan.Missing()}
 		if result.NotReached, err = e.notReached(ctx, store, o.config); err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (e *eraseCommand) selection(now time.Time) (erasure.Selection, error) {
 }
 
 // erase asks the operator, and does the work.
-func (e *eraseCommand) erase(ctx context.Context, o *office, store erasure.Store, plan *erasure.Plan, result *erased) error {
+func (e *eraseCommand) erase(ctx context.Context, o *office, store erasure.Store, plan *erasure.Plan, result *eraseResult) error {
 	file, vacuums := store.(vacuumer)
 	vacuums = vacuums && !e.NoVacuum
 	if !e.Yes {
@@ -180,7 +180,7 @@ func (e *eraseCommand) notReached(ctx context.Context, store erasure.Store, c *c
 	return all, err
 }
 
-func (r *erased) print(o *office) error {
+func (r *eraseResult) print(o *office) error {
 	if o.json {
 		return printJSON(o.p.Stdout, r)
 	}

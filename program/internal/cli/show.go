@@ -14,6 +14,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/erased"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -96,7 +97,11 @@ func (o *office) printDetail(ctx context.Context, d *admin.Detail, layout admin.
 	t.row("content type", texts.Safe(m.ContentType))
 	t.row("enqueued", stamp(m.CreatedAt)+" ("+ago(m.CreatedAt, layout.Now, admin.Short)+" ago)")
 	t.row("not before", stamp(m.NotBefore))
-	t.row("expires", stamp(m.Expires))
+	if m.Expires.Equal(erased.Expires) {
+		t.row("erased", "yes, so it has no payload and no headers")
+	} else {
+		t.row("expires", stamp(m.Expires))
+	}
 	if !d.InLog {
 		t.row("stored", "no, so it cannot be replayed")
 	}

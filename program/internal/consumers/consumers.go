@@ -12,6 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/inboxrecord"
 	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -97,20 +99,10 @@ func (s *Set) Handling(ctx context.Context, route, name string, m *outbox.Messag
 		h.State, h.Why = overview.NotTaken, "it began later, at "+c.Since.Format(time.RFC3339)
 	case err != nil:
 		h.State, h.Why = overview.Unknown, err.Error()
-	case c.mayHaveForgotten(due(m.CreatedAt, m.NotBefore), time.Now()):
+	case inboxrecord.MayBeForgotten(inboxrecord.Due(m.CreatedAt, m.NotBefore), time.Now(), c.InboxRetention):
 		h.State, h.Why = overview.Unknown, "the message is older than inbox_retention, so the inbox may have forgotten it"
+	case m.Expires.Equal(erased.Expires):
+		h.State = overview.Erased
 	}
 	return h
-}
-
-func (c *consumer) mayHaveForgotten(due, now time.Time) bool {
-	return c.InboxRetention != relay.Keep && now.Sub(due) >= c.InboxRetention
-}
-
-// due returns the earliest time at which a message can have been sent.
-func due(created, notBefore time.Time) time.Time {
-	if notBefore.After(created) {
-		return notBefore
-	}
-	return created
 }

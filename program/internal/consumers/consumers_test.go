@@ -130,12 +130,12 @@ func TestDelaysAreMeasuredOnlyOnDemand(t *testing.T) {
 		}
 		in.err = errors.New("refused")
 		time.Sleep(staleAfter)
-		if first, second := ask(), ask(); first.Measured || second.Error != "refused" || w.Metrics()[0].Known {
+		if first, second := ask(), ask(); first.Measured || second.Error != "refused" {
 			t.Errorf("after a long time: %+v, then %+v", first, second)
 		}
 		in.err = nil
 		time.Sleep(minRest)
-		if ask(); !w.Metrics()[0].Known {
+		if ask(); ask().Error != "" {
 			t.Error("the error stays")
 		}
 	})

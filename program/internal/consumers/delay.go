@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/inboxrecord"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -84,7 +85,8 @@ func (s *search) take(ctx context.Context, shard int, end int64) (sample, error)
 		got.from = items[0].Seq - 1
 	}
 	items = slices.DeleteFunc(items, func(m admin.Item) bool {
-		return m.CreatedAt.Before(s.Since) || m.Expires.Equal(erased.Expires) || s.mayHaveForgotten(due(m.CreatedAt, m.NotBefore), s.now)
+		return m.CreatedAt.Before(s.Since) || m.Expires.Equal(erased.Expires) ||
+			inboxrecord.MayBeForgotten(inboxrecord.Due(m.CreatedAt, m.NotBefore), s.now, s.InboxRetention)
 	})
 	ids := make([]uuid.UUID, len(items))
 	for i := range items {
@@ -100,7 +102,7 @@ func (s *search) take(ctx context.Context, shard int, end int64) (sample, error)
 	for _, m := range items {
 		if _, ok := handled[m.ID]; !ok {
 			got.lacking = true
-			if age := admin.Age(due(m.CreatedAt, m.NotBefore), s.now); age > s.age || s.oldest.Seq == 0 {
+			if age := admin.Age(inboxrecord.Due(m.CreatedAt, m.NotBefore), s.now); age > s.age || s.oldest.Seq == 0 {
 				s.oldest, s.age = m.Place, age
 			}
 		}

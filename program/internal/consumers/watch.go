@@ -11,7 +11,6 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/overview"
-	"github.com/postrider/postrider/telemetry"
 )
 
 const (
@@ -65,16 +64,6 @@ func (w *Watch) Delays() []overview.Delay {
 		delays[i].Route, delays[i].Consumer = c.route, c.Name
 	}
 	return delays
-}
-
-// Metrics returns the delays that are measured. So a scrape gets what the one before it has started.
-func (w *Watch) Metrics() (all []telemetry.ConsumerDelay) {
-	for _, d := range w.Delays() {
-		if d.Measured {
-			all = append(all, telemetry.ConsumerDelay{Route: d.Route, Consumer: d.Consumer, Known: d.Error == "", Delay: d.Age})
-		}
-	}
-	return all
 }
 
 func (w *Watch) refresh(c *consumer, m *measurement) {

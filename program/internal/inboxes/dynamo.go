@@ -14,7 +14,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox/dynamoinbox"
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/inboxrecord"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/publishers"
 )
@@ -57,7 +59,7 @@ func openDynamo(ctx context.Context, at Address) (*Inbox, error) {
 func (d *dynamo) lookUp(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
 	byKey := make(map[string]uuid.UUID, len(ids))
 	for _, id := range ids {
-		byKey[id.String()+"#"+consumer] = id
+		byKey[inboxrecord.DynamoKey(id, consumer)] = id
 	}
 	handled := make(map[uuid.UUID]time.Time, len(ids))
 	for keys := range slices.Chunk(slices.Collect(maps.Keys(byKey)), dynamoBatch) {
@@ -81,7 +83,8 @@ func (d *dynamo) get(ctx context.Context, keys []string) (items []map[string]typ
 	for _, key := range keys {
 		wanted.Keys = append(wanted.Keys, map[string]types.AttributeValue{d.key: &types.AttributeValueMemberS{Value: key}})
 	}
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	pauses := backoff.Backoff{Most: time.Second}
+	for {
 		out, err := d.client.BatchGetItem(ctx, &dynamodb.BatchGetItemInput{RequestItems: map[string]types.KeysAndAttributes{d.table: wanted}})
 		if err != nil {
 			return nil, err
@@ -90,10 +93,8 @@ func (d *dynamo) get(ctx context.Context, keys []string) (items []map[string]typ
 		if wanted.Keys = out.UnprocessedKeys[d.table].Keys; len(wanted.Keys) == 0 {
 			return items, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !pauses.Sleep(ctx) {
 			return nil, fmt.Errorf("the table's reads are throttled: %w", ctx.Err())
-		case <-time.After(pause):
 		}
 	}
 }

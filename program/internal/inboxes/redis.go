@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/inbox/redisinbox"
+	"github.com/postrider/postrider/internal/inboxrecord"
 )
 
 func isRedis(scheme string) bool { return scheme == "redis" || scheme == "rediss" }
@@ -34,7 +35,7 @@ func openRedis(_ context.Context, at Address) (*Inbox, error) {
 	lookUp := func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
 		keys := make([]string, len(ids))
 		for i, id := range ids {
-			keys[i] = prefix + id.String() + ":" + consumer
+			keys[i] = inboxrecord.RedisKey(prefix, id, consumer)
 		}
 		values, err := client.MGet(ctx, keys...).Result()
 		handled := make(map[uuid.UUID]time.Time, len(values))

@@ -3,8 +3,10 @@ package verify
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/inboxrecord"
 )
 
 // Replayed says what became of the missing messages.
@@ -25,7 +27,8 @@ func (r *Run) Replay(ctx context.Context, by, note string) (Replayed, error) {
 	for _, b := range r.batches {
 		op := admin.Operation{Action: admin.Replay, Route: r.Route, Shard: b.shard}
 		for _, s := range b.suspects {
-			if r.isOlder(s.due, min(r.routeRemembers, r.check.Remembers)) {
+			due, now := time.UnixMicro(s.due), r.now()
+			if inboxrecord.MayBeForgotten(due, now, r.routeRemembers) || inboxrecord.MayBeForgotten(due, now, r.check.Remembers) {
 				done.Forgotten++
 			} else {
 				op.Seqs, op.IDs = append(op.Seqs, s.seq), append(op.IDs, s.id)

@@ -14,7 +14,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/inboxrecord"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -56,7 +58,7 @@ type Check struct {
 }
 
 // Forever is the value of Check.Remembers for an inbox that deletes no record.
-const Forever time.Duration = 1<<63 - 1
+const Forever time.Duration = -1
 
 // suspect is a message that counts as sent, and that the inbox lacks.
 type suspect struct {
@@ -163,7 +165,7 @@ func (r *Run) firstLook(ctx context.Context, shard int, items []admin.Item) erro
 			r.Undecided++
 			r.Full = true
 		default:
-			suspects = append(suspects, suspect{m.Seq, m.ID, due(m)})
+			suspects = append(suspects, suspect{m.Seq, m.ID, inboxrecord.Due(m.CreatedAt, m.NotBefore).UnixMicro()})
 			r.held++
 		}
 	}
@@ -179,7 +181,8 @@ func (r *Run) excuse(m *admin.Item) bool {
 	switch {
 	case m.State != outbox.StateSent && m.State != admin.Unknown:
 		r.NotSent++
-	case m.State == admin.Unknown, m.Expires.Equal(erased.Expires), r.isOlder(due(m), r.check.Remembers):
+	case m.State == admin.Unknown, m.Expires.Equal(erased.Expires),
+		inboxrecord.MayBeForgotten(inboxrecord.Due(m.CreatedAt, m.NotBefore), r.now(), r.check.Remembers):
 		r.Unknown++
 	default:
 		return false
@@ -187,13 +190,8 @@ func (r *Run) excuse(m *admin.Item) bool {
 	return true
 }
 
-func due(m *admin.Item) int64 { return max(m.CreatedAt.UnixMicro(), m.NotBefore.UnixMicro()) }
-
-// isOlder reports whether an inbox that remembers for so long may have forgotten a message by now.
-// A nanosecond stands for a consumer without an inbox.
-func (r *Run) isOlder(due int64, remembers time.Duration) bool {
-	return remembers <= time.Nanosecond || remembers != Forever && time.Since(time.UnixMicro(due))+r.ahead >= remembers
-}
+// now returns the latest time that the store's clock can show.
+func (r *Run) now() time.Time { return time.Now().Add(r.ahead) }
 
 // await looks the suspects up again and again. It ends when none is left, or when the consumer has
 // handled none for the grace period. It gives up on a consumer that is still behind after MaxWait.
@@ -202,10 +200,8 @@ func (r *Run) await(ctx context.Context) error {
 	end := began.Add(r.check.Grace)
 	for pause := firstPause; r.held > 0; pause = min(2*pause, time.Minute) {
 		r.check.Progress("%d messages are not in the inbox: waiting until %s UTC for the consumer", r.held, end.UTC().Format(time.TimeOnly))
-		select {
-		case <-ctx.Done():
+		if !backoff.Pause(ctx, min(pause, time.Until(end))) {
 			return ctx.Err()
-		case <-time.After(min(pause, time.Until(end))):
 		}
 		before, last := r.held, !time.Now().Before(end)
 		if err := r.lookAgain(ctx); err != nil {
