@@ -1,11 +1,15 @@
 package browser
 
 import (
+	"context"
 	"fmt"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/postrider/postrider/examples/orders/page"
 )
 
 // experiment presses the button and returns how it ended. Each of the
@@ -159,19 +163,54 @@ func TestPoison(t *testing.T) {
 	s.settle(b, s.orders())
 }
 
-// One thing is broken at a time, whoever asks.
+// stillShop is a shop in which nothing happens.
+type stillShop struct{}
+
+func (stillShop) View() page.View            { return page.View{Services: []page.Service{{Name: "fulfilment"}}} }
+func (stillShop) Hops(int) ([]page.Hop, int) { return nil, 0 }
+func (stillShop) Changed() <-chan struct{}   { return nil }
+
+// One thing is broken at a time, whoever asks. The demo's own experiments may be over before a slow
+// browser asks, so these last until the test ends them.
 func TestOneExperimentAtATime(t *testing.T) {
 	t.Parallel()
-	s := startShop(t, "--plain")
+	running, end := context.WithCancel(t.Context())
+	defer end()
+	run := func(context.Context, func(string)) (string, error) { <-running.Done(); return "Over.", nil }
+	p, err := page.New(page.Config{
+		Source: stillShop{}, Place: func(context.Context, int, string, int64) (string, error) { return "", nil },
+		Experiments: []page.Experiment{{Name: "first", Title: "First", Run: run}, {Name: "second", Title: "Second", Run: run}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := httptest.NewServer(p.Handler())
+	ctx, stop := context.WithCancel(context.Background()) // the page must outlast the tabs
+	done := make(chan error)
+	go func() { done <- p.Run(ctx) }()
+	t.Cleanup(func() {
+		stop()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+		server.Close()
+	})
+	s := &shop{url: server.URL}
 	b, other := s.open(t, desktop), s.open(t, desktop)
 	other.expect("409")
-	b.press(`form[action="/experiments/poison"] button`)
-	other.await(`document.querySelectorAll(".lab button[aria-disabled=true]").length === 4`)
-	other.press(`form[action="/experiments/kill-relay"] button`)
-	other.await(`document.querySelector("#outcome-kill-relay").innerText.includes("“Poison a message” is running. One at a time, please")`)
-	b.await(`document.querySelector("#outcome-poison .good") !== null`)
+	b.press(`form[action="/experiments/first"] button`)
+	other.await(`document.querySelectorAll(".lab button[aria-disabled=true]").length === 2`)
+	other.press(`form[action="/experiments/second"] button`)
+	other.await(`document.querySelector("#outcome-second").innerText.includes("“First” is running. One at a time, please")`)
+	end()
+	b.await(`document.querySelector("#outcome-first .good") !== null`)
 	other.await(`document.querySelectorAll(".lab button[aria-disabled=true]").length === 0`)
-	if got := b.text("#outcome-poison"); !strings.Contains(got, "the dead-letter queue of fulfilment") {
+}
+
+func TestPoisonInThePlainShop(t *testing.T) {
+	t.Parallel()
+	b := startShop(t, "--plain").open(t, desktop)
+	if got := b.experiment("poison"); !strings.Contains(got, "the dead-letter queue of fulfilment") {
 		t.Errorf("the outcome: %s", got)
 	}
 	b.await(inState("verdict", "settled"))

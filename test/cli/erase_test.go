@@ -91,121 +91,131 @@ func (s *shop) adminStore() admin.Store {
 	return pgstore.NewAdmin(pool, "")
 }
 
-// A key is erased while a relay runs. On route hold its messages are sent, failed and blocked. On
-// route slow the first is in flight, and the others wait in memory. Route late begins afterwards.
 func TestEraseLeavesNoTrace(t *testing.T) {
-	onBoth(t, func(t *testing.T, db string) {
-		s := newShop(t, db)
-		var mu sync.Mutex
-		var got []string // route and body of each request
-		received := func() []string {
-			mu.Lock()
-			defer mu.Unlock()
-			return slices.Clone(got)
-		}
-		awaitRequest := func(want string) {
-			t.Helper()
-			programs.Eventually(t, "request "+want, nil, func() error { return programs.Unless(slices.Contains(received(), want), "got %q", received()) })
-		}
-		answer := make(chan struct{})
-		receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			body, _ := io.ReadAll(r.Body)
-			request := r.URL.Path[1:] + " " + string(body)
-			mu.Lock()
-			got = append(got, request)
-			mu.Unlock()
-			if request == "slow 1 "+marker {
-				select {
-				case <-answer:
-				case <-r.Context().Done():
-				}
-			}
-			if request == "slow 1 "+marker || request == "hold 2 "+marker || request == "hold refused" {
-				http.Error(w, "cannot take "+string(body), http.StatusBadRequest)
-			}
-		}))
-		t.Cleanup(receiver.Close)
-		relay := func(routes ...string) *process {
-			text := "routes:\n"
-			for _, name := range routes {
-				text += fmt.Sprintf("  - {name: %s, topics: [orders], on_failure: hold, receipts: true, retry: {max_attempts: 1}, to: '%s/%[1]s#timeout=2m&signed=false&allow=127.0.0.1'}\n", name, receiver.URL)
-			}
-			return s.world().start(t, "relay", "--db", db, "--config", write(t, t.TempDir(), "p.yaml", text), "--http", "off", "--lease", "3s")
-		}
-		const key = "anna@example.com"
-		message := func(key, payload string) outbox.Message {
-			return outbox.Message{Topic: "orders", Key: key, Payload: []byte(payload), Headers: map[string]string{"note": payload}}
-		}
-		s.put(message("other", "refused"))
-		first := relay("hold", "slow")
-		s.awaitListed(1, "--state", "failed")
-		s.put(message(key, "1 "+marker), message(key, "2 "+marker), message(key, "3 "+marker),
-			outbox.Message{Topic: "no-route", Key: key, Payload: []byte(marker + strings.Repeat(" long", 5000) + marker)})
-		s.awaitListed(1, "--state", "blocked")
-		awaitRequest("slow 1 " + marker)
-		s.run("retry", "--error", marker, "--yes", "--note", "about "+marker)
-		s.awaitListed(2, "--state", "failed")
-		programs.Eventually(t, "the relay reports the error", nil, func() error {
-			return programs.Unless(regexp.MustCompile(`troubles[^\n]{0,300}`+marker).MatchString(s.everything()), "not yet")
-		})
-		other := func() string { return s.run("list", "--key", "other", "--json") }
-		s.awaitListed(1, "--key", "other", "--state", "sent")
-		before := s.list("--key", "other").Messages
+	onBoth(t, func(t *testing.T, db string) { eraseUnderRelays(t, newShop(t, db), "auto") })
+}
 
-		s.fails(0, []string{"erase", "--key", key, "--dry-run"}, "would erase 4 messages", "keys remain", "brokers", "backups")
-		s.fails(2, []string{"erase", "--key", key}, "this would erase 4 messages", "--yes")
-		if !strings.Contains(s.run("show", s.list("--key", key).Messages[0].ID), marker) {
-			t.Fatal("a message was erased without consent")
-		}
-		s.fails(0, []string{"erase", "--key", key, "--yes", "--note", "request 7"}, "erased 4 messages (audit entry 2)", "keys remain")
-		s.wantNoTrace(marker)
-		requests := len(received())
-		close(answer)
+// The write-ahead log keeps a message as it was enqueued, and the stream does not carry the erasure.
+func TestEraseUnderAStreamingRelay(t *testing.T) {
+	s, _ := newStreamShop(t)
+	eraseUnderRelays(t, s, "wal")
+}
 
-		s.awaitListed(5, "--key", key, "--state", "discarded")
-		s.fails(1, []string{"replay", s.list("--key", key).Messages[0].ID, "--route", "hold"}, "it is erased")
-		store := s.adminStore()
-		if changes, err := admin.New(store).Changed(t.Context(), 2, admin.Ref{}, 0); err != nil || len(changes) != 4 || changes[0].Now == nil {
-			t.Errorf("the audit entry has the messages %+v, %v", changes, err)
-		}
-		for _, m := range s.list("--key", key).Messages {
-			for _, action := range []admin.Action{admin.Retry, admin.Replay} {
-				op := admin.Operation{Action: action, Route: m.Route, Shard: m.Shard, Seqs: []int64{m.Seq}}
-				if changed, err := store.Change(t.Context(), op, &admin.Entry{}); err != nil || len(changed) > 0 {
-					t.Errorf("%s of %+v: changed %v, %v", action, m, changed, err)
-				}
+// eraseUnderRelays erases a key while a relay runs. On route hold its messages are sent, failed and blocked. On
+// route slow the first is in flight, and the others wait in memory. Route late begins afterwards.
+func eraseUnderRelays(t *testing.T, s *shop, source string) {
+	var mu sync.Mutex
+	var got []string // route and body of each request
+	received := func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Clone(got)
+	}
+	awaitRequest := func(want string) {
+		t.Helper()
+		programs.Eventually(t, "request "+want, nil, func() error { return programs.Unless(slices.Contains(received(), want), "got %q", received()) })
+	}
+	answer := make(chan struct{})
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		request := r.URL.Path[1:] + " " + string(body)
+		mu.Lock()
+		got = append(got, request)
+		mu.Unlock()
+		if request == "slow 1 "+marker {
+			select {
+			case <-answer:
+			case <-r.Context().Done():
 			}
 		}
-		if after := s.list("--key", "other").Messages; !slices.Equal(before, after) || !strings.Contains(other(), "cannot take refused") {
-			t.Errorf("the other key was %+v, and is %+v", before, after)
+		if request == "slow 1 "+marker || request == "hold 2 "+marker || request == "hold refused" {
+			http.Error(w, "cannot take "+string(body), http.StatusBadRequest)
 		}
-		if show := s.run("show", before[0].ID); !strings.Contains(show, "note: refused") || !strings.HasSuffix(show, "\nrefused\n") {
-			t.Errorf("the other key's message:\n%s", show)
+	}))
+	t.Cleanup(receiver.Close)
+	relay := func(routes ...string) *process {
+		text := "routes:\n"
+		for _, name := range routes {
+			text += fmt.Sprintf("  - {name: %s, topics: [orders], on_failure: hold, receipts: true, retry: {max_attempts: 1}, to: '%s/%[1]s#timeout=2m&signed=false&allow=127.0.0.1'}\n", name, receiver.URL)
 		}
-
-		second := relay("late")
-		s.awaitListed(8, "--key", key, "--state", "discarded")
-		s.fails(0, []string{"erase", "--key", key, "--yes", "--keys-too"}, "erased 4 messages", "The keys do not")
-		s.wantNoTrace(key)
-		if audit := s.run("audit"); !strings.Contains(audit, "request 7") || !strings.Contains(audit, `key "(erased)"`) {
-			t.Errorf("audit:\n%s", audit)
-		}
-
-		// The key is open on every route, and the relays go on. Meanwhile they report again.
-		s.put(message(key, "new"))
-		s.awaitListed(3, "--key", key, "--state", "sent")
-		awaitRequest("late refused")
-		s.wantNoTrace(marker)
-		since := received()[requests:]
-		slices.Sort(since)
-		if want := []string{"hold new", "late new", "late refused", "slow new"}; !slices.Equal(slices.Compact(since), want) {
-			t.Errorf("after the erasure the receiver got %q, want %q", since, want)
-		}
-		for _, p := range []*process{first, second} {
-			p.signal(syscall.SIGTERM)
-			p.wantExit(0)
-		}
+		return s.world().start(t, "relay", "--db", s.db, "--source", source, "--config", write(t, t.TempDir(), "p.yaml", text), "--http", "off", "--lease", "3s")
+	}
+	const key = "anna@example.com"
+	message := func(key, payload string) outbox.Message {
+		return outbox.Message{Topic: "orders", Key: key, Payload: []byte(payload), Headers: map[string]string{"note": payload}}
+	}
+	first := relay("hold", "slow")
+	if source == "wal" {
+		first.awaitLog(streams)
+	}
+	s.put(message("other", "refused"))
+	s.awaitListed(1, "--state", "failed")
+	s.put(message(key, "1 "+marker), message(key, "2 "+marker), message(key, "3 "+marker),
+		outbox.Message{Topic: "no-route", Key: key, Payload: []byte(marker + strings.Repeat(" long", 5000) + marker)})
+	s.awaitListed(1, "--state", "blocked")
+	awaitRequest("slow 1 " + marker)
+	s.run("retry", "--error", marker, "--yes", "--note", "about "+marker)
+	s.awaitListed(2, "--state", "failed")
+	programs.Eventually(t, "the relay reports the error", nil, func() error {
+		return programs.Unless(regexp.MustCompile(`troubles[^\n]{0,300}`+marker).MatchString(s.everything()), "not yet")
 	})
+	other := func() string { return s.run("list", "--key", "other", "--json") }
+	s.awaitListed(1, "--key", "other", "--state", "sent")
+	before := s.list("--key", "other").Messages
+
+	s.fails(0, []string{"erase", "--key", key, "--dry-run"}, "would erase 4 messages", "keys remain", "brokers", "backups")
+	s.fails(2, []string{"erase", "--key", key}, "this would erase 4 messages", "--yes")
+	if !strings.Contains(s.run("show", s.list("--key", key).Messages[0].ID), marker) {
+		t.Fatal("a message was erased without consent")
+	}
+	s.fails(0, []string{"erase", "--key", key, "--yes", "--note", "request 7"}, "erased 4 messages (audit entry 2)", "keys remain")
+	s.wantNoTrace(marker)
+	requests := len(received())
+	close(answer)
+
+	s.awaitListed(5, "--key", key, "--state", "discarded")
+	s.fails(1, []string{"replay", s.list("--key", key).Messages[0].ID, "--route", "hold"}, "it is erased")
+	store := s.adminStore()
+	if changes, err := admin.New(store).Changed(t.Context(), 2, admin.Ref{}, 0); err != nil || len(changes) != 4 || changes[0].Now == nil {
+		t.Errorf("the audit entry has the messages %+v, %v", changes, err)
+	}
+	for _, m := range s.list("--key", key).Messages {
+		for _, action := range []admin.Action{admin.Retry, admin.Replay} {
+			op := admin.Operation{Action: action, Route: m.Route, Shard: m.Shard, Seqs: []int64{m.Seq}}
+			if changed, err := store.Change(t.Context(), op, &admin.Entry{}); err != nil || len(changed) > 0 {
+				t.Errorf("%s of %+v: changed %v, %v", action, m, changed, err)
+			}
+		}
+	}
+	if after := s.list("--key", "other").Messages; !slices.Equal(before, after) || !strings.Contains(other(), "cannot take refused") {
+		t.Errorf("the other key was %+v, and is %+v", before, after)
+	}
+	if show := s.run("show", before[0].ID); !strings.Contains(show, "note: refused") || !strings.HasSuffix(show, "\nrefused\n") {
+		t.Errorf("the other key's message:\n%s", show)
+	}
+
+	second := relay("late")
+	s.awaitListed(8, "--key", key, "--state", "discarded")
+	s.fails(0, []string{"erase", "--key", key, "--yes", "--keys-too"}, "erased 4 messages", "The keys do not")
+	s.wantNoTrace(key)
+	if audit := s.run("audit"); !strings.Contains(audit, "request 7") || !strings.Contains(audit, `key "(erased)"`) {
+		t.Errorf("audit:\n%s", audit)
+	}
+
+	// The key is open on every route, and the relays go on. Meanwhile they report again.
+	s.put(message(key, "new"))
+	s.awaitListed(3, "--key", key, "--state", "sent")
+	awaitRequest("late refused")
+	s.wantNoTrace(marker)
+	since := received()[requests:]
+	slices.Sort(since)
+	if want := []string{"hold new", "late new", "late refused", "slow new"}; !slices.Equal(slices.Compact(since), want) {
+		t.Errorf("after the erasure the receiver got %q, want %q", since, want)
+	}
+	for _, p := range []*process{first, second} {
+		p.signal(syscall.SIGTERM)
+		p.wantExit(0)
+	}
 }
 
 func TestEraseSelects(t *testing.T) {
