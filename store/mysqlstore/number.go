@@ -1,0 +1,87 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// numberer moves committed messages from postrider_outbox to the message tables, and gives them
+// their numbers. docs/design/mysql.md says why. It is safe for concurrent use, also by several processes.
+type numberer struct {
+	db     *sql.DB // with multiStatements, at READ COMMITTED
+	shards int
+
+	limit   atomic.Int64            // the most messages in the next batch; 0 means usualBatch
+	trusted atomic.Pointer[[]int64] // the latest counters that gave no reason for doubt
+}
+
+const (
+	// oldestSQL and newestSQL have no WHERE, so that every plan stops at the first committed row.
+	oldestSQL = `SELECT arrival FROM postrider_outbox ORDER BY arrival LIMIT 1`
+	newestSQL = `SELECT arrival FROM postrider_outbox ORDER BY arrival DESC LIMIT 1`
+
+	// catchUpPause is how long catchUp leaves the work to another numberer.
+	catchUpPause = 10 * time.Millisecond
+
+	// codeStatementBinlog is ER_BINLOG_STMT_MODE_AND_ROW_ENGINE on both servers.
+	codeStatementBinlog = 1665
+)
+
+// pass numbers at most one batch. It returns each shard's last committed number, and how many
+// messages it has moved. It moves none while another numberer is at work.
+func (n *numberer) pass(ctx context.Context) (last []int64, moved int, err error) {
+	seen, waiting, err := n.peek(ctx)
+	if err != nil {
+		return nil, 0, fmt.Errorf("look for new messages: %w", err)
+	}
+	if waiting || seen.damaged() {
+		seen, moved, err = n.numberBatch(ctx, seen.stored[0] == noCounter)
+	}
+	if hasCode(err, codeStatementBinlog) {
+		err = fmt.Errorf("the server has binlog_format=STATEMENT: set it to ROW, and restart the relay: %w", err)
+	}
+	if err != nil {
+		return nil, 0, fmt.Errorf("give numbers to new messages: %w", err)
+	}
+	if !seen.damaged() {
+		n.trusted.Store(&seen.last)
+	}
+	return slices.Clone(seen.last), moved, nil
+}
+
+// peek reads the counters, and whether a message waits for its number. It locks nothing.
+// It checks the counters against the other tables at first, and when one has gone back.
+func (n *numberer) peek(ctx context.Context) (seen shardCounters, waiting bool, err error) {
+	seen = newShardCounters(n.shards)
+	trusted := n.trusted.Load()
+	// In this order, a message that another numberer moves meanwhile shows in one of the results.
+	err = readResults(ctx, n.db, oldestSQL+";"+countersSQL, noteRow(&waiting), seen.scanCounter)
+	if err == nil && !waiting && (trusted == nil || seen.below(*trusted)) {
+		err = readResults(ctx, n.db, usedNumbersSQL(n.shards)+";"+countersSQL, seen.scanUsed, seen.scanCounter)
+	}
+	return seen, waiting, err
+}
+
+// catchUp returns when every message that was committed before the call has a number.
+func (n *numberer) catchUp(ctx context.Context) error {
+	var oldest, newest int64
+	err := n.db.QueryRowContext(ctx, newestSQL).Scan(&newest)
+	for oldest = newest; err == nil && oldest <= newest; err = n.db.QueryRowContext(ctx, oldestSQL).Scan(&oldest) {
+		_, moved, err := n.pass(ctx)
+		if err != nil {
+			return err
+		}
+		if moved == 0 {
+			time.Sleep(catchUpPause)
+		}
+	}
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return fmt.Errorf("look for messages without a number: %w", err)
+	}
+	return nil
+}
