@@ -1,0 +1,65 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	// storedSQL gives an estimate, which MySQL keeps for information_schema_stats_expiry.
+	storedSQL = `SELECT coalesce(sum(data_length + index_length), 0), ` + readOnlySQL + ` FROM information_schema.tables
+	WHERE table_schema = database() AND table_name LIKE 'postrider\_%'`
+
+	unnumberedSQL = `SELECT topic, count(*), coalesce(timestampdiff(MICROSECOND, min(created_at), utc_timestamp(6)), 0)
+	FROM (SELECT topic, created_at FROM postrider_outbox ORDER BY arrival LIMIT ?) AS o GROUP BY topic`
+	mostUnnumbered = 100_000
+)
+
+func (e *engine) AddStatus(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
+	var readOnly bool
+	if err := tx.QueryRowContext(ctx, storedSQL).Scan(&s.Stored.Bytes, &readOnly); err != nil {
+		return err
+	}
+	if readOnly && len(s.Relays) == 0 {
+		s.Found = append(s.Found, admin.Finding{Kind: "read_only", Bad: true,
+			Text: "the server is read-only (read_only), so running relays cannot serve it",
+			Next: "after a switchover, use the new primary's URL; otherwise turn that setting off"})
+	}
+	return addUnnumbered(ctx, tx, s)
+}
+
+// addUnnumbered counts the messages without a number as pending for the routes that take them.
+func addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
+	takes := map[*admin.RouteStatus]func(string) bool{}
+	for i := range s.Routes {
+		if match, err := relay.Matcher(s.Routes[i].Topics); err == nil && len(s.Routes[i].Topics) > 0 {
+			takes[&s.Routes[i]] = match
+		}
+	}
+	var counted int64
+	return sqltx.EachRow(ctx, tx, unnumberedSQL, []any{mostUnnumbered}, func(scan func(...any) error) error {
+		var topic string
+		var n, age int64
+		if err := scan(&topic, &n, &age); err != nil {
+			return err
+		}
+		counted += n
+		oldest := time.UnixMicro(s.At.UnixMicro() - age).UTC()
+		for route, match := range takes {
+			route.PendingAtLeast = route.PendingAtLeast || counted == mostUnnumbered
+			if !match(topic) {
+				continue
+			}
+			route.Pending += n
+			if route.OldestPending.IsZero() || oldest.Before(route.OldestPending) {
+				route.OldestPending = oldest
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,180 @@
+package mysqlstore
+
+import (
+	"cmp"
+	"context"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+)
+
+// ErrReadOnly means that the server takes no writes. It is a replica, or the old primary of a
+// switchover.
+var ErrReadOnly = errors.New("the server is read-only: connect to the primary")
+
+const (
+	// sessionSQL makes a connection independent of the server's defaults.
+	sessionSQL = `SET NAMES utf8mb4, autocommit = 1, completion_type = 0, time_zone = '+00:00', sql_mode = 'ANSI_QUOTES,STRICT_ALL_TABLES',
+		sql_safe_updates = 0, sql_auto_is_null = 0, sql_select_limit = 18446744073709551615, sql_big_selects = 1, unique_checks = 1,
+		innodb_lock_wait_timeout = 10, lock_wait_timeout = 10, ` + patientSQL + `;
+		SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED`
+
+	// No lock outlives a lease. MySQL has no time-out for idle transactions, so each transaction
+	// shortens those of its connection. They end a client that freezes between two requests, while it
+	// sends one, or while it reads an answer.
+	impatientSQL = `SET wait_timeout = %[1]d, net_read_timeout = %[1]d, net_write_timeout = %[1]d;`
+	patientSQL   = `wait_timeout = 600, net_read_timeout = 30, net_write_timeout = 60`
+	// longestPatience is that time in seconds, unless a lease is shorter.
+	longestPatience = 5
+
+	rollbackTimeout = 2 * time.Second
+)
+
+// connector opens the Store's own connections. If one of them shows that the server has failed or
+// was replaced, it drops all of them. New ones then follow the DNS name or the proxy.
+type connector struct {
+	driver.Connector
+	origins    origins
+	latest     atomic.Int64 // the origin of the newest connection
+	generation atomic.Int64 // connections of earlier generations are not used again
+	patience   atomic.Int64 // see impatientSQL
+}
+
+func newConnector(config *mysql.Config) (*connector, error) {
+	config = config.Clone()
+	config.InterpolateParams, config.MultiStatements, config.ClientFoundRows, config.CheckConnLiveness = true, true, true, true
+	config.ParseTime, config.Loc = false, time.UTC
+	config.Timeout = cmp.Or(config.Timeout, 10*time.Second)
+	base, err := mysql.NewConnector(config)
+	c := &connector{Connector: base}
+	c.patience.Store(longestPatience)
+	return c, err
+}
+
+func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
+	opened, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	conn := &conn{driverConn: opened.(driverConn), connector: c}
+	origin, _, err := conn.runAndIdentify(ctx, sessionSQL)
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	if c.latest.Swap(origin) != origin {
+		c.generation.Add(1)
+	}
+	conn.generation = c.generation.Load()
+	return conn, nil
+}
+
+// driverConn has the methods of the driver's connections that a Store needs.
+type driverConn interface {
+	driver.Conn
+	driver.ConnPrepareContext
+	driver.ExecerContext
+	driver.QueryerContext
+	driver.NamedValueChecker
+	driver.Pinger
+	driver.SessionResetter
+	driver.Validator
+}
+
+type conn struct {
+	driverConn
+	connector     *connector
+	generation    int64
+	inTransaction bool // it may be in one
+}
+
+func (c *conn) IsValid() bool {
+	return !c.inTransaction && c.generation == c.connector.generation.Load() && c.driverConn.IsValid()
+}
+
+func (c *conn) ResetSession(ctx context.Context) error {
+	if !c.IsValid() {
+		return driver.ErrBadConn
+	}
+	return c.driverConn.ResetSession(ctx)
+}
+
+func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	rows, err := c.driverConn.QueryContext(ctx, query, args)
+	return rows, c.noted(err)
+}
+
+func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	result, err := c.driverConn.ExecContext(ctx, query, args)
+	return result, c.noted(err)
+}
+
+// noted returns err. It ends the connection's generation if the others would fail in the same way.
+func (c *conn) noted(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, ErrReadOnly) {
+		c.connector.generation.CompareAndSwap(c.generation, c.generation+1)
+	}
+	return err
+}
+
+// runAndIdentify runs statements without results, and tells which server has run them.
+func (c *conn) runAndIdentify(ctx context.Context, statements string) (origin int64, readOnly bool, err error) {
+	rows, err := c.QueryContext(ctx, statements+`; SELECT `+identitySQL+`, `+readOnlySQL, nil)
+	if err != nil {
+		return 0, false, err
+	}
+	defer rows.Close()
+	row := make([]driver.Value, 2)
+	if err := rows.Next(row); err != nil {
+		return 0, false, err
+	}
+	origin, err = c.connector.origins.of(fmt.Sprintf("%s", row[0]))
+	return origin, fmt.Sprint(row[1]) != "0", err
+}
+
+// readOnlySQL is needed because read_only does not stop an administrator's writes. Aurora's replicas
+// set only innodb_read_only.
+const readOnlySQL = `concat(@@read_only, @@innodb_read_only) NOT REGEXP '^(0|OFF)+$'`
+
+// BeginTx takes one round trip. A read-only transaction sees one snapshot. The others need a primary,
+// and the origin of ctx if that has one.
+func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
+	begin := fmt.Sprintf(impatientSQL, c.connector.patience.Load()) + `START TRANSACTION`
+	if o.ReadOnly {
+		begin = fmt.Sprintf(impatientSQL, 2*longestPatience) + `SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; START TRANSACTION READ ONLY`
+	}
+	c.inTransaction = true // after an error, the pool closes the connection
+	origin, readOnly, err := c.runAndIdentify(ctx, begin)
+	switch wanted, ok := ctx.Value(originKey{}).(int64); {
+	case err != nil:
+		return nil, err
+	case readOnly && !o.ReadOnly:
+		return nil, c.noted(ErrReadOnly)
+	case ok && wanted != origin:
+		return nil, errOtherOrigin
+	}
+	return transaction{c, ctx}, nil
+}
+
+// transaction does not wait for a frozen server for ever, as the driver's own would.
+type transaction struct {
+	conn *conn
+	ctx  context.Context
+}
+
+func (t transaction) Commit() error { return t.end(t.ctx, "COMMIT") }
+
+func (t transaction) Rollback() error {
+	ctx, cancel := context.WithTimeout(context.Background(), rollbackTimeout)
+	defer cancel()
+	return t.end(ctx, "ROLLBACK")
+}
+
+func (t transaction) end(ctx context.Context, how string) error {
+	_, err := t.conn.ExecContext(ctx, how+"; SET "+patientSQL, nil)
+	t.conn.inTransaction = err != nil
+	return err
+}

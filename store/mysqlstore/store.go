@@ -1,0 +1,101 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/sqlstore"
+)
+
+// Store is the outbox for relays and operators. It implements relay.Store, relay.Sharer,
+// relay.Cleaner, relay.Continuer, relay.Reporter and relay.ReceiptKeeper. It is safe for concurrent
+// use, and any number of relays may use the same database.
+type Store struct {
+	*sharedStore
+	engine *engine
+}
+
+type sharedStore = sqlstore.Store
+
+// connections is the size of a Store's pool.
+const connections = 16
+
+// Open connects to a migrated database. The Store has a pool of its own, of up to 16 connections,
+// because it changes their session settings. It takes address, login and TLS from config.
+//
+// From its first use by a relay until Close, the Store gives numbers to new messages in the
+// background. The error wraps ErrNoTables, ErrNewer or ErrUnsupported if that is the reason.
+func Open(ctx context.Context, config *mysql.Config) (*Store, error) {
+	c, err := newConnector(config)
+	if err != nil {
+		return nil, fmt.Errorf("mysqlstore: open: %w", err)
+	}
+	e := &engine{connector: c, db: sql.OpenDB(c)}
+	e.db.SetMaxOpenConns(connections)
+	e.db.SetMaxIdleConns(connections)
+	e.db.SetConnMaxLifetime(5 * time.Minute) // less than the wait_timeout of patientSQL
+	var shards int
+	if err = checkServer(ctx, e.db); err == nil {
+		shards, err = e.CheckTables(ctx, e.db)
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("mysqlstore: open: %w", err), e.db.Close())
+	}
+	e.watch = newWatch(&numberer{db: e.db, shards: shards}, &c.generation)
+	return &Store{sqlstore.NewStore(e, shards, e.db, e.db), e}, nil
+}
+
+// Acquire takes the lease on one shard of one route. The error wraps relay.ErrHeld if another owner
+// has it. Acquire implements relay.Store.
+func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+	s.serve(claim.TTL)
+	return s.sharedStore.Acquire(ctx, claim)
+}
+
+// Look puts the relay on the roster, or keeps it there, and returns the roster. It implements
+// relay.Sharer.
+func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+	s.serve(ttl)
+	return s.sharedStore.Look(ctx, self, ttl)
+}
+
+// serve notes that a relay with leases of this length uses the Store.
+func (s *Store) serve(ttl time.Duration) {
+	s.engine.connector.patience.Store(min(max(int64(ttl/time.Second), 1), longestPatience))
+	s.engine.start()
+}
+
+// Close closes the Store's connections. Call it when no Lease is in use any more.
+func (s *Store) Close() error {
+	s.engine.stop()
+	if err := s.engine.db.Close(); err != nil {
+		return fmt.Errorf("mysqlstore: close: %w", err)
+	}
+	return nil
+}
+
+// engine implements sqlstore.Engine.
+type engine struct {
+	db        *sql.DB
+	connector *connector
+	*watch
+}
+
+func (*engine) Dialect() *sqlstore.Dialect { return sqlstore.MySQL }
+func (*engine) TooNew(err error) bool      { return errors.Is(err, ErrNewer) }
+
+func (*engine) CheckTables(ctx context.Context, q sqlstore.Querier) (shards int, err error) {
+	v, err := version(ctx, q)
+	if err != nil {
+		return 0, err
+	}
+	return v.Shards, v.Usable()
+}
+
+func (e *engine) Number(ctx context.Context) error { return e.numberer.catchUp(ctx) }
