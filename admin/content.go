@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"strings"
@@ -57,7 +56,7 @@ func (a *Admin) sift(ctx context.Context, f *Filter, items []Item, enough int) (
 	if !f.byContent() {
 		return sifted{kept: items}, nil
 	}
-	most, text := 0, bytes.ToLower([]byte(f.Payload))
+	most := 0
 	if f.Payload != "" {
 		most = wholePayload
 	}
@@ -73,7 +72,8 @@ func (a *Admin) sift(ctx context.Context, f *Filter, items []Item, enough int) (
 			for name, value := range headers {
 				size += len(name) + len(value)
 			}
-			fits[seq] = f.fitsHeaders(headers) && bytes.Contains(bytes.ToLower(payload), text)
+			_, at := findText(payload, f.Payload)
+			fits[seq] = at >= 0 && f.fitsHeaders(headers)
 		})
 		if err != nil {
 			return sifted{}, err

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"slices"
@@ -48,7 +47,8 @@ func (a *Admin) Preview(ctx context.Context, items []Item, around string) error 
 func preview(payload []byte, around string) string {
 	from := 0
 	if around != "" { // lower case may have another length, so the position can be a little off
-		from = min(max(bytes.Index(bytes.ToLower(payload), bytes.ToLower([]byte(around)))-previewBefore, 0), len(payload))
+		payload, from = findText(payload, around)
+		from = min(max(from-previewBefore, 0), len(payload))
 	}
 	part := payload[from:min(from+previewBytes, len(payload))]
 	text := strings.ToValidUTF8(string(part), "")

@@ -237,11 +237,39 @@ func TestEraseSelects(t *testing.T) {
 		}
 		s.fails(2, []string{"erase", "--yes"}, "neither messages nor a filter")
 		s.fails(2, []string{"erase", "--key", "", "--yes"}, "--key is empty")
+		for command, flags := range map[string]string{"erase": "--topic --type --since --until", "discard": "--key-prefix --header --payload"} {
+			for flag := range strings.FieldsSeq(flags) {
+				s.fails(2, []string{command, "--key", "k", flag, "", "--yes"}, flag+": it is empty")
+			}
+		}
 		s.fails(1, []string{"erase", "0/9999", "--yes"}, "not found: 0/9999")
 		s.fails(0, []string{"erase", "--topic", "b", "--yes"}, "erased 1200 messages (audit entry 1)")
 		s.wantNoTrace("bulk-payload")
 		if payload := s.run("show", id.String(), "--payload"); payload != marker {
 			t.Errorf("a message of another topic has the payload %q", payload)
+		}
+	})
+}
+
+func TestEraseSaysWhatTheDatabaseKeeps(t *testing.T) {
+	onBoth(t, func(t *testing.T, db string) {
+		s := newShop(t, db)
+		s.put(outbox.Message{Topic: "a", Key: marker}, outbox.Message{Topic: "a", Key: marker})
+		erase := []string{"erase", "--key", marker, "--keys-too", "--yes"}
+		if strings.HasPrefix(db, "sqlite:") {
+			s.fails(0, append(erase, "--no-vacuum"), "the free space of the file")
+			s.fails(0, erase, "no messages match", "wrote the file anew")
+			s.wantNoTrace(marker)
+			return
+		}
+		sampled := func() bool {
+			return strings.Contains(s.text(`SELECT string_agg(most_common_vals::text, '') FROM pg_stats WHERE schemaname = 'postrider'`), marker)
+		}
+		execute(t, db, "ANALYZE")
+		s.fails(0, erase, "(pg_stats), until the tables' owner runs ANALYZE")
+		before := sampled()
+		if execute(t, db, "ANALYZE"); !before || sampled() {
+			t.Errorf("the statistics have the key: %t before ANALYZE, %t after it", before, sampled())
 		}
 	})
 }

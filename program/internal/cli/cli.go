@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"io"
 	"reflect"
 	"strings"
@@ -189,6 +190,7 @@ func options(p *process, exit func(int)) []kong.Option {
 		kong.Description(about),
 		kong.Writers(p.Stdout, p.Stderr),
 		kong.Exit(exit),
+		kong.NamedMapper("filled", kong.MapperFunc(decodeFilled)),
 		kong.Vars{"destinations": scheme.Examples()},
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 	}
@@ -226,4 +228,18 @@ type versionCommand struct{}
 
 func (versionCommand) Run(p *process) error {
 	return printLines(p.Stdout, "postrider "+version.Describe())
+}
+
+// decodeFilled reads a filter that must not be empty. An empty one comes from a variable that is not
+// set, and would select all messages.
+func decodeFilled(ctx *kong.DecodeContext, target reflect.Value) error {
+	token, err := ctx.Scan.PopValue("string")
+	if err != nil {
+		return err
+	}
+	if token.String() == "" {
+		return errors.New("it is empty: give a value, or leave the flag out")
+	}
+	target.SetString(token.String())
+	return nil
 }

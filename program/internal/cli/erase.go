@@ -23,10 +23,10 @@ type eraseCommand struct {
 	byFlags
 	Messages []string `arg:"" optional:"" name:"message" help:"Ids of messages, or their places (SHARD/NUMBER, such as 2/4711)."`
 	Key      *string  `placeholder:"KEY" help:"Only messages with exactly this key."`
-	Topic    string   `placeholder:"TOPIC" help:"Only messages with this topic. Patterns such as billing.* work, too."`
-	Type     string   `placeholder:"TYPE" help:"Only messages with this type."`
-	Since    string   `placeholder:"TIME" help:"Only messages enqueued at this time or later: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
-	Until    string   `placeholder:"TIME" help:"Only messages enqueued before this time."`
+	Topic    string   `type:"filled" placeholder:"TOPIC" help:"Only messages with this topic. Patterns such as billing.* work, too."`
+	Type     string   `type:"filled" placeholder:"TYPE" help:"Only messages with this type."`
+	Since    string   `type:"filled" placeholder:"TIME" help:"Only messages enqueued at this time or later: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
+	Until    string   `type:"filled" placeholder:"TIME" help:"Only messages enqueued before this time."`
 	KeysToo  bool     `help:"Also remove the keys of the messages."`
 	NoVacuum bool     `help:"On SQLite, do not write the file anew. Its free space then keeps the erased data."`
 	DryRun   bool     `help:"Only count the messages."`
@@ -53,6 +53,8 @@ type eraseResult struct {
 	AuditID    int64    `json:"audit_id,omitempty"`
 	NotFound   []string `json:"not_found,omitempty"`
 	NotReached []string `json:"not_reached"`
+
+	vacuumed bool
 }
 
 // vacuumer is a store whose file keeps old data until it is written anew.
@@ -134,6 +136,7 @@ func (e *eraseCommand) erase(ctx context.Context, o *office, store erasure.Store
 	if err == nil && vacuums {
 		line.show("writing the file anew")
 		err = file.Vacuum(ctx)
+		result.vacuumed = err == nil
 	}
 	result.Erased, result.AuditID = entry.Count, entry.ID
 	switch {
@@ -164,7 +167,8 @@ func largePlaces(c *config.Config) (places []config.LargePayloads) {
 func (e *eraseCommand) notReached(ctx context.Context, store erasure.Store, c *config.Config) ([]string, error) {
 	all := []string{"brokers, their dead letters, and consumers", "backups, and the logs of relays"}
 	if _, isFile := store.(vacuumer); !isFile {
-		all = append(all, "PostgreSQL's files, until it reuses their space, and its write-ahead log")
+		all = append(all, "PostgreSQL's files, until it reuses their space, and its write-ahead log",
+			"PostgreSQL's statistics (pg_stats), until the tables' owner runs ANALYZE")
 	} else if e.NoVacuum {
 		all = append(all, "the free space of the file, until you run VACUUM")
 	}
@@ -191,6 +195,9 @@ func (r *eraseResult) print(o *office) error {
 		lines[0] = "no messages match"
 	case r.DryRun:
 		lines[0] = "would erase " + count
+	}
+	if r.vacuumed {
+		lines = append(lines, "wrote the file anew, so it keeps nothing that was erased now or earlier")
 	}
 	if r.Objects > 0 {
 		lines = append(lines, "deleted "+texts.Count(r.Objects, "object")+" in S3")

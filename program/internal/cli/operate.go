@@ -111,9 +111,9 @@ type filterFlags struct {
 	Error string   `placeholder:"TEXT" help:"Only messages whose last error contains this text, in upper or lower case."`
 	Cause string   `placeholder:"CAUSE" help:"Only messages with this cause, as list --group prints it."`
 
-	KeyPrefix string `placeholder:"TEXT" help:"Only messages whose key begins with this text."`
-	Header    string `placeholder:"NAME=VALUE" help:"Only messages with this header. NAME alone means any value."`
-	Payload   string `placeholder:"TEXT" help:"Only messages whose payload contains this text, in upper or lower case. --since and --until shorten the search."`
+	KeyPrefix string `type:"filled" placeholder:"TEXT" help:"Only messages whose key begins with this text."`
+	Header    string `type:"filled" placeholder:"NAME=VALUE" help:"Only messages with this header. NAME alone means any value."`
+	Payload   string `type:"filled" placeholder:"TEXT" help:"Only messages whose payload contains this text, in upper or lower case. --since and --until shorten the search."`
 }
 
 // filter converts the flags and the named messages to a filter. now is the present time by

@@ -59,7 +59,7 @@ func verdictLines(r *verify.Report, inbox string) []string {
 	add(r.Handled, "handled")
 	add(r.Missing, "missing")
 	add(r.NotSent, "not sent: waiting, failed, expired or discarded")
-	add(r.Unknown, "unknown: older than the inbox remembers (inbox_retention), or from before the route's topics changed")
+	add(r.Unknown, "unknown: erased, deleted meanwhile, older than the inbox remembers (inbox_retention), or from before the route's topics changed")
 	if r.Behind {
 		add(r.Undecided, "undecided: the consumer is still catching up. Run this again later, or raise --max-wait")
 	} else {
