@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/postrider/postrider/outbox"
 )
@@ -16,8 +17,16 @@ import (
 //
 // Only bun needs another form. Its ExecContext fills in each "?" itself, and drops the arguments
 // for $1, $2. So Plain returns the *sql.Tx inside a bun.Tx.
-func Plain(tx outbox.SQLTx) (outbox.SQLTx, error) {
-	if inner, ok := insideBun(reflect.ValueOf(tx), mostWrappers); ok {
+func Plain(tx outbox.SQLTx) (outbox.SQLTx, error) { return unwrap(tx, bunPackage) }
+
+// Unprepared is like Plain, but also returns the *sql.Tx inside a transaction of GORM with
+// PrepareStmt. That one prepares and keeps each statement, and MySQL cannot prepare SAVEPOINT.
+func Unprepared(tx outbox.SQLTx) (outbox.SQLTx, error) { return unwrap(tx, bunPackage, gormPackage) }
+
+const bunPackage, gormPackage = "github.com/uptrace/bun", "gorm.io/gorm"
+
+func unwrap(tx outbox.SQLTx, packages ...string) (outbox.SQLTx, error) {
+	if inner, ok := inside(reflect.ValueOf(tx), packages, mostWrappers); ok {
 		tx = inner
 	}
 	if v := reflect.ValueOf(tx); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
@@ -29,9 +38,9 @@ func Plain(tx outbox.SQLTx) (outbox.SQLTx, error) {
 // mostWrappers limits the search in embedded fields, because they may form a cycle.
 const mostWrappers = 4
 
-// insideBun returns the *sql.Tx of a bun.Tx, or of a type that embeds a bun.Tx. It uses
-// reflection, so that applications without bun do not depend on it.
-func insideBun(v reflect.Value, depth int) (*sql.Tx, bool) {
+// inside returns the *sql.Tx that a type of one of the packages embeds. v has or embeds that type.
+// It uses reflection, so that applications do not depend on the packages.
+func inside(v reflect.Value, packages []string, depth int) (*sql.Tx, bool) {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
@@ -42,12 +51,12 @@ func insideBun(v reflect.Value, depth int) (*sql.Tx, bool) {
 		if !field.Anonymous {
 			continue
 		}
-		if v.Type().PkgPath() == "github.com/uptrace/bun" && value.CanInterface() {
+		if slices.Contains(packages, v.Type().PkgPath()) && value.CanInterface() {
 			if tx, ok := reflect.TypeAssert[*sql.Tx](value); ok {
 				return tx, true
 			}
 		}
-		if tx, ok := insideBun(value, depth-1); ok {
+		if tx, ok := inside(value, packages, depth-1); ok {
 			return tx, true
 		}
 	}

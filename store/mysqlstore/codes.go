@@ -1,7 +1,10 @@
 package mysqlstore
 
 import (
+	"database/sql/driver"
 	"errors"
+	"fmt"
+	"net"
 	"slices"
 
 	"github.com/go-sql-driver/mysql"
@@ -9,14 +12,36 @@ import (
 
 // Numbers of the server's errors. They are the same on MySQL and MariaDB, unless a comment names one.
 const (
-	codeDuplicate   = 1062
-	codeNoTable     = 1146
-	codeLockTimeout = 1205
-	codeDeadlock    = 1213
+	codeDuplicate      = 1062
+	codeUnknown        = 1105
+	codeNoTable        = 1146
+	codePacketTooLarge = 1153
+	codeNoVariable     = 1193
+	codeLockTimeout    = 1205
+	codeDeadlock       = 1213
+	codeNoSavepoint    = 1305
+	codeCheckFailed    = 4025 // MariaDB
 )
 
 // hasCode reports whether err is an error of the server with one of the numbers.
 func hasCode(err error, codes ...uint16) bool {
 	e, ok := errors.AsType[*mysql.MySQLError](err)
 	return ok && slices.Contains(codes, e.Number)
+}
+
+// isBroken reports whether an error of the driver means that the connection broke.
+func isBroken(err error) bool {
+	_, network := errors.AsType[*net.OpError](err)
+	return network || errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn)
+}
+
+// explainWrite wraps the error of a producer's or consumer's statement. err may be nil.
+func explainWrite(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case hasCode(err, codeNoTable):
+		return fmt.Errorf("mysqlstore: %w: %w", ErrNoTables, err)
+	}
+	return fmt.Errorf("mysqlstore: %w", err)
 }

@@ -3,12 +3,14 @@ package mysqlstore
 import (
 	"context"
 	"database/sql"
+	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"hash/crc32"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/go-sql-driver/mysql"
 
 	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/outbox"
@@ -33,24 +35,63 @@ func (SQL) Insert(ctx context.Context, tx *sql.Tx, msgs []outbox.Message) error 
 	return AnySQL{}.Insert(ctx, tx, msgs)
 }
 
-// Insert writes the messages, in this order.
+// Insert writes the messages, in this order. The error wraps ErrNoTables if the tables are missing,
+// and ErrTransactionEnded if the server has ended the transaction.
 func (AnySQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Message) error {
-	tx, err := sqltx.Plain(tx)
-	if err != nil {
-		return fmt.Errorf("mysqlstore: %w", err)
-	}
-	for _, m := range msgs {
-		headers := []byte("{}")
-		if len(m.Headers) > 0 {
-			headers, _ = json.Marshal(m.Headers) // strings cannot fail
+	tx, err := sqltx.Unprepared(tx)
+	for err == nil && len(msgs) > 0 {
+		var next insertion
+		for len(msgs) > 0 && next.add(&msgs[0]) {
+			msgs = msgs[1:]
 		}
-		_, err := tx.ExecContext(ctx, `INSERT INTO postrider_outbox (id, topic, message_key, type, payload, content_type, headers, not_before, expires)
-			VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)`, m.ID[:], m.Topic, m.Key, m.Type, append([]byte{}, m.Payload...), m.ContentType, headers, datetimeArg(m.NotBefore), datetimeArg(m.Expires))
-		if err != nil {
-			return fmt.Errorf("mysqlstore: %w", err)
-		}
+		err = insertGuarded(ctx, tx, &next)
 	}
-	return nil
+	return explainWrite(err)
+}
+
+// The limits of one INSERT. A larger message gets its own, so a payload that the table refuses never
+// undoes other rows. On MySQL that would block other producers.
+const (
+	insertionRows  = 500
+	insertionBytes = 256 << 10
+)
+
+// insertion is one INSERT of messages.
+type insertion struct {
+	args        []any
+	rows, bytes int
+}
+
+// add adds a message if it fits. Texts go as bytes, so the connection's character set does not matter.
+func (in *insertion) add(m *outbox.Message) bool {
+	headers, payload := []byte("{}"), m.Payload
+	if len(m.Headers) > 0 {
+		headers, _ = json.Marshal(m.Headers) // strings cannot fail
+	}
+	if payload == nil {
+		payload = []byte{} // nil would be NULL
+	}
+	size := len(m.Topic) + len(m.Key) + len(m.Type) + len(payload) + len(m.ContentType) + len(headers)
+	if in.rows == insertionRows || in.rows > 0 && in.bytes+size > insertionBytes {
+		return false
+	}
+	in.rows++
+	in.bytes += size
+	in.args = append(in.args, hex.EncodeToString(m.ID[:]), []byte(m.Topic), []byte(m.Key), []byte(m.Type), payload,
+		[]byte(m.ContentType), headers, datetimeArg(m.NotBefore), datetimeArg(m.Expires))
+	return true
+}
+
+// exec runs the INSERT. If the SQL condition is false, the first id is empty, and the table
+// refuses the statement. INSERT with SELECT and WHERE would make MariaDB lock the table's counter.
+func (in *insertion) exec(ctx context.Context, tx outbox.SQLTx, condition string) error {
+	const rest = ", ?, ?, ?, ?, ?, ?, ?, ?)"
+	_, err := tx.ExecContext(ctx, "INSERT INTO postrider_outbox (id, topic, message_key, type, payload, content_type, headers, not_before, expires) "+
+		"VALUES (IF("+condition+", UNHEX(?), '')"+rest+strings.Repeat(", (UNHEX(?)"+rest, in.rows-1), in.args...)
+	if in.bytes > insertionBytes && (isBroken(err) || hasCode(err, codePacketTooLarge, codeUnknown) || errors.Is(err, mysql.ErrPktTooLarge)) {
+		return fmt.Errorf("send a large message (the server's max_allowed_packet should be at least %dM): %w", 2*(in.bytes>>20+1), err)
+	}
+	return err
 }
 
 // datetimeArg returns a time as text, because the driver would convert a time.Time to the zone of
@@ -60,38 +101,4 @@ func datetimeArg(t time.Time) any {
 		return nil
 	}
 	return t.UTC().Format("2006-01-02 15:04:05.000000")
-}
-
-// keyBuckets is the number of rows in postrider_key_lock. Programs in all languages rely on it.
-const keyBuckets = 16384
-
-// LockKeys locks the keys until the transaction ends; see AnySQL.LockKeys.
-func (SQL) LockKeys(ctx context.Context, tx *sql.Tx, keys []string) error {
-	return AnySQL{}.LockKeys(ctx, tx, keys)
-}
-
-// LockKeys locks the keys until the transaction ends. There are 16,384 locks, so two keys
-// sometimes share one. It waits at most for the session's innodb_lock_wait_timeout.
-func (AnySQL) LockKeys(ctx context.Context, tx outbox.SQLTx, keys []string) error {
-	tx, err := sqltx.Plain(tx)
-	if err == nil && len(keys) > 0 {
-		buckets := make([]uint32, len(keys))
-		for i, key := range keys {
-			buckets[i] = crc32.ChecksumIEEE([]byte(key)) % keyBuckets
-		}
-		err = lockBuckets(ctx, tx, "postrider_key_lock", buckets...)
-	}
-	return err
-}
-
-// lockBuckets locks rows of a table in ascending order. Unlike SELECT FOR UPDATE, the INSERT
-// depends on no query plan, and still locks if somebody has emptied the table.
-func lockBuckets(ctx context.Context, tx outbox.SQLTx, table string, buckets ...uint32) error {
-	slices.Sort(buckets)
-	var rows []string
-	for _, b := range slices.Compact(buckets) {
-		rows = append(rows, fmt.Sprintf("(%d)", b))
-	}
-	_, err := tx.ExecContext(ctx, "INSERT INTO "+table+" (bucket) VALUES "+strings.Join(rows, ", ")+" ON DUPLICATE KEY UPDATE bucket = bucket")
-	return err
 }

@@ -3,7 +3,6 @@ package mysqlstore
 import (
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"errors"
 	"fmt"
 	"time"
@@ -19,9 +18,8 @@ const (
 	// migrationLockSQL waits a second for the lock. Names of locks are the same in all databases, and
 	// have at most 64 characters.
 	migrationLockSQL = `SELECT DATABASE() IS NOT NULL, GET_LOCK(CONCAT_WS(' ', 'postrider migrate', CRC32(DATABASE())), 1) <=> 1`
-	// shortWaitSQL limits how long a statement waits for a table, because all users of the table wait
-	// behind it. MariaDB then does not wait at all. MySQL takes its lowest value, one second.
-	shortWaitSQL = `SET lock_wait_timeout = IF(@@version LIKE '%MariaDB%', 0, 1)`
+	// shortestWaitSQL is the lowest time-out for a lock that the server takes, in seconds.
+	shortestWaitSQL = `IF(@@version LIKE '%MariaDB%', 0, 1)`
 )
 
 // busyTableTimeout is how long a migration tries to change a table that is in use.
@@ -42,8 +40,7 @@ func inMigration(ctx context.Context, db *sql.DB, change func(*sql.Conn, migrati
 	if err != nil {
 		return err
 	}
-	// This closes the connection, so that its settings and its lock do not return to the pool.
-	defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
+	defer discardConn(conn)
 	if err := checkServer(ctx, conn); err != nil {
 		return err
 	}
@@ -63,9 +60,10 @@ func inMigration(ctx context.Context, db *sql.DB, change func(*sql.Conn, migrati
 	}
 }
 
-// runScript runs the statements of a migration.
+// runScript runs the statements of a migration. They wait only briefly for a table, because all its
+// users would wait behind them.
 func runScript(ctx context.Context, conn *sql.Conn, statements ...string) error {
-	for _, s := range append([]string{shortWaitSQL}, statements...) {
+	for _, s := range append([]string{"SET lock_wait_timeout = " + shortestWaitSQL}, statements...) {
 		if err := execWhenFree(ctx, conn, s); err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package mysqlstore
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,20 +24,14 @@ func checkServer(ctx context.Context, q sqltx.Querier) error {
 	if err := sqltx.Value(ctx, q, "SELECT @@version", &release); err != nil {
 		return err
 	}
-	rows, err := q.QueryContext(ctx, serverKindSQL)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
 	variables := map[string]string{}
-	for rows.Next() {
-		var name, value string
-		if err := rows.Scan(&name, &value); err != nil {
-			return err
-		}
-		variables[name] = value
-	}
-	if err := rows.Err(); err != nil {
+	err := sqltx.EachRow(ctx, q, serverKindSQL, nil, func(scan func(...any) error) error {
+		var name, value sql.NullString
+		err := scan(&name, &value)
+		variables[name.String] = value.String
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	if kind := unsupportedKind(release, variables); kind != "" {

@@ -32,12 +32,7 @@ var (
 // Reserve implements inbox.Reserver; see Inbox.Reserve. The size of the pool is that of
 // DB.SetMaxOpenConns.
 func (i SQLInbox) Reserve(ctx context.Context) (release func(), err error) {
-	if i.DB != nil {
-		if size := i.DB.Stats().MaxOpenConnections; size > 0 {
-			return places.Take(ctx, i.DB, places.Of(size))
-		}
-	}
-	return func() {}, nil
+	return places.TakeOf(ctx, i.DB)
 }
 
 // InTx runs fn in a transaction of its own; see Inbox.InTx.

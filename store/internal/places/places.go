@@ -3,6 +3,7 @@ package places
 
 import (
 	"context"
+	"database/sql"
 	"sync"
 )
 
@@ -20,6 +21,16 @@ var (
 // Of returns how many of a pool's connections handlers may hold. A quarter stays free, and at least
 // one. A pool of one connection has to share it.
 func Of(connections int) int { return max(connections-max(connections/4, 1), 1) }
+
+// TakeOf is Take for a pool of database/sql. A pool without a limit always has a place.
+func TakeOf(ctx context.Context, db *sql.DB) (release func(), err error) {
+	if db != nil {
+		if size := db.Stats().MaxOpenConnections; size > 0 {
+			return Take(ctx, db, Of(size))
+		}
+	}
+	return func() {}, nil
+}
 
 // Take waits for one of the n places of a pool, until ctx ends. Callers get them in the order in
 // which they came. Call release once.

@@ -1,0 +1,126 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/handling"
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/store/internal/places"
+)
+
+// Inbox records what consumers have handled, in the transaction of the handler's effect. Migrate
+// or MigrateInbox creates its tables. Inbox is safe for concurrent use.
+type Inbox struct {
+	// DB is the database in which the consumer's effects happen. It is required.
+	DB *sql.DB
+}
+
+var (
+	_ inbox.Store[*sql.Tx] = Inbox{}
+	_ inbox.Forgetter      = Inbox{}
+	_ inbox.Reserver       = Inbox{}
+)
+
+// inboxBuckets is the number of rows in postrider_inbox_lock. Programs in all languages rely on it.
+const inboxBuckets = 4096
+
+// Reserve implements inbox.Reserver. If DB.SetMaxOpenConns limits the pool, all handlers together
+// leave a quarter of its connections free, and at least one of two or more.
+func (i Inbox) Reserve(ctx context.Context) (release func(), err error) {
+	return places.TakeOf(ctx, i.DB)
+}
+
+// Record notes in tx that the consumer handles the message. It must be the transaction's first
+// write. first is false if the message was noted before. If another transaction is noting the same,
+// Record waits until that one ends, except in the handler of a route. The error wraps ErrNoTables
+// if the tables are missing.
+func (Inbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
+	if handling.IsNoWait(ctx) {
+		first, err = tryRecord(ctx, tx, consumer, id)
+		return first, explainWrite(err)
+	}
+	// Two transactions that wait for the record itself deadlock if its owner rolls back.
+	bucket := crc32.ChecksumIEEE(append([]byte(consumer), id[:]...)) % inboxBuckets
+	if err = lockBuckets(ctx, tx, "postrider_inbox_lock", bucket); err == nil {
+		first, err = insertRecord(ctx, tx, consumer, id)
+	}
+	return first, explainWrite(err)
+}
+
+// insertRecord does not rely on the number of changed rows, because clientFoundRows changes it.
+func insertRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
+	_, err = tx.ExecContext(ctx, `INSERT INTO postrider_inbox (consumer, id) VALUES (?, ?)`, []byte(consumer), id[:])
+	if hasCode(err, codeDuplicate) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// tryRecord is Record for handling.NoWait, inside InTx. It locks no bucket, so a frozen handler
+// delays only its own message.
+func tryRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
+	if _, err := tx.ExecContext(ctx, `SET innodb_lock_wait_timeout = `+shortestWaitSQL); err != nil {
+		return false, err
+	}
+	first, err = insertRecord(ctx, tx, consumer, id)
+	if hasCode(err, codeLockTimeout, codeDeadlock) {
+		return false, fmt.Errorf("%w; if its process is frozen, resume or stop it (information_schema.innodb_trx lists open transactions)", handling.ErrHeld)
+	}
+	if first {
+		_, err = tx.ExecContext(ctx, `SET innodb_lock_wait_timeout = @postrider_wait`)
+	}
+	return first, err
+}
+
+// forgetPage is how many records one transaction deletes.
+const forgetPage = 1000
+
+// A DELETE that scans would wait for the records of running handlers. So a SELECT finds the ids,
+// and the DELETE looks each of them up.
+const (
+	isOldRecordSQL = ` WHERE consumer = ? AND handled_at <= UTC_TIMESTAMP(6) - INTERVAL ? MICROSECOND`
+	oldRecordsSQL  = `SELECT HEX(id) FROM postrider_inbox` + isOldRecordSQL + ` ORDER BY handled_at LIMIT ?`
+	forgetSQL      = `DELETE i FROM JSON_TABLE(?, '$[*]' COLUMNS (id CHAR(32) PATH '$')) AS j
+	STRAIGHT_JOIN postrider_inbox AS i FORCE INDEX (PRIMARY) ON i.id = UNHEX(j.id)` + isOldRecordSQL
+)
+
+// Forget deletes the consumer's records that are older than the given time. It returns how many it
+// deleted, also with an error. It implements inbox.Forgetter.
+func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
+	for deleted := int64(forgetPage); deleted == forgetPage; n += deleted {
+		if deleted, err = i.forgetOldest(ctx, []byte(consumer), older.Microseconds()); err != nil {
+			return n, explainWrite(fmt.Errorf("delete old inbox records of consumer %s: %w", consumer, err))
+		}
+	}
+	return n, nil
+}
+
+func (i Inbox) forgetOldest(ctx context.Context, consumer []byte, micros int64) (int64, error) {
+	tx, err := i.DB.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted}) // locks no gaps
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = tx.Rollback() }() // after a commit it does nothing
+	var ids []string
+	err = sqltx.EachRow(ctx, tx, oldRecordsSQL, []any{consumer, micros, forgetPage}, func(scan func(...any) error) error {
+		ids = append(ids, "")
+		return scan(&ids[len(ids)-1])
+	})
+	if err != nil || len(ids) == 0 {
+		return 0, err
+	}
+	list, _ := json.Marshal(ids) // strings cannot fail
+	n, err := sqltx.Affected(tx.ExecContext(ctx, forgetSQL, string(list), consumer, micros))
+	if err != nil {
+		return 0, err
+	}
+	return n, tx.Commit()
+}
