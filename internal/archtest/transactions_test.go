@@ -14,7 +14,6 @@ import (
 // ownBegins says how often a file begins a transaction on PostgreSQL without internal/pgtx.
 var ownBegins = map[string]int{
 	"program/internal/database/postgres/pooler.go": 1, // it locks nothing
-	"program/internal/database/sqlite/enqueue.go":  1, // SQLite
 	"program/internal/database/sqlite/sqlite.go":   1, // SQLite
 	"program/internal/fleet/pool.go":               2, // it passes calls on
 	"store/pgstore/admin_change.go":                1, // a savepoint

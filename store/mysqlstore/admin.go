@@ -39,7 +39,11 @@ func (a adminStore) Layout(ctx context.Context) (admin.Layout, error) {
 
 func (a adminStore) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
 	a.number(ctx)
-	return a.Admin.Status(ctx, o)
+	s, err := a.Admin.Status(ctx, o)
+	if err == nil {
+		s.Found = append(s.Found, a.engine.lockFindings(ctx, s.At)...)
+	}
+	return s, err
 }
 
 func (a adminStore) Tails(ctx context.Context, shards int) (map[int]int64, error) {

@@ -38,6 +38,7 @@ const (
 // was replaced, it drops all of them. New ones then follow the DNS name or the proxy.
 type connector struct {
 	driver.Connector
+	logger     mysql.Logger // may be nil
 	origins    origins
 	latest     atomic.Int64 // the origin of the newest connection
 	generation atomic.Int64 // connections of earlier generations are not used again
@@ -50,13 +51,17 @@ func newConnector(config *mysql.Config) (*connector, error) {
 	config.ParseTime, config.Loc = false, time.UTC
 	config.Timeout = cmp.Or(config.Timeout, 10*time.Second)
 	base, err := mysql.NewConnector(config)
-	c := &connector{Connector: base}
+	c := &connector{Connector: base, logger: config.Logger}
 	c.patience.Store(longestPatience)
 	return c, err
 }
 
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	opened, err := c.Connector.Connect(ctx)
+	const wrongLogin = 1045
+	if hasCode(err, wrongLogin) && c.logger != nil {
+		c.logger.Print(err) // the driver has no other hook that tells a source of tokens to renew them
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -51,6 +51,12 @@ func Open(ctx context.Context, config *mysql.Config) (*Store, error) {
 	return &Store{sqlstore.NewStore(e, shards, e.db, e.db), e}, nil
 }
 
+// SetMaxConnections changes the size of the Store's pool. It is at least 2.
+func (s *Store) SetMaxConnections(n int) {
+	s.engine.db.SetMaxOpenConns(max(n, 2))
+	s.engine.db.SetMaxIdleConns(max(n, 2))
+}
+
 // Acquire takes the lease on one shard of one route. The error wraps relay.ErrHeld if another owner
 // has it. Acquire implements relay.Store.
 func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {

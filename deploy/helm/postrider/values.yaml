@@ -5,6 +5,7 @@ image:
   pullSecrets: []  # only the names, such as [registry]
 
 # Where the database's URL is. Set one of existingSecret, fleet and volume. The chart creates no Secrets.
+# The URL begins with postgres:// or mysql://. A fleet needs PostgreSQL.
 database:
   existingSecret: ""
   fleet: []   # a Secret for each database, such as [{name: shop, secret: shop-app, key: uri}]

@@ -166,9 +166,8 @@ func largePlaces(c *config.Config) (places []config.LargePayloads) {
 // notReached lists where copies can remain.
 func (e *eraseCommand) notReached(ctx context.Context, store erasure.Store, c *config.Config) ([]string, error) {
 	all := []string{"brokers, their dead letters, and consumers", "backups, and the logs of relays"}
-	if _, isFile := store.(vacuumer); !isFile {
-		all = append(all, "PostgreSQL's files, until it reuses their space, and its write-ahead log",
-			"PostgreSQL's statistics (pg_stats), until the tables' owner runs ANALYZE")
+	if kind, _ := databases.Find(c.Database.Kind); kind.Remains != nil {
+		all = append(all, kind.Remains...)
 	} else if e.NoVacuum {
 		all = append(all, "the free space of the file, until you run VACUUM")
 	}

@@ -38,7 +38,7 @@ type migrateUp struct {
 }
 
 func (*migrateUp) Help() string {
-	return `Run it before you start the programs of a new version. Programs of the old version can keep running: they never wait for it longer than half a second. If other transactions hold locks, it lists them and tries again. It makes all changes in one transaction.
+	return `Run it before you start the programs of a new version. Programs of the old version can keep running: they never wait for it longer than half a second. If other transactions hold locks, it lists them and tries again. It makes all changes in one transaction. On MySQL, programs may wait for a second, and an interrupted migration goes on when you run it again.
 
 With the settings of a fleet it migrates all its databases, also if some of them fail.
 
@@ -70,12 +70,13 @@ type migratePrint struct {
 }
 
 func (*migratePrint) Help() string {
-	return `Prints SQL for PostgreSQL, or for SQLite with --db sqlite:PATH. It does not connect to the database.
+	return `Prints SQL for PostgreSQL, or for MySQL or SQLite if --db names one. It does not connect to the database.
 
 Examples:
 
   postrider migrate print --schema outbox | psql -v ON_ERROR_STOP=1 shop
   postrider migrate print --no-transaction > migrations/V7__postrider.sql
+  postrider migrate print --db mysql://db.example/shop | mysql shop
   postrider migrate print --db sqlite:shop.db | sqlite3 -bail shop.db
 
 Run the SQL of --roles after the tables exist, and again after every migrate up. The roles are groups without a login. Existing roles stay as they are:
@@ -129,7 +130,7 @@ func (m *migrateUp) migrate(p *process, ctx context.Context, c *config.Config, s
 	err := m.apply(p, ctx, c, shards)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return &advice.Failure{Code: advice.ExitFinding, Err: errors.New("interrupted"), Next: c.Command("migrate status    # shows whether the migration is done. It is never half done")}
+		return &advice.Failure{Code: advice.ExitFinding, Err: errors.New("interrupted"), Next: c.Command("migrate status    # shows whether the migration is done. If it is not, run migrate up again")}
 	case databases.IsDenied(err):
 		return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: "run it as the owner of the tables. The first time, use a role with CREATE on the database"}
 	}
@@ -207,9 +208,9 @@ func (m *migratePrint) script(c *config.Config, shards int) (string, error) {
 	case m.From != 0:
 		return "", errors.New("--from does not work with --roles: leave one of them out")
 	case kind.Roles == nil:
-		return "", fmt.Errorf("--roles works only for PostgreSQL: %s has no roles", kind.Title)
+		return "", fmt.Errorf("--roles works only for PostgreSQL and MySQL: %s has no roles", kind.Title)
 	}
-	return kind.Roles(opts, pgstore.Roles{
+	return kind.Roles(c.Database, opts, pgstore.Roles{
 		Owner: m.Owner, Writer: m.Writer, Relay: m.Relay, Viewer: m.Viewer, Operator: m.Operator, Consumer: m.Consumer,
 	})
 }

@@ -27,7 +27,7 @@ limits:
   in_flight_bytes: 64MiB     # messages in memory
   in_flight_messages: 10000
   parked_pending: 100000     # parked while a destination is away
-  connections: 8             # to PostgreSQL
+  connections: 8             # to PostgreSQL or MySQL
   server_connections: 0      # of a fleet on each server; 0: up to half
 
 dashboard:

@@ -95,7 +95,7 @@ func sendError(c *config.Config, err error, msgs []outbox.Message) error {
 	case errors.Is(err, database.ErrInDoubt) && len(msgs) > 0:
 		next = c.Command("show " + msgs[0].ID.String() + "    # if it exists, all messages are enqueued; otherwise none")
 	case databases.IsDenied(err):
-		next += ". This command needs the role postrider_writer: see docs/operate/postgresql.md"
+		next += ". This command needs the role postrider_writer: see " + databases.Manual(c)
 	default:
 		if advised, ok := errors.AsType[*advice.Failure](databases.AdminError(c, err)); ok {
 			return advised

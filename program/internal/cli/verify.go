@@ -21,7 +21,7 @@ type verifyCommand struct {
 	adminFlags
 	Route          string        `placeholder:"NAME" help:"The route that sends to the consumer. Needed if there are several."`
 	Consumer       string        `required:"" placeholder:"NAME" help:"The consumer's name in its inbox."`
-	Inbox          string        `required:"" placeholder:"URL" help:"Where the inbox is: postgres://user@host:5432/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE."`
+	Inbox          string        `required:"" placeholder:"URL" help:"Where the inbox is: postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE."`
 	InboxSchema    string        `placeholder:"NAME" help:"PostgreSQL schema of the inbox (postrider)."`
 	InboxRetention string        `placeholder:"DURATION" help:"How long this inbox remembers a message, or keep for ever (the route's inbox_retention)."`
 	Topic          []string      `placeholder:"TOPIC" help:"The topics that the consumer takes, separated by commas. Patterns such as billing.* work, too (all of the route)."`

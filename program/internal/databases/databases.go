@@ -2,6 +2,7 @@
 package databases
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/outdated"
 	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/program/internal/database/mysql"
 	"github.com/postrider/postrider/program/internal/database/postgres"
 	"github.com/postrider/postrider/program/internal/database/sqlite"
 	"github.com/postrider/postrider/program/internal/prove"
@@ -18,9 +20,11 @@ import (
 
 // Kind is what the program knows about one kind of database.
 type Kind struct {
-	Name    string // the value of config.Database.Kind
-	Title   string // for people
-	Schemas bool   // the setting schema applies
+	Name    string   // the value of config.Database.Kind
+	Title   string   // for people
+	Schemas bool     // the setting schema applies
+	Manual  string   // its page of the manual
+	Remains []string // where a server keeps erased data
 
 	// Open connects. If the database does not answer, the error is that of CannotConnect.
 	Open func(context.Context, *config.Config, database.Opening) (database.Database, error)
@@ -34,19 +38,31 @@ type Kind struct {
 	Scratch func(ctx context.Context, c *config.Config, run *prove.Config) error
 
 	// Roles returns the SQL that creates the roles. It is nil if there are none.
-	Roles func(pgstore.Options, pgstore.Roles) (string, error)
+	Roles func(config.Database, pgstore.Options, pgstore.Roles) (string, error)
 	// Missing reports whether the database's file does not exist. It is nil for a server.
 	Missing func(config.Database) bool
 }
 
 var kinds = []Kind{
 	{
-		Name: config.Postgres, Title: "PostgreSQL", Schemas: true,
+		Name: config.Postgres, Title: "PostgreSQL", Schemas: true, Manual: "docs/operate/postgresql.md",
+		Remains: []string{"PostgreSQL's files, until it reuses their space, and its write-ahead log",
+			"PostgreSQL's statistics (pg_stats), until the tables' owner runs ANALYZE"},
 		Open: postgres.Open, CannotConnect: postgres.CannotConnect, Classify: postgres.Classify,
-		Script: pgstore.Script, Scratch: postgres.Scratch, Roles: pgstore.RolesScript,
+		Script: pgstore.Script, Scratch: postgres.Scratch,
+		Roles: func(_ config.Database, o pgstore.Options, r pgstore.Roles) (string, error) {
+			return pgstore.RolesScript(o, r)
+		},
 	},
 	{
-		Name: config.SQLite, Title: "SQLite",
+		Name: config.MySQL, Title: "MySQL", Manual: "docs/operate/mysql.md",
+		Remains: []string{"the binlog and the relay logs of replicas, until they expire", "InnoDB's files, until it reuses their space"},
+		Open:    mysql.Open, CannotConnect: mysql.CannotConnect, Classify: mysql.Classify,
+		Script: mysql.Script, Roles: mysql.Roles,
+		Scratch: func(context.Context, *config.Config, *prove.Config) error { return errors.ErrUnsupported },
+	},
+	{
+		Name: config.SQLite, Title: "SQLite", Manual: "docs/operate/sqlite.md",
 		Open: sqlite.Open, CannotConnect: sqlite.CannotOpen, Classify: sqlite.Classify,
 		Script: sqlite.Script, Scratch: sqlite.Scratch, Missing: sqlite.Missing,
 	},
@@ -99,6 +115,12 @@ func Schema(c *config.Config) string {
 		return c.Schema
 	}
 	return ""
+}
+
+// Manual returns the page of the manual about the database. A fleet has that of PostgreSQL.
+func Manual(c *config.Config) string {
+	kind, _ := Find(cmp.Or(c.Database.Kind, config.Postgres))
+	return kind.Manual
 }
 
 // OutboxName names the database and the schema, without secrets.

@@ -89,5 +89,5 @@ func AdminError(c *config.Config, err error) error {
 }
 
 func denied(c *config.Config, err error) error {
-	return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: c.Command("doctor    # lists the rights that a relay's role lacks. For other roles see docs/operate/postgresql.md")}
+	return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: c.Command("doctor    # lists the rights that a relay's role lacks. For other roles see " + Manual(c))}
 }

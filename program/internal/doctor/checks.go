@@ -20,14 +20,16 @@ type check struct {
 type need int
 
 const (
-	database     need = 1 << iota // a database that answers
-	postgres                      // the database is a PostgreSQL server
-	settings                      // the settings of the PostgreSQL server
-	stream                        // the setting source allows a stream of the write-ahead log
-	tables                        // the outbox tables in PostgreSQL, whatever their version
-	sqlite                        // the database is a file
-	relays                        // what the outbox tables say about relays and routes
-	destinations                  // routes in the settings
+	database      need = 1 << iota // a database that answers
+	postgres                       // the database is a PostgreSQL server
+	settings                       // the settings of the PostgreSQL server
+	stream                         // the setting source allows a stream of the write-ahead log
+	tables                         // the outbox tables in PostgreSQL, whatever their version
+	mysqlServer                    // the database is a MySQL or MariaDB server
+	mysqlSettings                  // its variables
+	sqlite                         // the database is a file
+	relays                         // what the outbox tables say about relays and routes
+	destinations                   // routes in the settings
 )
 
 // checks lists all checks in the order of the output.
@@ -37,6 +39,8 @@ var checks = []check{
 	{"pooler", postgres, checkPooler},
 	{"role", postgres, checkRole},
 	{"clock", postgres, checkClock},
+	{"server", mysqlServer, checkMySQLServer},
+	{"clock", mysqlServer, checkClock},
 	{"tables", database, checkTables},
 	{"rights", postgres, checkRights},
 	{"schema", postgres, checkSchema},
@@ -55,6 +59,13 @@ var checks = []check{
 	{"space", tables, checkSpace},
 	{"vacuum", settings | tables, checkVacuum},
 	{"freezing", settings | tables, checkFreezing},
+
+	{"rights", mysqlServer, checkMySQLRights},
+	{"engine", mysqlServer, checkEngines},
+	{"commits", mysqlSettings, checkMySQLCommits},
+	{"binlog", mysqlSettings, checkBinlog},
+	{"packets", mysqlSettings, checkPacket},
+	{"transactions", mysqlServer, checkMySQLTransactions},
 
 	{"file", sqlite, checkFile},
 	{"journal_mode", sqlite, checkJournal},

@@ -31,11 +31,12 @@ type Patient struct {
 	// ChangeRoute means that the settings may change a stored route.
 	ChangeRoute bool
 
-	// Unreachable says why the database does not answer. If it is set, Postgres and SQLite are
+	// Unreachable says why the database does not answer. If it is set, Postgres, MySQL and SQLite are
 	// nil, and Examine checks only the settings and the destinations.
 	Unreachable error
-	// Postgres is nil if the database is a file.
+	// Postgres and MySQL are nil for another kind of database.
 	Postgres *Postgres
+	MySQL    *MySQL
 	// SQLite is nil if the file does not exist.
 	SQLite *sql.DB
 

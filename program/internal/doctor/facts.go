@@ -36,6 +36,8 @@ type facts struct {
 	adopted      answer[[]adoptedTable]
 	sizes        answer[[]pgstore.TableFacts]
 
+	mysql mysqlFacts
+
 	file   answer[sqlitestore.FileFacts]
 	damage answer[[]string]
 
@@ -69,6 +71,8 @@ func ask(ctx context.Context, p Patient) *facts {
 	switch {
 	case p.Postgres != nil:
 		f.askPostgres(ctx)
+	case p.MySQL != nil:
+		f.askMySQL(ctx)
 	case p.SQLite != nil:
 		f.askSQLite(ctx)
 	}
@@ -144,7 +148,7 @@ func (f *facts) askSQLite(ctx context.Context) {
 		f.has |= relays
 		f.status = answered(sqlitestore.NewAdmin(f.SQLite).Status(ctx, admin.StatusOptions{}))
 		f.topics = answered(sqlitestore.Topics(ctx, f.SQLite, v.Shards))
-		f.payloads = answered(askSQLitePayloads(ctx, f.SQLite, v.Shards))
+		f.payloads = answered(askSQLPayloads(ctx, f.SQLite, v.Shards))
 	}
 }
 

@@ -26,7 +26,7 @@ const (
 	payloadStart   = 16 << 10 // how many bytes of each payload are read
 	payloadTimeout = 10 * time.Second
 
-	// payloadsSQL works on PostgreSQL and on SQLite.
+	// payloadsSQL works on all databases.
 	payloadsSQL = `SELECT seq, topic, content_type, substr(payload, 1, %d) FROM %s ORDER BY seq DESC LIMIT %d`
 )
 
@@ -78,7 +78,7 @@ func askPostgresPayloads(ctx context.Context, db pgstore.DB, schema pgstore.Sche
 	})
 }
 
-func askSQLitePayloads(ctx context.Context, db *sql.DB, shards int) (payloadFacts, error) {
+func askSQLPayloads(ctx context.Context, db *sql.DB, shards int) (payloadFacts, error) {
 	ctx, cancel := context.WithTimeout(ctx, payloadTimeout)
 	defer cancel() // it also closes the rows
 	found := payloadFacts{}

@@ -18,7 +18,7 @@ func checkTables(f *facts) []Finding {
 	_, unreachable := errors.AsType[*pgconn.ConnectError](err)
 	shards := texts.Count(t.shards, "shard")
 	switch {
-	case codeOf(err) == codeNoRight:
+	case codeOf(err) == codeNoRight || mysqlDenied(err):
 		return cannotTell(err, "the SQL of the check of the rights, below")
 	case codeOf(err) != "" || unreachable || errors.Is(err, context.DeadlineExceeded):
 		return cannotTell(err)

@@ -16,7 +16,7 @@ func Next(c *config.Config, f admin.Finding) []string {
 	route := shellword.Quote(f.Route)
 	var commands []string
 	switch {
-	case f.Kind == admin.KindLocked:
+	case f.Kind == admin.KindLocked && f.Mend != "":
 		return []string{"let it finish, or roll it back as its own role or a superuser, in SQL: " + Statement(f.Mend)}
 	case f.Kind == admin.KindOrphaned:
 		return startOrRemove(c, f)

@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
@@ -20,16 +19,5 @@ func (s *sqlite) Enqueue(ctx context.Context, msgs []outbox.Message) error {
 	if _, err := s.Admin(ctx, true); err != nil { // opens s.write
 		return err
 	}
-	tx, err := s.write.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = tx.Rollback() }() // closing the file rolls back, too
-	if err := outbox.NewWriter(sqlitestore.SQL{}).WithLargePayloads().Enqueue(ctx, tx, msgs...); err != nil {
-		return err
-	}
-	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("%w: %w", database.ErrInDoubt, err)
-	}
-	return nil
+	return database.EnqueueSQL(ctx, s.write, sqlitestore.SQL{}, msgs)
 }

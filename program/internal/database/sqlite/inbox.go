@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -21,19 +22,5 @@ func (s *sqlite) Handled(ctx context.Context, consumer string, ids []uuid.UUID) 
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.look.QueryContext(ctx, handledSQL, consumer, string(list))
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	handled := make(map[uuid.UUID]time.Time, len(ids))
-	for rows.Next() {
-		var id uuid.UUID
-		var micros int64
-		if err := rows.Scan(&id, &micros); err != nil {
-			return nil, err
-		}
-		handled[id] = time.UnixMicro(micros)
-	}
-	return handled, rows.Err()
+	return database.HandledSQL(ctx, s.look, handledSQL, consumer, string(list))
 }

@@ -1,0 +1,173 @@
+// Package mysql is the database.Database for MySQL and MariaDB.
+package mysql
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/program/internal/doctor"
+	"github.com/postrider/postrider/program/internal/tail"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/mysqlstore"
+	"github.com/postrider/postrider/telemetry"
+)
+
+// server is a database on a server.
+type server struct {
+	config   *config.Config
+	settings *mysql.Config
+	pool     *sql.DB // for all that must work without the relay's tables
+
+	mu    sync.Mutex
+	store *mysqlstore.Store // nil until it is needed
+}
+
+// operator is what the result of mysqlstore.Store.Admin can do.
+type operator interface {
+	doctor.MySQLStore
+	admin.TailReader
+	tail.Querier
+	Origin(context.Context) (int64, error)
+}
+
+// Open connects to the database. It refuses a server that is not supported.
+func Open(ctx context.Context, c *config.Config, _ database.Opening) (database.Database, error) {
+	settings, err := settingsOf(c.Database)
+	if err != nil {
+		return nil, err
+	}
+	pool, err := openPool(settings)
+	if err != nil {
+		return nil, err
+	}
+	if err = pool.PingContext(ctx); err == nil {
+		err = mysqlstore.CheckServer(ctx, pool)
+	}
+	switch {
+	case errors.Is(err, mysqlstore.ErrUnsupported):
+		return nil, errors.Join(advice.Usage(err, "docs/operate/mysql.md lists the servers that work"), pool.Close())
+	case err != nil:
+		return nil, errors.Join(CannotConnect(c, err), pool.Close())
+	}
+	return &server{config: c, settings: settings, pool: pool}, nil
+}
+
+// open returns the store, which relays and operators share.
+func (s *server) open(ctx context.Context) (*mysqlstore.Store, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.store == nil {
+		store, err := mysqlstore.Open(ctx, s.settings)
+		if err != nil {
+			return nil, err
+		}
+		store.SetMaxConnections(s.config.Limits.Connections)
+		s.store = store
+	}
+	return s.store, nil
+}
+
+func (s *server) operator(ctx context.Context) (operator, error) {
+	store, err := s.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return store.Admin().(operator), nil
+}
+
+// Admin also works on a replica. An action fails there.
+func (s *server) Admin(ctx context.Context, _ bool) (admin.Store, error) { return s.operator(ctx) }
+
+// Store returns an error if the server is read-only. A relay that is already running waits for the
+// primary instead.
+func (s *server) Store(ctx context.Context, _ *slog.Logger) (relay.Store, error) {
+	if err := s.Primary(ctx); err != nil {
+		return nil, err
+	}
+	store, err := s.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return store, nil
+}
+
+// Primary asks for the settings, because read_only does not stop an administrator's writes.
+func (s *server) Primary(ctx context.Context) error {
+	variables, err := doctor.ReadMySQLVariables(ctx, s.pool)
+	if err != nil {
+		return CannotConnect(s.config, err)
+	}
+	if variables.ReadOnly() {
+		return &advice.Failure{Code: advice.ExitConnect, Err: fmt.Errorf("%s: %w", s.config.Database, mysqlstore.ErrReadOnly)}
+	}
+	return nil
+}
+
+// Read implements tail.Source.
+func (s *server) Read(ctx context.Context, read func(tail.Reader) error) error {
+	store, err := s.operator(ctx)
+	if err != nil {
+		return err
+	}
+	origin, err := store.Origin(ctx)
+	if err != nil {
+		return err
+	}
+	return read(tail.Serial{DB: store, Store: store, Origin: origin})
+}
+
+func (s *server) Source() (source, why string) {
+	if s.config.Source == config.SourcePoll {
+		return config.SourcePoll, "set"
+	}
+	return config.SourcePoll, "auto: streaming works only with PostgreSQL"
+}
+
+// Report warns of the server's settings that put messages at risk.
+func (s *server) Report(ctx context.Context, logger *slog.Logger) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	variables, err := doctor.ReadMySQLVariables(ctx, s.pool)
+	if err != nil {
+		logger.Warn("cannot read the server's settings", "error", err)
+	} else if unsafe := variables.Undurable(); unsafe != nil {
+		logger.Warn("a crash of the server may lose commits whose messages were already sent: set these variables to 1", "variables", unsafe)
+	}
+}
+
+func (s *server) Collectors() []prometheus.Collector {
+	return []prometheus.Collector{telemetry.NewStoreCollector(telemetry.StoreConfig{Status: s.store.Admin().Status})}
+}
+
+func (s *server) Examine(_ context.Context, patient *doctor.Patient) error {
+	patient.MySQL = &doctor.MySQL{DB: s.pool, Store: func(ctx context.Context) (doctor.MySQLStore, error) { return s.operator(ctx) }}
+	return nil
+}
+
+func (s *server) Ping(ctx context.Context) error { return s.pool.PingContext(ctx) }
+
+// The store starts its own work, and reports changed tables in its status.
+
+func (*server) Start(context.Context) (stop func(), err error)           { return func() {}, nil }
+func (*server) Inspect(context.Context, int) ([]admin.LogProblem, error) { return nil, nil }
+
+func (s *server) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.store != nil {
+		return errors.Join(s.store.Close(), s.pool.Close())
+	}
+	return s.pool.Close()
+}

@@ -1,0 +1,125 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql/driver"
+	"fmt"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/sqltx"
+)
+
+// MariaDB shows a row's lock only while somebody waits for it, and relays skip locked rows. So if work
+// is overdue, Status itself waits for the row, and asks meanwhile whom it waits for.
+
+const (
+	// overdueSQL returns the rows whose locks could explain overdue work: a description, the route, and
+	// how to select the row.
+	overdueSQL = `SELECT 'the numbering of new messages', '', concat('postrider_counter WHERE shard = ', shard) FROM postrider_counter
+		WHERE (SELECT created_at FROM postrider_outbox ORDER BY arrival LIMIT 1) < utc_timestamp(6) - INTERVAL 5 SECOND
+	UNION ALL SELECT 'all new leases', '', 'postrider_meta WHERE name = ''shards''' FROM DUAL
+		WHERE EXISTS (SELECT 1 FROM postrider_cursor WHERE expires < ?)
+	UNION ALL SELECT concat('shard ', shard, ' of route ', route), route,
+		concat('postrider_cursor WHERE route = x''', hex(route), ''' AND shard = ', shard) FROM postrider_cursor WHERE expires < ?
+	LIMIT 200`
+
+	// waitsSQL needs PROCESS, and on MySQL also SELECT on data_lock_waits.
+	waitsSQL = `SELECT r.trx_mysql_thread_id, b.trx_mysql_thread_id, coalesce(p.user, ''), coalesce(p.host, '')
+	FROM %[1]s AS w JOIN information_schema.innodb_trx AS r ON r.trx_requested_lock_id = w.%[2]s
+	JOIN information_schema.innodb_trx AS b ON b.trx_id = w.%[3]s AND b.trx_id <> 0
+	LEFT JOIN information_schema.processlist AS p ON p.id = b.trx_mysql_thread_id`
+
+	// lockPatience is how long a row must stay locked to be reported.
+	lockPatience = 2 * time.Second
+)
+
+// lockFindings reports the first lock that holds up overdue work. It reports nothing if it cannot tell.
+func (e *engine) lockFindings(caller context.Context, now time.Time) []admin.Finding {
+	limit := 3 * lockPatience
+	if end, ok := caller.Deadline(); ok {
+		limit = min(limit, time.Until(end)*3/4)
+	}
+	ctx, cancel := context.WithCancel(caller) // a deadline would count as a frozen server
+	defer cancel()
+	defer time.AfterFunc(limit, cancel).Stop()
+
+	type suspect struct{ what, route, row string }
+	var suspects []suspect
+	_ = sqltx.EachRow(ctx, e.db, overdueSQL, []any{now.UnixMicro(), now.UnixMicro()}, func(scan func(...any) error) error {
+		var s suspect
+		err := scan(&s.what, &s.route, &s.row)
+		suspects = append(suspects, s)
+		return err
+	})
+	for _, s := range suspects {
+		holder, locked := e.waitForRow(ctx, s.row)
+		if !locked {
+			continue
+		}
+		f := admin.Finding{Kind: admin.KindLocked, Bad: true, Route: s.route, Text: "a session blocks " + s.what}
+		if holder.id == 0 {
+			f.Next = "run this command as an administrator of the server to see which session it is"
+		} else {
+			f.Text += fmt.Sprintf(": connection %d of user %s from %s", holder.id, holder.user, holder.host)
+			f.Mend = fmt.Sprint("KILL ", holder.id)
+		}
+		return []admin.Finding{f}
+	}
+	return nil
+}
+
+// lockHolder is a session. Its id is 0 if it is not known.
+type lockHolder struct {
+	id         int64
+	user, host string
+}
+
+// waitForRow reports whether a row stays locked, and by whom. It holds no lock while it waits.
+func (e *engine) waitForRow(ctx context.Context, row string) (_ lockHolder, locked bool) {
+	conn, err := e.db.Conn(ctx)
+	if err != nil {
+		return lockHolder{}, false
+	}
+	defer conn.Close()
+	var self int64
+	var mariaDB bool
+	if conn.QueryRowContext(ctx, `SELECT connection_id(), @@version LIKE '%MariaDB%'`).Scan(&self, &mariaDB) != nil {
+		return lockHolder{}, false
+	}
+	holder := make(chan lockHolder, 1)
+	defer time.AfterFunc(lockPatience/2, func() { holder <- e.blockerOf(ctx, self, mariaDB) }).Stop()
+	_, err = conn.ExecContext(ctx, `SET @usual = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = ?;
+		SELECT 1 FROM `+row+` LOCK IN SHARE MODE; SET innodb_lock_wait_timeout = @usual`, int64(lockPatience/time.Second))
+	if err != nil {
+		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // it still has the short time-out
+	}
+	if !hasCode(err, codeLockTimeout) {
+		return lockHolder{}, false
+	}
+	return <-holder, true
+}
+
+// blockerOf follows the waits from a session to one that waits for nobody.
+func (e *engine) blockerOf(ctx context.Context, session int64, mariaDB bool) lockHolder {
+	query := fmt.Sprintf(waitsSQL, "performance_schema.data_lock_waits", "requesting_engine_lock_id", "blocking_engine_transaction_id")
+	if mariaDB {
+		query = fmt.Sprintf(waitsSQL, "information_schema.innodb_lock_waits", "requested_lock_id", "blocking_trx_id")
+	}
+	waitsFor := map[int64]lockHolder{}
+	err := sqltx.EachRow(ctx, e.db, query, nil, func(scan func(...any) error) error {
+		var waiter int64
+		var h lockHolder
+		err := scan(&waiter, &h.id, &h.user, &h.host)
+		waitsFor[waiter] = h
+		return err
+	})
+	for holder, steps := waitsFor[session], 0; err == nil && steps < len(waitsFor); steps++ {
+		next, waits := waitsFor[holder.id]
+		if !waits {
+			return holder
+		}
+		holder = next
+	}
+	return lockHolder{}
+}
