@@ -63,6 +63,9 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		c.logger.Print(err) // the driver has no other hook that tells a source of tokens to renew them
 	}
 	if err != nil {
+		if end, ok := ctx.Deadline(); ok && !time.Now().Before(end) {
+			<-ctx.Done() // a dial notices the deadline a moment before the context does
+		}
 		return nil, err
 	}
 	conn := &conn{driverConn: opened.(driverConn), connector: c}
@@ -108,22 +111,26 @@ func (c *conn) ResetSession(ctx context.Context) error {
 }
 
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
+	began := time.Now()
 	rows, err := c.driverConn.QueryContext(ctx, query, args)
-	return rows, c.noted(err)
+	return rows, c.noted(err, began)
 }
 
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
+	began := time.Now()
 	result, err := c.driverConn.ExecContext(ctx, query, args)
-	return result, c.noted(err)
+	return result, c.noted(err, began)
 }
 
-// noted returns err. It ends the connection's generation if the others would fail in the same way.
-func (c *conn) noted(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, ErrReadOnly) {
-		c.connector.generation.CompareAndSwap(c.generation, c.generation+1)
+// noted returns the error of a statement. It drops all connections if the server seems to be frozen or gone.
+func (c *conn) noted(err error, began time.Time) error {
+	if errors.Is(err, context.DeadlineExceeded) && time.Since(began) > time.Second/2 || errors.Is(err, mysql.ErrInvalidConn) {
+		c.endGeneration()
 	}
 	return err
 }
+
+func (c *conn) endGeneration() { c.connector.generation.CompareAndSwap(c.generation, c.generation+1) }
 
 // runAndIdentify runs statements without results, and tells which server has run them.
 func (c *conn) runAndIdentify(ctx context.Context, statements string) (origin int64, readOnly bool, err error) {
@@ -157,7 +164,8 @@ func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, erro
 	case err != nil:
 		return nil, err
 	case readOnly && !o.ReadOnly:
-		return nil, c.noted(ErrReadOnly)
+		c.endGeneration()
+		return nil, ErrReadOnly
 	case ok && wanted != origin:
 		return nil, errOtherOrigin
 	}
