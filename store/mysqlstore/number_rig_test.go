@@ -27,7 +27,6 @@ func newNumberRig(t *testing.T, config *mysql.Config, shards int) *numberRig {
 	t.Helper()
 	r := &numberRig{t: t, ctx: t.Context(), config: config, app: mysqltest.Open(t, config)}
 	r.must(Migrate(r.ctx, r.app, Options{Shards: shards}))
-	r.numberer = &numberer{shards: shards}
 	r.numberer = r.another()
 	return r
 }
@@ -38,11 +37,14 @@ func onEachServer(t *testing.T, test func(*testing.T, *numberRig)) {
 }
 
 // another returns the numberer of another relay.
-func (r *numberRig) another() *numberer {
-	c := r.config.Clone()
-	c.MultiStatements = true
-	c.Params = map[string]string{"sql_mode": "'ANSI_QUOTES,STRICT_ALL_TABLES', innodb_lock_wait_timeout=5; SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED"}
-	return &numberer{db: mysqltest.Open(r.t, c), shards: r.shards}
+func (r *numberRig) another() *numberer { return r.open(r.config).numberer }
+
+func (r *numberRig) open(config *mysql.Config) *engine {
+	s, err := Open(r.ctx, config)
+	r.must(err)
+	r.t.Cleanup(func() { r.must(s.Close()) })
+	s.engine.connector.patience.Store(600) // a busy machine is no frozen client
+	return s.engine
 }
 
 func (r *numberRig) must(err error) {

@@ -94,7 +94,7 @@ func TestNumberingKeepsWhatItCannotCopy(t *testing.T) {
 
 func TestNumberingCatchesUpUnderEndlessTraffic(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *numberRig) {
-		// A numberer that is always behind: new messages come while it waits, and it must leave some.
+		// The test plays another numberer, which keeps the lock and never empties the table.
 		run, _ := r.session()
 		run(put("old"))
 		holder, _ := r.session()
