@@ -53,6 +53,16 @@ func children(root int) (pids []int) {
 // times is the processor time of a process: its own, and with that of the
 // children that it has waited for.
 func times(pid int) (own, all time.Duration) {
+	own, waitedFor := tickTimes(pid)
+	// schedstat has nanoseconds. Whole ticks would hide most of a short run.
+	if exact, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid)); err == nil {
+		_, _ = fmt.Sscan(string(exact), &own)
+	}
+	return own, own + waitedFor
+}
+
+// tickTimes is the processor time of all threads of a process, and of the children that it has waited for.
+func tickTimes(pid int) (own, waitedFor time.Duration) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return 0, 0 // it has just ended
@@ -67,10 +77,5 @@ func times(pid int) (own, all time.Duration) {
 		n, _ := strconv.ParseInt(string(fields[i]), 10, 64)
 		return time.Duration(n) * tick
 	}
-	own = number(11) + number(12)
-	// schedstat has nanoseconds. Whole ticks would hide most of a short run.
-	if exact, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid)); err == nil {
-		_, _ = fmt.Sscan(string(exact), &own)
-	}
-	return own, own + number(13) + number(14)
+	return number(11) + number(12), number(13) + number(14)
 }

@@ -192,9 +192,16 @@ func newWriter(ctx context.Context, d *database, e contender.Entry, rate int) (*
 	return &writer{pool, insert}, nil
 }
 
-// write commits n messages at fixed times, numbered from first, and returns when
-// each was committed, in nanoseconds since 1970.
+// write is commitSteadily with the writer's pool.
 func (w *writer) write(ctx context.Context, first, n, rate int) ([]int64, error) {
+	return commitSteadily(ctx, first, n, rate, func(m contender.Message) error {
+		return pgx.BeginFunc(ctx, w.pool, func(tx pgx.Tx) error { return w.insert(ctx, tx, m) })
+	})
+}
+
+// commitSteadily commits n messages at fixed times, numbered from first, and returns when
+// each was committed, in nanoseconds since 1970.
+func commitSteadily(ctx context.Context, first, n, rate int, commit func(contender.Message) error) ([]int64, error) {
 	var (
 		wait    sync.WaitGroup
 		next    atomic.Int64
@@ -203,13 +210,13 @@ func (w *writer) write(ctx context.Context, first, n, rate int) ([]int64, error)
 		commits = make([]int64, n)
 		begin   = time.Now()
 	)
-	for range w.pool.Config().MaxConns {
+	for range min(writers, rate) {
 		wait.Go(func() {
 			for i := int(next.Add(1) - 1); i < n && ctx.Err() == nil; i = int(next.Add(1) - 1) {
 				// Without the random part, a poller's pauses would fall into step with the commits.
 				every := time.Second / time.Duration(rate)
 				until(ctx, begin.Add(time.Duration(i)*every+rand.N(every/4+1)))
-				err := pgx.BeginFunc(ctx, w.pool, func(tx pgx.Tx) error { return w.insert(ctx, tx, contender.NewMessage(first+i)) })
+				err := commit(contender.NewMessage(first + i))
 				commits[i] = time.Now().UnixNano()
 				if err != nil {
 					mu.Lock()

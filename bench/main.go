@@ -13,7 +13,9 @@
 //
 // Section receivers has a relay in front of webhooks that answer late, or refuse some messages.
 //
-// Each contender runs as a process of its own, so that its memory and processor
+// Section mysql starts MySQL and MariaDB, and measures producers, a backlog and latency on each.
+//
+// On PostgreSQL each contender runs as a process of its own, so that its memory and processor
 // time are its own. Progress goes to the standard error. Nothing is asserted.
 package main
 
@@ -109,13 +111,13 @@ func parse(args []string) (options, error) {
 		o.sections = sections
 	}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
-	flags.IntVar(&o.n, "n", 200_000, "messages of a drain")
+	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often each contender runs")
 	numbers(flags, &o.depths, "depths", "5000,200000,1000000", "`numbers` of messages of a drain in section depth")
 	numbers(flags, &o.connections, "connections", "1,8,32", "`numbers` of connections in section producers")
 	numbers(flags, &o.answers, "answers", "200,1000,3000,20000", "`milliseconds` that an answer takes in section receivers")
 	flags.IntVar(&o.sent, "sent", 5_000_000, "published rows in section sent")
-	flags.IntVar(&o.rate, "rate", 2000, "messages per second in section latency")
+	flags.IntVar(&o.rate, "rate", 2000, "messages per second in section latency; section mysql takes half")
 	flags.DurationVar(&o.span, "span", 3*time.Second, "how long producers and latency are measured")
 	flags.DurationVar(&o.idle, "idle", 8*time.Second, "how long an idle contender is measured")
 	flags.BoolVar(&o.verify, "verify", false, "fail when not all messages come, or one overtakes another of its key where the contender promises an order")
@@ -199,6 +201,7 @@ var sections = []section{
 	{"brokers", (*bench).brokersSection},
 	{"receivers", (*bench).receiversSection},
 	{"kafka", (*bench).kafkaSection},
+	{"mysql", (*bench).mysqlSection},
 }
 
 func sectionNames() string {

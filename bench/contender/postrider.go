@@ -136,6 +136,11 @@ func newRelay(config poll.Config, o Options, sink *Sink) (*relay.Relay, error) {
 	if err != nil {
 		return nil, err
 	}
+	return relayOn(store, o, sink)
+}
+
+// relayOn is newRelay for any store.
+func relayOn(store relay.Store, o Options, sink *Sink) (*relay.Relay, error) {
 	return relay.New(relay.Config{
 		Store:  store,
 		Routes: []relay.Route{{Name: o.Reader, Topics: []string{"**"}, Publisher: &publisher{sink: sink, verify: o.Verify}}},

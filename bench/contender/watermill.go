@@ -93,14 +93,21 @@ func (w Watermill) FillSent(ctx context.Context, db *pgxpool.Pool, reader string
 func (w Watermill) Insert(context.Context, *pgxpool.Pool) (func(ctx context.Context, tx pgx.Tx, m Message) error, error) {
 	schema, _ := w.adapters()
 	return func(ctx context.Context, tx pgx.Tx, m Message) error {
-		p, err := sql.NewPublisher(sql.TxFromPgx(tx), sql.PublisherConfig{SchemaAdapter: schema}, watermill.NopLogger{})
-		if err != nil {
-			return err
-		}
-		out := message.NewMessageWithContext(ctx, watermill.NewUUID(), m.Payload)
-		out.Metadata.Set("key", m.Key)
-		return p.Publish(watermillTopic, out)
+		return publishWatermill(ctx, sql.TxFromPgx(tx), schema, m)
 	}, nil
+}
+
+func publishWatermill(ctx context.Context, tx sql.ContextExecutor, schema sql.SchemaAdapter, msgs ...Message) error {
+	p, err := sql.NewPublisher(tx, sql.PublisherConfig{SchemaAdapter: schema}, watermill.NopLogger{})
+	if err != nil {
+		return err
+	}
+	out := make([]*message.Message, len(msgs))
+	for i, m := range msgs {
+		out[i] = message.NewMessageWithContext(ctx, watermill.NewUUID(), m.Payload)
+		out[i].Metadata.Set("key", m.Key)
+	}
+	return p.Publish(watermillTopic, out...)
 }
 
 // Open connects and subscribes.
@@ -113,21 +120,24 @@ func (w Watermill) Open(ctx context.Context, o Options, sink *Sink) (func(contex
 	if err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context) error {
-		messages, err := s.Subscribe(context.WithoutCancel(ctx), watermillTopic)
-		if err != nil {
-			return err
+	return func(ctx context.Context) error { return w.consume(ctx, s, sink) }, nil
+}
+
+// consume gives messages to the sink until the context ends.
+func (w Watermill) consume(ctx context.Context, s *sql.Subscriber, sink *Sink) error {
+	messages, err := s.Subscribe(context.WithoutCancel(ctx), watermillTopic)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	for {
+		select {
+		case m := <-messages:
+			sink.MarkPayload(m.Payload)
+			sink.One(w.Batch)
+			m.Ack()
+		case <-ctx.Done():
+			return nil
 		}
-		defer s.Close()
-		for {
-			select {
-			case m := <-messages:
-				sink.MarkPayload(m.Payload)
-				sink.One(w.Batch)
-				m.Ack()
-			case <-ctx.Done():
-				return nil
-			}
-		}
-	}, nil
+	}
 }
