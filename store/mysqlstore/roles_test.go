@@ -1,0 +1,118 @@
+package mysqlstore_test
+
+import (
+	"database/sql"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/conformance"
+	"github.com/postrider/postrider/internal/mysqltest"
+	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/store/mysqlstore"
+)
+
+// grantRoles creates roles whose names begin with that of the database.
+func (s *shop) grantRoles(shards int) error {
+	db := s.config.DBName
+	return s.script(mysqlstore.RolesScript(db, shards, mysqlstore.Roles{
+		Owner: db + "owner", Writer: db + "writer", Relay: db + "relay", Viewer: db + "viewer", Operator: db + "operator", Consumer: db + "consumer",
+	}))
+}
+
+// as returns the shop with the login of a user who has only this role.
+func (s *shop) as(role string) *shop {
+	config, to := s.config.Clone(), " TO "
+	if s.flavor == mysqltest.MariaDB {
+		to = " FOR "
+	}
+	role = config.DBName + role
+	config.User = role + "_user"
+	s.run(s.db, "CREATE USER IF NOT EXISTS "+config.User)
+	s.run(s.db, "GRANT "+role+" TO "+config.User)
+	s.run(s.db, "SET DEFAULT ROLE "+role+to+config.User)
+	return shopAt(s.TB, s.flavor, config)
+}
+
+func TestRolesOfRelayAndOperatorSuffice(t *testing.T) {
+	suites := []func(*testing.T, conformance.Factory[*sql.Tx]){
+		conformance.AdminHistory[*sql.Tx], conformance.Admin[*sql.Tx], conformance.Retention[*sql.Tx], conformance.Sharing[*sql.Tx], conformance.Store[*sql.Tx],
+	}
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		for _, suite := range suites[:testsize.Pick(1, len(suites))] {
+			suite(t, func(t testing.TB, shards int) conformance.Harness[*sql.Tx] {
+				s := emptyShop(t, f)
+				h := harness(t, s.config, shards)
+				s.must(s.grantRoles(shards))
+				h.Store, h.Admin = openStore(t, s.as("relay").config), openStore(t, s.as("operator").config).Admin()
+				return h
+			})
+		}
+	})
+}
+
+func TestRolesOfTheOthersSuffice(t *testing.T) {
+	eachShop(t, func(s *shop) {
+		s.fails(s.grantRoles(2), "shards")
+		for range 2 {
+			s.must(s.grantRoles(1))
+		}
+		owner, consumer := s.as("owner"), s.as("consumer")
+		s.run(s.db, "DROP TABLE postrider_meta, postrider_key_lock")
+		s.must(owner.migrate(1))
+		s.must(mysqlstore.AllowLargePayloads(s.ctx, owner.db))
+
+		tx := s.as("writer").begin()
+		s.must(shopWriter.LockKeys(s.ctx, tx, "a"))
+		s.must(s.enqueue(tx))
+		s.run(tx, "INSERT INTO postrider_outbox (topic, payload) VALUES ('a', '')")
+		s.must(tx.Commit())
+
+		s.must(consumer.handle(s.ctx, uuid.New(), func(*sql.Tx) error { return nil }))
+		_, err := consumer.inbox().Forget(s.ctx, "billing", 0)
+		s.must(err)
+		_, err = openStore(s, s.as("viewer").config).Admin().Status(s.ctx, admin.StatusOptions{})
+		s.must(err)
+	})
+}
+
+func TestRolesCanDoNoMore(t *testing.T) {
+	eachShop(t, func(s *shop) {
+		s.must(s.grantRoles(1))
+		for _, role := range []string{"owner", "writer", "relay", "viewer", "operator", "consumer"} {
+			user := s.as(role)
+			for statement, allowed := range map[string]string{
+				"SELECT * FROM orders":                                                "",
+				"CREATE TABLE other (id INT)":                                         "",
+				"TRUNCATE postrider_log_0":                                            "owner",
+				"SELECT payload FROM postrider_outbox":                                "owner relay viewer operator",
+				"SELECT payload FROM postrider_log_0":                                 "owner relay viewer operator",
+				"INSERT postrider_outbox SET topic = 'a', payload = ''":               "owner writer",
+				"INSERT postrider_outbox SET topic = 'a', payload = '', arrival = 99": "owner",
+				"UPDATE postrider_outbox SET payload = ''":                            "owner",
+				"UPDATE postrider_log_0 SET payload = ''":                             "owner operator",
+				"DELETE FROM postrider_log_0":                                         "owner relay",
+				"DELETE FROM postrider_cursor":                                        "owner operator",
+				"UPDATE postrider_route SET paused_at = NULL":                         "owner operator",
+				"UPDATE postrider_audit SET who = ''":                                 "owner",
+				"DELETE FROM postrider_audit":                                         "owner",
+				"DELETE FROM postrider_inbox":                                         "owner consumer",
+			} {
+				if err := s.try(user.db, statement); (err == nil) != slices.Contains(strings.Fields(allowed), role) {
+					s.Errorf("%s: %s: %v", role, statement, err)
+				}
+			}
+		}
+	})
+}
+
+func TestRolesScriptRefusesBadNames(t *testing.T) {
+	for _, name := range []string{"a`b", "a\nb", "Public", "public ", "postrider_relay", strings.Repeat("a", 33)} {
+		if _, err := mysqlstore.RolesScript("shop", 0, mysqlstore.Roles{Writer: name}); err == nil {
+			t.Errorf("a role may have the name %q", name)
+		}
+	}
+}
