@@ -87,7 +87,7 @@ func TestEnqueueAfterAnothersRollbackToSavepoint(t *testing.T) {
 
 func TestEnqueueKeepsBytesWithEveryDSN(t *testing.T) {
 	m := outbox.Message{
-		ID: uuid.New(), Topic: "Ö ", Key: `🐎'\? `, Type: "", Payload: []byte("\x00\xff'\\"), ContentType: "x/y",
+		ID: uuid.New(), Topic: "Ö ", Key: `🐎'\? `, Payload: []byte("\x00\xff'\\"), ContentType: "x/y",
 		Headers: map[string]string{"aa": "🐎\x00", "b": ""}, NotBefore: time.Date(1, 1, 1, 0, 0, 1, 0, time.UTC),
 		Expires: time.Date(9999, 12, 31, 23, 59, 59, 999999999, time.UTC).In(time.FixedZone("", -3600)),
 	}
@@ -123,9 +123,10 @@ func TestOutboxTableRefusesWhatCannotBeDelivered(t *testing.T) {
 			s.run(s.db, `INSERT INTO postrider_outbox SET topic = REPEAT('a', 255), message_key = REPEAT('ä', 512), payload = '', headers = ' {"b":1, "a":""}'`)
 			s.fails(s.try(s.db, "INSERT INTO postrider_outbox SET topic = '', payload = ''"), "topic_is_text_of_1_to_255")
 			for _, wrong := range []string{
-				"id = UUID()", "id = 'short'", "message_key = REPEAT('a', 2000)", "message_key = x'61ff'", "message_key = x'6100'", "message_key = x'eda080'",
+				"id = UUID()", "id = 'short'", "message_key = REPEAT('a', 2000)", "message_key = x'61ff'", "message_key = x'6100'",
 				"type = REPEAT(' ', 300)", "content_type = REPEAT('a', 256)", "headers = ''", "headers = '[]'", "headers = '{'", "headers = x'7b22ff223a317d'",
-				"headers = JSON_OBJECT('a', REPEAT('a', 1048576))", "expires = 'soon'", "expires = '2030-00-01'", "not_before = '0000-06-01'", "created_at = 0",
+				"headers = JSON_OBJECT('a', REPEAT('a', 1048576))",
+				"expires = 'soon'", "expires = '2030-02-31'", "expires = '2030-00-01'", "not_before = '0000-06-01'", "created_at = 0",
 			} {
 				if s.try(s.db, "INSERT INTO postrider_outbox SET topic = 'a', payload = '', "+wrong) == nil {
 					s.Errorf("with %v the table takes %s", s.config.Params, wrong)

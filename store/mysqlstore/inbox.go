@@ -1,6 +1,7 @@
 package mysqlstore
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -64,20 +65,18 @@ func insertRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID
 	return err == nil, err
 }
 
-// tryRecord is Record for handling.NoWait, inside InTx. It locks no bucket, so a frozen handler
+// tryRecord is Record for handling.NoWait. It locks no bucket, so a frozen handler
 // delays only its own message.
 func tryRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
-	if _, err := tx.ExecContext(ctx, `SET innodb_lock_wait_timeout = `+shortestWaitSQL); err != nil {
+	if _, err := tx.ExecContext(ctx, `SET @postrider_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = `+shortestWaitSQL); err != nil {
 		return false, err
 	}
 	first, err = insertRecord(ctx, tx, consumer, id)
+	_, restoreErr := tx.ExecContext(ctx, `SET innodb_lock_wait_timeout = @postrider_wait`)
 	if hasCode(err, codeLockTimeout, codeDeadlock) {
 		return false, fmt.Errorf("%w; if its process is frozen, resume or stop it (information_schema.innodb_trx lists open transactions)", handling.ErrHeld)
 	}
-	if first {
-		_, err = tx.ExecContext(ctx, `SET innodb_lock_wait_timeout = @postrider_wait`)
-	}
-	return first, err
+	return first, cmp.Or(err, restoreErr)
 }
 
 // forgetPage is how many records one transaction deletes.

@@ -14,8 +14,8 @@ import (
 const (
 	// borrowSessionSQL turns autocommit off. If a handler then ignores a deadlock, its later
 	// statements begin a new transaction, which can be rolled back.
-	borrowSessionSQL = `SET @postrider_autocommit = @@autocommit, @postrider_wait = @@innodb_lock_wait_timeout, autocommit = 0`
-	returnSessionSQL = `SET autocommit = @postrider_autocommit, innodb_lock_wait_timeout = @postrider_wait`
+	borrowSessionSQL = `SET @postrider_autocommit = @@autocommit, autocommit = 0`
+	returnSessionSQL = `SET autocommit = @postrider_autocommit`
 )
 
 // unavailableCodes are errors about the server, not about a statement.

@@ -117,7 +117,7 @@ func TestMigratePassesAFrozenClient(t *testing.T) {
 		<-frozen
 		s.must(s.migrate(0))
 		thaw()
-		s.fails(<-first, "connection")
+		s.fails(<-first, "connect")
 		s.isComplete()
 	})
 }

@@ -31,8 +31,12 @@ CREATE TABLE IF NOT EXISTS postrider_outbox (
 	CONSTRAINT postrider_headers_are_a_json_object_of_at_most_1048576_bytes CHECK (headers = '{}' OR LENGTH(headers) <= 1048576
 		AND headers <=> CAST(CONVERT(headers USING utf8mb4) AS BINARY)
 		AND JSON_VALID(CONVERT(headers USING utf8mb4)) AND JSON_TYPE(CONVERT(headers USING utf8mb4)) = 'OBJECT'),
-	CONSTRAINT postrider_times_are_in_the_years_1_to_9999 CHECK (COALESCE(TO_DAYS(created_at), 0) > 365
-		AND COALESCE(TO_DAYS(COALESCE(not_before, created_at)), 0) > 365 AND COALESCE(TO_DAYS(COALESCE(expires, created_at)), 0) > 365)
+	CONSTRAINT postrider_not_before_is_a_date_from_the_year_1 CHECK (YEAR(not_before) > 0 AND MONTH(not_before) > 0
+		AND DAY(not_before) BETWEEN 1 AND DAY(LAST_DAY(not_before))),
+	CONSTRAINT postrider_expires_is_a_date_from_the_year_1 CHECK (YEAR(expires) > 0 AND MONTH(expires) > 0
+		AND DAY(expires) BETWEEN 1 AND DAY(LAST_DAY(expires))),
+	CONSTRAINT postrider_created_at_is_a_date_from_the_year_1 CHECK (YEAR(created_at) > 0 AND MONTH(created_at) > 0
+		AND DAY(created_at) BETWEEN 1 AND DAY(LAST_DAY(created_at)))
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
 
 -- 16,384 rows that transactions lock in place of their keys.
