@@ -1,5 +1,5 @@
 // Package outboxtest checks in your tests what an application enqueues. It needs no relay and no
-// broker. It works on PostgreSQL, SQLite and memstore.
+// broker. It works on PostgreSQL, MySQL, MariaDB, SQLite and memstore.
 //
 //	// Before the commit:
 //	outboxtest.RequireEnqueued(t, tx, outbox.Message{Topic: "orders", Type: "order.created"})
@@ -33,8 +33,8 @@ type Schema string
 // Payloads are equal if they have the same bytes or the same JSON value. CreatedAt and Replay are
 // ignored.
 //
-// SQLite does not know which transaction wrote a row. There, committed messages count too, until
-// Drain has taken them.
+// MySQL, MariaDB and SQLite do not tell which transaction wrote a row. There, committed messages
+// count too, until Drain has taken them.
 func RequireEnqueued(t testing.TB, tx any, want ...outbox.Message) {
 	t.Helper()
 	Schema("").RequireEnqueued(t, tx, want...)

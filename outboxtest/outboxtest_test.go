@@ -16,10 +16,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider/internal/mysqltest"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
 	"github.com/postrider/postrider/store/memstore"
+	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -79,6 +81,16 @@ func TestEveryStore(t *testing.T) {
 	t.Run("memory", func(t *testing.T) {
 		store := memstore.New(memstore.Options{})
 		testStore(t, "", store, store, memstore.Inbox{Store: store}.InTx)
+	})
+}
+
+func TestOnMySQL(t *testing.T) {
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		db := mysqltest.Open(t, mysqltest.Database(t, f))
+		db.SetMaxOpenConns(1)
+		wantFailure(t, "Migrate", func(t testing.TB) { outboxtest.Drain(t, db, nil) })
+		check(t, mysqlstore.Migrate(t.Context(), db, mysqlstore.Options{}))
+		testStore(t, "", db, mysqlstore.SQL{}, mysqlstore.Inbox{DB: db}.InTx)
 	})
 }
 

@@ -22,6 +22,13 @@ type store interface {
 	take(ctx context.Context, id uuid.UUID) (first bool, err error)
 }
 
+// database is a store in tables.
+type database interface {
+	store
+	// enqueued returns the messages of the open transaction.
+	enqueued(ctx context.Context) ([]outbox.Message, error)
+}
+
 func (s Schema) open(ctx context.Context, db any) (store, error) {
 	if db, ok := db.(*memstore.Store); ok {
 		return memory{db}, nil
@@ -39,7 +46,7 @@ func (s Schema) enqueued(ctx context.Context, tx any) ([]outbox.Message, error) 
 		if err != nil {
 			return nil, err
 		}
-		return tables.read(ctx, tables.ownRows)
+		return tables.enqueued(ctx)
 	}
 	return nil, fmt.Errorf("%T is not a transaction: pass the value that Enqueue got", tx)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	shardsSQL   = `SELECT CAST(value AS integer) FROM %s WHERE name = 'shards'`
+	shardsSQL   = `SELECT CAST(value AS decimal) FROM %s WHERE name = 'shards'`
 	messagesSQL = `SELECT id, topic, key, type, content_type, CAST(headers AS text), payload, created_at, not_before, expires FROM %s WHERE %s ORDER BY seq`
 	notTakenSQL = `id NOT IN (SELECT id FROM %s WHERE consumer = '` + consumer + `')`
 	takeSQL     = `INSERT INTO %s (consumer, id) VALUES ('` + consumer + `', %s) ON CONFLICT DO NOTHING RETURNING 1`
@@ -28,14 +28,15 @@ type tables struct {
 	ownRows   string                    // condition for the rows of the open transaction
 }
 
+func ignore(rows) error { return nil }
+
 // openTables finds out which database db is. It tries PostgreSQL first, because there a statement
 // that fails ends the transaction.
-func (s Schema) openTables(ctx context.Context, db any) (*tables, error) {
+func (s Schema) openTables(ctx context.Context, db any) (database, error) {
 	query, err := queryOf(db)
 	if err != nil {
 		return nil, err
 	}
-	ignore := func(rows) error { return nil }
 	if err = query(ctx, `SELECT pg_catalog.version()`, ignore); err == nil {
 		return &tables{query, pgstore.Schema(s).Table, `'%x'`, `xid = pg_catalog.pg_current_xact_id_if_assigned()`}, nil
 	}
@@ -43,11 +44,18 @@ func (s Schema) openTables(ctx context.Context, db any) (*tables, error) {
 		name := func(table string) string { return "postrider_" + table }
 		return &tables{query, name, `x'%x'`, fmt.Sprintf(notTakenSQL, name("inbox"))}, nil
 	}
+	if query(ctx, `SELECT @@version`, ignore) == nil {
+		return mysqlTables{query}, nil
+	}
 	return nil, fmt.Errorf("ask which database this is: %w", err)
 }
 
 func (t *tables) committed(ctx context.Context) ([]outbox.Message, error) {
 	return t.read(ctx, fmt.Sprintf(notTakenSQL, t.name("inbox")))
+}
+
+func (t *tables) enqueued(ctx context.Context) ([]outbox.Message, error) {
+	return t.read(ctx, t.ownRows)
 }
 
 func (t *tables) take(ctx context.Context, id uuid.UUID) (first bool, err error) {
@@ -60,21 +68,34 @@ func (t *tables) take(ctx context.Context, id uuid.UUID) (first bool, err error)
 
 // read returns the messages that meet a condition, by shard and then by number.
 func (t *tables) read(ctx context.Context, condition string) (all []outbox.Message, err error) {
-	var shards int
-	if err := t.query(ctx, fmt.Sprintf(shardsSQL, t.name("meta")), func(r rows) error { return r.Scan(&shards) }); err != nil {
-		return nil, fmt.Errorf("read the number of shards (if the tables are missing, call your store's Migrate): %w", err)
+	shards, err := t.query.shards(ctx, t.name("meta"))
+	if err != nil {
+		return nil, err
 	}
 	for shard := range shards {
-		err := t.query(ctx, fmt.Sprintf(messagesSQL, t.name(pgstore.LogName(shard)), condition), func(r rows) error {
-			m, err := scanMessage(r)
-			all = append(all, m)
-			return err
-		})
+		messages, err := t.query.messages(ctx, fmt.Sprintf(messagesSQL, t.name(pgstore.LogName(shard)), condition))
 		if err != nil {
 			return nil, fmt.Errorf("read the messages of shard %d: %w", shard, err)
 		}
+		all = append(all, messages...)
 	}
 	return all, nil
+}
+
+func (query queryFunc) shards(ctx context.Context, meta string) (n int, err error) {
+	if err := query(ctx, fmt.Sprintf(shardsSQL, meta), func(r rows) error { return r.Scan(&n) }); err != nil {
+		return 0, fmt.Errorf("read the number of shards (if the tables are missing, call your store's Migrate): %w", err)
+	}
+	return n, nil
+}
+
+func (query queryFunc) messages(ctx context.Context, statement string) (all []outbox.Message, err error) {
+	err = query(ctx, statement, func(r rows) error {
+		m, err := scanMessage(r)
+		all = append(all, m)
+		return err
+	})
+	return all, err
 }
 
 func scanMessage(r rows) (m outbox.Message, err error) {
@@ -87,7 +108,7 @@ func scanMessage(r rows) (m outbox.Message, err error) {
 	return m, err
 }
 
-// storedTime reads a timestamp of PostgreSQL, or SQLite's microseconds since 1970.
+// storedTime reads a timestamp of PostgreSQL, or microseconds since 1970.
 type storedTime struct{ into *time.Time }
 
 // Scan implements sql.Scanner.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/mysqldialect"
 	"github.com/uptrace/bun/dialect/pgdialect"
 	"github.com/uptrace/bun/dialect/sqlitedialect"
 	"github.com/uptrace/bun/schema"
@@ -11,7 +12,10 @@ import (
 
 func withBun(ctx context.Context, s *shop, id string) error {
 	var dialect schema.Dialect = pgdialect.New()
-	if s.onSQLite {
+	switch s.kind {
+	case onMySQL:
+		dialect = mysqldialect.New()
+	case onSQLite:
 		dialect = sqlitedialect.New()
 	}
 	return bun.NewDB(s.db, dialect).RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {

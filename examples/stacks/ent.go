@@ -12,7 +12,10 @@ import (
 // withEnt needs code that ent has generated with the feature sql/execquery.
 func withEnt(ctx context.Context, s *shop, id string) error {
 	name := dialect.Postgres
-	if s.onSQLite {
+	switch s.kind {
+	case onMySQL:
+		name = dialect.MySQL
+	case onSQLite:
 		name = dialect.SQLite
 	}
 	tx, err := ent.NewClient(ent.Driver(entsql.OpenDB(name, s.db))).Tx(ctx)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 
+	"gorm.io/driver/mysql"
 	"gorm.io/driver/postgres"
 	"gorm.io/driver/sqlite"
 	"gorm.io/gorm"
@@ -28,7 +29,10 @@ func withGORM(prepare bool) func(context.Context, *shop, string) error {
 
 func openGORM(s *shop, prepare bool) (*gorm.DB, error) {
 	dialector := postgres.New(postgres.Config{Conn: s.db})
-	if s.onSQLite {
+	switch s.kind {
+	case onMySQL:
+		dialector = mysql.New(mysql.Config{Conn: s.db})
+	case onSQLite:
 		dialector = sqlite.New(sqlite.Config{Conn: s.db})
 	}
 	return gorm.Open(dialector, &gorm.Config{PrepareStmt: prepare})

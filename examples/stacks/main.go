@@ -32,7 +32,7 @@ func main() {
 
 func run(ctx context.Context, args []string, id string) error {
 	if len(args) != 2 || stacks[args[0]] == nil {
-		return fmt.Errorf("usage: stacks %s postgres://…|sqlite:FILE", strings.Join(slices.Sorted(maps.Keys(stacks)), "|"))
+		return fmt.Errorf("usage: stacks %s postgres://…|mysql://…|sqlite:FILE", strings.Join(slices.Sorted(maps.Keys(stacks)), "|"))
 	}
 	s, err := openShop(ctx, args[1])
 	if err != nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"database/sql"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -11,9 +12,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/mysqlurl"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -73,13 +76,23 @@ func startRelay(t *testing.T, url string) (next func(*testing.T) outbox.Message)
 }
 
 func newRelay(t *testing.T, url string, publisher outbox.Publisher) *relay.Relay {
-	if file, ok := strings.CutPrefix(url, "sqlite:"); ok {
-		store, err := sqlitestore.Open(t.Context(), file, sqlitestore.Options{})
+	on := func(store interface {
+		relay.Store
+		io.Closer
+	}, err error) *relay.Relay {
 		check(t, err)
 		t.Cleanup(func() { check(t, store.Close()) })
 		r, err := relay.New(relay.Config{Store: store, Routes: []relay.Route{{Name: "orders", Topics: []string{"orders"}, Publisher: publisher}}})
 		check(t, err)
 		return r
+	}
+	switch scheme, file, _ := strings.Cut(url, ":"); scheme {
+	case "sqlite":
+		return on(sqlitestore.Open(t.Context(), file, sqlitestore.Options{}))
+	case "mysql":
+		config, err := mysqlurl.Parse(url)
+		check(t, err)
+		return on(mysqlstore.Open(t.Context(), config))
 	}
 	pool, err := pgxpool.New(t.Context(), url)
 	check(t, err)

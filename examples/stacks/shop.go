@@ -8,10 +8,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider/internal/mysqlurl"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -19,11 +22,20 @@ import (
 //go:embed schema.sql
 var createOrdersSQL string
 
+// kind is a kind of database.
+type kind int
+
+const (
+	onPostgres kind = iota
+	onMySQL
+	onSQLite
+)
+
 // shop has what all examples share.
 type shop struct {
-	db       *sql.DB
-	onSQLite bool
-	writer   *outbox.Writer[outbox.SQLTx]
+	db     *sql.DB
+	kind   kind
+	writer *outbox.Writer[outbox.SQLTx]
 }
 
 // Order is a row of the table orders.
@@ -39,10 +51,12 @@ func openShop(ctx context.Context, url string) (s *shop, err error) {
 	switch scheme, file, _ := strings.Cut(url, ":"); scheme {
 	case "postgres", "postgresql":
 		s, err = openPostgres(ctx, url)
+	case "mysql":
+		s, err = openMySQL(ctx, url)
 	case "sqlite":
 		s, err = openSQLite(ctx, file)
 	default:
-		err = errors.New("the database must begin with postgres:// or sqlite: (for example sqlite:shop.db)")
+		err = errors.New("the database must begin with postgres://, mysql:// or sqlite: (for example sqlite:shop.db)")
 	}
 	if err != nil {
 		return nil, err
@@ -63,7 +77,23 @@ func openPostgres(ctx context.Context, url string) (*shop, error) {
 		return nil, err
 	}
 	writer := outbox.NewWriter(pgstore.AnySQL{})
-	return &shop{db: stdlib.OpenDB(*conn.Config()), writer: writer}, nil
+	return &shop{db: stdlib.OpenDB(*conn.Config()), kind: onPostgres, writer: writer}, nil
+}
+
+func openMySQL(ctx context.Context, url string) (*shop, error) {
+	config, err := mysqlurl.Parse(url) // your application can use sql.Open with a DSN
+	if err != nil {
+		return nil, err
+	}
+	connector, err := mysql.NewConnector(config)
+	if err != nil {
+		return nil, err
+	}
+	db := sql.OpenDB(connector)
+	if err := mysqlstore.Migrate(ctx, db, mysqlstore.Options{}); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return &shop{db: db, kind: onMySQL, writer: outbox.NewWriter(mysqlstore.AnySQL{})}, nil
 }
 
 func openSQLite(ctx context.Context, file string) (*shop, error) {
@@ -74,5 +104,5 @@ func openSQLite(ctx context.Context, file string) (*shop, error) {
 	if err := sqlitestore.Migrate(ctx, db, sqlitestore.Options{}); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	return &shop{db: db, onSQLite: true, writer: outbox.NewWriter(sqlitestore.AnySQL{})}, nil
+	return &shop{db: db, kind: onSQLite, writer: outbox.NewWriter(sqlitestore.AnySQL{})}, nil
 }

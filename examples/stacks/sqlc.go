@@ -2,11 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 
 	"github.com/postrider/postrider/examples/stacks/sqlc"
 )
 
 func withSQLC(ctx context.Context, s *shop, id string) error {
+	if s.kind == onMySQL {
+		return errors.New("sqlc has generated this example's queries for PostgreSQL: on MySQL run the example sql, which enqueues in the same way")
+	}
 	queries := sqlc.New(s.db)
 	tx, err := s.db.BeginTx(ctx, nil)
 	if err != nil {

@@ -8,7 +8,10 @@ import (
 
 func withSQLX(ctx context.Context, s *shop, id string) error {
 	driver := "pgx"
-	if s.onSQLite {
+	switch s.kind {
+	case onMySQL:
+		driver = "mysql"
+	case onSQLite:
 		driver = "sqlite"
 	}
 	tx, err := sqlx.NewDb(s.db, driver).BeginTxx(ctx, nil)

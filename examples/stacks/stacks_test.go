@@ -19,6 +19,7 @@ import (
 
 	"github.com/postrider/postrider/examples/stacks/ent"
 	"github.com/postrider/postrider/examples/stacks/sqlc"
+	"github.com/postrider/postrider/internal/mysqltest"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
@@ -46,17 +47,31 @@ func TestCommittedIsSentAndRolledBackIsNot(t *testing.T) {
 	}
 }
 
+func TestOnMySQL(t *testing.T) {
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		url := mysqltest.URL(mysqltest.Database(t, f))
+		s := newShop(t, url)
+		next := startRelay(t, url)
+		for name := range stacks {
+			if name != "sqlc" {
+				t.Run(name, func(t *testing.T) { testStack(t, s, name, next) })
+			}
+		}
+		wantError(t, withSQLC(t.Context(), s, "1"), "run the example sql")
+	})
+}
+
 // testStack rolls an order back, and then commits it. All messages have one key. So the relay
 // would send a message of the first transaction before those of the second.
 func testStack(t *testing.T, s *shop, name string, next func(*testing.T) outbox.Message) {
 	ctx, place, id := t.Context(), stacks[name], name
-	const ordersSQL = `SELECT count(*) FROM orders WHERE id = $1`
+	ordersSQL := `SELECT count(*) FROM orders WHERE id = '` + id + `'`
 
 	declined := errors.New("the card was declined")
 	if err := place(ctx, afterEnqueue(s, func(outbox.SQLTx) error { return declined }), id); !errors.Is(err, declined) {
 		t.Fatal(err)
 	}
-	if orders, messages := count(t, s.db, ordersSQL, id), outboxtest.Drain(t, s.db, nil); orders != 0 || len(messages) != 0 {
+	if orders, messages := count(t, s.db, ordersSQL), outboxtest.Drain(t, s.db, nil); orders != 0 || len(messages) != 0 {
 		t.Fatalf("the rollback left %d orders and %d messages", orders, len(messages))
 	}
 
@@ -73,7 +88,7 @@ func testStack(t *testing.T, s *shop, name string, next func(*testing.T) outbox.
 		return nil
 	}), id))
 	sent := []outbox.Message{next(t), next(t), next(t)}
-	if count(t, s.db, ordersSQL, id) != 1 || !bytes.Equal(sent[0].Payload, orderCreated(id).Payload) {
+	if count(t, s.db, ordersSQL) != 1 || !bytes.Equal(sent[0].Payload, orderCreated(id).Payload) {
 		t.Errorf("the order or its message is missing; sent: %v", sent)
 	}
 	noCreatedAt := cmpopts.IgnoreFields(outbox.Message{}, "CreatedAt")
