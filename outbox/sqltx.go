@@ -6,7 +6,7 @@ import (
 )
 
 // SQLTx is a transaction of database/sql, or of a library that is built on it: sqlx, bun, GORM,
-// ent, sqlc. pgstore.AnySQL and sqlitestore.AnySQL enqueue in it. docs/guide/enqueue.md shows each library.
+// ent, sqlc. Each store's AnySQL enqueues in it. docs/guide/enqueue.md shows each library.
 //
 // Postrider never calls Commit or Rollback. A connection pool does not have these methods, so
 // code that passes a pool does not compile.

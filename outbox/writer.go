@@ -10,7 +10,7 @@ import (
 
 // Inserter writes messages inside the caller's transaction. Tx is the transaction type of
 // one driver. So code that passes a connection pool does not compile. pgstore.Pgx,
-// memstore.Store, and the types SQL and AnySQL of pgstore and sqlitestore implement it.
+// memstore.Store, and the types SQL and AnySQL of the other stores implement it.
 type Inserter[Tx any] interface {
 	// Insert writes all messages, in order. After an error the caller must roll the
 	// transaction back. The messages are valid and have an ID.
