@@ -1,6 +1,12 @@
 // Package mysqlstore is an outbox and an inbox in MySQL 8.4, MariaDB 10.11 or a later version. It
 // uses the driver github.com/go-sql-driver/mysql.
 //
+//	tx, err := db.BeginTx(ctx, nil)
+//	…
+//	err = outbox.NewWriter(mysqlstore.SQL{}).Enqueue(ctx, tx, outbox.Message{Topic: "orders"})
+//
+// The package has four parts:
+//
 //   - [Migrate] creates the tables, in the application's own database.
 //   - An application enqueues with [SQL], or with [AnySQL] if it uses a library such as GORM.
 //   - A consumer gives [Inbox] to package inbox.
