@@ -18,6 +18,8 @@ type numberer struct {
 
 	limit   atomic.Int64            // the most messages in the next batch; 0 means usualBatch
 	trusted atomic.Pointer[[]int64] // the latest counters that gave no reason for doubt
+	busy    atomic.Bool             // the last pass has moved several messages, so more are likely
+	rest    atomic.Int64            // see takeRest
 }
 
 const (
@@ -35,12 +37,18 @@ const (
 // pass numbers at most one batch. It returns each shard's last committed number, and how many
 // messages it has moved. It moves none while another numberer is at work.
 func (n *numberer) pass(ctx context.Context) (last []int64, moved int, err error) {
-	seen, waiting, err := n.peek(ctx)
-	if err != nil {
-		return nil, 0, fmt.Errorf("look for new messages: %w", err)
+	var seen shardCounters
+	waiting := n.busy.Swap(false)
+	if !waiting {
+		if seen, waiting, err = n.peek(ctx); err != nil {
+			return nil, 0, fmt.Errorf("look for new messages: %w", err)
+		}
 	}
 	if waiting || seen.damaged() {
-		seen, moved, err = n.numberBatch(ctx, seen.stored[0] == noCounter)
+		seen, moved, err = n.numberBatch(ctx, numberingLockSQL)
+	}
+	if err == nil && seen.stored[0] == noCounter {
+		seen, moved, err = n.numberBatch(ctx, restoreLockSQL+";"+numberingLockSQL)
 	}
 	if hasCode(err, codeStatementBinlog) {
 		err = fmt.Errorf("the server has binlog_format=STATEMENT: set it to ROW, and restart the relay: %w", err)
@@ -51,8 +59,13 @@ func (n *numberer) pass(ctx context.Context) (last []int64, moved int, err error
 	if !seen.damaged() {
 		n.trusted.Store(&seen.last)
 	}
+	n.busy.Store(moved > 1)
 	return slices.Clone(seen.last), moved, nil
 }
+
+// takeRest returns how long to pause after the last pass. Behind an old snapshot, each list passes
+// all rows that were moved since. Without a pause, a few messages would occupy a core of the server.
+func (n *numberer) takeRest() time.Duration { return time.Duration(n.rest.Swap(0)) }
 
 // peek reads the counters, and whether a message waits for its number. It locks nothing.
 // It checks the counters against the other tables at first, and when one has gone back.

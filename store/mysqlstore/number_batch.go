@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/postrider/postrider/internal/shardkey"
 )
@@ -18,6 +19,9 @@ const (
 	largestBatch    = 4096
 	batchBytes      = 8 << 20 // a batch ends with the message that reaches this size
 )
+
+// slowList is much longer than a server needs to list a batch.
+const slowList = 25 * time.Millisecond
 
 const (
 	// Whoever has locked the counter of shard 0 numbers for all shards.
@@ -45,17 +49,12 @@ const (
 )
 
 // numberBatch moves one batch in one transaction, and repairs the counters. It returns them as they are afterwards.
-func (n *numberer) numberBatch(ctx context.Context, restoreLock bool) (seen shardCounters, moved int, err error) {
+func (n *numberer) numberBatch(ctx context.Context, lockSQL string) (seen shardCounters, moved int, err error) {
 	tx, err := n.db.BeginTx(ctx, nil)
 	if err != nil {
 		return seen, 0, err
 	}
 	defer func() { _ = tx.Rollback() }()
-	if restoreLock {
-		if _, err := tx.ExecContext(ctx, restoreLockSQL); err != nil {
-			return seen, 0, err
-		}
-	}
 	limit := cmp.Or(n.limit.Load(), usualBatch)
 	next := batchAfterError
 	defer func() { n.limit.Store(int64(next)) }()
@@ -63,10 +62,15 @@ func (n *numberer) numberBatch(ctx context.Context, restoreLock bool) (seen shar
 	var locked bool
 	seen = newShardCounters(n.shards)
 	batch := arrivalBatch{byShard: make([][]int64, n.shards)}
-	err = readResults(ctx, tx, numberingLockSQL+";"+usedNumbersSQL(n.shards)+";"+countersSQL+";"+batchSQL+strconv.FormatInt(limit, 10),
+	began := time.Now()
+	err = readResults(ctx, tx, lockSQL+";"+usedNumbersSQL(n.shards)+";"+countersSQL+";"+batchSQL+strconv.FormatInt(limit, 10),
 		noteRow(&locked), seen.scanUsed, seen.scanCounter, batch.scan)
 	if err != nil {
 		return seen, 0, err
+	}
+	backlog := int64(len(batch.all)) == limit || batch.bytes >= batchBytes
+	if took := time.Since(began); took > slowList && !(locked && backlog) {
+		n.rest.Store(int64(min(took, time.Second)))
 	}
 	if !locked {
 		next = min(batch.nextLimit(), usualBatch)

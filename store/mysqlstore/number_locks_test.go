@@ -46,11 +46,12 @@ func TestNumberingWaitsForNoProducer(t *testing.T) {
 
 func TestOpenTransactionDelaysNoNumber(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *numberRig) {
+		t.Parallel()
 		run, _ := r.session()
 		open, _ := r.session()
 		open("START TRANSACTION WITH CONSISTENT SNAPSHOT", put("late"))
 		var want []string
-		pace := time.Tick(20 * time.Millisecond)
+		pace := time.Tick(200 * time.Millisecond)
 		for end := time.Now().Add(time.Duration(testsize.Pick(0, 10)) * time.Minute); len(want) < 5 || time.Now().Before(end); <-pace {
 			run(put("x"))
 			want = append(want, "x")
@@ -85,9 +86,13 @@ func TestNumberingPassesPreparedTransactions(t *testing.T) {
 	})
 }
 
-// At REPEATABLE READ, MySQL turns the lock of the undone row into a lock of the gap.
+// At REPEATABLE READ, MySQL turns the lock of the undone row into a lock of the gap. That stops
+// other producers, as the guarantees say. It must not stop the numberer.
 func TestNumberingAfterRollbackToSavepoint(t *testing.T) {
-	onEachServer(t, func(t *testing.T, r *numberRig) {
+	mysqltest.All(t, func(t *testing.T, f mysqltest.Flavor) {
+		config := mysqltest.Database(t, f)
+		config.Params = map[string]string{"innodb_lock_wait_timeout": "1"}
+		r := newNumberRig(t, config, 1)
 		run, _ := r.session()
 		open, _ := r.session()
 		var want []string
@@ -97,6 +102,12 @@ func TestNumberingAfterRollbackToSavepoint(t *testing.T) {
 			run(put("after"))
 			open(put("undone"), "ROLLBACK TO s")
 			want = append(want, "before", "after")
+			blocks := f != mysqltest.MariaDB && strings.Contains(level, "REPEATABLE")
+			if _, err := r.app.Exec(put("other")); hasCode(err, codeLockTimeout) != blocks {
+				t.Errorf("after %s, another producer got the error %v; want a lock time-out: %v", level, err, blocks)
+			} else if !blocks {
+				want = append(want, "other")
+			}
 			r.equal(r.numbered(0), want...)
 			open("COMMIT")
 			want = append(want, "kept")

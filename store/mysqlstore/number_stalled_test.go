@@ -1,36 +1,45 @@
 package mysqlstore
 
 import (
-	"bytes"
 	"context"
 	"net"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
+	"time"
 )
 
-// stallingConn calls stall before it sends a COMMIT.
-type stallingConn struct {
+// watchedConn shows each request to a function before it sends it.
+type watchedConn struct {
 	net.Conn
-	stall func()
+	before func(request string)
 }
 
-func (c stallingConn) Write(packet []byte) (int, error) {
-	if bytes.Contains(packet, []byte("\x03COMMIT")) { // 3 is COM_QUERY
-		c.stall()
-	}
+func (c watchedConn) Write(packet []byte) (int, error) {
+	c.before(string(packet))
 	return c.Conn.Write(packet)
+}
+
+func (r *numberRig) openWatched(before func(request string)) *engine {
+	config := r.config.Clone()
+	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return watchedConn{conn, before}, err
+	}
+	return r.open(config)
 }
 
 // stall starts a pass that freezes with all its locks. The server waits for it for some seconds.
 // The function that stall returns wakes the pass, and returns its error.
 func (r *numberRig) stall(seconds int64) (wake func() error) {
 	frozen, woken, ended := make(chan struct{}), make(chan struct{}), make(chan error, 1)
-	config := r.config.Clone()
-	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, address)
-		return stallingConn{conn, func() { close(frozen); <-woken }}, err
-	}
-	e := r.open(config)
+	e := r.openWatched(func(request string) {
+		if strings.Contains(request, "\x03COMMIT") { // 3 is COM_QUERY
+			close(frozen)
+			<-woken
+		}
+	})
 	e.connector.patience.Store(seconds)
 	go func() {
 		_, _, err := e.numberer.pass(r.ctx)
@@ -74,5 +83,29 @@ func TestServerEndsAStalledNumberer(t *testing.T) {
 			t.Error("the stalled pass has committed after another one had moved its messages")
 		}
 		r.moves(0, 3)
+	})
+}
+
+func TestNumberingSparesTheServer(t *testing.T) {
+	onEachServer(t, func(t *testing.T, r *numberRig) {
+		var requests int
+		r.numberer = r.openWatched(func(request string) {
+			if requests++; strings.Contains(request, batchSQL) {
+				time.Sleep(2 * slowList) // as behind an old snapshot
+			}
+		}).numberer
+		run, _ := r.session()
+		run(put(slices.Repeat([]string{"x"}, usualBatch+1)...))
+		var last int64
+		for _, want := range []struct {
+			moved, requests int
+			rests           bool
+		}{{usualBatch, 5, false}, {1, 4, true}, {0, 1, false}} {
+			requests, last = 0, last+int64(want.moved)
+			r.moves(want.moved, last)
+			if rest := r.takeRest(); requests != want.requests || (rest > 0) != want.rests {
+				t.Errorf("a pass made %d requests and asks for a pause of %v, want %+v", requests, rest, want)
+			}
+		}
 	})
 }

@@ -50,7 +50,7 @@ func newWatch(n *numberer, generation *atomic.Int64) *watch {
 }
 
 func (w *watch) run(ctx context.Context) {
-	for pause := time.Duration(0); backoff.Pause(ctx, pause); {
+	for pause := time.Duration(0); backoff.Pause(ctx, max(pause, w.numberer.takeRest())); {
 		began, generation := time.Now(), w.generation.Load()
 		bounded, cancel := context.WithTimeout(ctx, passTimeout)
 		last, moved, err := w.numberer.pass(bounded)
