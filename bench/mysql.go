@@ -45,7 +45,7 @@ func (b *bench) mysqlSection(ctx context.Context) error {
 		table: table{title: "MySQL: producers", header: header("transactions/s", "× bare table"),
 			note: fmt.Sprintf("%d connections commit an order and a message for %v. No relay runs. In this section, each run has a new database, "+
 				"all clients share one process and set interpolateParams, and the servers have the flags `%s`.", mysqlProducers, b.span, strings.Join(mysqlFlags, " "))},
-		contenders: []contender.MySQL{bare, writer}, measure: (*mysqlRun).produce,
+		contenders: []contender.MySQL{bare, contender.MySQLPlainInsert, writer}, measure: (*mysqlRun).produce,
 	}, {
 		table: table{title: fmt.Sprintf("MySQL: drain of %d messages", n), header: header("messages/s", "× poller"),
 			note: "The time includes connecting. Postrider's messages have no numbers yet. The poller keeps no sent messages, and has no retries."},
@@ -57,7 +57,8 @@ func (b *bench) mysqlSection(ctx context.Context) error {
 		contenders: []contender.MySQL{poller, ours}, latencies: true,
 		measure: func(r *mysqlRun, ctx context.Context) (mysqlResult, error) { return r.follow(ctx, rate) },
 	}}
-	for _, flavor := range []mysqlserver.Flavor{mysqlserver.MySQL8, mysqlserver.MariaDB} {
+	// MariaDB comes first. A process that has met MySQL enqueues in MySQL's slower way on both.
+	for _, flavor := range []mysqlserver.Flavor{mysqlserver.MariaDB, mysqlserver.MySQL8} {
 		server, err := mysqlserver.New(ctx, flavor, mysqlFlags...)
 		if err != nil {
 			return err

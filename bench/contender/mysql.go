@@ -30,9 +30,10 @@ type MySQL struct {
 
 // The contenders on MySQL. The poller's table has nothing but a primary key.
 var (
-	MySQLPoller    = MySQL{"SKIP LOCKED, DELETE, batch 1000", setUpBare, enqueueBare, runPoller}
-	MySQLPostrider = MySQL{"postrider", setUpPostrider, enqueuePostrider, runPostrider}
-	MySQLWatermill = MySQL{"watermill-sql, batch 1000", setUpWatermill, enqueueWatermill, runWatermill}
+	MySQLPoller      = MySQL{"SKIP LOCKED, DELETE, batch 1000", setUpBare, insertInto("bare_outbox"), runPoller}
+	MySQLPostrider   = MySQL{"postrider", setUpPostrider, enqueuePostrider, runPostrider}
+	MySQLPlainInsert = MySQL{"order + INSERT INTO postrider_outbox", setUpPostrider, insertInto("postrider_outbox"), runPostrider}
+	MySQLWatermill   = MySQL{"watermill-sql, batch 1000", setUpWatermill, enqueueWatermill, runWatermill}
 )
 
 const mysqlBatch = 1000
@@ -56,14 +57,16 @@ func setUpBare(ctx context.Context, db *sql.DB) error {
 	return err
 }
 
-func enqueueBare(ctx context.Context, tx *sql.Tx, msgs []Message) error {
-	var args []any
-	for _, m := range msgs {
-		id := uuid.New()
-		args = append(args, id[:], "orders", m.Key, "order.created", m.Payload)
+func insertInto(table string) func(context.Context, *sql.Tx, []Message) error {
+	return func(ctx context.Context, tx *sql.Tx, msgs []Message) error {
+		var args []any
+		for _, m := range msgs {
+			id := uuid.New()
+			args = append(args, id[:], "orders", m.Key, "order.created", m.Payload)
+		}
+		_, err := tx.ExecContext(ctx, `INSERT INTO `+table+` (id, topic, message_key, type, payload) VALUES `+strings.Repeat(",(?,?,?,?,?)", len(msgs))[1:], args...)
+		return err
 	}
-	_, err := tx.ExecContext(ctx, `INSERT INTO bare_outbox (id, topic, message_key, type, payload) VALUES `+strings.Repeat(",(?,?,?,?,?)", len(msgs))[1:], args...)
-	return err
 }
 
 func runPoller(running context.Context, db *sql.DB, _ *mysql.Config, _ Options, sink *Sink) (err error) {
