@@ -3,6 +3,7 @@ package mysqlstore_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -223,5 +224,36 @@ func TestMessagesThatGetNoNumber(t *testing.T) {
 		if route := s.Route("route"); route.Pending != 3 || time.Since(route.OldestPending).Abs() > 10*time.Minute {
 			t.Errorf("%d are pending, since %v", route.Pending, route.OldestPending)
 		}
+	})
+}
+
+// A dump that is restored on a running server has the lease's token, and the origin stays.
+func TestLeaseEndsIfItsCursorWentBack(t *testing.T) {
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		r := newLeaseRig(t, mysqltest.Database(t, f))
+		lease := r.acquire("route")
+		r.enqueue(2, "'k'")
+		r.check(r.settleAs(lease, 2, outbox.StateSent))
+		r.exec(`UPDATE postrider_cursor SET pos = 1`)
+		if err := lease.Settle(t.Context(), nil); !errors.Is(err, relay.ErrFenced) {
+			t.Errorf("settle: %v", err)
+		}
+	})
+}
+
+// In doubt, repeat: a dump without one snapshot can have a cursor that is ahead of the messages.
+func TestCursorAheadOfTheMessages(t *testing.T) {
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		r := newLeaseRig(t, mysqltest.Database(t, f))
+		lease := r.acquire("route")
+		r.enqueue(2, "'k'")
+		r.check(r.settleAs(lease, 1, outbox.StateFailed))
+		r.exec(`UPDATE postrider_cursor SET pos = 100`)
+		_, err := r.store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"**"}})
+		if err == nil || !strings.Contains(err.Error(), "has repaired this") {
+			t.Fatalf("acquire: %v", err)
+		}
+		r.enqueue(1, "'k'")
+		r.check(r.settleAs(r.acquire("route"), 2, outbox.StateSent))
 	})
 }
