@@ -23,6 +23,10 @@ const (
 	codeCheckFailed    = 4025 // MariaDB
 )
 
+// readOnlyCodes refuse a write because of read_only, transaction_read_only, innodb_read_only, or
+// MySQL's ALTER DATABASE … READ ONLY.
+var readOnlyCodes = []uint16{1290, 1792, 1836, 3989}
+
 // hasCode reports whether err is an error of the server with one of the numbers.
 func hasCode(err error, codes ...uint16) bool {
 	e, ok := errors.AsType[*mysql.MySQLError](err)

@@ -39,6 +39,7 @@ const (
 type connector struct {
 	driver.Connector
 	logger     mysql.Logger // may be nil
+	timeout    time.Duration
 	origins    origins
 	latest     atomic.Int64 // the origin of the newest connection
 	generation atomic.Int64 // connections of earlier generations are not used again
@@ -49,15 +50,16 @@ func newConnector(config *mysql.Config) (*connector, error) {
 	config = config.Clone()
 	config.InterpolateParams, config.MultiStatements, config.ClientFoundRows, config.CheckConnLiveness = true, true, true, true
 	config.ParseTime, config.Loc = false, time.UTC
-	config.Timeout = cmp.Or(config.Timeout, 10*time.Second)
 	base, err := mysql.NewConnector(config)
-	c := &connector{Connector: base, logger: config.Logger}
+	c := &connector{Connector: base, logger: config.Logger, timeout: cmp.Or(config.Timeout, 10*time.Second)}
 	c.patience.Store(longestPatience)
 	return c, err
 }
 
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
-	opened, err := c.Connector.Connect(ctx)
+	login, cancel := context.WithTimeout(ctx, c.timeout) // the driver limits only the dial
+	defer cancel()
+	opened, err := c.Connector.Connect(login)
 	const wrongLogin = 1045
 	if hasCode(err, wrongLogin) && c.logger != nil {
 		c.logger.Print(err) // the driver has no other hook that tells a source of tokens to renew them
@@ -69,7 +71,7 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		return nil, err
 	}
 	conn := &conn{driverConn: opened.(driverConn), connector: c}
-	origin, _, err := conn.runAndIdentify(ctx, sessionSQL)
+	origin, _, err := conn.runAndIdentify(login, sessionSQL)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
@@ -122,9 +124,11 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 	return result, c.noted(err, began)
 }
 
-// noted returns the error of a statement. It drops all connections if the server seems to be frozen or gone.
+// noted returns the error of a statement. It drops all connections if the server seems to be frozen,
+// gone or demoted.
 func (c *conn) noted(err error, began time.Time) error {
-	if errors.Is(err, context.DeadlineExceeded) && time.Since(began) > time.Second/2 || errors.Is(err, mysql.ErrInvalidConn) {
+	frozen := errors.Is(err, context.DeadlineExceeded) && time.Since(began) > time.Second/2
+	if frozen || errors.Is(err, mysql.ErrInvalidConn) || hasCode(err, readOnlyCodes...) {
 		c.endGeneration()
 	}
 	return err

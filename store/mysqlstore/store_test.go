@@ -257,3 +257,24 @@ func TestCursorAheadOfTheMessages(t *testing.T) {
 		r.check(r.settleAs(r.acquire("route"), 2, outbox.StateSent))
 	})
 }
+
+// Only new connections follow a proxy or a DNS name to the new primary.
+func TestConnectionsToAReadOnlyDatabaseAreDropped(t *testing.T) {
+	config := mysqltest.Database(t, mysqltest.MySQL8)
+	old, next := newLeaseRig(t, config), mysqltest.Database(t, mysqltest.MySQL8)
+	newLeaseRig(t, next)
+	target := config.DBName
+	config = config.Clone()
+	old.check(config.Apply(mysql.BeforeConnect(func(_ context.Context, c *mysql.Config) error {
+		c.DBName = target
+		return nil
+	})))
+	store := openStore(t, config)
+	old.exec(`ALTER DATABASE READ ONLY = 1`)
+	defer old.exec(`ALTER DATABASE READ ONLY = 0`)
+	target = next.DBName
+	if err := store.Leave(t.Context(), "test"); err == nil {
+		t.Fatal("the old database has taken a write")
+	}
+	old.check(store.Leave(t.Context(), "test"))
+}
