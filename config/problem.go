@@ -166,6 +166,9 @@ func Redact(s string) string {
 		if strings.HasPrefix(pair, "secret_file=") { // of a webhook; the advice about it must stay whole
 			return pair
 		}
+		if pair == "password: YES)" || pair == "password: NO)" { // MySQL says whether a refused login had one
+			return pair
+		}
 		return secretPair.ReplaceAllString(pair, "${1}"+redacted)
 	})
 }

@@ -24,11 +24,13 @@ const (
 		concat('postrider_cursor WHERE route = x''', hex(route), ''' AND shard = ', shard) FROM postrider_cursor WHERE expires < ?
 	LIMIT 200`
 
-	// waitsSQL needs PROCESS, and on MySQL also SELECT on data_lock_waits.
+	// waitsSQL needs PROCESS, and on MySQL also SELECT on data_lock_waits, and performance_schema=ON.
 	waitsSQL = `SELECT r.trx_mysql_thread_id, b.trx_mysql_thread_id, coalesce(p.user, ''), coalesce(p.host, '')
 	FROM %[1]s AS w JOIN information_schema.innodb_trx AS r ON r.trx_requested_lock_id = w.%[2]s
 	JOIN information_schema.innodb_trx AS b ON b.trx_id = w.%[3]s AND b.trx_id <> 0
 	LEFT JOIN information_schema.processlist AS p ON p.id = b.trx_mysql_thread_id`
+
+	lockersSQL = `SELECT trx_mysql_thread_id, trx_started FROM information_schema.innodb_trx WHERE trx_rows_locked > 0;`
 
 	// lockPatience is how long a row must stay locked to be reported.
 	lockPatience = 2 * time.Second
@@ -59,7 +61,7 @@ func (e *engine) lockFindings(caller context.Context, now time.Time) []admin.Fin
 		}
 		f := admin.Finding{Kind: admin.KindLocked, Bad: true, Route: s.route, Text: "a session blocks " + s.what}
 		if holder.id == 0 {
-			f.Next = "run this command as an administrator of the server to see which session it is"
+			f.Next = "an administrator finds it among the oldest of these, in SQL: " + lockersSQL
 		} else {
 			f.Text += fmt.Sprintf(": connection %d of user %s from %s", holder.id, holder.user, holder.host)
 			f.Mend = fmt.Sprint("KILL ", holder.id)

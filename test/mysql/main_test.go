@@ -56,7 +56,7 @@ func (s shop) member(f mysqltest.Flavor, role string) shop {
 	} else {
 		s.exec("SET DEFAULT ROLE ALL TO " + user)
 	}
-	return s.at(s.as(user), "MYSQL_PWD="+password)
+	return s.at(s.as(user + ":" + password))
 }
 
 func (s shop) must(err error) {
@@ -133,7 +133,7 @@ func (s shop) awaitPage(url, text string) {
 	})
 }
 
-var advisedSQL = regexp.MustCompile(`(?m)(?:^ +|in SQL: )((?:SET|ALTER|GRANT|KILL) .*)`)
+var advisedSQL = regexp.MustCompile(`(?m)(?:^ +|in SQL: )((?:SET|ALTER|GRANT|KILL|SELECT) .*)`)
 
 // follow runs the statements that a command has advised.
 func (s shop) follow(said string) {

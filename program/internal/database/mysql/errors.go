@@ -75,8 +75,8 @@ func (s *server) Explain(_ context.Context, err error) error {
 	return err
 }
 
-// unlikeSecrets rewrites the parts of a server's error that config.Redact would take for a password.
-var unlikeSecrets = strings.NewReplacer("'@'", "' from '", " (using password: YES)", "", " (using password: NO)", "")
+// unlikeSecrets rewrites an account's name. After a URL, config.Redact would hide all text up to its @.
+var unlikeSecrets = strings.NewReplacer("'@'", "' from '")
 
 // CannotConnect returns the failure for an error of a connect.
 func CannotConnect(c *config.Config, err error) error {
