@@ -29,6 +29,11 @@ func section(t *testing.T, heading string) string {
 // step matches a script, a piece of a file, or the command that starts the consumer.
 var step = regexp.MustCompile("(?s)```sh\n(.*?)```|```python\n# (\\S+)\n(.*?)```|Start `(.*?)` in a second terminal")
 
+func addPiece(file, piece string) {
+	before, _ := os.ReadFile(file) // it may be new
+	must(0, os.WriteFile(file, append(before, piece...), 0o600))
+}
+
 func emptyEnvironment(t *testing.T) string {
 	pyclient.Python(t) // skips the test without Python
 	dir := t.TempDir()
@@ -56,8 +61,7 @@ func TestTheGuideForPython(t *testing.T) {
 				case script != "":
 					run(t, dir, env, "sh", "-ec", script)
 				case name != "":
-					before, _ := os.ReadFile(filepath.Join(dir, name)) // it may be new
-					must(0, os.WriteFile(filepath.Join(dir, name), append(before, piece...), 0o600))
+					addPiece(filepath.Join(dir, name), piece)
 				default:
 					consumer = programs.Start(t, programs.Environment(t, env...), "/bin/sh", "-c", `cd "$0" && exec `+start, dir)
 					consumer.Said("http://127.0.0.1:" + port)

@@ -1,9 +1,9 @@
-// Runs a statement with any of the drivers. Each is recognized by its shape, so none is imported.
+// Runs a statement with any driver of PostgreSQL. Each is recognized by its shape, so none is imported.
 
 type Method = (...args: never[]) => unknown;
 
 /**
- * An open transaction. A pool does not compile. For a client of pg and for TypeORM, the type
+ * An open transaction. A pool does not compile. For pg, mysql2 and TypeORM, the type
  * does not tell whether a transaction is open: that is checked at run time, as for all others.
  */
 export type Transaction =
@@ -11,7 +11,7 @@ export type Transaction =
   | { unsafe: Method; savepoint: Method } // postgres.js
   | { raw: Method; commit: Method } // Knex
   | { executeQuery: Method; isTransaction: true } // Kysely
-  | { execute: Method; rollback: Method } // Drizzle
+  | { execute: Method; rollback: Method; getConnection?: never } // Drizzle; mysql2: a connection after beginTransaction
   | { $queryRawUnsafe: Method; $connect?: never } // Prisma
   | { query: Method; getRepository: Method; save: Method } // TypeORM: an EntityManager
   | { query: Method; isTransactionActive: boolean }; // TypeORM: a QueryRunner
@@ -61,16 +61,30 @@ export function driverOf(db: unknown): Driver {
     return driver((sql, params) => d.execute({ getSQL: () => ({ toQuery: () => ({ sql, params }) }) }), !has(d.rollback), d._);
   }
   if (has(d.query)) return driver((sql, params) => d.query(sql, params), !has(d.escapeLiteral) && !(d.queryRunner ?? d).isTransactionActive);
-  throw new TypeError('postrider: the first argument must come from pg, postgres.js, Knex, Kysely, Drizzle, Prisma or TypeORM');
+  throw new TypeError('postrider: the first argument must come from pg, postgres.js, mysql2, Knex, Kysely, Drizzle, Prisma or TypeORM');
 }
 
-const has = (method: unknown): boolean => typeof method === 'function';
+export const has = (method: unknown): boolean => typeof method === 'function';
+
+/** Returns the number of an error of MySQL, also if Drizzle or Prisma has wrapped it. */
+export function errorCode(error: unknown): number {
+  const e = error as { errno?: number; cause?: { errno?: number }; meta?: { driverAdapterError?: { cause?: { originalCode?: string } } } } | undefined;
+  return Number(e?.errno ?? e?.cause?.errno ?? e?.meta?.driverAdapterError?.cause?.originalCode);
+}
+
+export function refuseOnMysql(): never {
+  throw new TypeError('postrider: on MySQL and MariaDB the first argument must come from mysql2 or Prisma; other libraries can use the SQL of docs/reference/mysql-sql.md');
+}
+
+// An ORM has the same shape on each database. But MySQL answers our first statement with this error.
+const mysqlSyntaxError = 1064;
 
 // Parameters and results are only text, and a column's name does not matter. So a driver's
 // codecs for JSON, bytea, arrays and times, and a plugin that renames columns, change nothing.
 function driver(query: Query, outside: boolean, scope?: object): Driver {
   async function value(sql: string, ...params: string[]): Promise<string | undefined> {
-    const result = (await query(sql, params)) as object[] | { rows?: object[] } | undefined;
+    const answer = Promise.resolve(query(sql, params)).catch((error) => (errorCode(error) === mysqlSyntaxError ? refuseOnMysql() : Promise.reject(error)));
+    const result = (await answer) as object[] | { rows?: object[] } | undefined;
     const row = (Array.isArray(result) ? result : result?.rows)?.[0];
     return row && String(Object.values(row)[0]);
   }

@@ -96,8 +96,10 @@ export function uuid(id: unknown): string {
 export function formatUuid(bytes: Buffer, version: number): string {
   bytes[6] = (bytes.readUInt8(6) & 0x0f) | (version << 4);
   bytes[8] = (bytes.readUInt8(8) & 0x3f) | 0x80;
-  return bytes.toString('hex', 0, 16).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+  return withDashes(bytes.toString('hex', 0, 16));
 }
+
+export const withDashes = (hex: string): string => hex.replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 
 function newId(): string {
   const bytes = randomBytes(16);
@@ -112,7 +114,7 @@ function text(value: unknown, name: string): string {
 }
 
 export function column(value: unknown, name: string): string {
-  if (text(value, name).includes('\0')) refuse(`${name} has a NUL character, which PostgreSQL refuses in text`);
+  if (text(value, name).includes('\0')) refuse(`${name} has a NUL character, which databases refuse in text`);
   return value as string;
 }
 

@@ -1,37 +1,28 @@
-// Proves that a transaction is open. One statement asks for the transaction's id. The next one
-// does its work only if it runs under the same id. Without BEGIN each statement has an id of its
-// own, so nothing is written. This needs no state in the session, and works through PgBouncer.
+// What the package does in a database. postgres.ts and mysql.ts each prove that a transaction is open.
 
-import { type Driver, driverOf } from './drivers.js';
+import type { Row } from './message.js';
 
-// The time tells apart the transactions of different servers.
-const identity = `pg_catalog.concat(pg_catalog.pg_current_xact_id(), '/', extract(epoch FROM pg_catalog.now()))`;
+export interface Database {
+  /** `caller` is the function that a refusal names. */
+  open(caller: string): Promise<Open>;
+  /** Deletes one page of old inbox records, and returns their number. */
+  forget(consumer: string, days: number): Promise<number>;
+}
 
-// Some drivers let an ended transaction use its connection, which may be in another one by then.
-const firstSeen = new WeakMap<object, string>();
-
+/** A transaction. If it is not open, the first four methods throw and write nothing. */
 export interface Open {
-  id: string;
-  driver: Driver;
-  /** Evaluates an expression in this transaction, or throws. */
-  select(expression: string, ...params: string[]): Promise<string>;
+  insert(rows: Row[]): Promise<unknown>;
+  lockKeys(keys: string[]): Promise<unknown>;
+  enqueued(): Promise<Row[]>;
+  /** Returns false if the inbox has the record already. */
+  record(consumer: string, id: string): Promise<boolean>;
+  deleteRecord(consumer: string, id: string): Promise<unknown>;
+  /** Runs a command on the savepoint of a handler. */
+  savepoint(command: 'SAVEPOINT' | 'RELEASE SAVEPOINT' | 'ROLLBACK TO SAVEPOINT'): Promise<unknown>;
+  /** Differs from that of each other open transaction. */
+  id: unknown;
 }
 
-export async function open(tx: unknown, caller: string): Promise<Open> {
-  const refusal = (): Error => Object.assign(
-    new Error(`postrider: ${caller} needs an open transaction: pass the transaction and not the pool, and await the call before the transaction ends`),
-    { code: 'POSTRIDER_NO_TRANSACTION' });
-  const driver = driverOf(tx);
-  const id = driver.outside ? undefined : await driver.value(`SELECT ${identity} AS v`);
-  if (id === undefined) throw refusal();
-  if (driver.scope) {
-    if ((firstSeen.get(driver.scope) ?? id) !== id) throw refusal();
-    firstSeen.set(driver.scope, id);
-  }
-  async function select(expression: string, ...params: string[]): Promise<string> {
-    const value = await driver.value(`SELECT (${expression})::text AS v WHERE ${identity} = $${params.length + 1}::text`, ...params, id as string);
-    if (value === undefined) throw refusal();
-    return value;
-  }
-  return { id, driver, select };
-}
+export const noTransaction = (caller: string, more = ''): Error => Object.assign(
+  new Error(`postrider: ${caller} needs an open transaction: pass the transaction and not the pool, and await the call before the transaction ends${more}`),
+  { code: 'POSTRIDER_NO_TRANSACTION' });

@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import pg from 'pg';
 import { enqueue, enqueued, forget, lockKeys, once } from 'postrider';
+import { calls, failure, never, refused, rollBack } from './calls.js';
 import { drivers } from './drivers.js';
 
 const payloads = {
@@ -15,22 +16,6 @@ const payloads = {
   empty: Buffer.alloc(0),
   null: null,
 };
-
-const never = { topic: 'never', payload: {} };
-const refused = { code: 'POSTRIDER_NO_TRANSACTION' };
-const failure = new Error('the application has failed');
-const rollBack = (d, work) => assert.rejects(d.transaction(async (tx) => { await work(tx); throw failure; }), (error) => {
-  assert.ifError(error === failure ? null : error);
-  return true;
-});
-
-const calls = [
-  (tx) => enqueue(tx, never),
-  (tx) => enqueue(tx, []),
-  (tx) => lockKeys(tx, ['a']),
-  (tx) => enqueued(tx),
-  (tx) => once(tx, 'never', { id: randomUUID() }, async () => {}),
-];
 
 for (const [way, url] of [['direct', process.env.DATABASE_URL], ['pooled', process.env.POOLER_URL]]) {
   for (const [driver, connect] of Object.entries(drivers)) {

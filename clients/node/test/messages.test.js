@@ -5,7 +5,7 @@ import { after, afterEach, before, beforeEach, describe, test } from 'node:test'
 import { runInNewContext } from 'node:vm';
 import pg from 'pg';
 import * as postrider from 'postrider';
-import { bytes, messageOf, vectors, withDates } from './vectors.js';
+import { bytes, inputOf, messageOf, vectors } from './vectors.js';
 
 const { enqueue, enqueued, forget, fromKafka, fromSqs, lockKeys, once } = postrider;
 const require = createRequire(import.meta.url);
@@ -24,12 +24,7 @@ describe('in a transaction', () => {
 
   for (const c of vectors.enqueue) {
     test(`vector: ${c.name}`, async () => {
-      const { payload, key } = c.input;
-      const call = enqueue(tx, withDates({
-        ...c.input,
-        payload: 'json' in payload ? payload.json : (payload.text ?? bytes(payload)),
-        key: key?.uuid ?? (key?.integer ? BigInt(key.integer) : key),
-      }));
+      const call = enqueue(tx, inputOf(c));
       if (c.refuse) return assert.rejects(call);
       const id = await call;
       assert.match(id, /^.{14}7.{4}[89ab]/);

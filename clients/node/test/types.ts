@@ -4,6 +4,7 @@ import type { PostgresJsDatabase } from 'drizzle-orm/postgres-js';
 import type { Express } from 'express';
 import type { Knex } from 'knex';
 import type { Kysely } from 'kysely';
+import type { Pool as MysqlPool } from 'mysql2/promise';
 import type { Client, Pool } from 'pg';
 import type { Sql } from 'postgres';
 import { enqueue, forget, lockKeys, once, webhookReceiver } from 'postrider';
@@ -12,10 +13,12 @@ import type { PrismaClient } from './generated/index.js';
 
 declare const pool: Pool, client: Client, sql: Sql, knex: Knex, kysely: Kysely<{ orders: { id: string } }>;
 declare const drizzle: NodePgDatabase, drizzleJs: PostgresJsDatabase, prisma: PrismaClient, source: DataSource, app: Express;
+declare const mysql: MysqlPool;
 const message = { topic: 'orders', payload: {} };
 
 (await enqueue(client, message)) satisfies string;
 (await enqueue(await pool.connect(), [message])) satisfies string[];
+await enqueue(await mysql.getConnection(), message);
 await sql.begin((tx) => enqueue(tx, message));
 await knex.transaction((tx) => enqueue(tx, message));
 await kysely.transaction().execute((tx) => enqueue(tx, message));
@@ -31,6 +34,8 @@ app.post('/hooks', webhookReceiver({ secrets: [] }, (m) => m.payload.toString())
 
 // @ts-expect-error this is a pool
 await enqueue(pool, message);
+// @ts-expect-error this is a pool
+await enqueue(mysql, message);
 // @ts-expect-error this is a pool
 await enqueue(sql, message);
 // @ts-expect-error this is a pool

@@ -19,7 +19,13 @@ from django.db import connections, transaction
 import postrider
 import postrider.aio
 
-URLS = json.loads(os.environ["URLS"])  # admin, writer, consumer, and pooled: the writer behind PgBouncer
+if MYSQL := json.loads(os.environ.get("MYSQL", "{}")):
+    import pymysql
+
+    pymysql.install_as_MySQLdb()
+    URLS = {"admin": MYSQL["admin"], "writer": MYSQL["application"]}
+else:
+    URLS = json.loads(os.environ["URLS"])  # admin, writer, consumer, and pooled: the writer behind PgBouncer
 PSYCOPG2 = bool(os.environ.get("PSYCOPG2"))
 
 if PSYCOPG2:
@@ -36,7 +42,7 @@ else:
 def database(url):
     u = urlsplit(url)
     login = {"USER": u.username, "PASSWORD": u.password, "HOST": u.hostname, "PORT": u.port}
-    return {"ENGINE": "django.db.backends.postgresql", "NAME": u.path[1:], **login}
+    return {"ENGINE": "django.db.backends." + ("mysql" if MYSQL else "postgresql"), "NAME": u.path[1:], **login}
 
 
 settings.configure(DATABASES={"default": database(URLS["writer"])} | {k: database(v) for k, v in URLS.items()})
@@ -144,6 +150,8 @@ class SQLAlchemy(Driver):
         }.get(self.dialect, {})
         if self.dialect == "asyncpg":
             arguments["prepared_statement_cache_size"] = 0
+        if MYSQL:
+            url, arguments = url.set(drivername="mysql+pymysql" if self.api is postrider else "mysql+aiomysql"), {}
         create = sqlalchemy.create_engine if self.api is postrider else sqlalchemy_asyncio.create_async_engine
         self.engine = create(url, connect_args=arguments)
         self.tx = self.connect(self.engine)

@@ -1,6 +1,6 @@
 """What differs between drivers: whether a transaction is open, how a statement runs, how a block begins.
 
-The checks read what the driver knows already. They write nothing, and keep no state in the server's session.
+The checks write nothing, and keep no state in the server's session.
 
 A connection without autocommit that has not begun a transaction has none. The driver would begin
 one for us. But after a commit, that would be a transaction apart from the caller's data, which
@@ -10,9 +10,12 @@ perhaps nobody commits.
 import inspect
 import sys
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any, Protocol
 
 from ._sql import Statement
+
+_MYSQL = ("mysql", "mariadb")
 
 
 class NoTransactionError(RuntimeError):
@@ -118,6 +121,8 @@ class SQLAlchemy(Driver):
         if not self.tx.in_transaction():
             return False
         connection = self.tx.connection() if _is(self.tx, "sqlalchemy.orm", "Session") else self.tx
+        if connection.dialect.name in _MYSQL:  # its drivers have no common way to tell
+            return not connection.exec_driver_sql("SELECT @@autocommit").scalar()
         return not connection.connection.dbapi_connection.autocommit  # begin() does nothing then
 
     def run(self, statement: Statement) -> Any:
@@ -130,7 +135,14 @@ class SQLAlchemy(Driver):
             if self.tx.autoflush and not getattr(self.tx, "_flushing", False):
                 self.tx.flush()
             connection = self.tx.connection()
+        if connection.dialect.name in _MYSQL:
+            return statement.run_on_mysql(partial(self.execute, connection))
         return connection.scalar(text(statement.sql(":p")), {"p": statement.parameter})
+
+    @staticmethod
+    def execute(connection: Any, sql: str, parameters: tuple[object, ...]) -> Any:
+        result = connection.exec_driver_sql(sql, parameters)
+        return result.all() if result.returns_rows else result.rowcount
 
     def block(self) -> Any:
         return self.tx.begin_nested() if self.tx.in_transaction() else self.tx.begin()
@@ -159,9 +171,16 @@ class Django(Driver):
         return any(not getattr(block, "_from_testcase", False) for block in self.tx.atomic_blocks)
 
     def run(self, statement: Statement) -> Any:
+        if self.tx.vendor in _MYSQL:
+            return statement.run_on_mysql(self.execute)
         with self.tx.cursor() as cursor:
             cursor.execute(statement.sql("%s"), [statement.parameter])
             return cursor.fetchone()[0]
+
+    def execute(self, sql: str, parameters: tuple[object, ...]) -> Any:
+        with self.tx.cursor() as cursor:
+            cursor.execute(sql, parameters)
+            return cursor.fetchall() if cursor.description else cursor.rowcount
 
     def block(self) -> Any:
         from django.db.transaction import atomic
@@ -199,6 +218,11 @@ def driver_of(tx: Any, *, is_async: bool) -> Driver:
         if is_async and not driver.is_async:
             raise TypeError(f"{given} is not async: call the function of the same name in postrider")
         return driver(tx)
+    if any(name in given.lower() for name in (*_MYSQL, "asyncmy")):
+        raise TypeError(
+            f"{given} is not supported: on MySQL and MariaDB pass a connection of SQLAlchemy or Django, "
+            "or use the SQL of docs/reference/mysql-sql.md"
+        )
     raise TypeError(
         f"{given} is not a connection of psycopg 3, asyncpg, SQLAlchemy or Django, nor a Session: "
         "pass the one that has your transaction, not a pool, an engine or a cursor"

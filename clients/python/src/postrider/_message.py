@@ -90,7 +90,7 @@ def check_text(what: str, text: object) -> str:
     if not isinstance(text, str):
         raise TypeError(f"{what} must be a str, not {type(text).__name__}")
     if b"\0" in text.encode():  # encode refuses a lone surrogate
-        raise ValueError(f"{what} contains a NUL character, which PostgreSQL refuses in text")
+        raise ValueError(f"{what} contains a NUL character, which databases refuse in text")
     return text
 
 

@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from typing import Any
 
+from . import _mysql
 from ._drivers import call, call_async
 from ._message import Received
 from ._webhook import TOLERANCE, Secrets, WebhookError, parse_secrets, respond, verify
@@ -26,7 +27,7 @@ def webhook_view(
 ) -> Callable[..., Any]:
     """Return a Django view that calls handler(message) for each signed request. It needs no CSRF token or login.
 
-    The answer is 204 if the handler returns, 503 if PostgreSQL is unavailable, the status of a
+    The answer is 204 if the handler returns, 503 if the database is unavailable, the status of a
     WebhookError, and otherwise 500. The logger "postrider" gets the handler's errors.
     """
     from django.conf import settings
@@ -130,10 +131,12 @@ def _failure(error: Exception, headers: Mapping[str, str]) -> _Answer:
 
 
 def _is_outage(error: BaseException | None) -> bool:
-    """Whether PostgreSQL cannot be reached or takes no writes. Django and SQLAlchemy keep the driver's error."""
+    """Whether the database cannot be reached or takes no writes. Django and SQLAlchemy keep the driver's error."""
     for _ in range(10):  # causes can form a ring
         if error is None:
             break
+        if code := _mysql.code(error):
+            return code in _mysql.OUTAGES
         if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
             return str(state).startswith(("08", "57P", "53100", "53300", "25006"))
         if type(error).__module__.startswith("psycopg"):

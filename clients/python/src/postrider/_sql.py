@@ -1,18 +1,20 @@
 """The statements, for sync and async callers alike.
 
-Each has one parameter and one result, and both are text. So no driver's codec for JSON, arrays,
-bytes or times can change a value.
+On PostgreSQL each has one parameter and one result, and both are text. So no driver's codec for
+JSON, arrays, bytes or times can change a value.
 """
 
 import json
 import re
 from base64 import b64decode, b64encode
-from collections.abc import Iterable
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from typing import Any
 from uuid import UUID
 
+from . import _mysql
 from ._message import (
     Key,
     Message,
@@ -32,6 +34,12 @@ class Statement:
     template: str
     schema: str
     value: object
+    mysql: Callable[[_mysql.Execute], str | None]
+
+    def run_on_mysql(self, execute: _mysql.Execute) -> str | None:
+        if self.schema != "postrider":
+            raise ValueError("on MySQL the tables are in the connection's database: remove the argument schema")
+        return self.mysql(execute)
 
     def sql(self, placeholder: str) -> str:
         # Drivers take % and : for placeholders, also inside quotes. So all but letters and digits are escaped.
@@ -54,7 +62,7 @@ def enqueue(messages: Message | Iterable[Message], schema: str) -> tuple[Stateme
             topic, decode(payload, 'base64'), key, type, headers::json, content_type, not_before, expires, id))::text
         FROM json_to_recordset({json}) AS m(topic text, payload text, key text, type text, headers text,
             content_type text, not_before timestamptz, expires timestamptz, id uuid)"""
-    return Statement(template, schema, rows), ids[0] if one else ids
+    return Statement(template, schema, rows, partial(_mysql.enqueue, rows)), ids[0] if one else ids
 
 
 def _row(m: object, trace: dict[str, str]) -> dict[str, Any]:
@@ -83,7 +91,8 @@ def lock_keys(keys: Key | Iterable[Key], schema: str) -> Statement:
     # The letters of a str and the numbers of bytes are not keys.
     several: Iterable[Any] = keys if isinstance(keys, Iterable) and not isinstance(keys, str | bytes) else [keys]
     template = "SELECT {schema}.lock_keys(VARIADIC ARRAY(SELECT json_array_elements_text({json})))::text"
-    return Statement(template, schema, [encode_key(key) for key in several])
+    texts = [encode_key(key) for key in several]
+    return Statement(template, schema, texts, partial(_mysql.lock_keys, texts))
 
 
 def record(consumer: str, message: Message, schema: str) -> Statement:
@@ -91,7 +100,13 @@ def record(consumer: str, message: Message, schema: str) -> Statement:
     if not isinstance(message, Message) or message.id is None:
         raise TypeError("once needs a message with an id, such as the result of from_sqs")
     template = "SELECT {schema}.inbox_record(p->>0, (p->>1)::uuid)::text FROM (SELECT {json}) AS given(p)"
-    return Statement(template, schema, [_consumer(consumer), str(UUID(str(message.id)))])
+    id = UUID(str(message.id))
+    return Statement(template, schema, [_consumer(consumer), str(id)], partial(_mysql.record, consumer, id))
+
+
+def is_lost(record: Statement) -> Statement:
+    """The result is "false" if the record is still there. On MySQL, the release of the savepoint shows that."""
+    return replace(record, mysql=lambda _: "false")
 
 
 def forget(consumer: str, older_than: timedelta, schema: str) -> Statement:
@@ -99,7 +114,8 @@ def forget(consumer: str, older_than: timedelta, schema: str) -> Statement:
     if not isinstance(older_than, timedelta) or older_than <= timedelta(0):
         raise ValueError("older_than must be a positive timedelta, such as timedelta(days=30)")
     template = "SELECT {schema}.inbox_forget(p->>0, (p->>1)::interval)::text FROM (SELECT {json}) AS given(p)"
-    return Statement(template, schema, [_consumer(consumer), f"{older_than.total_seconds():f} seconds"])
+    value = [_consumer(consumer), f"{older_than.total_seconds():f} seconds"]
+    return Statement(template, schema, value, partial(_mysql.forget, consumer, older_than))
 
 
 def _consumer(name: str) -> str:
@@ -109,10 +125,10 @@ def _consumer(name: str) -> str:
 
 
 def enqueued(schema: str) -> Statement:
-    template = """SELECT coalesce(json_agg(json_build_array(id, topic, key, type, encode(payload, 'base64'),
+    template = """SELECT coalesce(json_agg(json_build_array(id, encode(payload, 'base64'), topic, key, type,
             content_type, headers::text, extract(epoch FROM not_before), extract(epoch FROM expires))), {json})::text
         FROM {schema}.enqueued()"""
-    return Statement(template, schema, [])
+    return Statement(template, schema, [], _mysql.enqueued)
 
 
 def parse_enqueued(result: str) -> list[Received]:
@@ -128,5 +144,5 @@ def parse_enqueued(result: str) -> list[Received]:
             not_before=None if not_before is None else datetime.fromtimestamp(not_before, UTC),
             expires=None if expires is None else datetime.fromtimestamp(expires, UTC),
         )
-        for id, topic, key, type, payload, content_type, headers, not_before, expires in json.loads(result)
+        for id, payload, topic, key, type, content_type, headers, not_before, expires in json.loads(result)
     ]

@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import TypeVar, overload
 from uuid import UUID
 
-from . import _sql
+from . import _mysql, _sql
 from ._drivers import Django, Driver, Tx, call, driver_of
 from ._message import Key, Message, Received
 
@@ -52,12 +52,12 @@ def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *
     if inspect.iscoroutinefunction(handler):
         raise TypeError("the handler is async: use postrider.aio.once, with an async connection")
     statement, driver = _sql.record(consumer, message, schema), _open(tx)
-    with driver.block():
+    with _mysql.explain_lost_savepoint(), driver.block():
         if driver.run(statement) != "true":
             return False
         call(handler, tx, message)
         # The record must still be there. This also fails if the handler has hidden an error of the database.
-        if not driver.is_open() or driver.run(statement) != "false":
+        if not driver.is_open() or driver.run(_sql.is_lost(statement)) != "false":
             raise RuntimeError("the handler has ended the transaction")
         return True
     raise RuntimeError("the handler has rolled the transaction back")  # the block swallows psycopg.Rollback
@@ -79,7 +79,10 @@ def forget(connection: Tx, consumer: str, older_than: timedelta, /, *, schema: s
 
 
 def enqueued(tx: Tx, /, *, schema: str = "postrider") -> list[Received]:
-    """Return what this transaction has enqueued. It is for tests, and also works in Django's TestCase."""
+    """Return what this transaction has enqueued. It is for tests, and also works in Django's TestCase.
+
+    On MySQL it also returns committed messages that no relay has seen yet.
+    """
     driver = driver_of(tx, is_async=False)
     if not (driver.tx.in_atomic_block if isinstance(driver, Django) else driver.is_open()):
         raise driver.refusal()

@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import TypeVar, overload
 from uuid import UUID
 
-from . import _sql
+from . import _mysql, _sql
 from ._drivers import AsyncTx, Driver, call_async, driver_of
 from ._message import Key, Message, Received
 from ._receivers import webhook_app
@@ -49,13 +49,14 @@ async def once(
 ) -> bool:
     """Record the message in the consumer's inbox and await handler(tx, message). For a duplicate, return False."""
     statement, driver = _sql.record(consumer, message, schema), await _open(tx)
-    async with driver.block():
-        if await driver.run(statement) != "true":
-            return False
-        await call_async(handler, tx, message)
-        if not await driver.is_open() or await driver.run(statement) != "false":
-            raise RuntimeError("the handler has ended the transaction")
-        return True
+    with _mysql.explain_lost_savepoint():
+        async with driver.block():
+            if await driver.run(statement) != "true":
+                return False
+            await call_async(handler, tx, message)
+            if not await driver.is_open() or await driver.run(_sql.is_lost(statement)) != "false":
+                raise RuntimeError("the handler has ended the transaction")
+            return True
     raise RuntimeError("the handler has rolled the transaction back")
 
 

@@ -1,0 +1,81 @@
+// Runs a statement with mysql2, or with Prisma on MySQL. A savepoint proves that a transaction is
+// open: outside of one, the server cannot release it.
+
+import { errorCode, has, refuseOnMysql } from './drivers.js';
+
+export type Params = (string | null)[];
+
+export interface MysqlDriver {
+  /** Returns the rows of a SELECT, or else the number of changed rows. */
+  run(sql: string, params?: Params): Promise<unknown>;
+  /** Like `run`, but it throws the error noSavepoint outside a transaction. */
+  guarded(sql: string, params?: Params): Promise<unknown>;
+  /** A condition in SQL. A guarded statement must write nothing unless it is true. */
+  proof: string;
+  isOutside(): Promise<boolean>;
+  scope: object;
+}
+
+export const codes = { duplicate: 1062, cannotPrepare: 1295, noSavepoint: 1305, mariadbCheckFailed: 4025 };
+
+const guard = ['SAVEPOINT postrider_guard', 'RELEASE SAVEPOINT postrider_guard'];
+
+interface Mysql2 {
+  query(options: object, params?: Params): Promise<[{ affectedRows?: number; serverStatus: number }]>;
+  promise?(): Mysql2;
+  connection?: object; // a pool has none
+  escapeId: unknown;
+  execute: unknown;
+}
+
+interface Prisma {
+  $queryRawUnsafe(sql: string, ...params: Params): PromiseLike<unknown>;
+  $executeRawUnsafe(sql: string, ...params: Params): PromiseLike<unknown>;
+  $connect: unknown;
+  _activeProvider: string;
+}
+
+export function mysqlDriverOf(db: unknown): MysqlDriver | undefined {
+  const d = (db ?? {}) as Mysql2 & Prisma;
+  if (has(d.$queryRawUnsafe)) return d._activeProvider === 'mysql' ? prisma(d) : undefined;
+  if (!has(d.escapeId)) return undefined;
+  // The package mysql cannot execute. The package mariadb can import files.
+  return has(d.execute) && !('importFile' in d) ? mysql2(d.promise?.() ?? d) : refuseOnMysql();
+}
+
+// A connection outlives its transaction, so a ROLLBACK must not come between guard and statement.
+// Therefore they enter the connection's queue together. ROW_COUNT() is -1 if the guard has failed.
+function mysql2(db: Mysql2): MysqlDriver {
+  const plain = { rowsAsArray: false, nestTables: false, typeCast: (field: { string(): unknown }) => field.string() };
+  const run: MysqlDriver['run'] = (sql, params) => db.query({ ...plain, sql }, params).then(([result]) => result.affectedRows ?? result);
+  const inTransaction = 1; // SERVER_STATUS_IN_TRANS of the protocol
+  return {
+    run,
+    guarded: async (sql, params) => (await Promise.all([...guard.map((step) => run(step)), run(sql, params)])).pop(),
+    proof: 'ROW_COUNT() = 0',
+    isOutside: async () => !db.connection || !((await db.query({ sql: 'DO 0' }))[0].serverStatus & inTransaction),
+    scope: db.connection ?? db,
+  };
+}
+
+// The last call in each transaction of Prisma. Two guards at once would release each other's savepoint.
+const lastCall = new WeakMap<object, Promise<unknown>>();
+
+// Prisma itself refuses a statement after it has ended the transaction. The guard finds an end by the server.
+function prisma(db: Prisma): MysqlDriver {
+  async function send(before: string[], sql: string, params: Params = []): Promise<unknown> {
+    try {
+      for (const step of before) await db.$executeRawUnsafe(step);
+    } catch (cause) {
+      if (errorCode(cause) !== codes.cannotPrepare) throw cause;
+      throw new TypeError('postrider: MySQL cannot prepare a SAVEPOINT: use new PrismaMariaDb(settings, { useTextProtocol: true })', { cause });
+    }
+    return sql.includes('SELECT') ? db.$queryRawUnsafe(sql, ...params) : db.$executeRawUnsafe(sql, ...params);
+  }
+  const inTurn = (before: string[]): MysqlDriver['run'] => (sql, params) => {
+    const call = Promise.allSettled([lastCall.get(db)]).then(() => send(before, sql, params));
+    lastCall.set(db, call);
+    return call;
+  };
+  return { run: inTurn([]), guarded: inTurn(guard), proof: 'TRUE', isOutside: async () => has(db.$connect), scope: db };
+}

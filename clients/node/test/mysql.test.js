@@ -1,0 +1,150 @@
+// The same tests for each driver of MySQL. test/internal/mysqlclients checks what they have committed.
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { createRequire } from 'node:module';
+import { after, describe, test } from 'node:test';
+import { enqueue, enqueued, forget, lockKeys, once } from 'postrider';
+import { calls, failure, never, refused, rollBack } from './calls.js';
+import { inputOf, messageOf, vectors } from './vectors.js';
+
+const require = createRequire(import.meta.url);
+const mysql = require('mysql2');
+const given = JSON.parse(process.env.MYSQL);
+const { id, text } = given;
+
+async function guide(url) {
+  process.env.DATABASE_URL = url;
+  const { pool, transaction } = await import(`./mysql.mjs?${randomUUID()}`);
+  return { db: pool, transaction, sql: (tx, sql) => tx.query(sql), close: () => pool.end() };
+}
+
+function prisma(url, options) {
+  const adapter = new (require('@prisma/adapter-mariadb').PrismaMariaDb)(`${url}?connectionLimit=3&connectTimeout=60000&acquireTimeout=90000`, options);
+  const db = new (require('./generated/index.js').PrismaClient)({ adapter }).$extends({ query: { $allOperations: ({ args, query }) => query(args) } });
+  return { db, transaction: (work) => db.$transaction(work, { timeout: 600_000, maxWait: 600_000 }), sql: (tx, sql) => tx.$executeRawUnsafe(sql), close: () => db.$disconnect() };
+}
+
+const drivers = {
+  mysql2: guide,
+  async 'mysql2-callbacks'(url) { // with settings that change rows and parameters
+    const d = await guide(`${url}?charset=latin1&rowsAsArray=true&nestTables=true&namedPlaceholders=true&typeCast=false`);
+    d.db.pool.on('connection', (c) => c.query("SET sql_mode = 'NO_BACKSLASH_ESCAPES,ANSI', time_zone = '+09:00'"));
+    return { ...d, db: d.db.pool, transaction: (work) => d.transaction((tx) => work(tx.connection)), sql: (tx, sql) => tx.promise().query(sql) };
+  },
+  prisma: (url) => prisma(url, { useTextProtocol: true }),
+  ...(given.mariadb && { 'prisma-prepared': prisma }),
+};
+
+const root = await guide(given.admin);
+const count = async (from, ...params) => (await root.db.query(`SELECT count(*) AS n FROM ${from}`, params))[0][0].n;
+const uncommitted = async (tx) => (await enqueued(tx)).filter((m) => m.topic !== 'sent');
+const nothing = async () => {};
+const connected = [];
+for (const [name, connect] of Object.entries(drivers)) connected.push({ name, d: await connect(given.application), admin: await connect(given.admin) });
+
+for (const { name, d, admin } of connected) {
+  describe(name, () => {
+    after(() => Promise.all([d.close(), admin.close()]));
+
+    test('committed', () => d.transaction((tx) => once(tx, name + text, { id }, () =>
+      enqueue(tx, { id, topic: 'sent', key: name + text, headers: { [text]: text }, payload: Buffer.from([0, 255, 92]) }))));
+
+    test('vectors, rolled back', () => rollBack(admin, async (tx) => {
+      for (const c of vectors.enqueue) if (c.refuse) await assert.rejects(enqueue(tx, [never, inputOf(c)]), TypeError);
+      await assert.rejects(enqueue(tx, never, { schema: 'shop' }), /remove the option/);
+      assert.deepEqual([await enqueue(tx, []), await lockKeys(tx, [])], [[], undefined]);
+      const good = vectors.enqueue.filter((c) => !c.refuse);
+      const ids = await enqueue(tx, good.map(inputOf));
+      assert.deepEqual(await uncommitted(tx), good.map((c, i) => ({ id: ids[i], ...messageOf(c) })));
+    }));
+
+    test('calls at the same time', () => rollBack(admin, async (tx) => {
+      await Promise.all([enqueue(tx, never), once(tx, name, { id }, () => enqueue(tx, never)), enqueue(tx, never), admin.sql(tx, 'DO 1')]);
+      assert.equal((await uncommitted(tx)).length, 3);
+    }));
+
+    test('refused outside a transaction', async () => {
+      let ended;
+      await admin.transaction(async (tx) => {
+        await admin.sql((ended = tx), 'DROP TABLE IF EXISTS missing'); // commits
+        for (const call of calls) for (const db of [tx, admin.db]) await assert.rejects(call(db), refused);
+      });
+      for (const call of calls) await assert.rejects(call(ended));
+    });
+
+    test('a forgotten await writes nothing, whenever the rollback comes', async () => {
+      for (const call of [calls[0], calls.at(-1)]) {
+        for (let trips = 0; trips < 6; trips++) {
+          let settled;
+          await rollBack(d, async (tx) => {
+            settled = Promise.allSettled([call(tx), call(tx)]);
+            for (let i = 0; i < trips; i++) await d.sql(tx, 'DO 1');
+          });
+          await settled;
+        }
+      }
+      assert.deepEqual([await count("postrider_outbox WHERE topic = 'never'"), await count("postrider_inbox WHERE consumer = 'never'")], [0, 0]);
+    });
+
+    test('locks the same rows as Go, until the end', async () => {
+      const free = () => Promise.all(Object.entries(given.buckets).map(([table, n]) => count(`${table} WHERE bucket = ${n} FOR UPDATE SKIP LOCKED`)));
+      await rollBack(d, async (tx) => {
+        await lockKeys(tx, [7, text, null, 7]);
+        await once(tx, text, { id }, nothing);
+        assert.deepEqual(await free(), [0, 0]);
+        if (given.full) await assert.rejects(d.transaction((other) => once(other, text, { id }, nothing)), /execution was interrupted/);
+      });
+      assert.deepEqual(await free(), [1, 1]);
+    });
+
+    test('once takes effect once', async () => {
+      const message = { id: randomUUID() };
+      const bill = (tx) => d.sql(tx, `INSERT INTO effects VALUES ('${message.id}')`);
+      await rollBack(d, (tx) => once(tx, name, message, bill));
+      await d.transaction((tx) => assert.rejects(once(tx, name, message, async () => { await bill(tx); throw failure; }), failure)); // commits
+      await d.transaction((tx) => assert.rejects(once(tx, name, message, () => d.sql(tx, 'ROLLBACK')), refused)); // as a deadlock does
+      const results = await Promise.all([1, 2, 3].map(() => d.transaction((tx) => once(tx, name, message, bill))));
+      assert.deepEqual([results.sort(), await count('effects WHERE id = ?', message.id)], [[false, false, true], 1]);
+    });
+
+    test('forget does not wait for a handler', async () => {
+      await root.db.query("INSERT INTO postrider_inbox SELECT 'old', LPAD(bucket, 16, '0'), UTC_TIMESTAMP() - INTERVAL 49 HOUR FROM postrider_key_lock LIMIT 1001");
+      await rollBack(d, (tx) => once(tx, 'old', { id }, async () => {
+        for (const [days, deleted] of [[1e30, 0], [2.1, 0], [2, 1001]]) assert.equal(await forget(d.db, 'old', { days }), deleted);
+      }));
+    });
+  });
+}
+
+describe('what cannot work', () => {
+  after(root.close);
+
+  test('other libraries', async (t) => {
+    const { Kysely, MysqlDialect } = require('kysely');
+    const knex = require('knex')({ client: 'mysql2', connection: given.admin });
+    const kysely = new Kysely({ dialect: new MysqlDialect({ pool: mysql.createPool(given.admin) }) });
+    const typeorm = await new (require('typeorm').DataSource)({ type: 'mysql', url: given.admin }).initialize();
+    const mariadb = await require('mariadb').createConnection(`${given.admin.replace('mysql', 'mariadb')}?connectTimeout=60000`);
+    t.after(() => Promise.all([knex.destroy(), kysely.destroy(), typeorm.destroy(), mariadb.end()]));
+    const check = (tx) => assert.rejects(enqueue(tx, never), /must come from mysql2 or Prisma/);
+    for (const db of [knex, typeorm, require('drizzle-orm/mysql2').drizzle(root.db)]) await db.transaction(check);
+    await kysely.transaction().execute(check);
+    await check(mariadb);
+  });
+
+  test('no autocommit, and no transaction yet', async (t) => {
+    const connection = mysql.createConnection(given.admin).promise();
+    t.after(() => connection.end());
+    await connection.query('SET autocommit = 0');
+    await assert.rejects(enqueue(connection, never), refused);
+  });
+
+  test('bulk loading on MariaDB, prepared statements on MySQL', async (t) => {
+    const d = prisma(given.admin);
+    t.after(d.close);
+    await d.transaction(async (tx) => {
+      await d.sql(tx, 'SET unique_checks = 0, foreign_key_checks = 0');
+      await assert.rejects(enqueue(tx, never), given.mariadb ? /turn one of them on/ : /useTextProtocol: true/);
+    });
+  });
+});

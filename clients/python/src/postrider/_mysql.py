@@ -1,0 +1,121 @@
+"""The statements for MySQL and MariaDB. They lock and write the same rows as store/mysqlstore.
+
+Each function returns the same text as its statement for PostgreSQL in _sql.py. Values travel in
+base64, so the connection's character set and sql_mode cannot change them.
+"""
+
+import json
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta
+from typing import Any
+from uuid import UUID
+from zlib import crc32
+
+# Runs a statement with its parameters. Returns the rows of a SELECT, or else the number of changed rows.
+Execute = Callable[[str, tuple[object, ...]], Any]
+
+_KEY_BUCKETS, _INBOX_BUCKETS = 16384, 4096
+_MAX_BYTES = {"topic": 255, "key": 1024, "type": 255, "content_type": 255}
+_DUPLICATE, _DEADLOCK, _NO_SAVEPOINT, _MARIADB_CHECK_FAILED = 1062, 1213, 1305, 4025
+
+# The server is full or stops, is read-only, or cannot be reached.
+OUTAGES = {1021, 1040, 1053, 1203} | {1290, 1792, 1836} | {1927, 2002, 2003, 2005, 2006, 2013, 4031}
+
+
+def code(error: BaseException) -> int | None:
+    """Return the number of an error of MySQL, also if SQLAlchemy or Django has wrapped it."""
+    error = getattr(error, "orig", error)
+    if any(kind.__name__ == "DatabaseError" for kind in type(error).__mro__):
+        return next((n for n in (getattr(error, "errno", None), *error.args) if isinstance(n, int)), None)
+    return None
+
+
+def _base64(text: str) -> str:
+    return b64encode(text.encode()).decode()
+
+
+def enqueue(rows: list[dict[str, Any]], execute: Execute) -> None:
+    if not rows:
+        return
+    rest = ", FROM_BASE64(%s)" * 6 + ", %s, %s)"
+    # The table refuses an empty id. Only MariaDB runs the comment.
+    sql = f"""INSERT INTO postrider_outbox
+        (id, topic, message_key, type, content_type, headers, payload, not_before, expires)
+        VALUES (IF(TRUE /*M! AND (@@unique_checks OR @@foreign_key_checks) */, UNHEX(%s), ''){rest}"""
+    try:
+        execute(sql + f", (UNHEX(%s){rest}" * (len(rows) - 1), tuple(v for row in rows for v in _values(row)))
+    except Exception as error:
+        if code(error) == _MARIADB_CHECK_FAILED and "postrider_id_has_16_bytes" in str(error):
+            raise RuntimeError(
+                "with unique_checks and foreign_key_checks both off, MariaDB would block all other producers: "
+                "turn one of them on"
+            ) from None
+        raise
+
+
+def _values(row: dict[str, Any]) -> Iterator[str | None]:
+    yield UUID(row["id"]).hex
+    for name, most in _MAX_BYTES.items():
+        if len(row[name].encode()) > most:  # on MySQL, an INSERT that fails halfway blocks other producers
+            raise ValueError(f"{name} has more than {most} bytes")
+        yield _base64(row[name])
+    yield from (_base64(row["headers"] or "{}"), row["payload"])
+    for at in row["not_before"], row["expires"]:
+        yield at and str(datetime.fromisoformat(at).astimezone(UTC).replace(tzinfo=None))
+
+
+def lock_keys(keys: list[str], execute: Execute) -> None:
+    if values := ", ".join(f"({n})" for n in sorted({crc32(key.encode()) % _KEY_BUCKETS for key in keys})):
+        execute(f"INSERT INTO postrider_key_lock (bucket) VALUES {values} ON DUPLICATE KEY UPDATE bucket = bucket", ())
+
+
+def record(consumer: str, id: UUID, execute: Execute) -> str:
+    # Two transactions that wait for the record itself deadlock if its owner rolls back. So they wait
+    # for a bucket, at most 10 seconds. Each server reads that limit from one of the comments.
+    lock = """/*M! SET STATEMENT max_statement_time = 10 FOR */
+        SELECT /*+ MAX_EXECUTION_TIME(10000) */ bucket FROM postrider_inbox_lock WHERE bucket = %s FOR UPDATE"""
+    execute(lock, (crc32(consumer.encode() + id.bytes) % _INBOX_BUCKETS,))
+    insert = "INSERT INTO postrider_inbox (consumer, id) VALUES (FROM_BASE64(%s), UNHEX(%s))"
+    try:
+        execute(insert, (_base64(consumer), id.hex))
+    except Exception as error:
+        if code(error) == _DUPLICATE:
+            return "false"
+        raise
+    return "true"
+
+
+@contextmanager
+def explain_lost_savepoint() -> Iterator[None]:
+    """A deadlock ends the transaction with its savepoints. The error about those would hide the deadlock."""
+    try:
+        yield
+    except Exception as error:
+        if code(error) != _NO_SAVEPOINT:
+            raise
+        earlier = error.__context__
+        while earlier and code(earlier) != _DEADLOCK:
+            earlier = earlier.__context__
+        if earlier:
+            raise earlier from earlier.__cause__
+        raise RuntimeError("the handler has ended the transaction, or has hidden a deadlock: roll back") from error
+
+
+def forget(consumer: str, older_than: timedelta, execute: Execute) -> str:
+    # A DELETE that scans would wait for the records of running handlers. So it looks each id up.
+    is_old = "consumer = FROM_BASE64(%s) AND handled_at <= UTC_TIMESTAMP(6) - INTERVAL %s MICROSECOND"
+    given = _base64(consumer), older_than // timedelta(microseconds=1)
+    old = execute(f"SELECT HEX(id) FROM postrider_inbox WHERE {is_old} ORDER BY handled_at LIMIT 1000", given)
+    delete = f"""DELETE i FROM JSON_TABLE(%s, '$[*]' COLUMNS (id CHAR(32) PATH '$')) AS j
+        STRAIGHT_JOIN postrider_inbox AS i FORCE INDEX (PRIMARY) ON i.id = UNHEX(j.id) WHERE {is_old}"""
+    return str(execute(delete, (json.dumps([id for (id,) in old]), *given))) if old else "0"
+
+
+def enqueued(execute: Execute) -> str:
+    select = """SELECT HEX(id), TO_BASE64(payload), TO_BASE64(topic), TO_BASE64(message_key), TO_BASE64(type),
+            TO_BASE64(content_type), TO_BASE64(headers), TIMESTAMPDIFF(MICROSECOND, '1970-01-01', not_before) / 1e6,
+            TIMESTAMPDIFF(MICROSECOND, '1970-01-01', expires) / 1e6
+        FROM postrider_outbox ORDER BY arrival"""
+    return json.dumps([[*r[:2], *(b64decode(text).decode() for text in r[2:7]), *r[7:]] for r in execute(select, ())])
