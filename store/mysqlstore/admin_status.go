@@ -50,6 +50,9 @@ func addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
 		}
 		counted += n
 		oldest := time.UnixMicro(s.At.UnixMicro() - age).UTC()
+		if s.Stored.Oldest.IsZero() || oldest.Before(s.Stored.Oldest) {
+			s.Stored.Oldest = oldest
+		}
 		for route, match := range takes {
 			route.PendingAtLeast = route.PendingAtLeast || counted == mostUnnumbered
 			if !match(topic) {

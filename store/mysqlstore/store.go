@@ -39,7 +39,7 @@ func Open(ctx context.Context, config *mysql.Config) (*Store, error) {
 	e := &engine{connector: c, db: sql.OpenDB(c)}
 	e.db.SetMaxOpenConns(connections)
 	e.db.SetMaxIdleConns(connections)
-	e.db.SetConnMaxLifetime(5 * time.Minute) // less than the wait_timeout of patientSQL
+	e.db.SetConnMaxLifetime(45 * time.Second) // only a new connection notices that the name leads to another server
 	var shards int
 	if err = checkServer(ctx, e.db); err == nil {
 		shards, err = e.CheckTables(ctx, e.db)

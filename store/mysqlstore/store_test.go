@@ -221,7 +221,7 @@ func TestMessagesThatGetNoNumber(t *testing.T) {
 		}
 		s, err := r.store.Admin().Status(t.Context(), admin.StatusOptions{})
 		r.check(err)
-		if route := s.Route("route"); route.Pending != 3 || time.Since(route.OldestPending).Abs() > 10*time.Minute {
+		if route := s.Route("route"); route.Pending != 3 || s.Stored.Oldest.IsZero() || time.Since(route.OldestPending).Abs() > 10*time.Minute {
 			t.Errorf("%d are pending, since %v", route.Pending, route.OldestPending)
 		}
 	})
@@ -237,6 +237,20 @@ func TestLeaseEndsIfItsCursorWentBack(t *testing.T) {
 		r.exec(`UPDATE postrider_cursor SET pos = 1`)
 		if err := lease.Settle(t.Context(), nil); !errors.Is(err, relay.ErrFenced) {
 			t.Errorf("settle: %v", err)
+		}
+	})
+}
+
+func TestARestoreGivesNoTokenTwice(t *testing.T) {
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		r := newLeaseRig(t, mysqltest.Database(t, f))
+		r.acquire("route")
+		r.exec(`CREATE TABLE dump AS SELECT * FROM postrider_cursor`)
+		before := r.acquire("route")
+		r.exec(`REPLACE INTO postrider_cursor SELECT * FROM dump`)
+		r.acquire("route")
+		if err := before.Settle(t.Context(), nil); !errors.Is(err, relay.ErrFenced) {
+			t.Errorf("two leases have the shard: %v", err)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package sqlstore
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -60,14 +61,14 @@ func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status
 // stored reads when the oldest message was enqueued.
 func (r *statusReader) stored() (err error) {
 	s := &r.status.Stored
-	for shard := 0; shard < r.status.Shards && err == nil; shard++ {
-		var at int64
-		err = r.tx.QueryRowContext(r.ctx, `SELECT created_at FROM `+logTable(shard)+` ORDER BY seq LIMIT 1`).Scan(&at)
-		switch oldest := time.UnixMicro(at).UTC(); {
-		case errors.Is(err, sql.ErrNoRows):
-			err = nil
-		case err == nil && (s.Oldest.IsZero() || oldest.Before(s.Oldest)):
-			s.Oldest = oldest
+	firsts := make([]sql.NullInt64, r.status.Shards)
+	for shard := range firsts {
+		r.each.scan(r.ctx, &firsts[shard], logSQL(`SELECT (SELECT created_at FROM {log} ORDER BY seq LIMIT 1)`, shard))
+	}
+	err = r.each.flush(r.ctx)
+	for _, first := range firsts {
+		if first.Valid && (s.Oldest.IsZero() || fromMicros(first).Before(s.Oldest)) {
+			s.Oldest = fromMicros(first)
 		}
 	}
 	return err
@@ -78,6 +79,7 @@ type statusReader struct {
 	admin         *Admin
 	ctx           context.Context
 	tx            *transaction
+	each          *batch
 	options       admin.StatusOptions
 	status        admin.Status
 	topicMatchers []func(string) bool
@@ -95,6 +97,11 @@ func (r *statusReader) read() []error {
 		})
 	}
 	cursors, err := collect(r.ctx, r.tx, scanCursor, cursorsSQL)
+	r.each = r.tx.batch()
+	for i, c := range cursors {
+		r.each.scan(r.ctx, &cursors[i].Tail, logSQL(lastNumberSQL, c.Shard))
+	}
+	err = cmp.Or(err, r.each.flush(r.ctx))
 	for i := 0; i < len(cursors) && err == nil; i++ {
 		err = r.cursor(&cursors[i])
 	}
@@ -160,9 +167,6 @@ func (r *statusReader) cursor(c *cursorStatus) error {
 		return err
 	}
 	r.topicMatchers = append(r.topicMatchers, match)
-	if err := r.tx.QueryRowContext(r.ctx, logSQL(lastNumberSQL, s.Shard)).Scan(&s.Tail); err != nil {
-		return err
-	}
 	if s.Tail < s.Position {
 		r.status.Log = append(r.status.Log, wentBack(name, s.Shard, s.Tail, s.Position))
 	}
@@ -174,7 +178,7 @@ func (r *statusReader) cursor(c *cursorStatus) error {
 		s.LeaseUntil = time.UnixMicro(c.expires).UTC()
 	}
 	route.Add(s)
-	if r.options.RoutesOnly {
+	if r.options.RoutesOnly || s.Tail == s.Position && set.Empty() {
 		return nil
 	}
 	return r.oldest(route, s, set, match)
@@ -241,13 +245,18 @@ func (r *statusReader) member(scan func(...any) error) error {
 
 // parked counts the parked messages of a route.
 func (r *statusReader) parked(route *admin.RouteStatus) error {
-	for _, state := range admin.States {
+	counts := make([]int64, len(admin.States)*len(route.Shards))
+	for i := range counts {
+		state, shard := admin.States[i/len(route.Shards)], route.Shards[i%len(route.Shards)].Shard
+		r.each.scan(r.ctx, &counts[i], countParkedSQL, route.Name, state, shard, r.options.CountUpTo)
+	}
+	if err := r.each.flush(r.ctx); err != nil {
+		return err
+	}
+	for i, state := range admin.States {
 		count := admin.StateCount{State: state}
-		for _, s := range route.Shards {
-			var n int64
-			if err := r.tx.QueryRowContext(r.ctx, countParkedSQL, route.Name, state, s.Shard, r.options.CountUpTo).Scan(&n); err != nil {
-				return err
-			}
+		for j, s := range route.Shards {
+			n := counts[i*len(route.Shards)+j]
 			if n == 0 {
 				continue
 			}

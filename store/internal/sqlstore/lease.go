@@ -71,8 +71,9 @@ const (
 	// newCursorSQL sets a token that no lease of an earlier cursor had.
 	newCursorSQL = `INSERT INTO postrider_cursor (route, shard, token, owner, expires, started, pos, unsettled, topics, topics_from)
 	VALUES (?1, ?2, {now}, '', 0, ?3, ?4, ?5, ?6, ?7)`
+	// acquireSQL takes the token from the clock. After a restore, a count would repeat that of a running lease.
 	acquireSQL = `UPDATE postrider_cursor SET deaths = CASE WHEN expires = 0 THEN 0 WHEN ?6 AND owner = ?1 THEN deaths ELSE deaths + 1 END,
-	token = token + 1, owner = ?1, expires = {now} + ?2,
+	token = {greatest}(token + 1, {now}), owner = ?1, expires = {now} + ?2,
 	topics_from = CASE WHEN ?8 THEN topics_from ELSE pos END, topics = ?5, inbox_retention = ?7,
 	destination = ?9, on_failure = CASE WHEN ?10 THEN 'hold' ELSE 'release' END, described_by = ?1
 	WHERE route = ?3 AND shard = ?4`
