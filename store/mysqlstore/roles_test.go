@@ -10,8 +10,10 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/conformance"
+	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/internal/mysqltest"
 	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
@@ -76,6 +78,19 @@ func TestRolesOfTheOthersSuffice(t *testing.T) {
 		s.must(err)
 		_, err = openStore(s, s.as("viewer").config).Admin().Status(s.ctx, admin.StatusOptions{})
 		s.must(err)
+	})
+}
+
+func TestRolesLetAnOperatorErase(t *testing.T) {
+	eachShop(t, func(s *shop) {
+		s.must(s.grantRoles(1))
+		s.must(s.commit(outbox.Message{Topic: "a", Key: "ann", Payload: []byte("her address")}))
+		store := openStore(s, s.as("operator").config).Admin().(interface{ Eraser() erasure.Store }).Eraser()
+		plan, err := erasure.NewPlan(s.ctx, store, erasure.Selection{Key: new("ann")}, 1)
+		s.must(err)
+		_, err = plan.Run(s.ctx, erasure.Options{Keys: true, Progress: s.Logf})
+		s.must(err)
+		s.has("SELECT LENGTH(payload) FROM postrider_log_0", "0")
 	})
 }
 
