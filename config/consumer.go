@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/topics"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -40,6 +41,11 @@ func (l *loader) consumers(n *yaml.Node, setting string, rt *Route) {
 	l.tree.sequence(n, setting, `a list such as [{name: billing, inbox: "${BILLING_URL}"}]`, func(n *yaml.Node, setting string) {
 		rt.Consumers = append(rt.Consumers, l.consumer(n, setting, rt))
 	})
+	for _, c := range rt.Consumers { // a replay must be safe for the inbox that forgets first
+		if c.InboxRetention != relay.Keep && (rt.InboxRetention == relay.Keep || c.InboxRetention < rt.InboxRetention) {
+			rt.InboxRetention = c.InboxRetention
+		}
+	}
 }
 
 func (l *loader) consumer(n *yaml.Node, setting string, rt *Route) Consumer {
@@ -78,7 +84,12 @@ func (l *loader) consumer(n *yaml.Node, setting string, rt *Route) Consumer {
 		}},
 		{key: "topics", node: func(n *yaml.Node, setting string) {
 			f.sequence(n, setting, `a list such as [orders, "billing.*"]`, func(n *yaml.Node, setting string) {
-				c.Topics = append(c.Topics, l.topic(f.scalar(n, setting)))
+				v := f.scalar(n, setting)
+				topic := l.topic(v)
+				if topic != "" && topics.Outside(topic, rt.Topics) {
+					l.bad(v, quote(v.shown)+" is not among the topics of the route", "correct it, or remove it")
+				}
+				c.Topics = append(c.Topics, topic)
 			})
 		}},
 		{key: "since", scalar: func(v value) { c.Since = l.moment(v) }},

@@ -12,7 +12,7 @@ import (
 
 func loadConsumers(list, retention string) (*Config, error) {
 	return Load(Input{Environ: []string{"URL=postgres://me:s3cret@h/billing"}, ReadFile: files(map[string]string{
-		DefaultFile: "routes:\n- name: r\n  topics: [a]\n  to: sqs://q\n  consumers: " + list + "\n  inbox_retention: " + retention,
+		DefaultFile: "routes:\n- name: r\n  topics: [a, a.b]\n  to: sqs://q\n  consumers: " + list + "\n  inbox_retention: " + retention,
 		"url.txt":   "rediss://:s3cret@h/0\n",
 	})})
 }
@@ -47,12 +47,22 @@ func TestMistakesInConsumers(t *testing.T) {
 		"[{name: a, inbox: 'postgres://me:s3cret/@h/d'}]":              "or inbox_file",
 		"[{name: a, inbox: 'sqlite:a', inbox_schema: s}]":              "only for an inbox in PostgreSQL",
 		"[{name: a, inbox: 'sqlite:a', topics: ['a.#']}]":              "another system's pattern",
+		"[{name: a, inbox: 'sqlite:a', topics: [b.*]}]":                "not among the topics of the route",
 		"[{name: a, inbox: 'sqlite:a', since: 2h}]":                    "is not a time",
 		"[{name: a, inbox: 'sqlite:a'}]":                               "has no inbox_retention",
 	} {
 		_, err := loadConsumers(list, "0s")
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), ":5:") || strings.Contains(err.Error(), "s3cret") {
 			t.Errorf("%s: want %q in line 5: %v", list, want, err)
+		}
+	}
+}
+
+func TestTheInboxThatForgetsFirstLimitsItsRoute(t *testing.T) {
+	for route, want := range map[string]time.Duration{"keep": time.Hour, "2h": time.Hour, "5m": 5 * time.Minute} {
+		c, err := loadConsumers(`[{name: a, inbox: "${URL}", inbox_retention: 1h}, {name: b, inbox: "${URL}"}]`, route)
+		if err != nil || c.Routes[0].InboxRetention != want {
+			t.Errorf("%s: %+v, %v", route, c, err)
 		}
 	}
 }

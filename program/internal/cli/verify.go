@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/duration"
+	"github.com/postrider/postrider/internal/topics"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/inboxes"
 	"github.com/postrider/postrider/program/internal/texts"
@@ -21,7 +24,7 @@ type verifyCommand struct {
 	adminFlags
 	Route          string        `placeholder:"NAME" help:"The route that sends to the consumer. Needed if there are several."`
 	Consumer       string        `required:"" placeholder:"NAME" help:"The consumer's name in its inbox."`
-	Inbox          string        `required:"" placeholder:"URL" help:"Where the inbox is: postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE."`
+	Inbox          string        `placeholder:"URL" help:"Where the inbox is: postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE."`
 	InboxSchema    string        `placeholder:"NAME" help:"PostgreSQL schema of the inbox (postrider)."`
 	InboxRetention string        `placeholder:"DURATION" help:"How long this inbox remembers a message, or keep for ever (the route's inbox_retention)."`
 	Topic          []string      `placeholder:"TOPIC" help:"The topics that the consumer takes, separated by commas. Patterns such as billing.* work, too (all of the route)."`
@@ -41,8 +44,11 @@ func (*verifyCommand) Help() string {
 
 A message is never called missing if it waits, has failed or was discarded, or if the inbox may have forgotten it.
 
+If the settings name the consumer, they give its route, inbox, topics, start and retention.
+
 Examples:
 
+  postrider verify --consumer billing
   postrider verify --route orders --consumer billing --inbox postgres://billing@db.example/billing
   postrider verify --route orders --consumer mail --inbox dynamodb://postrider_inbox --topic 'orders.*' --since 2h --check
   postrider verify --route orders --consumer billing --inbox sqlite:billing.db --replay`
@@ -66,14 +72,14 @@ func (v *verifyCommand) check() (verify.Check, error) {
 			errs = append(errs, fmt.Errorf("--inbox-retention %q: write a time such as 720h, or keep", v.InboxRetention))
 		}
 	}
-	topics := []string{"**"}
+	taken := []string{"**"}
 	if v.Topic != nil {
-		topics = nil
+		taken = nil
 		for _, topic := range v.Topic {
-			topics = append(topics, strings.TrimSpace(topic))
+			taken = append(taken, strings.TrimSpace(topic))
 		}
 	}
-	if c.Takes, err = relay.Matcher(topics); err != nil {
+	if c.Takes, err = relay.Matcher(taken); err != nil {
 		errs = append(errs, fmt.Errorf("--topic: %w", err))
 	}
 	return c, errors.Join(errs...)
@@ -91,7 +97,11 @@ func (v *verifyCommand) Run(p *process, ctx context.Context) error {
 		if err := v.complete(ctx, o, &c); err != nil {
 			return err
 		}
-		inbox, err := inboxes.Open(ctx, inboxes.Address{URL: v.Inbox, Schema: v.InboxSchema})
+		at, err := v.applySettings(o.config, &c)
+		if err != nil {
+			return err
+		}
+		inbox, err := inboxes.Open(ctx, at)
 		if err != nil {
 			return err
 		}
@@ -117,8 +127,10 @@ func (v *verifyCommand) complete(ctx context.Context, o *office, c *verify.Check
 		return err
 	}
 	c.Since, c.Until = span.Since, span.Until
-	switch {
+	switch named := slices.Collect(maps.Keys(v.named(o.config))); {
 	case c.Route != "":
+	case len(named) == 1:
+		c.Route = named[0]
 	case len(layout.Routes) == 0:
 		return fmt.Errorf("%w: no relay has served a route yet", admin.ErrNoRoute)
 	case len(layout.Routes) > 1:
@@ -127,6 +139,20 @@ func (v *verifyCommand) complete(ctx context.Context, o *office, c *verify.Check
 		c.Route = layout.Routes[0]
 	}
 	c.Store = o.store
+	return v.checkTopics(ctx, o, c.Route)
+}
+
+// checkTopics refuses a topic that the route does not send. A check of it would never find anything.
+func (v *verifyCommand) checkTopics(ctx context.Context, o *office, route string) error {
+	status, err := o.store.Status(ctx, admin.StatusOptions{RoutesOnly: true})
+	if err != nil {
+		return err
+	}
+	for _, topic := range v.Topic {
+		if r := status.Route(route); r != nil && topics.Outside(strings.TrimSpace(topic), r.Topics) {
+			return advice.Usage(fmt.Errorf("--topic %q: route %s takes only %q", topic, route, r.Topics), "correct the topic, or choose another route")
+		}
+	}
 	return nil
 }
 
@@ -149,7 +175,8 @@ func (v *verifyCommand) finish(ctx context.Context, o *office, run *verify.Run, 
 			Replayed *verify.Replayed `json:"replayed,omitempty"`
 		}{run.Report, inbox, done}))
 	} else if done != nil {
-		err = errors.Join(err, printLines(o.p.Stdout, replayedLines(done, run.Missing)...))
+		paused := o.pauses(ctx, admin.Replay, map[string]int{run.Route: done.Changed})
+		err = errors.Join(err, printLines(o.p.Stdout, append(replayedLines(done, run.Missing), paused...)...))
 	}
 	if err == nil && (v.Check && run.Missing > 0 || done != nil && done.Changed < run.Missing) {
 		return &advice.AlreadySaid{Err: errors.New("messages are missing")}

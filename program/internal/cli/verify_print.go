@@ -31,7 +31,7 @@ func (v *verifyCommand) print(p *process, r *verify.Report, inbox string) error 
 	}
 	if !v.Replay {
 		t.row()
-		t.row("Look at the broker's dead letters first. To send exactly these messages again, add --replay.")
+		t.row("Look at the consumer's log and any dead letters first. To send exactly these messages again, add --replay.")
 	}
 	return t.flush()
 }

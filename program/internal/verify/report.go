@@ -75,11 +75,12 @@ func (r *Report) include(enqueued time.Time) {
 	}
 }
 
-// miss counts a message as missing. It names the message if fewer than limit have a name.
+// miss counts a message as missing. The report names only the oldest ones, up to limit.
 func (r *Report) miss(m *admin.Item, limit int) {
 	at := m.CreatedAt.UTC()
-	if r.Missing++; len(r.Messages) < limit {
-		r.Messages = append(r.Messages, Message{m.Place, m.ID, m.Topic, m.Key, m.Type, at})
+	r.Missing++
+	if r.Messages = append(r.Messages, Message{m.Place, m.ID, m.Topic, m.Key, m.Type, at}); len(r.Messages) > 2*limit {
+		r.keepOldest(limit)
 	}
 	key := groupKey{m.Topic, at.Unix() / 3600}
 	if _, ok := r.groupAt[key]; !ok && len(r.Groups) >= maxGroups {
@@ -103,7 +104,12 @@ func (r *Report) miss(m *admin.Item, limit int) {
 	}
 }
 
-func (r *Report) sort() {
+func (r *Report) sort(limit int) {
 	slices.SortFunc(r.Groups, func(a, b Group) int { return cmp.Or(a.First.Compare(b.First), cmp.Compare(a.Topic, b.Topic)) })
+	r.keepOldest(limit)
+}
+
+func (r *Report) keepOldest(limit int) {
 	slices.SortStableFunc(r.Messages, func(a, b Message) int { return a.CreatedAt.Compare(b.CreatedAt) })
+	r.Messages = r.Messages[:min(limit, len(r.Messages))]
 }

@@ -67,6 +67,10 @@ type suspect struct {
 	due int64 // the earliest time at which it can have been sent, in microseconds since 1970
 }
 
+func suspectOf(m *admin.Item) suspect {
+	return suspect{m.Seq, m.ID, inboxrecord.Due(m.CreatedAt, m.NotBefore).UnixMicro()}
+}
+
 // batch has the suspects of one page, in the order of their numbers.
 type batch struct {
 	shard    int
@@ -77,10 +81,11 @@ type batch struct {
 type Run struct {
 	Report
 
-	check   Check
-	batches []batch       // after the comparison they hold the missing messages
-	held    int           // the number of suspects in batches
-	ahead   time.Duration // how far the store's clock is ahead of ours, at most
+	check     Check
+	batches   []batch       // after the comparison they hold the missing messages
+	witnesses []suspect     // messages that the inbox had at the first look
+	held      int           // the number of suspects in batches
+	ahead     time.Duration // how far the store's clock is ahead of ours, at most
 	// routeRemembers is how long all consumers of the route remember a message.
 	routeRemembers time.Duration
 }
@@ -120,6 +125,9 @@ func Compare(ctx context.Context, c Check) (*Run, error) {
 	if err := r.await(ctx); err != nil {
 		return nil, err
 	}
+	if err := r.askWitnesses(ctx); err != nil {
+		return nil, err
+	}
 	return r, r.conclude(ctx)
 }
 
@@ -154,20 +162,25 @@ func (r *Run) firstLook(ctx context.Context, shard int, items []admin.Item) erro
 		return err
 	}
 	var suspects []suspect
+	var witness *admin.Item
 	for i := range items {
 		m := &items[i]
 		r.include(m.CreatedAt)
 		switch _, ok := handled[m.ID]; {
 		case ok:
 			r.Handled++
+			witness = m
 		case r.excuse(m):
 		case r.held == r.check.maxSuspects:
 			r.Undecided++
 			r.Full = true
 		default:
-			suspects = append(suspects, suspect{m.Seq, m.ID, inboxrecord.Due(m.CreatedAt, m.NotBefore).UnixMicro()})
+			suspects = append(suspects, suspectOf(m))
 			r.held++
 		}
+	}
+	if witness != nil {
+		r.witnesses = append(r.witnesses, suspectOf(witness))
 	}
 	if suspects != nil {
 		r.batches = append(r.batches, batch{shard, slices.Clone(suspects)})
@@ -275,6 +288,6 @@ func (r *Run) conclude(ctx context.Context) error {
 		r.Unknown += len(unseen) // they were deleted meanwhile
 		r.check.Progress("%d messages are missing so far", r.Missing)
 	}
-	r.sort()
+	r.sort(r.check.Limit)
 	return nil
 }

@@ -336,3 +336,27 @@ func TestErasedMessageIsNotMissing(t *testing.T) {
 		w.compare(counts{handled: 1, unknown: 2})
 	})
 }
+
+func TestAnInboxThatIsReplacedGivesNoVerdict(t *testing.T) {
+	for retention, want := range map[time.Duration]error{0: errInboxChanged, 10 * time.Second: nil} {
+		inWorld(t, retention, func(w *world) {
+			w.handle(0, w.send(10, order)[1:])
+			time.AfterFunc(10*time.Second, func() { w.mu.Lock(); defer w.mu.Unlock(); clear(w.handledAt) })
+			if _, err := Compare(w.t.Context(), w.check); !errors.Is(err, want) {
+				w.t.Errorf("with a retention of %v: %v", retention, err)
+			}
+		})
+	}
+}
+
+func TestTheOldestMissingMessagesAreNamed(t *testing.T) {
+	inWorld(t, 0, func(w *world) {
+		oldest := w.send(8, order)
+		w.send(100, order)
+		w.check.Limit = len(oldest)
+		named := w.compare(counts{missing: 108}).Messages
+		if len(named) != len(oldest) || slices.ContainsFunc(named, func(m Message) bool { return !slices.Contains(oldest, m.ID) }) {
+			w.t.Errorf("%+v", named)
+		}
+	})
+}
