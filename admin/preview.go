@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/postrider/postrider/internal/erased"
 )
 
 const (
@@ -39,7 +41,9 @@ func (a *Admin) Preview(ctx context.Context, items []Item, around string) error 
 		sorted = sorted[n:]
 	}
 	for i := range items {
-		items[i].Preview = previews[items[i].Place]
+		if items[i].Preview = previews[items[i].Place]; items[i].Expires.Equal(erased.Expires) {
+			items[i].Preview = "(erased)"
+		}
 	}
 	return nil
 }

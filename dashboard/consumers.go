@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/inboxrecord"
 	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/internal/shellword"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -15,24 +17,59 @@ import (
 type handling struct {
 	Consumer, State string // State is empty while the inbox is being asked
 	Text            string
-	Lacking         bool // the message was sent, and the inbox lacks it
+	Lacking         bool   // the message was sent, and the inbox lacks it
+	Overtaken       bool   // and it is late, although the consumer is not that far behind
+	Verify          string // the command that lists all that the inbox lacks
 }
 
 // Handlings asks the inboxes of a route's consumers. Each is a figure of its own, so a silent inbox
 // hides neither the message nor another consumer.
-func (v *view) Handlings(on admin.RouteStanding, m message) (all []handling) {
-	consumers, route := v.d.config.Consumers, on.Route
+func (v *view) Handlings(on admin.RouteStanding, m message) []handling {
+	about := &outbox.Message{ID: m.ID, Topic: m.Topic, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires}
+	all := v.handlings(on.Route, on.State, m.Place, about)
+	for i := range all {
+		if h := &all[i]; h.Lacking {
+			h.Overtaken = v.overtaken(on.Route, h.Consumer, inboxrecord.Due(m.CreatedAt, m.NotBefore))
+			h.Verify = "postrider verify --route " + shellword.Quote(on.Route) + " --consumer " + shellword.Quote(h.Consumer)
+		}
+	}
+	return all
+}
+
+// overtaken reports whether a message is much older than the consumer's delay explains.
+func (v *view) overtaken(route, consumer string, due time.Time) bool {
+	status := v.Status()
+	return status.OK && slices.ContainsFunc(v.Consumers(), func(d consumerDelay) bool {
+		return d.Route == route && d.Consumer == consumer && d.Measured && d.Error == "" && !d.Late &&
+			admin.Age(due, status.Value.At) > d.Age+v.d.config.MaxAge
+	})
+}
+
+// mostAskedRows is the longest list whose messages are looked up in the inboxes, each by itself.
+const mostAskedRows = 5
+
+// RowHandlings is like Handlings, for a sent message in a short list.
+func (v *view) RowHandlings(m admin.Item, rows int) []handling {
+	if rows > mostAskedRows || m.State != outbox.StateSent {
+		return nil
+	}
+	return v.handlings(m.Route, m.State, m.Place, &outbox.Message{ID: m.ID, Topic: m.Topic, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires})
+}
+
+func (v *view) handlings(route string, state outbox.State, at admin.Place, about *outbox.Message) (all []handling) {
+	consumers := v.d.config.Consumers
 	if consumers == nil {
 		return nil
 	}
-	about := &outbox.Message{ID: m.ID, Topic: m.Topic, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires}
 	for _, name := range consumers.Names(route) {
-		key := url.Values{"route": {route}, "consumer": {name}, "id": {m.Place.String()}}
+		key := url.Values{"route": {route}, "consumer": {name}, "id": {at.String()}}
 		f := read(v, "handling", key, func(ctx context.Context, _ url.Values) (overview.Handling, error) {
 			return consumers.Handling(ctx, route, name, about), nil
 		})
-		h := handling{name, f.Value.State, "asking the inbox of " + name + "…", on.State == outbox.StateSent && f.Value.State == overview.NotHandled}
-		if f.OK {
+		h := handling{Consumer: name, State: f.Value.State, Text: "asking the inbox of " + name + "…", Lacking: state == outbox.StateSent && f.Value.State == overview.NotHandled}
+		if h.State == overview.NotHandled && !h.Lacking && state != admin.Unknown {
+			h.Text = "not handled by " + name + ": the route has not delivered it"
+		} else if f.OK {
 			h.Text = f.Value.Text(formats["exact"].(func(time.Time) string))
 		}
 		all = append(all, h)

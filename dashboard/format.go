@@ -21,6 +21,7 @@ var formats = template.FuncMap{
 	"text":       func(text string) string { return admintext.Escape(text, "") },
 	"brief":      func(most int, text string) string { return admintext.Brief(text, most) },
 	"capital":    capital,
+	"reason":     reasonFirst,
 	"step":       asStep,
 	"count":      count,
 	"plural":     plural,

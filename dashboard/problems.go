@@ -92,6 +92,9 @@ func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 	if f.Kind == admin.KindStuck && f.Next != "" {
 		p.Advice = "The handler is slow, or its process is frozen."
 	}
+	if f.Kind == admin.KindUnrouted && len(p.Steps) > 0 { // the steps say the rest
+		p.Advice = "Nobody sends these messages."
+	}
 	if f.CatchingUp {
 		p.Title, p.Advice, p.Steps = "Route "+f.Route+" is catching up", "Nothing, if you can wait that long. Its relays are sending the backlog.", nil
 	}

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/postrider/postrider/admin"
 )
 
 // This file fits texts that were written for a terminal to the pages.
@@ -14,6 +16,8 @@ var (
 	longNumber = regexp.MustCompile(`\b\d{4,18} messages\b`)
 	// sentence finds words that a command has only in its comment or in quotes.
 	sentence = regexp.MustCompile(`^[a-z][^#"=]* (the|a|an|it|its|them|that|this) `)
+	// quotedBody finds the body of an answer, after its status.
+	quotedBody = regexp.MustCompile(`^(\d{3} [^"]*: )("(?:[^"\\]|\\.)*")`)
 	// statement finds the SQL at the end of a sentence.
 	statement = regexp.MustCompile(`^(.*?:) ([A-Z]{4,} (?s:.*))$`)
 )
@@ -33,6 +37,17 @@ func inPageStyle(text string) string {
 		n, _ := strconv.ParseInt(strings.TrimSuffix(found, " messages"), 10, 64) // 18 digits always fit
 		return plural("message", n)
 	})
+}
+
+// reasonFirst returns an error with its reason first. A receiver's JSON loses the escapes of its quotation marks.
+func reasonFirst(err string) string {
+	text := (&admin.Group{Text: err}).Title()
+	if parts := quotedBody.FindStringSubmatch(text); parts != nil {
+		if body, _ := strconv.Unquote(parts[2]); strings.HasPrefix(body, "{") {
+			return parts[1] + body + text[len(parts[0]):]
+		}
+	}
+	return text
 }
 
 // step is advice: words to read, something to paste, or both.

@@ -27,3 +27,16 @@ func TestOnlyCommandsStandInBoxes(t *testing.T) {
 		}
 	}
 }
+
+func TestTheReasonOfAnErrorComesFirst(t *testing.T) {
+	const answered = "webhookbroker: http://h/in: the receiver answered 400 Bad Request: "
+	for text, want := range map[string]string{
+		answered + `"{\"a\":1}"`: `400 Bad Request: {"a":1}, from http://h/in`,
+		answered + `"{\"cut`:     `400 Bad Request: "{\"cut, from http://h/in`,
+		"no leader":              "no leader",
+	} {
+		if got := reasonFirst(text); got != want {
+			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}

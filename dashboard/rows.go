@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/erased"
 )
 
 // row is a message in a list. On has its state on each route that the list has it for.
@@ -13,9 +12,6 @@ type row struct {
 	admin.Item
 	On []admin.Item
 }
-
-// Erased reports whether an operator has erased the message.
-func (r row) Erased() bool { return r.Expires.Equal(erased.Expires) }
 
 // Rows returns one row for each message.
 func (l messageList) Rows() (rows []row) {

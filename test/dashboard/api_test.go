@@ -201,7 +201,7 @@ func TestBrokenTable(t *testing.T) {
 		m := incident.Order("k")
 		o.Enqueue(m)
 		c := newClient(t, o.Dashboard(dashboard.Config{}))
-		c.page("message?id="+m.ID.String(), 200, "The broker has accepted it", "9007199254740993", "broker_id")
+		c.page("message?id="+m.ID.String(), 200, "The destination has accepted it", "9007199254740993", "broker_id")
 		o.Exec("ALTER TABLE @route RENAME COLUMN paused_note TO gone")
 		c.page("", 200, "cannot read the database", "paused_note")
 		c.page("messages", 200, "order.created")

@@ -19,7 +19,7 @@ import (
 // withConsumers returns the environment of a program whose route orders has these consumers.
 func withConsumers(t *testing.T, o *incident.Outbox, list string) []string {
 	file := filepath.Join(t.TempDir(), "postrider.yaml")
-	newClient(t, "").ok(os.WriteFile(file, fmt.Appendf(nil, "routes: [{name: orders, topics: [orders], to: 'stdout:', consumers: [%s]}]", list), 0o600))
+	newClient(t, "").ok(os.WriteFile(file, fmt.Appendf(nil, "routes: [{name: orders, topics: [orders, returns], to: 'stdout:', consumers: [%s]}]", list), 0o600))
 	return programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_CONFIG="+file)
 }
 
@@ -33,7 +33,8 @@ func (c *client) send(o *incident.Outbox) outbox.Message {
 
 func TestConsumersOfAMessage(t *testing.T) {
 	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
-		env := withConsumers(t, o, `{name: billing, inbox: "${POSTRIDER_DB}"}, {name: mail, inbox: "${POSTRIDER_DB}"}, {name: returns, inbox: "${POSTRIDER_DB}", topics: [returns]}`)
+		env := withConsumers(t, o, `{name: billing, inbox: "${POSTRIDER_DB}"}, {name: mail, inbox: "${POSTRIDER_DB}"}, {name: returns, inbox: "${POSTRIDER_DB}", topics: [returns]}, `+
+			`{name: later, inbox: "${POSTRIDER_DB}", since: 2999-01-01}`)
 		relay := programs.Start(t, env, programs.Postrider, "relay", "--http", "127.0.0.1:0")
 		c := newClient(t, relay.Said("url="))
 		m := c.send(o)
@@ -43,7 +44,7 @@ func TestConsumersOfAMessage(t *testing.T) {
 		}
 		o.Exec("INSERT INTO @inbox (consumer, id) VALUES ('billing', " + id + ")")
 
-		c.page("message?id="+m.ID.String(), 200, "Handled by billing at 20", "Not handled by mail yet. It has left the outbox", "Not meant for returns")
+		c.page("message?id="+m.ID.String(), 200, "Handled by billing at 20", "Not handled by mail", "Not meant for returns")
 		metrics := newClient(t, "http://"+relay.Said("http=")).page("/metrics", 200,
 			`postrider_consumer_delay_seconds{consumer="billing",route="orders"} 0`+"\n", `postrider_consumer_delay_seconds{consumer="returns",route="orders"} 0`+"\n",
 			`postrider_consumer_inbox_up{consumer="mail",route="orders"} 1`)
@@ -58,12 +59,30 @@ func TestConsumersOfAMessage(t *testing.T) {
 		_, out, _ = programs.Run(t, env, programs.Postrider, "show", m.ID.String(), "--json")
 		c.ok(lacks(out, []string{`"handled_at"`, `"not_handled"`, `"not_taken"`, `"payload_text"`}))
 
+		c.page("messages?key_prefix=k", 200, ">handled</span> by billing", ">not handled</span> by mail")
+		const verify = "verify --route orders --consumer mail"
+		c.page("message?id="+m.ID.String(), 200, "<pre>postrider "+verify+"</pre>")
+		c.says(o, "pause orders")
+		for _, step := range [][2]string{
+			{verify, "mail has not handled 1 message"},
+			{"verify --consumer billing", "No problems"},
+			{"verify --consumer returns", "nothing to compare"},
+			{"verify --consumer later", "nothing to compare"},
+			{"verify --consumer biling", `the settings name no consumer "biling"`},
+			{verify + " --topic order", "route orders takes only"},
+			{verify + " --replay --yes", "route orders is paused"},
+		} {
+			_, out, said := programs.Run(t, env, programs.Postrider, strings.Fields(step[0]+" --grace 0s")...)
+			c.ok(lacks(out+said, step[1:]))
+		}
+
 		c.says(o, "erase --yes "+m.ID.String())
 		page := c.page("message?id="+m.ID.String(), 200, "Handled by billing", "Not handled by mail: it is erased", "has erased the payload")
 		if strings.Contains(page, "Replay") || strings.Contains(page, "Expires") {
 			t.Errorf("an erased message can neither be replayed nor expire: %s", page)
 		}
-		c.page("messages", 200, ">erased<")
+		c.page("messages", 200, "(erased)")
+		c.says(o, "list --preview", "(erased)")
 		c.says(o, "show "+m.ID.String(), "yes, so it has no payload")
 	})
 }
@@ -85,14 +104,14 @@ func TestAFrozenInboxDelaysNoMessage(t *testing.T) {
 
 	first := c.send(o)
 	c.ok(redis.Client().Set(t.Context(), "postrider:inbox:"+first.ID.String()+":frozen", 1, 0).Err())
-	c.page("message?id="+first.ID.String(), 200, "Handled by frozen<", "Unknown whether moved has handled it")
+	c.page("message?id="+first.ID.String(), 200, "Handled by frozen.<", "Unknown whether moved has handled it")
 	c.ok(redis.Signal(syscall.SIGSTOP))
 	defer func() { c.ok(redis.Signal(syscall.SIGCONT)) }()
 	overview := c.page("", 200, "Cannot read the inbox in sqlite:") // the measurements have begun
 
 	page := "message?id=" + c.send(o).ID.String()
 	monitor.page("/readyz", 200)
-	overview += c.page(page, 200, "The broker has accepted it")
+	overview += c.page(page, 200, "The destination has accepted it")
 	code, out, said := programs.Run(t, env, programs.Postrider, "show", first.ID.String())
 	c.ok(programs.Unless(code == 0, "show ends with %d: %s", code, said))
 	c.ok(lacks(out, []string{"unknown whether frozen has handled it", "unknown whether silent has handled it"}))
