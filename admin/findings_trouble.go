@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/postrider/postrider/internal/erased"
 )
 
 // mostAway is the maximum number of destinations that get a Finding each. If more are away,
@@ -19,6 +21,7 @@ func (r *RouteStatus) stopped(now time.Time, maxAge time.Duration, waits string)
 	for _, t := range r.Troubles {
 		switch {
 		case !t.Stops():
+		case t.Shard != nil && t.Error == erased.Error && Age(t.Since, now) <= maxAge: // the erasure has ended the lease
 		case t.Shard != nil:
 			shards = append(shards, t)
 		default:

@@ -25,12 +25,14 @@ const (
 	backlogAge = 5 * time.Second
 	// shortestTrend is the least time between two looks that shows a trend.
 	shortestTrend = 2 * time.Second
+	// slowTrend is that time for a route that sends fewer than slowRate messages a second.
+	slowTrend, slowRate = 6 * time.Second, 2
 	// steadyShare is the share of a route's traffic below which a change of its backlog is noise.
 	steadyShare = 0.05
 )
 
 // StatusWithTrends is like Status. But if relays work on a backlog, it looks again after 2 seconds,
-// and returns that Status with its trends.
+// or after 6 if they send slowly. It returns that Status with its trends.
 func (a *Admin) StatusWithTrends(ctx context.Context, o StatusOptions) (Status, error) {
 	first, err := a.Status(ctx, o)
 	if err != nil || !slices.ContainsFunc(first.Routes, func(r RouteStatus) bool { return r.hasBacklog(first.At) && r.sends() }) {
@@ -39,7 +41,13 @@ func (a *Admin) StatusWithTrends(ctx context.Context, o StatusOptions) (Status, 
 	if first.Unknown != nil { // the database is too slow to be asked twice
 		return first, nil
 	}
-	if !backoff.Pause(ctx, shortestTrend+10*time.Millisecond) { // some clocks tick in milliseconds
+	pause := shortestTrend
+	if slices.ContainsFunc(first.Routes, func(r RouteStatus) bool {
+		return r.hasBacklog(first.At) && r.sends() && r.rate() > 0 && r.rate() < slowRate
+	}) {
+		pause = slowTrend
+	}
+	if !backoff.Pause(ctx, pause+10*time.Millisecond) { // some clocks tick in milliseconds
 		return Status{}, ctx.Err()
 	}
 	second, err := a.Status(ctx, o)
@@ -88,17 +96,21 @@ func (r *RouteStatus) trendSince(before *RouteStatus, passed time.Duration) *Tre
 		change += share*float64(r.unread()-before.unread()) - float64(r.PendingEstimated-before.PendingEstimated)
 	}
 	t := &Trend{PerSecond: math.Round(change/passed.Seconds()*100) / 100}
-	var sent float64
-	for _, traffic := range r.Traffic {
-		sent += traffic.Rate
-	}
-	if math.Abs(t.PerSecond) <= steadyShare*sent {
+	if math.Abs(t.PerSecond) <= steadyShare*r.rate() {
 		return &Trend{}
 	}
 	if t.PerSecond < 0 && r.sends() && (r.OldestPending.After(before.OldestPending) || !r.standsStill(before)) {
 		t.SecondsLeft = roughly(float64(r.Pending) / -t.PerSecond)
 	}
 	return t
+}
+
+// rate returns how many messages a second the relays send.
+func (r *RouteStatus) rate() (sent float64) {
+	for _, traffic := range r.Traffic {
+		sent += traffic.Rate
+	}
+	return sent
 }
 
 func (r *RouteStatus) unread() (n int64) {

@@ -104,3 +104,15 @@ func TestOnlyABacklogAtWorkGetsASecondLook(t *testing.T) {
 		}
 	})
 }
+
+// Within 2 seconds, a slow route may end no call, or two at once.
+func TestASlowRouteIsWatchedLonger(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for rate, want := range map[float64]time.Duration{0: 2 * time.Second, 0.7: 6 * time.Second, 100: 2 * time.Second} {
+			store := draining{began: time.Now(), edit: func(r *admin.RouteStatus) { r.Traffic = []admin.Traffic{{Rate: rate}} }}
+			if s, err := admin.New(store).StatusWithTrends(t.Context(), admin.StatusOptions{}); err != nil || s.At.Sub(noon) != want {
+				t.Errorf("at %v a second: %v, %v", rate, s.At.Sub(noon), err)
+			}
+		}
+	})
+}

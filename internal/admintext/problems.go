@@ -177,6 +177,8 @@ func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time
 		which := "the error"
 		if all.Partial {
 			which = "the most frequent error among the first of them"
+		} else if len(groups) > 1 && groups[0].Count == groups[1].Count {
+			which = fmt.Sprintf("one of %d causes, with %s", len(groups), messages(groups[0].Count))
 		} else if len(groups) > 1 {
 			which = fmt.Sprintf("the most frequent of %d causes, with %s", len(groups), messages(groups[0].Count))
 		}

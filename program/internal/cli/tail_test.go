@@ -57,8 +57,8 @@ func freezer(t *testing.T) (gate, frozen, thaw func()) {
 	return func() { stop(); <-thawed.Done() }, func() { <-stopped.Done() }, thaw
 }
 
-// topics returns the topics of tail's lines.
-func topics(out *screen) string {
+// topicsIn returns the topics of tail's lines.
+func topicsIn(out *screen) string {
 	var all []string
 	for line := range strings.Lines(out.String()) {
 		all = append(all, strings.Fields(line)[2])
@@ -87,7 +87,7 @@ func TestTailShowsNewMessagesThatFit(t *testing.T) {
 		for _, want := range []string{"  b  k  t  (2 bytes, text/plain)\n", `  a.key  \x1b[2J  t  `, `  a.last  k  t  {"n":1}` + "\n"} {
 			all.waitFor(t, want)
 		}
-		if some.waitFor(t, "a.last"); topics(some) != "a.last" || strings.Count(all.String(), "\n") != 4 || strings.ContainsAny(all.String(), "\x1b\u202e") {
+		if some.waitFor(t, "a.last"); topicsIn(some) != "a.last" || strings.Count(all.String(), "\n") != 4 || strings.ContainsAny(all.String(), "\x1b\u202e") {
 			t.Errorf("all:\n%ssome:\n%s", all, some)
 		}
 
@@ -124,7 +124,7 @@ func TestTailShowsLateCommitsAsAViewer(t *testing.T) {
 	exec(t, during, "COMMIT")
 	out.waitFor(t, "during")
 	exec(t, before, "COMMIT")
-	if out.waitFor(t, "before"); topics(out) != "one two three during before" || strings.Contains(said.String(), "retention") {
+	if out.waitFor(t, "before"); topicsIn(out) != "one two three during before" || strings.Contains(said.String(), "retention") {
 		t.Errorf("%s%s", out, said)
 	}
 	var routes int
@@ -186,7 +186,7 @@ func TestTailHoldsNothingForAFrozenReaderAndReportsRetention(t *testing.T) {
 		send("last")
 		thaw()
 		said.waitFor(t, "up to 2 messages cannot be shown: retention")
-		if out.waitFor(t, "last"); topics(out) != "first last" {
+		if out.waitFor(t, "last"); topicsIn(out) != "first last" {
 			t.Error(out)
 		}
 	})
@@ -222,7 +222,7 @@ func TestTailFollowsAReplacedDatabase(t *testing.T) {
 		}
 		thaw()
 		said.waitFor(t, "failed over")
-		if out.waitFor(t, "new"); topics(out) != "lost reused new" {
+		if out.waitFor(t, "new"); topicsIn(out) != "lost reused new" {
 			t.Error(out)
 		}
 	})

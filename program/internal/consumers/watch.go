@@ -80,6 +80,8 @@ func (w *Watch) refresh(c *consumer, m *measurement) {
 	w.mu.Unlock()
 	if err != nil && before.Error == "" && w.ctx.Err() == nil {
 		w.logger.Warn("cannot measure the delay of a consumer", "route", c.route, "consumer", c.Name, "error", err)
+	} else if err == nil && before.Error != "" {
+		w.logger.Info("the delay of a consumer can be measured again", "route", c.route, "consumer", c.Name)
 	}
 }
 
