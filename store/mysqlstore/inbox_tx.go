@@ -19,13 +19,12 @@ const (
 )
 
 // unavailableCodes are errors about the server, not about a statement.
-var unavailableCodes = []uint16{
+var unavailableCodes = append([]uint16{
 	1021, 1114, // the disk is full
 	1037, 1041, // out of memory
 	1040, 1203, // too many connections
-	1053,       // shutting down
-	1290, 1836, // read-only
-}
+	1053, // shutting down
+}, readOnlyCodes...)
 
 // InTx runs fn in a transaction. It commits if fn returns nil, and otherwise rolls back. If fn
 // ignores the error of a deadlock, nothing is committed, and the error is ErrTransactionEnded.
@@ -74,7 +73,9 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 	} else if endErr = tx.Commit(); endErr != nil {
 		err = fmt.Errorf("mysqlstore: inbox: commit: %w", endErr)
 	}
-	if endErr == nil { // otherwise turning autocommit on could commit
+	// After an error of the end, turning autocommit on could commit. After a switchover, only a new
+	// connection reaches the new primary.
+	if endErr == nil && !hasCode(err, readOnlyCodes...) {
 		if _, err := conn.ExecContext(ctx, returnSessionSQL); err == nil {
 			_ = conn.Close()
 		}

@@ -283,12 +283,18 @@ func TestConnectionsToAReadOnlyDatabaseAreDropped(t *testing.T) {
 		c.DBName = target
 		return nil
 	})))
-	store := openStore(t, config)
+	store, inbox := openStore(t, config), mysqlstore.Inbox{DB: mysqltest.Open(t, config)}
+	old.check(inbox.DB.Ping())
 	old.exec(`ALTER DATABASE READ ONLY = 1`)
 	defer old.exec(`ALTER DATABASE READ ONLY = 0`)
 	target = next.DBName
-	if err := store.Leave(t.Context(), "test"); err == nil {
+	record := func(tx *sql.Tx) error {
+		_, err := inbox.Record(t.Context(), tx, "billing", uuid.New())
+		return err
+	}
+	if store.Leave(t.Context(), "test") == nil || inbox.InTx(t.Context(), record) == nil {
 		t.Fatal("the old database has taken a write")
 	}
 	old.check(store.Leave(t.Context(), "test"))
+	old.check(inbox.InTx(t.Context(), record))
 }
