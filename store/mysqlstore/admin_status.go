@@ -12,8 +12,12 @@ import (
 
 const (
 	// storedSQL gives an estimate, which MySQL keeps for information_schema_stats_expiry.
-	storedSQL = `SELECT coalesce(sum(data_length + index_length), 0), ` + readOnlySQL + ` FROM information_schema.tables
+	storedSQL = `SELECT coalesce(sum(data_length + index_length), 0), ` + readOnlySQL + `, ` + readOnlyDatabaseSQL + ` FROM information_schema.tables
 	WHERE table_schema = database() AND table_name LIKE 'postrider\_%'`
+
+	// readOnlyDatabaseSQL has a comment that only MySQL runs. MariaDB has no such option.
+	readOnlyDatabaseSQL = `FALSE /*!80022 OR EXISTS (SELECT 1 FROM information_schema.schemata_extensions
+	WHERE schema_name = database() AND options LIKE '%READ ONLY=1%') */`
 
 	unnumberedSQL = `SELECT topic, count(*), coalesce(timestampdiff(MICROSECOND, min(created_at), utc_timestamp(6)), 0)
 	FROM (SELECT topic, created_at FROM postrider_outbox ORDER BY arrival LIMIT ?) AS o GROUP BY topic`
@@ -21,9 +25,14 @@ const (
 )
 
 func (e *engine) AddStatus(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
-	var readOnly bool
-	if err := tx.QueryRowContext(ctx, storedSQL).Scan(&s.Stored.Bytes, &readOnly); err != nil {
+	var readOnly, readOnlyDatabase bool
+	if err := tx.QueryRowContext(ctx, storedSQL).Scan(&s.Stored.Bytes, &readOnly, &readOnlyDatabase); err != nil {
 		return err
+	}
+	if readOnlyDatabase {
+		s.Found = append(s.Found, admin.Finding{Kind: "read_only", Bad: true,
+			Text: "the database is read-only, so relays cannot serve it",
+			Next: "after a move, use the new server's URL; otherwise, in that database, in SQL: ALTER DATABASE READ ONLY = 0;"})
 	}
 	if readOnly && len(s.Relays) == 0 {
 		s.Found = append(s.Found, admin.Finding{Kind: "read_only", Bad: true,

@@ -39,7 +39,7 @@ func TestEachRoleRunsItsCommands(t *testing.T) {
 		viewer.run(0, "migrate status", "relay")
 		viewer.run(0, "status --check", "shop")
 		viewer.run(0, "show "+handled+settings, "handled by billing at 2")
-		viewer.run(1, "pause shop", "denied")
+		viewer.run(1, "pause shop", "denied", "postrider_operator")
 
 		tail := viewer.start("tail --since 1h --key anna")
 		tail.Said(handled)

@@ -61,6 +61,15 @@ func aLongTransactionHoldsUpAMigration(s shop) {
 	s.run(0, "migrate up --large-payloads")
 }
 
+func TestAReadOnlyDatabase(t *testing.T) {
+	t.Parallel()
+	s := open(t, mysqltest.Database(t, mysqltest.MySQL8))
+	s.run(0, "migrate up --shards 1")
+	s.exec("ALTER DATABASE READ ONLY = 1")
+	s.follow(s.run(1, "doctor", "the database is read-only"))
+	s.send("anna")
+}
+
 func TestAnotherServerIsRefusedByName(t *testing.T) {
 	t.Parallel()
 	s := open(t, mysqltest.Server(t, mysqltest.MariaDB, "--version=8.0.11-TiDB-v8.5.0").Database(t))

@@ -73,7 +73,7 @@ func aNewPasswordNeedsNoRestart(s shop) {
 			_, _ = s.db.Exec("KILL " + id) // the relay may have closed it
 		}
 		running.Said(s.send("after"))
-		running.Terminate()
+		running.Terminate() // a KILL during a commit gives exit code 4
 	}
 	keys := []string{"AWS_ACCESS_KEY_ID=a", "AWS_SECRET_ACCESS_KEY=" + password, "AWS_REGION=eu-west-1", "AWS_EC2_METADATA_DISABLED=true"}
 	s.at(url+"?login=rds-iam", keys...).run(3, "doctor", "rds-db:connect", "AWSAuthenticationPlugin")

@@ -122,7 +122,7 @@ func checkMySQLRights(f *facts) []Finding {
 	}
 	switch {
 	case grants != nil:
-		return say(m.user+text, grants...)
+		return say(m.user+text+". Only if relays use this user, grant it the role postrider_relay, or these privileges", grants...)
 	case f.usable():
 		return fine(m.user + " has all rights that a relay needs on the tables")
 	}

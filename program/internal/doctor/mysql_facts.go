@@ -27,6 +27,7 @@ type MySQL struct {
 // MySQLStore is the operators' store on MySQL.
 type MySQLStore interface {
 	admin.Store
+	MayAct(ctx context.Context) (bool, error)
 	Topics(ctx context.Context, shards int) ([]string, error)
 }
 
@@ -67,6 +68,7 @@ func (v MySQLVariables) Undurable() (names []string) {
 type mysqlFacts struct {
 	variables      answer[MySQLVariables]
 	user, database string
+	mayNotAct      bool             // as an operator
 	notInnoDB      answer[[]string] // tables
 	lacking        answer[[]string] // privileges of a relay, such as "DELETE ON `shop`.postrider_parked"
 	oldest         answer[mysqlTransaction]
@@ -126,6 +128,8 @@ func (f *facts) askMySQL(ctx context.Context) {
 	store, err := f.MySQL.Store(ctx)
 	if f.status.err, f.topics.err = err, err; err == nil {
 		f.status = answered(store.Status(ctx, admin.StatusOptions{}))
+		may, err := store.MayAct(ctx)
+		m.mayNotAct = !may && err == nil
 		f.topics = answered(store.Topics(ctx, v.Shards))
 		f.payloads = answered(askSQLPayloads(ctx, db, v.Shards))
 	}

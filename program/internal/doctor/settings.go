@@ -48,7 +48,7 @@ func checkDashboard(f *facts) []Finding {
 	c := f.Config
 	address, err := netip.ParseAddrPort(c.HTTP)
 	local := err == nil && address.Addr().IsLoopback() || strings.HasPrefix(strings.ToLower(c.HTTP), "localhost:")
-	if d := &c.Dashboard; !local || !d.InRelay || d.ReadOnly || d.Guarded() {
+	if d := &c.Dashboard; !local || !d.InRelay || d.ReadOnly || f.mysql.mayNotAct || d.Guarded() {
 		return nil
 	}
 	return fine(texts.OpenDashboard + " of the relay, on " + c.HTTP + ". " + texts.CloseDashboard)

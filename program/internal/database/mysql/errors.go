@@ -24,18 +24,20 @@ import (
 
 // Numbers of the server's errors.
 const (
-	codeFull           = 1040
-	codeDatabaseDenied = 1044
-	codeWrongLogin     = 1045
-	codeNoDatabase     = 1049
-	codeTableDenied    = 1142
-	codeColumnDenied   = 1143
-	codeNoTable        = 1146
-	codeUserFull       = 1203
-	codeLockTimeout    = 1205
-	codeUserLimit      = 1226
-	codeReadOnly       = 1290
-	codeNeedsTLS       = 3159
+	codeFull             = 1040
+	codeDatabaseDenied   = 1044
+	codeWrongLogin       = 1045
+	codeNoDatabase       = 1049
+	codeTableDenied      = 1142
+	codeColumnDenied     = 1143
+	codeNoTable          = 1146
+	codeUserFull         = 1203
+	codeLockTimeout      = 1205
+	codeUserLimit        = 1226
+	codeReadOnly         = 1290
+	codeNoPlugin         = 1524
+	codeNeedsTLS         = 3159
+	codeReadOnlyDatabase = 3989
 )
 
 // codeOf returns the number of a server's error, or 0.
@@ -55,7 +57,7 @@ func Classify(err error) database.Fault {
 		return database.TooNew
 	case code == codeDatabaseDenied, code == codeTableDenied, code == codeColumnDenied:
 		return database.Denied
-	case errors.Is(err, mysqlstore.ErrReadOnly), code == codeReadOnly:
+	case errors.Is(err, mysqlstore.ErrReadOnly), code == codeReadOnly, code == codeReadOnlyDatabase:
 		return database.ReadOnly
 	case errors.Is(err, mysql.ErrInvalidConn), code == codeWrongLogin, isFull(err):
 		return database.Unreachable
@@ -69,7 +71,12 @@ func isFull(err error) bool {
 }
 
 func (s *server) Explain(_ context.Context, err error) error {
-	if codeOf(err) == codeLockTimeout {
+	switch _, explained := errors.AsType[*advice.Failure](err); {
+	case explained:
+	case Classify(err) == database.Denied:
+		return &advice.Failure{Code: advice.ExitFinding, Err: err,
+			Next: "connect as a user with the role postrider_operator to act, or postrider_viewer to look: see docs/operate/mysql.md"}
+	case codeOf(err) == codeLockTimeout:
 		return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: "another session holds a lock on the tables. Find it, in SQL: SHOW FULL PROCESSLIST;"}
 	}
 	return err
@@ -105,6 +112,8 @@ func connectAdvice(u mysqlurl.URL, err error) string {
 		return tokens.IfMissing[u.Login]
 	case code == codeWrongLogin:
 		return loginAdvice(u)
+	case code == codeNoPlugin: // MySQL also says so for some users that do not exist
+		return "check that the user exists, and that the server has the plugin with which it logs in"
 	case code == codeNoDatabase:
 		return "correct the name of the database in the URL, or create it first with CREATE DATABASE"
 	case code == codeDatabaseDenied:
