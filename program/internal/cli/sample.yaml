@@ -1,6 +1,6 @@
 # Only database and routes (name, topics, to) are required.
 # Everything else shows its default.
-database: ${DATABASE_URL}    # postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH
+database: ${DATABASE_URL}    # postgres://user@host/name, mysql://… or sqlite:PATH
 #database_file: url.txt      # a file with the URL, instead of database
 #direct_database: ${DIRECT}  # the same database without its pooler
 #direct_database_file: direct.txt
