@@ -37,7 +37,9 @@ func tour(b *tab, o *incident.Outbox, say func(string) string, look func(name st
 	head.Topic, head.Type, head.ContentType, head.Payload = "orders"+say(""), say(head.Type), say("application/json"), []byte(say(incident.Payload))
 	head.Headers = map[string]string{"tenant": say("north")}
 	o.Poison(head, say("the request timed out after 7.5s"))
-	o.Enqueue(outbox.Message{Topic: say("shipping")})
+	sent, unrouted := incident.Order(say("customer")+"-8"), incident.Order("k")
+	unrouted.Topic = say("shipping")
+	o.Enqueue(sent, unrouted)
 	if _, err := admin.New(o.Admin).Pause(b.t.Context(), "billing", say("ben"), say("the topic moves")); err != nil {
 		b.t.Fatal(err)
 	}
@@ -45,6 +47,11 @@ func tour(b *tab, o *incident.Outbox, say func(string) string, look func(name st
 	b.sees("Messages a second")
 	b.sees("is sent, but not handled yet")
 	look("overview")
+	for text, m := range map[string]outbox.Message{"has left the outbox": sent, "fits no route": unrouted} {
+		b.visit(address + "message?id=" + m.ID.String())
+		b.sees(text)
+		look(strings.ReplaceAll(text, " ", "-"))
+	}
 	for _, page := range []string{"failures", "routes", "resume?route=billing", "relays", "doctor", "messages?key=" + url.QueryEscape(head.Key), "message?id=" + head.ID.String(), "keys"} {
 		b.visit(address + page)
 		name, _, _ := strings.Cut(page, "?")
