@@ -42,13 +42,12 @@ func blocks(t *testing.T, language string) (all []string) {
 	return all
 }
 
-// blocksOf returns the blocks of a page. With "page.md#Heading" it returns only those of that section.
-func blocksOf(t *testing.T, file, language string) []string {
+// blocksOf returns the blocks of a page. With a heading it returns only those of that section.
+func blocksOf(t *testing.T, file, language string, heading ...string) []string {
 	t.Helper()
-	page, heading, isSection := strings.Cut(file, "#")
-	text := textOf(t, page)
-	if isSection {
-		_, text, _ = strings.Cut(text, "\n## "+heading+"\n")
+	text := textOf(t, file)
+	if len(heading) > 0 {
+		_, text, _ = strings.Cut(text, "\n## "+heading[0]+"\n")
 		text, _, _ = strings.Cut(text, "\n## ")
 	}
 	var all []string
