@@ -28,7 +28,7 @@ Examples:
 
 Without --db the run starts a temporary PostgreSQL server if its programs are installed, and includes a failover. Otherwise it uses SQLite.
 
-The run creates a schema and a destination named postrider_prove_…, and deletes them at its end. It ignores the settings file and POSTRIDER_ variables. The faults hit only its own relays, unless you give a command for restarts.
+The run creates a schema (on MySQL a database) and a destination named postrider_prove_…, and deletes them at its end. It ignores the settings file and POSTRIDER_ variables. The faults hit only its own relays, unless you give a command for restarts.
 
 Faults: ` + strings.Join(prove.FaultNames(), ", ") + `.
 

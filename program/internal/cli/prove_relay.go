@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/detour"
 	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database/mysql"
 	"github.com/postrider/postrider/program/internal/database/postgres"
 	"github.com/postrider/postrider/program/internal/prove"
 	"github.com/postrider/postrider/program/internal/prove/link"
@@ -22,6 +23,7 @@ func (proveRelay) Run(p *process, ctx context.Context) error {
 		return advice.Usage(errors.New("only postrider prove runs this command"), "use postrider relay")
 	}
 	postgres.Detour, detour.Dial = link.Dialer(p.getenv(prove.EnvDatabaseLink)), link.Dialer(p.getenv(prove.EnvBrokerLink))
+	mysql.Detour = postgres.Detour
 	if sink := p.getenv(prove.EnvSink); sink != "" {
 		p.Stdout = target.Output(sink)
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -18,7 +19,7 @@ import (
 )
 
 type proveCommand struct {
-	DB     *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name, or sqlite:PATH for a new folder beside that file. Give the password in PGPASSWORD or ~/.pgpass. The word postgres starts a temporary server, which can fail over. The word sqlite takes a temporary file (postgres if its programs are installed, unless sqlite has all of --faults)."`
+	DB     *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name, mysql://user@host:3306/name, or sqlite:PATH for a new folder beside that file. Give the password in PGPASSWORD, ~/.pgpass, MYSQL_PWD or --db-file. The word postgres starts a temporary server, which can fail over. The word sqlite takes a temporary file (postgres if its programs are installed, unless sqlite has all of --faults)."`
 	DBFile *string `name:"db-file" aliases:"database-file" placeholder:"FILE" help:"File with the database's URL."`
 	To     *string `placeholder:"BROKER" help:"kafka://host, nats://host, amqp://host/vhost, redis://host/0 or sqs: (a built-in stand-in). The URL takes a relay's parameters."`
 
@@ -42,7 +43,7 @@ type proveCommand struct {
 const mostRounds, mostHuge = 1000, 100_000
 
 // These values of --db ask for a temporary database.
-const ownPostgres, ownSQLite = "postgres", "sqlite"
+const ownPostgres, ownSQLite = config.Postgres, config.SQLite
 
 // temporary returns the kind of temporary database that the run tries first. It is empty if the
 // flags name a database.
@@ -76,7 +77,7 @@ func (c *proveCommand) settings(p *process, temporary string) (s *config.Config,
 		return nil, cfg, err
 	}
 	cluster := temporary == ownPostgres
-	postgres := s.Database.Kind == config.Postgres || cluster
+	kind := cmp.Or(s.Database.Kind, temporary)
 	rounds := 2
 	if c.Rounds != nil {
 		rounds = *c.Rounds
@@ -92,8 +93,10 @@ func (c *proveCommand) settings(p *process, temporary string) (s *config.Config,
 		err = fmt.Errorf("--rounds must be between 1 and %d", mostRounds)
 	case c.Huge < 1 || c.Huge > mostHuge:
 		err = fmt.Errorf("--huge must be between 1 and %d", mostHuge)
-	case !postgres && s.Source == config.SourceWAL, s.Database.Kind != config.Postgres && c.RestartDB != "":
-		err = errors.New("--source wal and --restart-db need --db postgres://…")
+	case kind != config.Postgres && s.Source == config.SourceWAL:
+		err = errors.New("--source wal needs --db postgres://…")
+	case (cluster || kind == config.SQLite) && c.RestartDB != "":
+		err = errors.New("--restart-db needs --db postgres://… or --db mysql://…")
 	case scheme == "" && c.RestartBroker != "":
 		err = errors.New("--restart-broker needs --to")
 	case scheme != "" && !publishers.CanProve(scheme):
@@ -103,7 +106,7 @@ func (c *proveCommand) settings(p *process, temporary string) (s *config.Config,
 			c.Seed = new(uint64(rand.Uint32()))
 		}
 		cfg.Plan, err = prove.NewPlan(prove.Options{
-			Seed: *c.Seed, Postgres: postgres, Cluster: cluster, Lease: s.Lease, Faults: c.Faults, Rounds: rounds, Huge: c.Huge,
+			Seed: *c.Seed, Kind: kind, Cluster: cluster, Lease: s.Lease, Faults: c.Faults, Rounds: rounds, Huge: c.Huge,
 			RestartDatabase: c.RestartDB, RestartBroker: c.RestartBroker,
 		})
 	}

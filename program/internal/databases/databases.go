@@ -59,7 +59,7 @@ var kinds = []Kind{
 		Remains: []string{"the binlog and the relay logs of replicas, until they expire", "InnoDB's files, until it reuses their space"},
 		Open:    mysql.Open, CannotConnect: mysql.CannotConnect, Classify: mysql.Classify,
 		Script: mysql.Script, Roles: mysql.Roles,
-		Scratch: func(context.Context, *config.Config, *prove.Config) error { return errors.ErrUnsupported },
+		Scratch: mysql.Scratch,
 	},
 	{
 		Name: config.SQLite, Title: "SQLite", Manual: "docs/operate/sqlite.md",

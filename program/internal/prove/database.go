@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/history"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
@@ -22,7 +23,7 @@ import (
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
-// In these statements, {s} is the schema with its dot, or nothing on SQLite.
+// In these statements, {s} is the schema with its dot, or nothing on other databases than PostgreSQL.
 const (
 	tablesSQL = `CREATE TABLE {s}account (key text PRIMARY KEY, n bigint NOT NULL);
 		CREATE TABLE {s}setback (shard integer, was bigint, became bigint);`
@@ -47,8 +48,9 @@ type Database struct {
 	// Delete deletes it with everything in it.
 	Delete func(ctx context.Context) error
 
-	url      string // for relays; it may contain a password
-	postgres bool
+	url      string   // for relays; it may contain a password
+	kind     string   // as in config.Database
+	untested []string // what the run cannot see on it
 	cluster  *cluster // nil unless the run has started the server
 	prefix   string
 	sql      *sql.DB
@@ -70,7 +72,7 @@ func (d *Database) exec(ctx context.Context, statements string) error {
 func CreateSchema(ctx context.Context, pool *pgxpool.Pool, url, name string, stream bool) (*Database, error) {
 	schema := pgstore.Schema(name)
 	d := &Database{
-		url: url, postgres: true, prefix: name + ".", sql: stdlib.OpenDBFromPool(pool),
+		url: url, kind: config.Postgres, prefix: name + ".", sql: stdlib.OpenDBFromPool(pool),
 		writer: outbox.NewWriter(pgstore.SQL{Schema: schema}), admin: admin.New(pgstore.NewAdmin(pool, schema)),
 	}
 	d.Delete = func(ctx context.Context) error {
@@ -107,7 +109,7 @@ func CreateFile(ctx context.Context, dir string) (*Database, error) {
 	}
 	db.SetMaxOpenConns(1) // producers then queue up here, and do not poll for the file's lock
 	d := &Database{
-		url: "sqlite:" + path, sql: db, writer: outbox.NewWriter(sqlitestore.SQL{}), admin: admin.New(sqlitestore.NewAdmin(db)),
+		url: "sqlite:" + path, kind: config.SQLite, sql: db, writer: outbox.NewWriter(sqlitestore.SQL{}), admin: admin.New(sqlitestore.NewAdmin(db)),
 		Delete: func(context.Context) error { return errors.Join(db.Close(), os.RemoveAll(dir)) },
 	}
 	if err = sqlitestore.Migrate(ctx, db, sqlitestore.Options{}); err == nil {
@@ -125,6 +127,16 @@ func (d *Database) prepare(ctx context.Context, statements, aboutSQL string) err
 		return err
 	}
 	return d.sql.QueryRowContext(ctx, aboutSQL).Scan(&d.About)
+}
+
+// count adds n to the count of a key, and returns the sum. It locks the key's row.
+func (d *Database) count(ctx context.Context, tx *sql.Tx, key string, n int) (sum int64, err error) {
+	if d.kind != config.MySQL {
+		err = tx.QueryRowContext(ctx, d.fill(countSQL), key, n).Scan(&sum)
+	} else if _, err = tx.ExecContext(ctx, mysqlCountSQL, key, n, n); err == nil {
+		err = tx.QueryRowContext(ctx, mysqlSumSQL, key).Scan(&sum)
+	}
+	return sum, err
 }
 
 // unsent returns the messages that the outbox does not count as sent.
@@ -155,17 +167,17 @@ func (d *Database) recordEvidence(ctx context.Context, r *recorder) error {
 		}
 		r.add(history.Event{Event: history.Kept, ID: m.Type, Text: text})
 	}
-	rows, err := d.sql.QueryContext(ctx, d.fill(`SELECT 'the position in shard ' || shard || ' went from ' || was || ' back to ' || became FROM {s}setback`))
+	rows, err := d.sql.QueryContext(ctx, d.fill(`SELECT shard, was, became FROM {s}setback`))
 	if err != nil {
 		return fmt.Errorf("look for positions that went back: %w", err)
 	}
 	defer rows.Close()
 	for rows.Next() {
-		e := history.Event{Event: history.Setback}
-		if err := rows.Scan(&e.Text); err != nil {
+		var shard, was, became int64
+		if err := rows.Scan(&shard, &was, &became); err != nil {
 			return err
 		}
-		r.add(e)
+		r.add(history.Event{Event: history.Setback, Text: fmt.Sprintf("the position in shard %d went from %d back to %d", shard, was, became)})
 	}
 	return rows.Err()
 }

@@ -40,6 +40,7 @@ type need string
 
 const (
 	needsNothing       need = ""
+	needsServer        need = "PostgreSQL or MySQL"
 	needsPostgres      need = "PostgreSQL"
 	needsSQLite        need = "SQLite"
 	needsCluster       need = "a server of the run's own: --db postgres"
@@ -60,10 +61,10 @@ var faults = []fault{
 	{"freeze", "SIGSTOP for {who}, for longer than the lease. Then SIGCONT.", oneRelay, needsNothing, freeze},
 	{"stop", "SIGTERM for {who}.", oneRelay, needsNothing, send(syscall.SIGTERM)},
 
-	{"db-latency", "50 ms more in each direction between {who} and the database.", oneOrAll, needsPostgres, disturb(toDatabase, slow)},
-	{"db-cut", "No connection between {who} and the database.", oneOrAll, needsPostgres, disturb(toDatabase, cut)},
-	{"db-half-open", "The database gets the statements of {who}, but its answers vanish.", oneOrAll, needsPostgres, disturb(toDatabase, deaf)},
-	{"db-reset", "TCP resets between {who} and the database, again and again.", oneOrAll, needsPostgres, reset(toDatabase)},
+	{"db-latency", "50 ms more in each direction between {who} and the database.", oneOrAll, needsServer, disturb(toDatabase, slow)},
+	{"db-cut", "No connection between {who} and the database.", oneOrAll, needsServer, disturb(toDatabase, cut)},
+	{"db-half-open", "The database gets the statements of {who}, but its answers vanish.", oneOrAll, needsServer, disturb(toDatabase, deaf)},
+	{"db-reset", "TCP resets between {who} and the database, again and again.", oneOrAll, needsServer, reset(toDatabase)},
 	{"db-hide", "A view takes the place of a message table, and hides half of its rows. Relays must not skip them.", allRelays, needsPostgres, hide},
 	{history.Failover, "A standby that lags is promoted. The producers move to it first, then the relays. Then SIGKILL for the old primary.", allRelays, needsCluster, failover},
 	{"db-lock", "Another writer locks the database for longer than the lease.", allRelays, needsSQLite, lock},

@@ -8,13 +8,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/clean"
 )
 
 // Options decide about the faults of a run.
 type Options struct {
-	Seed     uint64
-	Postgres bool
+	Seed uint64
+	// Kind is that of the database, as in config.Database.
+	Kind string
 	// Cluster says that the database is from StartPostgres.
 	Cluster bool
 	Lease   time.Duration
@@ -72,7 +74,7 @@ func NewPlan(o Options) (Plan, error) {
 	}
 	for i, f := range faults {
 		switch {
-		case slices.Contains(round, &faults[i]), f.needs == needsSQLite && o.Postgres:
+		case slices.Contains(round, &faults[i]), f.needs == needsSQLite && o.Kind != config.SQLite:
 		case o.has(f.needs):
 			p.untested = append(p.untested, f.name)
 		default:
@@ -84,8 +86,8 @@ func NewPlan(o Options) (Plan, error) {
 
 func (o *Options) has(n need) bool {
 	return map[need]bool{
-		needsNothing: true, needsPostgres: o.Postgres, needsSQLite: !o.Postgres, needsCluster: o.Cluster,
-		needsDatabaseShell: o.RestartDatabase != "", needsBrokerShell: o.RestartBroker != "",
+		needsNothing: true, needsServer: o.Kind != config.SQLite, needsPostgres: o.Kind == config.Postgres, needsSQLite: o.Kind == config.SQLite,
+		needsCluster: o.Cluster, needsDatabaseShell: o.RestartDatabase != "", needsBrokerShell: o.RestartBroker != "",
 	}[n]
 }
 

@@ -6,11 +6,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/postrider/postrider/config"
 )
 
 func TestASeedRepeatsThePlan(t *testing.T) {
 	plan := func(seed uint64) []step {
-		p, err := NewPlan(Options{Seed: seed, Postgres: true, Lease: time.Second, Rounds: 2})
+		p, err := NewPlan(Options{Seed: seed, Kind: config.Postgres, Lease: time.Second, Rounds: 2})
 		if err != nil {
 			t.Fatal(err)
 		}

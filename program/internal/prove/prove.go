@@ -9,11 +9,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/history"
 	"github.com/postrider/postrider/program/internal/prove/target"
@@ -24,7 +26,7 @@ type Config struct {
 	Database *Database
 	Target   *target.Target
 	Plan     Plan
-	// Name is that of the schema, the route and the slot.
+	// Name is that of the schema or database, the route and the slot.
 	Name string
 	// Relay is the command that runs a relay, and Environ its environment without settings.
 	Relay, Environ []string
@@ -64,7 +66,8 @@ func Run(ctx context.Context, cfg Config) error {
 	r.workload = newWorkload(cfg.Database, r.recorder, cfg.Plan)
 	r.recorder.add(history.Event{Event: history.Start, Run: &history.Run{
 		Format: history.Format, Started: time.Now().UTC().Format(time.RFC3339), Version: cfg.Version, Command: cfg.Command,
-		Database: cfg.Database.About, Destination: cfg.Target.About, LeaseMillis: cfg.Plan.Lease.Milliseconds(), Untested: cfg.Plan.untested,
+		Database: cfg.Database.About, Destination: cfg.Target.About, LeaseMillis: cfg.Plan.Lease.Milliseconds(),
+		Untested: slices.Concat(cfg.Plan.untested, cfg.Database.untested),
 	}})
 	err := r.exercise(ctx)
 	if err == nil {
@@ -135,7 +138,7 @@ func (r *run) warmUp(ctx context.Context) error {
 	for _, relay := range r.relays {
 		database, broker = database || relay.toDatabase.Used(), broker || relay.toBroker.Used()
 	}
-	if !broker || !database && r.Database.postgres {
+	if !broker || !database && r.Database.kind != config.SQLite {
 		return errors.New("the relays bypass the proxy, so faults of the network would not reach them")
 	}
 	return nil
@@ -143,7 +146,7 @@ func (r *run) warmUp(ctx context.Context) error {
 
 // awaitStream waits until a relay streams, unless none can.
 func (r *run) awaitStream(ctx context.Context, limit time.Duration) bool {
-	if r.Database.postgres && r.Source != "poll" {
+	if r.Database.kind == config.Postgres && r.Source != "poll" {
 		r.await(ctx, limit, func() bool { return streaming(r.relays) || r.relays[0].stream().State == "refused" })
 	}
 	return streaming(r.relays)

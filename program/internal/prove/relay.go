@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/history"
 	"github.com/postrider/postrider/internal/login"
@@ -65,7 +66,7 @@ func (r *relay) environ() []string {
 		"POSTRIDER_CONFIG="+os.DevNull, "POSTRIDER_DATABASE="+cfg.Database.url, "POSTRIDER_TO="+cfg.Target.To, "POSTRIDER_ROUTE="+cfg.Name,
 		"POSTRIDER_LEASE="+cfg.Plan.Lease.String(), "POSTRIDER_HTTP=off", "POSTRIDER_LOG_FORMAT=json",
 		"POSTRIDER_RETENTION_SENT=0s") // so the cleaner works during the faults, too
-	if cfg.Database.postgres {
+	if cfg.Database.kind == config.Postgres {
 		env = append(env, "POSTRIDER_SCHEMA="+cfg.Name, "POSTRIDER_WAL_SLOT="+cfg.Name)
 	}
 	if cfg.Source == "poll" {

@@ -65,10 +65,10 @@ func (t *transaction) run(kind string, work func(*transaction) error) (err error
 
 // enqueue enqueues n messages. It first counts them in the key's row, as an application changes
 // its data. The row's lock orders the transactions of a key, and its count says in which order.
-func (t *transaction) enqueue(key string, n int) error {
+func (t *transaction) enqueue(key string, n int) (err error) {
 	var last int64
 	if key != "" {
-		if err := t.tx.QueryRowContext(t.ctx, t.db.fill(countSQL), key, n).Scan(&last); err != nil {
+		if last, err = t.db.count(t.ctx, t.tx, key, n); err != nil {
 			return err
 		}
 	}

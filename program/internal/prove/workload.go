@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 )
 
@@ -90,7 +91,7 @@ func (p *producer) writeLong(ctx context.Context) {
 	lease := p.plan.Lease
 	for pause := lease / 2; backoff.Pause(ctx, pause); pause = between(p.random, lease, 2*lease) {
 		key, open := fmt.Sprint("long-", p.random.IntN(8)), between(p.random, lease/2, 3*lease/2)
-		if !p.db.postgres {
+		if p.db.kind == config.SQLite {
 			open /= 10
 		}
 		p.transact(ctx, "long", func(t *transaction) error {

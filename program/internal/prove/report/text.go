@@ -38,7 +38,7 @@ func Text(v *history.Verdict) []string {
 	return lines
 }
 
-const advice = "If a server was restarted, check that it writes to disk before it confirms (PostgreSQL: synchronous_commit; Redis: appendfsync). " +
+const advice = "If a server was restarted, check that it writes to disk before it confirms (PostgreSQL: synchronous_commit; MySQL: innodb_flush_log_at_trx_commit and sync_binlog; Redis: appendfsync). " +
 	"If messages are stuck, look at their errors, and try a longer --lease. Otherwise this is probably a bug in Postrider: please report it with the history."
 
 // inWords explains the faults whose absence limits a verdict most.
