@@ -35,8 +35,11 @@ func TestMain(m *testing.M) {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	work := consume
-	if os.Getenv(envBroker) == noBroker {
+	switch os.Getenv(envBroker) {
+	case handlersOnPostgres:
 		work = runHandlers
+	case handlersOnMySQL:
+		work = runHandlersOnMySQL
 	}
 	if err := work(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -61,7 +64,7 @@ func consume(ctx context.Context) error {
 		if err != nil {
 			return outbox.Permanent(err)
 		}
-		_, err = tx.Exec(ctx, `INSERT INTO effect (id, key, n) VALUES ($1, $2, $3)`, m.ID, m.Key, n)
+		_, err = tx.Exec(ctx, `INSERT INTO effect (id, message_key, n) VALUES ($1, $2, $3)`, m.ID, m.Key, n)
 		return err
 	}))
 }

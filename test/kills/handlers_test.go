@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
@@ -21,11 +20,30 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// noBroker is the value of envBroker for a process that runs a relay with three handlers.
-const noBroker = "none"
+// These values of envBroker are for a process that runs a relay with three handlers.
+const handlersOnPostgres, handlersOnMySQL = "handlers on PostgreSQL", "handlers on MySQL"
 
 // handlerTopics has the topic of each handler. billing enqueues the messages of accounting.
 var handlerTopics = map[string]string{"billing": "orders", "shipping": "orders", "accounting": "invoices"}
+
+// handlers returns the settings of their relay. effect inserts an id, a key and a number.
+func handlers[Tx any](store inbox.Store[Tx], inserter outbox.Inserter[Tx], effect func(context.Context, Tx, ...any) error) relay.Config {
+	config := relay.Config{Lease: time.Second}
+	for name, topic := range handlerTopics {
+		handler := inbox.New(store, name, inbox.Options{}).Publisher(func(ctx context.Context, tx Tx, m outbox.Message) error {
+			n, err := strconv.Atoi(string(m.Payload))
+			if err == nil {
+				err = effect(ctx, tx, m.ID, name+" "+m.Key, n)
+			}
+			if err != nil || name != "billing" {
+				return err
+			}
+			return outbox.NewWriter(inserter).Enqueue(ctx, tx, outbox.Message{Topic: "invoices", Key: m.Key, Payload: m.Payload})
+		})
+		config.Routes = append(config.Routes, relay.Route{Name: name, Topics: []string{topic}, Publisher: handler})
+	}
+	return config
+}
 
 func runHandlers(ctx context.Context) error {
 	pool, err := pgxpool.New(ctx, os.Getenv(envDatabase))
@@ -33,20 +51,10 @@ func runHandlers(ctx context.Context) error {
 		return err
 	}
 	defer pool.Close()
-	config := relay.Config{Lease: time.Second}
-	for name, topic := range handlerTopics {
-		handler := inbox.New(counting{pgstore.Inbox{DB: pool}}, name, inbox.Options{}).Publisher(func(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
-			n, err := strconv.Atoi(string(m.Payload))
-			if err == nil {
-				_, err = tx.Exec(ctx, `INSERT INTO effect (id, key, n) VALUES ($1, $2, $3)`, m.ID, name+" "+m.Key, n)
-			}
-			if err != nil || name != "billing" {
-				return err
-			}
-			return outbox.NewWriter(pgstore.Pgx{}).Enqueue(ctx, tx, outbox.Message{Topic: "invoices", Key: m.Key, Payload: m.Payload})
-		})
-		config.Routes = append(config.Routes, relay.Route{Name: name, Topics: []string{topic}, Publisher: handler})
-	}
+	config := handlers(counting{pgstore.Inbox{DB: pool}}, pgstore.Pgx{}, func(ctx context.Context, tx pgx.Tx, values ...any) error {
+		_, err := tx.Exec(ctx, `INSERT INTO effect (id, message_key, n) VALUES ($1, $2, $3)`, values...)
+		return err
+	})
 	r, err := pgrelay.New(pool, "", config)
 	if err != nil {
 		return err
@@ -57,18 +65,10 @@ func runHandlers(ctx context.Context) error {
 // Two processes run the same three handlers, and are killed at work. Each committed message has its
 // effect once in each handler, and in the order of its key.
 func TestKilledHandlers(t *testing.T) {
-	p := &path{t: t, broker: noBroker, url: pgtest.Database(t), last: map[string]int{}}
-	var err error
-	if p.pool, err = pgxpool.New(t.Context(), p.url); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.pool.Close)
-	if _, err := pgstore.Migrate(t.Context(), p.pool, pgstore.Options{Shards: 2}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := p.pool.Exec(t.Context(), tables); err != nil {
-		t.Fatal(err)
-	}
+	killHandlers(t, onPostgres(t, handlersOnPostgres, pgstore.Options{Shards: 2}))
+}
+
+func killHandlers(t *testing.T, p *path) {
 	// handled is how many messages have had all their effects, on average. The writers go on by it.
 	handled := func() int {
 		n := p.number(`SELECT count(*) FROM effect`) / len(handlerTopics)

@@ -2,6 +2,7 @@ package kills
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,6 +17,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/internal/testsize"
@@ -32,8 +34,11 @@ type path struct {
 	t      *testing.T
 	broker string
 	at     destinations.Destination
-	url    string // of the database
-	pool   *pgxpool.Pool
+	url    string        // of the database
+	pool   *pgxpool.Pool // nil on MySQL
+	db     *sql.DB
+	outbox *outbox.Writer[*sql.Tx]
+	states string // a table or view with the state of each failed message
 
 	committed, had atomic.Int64 // messages, effects
 	refused        atomic.Int64 // messages that the broker does not take
@@ -43,12 +48,32 @@ type path struct {
 }
 
 const tables = `
-	CREATE TABLE effect (seq bigserial PRIMARY KEY, id uuid NOT NULL, key text NOT NULL, n integer NOT NULL);
+	CREATE TABLE effect (seq bigserial PRIMARY KEY, id uuid NOT NULL, message_key text NOT NULL, n integer NOT NULL);
 	CREATE TABLE repetition (id uuid NOT NULL)`
+
+// onPostgres returns a path that has only its database.
+func onPostgres(t *testing.T, broker string, o pgstore.Options) *path {
+	t.Helper()
+	p := &path{t: t, broker: broker, url: pgtest.Database(t), last: map[string]int{}, excused: map[uuid.UUID]bool{}}
+	var err error
+	if p.pool, err = pgxpool.New(t.Context(), p.url); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(p.pool.Close)
+	if _, err := pgstore.Migrate(t.Context(), p.pool, o); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := p.pool.Exec(t.Context(), tables); err != nil {
+		t.Fatal(err)
+	}
+	p.db, p.outbox, p.states = stdlib.OpenDBFromPool(p.pool), outbox.NewWriter(pgstore.SQL{}), "postrider.messages"
+	t.Cleanup(func() { _ = p.db.Close() })
+	return p
+}
 
 func newPath(t *testing.T, broker string) *path {
 	t.Helper()
-	p := &path{t: t, broker: broker, url: pgtest.Database(t), last: map[string]int{}, excused: map[uuid.UUID]bool{}}
+	p := onPostgres(t, broker, pgstore.Options{})
 	var err error
 	if p.at, err = destinations.Start[broker](t.Context()); errors.Is(err, kafkaserver.ErrOnlyKfake) || errors.Is(err, pypi.ErrNoPython) {
 		t.Skip(err)
@@ -60,16 +85,6 @@ func newPath(t *testing.T, broker string) *path {
 			t.Error(err)
 		}
 	})
-	if p.pool, err = pgxpool.New(t.Context(), p.url); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(p.pool.Close)
-	if _, err := pgstore.Migrate(t.Context(), p.pool, pgstore.Options{}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := p.pool.Exec(t.Context(), tables); err != nil {
-		t.Fatal(err)
-	}
 	t.Cleanup(func() {
 		if t.Failed() {
 			p.logMissing()
@@ -92,10 +107,10 @@ func (p *path) consumer() *programs.Process {
 	return programs.Start(p.t, append(programs.Environment(p.t, p.at.Env...), envBroker+"="+p.broker, envFrom+"="+p.at.From, envDatabase+"="+p.url), self)
 }
 
-func (p *path) number(sql string) (n int) {
+func (p *path) number(query string) (n int) {
 	p.t.Helper()
-	if err := p.pool.QueryRow(p.t.Context(), sql).Scan(&n); err != nil {
-		p.t.Fatalf("%s: %v", sql, err)
+	if err := p.db.QueryRowContext(p.t.Context(), query).Scan(&n); err != nil {
+		p.t.Fatalf("%s: %v", query, err)
 	}
 	return n
 }
@@ -103,7 +118,7 @@ func (p *path) number(sql string) (n int) {
 // failed is how many messages the relay has given up, and kept.
 func (p *path) failed() int {
 	p.t.Helper()
-	return p.number(`SELECT count(*) FROM postrider.messages WHERE state = 'failed'`)
+	return p.number(`SELECT count(*) FROM ` + p.states + ` WHERE state = 'failed'`)
 }
 
 // effects is how many there are. The writers go on by it.
@@ -193,7 +208,7 @@ func (p *path) write(seed int64) (written func() (messages, refused int)) {
 // and rolls back others, with which savepoints or whole transactions end. It returns the
 // number of the last message of each key.
 func (p *path) writer(ctx context.Context, number int, random *rand.Rand) (map[string]int, error) {
-	enqueue, last := outbox.NewWriter(pgstore.Pgx{}), map[string]int{}
+	last := map[string]int{}
 	work := context.WithoutCancel(ctx)
 	for {
 		err := programs.Wait(ctx, programs.Patience, &p.progress, func() error {
@@ -213,23 +228,7 @@ func (p *path) writer(ctx context.Context, number int, random *rand.Rand) (map[s
 			msgs, refused = append(msgs, outbox.Message{Topic: "nobody's", Payload: []byte("refused")}), 1
 		}
 		whole, part := random.IntN(10) == 0, random.IntN(10) == 0
-		err = pgx.BeginFunc(work, p.pool, func(tx pgx.Tx) error {
-			if part {
-				err := pgx.BeginFunc(work, tx, func(savepoint pgx.Tx) error {
-					return errors.Join(enqueue.Enqueue(work, savepoint, msgs...), errRollBack)
-				})
-				if !errors.Is(err, errRollBack) {
-					return err
-				}
-				for i := range msgs { // each has an id of its own
-					msgs[i].ID = uuid.Nil
-				}
-			}
-			if err := enqueue.Enqueue(work, tx, msgs...); err != nil || !whole {
-				return err
-			}
-			return errRollBack
-		})
+		err = p.transact(work, msgs, whole, part)
 		switch {
 		case err == nil:
 			last = next
@@ -239,6 +238,31 @@ func (p *path) writer(ctx context.Context, number int, random *rand.Rand) (map[s
 			return last, err
 		}
 	}
+}
+
+// transact enqueues messages. With part it first enqueues copies, and rolls them back to a savepoint.
+// With whole it rolls everything back, and returns errRollBack.
+func (p *path) transact(ctx context.Context, msgs []outbox.Message, whole, part bool) error {
+	tx, err := p.db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if part {
+		_, saved := tx.ExecContext(ctx, `SAVEPOINT part`)
+		enqueued := p.outbox.Enqueue(ctx, tx, slices.Clone(msgs)...)
+		_, undone := tx.ExecContext(ctx, `ROLLBACK TO SAVEPOINT part`)
+		if err := errors.Join(saved, enqueued, undone); err != nil {
+			return err
+		}
+	}
+	if err := p.outbox.Enqueue(ctx, tx, msgs...); err != nil {
+		return err
+	}
+	if whole {
+		return errRollBack
+	}
+	return tx.Commit()
 }
 
 // contextless: the end of the context is none of the errors.
@@ -284,16 +308,17 @@ func (p *path) check() {
 		Key string
 		N   int
 	}
-	rows, err := p.pool.Query(p.t.Context(), `SELECT id, key, n FROM effect ORDER BY seq`)
+	rows, err := p.db.QueryContext(p.t.Context(), `SELECT id, message_key, n FROM effect ORDER BY seq`)
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	effects, err := pgx.CollectRows(rows, pgx.RowToStructByPos[effect])
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	defer rows.Close()
 	times, latest := map[string]map[int]int{}, map[string]int{}
-	for _, e := range effects {
+	for rows.Next() {
+		var e effect
+		if err := rows.Scan(&e.ID, &e.Key, &e.N); err != nil {
+			p.t.Fatal(err)
+		}
 		if times[e.Key] == nil {
 			times[e.Key] = map[int]int{}
 		}
@@ -308,6 +333,9 @@ func (p *path) check() {
 			p.t.Errorf("key %s: the effect of %d came after that of %d", e.Key, e.N, latest[e.Key])
 		}
 		latest[e.Key] = e.N
+	}
+	if err := rows.Err(); err != nil {
+		p.t.Fatal(err)
 	}
 	for key, last := range p.last {
 		for n := 1; n <= last; n++ {
