@@ -55,7 +55,7 @@ func (c *consumerFlags) Validate() error {
 // be under way. SQS keeps one for 14 days at most, and its dead letter for as long again.
 const remembered = 30 * 24 * time.Hour
 
-// readers is how many connections to PostgreSQL a service has beside those of
+// readers is how many connections to its database a service has beside those of
 // its handlers.
 const readers = 4
 

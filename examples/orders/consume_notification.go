@@ -19,7 +19,7 @@ import (
 
 type notificationCommand struct {
 	Queue  string `help:"Name, URL or ARN of the service's queue in SQS." default:"notifications" env:"ORDERS_NOTIFICATION_QUEUE"`
-	DB     string `help:"The service's own database: postgres://user@host:5432/name or sqlite:PATH." default:"sqlite:notification.db" env:"ORDERS_NOTIFICATION_DB" placeholder:"URL"`
+	DB     string `help:"The service's own database: postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH." default:"sqlite:notification.db" env:"ORDERS_NOTIFICATION_DB" placeholder:"URL"`
 	Schema string `help:"Schema of the inbox in PostgreSQL." default:"postrider" env:"POSTRIDER_SCHEMA"`
 
 	SMTP             string        `name:"smtp" help:"Mail server to send through." required:"" env:"ORDERS_SMTP" placeholder:"HOST:PORT"`

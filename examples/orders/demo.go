@@ -17,7 +17,8 @@ type demoCommand struct {
 	Broker   string        `help:"${broker_help} nats: the demo starts its own NATS server. At the end the demo deletes what it created on the broker, unless you use --keep." placeholder:"URL|nats"`
 	Orders   int           `help:"Number of orders to place over HTTP at the start." placeholder:"N"`
 	Exit     bool          `help:"Stop when every service has every order. Print a table, and exit with 0, or with 1 if something is missing."`
-	Postgres string        `help:"Use PostgreSQL instead of SQLite: a URL, or auto to start a server for the demo." placeholder:"URL|auto"`
+	Postgres string        `help:"Use PostgreSQL instead of SQLite: a URL, or auto to start a server for the demo." placeholder:"URL|auto" xor:"database"`
+	MySQL    string        `name:"mysql" help:"Use this database on MySQL or MariaDB instead of SQLite." placeholder:"URL" xor:"database"`
 	Keep     string        `help:"Keep all data in this folder. The next run continues with it." type:"path" placeholder:"DIR"`
 	Patience time.Duration `help:"With --exit: give up after this time without progress." default:"30s"`
 }
@@ -44,6 +45,7 @@ func (c *demoCommand) Run(ctx context.Context, log *slog.Logger) error {
 		Exit:     c.Exit,
 		Patience: c.Patience,
 		Postgres: c.Postgres,
+		MySQL:    c.MySQL,
 		Keep:     c.Keep,
 		Out:      os.Stdout,
 		Logger:   log,

@@ -20,6 +20,7 @@ import (
 	"github.com/postrider/postrider/examples/orders/cloud"
 	"github.com/postrider/postrider/examples/orders/demo"
 	"github.com/postrider/postrider/examples/orders/fanout"
+	"github.com/postrider/postrider/examples/orders/mysqlpool"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -114,7 +115,7 @@ func exitCode(err error) int {
 	if is[*relay.UnsettledError](err) {
 		return exitUnsettled
 	}
-	if is[*pgconn.ConnectError](err) || cloud.Unreachable(err) {
+	if is[*pgconn.ConnectError](err) || is[mysqlpool.ConnectError](err) || cloud.Unreachable(err) {
 		return exitConnect
 	}
 	return exitFinding

@@ -13,7 +13,7 @@ import (
 )
 
 type serveCommand struct {
-	DB     string `help:"Database for orders and events: postgres://user@host:5432/name or sqlite:PATH." required:"" env:"ORDERS_DB,DATABASE_URL" placeholder:"URL"`
+	DB     string `help:"Database for orders and events: postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH." required:"" env:"ORDERS_DB,DATABASE_URL" placeholder:"URL"`
 	Addr   string `help:"Address of the HTTP server." default:"127.0.0.1:3000" env:"ORDERS_ADDR"`
 	Schema string `help:"Schema of Postrider's tables in PostgreSQL." default:"postrider" env:"POSTRIDER_SCHEMA"`
 }
@@ -28,7 +28,7 @@ func (c *serveCommand) Run(ctx context.Context, log *slog.Logger) error {
 		return err
 	}
 	defer db.Close()
-	service, err := order.New(order.Config{DB: db.DB, Inserter: db.Inserter, Logger: log})
+	service, err := order.New(order.Config{DB: db.DB, Dialect: db.Dialect, Inserter: db.Inserter, Logger: log})
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/postrider/postrider/internal/mysqltest"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -71,6 +72,14 @@ func TestDemo(t *testing.T) {
 				t.Errorf("complaints:\n%s", got.stderr)
 			}
 		})
+	}
+}
+
+func TestDemoOnMySQL(t *testing.T) {
+	url := mysqltest.URL(mysqltest.Database(t, mysqltest.MySQL8))
+	run(t, environment(t), "orders", "demo", "--mysql", url, "--orders", "20", "--exit").expect(t, 20)
+	if n := openShop(t, url).stored(); n != 20 {
+		t.Errorf("the database has %d orders", n)
 	}
 }
 

@@ -3,6 +3,7 @@ package orders
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 
@@ -92,12 +93,10 @@ func (e *events) expect(n int) {
 // logged is how many messages are in the outbox, published or not.
 func (s *shop) logged() (n int) {
 	s.t.Helper()
-	for _, table := range s.logTables {
-		var here int
-		if err := s.db.QueryRowContext(s.t.Context(), "SELECT count(*) FROM "+table).Scan(&here); err != nil {
-			s.t.Fatal(err)
-		}
-		n += here
+	// It takes one statement, because on MySQL the relay moves messages between the tables.
+	query := "SELECT (SELECT count(*) FROM " + strings.Join(s.logTables, ") + (SELECT count(*) FROM ") + ")"
+	if err := s.db.QueryRowContext(s.t.Context(), query).Scan(&n); err != nil {
+		s.t.Fatal(err)
 	}
 	return n
 }

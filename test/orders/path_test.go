@@ -54,7 +54,7 @@ func TestEventIsGolden(t *testing.T) {
 	placed := time.Date(2026, 7, 30, 22, 27, 10, 628_900_000, time.FixedZone("", 2*60*60))
 	onEach(t, func(t *testing.T, url string) {
 		db, a := openDatabase(t, url), newAWS(t)
-		service, err := order.New(order.Config{DB: db.DB, Inserter: db.Inserter, Logger: quiet(t), Now: func() time.Time { return placed }})
+		service, err := order.New(order.Config{DB: db.DB, Dialect: db.Dialect, Inserter: db.Inserter, Logger: quiet(t), Now: func() time.Time { return placed }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -188,7 +188,7 @@ func TestTwoBadAmongMany(t *testing.T) {
 // parked are the messages that have ended otherwise than sent, or wait.
 func (s *shop) parked() (rows []parkedRow) {
 	s.t.Helper()
-	found, err := s.db.QueryContext(s.t.Context(), "SELECT key, state, error FROM "+s.parkedTable)
+	found, err := s.db.QueryContext(s.t.Context(), "SELECT p.key, state, error FROM "+s.parkedTable+" AS p")
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
 // Package orders tests the reference system: its parts in process and as
-// processes of their own, on SQLite and on PostgreSQL.
+// processes of their own, on SQLite, PostgreSQL, MariaDB and MySQL.
 package orders
 
 import (
@@ -18,7 +18,9 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/examples/orders/database"
 	"github.com/postrider/postrider/examples/orders/order"
+	"github.com/postrider/postrider/internal/mysqltest"
 	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -31,6 +33,12 @@ func onEach(t *testing.T, test func(t *testing.T, url string)) {
 	t.Run("PostgreSQL", func(t *testing.T) {
 		test(t, pgtest.Database(t))
 	})
+	on := func(t *testing.T, f mysqltest.Flavor) { test(t, mysqltest.URL(mysqltest.Database(t, f))) }
+	if testsize.Full() {
+		mysqltest.Each(t, on)
+	} else if !testsize.Quick() { // `make test` selects one of these tests by its name
+		t.Run("MariaDB", func(t *testing.T) { on(t, mysqltest.MariaDB) })
+	}
 }
 
 func openDatabase(t testing.TB, url string) *database.Database {
@@ -68,7 +76,7 @@ func openShop(t testing.TB, url string) *shop {
 	t.Helper()
 	db := openDatabase(t, url)
 	inserter := &spyInserter{Inserter: db.Inserter}
-	service, err := order.New(order.Config{DB: db.DB, Inserter: inserter, Logger: quiet(t)})
+	service, err := order.New(order.Config{DB: db.DB, Dialect: db.Dialect, Inserter: inserter, Logger: quiet(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,6 +85,9 @@ func openShop(t testing.TB, url string) *shop {
 	if strings.HasPrefix(url, "postgres") {
 		s.logTables = []string{"postrider.log_0", "postrider.log_1", "postrider.log_2", "postrider.log_3"}
 		s.parkedTable = "postrider.parked"
+	}
+	if db.Dialect == order.MySQL {
+		s.logTables = append(s.logTables, "postrider_outbox")
 	}
 	s.relayStore = func(t testing.TB) relay.Store {
 		t.Helper()

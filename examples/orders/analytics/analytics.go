@@ -49,6 +49,7 @@ type Config struct {
 // Service is the analytics service. It is safe for concurrent use.
 type Service struct {
 	db      *inboxdb.DB
+	sql     statements
 	log     *slog.Logger
 	handled func(event.OrderCreated, bool)
 }
@@ -58,7 +59,7 @@ func New(c Config) (*Service, error) {
 	if c.DB == nil {
 		return nil, errors.New("analytics: Config.DB is nil")
 	}
-	s := &Service{db: c.DB, log: c.Logger, handled: c.Handled}
+	s := &Service{db: c.DB, sql: statementsFor(c.DB.Kind()), log: c.Logger, handled: c.Handled}
 	if s.log == nil {
 		s.log = slog.Default()
 	}
@@ -87,7 +88,7 @@ func (s *Service) Handle(ctx context.Context, m outbox.Message) error {
 	duplicate := true
 	err = s.db.Once(InboxName, func(ctx context.Context, tx inboxdb.Tx, _ outbox.Message) error {
 		duplicate = false
-		return count(ctx, tx, e, minute)
+		return s.count(ctx, tx, e, minute)
 	})(ctx, m)
 	if err != nil {
 		return fmt.Errorf("analytics: order %s: %w", e.OrderID, err)
@@ -96,23 +97,14 @@ func (s *Service) Handle(ctx context.Context, m outbox.Message) error {
 	return nil
 }
 
-const (
-	addToMinute = `INSERT INTO analytics_minutes AS old (minute, orders, cents_high, cents_low) VALUES ($1, 1, $2, $3)
-ON CONFLICT (minute) DO UPDATE SET
-	orders = old.orders + 1, cents_high = old.cents_high + excluded.cents_high, cents_low = old.cents_low + excluded.cents_low`
-	addToCustomer = `INSERT INTO analytics_customers AS old (customer_id, orders, cents_high, cents_low) VALUES ($1, 1, $2, $3)
-ON CONFLICT (customer_id) DO UPDATE SET
-	orders = old.orders + 1, cents_high = old.cents_high + excluded.cents_high, cents_low = old.cents_low + excluded.cents_low`
-)
-
 // count adds the order. Every transaction changes a minute first and then a
 // customer, so two of them never wait for each other.
-func count(ctx context.Context, tx inboxdb.Tx, e event.OrderCreated, minute string) error {
+func (s *Service) count(ctx context.Context, tx inboxdb.Tx, e event.OrderCreated, minute string) error {
 	high, low := e.AmountCents>>32, e.AmountCents&0xffffffff
-	if err := tx.Exec(ctx, addToMinute, minute, high, low); err != nil {
+	if err := tx.Exec(ctx, s.sql.addToMinute, minute, high, low); err != nil {
 		return fmt.Errorf("count in minute %s: %w", minute, err)
 	}
-	if err := tx.Exec(ctx, addToCustomer, e.CustomerID, high, low); err != nil {
+	if err := tx.Exec(ctx, s.sql.addToCustomer, e.CustomerID, high, low); err != nil {
 		return fmt.Errorf("count for the customer: %w", err)
 	}
 	return nil

@@ -22,6 +22,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/examples/orders/event"
 	"github.com/postrider/postrider/examples/orders/inboxdb"
+	"github.com/postrider/postrider/internal/mysqltest"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -33,6 +34,8 @@ func onEach(t *testing.T, test func(t *testing.T, open func() *Service)) {
 	for name, url := range map[string]func(t *testing.T) string{
 		"SQLite":     func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "analytics.db") },
 		"PostgreSQL": func(t *testing.T) string { return pgtest.Database(t) },
+		"MariaDB":    func(t *testing.T) string { return mysqltest.URL(mysqltest.Database(t, mysqltest.MariaDB)) },
+		"MySQL":      func(t *testing.T) string { return mysqltest.URL(mysqltest.Database(t, mysqltest.MySQL8)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			where, err := config.ParseDatabase(url(t))

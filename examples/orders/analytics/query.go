@@ -28,19 +28,10 @@ type Customer struct {
 	Sums
 }
 
-const (
-	selectMinutes = `SELECT minute, orders, cents_high, cents_low FROM analytics_minutes ORDER BY minute DESC LIMIT $1`
-	// What is carried from the low part to the high one decides the order.
-	selectCustomers = `SELECT customer_id, orders, cents_high, cents_low FROM analytics_customers
-ORDER BY cents_high + cents_low / 4294967296 DESC, cents_low % 4294967296 DESC, customer_id LIMIT $1`
-	selectTotal = `SELECT CAST(coalesce(sum(orders), 0) AS bigint), CAST(coalesce(sum(cents_high), 0) AS bigint),
-	CAST(coalesce(sum(cents_low), 0) AS bigint) FROM analytics_minutes`
-)
-
 // Minutes returns the newest minutes that have orders, at most limit of them,
 // oldest first.
 func (s *Service) Minutes(ctx context.Context, limit int) ([]Minute, error) {
-	minutes, err := query(ctx, s.db.Reader(), selectMinutes, limit, func(name string, sums Sums) (Minute, error) {
+	minutes, err := query(ctx, s.db.Reader(), s.sql.selectMinutes, limit, func(name string, sums Sums) (Minute, error) {
 		t, err := time.Parse(minuteLayout, name)
 		return Minute{t, sums}, err
 	})
@@ -54,7 +45,7 @@ func (s *Service) Minutes(ctx context.Context, limit int) ([]Minute, error) {
 // Customers returns those with the most revenue, at most limit of them, most
 // first.
 func (s *Service) Customers(ctx context.Context, limit int) ([]Customer, error) {
-	customers, err := query(ctx, s.db.Reader(), selectCustomers, limit, func(id string, sums Sums) (Customer, error) {
+	customers, err := query(ctx, s.db.Reader(), s.sql.selectCustomers, limit, func(id string, sums Sums) (Customer, error) {
 		return Customer{id, sums}, nil
 	})
 	if err != nil {
@@ -66,7 +57,7 @@ func (s *Service) Customers(ctx context.Context, limit int) ([]Customer, error) 
 // Total returns the sums of all orders.
 func (s *Service) Total(ctx context.Context) (Sums, error) {
 	var orders, high, low int64
-	if err := s.db.Reader().QueryRowContext(ctx, selectTotal).Scan(&orders, &high, &low); err != nil {
+	if err := s.db.Reader().QueryRowContext(ctx, s.sql.selectTotal).Scan(&orders, &high, &low); err != nil {
 		return Sums{}, fmt.Errorf("analytics: read the total: %w", err)
 	}
 	return Sums{orders, cents(high, low)}, nil

@@ -1,4 +1,4 @@
-// Package database opens the order service's database, PostgreSQL or SQLite,
+// Package database opens the order service's database, PostgreSQL, MySQL or SQLite,
 // with the service's own tables and Postrider's beside them.
 package database
 
@@ -14,10 +14,11 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Database is an open database. The order service uses DB and Inserter; only
+// Database is an open database. The order service uses its fields; only
 // the demo, which has the relay in the same process, uses RelayStore.
 type Database struct {
 	DB       *sql.DB
+	Dialect  order.Dialect
 	Inserter outbox.Inserter[*sql.Tx]
 
 	relayStore func() (relay.Store, error)
@@ -34,6 +35,9 @@ func Open(ctx context.Context, where config.Database, schema string) (*Database,
 	case config.Postgres:
 		dialect = order.PostgreSQL
 		d, err = openPostgres(ctx, where.URL.Reveal(), schema)
+	case config.MySQL:
+		dialect = order.MySQL
+		d, err = openMySQL(ctx, where.URL.Reveal())
 	case config.SQLite:
 		dialect = order.SQLite
 		d, err = openSQLite(ctx, where.Path)
@@ -43,6 +47,7 @@ func Open(ctx context.Context, where config.Database, schema string) (*Database,
 	if err != nil {
 		return nil, fmt.Errorf("open the database %s: %w", where, err)
 	}
+	d.Dialect = dialect
 	if err := order.Migrate(ctx, d.DB, dialect); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}

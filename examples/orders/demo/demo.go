@@ -43,6 +43,8 @@ type Options struct {
 	// Postgres is the URL of a PostgreSQL database to use, or "auto" for a
 	// server of the demo's own. Empty: SQLite.
 	Postgres string
+	// MySQL is the URL of a database on MySQL or MariaDB to use instead.
+	MySQL string
 	// Keep is the folder in which all data is kept for the next run. Empty: a
 	// temporary one, removed at the end.
 	Keep string
@@ -130,6 +132,7 @@ func (s *shop) build(ctx context.Context) (err error) {
 	}
 	s.orders, err = order.New(order.Config{
 		DB:        s.peers.db.DB,
+		Dialect:   s.peers.db.Dialect,
 		Inserter:  s.peers.db.Inserter,
 		Logger:    s.Logger,
 		Committed: func(o order.Order) { s.journal.Committed(o.ID, o.CustomerID, o.AmountCents) },

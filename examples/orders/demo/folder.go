@@ -46,6 +46,8 @@ func open(o Options) (*folder, error) {
 	kind := "sqlite"
 	if o.Postgres != "" {
 		kind = "postgres"
+	} else if o.MySQL != "" {
+		kind = "mysql"
 	}
 	if o.Broker != "" {
 		scheme, _, _ := strings.Cut(o.Broker, "://")

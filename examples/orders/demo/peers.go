@@ -43,10 +43,12 @@ func startPeers(ctx context.Context, o Options, f *folder) (*peers, error) {
 
 func (p *peers) start(ctx context.Context, o Options) (err error) {
 	p.kind, p.url = "PostgreSQL", o.Postgres
-	switch o.Postgres {
-	case "":
+	switch {
+	case o.MySQL != "":
+		p.kind, p.url = "MySQL", o.MySQL
+	case o.Postgres == "":
 		p.kind, p.url = "SQLite", "sqlite:"+p.folder.sqlite("orders")
-	case "auto":
+	case o.Postgres == "auto":
 		if p.server, err = pgserver.Start(ctx, pgserver.Options{Dir: p.folder.postgres()}); err != nil {
 			return err
 		}

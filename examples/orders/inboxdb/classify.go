@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
@@ -22,7 +23,10 @@ func classify(err error) error {
 		return err
 	}
 	if server, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return classifyPostgres(err, server.Code)
+		return classifyState(err, server.Code)
+	}
+	if server, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		return classifyMySQL(err, server)
 	}
 	if file, ok := errors.AsType[*sqlite.Error](err); ok {
 		return classifySQLite(err, file.Code())
@@ -32,16 +36,17 @@ func classify(err error) error {
 	}
 	_, connect := errors.AsType[*pgconn.ConnectError](err)
 	_, network := errors.AsType[net.Error](err)
-	closed := errors.Is(err, driver.ErrBadConn) || errors.Is(err, pgconn.ErrConnClosed) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	closed := errors.Is(err, driver.ErrBadConn) || errors.Is(err, mysql.ErrInvalidConn) ||
+		errors.Is(err, pgconn.ErrConnClosed) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 	if connect || network || closed || pgconn.SafeToRetry(err) {
 		return outbox.Unavailable(err)
 	}
 	return err
 }
 
-// The first two characters of PostgreSQL's codes are their class (Appendix A of
-// its manual).
-func classifyPostgres(err error, code string) error {
+// The first two characters of an SQLSTATE are its class (Appendix A of
+// PostgreSQL's manual).
+func classifyState(err error, code string) error {
 	switch class := code[:min(2, len(code))]; {
 	case slices.Contains([]string{"08", "53", "57"}, class), code == "25006":
 		// Connection, resources, shut down or cancelled by an operator; a server
@@ -56,6 +61,19 @@ func classifyPostgres(err error, code string) error {
 		return outbox.Permanent(err)
 	}
 	return err // retryable: serialization failures, deadlocks, internal errors
+}
+
+// classifyMySQL knows the errors whose SQLSTATE says too little (MySQL's "Server
+// Error Message Reference").
+func classifyMySQL(err error, server *mysql.MySQLError) error {
+	const tableFull, readOnly, checkViolated = 1114, 1290, 3819
+	switch server.Number {
+	case tableFull, readOnly:
+		return outbox.Unavailable(err)
+	case checkViolated:
+		return outbox.Permanent(err)
+	}
+	return classifyState(err, string(server.SQLState[:]))
 }
 
 func classifySQLite(err error, code int) error {

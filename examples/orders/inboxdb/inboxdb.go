@@ -1,4 +1,4 @@
-// Package inboxdb is a service's own SQL database, PostgreSQL or an SQLite
+// Package inboxdb is a service's own SQL database, PostgreSQL, MySQL or an SQLite
 // file, with an inbox in it: what the service does there commits together with
 // the record of having handled the message, so it happens once.
 package inboxdb
@@ -20,13 +20,14 @@ import (
 
 // Options of Open. The zero value is useful.
 type Options struct {
-	// Migrations has the folders migrations/postgres and migrations/sqlite with
+	// Migrations has the folders postgres, mysql and sqlite in migrations, with
 	// the service's own tables, in *.sql files that are run in the order of their
 	// names at every start, so they must be safe to run again. nil: it has none.
+	// A file for MySQL has one statement.
 	Migrations fs.FS
 	// Schema of the inbox's table in PostgreSQL. Default: pgstore.DefaultSchema.
 	Schema string
-	// Connections is the most connections to PostgreSQL, one for each message
+	// Connections is the most connections to a server, one for each message
 	// that is handled at the same time and some for readers. Default: 24.
 	Connections int
 }
@@ -40,9 +41,10 @@ type DB struct {
 	closers []func() error
 }
 
-// Tx is a transaction of either kind of database.
+// Tx is a transaction of any kind of database.
 type Tx interface {
 	// Exec runs a statement with $1, $2, … for its arguments, in this order.
+	// On MySQL each of them is a ?.
 	Exec(ctx context.Context, statement string, args ...any) error
 }
 
@@ -61,6 +63,8 @@ func Open(ctx context.Context, where config.Database, o Options) (*DB, error) {
 	switch where.Kind {
 	case config.Postgres:
 		err = d.openPostgres(ctx, o)
+	case config.MySQL:
+		err = d.openMySQL(ctx, o)
 	case config.SQLite:
 		err = d.openSQLite(ctx, o)
 	default:
@@ -121,6 +125,9 @@ func (d *DB) Check(ctx context.Context) error {
 	}
 	return nil
 }
+
+// Kind is the kind of database, as in config.Database.
+func (d *DB) Kind() string { return d.where.Kind }
 
 // String names the database, without a password.
 func (d *DB) String() string { return d.where.String() }

@@ -15,12 +15,14 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/examples/orders/inboxdb"
+	"github.com/postrider/postrider/internal/mysqltest"
 	"github.com/postrider/postrider/internal/pgtest"
 	"github.com/postrider/postrider/outbox"
 )
 
 var migrations = fstest.MapFS{
 	"migrations/postgres/1.sql": {Data: []byte(`CREATE TABLE IF NOT EXISTS effect (n bigint NOT NULL CHECK (n > 0))`)},
+	"migrations/mysql/1.sql":    {Data: []byte(`CREATE TABLE IF NOT EXISTS effect (n bigint NOT NULL CHECK (n > 0))`)},
 	"migrations/sqlite/1.sql":   {Data: []byte(`CREATE TABLE IF NOT EXISTS effect (n INTEGER NOT NULL CHECK (n > 0)) STRICT`)},
 }
 
@@ -29,6 +31,8 @@ func onEach(t *testing.T, test func(t *testing.T, a, b *inboxdb.DB)) {
 	for name, url := range map[string]func(t *testing.T) string{
 		"SQLite":     func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "own.db") },
 		"PostgreSQL": func(t *testing.T) string { return pgtest.Database(t) },
+		"MariaDB":    func(t *testing.T) string { return mysqltest.URL(mysqltest.Database(t, mysqltest.MariaDB)) },
+		"MySQL":      func(t *testing.T) string { return mysqltest.URL(mysqltest.Database(t, mysqltest.MySQL8)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			where, err := config.ParseDatabase(url(t))
@@ -64,7 +68,7 @@ func onEach(t *testing.T, test func(t *testing.T, a, b *inboxdb.DB)) {
 }
 
 func insert(ctx context.Context, tx inboxdb.Tx, _ outbox.Message) error {
-	return tx.Exec(ctx, `INSERT INTO effect (n) VALUES ($1)`, 1)
+	return tx.Exec(ctx, `INSERT INTO effect (n) VALUES (1)`)
 }
 
 func effects(t testing.TB, db *inboxdb.DB) (n int) {
@@ -149,16 +153,16 @@ func TestClasses(t *testing.T) {
 				t.Errorf("%v is %v, alarm %v; want %v, %v", err, outbox.ClassOf(err), outbox.IsAlarm(err), want, alarm)
 			}
 		}
-		exec := func(statement string, args ...any) inboxdb.Effect {
+		exec := func(statement string) inboxdb.Effect {
 			return func(ctx context.Context, tx inboxdb.Tx, _ outbox.Message) error {
-				return tx.Exec(ctx, statement, args...)
+				return tx.Exec(ctx, statement)
 			}
 		}
-		class(outbox.ClassPermanent, false, exec(`INSERT INTO effect (n) VALUES ($1)`, -1))
+		class(outbox.ClassPermanent, false, exec(`INSERT INTO effect (n) VALUES (-1)`))
 		class(outbox.ClassRetryable, false, func(context.Context, inboxdb.Tx, outbox.Message) error { return errors.New("mine") })
 		class(outbox.ClassUnavailable, false, func(context.Context, inboxdb.Tx, outbox.Message) error { return driver.ErrBadConn })
 		class(outbox.ClassUnavailable, false, func(context.Context, inboxdb.Tx, outbox.Message) error { return outbox.Unavailable(errors.New("mine")) })
-		if strings.HasPrefix(a.String(), "postgres") {
+		if a.Kind() != config.SQLite {
 			class(outbox.ClassUnavailable, true, exec(`INSERT INTO none VALUES (1)`))
 		}
 		if n := effects(t, a); n != 0 {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
@@ -21,24 +19,10 @@ func (d *DB) openSQLite(ctx context.Context, o Options) error {
 	if err := sqlitestore.Migrate(ctx, write, sqlitestore.Options{}); err != nil {
 		return err
 	}
-	err = migrate(o.Migrations, "sqlite", func(script string) error {
-		_, err := write.ExecContext(ctx, script)
-		return err
-	})
-	if err != nil {
-		return err
-	}
 	if d.read, err = d.openPool("query_only(1)"); err != nil {
 		return err
 	}
-	store := sqlitestore.Inbox{DB: write}
-	d.records = store
-	d.once = func(consumer string, effect Effect) inbox.Handler {
-		return inbox.Once(store, consumer, func(ctx context.Context, tx *sql.Tx, m outbox.Message) error {
-			return effect(ctx, sqliteTx{tx}, m)
-		})
-	}
-	return nil
+	return d.useSQL(ctx, o, write, sqlitestore.Inbox{DB: write})
 }
 
 func (d *DB) openPool(pragmas ...string) (*sql.DB, error) {
@@ -50,11 +34,4 @@ func (d *DB) openPool(pragmas ...string) (*sql.DB, error) {
 	db.SetMaxIdleConns(8)
 	d.closers = append(d.closers, db.Close)
 	return db, nil
-}
-
-type sqliteTx struct{ tx *sql.Tx }
-
-func (t sqliteTx) Exec(ctx context.Context, statement string, args ...any) error {
-	_, err := t.tx.ExecContext(ctx, statement, args...)
-	return err
 }

@@ -21,7 +21,7 @@
 // logging in, which take longest and fail most, happen before it; the hand-over
 // has a time-out; and it locks nothing but that one row in a database that
 // nobody else uses. With SQLite, which has one writer at a time, mails go out
-// one after the other; with PostgreSQL, as many at once as messages are handled.
+// one after the other; with a server, as many at once as messages are handled.
 package notification
 
 import (

@@ -17,6 +17,7 @@ type Dialect string
 // The databases that the service works on.
 const (
 	PostgreSQL Dialect = "postgres"
+	MySQL      Dialect = "mysql" // also MariaDB
 	SQLite     Dialect = "sqlite"
 )
 

@@ -28,6 +28,8 @@ type Config struct {
 	// DB holds the orders and the outbox: one transaction spans both.
 	// Required; not closed by the service.
 	DB *sql.DB
+	// Dialect is the kind of that database. Required for MySQL.
+	Dialect Dialect
 	// Inserter puts events into the outbox of that database. Required.
 	Inserter outbox.Inserter[*sql.Tx]
 	// Logger gets what clients must not see. Default: slog.Default.
@@ -41,6 +43,7 @@ type Config struct {
 // Service is the order service. It is safe for concurrent use.
 type Service struct {
 	db        *sql.DB
+	sql       statements
 	outbox    *outbox.Writer[*sql.Tx]
 	log       *slog.Logger
 	now       func() time.Time
@@ -59,7 +62,10 @@ func New(c Config) (*Service, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	s := &Service{db: c.DB, outbox: outbox.NewWriter(c.Inserter), log: c.Logger, now: c.Now, committed: c.Committed}
+	s := &Service{db: c.DB, sql: standardSQL, outbox: outbox.NewWriter(c.Inserter), log: c.Logger, now: c.Now, committed: c.Committed}
+	if c.Dialect == MySQL {
+		s.sql = mySQL
+	}
 	if s.log == nil {
 		s.log = slog.Default()
 	}

@@ -22,14 +22,27 @@ const (
 // errKeyReused means that an idempotency key came back with another request.
 var errKeyReused = errors.New("order: the idempotency key was used for another order")
 
-// The statements are the same on PostgreSQL and SQLite.
+// statements are those that differ between databases. insert writes nothing if
+// the key was used. It waits for a transaction that is using the same key just now.
+type statements struct{ insert, selectByID, selectByKey string }
+
 const (
-	// insertOrder writes nothing if the key was used. On PostgreSQL it waits for
-	// a transaction that is using the same key just now; SQLite has one writer.
-	insertOrder = `INSERT INTO orders (id, customer_id, amount_cents, created_at, idempotency_key)
-VALUES ($1, $2, $3, $4, $5) ON CONFLICT (idempotency_key) DO NOTHING`
-	selectByID  = `SELECT id, customer_id, amount_cents, created_at FROM orders WHERE id = $1`
-	selectByKey = `SELECT id, customer_id, amount_cents, created_at FROM orders WHERE idempotency_key = $1`
+	insertOrder  = `INSERT INTO orders (id, customer_id, amount_cents, created_at, idempotency_key) `
+	selectOrders = `SELECT id, customer_id, amount_cents, created_at FROM orders `
+)
+
+var (
+	// standardSQL is for PostgreSQL and SQLite.
+	standardSQL = statements{
+		insert:      insertOrder + `VALUES ($1, $2, $3, $4, $5) ON CONFLICT (idempotency_key) DO NOTHING`,
+		selectByID:  selectOrders + `WHERE id = $1`,
+		selectByKey: selectOrders + `WHERE idempotency_key = $1`,
+	}
+	mySQL = statements{
+		insert:      insertOrder + `VALUES (?, ?, ?, ?, ?) ON DUPLICATE KEY UPDATE id = id`,
+		selectByID:  selectOrders + `WHERE id = ?`,
+		selectByKey: selectOrders + `WHERE idempotency_key = ?`,
+	}
 )
 
 // place commits the order and its event together, or neither. A key that was
@@ -56,7 +69,7 @@ func (s *Service) place(ctx context.Context, req request) (Order, error) {
 		s.committed(order)
 		return order, nil
 	}
-	earlier, err := scan(s.db.QueryRowContext(ctx, selectByKey, req.key))
+	earlier, err := scan(s.db.QueryRowContext(ctx, s.sql.selectByKey, req.key))
 	if err != nil {
 		return Order{}, fmt.Errorf("order: read the order of an idempotency key: %w", err)
 	}
@@ -85,7 +98,7 @@ func (s *Service) insert(ctx context.Context, order Order, key string) (written 
 	}
 	defer tx.Rollback() //nolint:errcheck // after a commit it does nothing; before one there is an error already
 
-	result, err := tx.ExecContext(ctx, insertOrder, order.ID, order.CustomerID, order.AmountCents, order.CreatedAt,
+	result, err := tx.ExecContext(ctx, s.sql.insert, order.ID, order.CustomerID, order.AmountCents, order.CreatedAt,
 		sql.NullString{String: key, Valid: key != ""})
 	if err != nil {
 		return false, fmt.Errorf("order: insert: %w", err)
@@ -110,13 +123,13 @@ func (s *Service) find(ctx context.Context, id string) (Order, error) {
 	if err != nil {
 		return Order{}, sql.ErrNoRows // what is not an id names no order
 	}
-	return scan(s.db.QueryRowContext(ctx, selectByID, parsed.String()))
+	return scan(s.db.QueryRowContext(ctx, s.sql.selectByID, parsed.String()))
 }
 
 // List returns all orders, oldest first. It is meant for small shops, such as
 // the demo's.
 func List(ctx context.Context, db *sql.DB) ([]Order, error) {
-	rows, err := db.QueryContext(ctx, `SELECT id, customer_id, amount_cents, created_at FROM orders ORDER BY created_at, id`)
+	rows, err := db.QueryContext(ctx, selectOrders+`ORDER BY created_at, id`)
 	if err != nil {
 		return nil, fmt.Errorf("order: list: %w", err)
 	}
@@ -138,8 +151,8 @@ func scan(row interface{ Scan(...any) error }) (Order, error) {
 	return order, err
 }
 
-// instant scans a time in event.TimeLayout from either database: PostgreSQL
-// yields a time, SQLite the text that was stored.
+// instant scans a time in event.TimeLayout from each database: PostgreSQL
+// yields a time, the others the text that was stored.
 type instant string
 
 // Scan implements sql.Scanner.
@@ -148,6 +161,8 @@ func (i *instant) Scan(value any) error {
 	case time.Time:
 		*i = instant(v.UTC().Format(event.TimeLayout))
 	case string:
+		*i = instant(v)
+	case []byte:
 		*i = instant(v)
 	default:
 		return fmt.Errorf("a time cannot be read from %T", value)

@@ -19,7 +19,7 @@ const (
 
 // Settings are what the child needs.
 type Settings struct {
-	// DB is the database: postgres://… or sqlite:PATH.
+	// DB is the database: postgres://…, mysql://… or sqlite:PATH.
 	DB string
 	// To is the ARN of a topic of SNS, a queue of SQS, or the URL of another broker.
 	To string

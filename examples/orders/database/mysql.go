@@ -1,0 +1,30 @@
+package database
+
+import (
+	"context"
+	"errors"
+
+	"github.com/postrider/postrider/examples/orders/mysqlpool"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/mysqlstore"
+)
+
+func openMySQL(ctx context.Context, url string) (*Database, error) {
+	db, cfg, err := mysqlpool.Open(ctx, url, serviceConnections)
+	if err != nil {
+		return nil, err
+	}
+	d := &Database{DB: db, Inserter: mysqlstore.SQL{}, closers: []func() error{db.Close}}
+	if err := mysqlstore.Migrate(ctx, db, mysqlstore.Options{}); err != nil {
+		return nil, errors.Join(err, d.Close())
+	}
+	d.relayStore = func() (relay.Store, error) {
+		store, err := mysqlstore.Open(ctx, cfg)
+		if err != nil {
+			return nil, err
+		}
+		d.closers = append(d.closers, store.Close)
+		return store, nil
+	}
+	return d, nil
+}
