@@ -1,0 +1,196 @@
+// Package mysqlfailover crashes and replaces MySQL and MariaDB under running relays, and freezes
+// relays. The relays run in the test's process.
+package mysqlfailover
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/postrider/postrider/internal/mysqltest"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/mysqlstore"
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+func TestMain(m *testing.M) {
+	_ = flag.Set("test.parallel", "8") // the tests mostly wait for leases
+	_ = mysql.SetLogger(&mysql.NopLogger{})
+	os.Exit(m.Run())
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func await(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	programs.Eventually(t, what, nil, func() error { return programs.Unless(done(), "not yet") })
+}
+
+// database is the application's way to one server.
+type database struct {
+	t     *testing.T
+	login *mysql.Config
+	db    *sql.DB
+}
+
+func connect(t *testing.T, login *mysql.Config) database {
+	return database{t, login, mysqltest.Open(t, login)}
+}
+
+// migrated also creates the table written, which has a row for each message of write.
+func migrated(t *testing.T, login *mysql.Config, shards int) database {
+	d := connect(t, login)
+	must(t, mysqlstore.Migrate(t.Context(), d.db, mysqlstore.Options{Shards: shards}))
+	d.exec(`CREATE TABLE written (n BIGINT PRIMARY KEY)`)
+	return d
+}
+
+func (d database) exec(statement string) {
+	d.t.Helper()
+	_, err := d.db.ExecContext(d.t.Context(), statement)
+	must(d.t, err)
+}
+
+func (d database) number(query string, args ...any) (n int) {
+	d.t.Helper()
+	must(d.t, d.db.QueryRowContext(d.t.Context(), query, args...).Scan(&n))
+	return n
+}
+
+// serial gives each message a payload that no server has seen. Its key is that number modulo keys.
+var serial atomic.Int64
+
+const keys = 16
+
+// write commits n messages.
+func (d database) write(n int) {
+	d.t.Helper()
+	tx, err := d.db.BeginTx(d.t.Context(), nil)
+	must(d.t, err)
+	defer tx.Rollback()
+	msgs, rows := make([]outbox.Message, n), make([]string, n)
+	for i := range n {
+		id := serial.Add(1)
+		rows[i] = fmt.Sprint(id)
+		msgs[i] = outbox.Message{Topic: "t", Key: fmt.Sprint(id % keys), Payload: []byte(rows[i])}
+	}
+	_, err = tx.Exec(`INSERT INTO written VALUES (` + strings.Join(rows, "), (") + `)`)
+	must(d.t, err)
+	must(d.t, outbox.NewWriter(mysqlstore.SQL{}).Enqueue(d.t.Context(), tx, msgs...))
+	must(d.t, tx.Commit())
+}
+
+// arrived waits until the destination has every message that exists in this database, and checks
+// the order of their first arrivals.
+func (d database) arrived(at *destination) {
+	d.t.Helper()
+	rows, err := d.db.QueryContext(d.t.Context(), `SELECT n FROM written ORDER BY n`)
+	must(d.t, err)
+	defer rows.Close()
+	var written []int
+	for rows.Next() {
+		var n int
+		must(d.t, rows.Scan(&n))
+		written = append(written, n)
+	}
+	must(d.t, rows.Err())
+	var missing, overtaken int
+	programs.Eventually(d.t, "every message arrives", nil, func() error {
+		missing, overtaken = at.count(written)
+		return programs.Unless(missing == 0, "%d of %d are missing", missing, len(written))
+	})
+	if overtaken > 0 {
+		d.t.Errorf("%d of %d messages came before an earlier one of their key", overtaken, len(written))
+	}
+}
+
+// destination notes when each payload first arrives. It refuses the payload "refuse" for good.
+type destination struct {
+	blocked atomic.Bool
+	taken   atomic.Int64
+	places  sync.Map // by payload
+}
+
+func (d *destination) Publish(_ context.Context, msgs []outbox.Message) []outbox.Result {
+	results, blocked := make([]outbox.Result, len(msgs)), d.blocked.Load()
+	for i, m := range msgs {
+		switch payload := string(m.Payload); {
+		case blocked:
+			results[i].Err = outbox.Unavailable(errors.New("blocked on purpose"))
+		case payload == "refuse":
+			results[i].Err = outbox.Permanent(errors.New("refused on purpose"))
+		default:
+			d.places.LoadOrStore(payload, d.taken.Add(1))
+		}
+	}
+	return results
+}
+
+func (d *destination) count(written []int) (missing, overtaken int) {
+	var last [keys]int64
+	for _, n := range written {
+		place, ok := d.places.Load(fmt.Sprint(n))
+		if !ok {
+			missing++
+			continue
+		}
+		if place.(int64) < last[n%keys] {
+			overtaken++
+		}
+		last[n%keys] = place.(int64)
+	}
+	return missing, overtaken
+}
+
+func (d *destination) route(name string) relay.Route {
+	return relay.Route{Name: name, Topics: []string{"**"}, Publisher: d, OnFailure: relay.Hold, Receipts: true}
+}
+
+// running is a relay that ends with the test, or after stop.
+type running struct {
+	*relay.Relay
+	stop  func() // does not wait
+	ended atomic.Bool
+}
+
+func open(t *testing.T, login *mysql.Config) *mysqlstore.Store {
+	t.Helper()
+	store, err := mysqlstore.Open(t.Context(), login)
+	must(t, err)
+	t.Cleanup(func() { _ = store.Close() }) // its server may be gone
+	return store
+}
+
+func start(t *testing.T, config relay.Config) *running {
+	t.Helper()
+	config.Logger = slog.New(slog.NewTextHandler(t.Output(), nil)).With("relay", config.Owner)
+	made, err := relay.New(config)
+	must(t, err)
+	ctx, cancel := context.WithCancel(t.Context())
+	r := &running{Relay: made, stop: cancel}
+	var work sync.WaitGroup
+	work.Go(func() {
+		defer r.ended.Store(true)
+		if err := r.Run(ctx); ctx.Err() == nil {
+			t.Errorf("the relay has ended by itself: %v", err)
+		}
+	})
+	t.Cleanup(work.Wait)
+	return r
+}
