@@ -34,6 +34,7 @@ type lease struct {
 	emptyLog     LogVersion    // the version of the message table that had nothing new
 	pageRows     int           // how many rows have about the bytes of a page
 	numbered     bool          // in a single run: lastNumber includes all messages that were committed
+	noneDueAt    time.Time     // when it last saw that no parked message has a due time
 	parkedFirst  bool          // the last collect read the parked messages before the message table
 
 	deaths     int         // how many leases in a row before this one ended in a crash

@@ -22,6 +22,8 @@ const (
 	// maxWait is the longest time for which a lease waits before it asks again what is due.
 	// Somebody may have set the clock.
 	maxWait = time.Second
+	// noneDueFor is how long a busy lease does not ask a server again for parked messages.
+	noneDueFor = 50 * time.Millisecond
 )
 
 // collected is the result of collect.
@@ -134,7 +136,7 @@ func (l *lease) collect(ctx context.Context, limit int, now LogVersion) (collect
 			return collected{untilDue: -1}, nil
 		}
 		got, err := l.collectLog(ctx, limit)
-		if err == nil && len(got.deliveries) == 0 && !got.collectAgain {
+		if err == nil && (len(got.deliveries) == 0 && !got.collectAgain || l.savesRoundTrips(ctx) && l.hasRead(now.Last)) {
 			l.emptyLog = now
 		}
 		return got, err
@@ -157,6 +159,17 @@ func (l *lease) collect(ctx context.Context, limit int, now LogVersion) (collect
 		collectAgain: got.collectAgain || more.collectAgain,
 		untilDue:     max(got.untilDue, more.untilDue), // the message table has no due times
 	}, err
+}
+
+// savesRoundTrips reports whether the lease may rely on what it has seen a moment ago. A single run
+// may not, because it ends as soon as it finds nothing.
+func (l *lease) savesRoundTrips(ctx context.Context) bool { return l.reads.mysql && !finite.Is(ctx) }
+
+// hasRead reports whether the lease has read all messages up to this number.
+func (l *lease) hasRead(last int64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.pos == last && l.backlog.Empty()
 }
 
 // collectLog reads messages from the message table. Messages that were unsettled when the lease was
@@ -263,7 +276,13 @@ func (l *lease) collectParked(ctx context.Context, limit int) (collected, error)
 		return collected{untilDue: minPollInterval}, nil
 	}
 
+	if wait := noneDueFor - time.Since(l.noneDueAt); wait > 0 && l.savesRoundTrips(ctx) {
+		return collected{untilDue: wait}, nil
+	}
 	if wait, err := l.untilDue(ctx, firstDueSQL); err != nil || wait != 0 {
+		if wait < 0 {
+			l.noneDueAt = time.Now()
+		}
 		return collected{untilDue: wait}, err // most of the time, nothing is due
 	}
 	arrivals, err := l.dueArrivals(ctx, min(limit, l.pageRows))
