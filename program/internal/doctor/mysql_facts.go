@@ -136,7 +136,7 @@ func (f *facts) askMySQL(ctx context.Context) {
 }
 
 // relayGrant matches what the script for the roles gives to relays.
-var relayGrant = regexp.MustCompile("(?m)^GRANT ([A-Z, ]+) ON (.+) TO .*\\bpostrider_relay\\b")
+var relayGrant = regexp.MustCompile(`(?m)^GRANT ([A-Z, ]+) ON (.+) TO .*\bpostrider_relay\b`)
 
 // probes need a privilege on a table. Preparing them checks it, whatever role it comes from. The server
 // checks the table before it looks for the column.
