@@ -14,7 +14,7 @@ import (
 type Options struct {
 	// Keep is how long the inbox remembers which messages were handled; see
 	// Forgetter.Forget. The default is 0: for ever. It needs a store that implements
-	// Forgetter, as the stores for PostgreSQL and SQLite do.
+	// Forgetter, as the stores for PostgreSQL, MySQL and SQLite do.
 	Keep time.Duration
 	// Logger logs errors while old records are deleted, and panics of a Publisher's handler. The
 	// default is slog.Default().

@@ -17,7 +17,7 @@ import (
 )
 
 // Reserver is an optional interface of a Store whose connections a relay may need too. The stores
-// for PostgreSQL and SQLite implement it.
+// for PostgreSQL, MySQL and SQLite implement it.
 type Reserver interface {
 	// Reserve waits until one more handler may run and still leave a connection for others.
 	// Inbox.Publisher calls it before each message, and calls release once afterwards. Reserve
