@@ -111,7 +111,9 @@ func TestSQLInTheGuideRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, sql := range blocks(t, "sql") {
-		exec(t, pool, sql)
+		if !strings.Contains(sql, "postrider_outbox") { // the tests of mysqlstore run that on MySQL
+			exec(t, pool, sql)
+		}
 	}
 }
 
