@@ -12,8 +12,8 @@
 //
 // # Packages for applications
 //
-// To enqueue, you need two packages: this one, and store/pgstore or store/sqlitestore. The program
-// postrider is the relay. Add more packages only for these tasks:
+// To enqueue, you need two packages: this one, and store/pgstore, store/mysqlstore or
+// store/sqlitestore. The program postrider is the relay. Add more packages only for these tasks:
 //
 //	consume each message once    inbox, your store, and your broker's package below broker/
 //	run a relay in your program  relay and your broker's package; on PostgreSQL also pgrelay

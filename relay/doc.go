@@ -13,7 +13,7 @@
 //	}
 //	return r.Run(ctx) // until ctx ends
 //
-// Package pgrelay creates a Relay on PostgreSQL, and sqlitestore.Open returns the Store for SQLite.
+// Package pgrelay creates a Relay on PostgreSQL. mysqlstore.Open and sqlitestore.Open return a Store.
 // Package program runs the relay of the command postrider, with health checks, metrics and the
 // dashboard.
 //
