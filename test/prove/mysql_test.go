@@ -40,7 +40,11 @@ func TestOnMySQL(t *testing.T) {
 			t.Errorf("%d faults", len(r.Faults))
 		}
 		events := r.file(t, "history.jsonl")
-		contains(t, "the history", events, ", database postrider_prove_", "the network is cut on purpose")
+		contains(t, "the history", events, ", database postrider_prove_")
+		// A relay logs only the first error of a series. That may come from a request or from a new connection.
+		if !regexp.MustCompile(`cut on purpose|invalid connection|lease lost`).MatchString(events) {
+			t.Error("no relay has noticed the cut")
+		}
 		if blind := strings.Contains(strings.Join(r.Run.Untested, ""), "stale write"); blind != (f != mysqltest.MariaDB) {
 			t.Errorf("not tested: %q", r.Run.Untested)
 		}
