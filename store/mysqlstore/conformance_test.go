@@ -16,7 +16,7 @@ import (
 )
 
 func TestConformance(t *testing.T) {
-	mysqltest.All(t, func(t *testing.T, f mysqltest.Flavor) {
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		for name, suite := range map[string]func(*testing.T, conformance.Factory[*sql.Tx]){
 			"store": conformance.Store[*sql.Tx], "sharing": conformance.Sharing[*sql.Tx], "retention": conformance.Retention[*sql.Tx],
 			"admin": conformance.Admin[*sql.Tx], "history": conformance.AdminHistory[*sql.Tx],
