@@ -99,22 +99,29 @@ func EachRow(ctx context.Context, q Querier, query string, args []any, each func
 	return rows.Err()
 }
 
-// Run runs fn in a transaction. It commits if fn returns nil, and otherwise rolls back. It
-// returns the error of fn unchanged. Its own errors begin with who.
+// Run is like InTx, but its own errors begin with who.
 func Run(ctx context.Context, db *sql.DB, who string, fn func(*sql.Tx) error) error {
 	if db == nil {
 		return fmt.Errorf("%s: DB is nil", who)
 	}
+	return run(ctx, db, who+": ", fn)
+}
+
+// InTx runs fn in a transaction. It commits if fn returns nil, and otherwise rolls back. It
+// returns the error of fn unchanged.
+func InTx(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) error { return run(ctx, db, "", fn) }
+
+func run(ctx context.Context, db *sql.DB, prefix string, fn func(*sql.Tx) error) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return fmt.Errorf("%s: begin: %w", who, err)
+		return fmt.Errorf("%sbegin: %w", prefix, err)
 	}
 	defer func() { _ = tx.Rollback() }() // after a commit it does nothing
 	if err := fn(tx); err != nil {
 		return err
 	}
 	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("%s: commit: %w", who, err)
+		return fmt.Errorf("%scommit: %w", prefix, err)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package mysqlstore
 
 import (
 	"context"
-	"database/sql/driver"
 	"fmt"
 	"time"
 
@@ -94,7 +93,7 @@ func (e *engine) waitForRow(ctx context.Context, row string) (_ lockHolder, lock
 	_, err = conn.ExecContext(ctx, `SET @usual = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = ?;
 		SELECT 1 FROM `+row+` LOCK IN SHARE MODE; SET innodb_lock_wait_timeout = @usual`, int64(lockPatience/time.Second))
 	if err != nil {
-		_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // it still has the short time-out
+		discardConn(conn) // it still has the short time-out
 	}
 	if !hasCode(err, codeLockTimeout) {
 		return lockHolder{}, false

@@ -10,22 +10,18 @@ import (
 	"github.com/postrider/postrider/store/internal/migration"
 )
 
-// DefaultShards is the number of shards of new tables if Options names none.
-const DefaultShards = 4
-
-// MaxShards is the highest number of shards.
-const MaxShards = 64
+const defaultShards, maxShards = 4, 64
 
 // Options are the settings of Migrate.
 type Options struct {
 	// Shards is the number of shards. It cannot be changed later. 0 means the number that the tables
-	// have, or DefaultShards.
+	// have, or 4. The highest is 64.
 	Shards int
 }
 
 func (o Options) check() error {
-	if o.Shards < 0 || o.Shards > MaxShards {
-		return fmt.Errorf("mysqlstore: shards: %d is not between 1 and %d", o.Shards, MaxShards)
+	if o.Shards < 0 || o.Shards > maxShards {
+		return fmt.Errorf("mysqlstore: shards: %d is not between 1 and %d", o.Shards, maxShards)
 	}
 	return nil
 }
@@ -50,7 +46,7 @@ func Migrate(ctx context.Context, db *sql.DB, o Options) error {
 		if err := v.Usable(); errors.Is(err, ErrNewer) {
 			return err
 		}
-		shards, err := migration.Version(v).ShardsAfter(o.Shards, DefaultShards)
+		shards, err := migration.Version(v).ShardsAfter(o.Shards, defaultShards)
 		if err != nil || len(v.Pending) == 0 {
 			return err
 		}

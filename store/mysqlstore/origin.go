@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
@@ -101,5 +102,5 @@ func (e *engine) Write(ctx context.Context, origin int64, _ bool, fn func(contex
 	if origin != sqlstore.AnyOrigin {
 		ctx = context.WithValue(ctx, originKey{}, origin)
 	}
-	return sqlstore.InTx(ctx, e.db, func(tx *sql.Tx) error { return fn(ctx, tx) })
+	return sqltx.InTx(ctx, e.db, func(tx *sql.Tx) error { return fn(ctx, tx) })
 }

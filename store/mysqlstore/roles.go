@@ -76,14 +76,14 @@ UPDATE %spostrider_meta SET value = -1 WHERE name = 'shards' AND value <> %d;
 // in the database. Existing roles are used as they are, so the script may run again. An empty
 // database means that of the connection which runs the script.
 //
-// shards must be the number that the tables have. 0 means DefaultShards. With a wrong number, the
+// shards must be the number that the tables have. 0 means 4. With a wrong number, the
 // script's first statement fails.
 func RolesScript(database string, shards int, roles Roles) (string, error) {
 	list := roles.list()
 	if err := errors.Join(Options{Shards: shards}.check(), checkScriptNames(database, list)); err != nil {
 		return "", err
 	}
-	shards = cmp.Or(shards, DefaultShards)
+	shards = cmp.Or(shards, defaultShards)
 	if database != "" {
 		database = "`" + database + "`."
 	}

@@ -27,7 +27,7 @@ DELETE FROM postrider_member;
 )
 
 // Script returns the SQL that does what Migrate does, for tables of the version from. 0 means that
-// there are none. 0 shards means DefaultShards. The script fails on tables of another version, or
+// there are none. 0 shards means 4. The script fails on tables of another version, or
 // with another number of shards. If it was interrupted, run it again.
 func Script(from, shards int) (string, error) {
 	if err := (Options{Shards: shards}).check(); err != nil {
@@ -37,7 +37,7 @@ func Script(from, shards int) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return h.Script(from, func() string { return migrationScript(h, from, cmp.Or(shards, DefaultShards)) })
+	return h.Script(from, func() string { return migrationScript(h, from, cmp.Or(shards, defaultShards)) })
 }
 
 func migrationScript(h migration.History, from, shards int) string {

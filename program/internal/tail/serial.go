@@ -2,7 +2,6 @@ package tail
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"math"
@@ -10,20 +9,16 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 
 const headsSQL = `SELECT seq, id, topic, "key", type, created_at, length(payload) + length(headers)
 	FROM postrider_log_%d WHERE seq BETWEEN ? AND ? ORDER BY seq LIMIT ?`
 
-// Querier runs SQL in which double quotes enclose names.
-type Querier interface {
-	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
-}
-
 // Serial is the Reader for SQLite and MySQL. There, messages appear in the order of their numbers.
 type Serial struct {
-	DB    Querier
+	DB    sqltx.Querier // double quotes must enclose names
 	Store interface {
 		admin.Store
 		admin.TailReader
@@ -41,18 +36,15 @@ func (r Serial) Look(ctx context.Context, shards int) (v View, err error) {
 
 func (r Serial) Heads(ctx context.Context, shard int, numbers []numset.Range, limit int) (heads []Head, err error) {
 	for _, n := range numbers {
-		rows, err := r.DB.QueryContext(ctx, fmt.Sprintf(headsSQL, shard), n.First, n.Last, limit-len(heads))
-		if err != nil {
-			return nil, err
-		}
-		for err == nil && rows.Next() {
+		err := sqltx.EachRow(ctx, r.DB, fmt.Sprintf(headsSQL, shard), []any{n.First, n.Last, limit - len(heads)}, func(scan func(...any) error) error {
 			var h Head
 			var micros int64
-			err = rows.Scan(&h.Seq, &h.ID, &h.Topic, &h.Key, &h.Type, &micros, &h.Size)
+			err := scan(&h.Seq, &h.ID, &h.Topic, &h.Key, &h.Type, &micros, &h.Size)
 			h.CreatedAt = time.UnixMicro(micros)
 			heads = append(heads, h)
-		}
-		if err := errors.Join(err, rows.Err(), rows.Close()); err != nil {
+			return err
+		})
+		if err != nil {
 			return nil, err
 		}
 	}

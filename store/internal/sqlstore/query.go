@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"fmt"
 
 	"github.com/postrider/postrider/internal/sqltx"
 )
@@ -66,23 +65,7 @@ func (d *Dialect) pool(db *sql.DB) pool { return pool{reader{d, db.QueryContext}
 
 // inTx runs fn in a transaction.
 func (p pool) inTx(ctx context.Context, fn func(*transaction) error) error {
-	return InTx(ctx, p.db, func(tx *sql.Tx) error { return fn(p.transaction(tx)) })
-}
-
-// InTx runs fn in a transaction, which commits if fn returns nil.
-func InTx(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) error {
-	tx, err := db.BeginTx(ctx, nil)
-	if err != nil {
-		return fmt.Errorf("begin: %w", err)
-	}
-	defer func() { _ = tx.Rollback() }() // after a commit it does nothing
-	if err := fn(tx); err != nil {
-		return err
-	}
-	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("commit: %w", err)
-	}
-	return nil
+	return sqltx.InTx(ctx, p.db, func(tx *sql.Tx) error { return fn(p.transaction(tx)) })
 }
 
 // exec runs one statement. On MySQL it begins a transaction, because that refuses a replica.
@@ -91,7 +74,7 @@ func (p pool) exec(ctx context.Context, text string, args ...any) (result sql.Re
 	if !p.mysql {
 		return p.db.ExecContext(ctx, text, args...)
 	}
-	err = InTx(ctx, p.db, func(tx *sql.Tx) error {
+	err = sqltx.InTx(ctx, p.db, func(tx *sql.Tx) error {
 		result, err = tx.ExecContext(ctx, text, args...)
 		return err
 	})

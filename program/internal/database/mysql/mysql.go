@@ -15,6 +15,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/doctor"
@@ -38,7 +39,7 @@ type server struct {
 type operator interface {
 	doctor.MySQLStore
 	admin.TailReader
-	tail.Querier
+	sqltx.Querier
 	Origin(context.Context) (int64, error)
 }
 
