@@ -17,8 +17,8 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// brokerBatch is how many messages a call publishes: the most that a relay hands to a
-// publisher at a time.
+// brokerBatch is how many messages a call publishes: the most that a relay hands to
+// Publish at a time.
 const brokerBatch = 500
 
 // brokersSection: what a publisher takes beyond the client library that it stands on.
@@ -137,8 +137,8 @@ func (s servers) program() string { return filepath.Join(string(s), "serve") }
 func (s servers) remove() error   { return os.RemoveAll(string(s)) }
 
 // start runs a broker as a process of its own, and returns where to publish.
-func (s servers) start(ctx context.Context, broker string) (url string, stop func() error, err error) {
-	cmd := exec.CommandContext(ctx, s.program(), broker)
+func (s servers) start(ctx context.Context, args ...string) (url string, stop func() error, err error) {
+	cmd := exec.CommandContext(ctx, s.program(), args...)
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	stdin, err := cmd.StdinPipe()

@@ -201,6 +201,7 @@ var sections = []section{
 	{"brokers", (*bench).brokersSection},
 	{"receivers", (*bench).receiversSection},
 	{"kafka", (*bench).kafkaSection},
+	{"busykey", (*bench).busyKeySection},
 	{"mysql", (*bench).mysqlSection},
 }
 

@@ -33,6 +33,7 @@ func Publisher(t *testing.T, factory BrokerFactory) {
 		{"a broker that is slow", publishSlowly},
 		{"a broker that hangs", publishHanging},
 		{"a picky destination", publishPicky},
+		{"runs of one key", publishRuns},
 	})
 }
 

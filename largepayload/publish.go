@@ -160,6 +160,11 @@ type checker struct {
 // Unwrap lets the relay find the optional interfaces of the publisher.
 func (c *checker) Unwrap() outbox.Publisher { return c.Publisher }
 
+// Pipeline implements outbox.Pipeliner.
+func (c *checker) Pipeline(outbox.Publisher) func(context.Context, []outbox.Message) []outbox.Result {
+	return wrap.RunOf(c.Publisher)
+}
+
 // Check implements outbox.Checker.
 func (c *checker) Check(ctx context.Context) (found outbox.Checked, err error) {
 	if broker, ok := wrap.As[outbox.Checker](c.Publisher); ok {

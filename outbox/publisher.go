@@ -73,6 +73,25 @@ type Fencer interface {
 	Fence(route string, shard int) (p Publisher, end func())
 }
 
+// Pipeliner is an optional interface of a Publisher whose broker can take a run in one round trip.
+// A run is several messages with one key and one destination, in their order. Without a Pipeliner,
+// the relay waits for the acknowledgement of each message before it sends the next one of its key.
+//
+// The relay does not look for a Pipeliner behind Unwrap, because runs would bypass the wrapper.
+type Pipeliner interface {
+	// Pipeline returns the function that publishes runs, or nil. self is the Publisher that the caller
+	// holds. If that is not the receiver, it embeds the receiver and may have a Publish of its own.
+	// Pipeline must then return nil.
+	//
+	// The broker must never store a message of a run without all earlier ones before it. This also
+	// holds if it refuses one, if the connection breaks, and after ctx has ended.
+	//
+	// publishRun works like Publish, but it may stop anywhere. It returns the results of the first
+	// messages, or none. Only the last result may have an error. If it is not clear which message the
+	// broker has refused, return no error. The relay sends the rest in shorter runs, and at last with Publish.
+	Pipeline(self Publisher) (publishRun func(ctx context.Context, run []Message) []Result)
+}
+
 // Reopener is an optional interface of a Publisher that stops using a destination by itself, as
 // that of webhooks does after the answer 410.
 type Reopener interface {

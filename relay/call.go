@@ -12,6 +12,15 @@ type batch struct {
 	items  []*item
 	single bool // the message is published alone
 	probe  bool // the message probes whether the destination is back
+	run    bool // the messages are a run of one key
+}
+
+// heads returns the messages that were taken out of the outlet.
+func (b *batch) heads() []*item {
+	if b.run {
+		return b.items[:1]
+	}
+	return b.items
 }
 
 // call is a Publish call. All of its messages belong to one worker and go to one
@@ -19,7 +28,8 @@ type batch struct {
 type call struct {
 	batch
 	outlet   *outlet
-	breaker  *breaker  // the destination's when the messages were taken
+	breaker  *breaker // the destination's when the messages were taken
+	began    time.Time
 	deadline time.Time // end of the lease
 	number   uint64    // among the calls of the route, from 1
 	passes   uint64    // passes of the destination when the call began
@@ -70,7 +80,7 @@ func (r *route) takeCall(now time.Time) *call {
 
 // newCall begins a call with messages that were taken out of an outlet.
 func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
-	c := &call{batch: b, outlet: o}
+	c := &call{batch: b, outlet: o, began: now}
 	r.calls += r.weight(len(o.to.calls))
 	r.publishing += len(b.items)
 	if b.probe {

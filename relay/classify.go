@@ -15,8 +15,12 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 	r, o, w := d.r, c.outlet, c.outlet.w
 	probe := d.isProbe(c)
 	var unavailable []int
-	for i, it := range c.items {
-		err := results[i].Err
+	first := 0
+	if c.run {
+		first = d.endRun(c, results, now)
+	}
+	for i := first; i < len(results); i++ {
+		it, err := c.items[i], results[i].Err
 		if err == nil || planted.Is(planted.SentEarly) {
 			d.passed(c, it, now)
 			w.sent(it, results[i].BrokerID)
@@ -49,7 +53,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 		}
 	}
 	seen := d.judge(c, unavailable, results, now)
-	if !seen[causeDestination] && !probe && !c.cut {
+	if !seen[causeDestination] && !probe && !c.cut && !c.run {
 		d.adapt(len(c.items), seen[causeSilence])
 	}
 	switch {

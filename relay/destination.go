@@ -187,6 +187,9 @@ func (d *destination) take(now time.Time) *call {
 				return d.r.newCall(o, batch{items: items, single: true}, now)
 			}
 		}
+		if items := o.pullRun(now); len(items) > 0 {
+			return d.r.newCall(o, batch{items: items, run: true}, now)
+		}
 		if items := o.pull(most, bytes, now); len(items) > 0 {
 			return d.r.newCall(o, batch{items: items}, now)
 		}

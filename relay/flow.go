@@ -16,7 +16,7 @@ import (
 //	receiveLoop  the store hands messages out, as far as there is room
 //	admit        the order of the keys decides which of them may be published
 //	offer        they wait in an outlet: one shard's messages for one destination
-//	publishLoop  a goroutine takes a batch of one outlet and publishes it
+//	publishLoop  a goroutine takes a batch of one outlet, or a run of one key, and publishes it
 //	classify     each result decides about its message: sent, tried again, or failed
 //	record       the outcome goes into the ledger
 //	settleLoop   the ledger is committed, and lets followers go on
@@ -188,7 +188,7 @@ func (r *route) publish(c *call) {
 		return
 	}
 	ctx, end := w.callContext(c, timeout)
-	results := w.await(ctx, msgs)
+	results := w.await(ctx, msgs, c.run)
 	end()
 
 	r.mu.Lock()
@@ -204,9 +204,13 @@ func (r *route) publish(c *call) {
 
 // sent ends a message that the broker has acknowledged. The next one of its key follows.
 func (w *worker) sent(it *item, brokerID string) {
+	w.recordSent(it, brokerID)
+	w.follow(it)
+}
+
+func (w *worker) recordSent(it *item, brokerID string) {
 	w.r.figures.sent.Add(1)
 	w.record(it, Outcome{State: outbox.StateSent, Attempts: it.delivery.Attempts + 1, BrokerID: brokerID}, nil)
-	w.follow(it)
 }
 
 // follow lets the next message of a key go on.

@@ -4,9 +4,9 @@ import "github.com/postrider/postrider/outbox"
 
 // keyOrder decides whose turn it is among the messages of each key on one shard.
 //
-// At most one message of a key is being published: the head of the key. When the broker
-// has acknowledged it, the next one follows. Any other outcome blocks the followers, or
-// lets them go on once it is committed.
+// Only the first message of a key may be published: its head. It may take followers along in a
+// run; see run.go. When the broker has acknowledged the head, the next one follows. Any other
+// outcome blocks the followers, or lets them go on once it is committed.
 //
 // keyOrder does no I/O and has no lock.
 type keyOrder struct {
@@ -28,12 +28,17 @@ type closedKey struct {
 
 // turn is the part of an item that belongs to keyOrder.
 type turn struct {
-	head    bool  // others of the key wait for it
-	next    *item // waits behind it
-	last    *item // of the head of several followers: the last of them
-	counted bool  // closedKey.parked counts it
-	free    bool  // it has no place in its key's order
+	next    *item  // waits behind it
+	last    *item  // of the head of several followers: the last of them
+	behind  int32  // of a head: the number of its followers
+	window  window // of a head
+	head    bool   // others of the key wait for it
+	counted bool   // closedKey.parked counts it
+	free    bool   // it has no place in its key's order
 }
+
+// end takes a head out of its line.
+func (t *turn) end() { *t = turn{counted: t.counted, free: t.free} }
 
 // verdict says what may happen to a message that has come in.
 type verdict int8
@@ -80,6 +85,7 @@ func (o *keyOrder) admit(it *item) verdict {
 		head.turn.last.turn.next = it
 	}
 	head.turn.last = it
+	head.turn.behind++
 	return follows
 }
 
@@ -114,8 +120,8 @@ func (o *keyOrder) next(head *item) *item {
 	if head.turn.last != next {
 		next.turn.last = head.turn.last
 	}
-	head.turn.next, head.turn.last, head.turn.head = nil, nil, false
-	next.turn.head = true
+	next.turn.head, next.turn.behind, next.turn.window = true, head.turn.behind-1, head.turn.window.grown()
+	head.turn.end()
 	heads[next.key] = next
 	return next
 }
@@ -172,7 +178,7 @@ func (o *keyOrder) split(head *item) (followers []*item) {
 		followers = append(followers, f)
 		f = next
 	}
-	head.turn.next, head.turn.last, head.turn.head = nil, nil, false
+	head.turn.end()
 	return followers
 }
 
@@ -194,11 +200,5 @@ func (o *keyOrder) cause(key string) *outlet {
 	return nil
 }
 
-// withFollowers counts the message and those that wait behind it, up to most.
-func (it *item) withFollowers(most int) int {
-	n := 0
-	for ; it != nil && n < most; it = it.turn.next {
-		n++
-	}
-	return n
-}
+// lineLength counts the message and, if it is a head, its followers.
+func (it *item) lineLength() int { return 1 + int(it.turn.behind) }

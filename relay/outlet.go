@@ -104,7 +104,7 @@ func (o *outlet) lines(most int) (n int) {
 			if n >= most {
 				return n
 			}
-			n += it.withFollowers(most)
+			n += min(it.lineLength(), most)
 		}
 	}
 	return n
@@ -125,7 +125,7 @@ func (o *outlet) putBack(b *batch) {
 	if b.single {
 		o.single.unpop(b.items)
 	} else {
-		o.unpop(b.items)
+		o.unpop(b.heads())
 	}
 }
 
@@ -135,22 +135,27 @@ func (w *worker) expire(it *item, now time.Time) bool {
 	if w.drop(it) {
 		return true
 	}
-	m := &it.delivery.Message
-	if m.Expires.IsZero() || !w.r.clock.expired(m.Expires, now) {
+	if !w.expired(it, now) {
 		return false
 	}
 	w.refused(it, Outcome{State: outbox.StateExpired, Attempts: it.delivery.Attempts}, nil)
 	return true
 }
 
+func (w *worker) expired(it *item, now time.Time) bool {
+	at := it.delivery.Message.Expires
+	return !at.IsZero() && w.r.clock.expired(at, now)
+}
+
 // pull takes up to n ready messages that together have at most the given number of bytes.
 // The first message may be larger. A message that has expired while it waited gets its
-// outcome and is not returned.
+// outcome and is not returned. A later message that begins a run is left for the next call.
 func (o *outlet) pull(n int, bytes int64, now time.Time) []*item {
-	items := make([]*item, 0, min(n, o.ready.len()))
+	ready := o.ready.len()
+	items := make([]*item, 0, min(n, ready))
 	for len(items) < n && o.ready.len() > 0 {
 		it := o.ready.all()[0]
-		if bytes -= it.size; bytes < 0 && len(items) > 0 {
+		if bytes -= it.size; len(items) > 0 && (bytes < 0 || o.runLength(it, ready, now) > 0) {
 			break
 		}
 		o.popReady()
@@ -241,7 +246,7 @@ func (o *outlet) unanswered() int {
 	n := 0
 	for _, items := range [][]*item{o.ready.all(), o.single.all()} {
 		for _, it := range items {
-			if it.mayHaveArrived() {
+			for ; it != nil && it.mayHaveArrived(); it = it.turn.next {
 				n++
 			}
 		}

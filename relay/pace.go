@@ -100,8 +100,10 @@ func (d *destination) paced(now time.Time) bool {
 // adaptPace tells the pace how a call with one message has ended. A probe that is refused lowers
 // nothing: it belongs to the refusal that has opened the breaker.
 func (d *destination) adaptPace(c *call, results []outbox.Result, now time.Time) {
+	if !d.r.rules.each {
+		return
+	}
 	switch err := results[0].Err; {
-	case !d.r.rules.each:
 	case answer.IsThrottled(err) && !c.probe:
 		d.pace.refused(c.round, now)
 	case err == nil:

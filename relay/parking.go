@@ -190,11 +190,11 @@ func (d *destination) isLarge(parts int) bool {
 func (d *destination) unparkable(most int) int {
 	n := 0
 	for _, b := range d.calls {
-		for _, it := range b.items {
+		for _, it := range b.heads() {
 			if n >= most {
 				return n
 			}
-			n += it.withFollowers(most)
+			n += min(it.lineLength(), most)
 		}
 	}
 	return n
@@ -265,7 +265,7 @@ func (d *destination) unload(allowed int, now time.Time) {
 	}
 	for _, o := range d.outlets {
 		o.removeWaiting(func(it *item) bool {
-			n := it.withFollowers(keep + 1)
+			n := it.lineLength()
 			back := it.key == "" || it.delivery.Parked
 			if keep <= 0 || !back && (d.isAway() || n > keep) {
 				o.w.park(it, o, why, now)

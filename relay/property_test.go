@@ -1,6 +1,7 @@
 package relay_test
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/postrider/postrider/broker/membroker"
 	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
 )
@@ -31,8 +33,9 @@ type plan struct {
 	Cuts                        int  // of connections to the store, while it records
 	Shares                      bool // the store has a roster
 	Pauses                      int
-	Retry, Fail, LostAck, Later int // percent of the messages
-	Ambiguous                   int // percent of the messages that get 502 a few times; above 0, outages answer so too
+	Retry, Fail, LostAck, Later int  // percent of the messages
+	Ambiguous                   int  // percent of the messages that get 502 a few times; above 0, outages answer so too
+	Runs                        bool // the broker takes runs
 	Hang, Recall, Hold          bool
 	Operations                  int // of an operator
 }
@@ -60,6 +63,7 @@ func drawPlan(t *rapid.T) plan {
 		LostAck:      percent.Draw(t, "lost ack"),
 		Later:        percent.Draw(t, "later"),
 		Ambiguous:    percent.Draw(t, "ambiguous"),
+		Runs:         rapid.Bool().Draw(t, "runs"),
 		Hang:         rapid.Bool().Draw(t, "hang"),
 		Recall:       rapid.Bool().Draw(t, "recall"),
 		Hold:         rapid.Bool().Draw(t, "hold"),
@@ -240,7 +244,12 @@ func (w *world) begin() {
 	defer w.mu.Unlock()
 	p := &process{store: &faultyStore{Store: w.store, recalls: w.plan.Recall}}
 	w.born++
-	publisher := &membroker.Publisher{Broker: w.broker, Before: w.before, After: w.after}
+	publisher := pipelined{Publisher: mortal{&membroker.Publisher{Broker: w.broker, Before: w.before, After: w.after}, &p.dead}}
+	if w.plan.Runs {
+		publisher.run = func(ctx context.Context, run []outbox.Message) []outbox.Result {
+			return untilError(ctx, publisher.Publisher, run[:min(w.draw(3*len(run)), len(run))])
+		}
+	}
 	store := relay.Store(p.store)
 	if w.plan.Shares {
 		store = &sharing{faultyStore: p.store}
@@ -248,7 +257,7 @@ func (w *world) begin() {
 	p.relay, p.stop = start(w.t, relay.Config{
 		Store: store, Owner: fmt.Sprint("relay-", w.born), Limits: relay.Limits{InFlightMessages: w.plan.Limit},
 		Routes: []relay.Route{{
-			Name: "r", Topics: []string{"orders.*"}, Publisher: mortal{publisher, &p.dead}, Concurrency: w.plan.Concurrency,
+			Name: "r", Topics: []string{"orders.*"}, Publisher: publisher, Concurrency: w.plan.Concurrency,
 			Retry: relay.RetryPolicy{MaxAttempts: 10}, OnFailure: w.onFailure(),
 		}},
 	})

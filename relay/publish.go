@@ -8,16 +8,20 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
-// await makes a Publish call, and returns one result per message.
+// await makes a Publish call, and returns its results.
 //
 // The call of an outbox.CallLimiter may run a handler, which may never return. So it gets its own
 // goroutine. The relay abandons a cancelled call once it has no time left under its lease, because
 // the whole shard would otherwise wait for it.
-func (w *worker) await(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+func (w *worker) await(ctx context.Context, msgs []outbox.Message, run bool) []outbox.Result {
 	r := w.r
+	if run {
+		return r.callRun(ctx, w.runs, msgs)
+	}
 	if !r.rules.each {
 		return r.callPublisher(ctx, w.publisher, msgs)
 	}
@@ -61,7 +65,7 @@ func (r *route) callPublisher(ctx context.Context, publisher outbox.Publisher, m
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			r.log.Error("publisher panicked", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			r.logPanic(p)
 			results = all(fmt.Errorf("the publisher panicked: %v", p))
 		}
 	}()
@@ -71,6 +75,28 @@ func (r *route) callPublisher(ctx context.Context, publisher outbox.Publisher, m
 		return all(fmt.Errorf("the publisher returned %d results for %d messages", len(results), n))
 	}
 	return results
+}
+
+// callRun publishes a run. It returns the results up to the first error. If the publisher panics or
+// returns too many results, there are none, because no single message is at fault.
+func (r *route) callRun(ctx context.Context, publish wrap.Run, msgs []outbox.Message) []outbox.Result {
+	defer func() {
+		if p := recover(); p != nil {
+			r.logPanic(p)
+		}
+	}()
+	results := publish(ctx, msgs)
+	if len(results) > len(msgs) {
+		return nil
+	}
+	if at := wrap.FirstError(results); at >= 0 {
+		return results[:at+1]
+	}
+	return results
+}
+
+func (r *route) logPanic(p any) {
+	r.log.Error("publisher panicked", "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
 }
 
 // retry spends an attempt on a message.

@@ -63,15 +63,18 @@ func newTrials(crashes int) *trials {
 	return &trials{crashes: crashes, blocked: make(map[int64]bool)}
 }
 
-// dangerous reports whether a process that crashed may have been publishing the message. It
-// returns true only once for a message that was blocked.
+// needed reports whether a process that crashed may have been publishing the message.
+func (t *trials) needed(d *Delivery) bool {
+	return t != nil && t.crashes >= trialsAfter && d.State == outbox.StatePending && (d.Again || t.blocked[d.Seq])
+}
+
+// dangerous is like needed, but returns true only once for a message that was blocked.
 func (t *trials) dangerous(d *Delivery) bool {
-	if t == nil || t.crashes < trialsAfter {
-		return false
+	needed := t.needed(d)
+	if t != nil {
+		delete(t.blocked, d.Seq)
 	}
-	was := t.blocked[d.Seq]
-	delete(t.blocked, d.Seq)
-	return d.State == outbox.StatePending && (d.Again || was)
+	return needed
 }
 
 // add lets a dangerous message wait for its trial.

@@ -21,7 +21,8 @@ type worker struct {
 	// lease. The broker rejects the latter once the next owner of the shard publishes. It
 	// has one call at a time, and unfence ends it.
 	publisher outbox.Publisher
-	unfence   func() // nil: publisher is the route's
+	unfence   func()   // nil: publisher is the route's
+	runs      wrap.Run // nil: publisher takes no runs
 
 	ctx    context.Context // ends when the worker begins nothing new
 	cancel context.CancelFunc
@@ -74,6 +75,9 @@ func (r *route) newWorker(ctx context.Context, shard int, lease Lease, acknowled
 		if p, end := fencer.Fence(r.Name, shard); p != nil {
 			w.publisher, w.unfence = p, end
 		}
+	}
+	if !r.rules.each {
+		w.runs = wrap.RunOf(w.publisher)
 	}
 	if counter, ok := wrap.As[DeathCounter](lease); ok && counter.Deaths() > 0 {
 		w.trials = newTrials(counter.Deaths())

@@ -2,7 +2,6 @@ package tracing
 
 import (
 	"context"
-	"slices"
 
 	"go.opentelemetry.io/otel/attribute"
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
@@ -39,6 +38,9 @@ func (s *sender) send(ctx context.Context, msgs []outbox.Message, next outbox.Pu
 	if len(msgs) == 0 {
 		return next.Publish(ctx, msgs)
 	}
+	if _, run := next.(wrap.Run); run {
+		msgs = msgs[:min(len(msgs), MaxLinks)]
+	}
 	ctx, span := s.start(ctx, semconv.MessagingOperationTypeSend, trace.SpanKindClient, s.links(msgs), s.describe(msgs)...)
 	if s.handler { // its spans belong to the message's trace, as they do behind a broker
 		ctx = trace.ContextWithSpanContext(ctx, trace.SpanContext{})
@@ -46,7 +48,7 @@ func (s *sender) send(ctx context.Context, msgs []outbox.Message, next outbox.Pu
 	var failure error
 	defer func() { end(span, failure) }() // also after a panic
 	results := next.Publish(ctx, msgs)
-	if i := slices.IndexFunc(results, func(r outbox.Result) bool { return r.Err != nil }); i >= 0 {
+	if i := wrap.FirstError(results); i >= 0 {
 		failure = results[i].Err
 	}
 	return results

@@ -45,7 +45,8 @@ func Start(ctx context.Context, db *pgxpool.Pool, broker, topic string) (*Engine
 		return os.WriteFile(filepath.Join(dir, "Engine.java"), source, 0o644)
 	})
 	if err == nil {
-		_, err = db.Exec(ctx, `CREATE TABLE outbox (id uuid PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload text);
+		_, err = db.Exec(ctx, `DROP TABLE IF EXISTS outbox; DROP PUBLICATION IF EXISTS debezium;
+			CREATE TABLE outbox (id uuid PRIMARY KEY, aggregatetype text, aggregateid text, type text, payload text);
 			CREATE PUBLICATION debezium FOR TABLE outbox`)
 	}
 	if err != nil {
@@ -68,7 +69,7 @@ func Start(ctx context.Context, db *pgxpool.Pool, broker, topic string) (*Engine
 
 // Drain lets n messages wait in a new slot. It returns how long Debezium takes from its first batch
 // until Kafka has acknowledged all of them. So its start does not count.
-func (e *Engine) Drain(ctx context.Context, n int, payload []byte) (took time.Duration, err error) {
+func (e *Engine) Drain(ctx context.Context, n, keys int, payload []byte) (took time.Duration, err error) {
 	for _, statement := range []string{`TRUNCATE outbox`, `SELECT pg_create_logical_replication_slot('debezium', 'pgoutput')`} {
 		if _, err := e.db.Exec(ctx, statement); err != nil {
 			return 0, err
@@ -76,8 +77,8 @@ func (e *Engine) Drain(ctx context.Context, n int, payload []byte) (took time.Du
 	}
 	const perTransaction = 1000
 	for first := 0; first < n; first += perTransaction {
-		_, err := e.db.Exec(ctx, `INSERT INTO outbox SELECT gen_random_uuid(), 'orders', 'key-' || n % 10000, 'order.created', $1 FROM generate_series($2::int, $3::int) AS n`,
-			string(payload), first+1, min(first+perTransaction, n))
+		_, err := e.db.Exec(ctx, `INSERT INTO outbox SELECT gen_random_uuid(), 'orders', 'key-' || n % $4::int, 'order.created', $1 FROM generate_series($2::int, $3::int) AS n`,
+			string(payload), first+1, min(first+perTransaction, n), keys)
 		if err != nil {
 			return 0, err
 		}

@@ -3,6 +3,7 @@ package kafkabroker
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -14,10 +15,10 @@ import (
 
 // attempt collects the answers to records that were handed to the client.
 type attempt struct {
-	mu         sync.Mutex
-	unanswered int // number of records without an answer
-	answers    []clientAnswer
-	done       chan struct{} // closed when every record has its answer
+	run     *run // nil: the records are no run
+	mu      sync.Mutex
+	answers []clientAnswer
+	done    chan struct{} // closed when every record has its answer
 }
 
 // clientAnswer is the client's answer for one record.
@@ -35,15 +36,25 @@ func (c *call) attempt(ctx context.Context, permit *sendPermit, items []item) (s
 	started := time.Now()
 	work, giveUp := context.WithCancel(ctx)
 	defer giveUp() // the client drops the records that it has not sent, if it can
-	a := &attempt{unanswered: len(items), answers: make([]clientAnswer, len(items)), done: make(chan struct{})}
-	permit.retain()
-	for i := range items {
-		c.client.Produce(items[i].partition.addTo(work), items[i].record, func(r *kgo.Record, err error) {
-			if a.answer(i, clientAnswer{arrived: true, err: err, partition: r.Partition, offset: r.Offset}) {
-				permit.release()
-			}
-		})
+	a := &attempt{run: c.run, answers: make([]clientAnswer, len(items)), done: make(chan struct{})}
+	tickets, records := make([]ticket, len(items)), make([]*kgo.Record, len(items))
+	for i, it := range items {
+		tickets[i] = ticket{Context: work, attempt: a, index: i, partition: it.partition}
+		it.record.Context, records[i] = &tickets[i], it.record
+		if a.run != nil {
+			it.record.Offset = inRun
+		}
 	}
+	permit.retain()
+	go func() {
+		defer close(a.done)
+		defer permit.release()
+		for _, result := range c.client.ProduceSync(work, records...) {
+			if ticketOf(result.Record) == nil { // a hook of the caller has replaced the context
+				tickets[slices.Index(records, result.Record)].answer(result.Record, result.Err)
+			}
+		}
+	}()
 	down := a.wait(ctx, c.health, started)
 
 	a.mu.Lock()
@@ -83,7 +94,6 @@ func (c *call) attempt(ctx context.Context, permit *sendPermit, items []item) (s
 // record twice.
 func (it item) withNewRecord(why error) item {
 	record := *it.record
-	record.Context = nil
 	it.record, it.err = &record, why
 	return it
 }
@@ -96,18 +106,6 @@ func brokerID(partition int32, offset int64) string {
 func isSuspect(err error) bool {
 	v := meaningOf(err)
 	return v == answer.Invalid || v == answer.Rejected
-}
-
-// answer notes the answer for record i. It reports whether it was the last one.
-func (a *attempt) answer(i int, got clientAnswer) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.answers[i] = got
-	if a.unanswered--; a.unanswered > 0 {
-		return false
-	}
-	close(a.done)
-	return true
 }
 
 // wait waits until every record has an answer or ctx ends, and returns nil. If no broker can be

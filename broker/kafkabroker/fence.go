@@ -75,7 +75,7 @@ func (f *fenced) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Re
 // publish publishes the messages in one transaction. If refused messages have ended the
 // transaction, it publishes the others again.
 func (f *fenced) publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
-	results, err := f.transaction(ctx, msgs)
+	results, err := f.transaction(ctx, msgs, (*Publisher).publish)
 	if err == nil {
 		return results
 	}
@@ -98,14 +98,16 @@ func (f *fenced) publish(ctx context.Context, msgs []outbox.Message) []outbox.Re
 	return results
 }
 
+type publishFunc func(*Publisher, context.Context, []outbox.Message, lastOffsets) []outbox.Result
+
 // transaction publishes the messages in one transaction. If it returns an error, Kafka has
 // stored none of them, unless the commit was sent. The error applies to all
 // messages without an error of their own.
-func (f *fenced) transaction(ctx context.Context, msgs []outbox.Message) ([]outbox.Result, error) {
+func (f *fenced) transaction(ctx context.Context, msgs []outbox.Message, publish publishFunc) ([]outbox.Result, error) {
 	results, stored := make([]outbox.Result, len(msgs)), lastOffsets{}
 	begun, err := f.begin(ctx)
 	if err == nil {
-		results = f.producer.publish(ctx, msgs, stored)
+		results = publish(f.producer, ctx, msgs, stored)
 		err = f.checkCommit(ctx, begun, results)
 	}
 	if err != nil {

@@ -21,6 +21,10 @@ const (
 	metadataMinAge      = 250 * time.Millisecond
 )
 
+// linger keeps a batch open while a call hands its records to the client. Otherwise a run would end
+// after a few records. The call does not wait that long, because ProduceSync then sends the batch.
+const linger = 5 * time.Millisecond
+
 // PublisherOptions returns the options that the client of a Publisher needs. Append the options
 // for the connection, and others if you like. Call PublisherOptions anew for each client:
 //
@@ -32,7 +36,7 @@ const (
 //   - can give up a record that was sent; otherwise a record without an answer would block
 //     its partition
 //   - uses the partition that a row of an adopted table names
-//   - sends at once and does not compress
+//   - sends as soon as it has the records of a call, and does not compress
 //   - tells the Publisher whether brokers can be reached
 //
 // You may change the compression (kgo.ProducerBatchCompression) and the size of batches
@@ -46,13 +50,13 @@ func PublisherOptions() []kgo.Opt {
 func producerOptions(h *health) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.ProducerLinger(0),
+		kgo.ProducerLinger(linger),
 		kgo.ProducerBatchMaxBytes(DefaultBatchBytes),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.UnknownTopicRetries(unknownTopicRetries),
 		kgo.MetadataMinAge(metadataMinAge),
 		kgo.RecordPartitioner(partitioner{}),
-		kgo.WithHooks(h),
+		kgo.WithHooks(h, ticketHooks{}),
 	}
 }
 

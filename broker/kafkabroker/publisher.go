@@ -37,8 +37,8 @@ type PublisherConfig struct {
 	Tombstones bool
 }
 
-// Publisher publishes messages to Kafka. It implements outbox.Publisher, outbox.Resolver and
-// outbox.Fencer.
+// Publisher publishes messages to Kafka. It implements outbox.Publisher, outbox.Resolver,
+// outbox.Pipeliner and outbox.Fencer.
 type Publisher struct {
 	client     *kgo.Client
 	template   *destination.Template
@@ -58,6 +58,7 @@ const allPermits = math.MaxInt32
 
 var (
 	_ outbox.Publisher = (*Publisher)(nil)
+	_ outbox.Pipeliner = (*Publisher)(nil)
 	_ outbox.Resolver  = (*Publisher)(nil)
 	_ outbox.Fencer    = (*Publisher)(nil)
 )
@@ -97,6 +98,15 @@ func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox
 
 // publish also notes in stored where the records are, unless stored is nil.
 func (p *Publisher) publish(ctx context.Context, msgs []outbox.Message, stored lastOffsets) []outbox.Result {
+	c, items := p.newCall(msgs, stored)
+	waves.InOrder(c.results, items, errorPrefix, func(wave []item) { c.send(ctx, wave) })
+	c.confirmMissing(ctx)
+	p.forgetTopics(c.missing)
+	return c.results
+}
+
+// newCall returns a call with its items. A message without an item has its error already.
+func (p *Publisher) newCall(msgs []outbox.Message, stored lastOffsets) (*call, []item) {
 	c := &call{Publisher: p, stored: stored, results: make([]outbox.Result, len(msgs)), missing: map[string][]int{}}
 	items, e := make([]item, 0, len(msgs)), encoder{left: len(msgs), tombstones: p.tombstones}
 	for i := range msgs {
@@ -121,10 +131,7 @@ func (p *Publisher) publish(ctx context.Context, msgs []outbox.Message, stored l
 		it.index, it.key = i, msgs[i].Key
 		items = append(items, it)
 	}
-	waves.InOrder(c.results, items, errorPrefix, func(wave []item) { c.send(ctx, wave) })
-	c.confirmMissing(ctx)
-	p.forgetTopics(c.missing)
-	return c.results
+	return c, items
 }
 
 // Destination implements outbox.Resolver. It returns the message's topic, or an empty string if
@@ -152,6 +159,7 @@ func (it item) Index() int { return it.index }
 type call struct {
 	*Publisher
 	results []outbox.Result
+	run     *run             // nil: the messages are no run
 	stored  lastOffsets      // nil outside a transaction
 	missing map[string][]int // topics that do not exist, and the positions of their results
 }

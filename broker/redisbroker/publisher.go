@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -50,10 +51,13 @@ const defaultWaitTimeout = time.Second
 type Publisher struct {
 	cfg    PublisherConfig
 	stream *destination.Template
+
+	scriptRefused atomic.Pointer[time.Time] // when the server last refused EVAL
 }
 
 var (
 	_ outbox.Publisher = (*Publisher)(nil)
+	_ outbox.Pipeliner = (*Publisher)(nil)
 	_ outbox.Resolver  = (*Publisher)(nil)
 )
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -104,16 +105,13 @@ func (c *call) pipeline(ctx context.Context, items []item) {
 		}
 		return
 	}
-	pipe := c.cfg.Client.Pipeline()
+	pipe, options := c.cfg.Client.Pipeline(), c.addOptions()
 	added := make([]*redis.StringCmd, len(items))
 	for i := range items {
-		added[i] = pipe.XAdd(ctx, c.addArgs(&items[i]))
+		added[i] = redis.NewStringCmd(ctx, slices.Concat([]any{"xadd", items[i].stream}, options, items[i].values)...)
+		_ = pipe.Process(ctx, added[i]) // Process only queues the command
 	}
-	var replicas *redis.IntCmd
-	if c.cfg.WaitReplicas > 0 {
-		replicas = redis.NewIntCmd(ctx, "wait", c.cfg.WaitReplicas, c.cfg.WaitTimeout.Milliseconds())
-		_ = pipe.Process(ctx, replicas) // Process only queues the command
-	}
+	replicas := c.awaitReplicas(ctx, pipe)
 	var err error
 	// While go-redis waits for an answer, it ignores ctx, or looks at most at its deadline.
 	if !answer.Await(ctx, func() { _, err = pipe.Exec(ctx) }) {
@@ -152,15 +150,28 @@ func (c *call) discardEnded(ctx context.Context) {
 	}
 }
 
-func (c *call) addArgs(it *item) *redis.XAddArgs {
-	args := &redis.XAddArgs{Stream: it.stream, NoMkStream: c.cfg.MustExist, Values: it.values}
-	switch {
-	case c.cfg.MaxLen > 0:
-		args.MaxLen, args.Approx = c.cfg.MaxLen, true
-	case c.cfg.MaxAge > 0:
-		args.MinID, args.Approx = strconv.FormatInt(time.Now().Add(-c.cfg.MaxAge).UnixMilli(), 10), true
+// addOptions returns the arguments of XADD between the stream and the fields.
+func (p *Publisher) addOptions() (args []any) {
+	if p.cfg.MustExist {
+		args = append(args, "nomkstream")
 	}
-	return args
+	switch {
+	case p.cfg.MaxLen > 0:
+		args = append(args, "maxlen", "~", p.cfg.MaxLen)
+	case p.cfg.MaxAge > 0:
+		args = append(args, "minid", "~", time.Now().Add(-p.cfg.MaxAge).UnixMilli())
+	}
+	return append(args, "*")
+}
+
+// awaitReplicas ends the pipeline with WAIT. It returns nil without WaitReplicas.
+func (c *call) awaitReplicas(ctx context.Context, pipe redis.Pipeliner) *redis.IntCmd {
+	if c.cfg.WaitReplicas == 0 {
+		return nil
+	}
+	replicas := redis.NewIntCmd(ctx, "wait", c.cfg.WaitReplicas, c.cfg.WaitTimeout.Milliseconds())
+	_ = pipe.Process(ctx, replicas) // Process only queues the command
+	return replicas
 }
 
 // result returns the result of one message. all is the error of the pipeline. go-redis gives

@@ -13,7 +13,8 @@ import (
 
 // receiver is a webhook that writes down what arrives.
 type receiver struct {
-	to string // for --to
+	to     string  // for --to
+	stream *stream // takes the place of the webhook, unless it is nil
 
 	mu       sync.Mutex
 	blocked  bool
@@ -40,12 +41,17 @@ func newReceiver(t *testing.T) *receiver {
 func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch id := request.Header.Get("webhook-id"); {
-	case r.blocked:
+	if r.blocked {
 		w.WriteHeader(http.StatusServiceUnavailable)
-	case r.arrivals[id] == nil:
-		r.arrivals[id] = &arrival{place: len(r.arrivals), at: time.Now()}
-	default:
+		return
+	}
+	r.arrived(request.Header.Get("webhook-id"), time.Now())
+}
+
+func (r *receiver) arrived(id string, at time.Time) {
+	if r.arrivals[id] == nil {
+		r.arrivals[id] = &arrival{place: len(r.arrivals), at: at}
+	} else {
 		r.arrivals[id].repeats++
 	}
 }
@@ -54,7 +60,9 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 func (r *receiver) block(blocked bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.blocked = blocked
+	if r.blocked = blocked; r.stream != nil {
+		r.stream.block(blocked)
+	}
 }
 
 // tally says what has become of some messages.
@@ -67,6 +75,9 @@ type tally struct {
 func (r *receiver) count(messages []message) (n tally) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.stream != nil {
+		r.stream.read(r.arrived)
+	}
 	last := map[string]int{}
 	for _, m := range messages {
 		a := r.arrivals[m.ID]

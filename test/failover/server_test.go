@@ -110,7 +110,8 @@ var writersPause = time.Duration(testsize.Pick(100, 20)) * time.Millisecond
 
 // load lets four writers enqueue until stop is called, each with keys of its own. Some transactions
 // stay open for a while, and some roll back. Errors are expected: the server may end at any time.
-func (s *server) load(random *rand.Rand) (stop func()) {
+// With busy, the first writer adds 50 messages of one key to each transaction.
+func (s *server) load(random *rand.Rand, busy bool) (stop func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var writers sync.WaitGroup
 	for writer := range 4 {
@@ -120,6 +121,9 @@ func (s *server) load(random *rand.Rand) (stop func()) {
 				_ = pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
 					_, err := tx.Exec(ctx, `SELECT postrider.enqueue('orders', '{}', $1 || i), pg_sleep($3::float8) FROM generate_series(1, $2::int) AS i`,
 						fmt.Sprintf("writer %d key %d.", writer, random.IntN(3)), 1+random.IntN(4), max(0, random.Float64()-0.9))
+					if err == nil && busy && writer == 0 {
+						_, err = tx.Exec(ctx, `SELECT postrider.enqueue('orders', '{}', 'busy') FROM generate_series(1, 50)`)
+					}
 					if random.IntN(10) == 0 {
 						return context.Canceled
 					}

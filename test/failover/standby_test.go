@@ -47,6 +47,7 @@ type round struct {
 	Streaming bool
 	Relays    int
 	Stopped   bool // no relay runs during the switch
+	Busy      bool // one key has most messages, and the destination takes runs
 }
 
 func draw(random *rand.Rand) round {
@@ -66,6 +67,9 @@ type pair struct {
 func newPair(t *testing.T, r round, random *rand.Rand) *pair {
 	primary := pgtest.Server(t)
 	p := &pair{next: newServer(t, pgtest.Standby(t, primary, nil)), old: newServer(t, primary), to: newReceiver(t), lead: func() {}}
+	if r.Busy {
+		p.to = newStreamReceiver(t)
+	}
 	p.old.postrider(0, "migrate", "up")
 	if r.Streaming {
 		p.old.exec(`CREATE PUBLICATION postrider FOR TABLE postrider.log_0, postrider.log_1, postrider.log_2, postrider.log_3 WITH (publish = 'insert')`)
@@ -118,7 +122,7 @@ func (r round) run(t *testing.T, random *rand.Rand) result {
 		}
 	}
 	start()
-	stopLoad := p.old.load(random)
+	stopLoad := p.old.load(random, r.Busy)
 	p.old.await(fmt.Sprintf(`(SELECT count(DISTINCT owner) FROM postrider.cursor WHERE pos > 0 AND lease_until > now()) = %d`, r.Relays))
 	if r.Streaming && r.Lagging { // there is no stream beside a synchronous standby
 		programs.Eventually(t, "a relay streams", nil, func() error {
@@ -148,7 +152,7 @@ func (r round) run(t *testing.T, random *rand.Rand) result {
 	}
 	p.next.exec(`SELECT pg_promote()`)
 	promoted := time.Now()
-	stopNext := p.next.load(random)
+	stopNext := p.next.load(random, r.Busy)
 	p.next.enqueue(1 + random.IntN(400))
 	p.lead()
 	if r.End == killedLate {
@@ -170,6 +174,9 @@ func (r round) run(t *testing.T, random *rand.Rand) result {
 	p.next.await(`NOT EXISTS (SELECT FROM pg_stat_activity WHERE application_name = 'test' AND backend_xid IS NOT NULL)`)
 	repeats := p.next.delivers(p.to).repeats
 	p.next.await(allSent)
+	if r.Busy && !p.to.stream.hadRuns() {
+		t.Error("the busy key was not sent in runs")
+	}
 	all := p.next.messages()
 	later := slices.DeleteFunc(slices.Clone(all), func(m message) bool { return m.Created.Before(promoted) })
 	return result{r, len(all), repeats, p.to.count(later).first.Sub(promoted)}
@@ -199,7 +206,9 @@ func TestRandomFailovers(t *testing.T) {
 			for n := next.Add(1); n <= rounds && time.Now().Before(end); n = next.Add(1) {
 				t.Run(fmt.Sprint(n), func(t *testing.T) {
 					random := testsize.Rand(seed, t.Name())
-					r := draw(random).run(t, random)
+					round := draw(random)
+					round.Busy = n%2 == 0
+					r := round.run(t, random)
 					t.Logf("%d messages, %d repeats, the first new one after %v", r.messages, r.repeats, r.recovery.Round(time.Millisecond))
 					mu.Lock()
 					defer mu.Unlock()

@@ -217,9 +217,13 @@ func (p *path) writer(ctx context.Context, number int, random *rand.Rand) (map[s
 		if ctx.Err() != nil || err != nil {
 			return last, contextless(ctx, err)
 		}
-		msgs, next := make([]outbox.Message, 1+random.IntN(8)), maps.Clone(last)
+		keys, most := keysOfAWriter, 8
+		if number == 0 { // a busy key, which Kafka and Redis get in runs
+			keys, most = 1, 24
+		}
+		msgs, next := make([]outbox.Message, 1+random.IntN(most)), maps.Clone(last)
 		for i := range msgs {
-			key := fmt.Sprintf("%d/%d", number, random.IntN(keysOfAWriter))
+			key := fmt.Sprintf("%d/%d", number, random.IntN(keys))
 			next[key]++
 			msgs[i] = outbox.Message{Topic: "orders", Key: key, Payload: []byte(strconv.Itoa(next[key]))}
 		}

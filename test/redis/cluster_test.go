@@ -80,6 +80,10 @@ func TestCluster(t *testing.T) {
 		}
 	}
 
+	for i := range 10 {
+		wantTaken(t, p, msgs[i:i+1], 1) // a run finds its node, too
+	}
+
 	var seen brokertest.Tally
 	stop := brokertest.Consume(t, r.consumer(redisbroker.ConsumerConfig{Client: client, Stream: "orders", Group: group, MaxDeliveries: 2}), seen.Failing(msgs, "never"))
 	for i := range msgs {

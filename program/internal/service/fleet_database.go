@@ -121,6 +121,10 @@ type databaseFencer struct {
 
 func (d *databaseFencer) Unwrap() outbox.Publisher { return d.Publisher }
 
+func (d *databaseFencer) Pipeline(outbox.Publisher) func(context.Context, []outbox.Message) []outbox.Result {
+	return wrap.RunOf(d.Publisher)
+}
+
 func (d *databaseFencer) Fence(route string, shard int) (outbox.Publisher, func()) {
 	return d.fencer.Fence(d.database+"/"+route, shard)
 }

@@ -51,6 +51,16 @@ func Orders(t testing.TB, n int) []outbox.Message {
 	return msgs
 }
 
+// Run makes n messages with one key.
+func Run(t testing.TB, key string, n int) []outbox.Message {
+	t.Helper()
+	msgs := Orders(t, n)
+	for i := range msgs {
+		msgs[i].Key = key
+	}
+	return msgs
+}
+
 // Publish publishes messages that must be taken.
 func Publish(t testing.TB, p outbox.Publisher, msgs ...outbox.Message) {
 	t.Helper()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"strconv"
 	"strings"
@@ -35,6 +36,8 @@ type Options struct {
 	Nodes int
 	// Links is how many Links there are.
 	Links int
+	// Proxy returns another address for the given one. If it is set, clients use that in place of the Link.
+	Proxy func(address string) (string, error)
 	// Settings are further settings of the nodes, or others than the standard's.
 	Settings map[string]string
 }
@@ -159,13 +162,12 @@ func (k *Kafka) link() error {
 	for i := range k.options.Links {
 		a := &Access{Link: newLink()}
 		for _, n := range k.nodes {
-			l, err := a.Link.forward(address(n.ports[linkListener(i)]))
+			front, err := k.front(a.Link, address(n.ports[linkListener(i)]))
 			if err != nil {
 				return err
 			}
-			k.listeners = append(k.listeners, l)
-			n.advertised[linkListener(i)] = l.Addr().(*net.TCPAddr).Port
-			a.seeds = append(a.seeds, l.Addr().String())
+			n.advertised[linkListener(i)] = int(netip.MustParseAddrPort(front).Port())
+			a.seeds = append(a.seeds, front)
 		}
 		if err := a.connect(); err != nil {
 			return err
@@ -173,6 +175,19 @@ func (k *Kafka) link() error {
 		k.linked <- a
 	}
 	return nil
+}
+
+// front returns the address at which clients reach a node's listener.
+func (k *Kafka) front(link *Link, address string) (string, error) {
+	if k.options.Proxy != nil {
+		return k.options.Proxy(address)
+	}
+	l, err := link.forward(address)
+	if err != nil {
+		return "", err
+	}
+	k.listeners = append(k.listeners, l)
+	return l.Addr().String(), nil
 }
 
 func address(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }

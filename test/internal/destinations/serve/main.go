@@ -1,12 +1,13 @@
 // Command serve runs a broker with a place for orders, for programs of other modules:
 //
-//	serve kafka|kfake|nats|rabbitmq|redis
+//	serve [-late MILLISECONDS] kafka|kfake|nats|rabbitmq|redis
 //
 // It prints the URL to send to, and ends the broker when its standard input ends.
 package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -15,17 +16,23 @@ import (
 )
 
 func main() {
-	if err := serve(os.Args[1:]); err != nil {
+	late := flag.Int("late", 0, "milliseconds by which each answer is late")
+	flag.Parse()
+	if err := serve(flag.Args(), *late); err != nil {
 		fmt.Fprintln(os.Stderr, "serve:", err)
 		os.Exit(1)
 	}
 }
 
-func serve(args []string) error {
+func serve(args []string, late int) error {
 	if len(args) != 1 || destinations.Start[args[0]] == nil {
 		return fmt.Errorf("%q is not the name of a broker", args)
 	}
-	d, err := destinations.Start[args[0]](context.Background())
+	start := destinations.Start[args[0]]
+	if late > 0 {
+		start = func(ctx context.Context) (destinations.Destination, error) { return startFar(ctx, args[0], late) }
+	}
+	d, err := start(context.Background())
 	if err != nil {
 		return err
 	}

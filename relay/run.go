@@ -1,0 +1,123 @@
+package relay
+
+import (
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// A run is the head of a key with some of its followers, in one call of an outbox.Pipeliner. The
+// followers stay in their key's line until they are acknowledged. So a run that ends early leaves
+// the key as if its messages had been sent one at a time.
+//
+// Everything in this file needs the route's mutex.
+
+const (
+	shortestRun = 4
+	firstRun    = 250
+	longestRun  = 2000
+	runBytes    = 512 << 10
+	// runGrowth is how many sent messages allow one more in a run.
+	runGrowth = 4
+	// slowRun is the time of a call from which runs stop growing.
+	slowRun = time.Second
+	// runPause is about how many messages go one at a time if even the shortest run is refused.
+	runPause = 500
+)
+
+// window limits the runs of a key. It grows with each sent message, and shrinks when a run ends
+// early. So a message that spoils its run is alone after a few tries. The zero value allows firstRun.
+type window int32
+
+func windowOf(messages int) window { return window((min(messages, longestRun) - firstRun) * runGrowth) }
+func (w window) size() int         { return firstRun + int(w)/runGrowth }
+func (w window) grown() window     { return min(w+1, windowOf(longestRun)) }
+
+// after returns the window that follows a run of the given length.
+func (w window) after(length int, results []outbox.Result, took time.Duration) window {
+	switch n := len(results); {
+	case n > 0 && results[n-1].Err != nil:
+		return windowOf(0)
+	case n == 0 && length/2 < shortestRun:
+		return windowOf(-runPause / runGrowth)
+	case n < length:
+		return windowOf(max(n+n/runGrowth, length/2))
+	case took >= slowRun:
+		return windowOf(length)
+	}
+	return w
+}
+
+// runLength returns the length of the run that a ready message begins. It returns 0 unless that is
+// at least the number of ready messages, since a batch of many keys is just as fast.
+func (o *outlet) runLength(head *item, ready int, now time.Time) int {
+	r, least := o.w.r, max(ready, shortestRun)
+	most := min(head.lineLength(), head.turn.window.size())
+	if most < least || o.w.runs == nil {
+		return 0
+	}
+	if r.limiter != nil {
+		most = min(most, r.limiter.Burst())
+	}
+	if o.to.name != "" { // leave room for the calls to other destinations
+		most = min(most, r.freeMessages()/4)
+	}
+	n, bytes := 0, int64(0)
+	for it := head; n < most; it = it.turn.next {
+		if bytes += it.size; bytes > runBytes || !o.mayJoinRun(it, now) {
+			break
+		}
+		n++
+	}
+	if n < least {
+		return 0
+	}
+	return n
+}
+
+// mayJoinRun reports whether offer and pull would put the message into a batch of this outlet.
+func (o *outlet) mayJoinRun(it *item, now time.Time) bool {
+	w, d := o.w, it.delivery
+	return w.suspects[d.Seq] == nil && !w.trials.needed(d) && !w.discarded(it) && !w.expired(it, now) &&
+		w.r.destinationOf(&d.Message) == o.to.name
+}
+
+// pullRun takes the run that the first ready message begins, if it does.
+func (o *outlet) pullRun(now time.Time) []*item {
+	if o.ready.len() == 0 {
+		return nil
+	}
+	it := o.ready.all()[0]
+	items := make([]*item, o.runLength(it, o.ready.len(), now))
+	for i := range items {
+		items[i], it = it, it.turn.next
+	}
+	if len(items) > 0 {
+		o.popReady()
+	}
+	return items
+}
+
+// endRun ends the messages of a run before the last one with a result. That one is then the head of
+// its key. endRun returns its position.
+func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (last int) {
+	w := c.outlet.w
+	last = max(len(results)-1, 0)
+	for i, it := range c.items[:last] {
+		d.passed(c, it, now)
+		w.recordSent(it, results[i].BrokerID)
+		w.order.next(it)
+	}
+	head := c.items[last]
+	head.turn.window = head.turn.window.after(len(c.items), results, now.Sub(c.began))
+	if len(results) == 0 {
+		c.outlet.putBack(&c.batch)
+	} else if err := results[last].Err; err != nil && c.timedOut(err) && !outbox.IsUnsent(err) {
+		for _, it := range c.items[last+1:] {
+			if it.noAnswer() {
+				d.r.figures.duplicatesPossible.Add(1)
+			}
+		}
+	}
+	return last
+}
