@@ -13,6 +13,7 @@ import (
 // run keeps the records of one key in one record batch. Kafka stores a batch whole and in order, or
 // not at all: it has one checksum and one base offset (https://kafka.apache.org/documentation/#recordbatch),
 // and one error code in the answer (https://kafka.apache.org/protocol.html#The_Messages_Produce).
+// KIP-467 confirms that one invalid record makes Kafka reject the whole batch.
 //
 // Two batches would not do, though the producer is idempotent. If Kafka refuses the first one before
 // the client has the second, the second gets its sequence numbers and is stored.
