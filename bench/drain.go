@@ -62,7 +62,7 @@ const cold, warm = 0, 1
 
 func (b *bench) drainTable(ctx context.Context, title, note string, entries []contender.Entry, n int, delay time.Duration) error {
 	t := &table{title: title, note: strings.TrimSpace("Two figures are cold / warm. " + note),
-		header: []string{"contender", "messages/s", "× SELECT", "PostgreSQL µs/message", "client µs/message", "first after ms", "peak MiB", "messages", "remark"}}
+		header: []string{"contender", "messages/s", "× SELECT", "PostgreSQL µs/message", "client µs/message", "first after ms", "peak MiB", "messages", "client time × SELECT", "remark"}}
 	entries, err := b.rehearse(ctx, entries, n, t)
 	if err != nil {
 		return err
@@ -83,7 +83,8 @@ func (b *bench) drainTable(ctx context.Context, title, note string, entries []co
 		c, w := got[i][cold], got[i][warm]
 		both := func(a, b spread, decimals int) string { return a.plain(decimals) + " / " + b.plain(decimals) }
 		t.add(e.Name, c.rate.rate()+" / "+w.rate.rate(), both(c.rate.over(limit[cold].rate), w.rate.over(limit[warm].rate), 2),
-			both(c.server, w.server, 2), both(c.client, w.client, 2), both(c.first, w.first, 1), c.peak.plain(0), short(c.count.median()), e.Remark)
+			both(c.server, w.server, 2), both(c.client, w.client, 2), both(c.first, w.first, 1), c.peak.plain(0), short(c.count.median()),
+			both(c.client.over(limit[cold].client), w.client.over(limit[warm].client), 2), e.Remark)
 	}
 	return b.write(t)
 }

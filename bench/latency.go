@@ -16,16 +16,19 @@ import (
 	"github.com/postrider/postrider/bench/contender"
 )
 
+// bareReaderID is the contender whose latency the others are compared with.
+const bareReaderID = "pgoutput_1"
+
 // latencySection: how long a message takes from its commit to its publish, at a
 // steady rate.
 func (b *bench) latencySection(ctx context.Context) error {
-	entries, err := b.named("pgoutput_1", "postrider_wal", "postrider", "watermill_100", "watermill_poll", "river")
+	entries, err := b.named(bareReaderID, "postrider_wal", "postrider", "watermill_100", "watermill_poll", "river")
 	if err != nil {
 		return err
 	}
 	t := &table{title: fmt.Sprintf("Commit to publish at %d messages/s", b.rate),
 		note:   fmt.Sprintf("Milliseconds over %v, one message a transaction, at planned times whether earlier ones are done or not, from %d connections.", b.span, writers),
-		header: []string{"contender", "p50 ms", "p99 ms", "largest ms", "messages/s", "PostgreSQL µs/message", "client µs/message", "remark"}}
+		header: []string{"contender", "p50 ms", "p99 ms", "p99 × bare reader", "largest ms", "messages/s", "PostgreSQL µs/message", "client µs/message", "remark"}}
 	got := make([]struct{ p50, p99, most, rate, server, client spread }, len(entries))
 	for round := range b.rounds {
 		for _, at := range turn(len(entries), round) {
@@ -39,9 +42,13 @@ func (b *bench) latencySection(ctx context.Context) error {
 			b.log.Info("latency", "round", round+1, "contender", entries[at].ID, "p50_ms", r.quantile(0.5), "p99_ms", r.quantile(0.99), "per_second", int(r.rate))
 		}
 	}
+	var bare spread
+	if entries[0].ID == bareReaderID {
+		bare = got[0].p99
+	}
 	for i, e := range entries {
 		f := got[i]
-		t.add(e.Name, f.p50.span(1), f.p99.span(1), f.most.span(1), f.rate.plain(0), f.server.plain(0), f.client.plain(0), e.Remark)
+		t.add(e.Name, f.p50.span(1), f.p99.span(2), f.p99.over(bare).span(1), f.most.span(1), f.rate.plain(0), f.server.plain(0), f.client.plain(0), e.Remark)
 	}
 	return b.write(t)
 }

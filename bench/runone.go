@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime/pprof"
 	"strconv"
 	"strings"
@@ -120,6 +121,9 @@ func runJob(ctx context.Context, in *bufio.Scanner, stdout io.Writer) error {
 func profile(name string) (end func() error, err error) {
 	if name == "" {
 		return func() error { return nil }, nil
+	}
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return nil, err
 	}
 	f, err := os.Create(name)
 	if err != nil {
