@@ -194,7 +194,8 @@ func (w *worker) forgetSuspect(o *Outcome) {
 		return
 	}
 	// The message may have been the only sign of an outage.
-	if to := w.outletFor(&d.Message).to; to.isAway() && !to.inFlight() {
+	m := d.Message // a pointer into o would move every outcome to the heap
+	if to := w.outletFor(&m).to; to.isAway() && !to.inFlight() {
 		to.available(time.Now())
 	}
 }

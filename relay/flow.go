@@ -33,7 +33,7 @@ const (
 	// firstPage is how many messages a new lease receives at once. The number grows by the
 	// factor pageGrowth, up to largestPage, while there are more messages and the limits allow it.
 	firstPage   = 4
-	pageGrowth  = 8
+	pageGrowth  = 16
 	largestPage = 1000
 
 	// settleSoon is how long outcomes are collected if somebody waits for the commit,
@@ -102,15 +102,17 @@ func (w *worker) receiveLoop() error {
 
 // admit takes in what one Receive returned, and returns its size in bytes.
 func (w *worker) admit(deliveries []Delivery, now time.Time) (bytes int64) {
-	for i := range deliveries {
-		w.r.clock.see(deliveries[i].Message.CreatedAt, now)
-	}
-	p := &page{at: now, left: len(deliveries)}
+	p := newPage(w.lease, deliveries, now)
+	var newest time.Time
 	items := make([]item, len(deliveries))
 	for i := range deliveries {
 		items[i] = newItem(&deliveries[i], p, w.r.keyed)
 		bytes += items[i].size
+		if created := deliveries[i].Message.CreatedAt; created.After(newest) {
+			newest = created
+		}
 	}
+	w.r.clock.see(newest, now)
 	w.r.figures.received.Add(uint64(len(deliveries)))
 	w.inFlight.add(p, len(items), bytes)
 	for i := range items {
@@ -266,7 +268,7 @@ func (w *worker) record(it *item, o Outcome, cause *outlet) (closes bool) {
 	delete(w.back, o.Delivery.Seq)
 	delete(w.unloaded, o.Delivery.Seq)
 	it.ended()
-	w.ledger.add(o, it.size)
+	w.ledger.add(&o, it.size)
 	if over := w.trials.record(it, &o); over != nil {
 		w.ledger.tell(over)
 	}

@@ -4,11 +4,13 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/internal/wrap"
 )
 
 // item is one message in flight: it was received and is not settled yet.
 type item struct {
-	delivery *Delivery // empty once the message has an outcome
+	delivery *Delivery // do not keep this pointer: after detach or ended, another message may be there
 	page     *page
 	key      string // empty: the message has no key, or the route keeps no order
 	size     int64
@@ -17,7 +19,11 @@ type item struct {
 
 	turn       turn // belongs to keyOrder
 	unanswered bool // a publish ended without an answer, so the message may have arrived
+	detached   bool // delivery is not in the page
 }
+
+// noDelivery is the delivery of all items that have ended or moved. It never changes.
+var noDelivery Delivery
 
 func newItem(d *Delivery, p *page, keyed bool) item {
 	it := item{delivery: d, page: p, size: sizeOf(&d.Message)}
@@ -33,9 +39,22 @@ func newItem(d *Delivery, p *page, keyed bool) item {
 // detach gives the item memory of its own. So a message that has to wait does not keep
 // the memory of its whole page.
 func (it *item) detach() *item {
-	delivery := *it.delivery
+	own := &struct {
+		item     item
+		delivery Delivery
+	}{*it, *it.delivery}
+	own.item.delivery, own.item.detached = &own.delivery, true
+	it.vacate()
+	return &own.item
+}
+
+// vacate frees the memory of the message, because its page may live on.
+func (it *item) vacate() {
 	*it.delivery = Delivery{}
-	return &item{delivery: &delivery, page: it.page, key: it.key, size: it.size, turn: it.turn}
+	it.delivery = &noDelivery
+	if !it.detached {
+		it.page.vacated()
+	}
 }
 
 // parked notes that the message was written into the table parked, and stays in flight.
@@ -56,10 +75,9 @@ func (it *item) noAnswer() (first bool) {
 
 func (it *item) mayHaveArrived() bool { return it.unanswered }
 
-// ended notes that the message has its outcome. It frees the memory of the message, because
-// its page may live on.
+// ended notes that the message has its outcome.
 func (it *item) ended() {
-	*it.delivery = Delivery{}
+	it.vacate()
 	it.page.ended()
 }
 
@@ -72,10 +90,37 @@ type identity struct {
 
 func identityOf(d *Delivery) identity { return identity{d.Seq, d.Message.ID} }
 
+// recycler is an optional interface of a Lease.
+type recycler interface {
+	// Recycle takes back a slice that Receive has returned, and that nobody uses any more. It must not
+	// wait. It may run at the same time as the other methods, and after Close.
+	Recycle(empty []Delivery)
+}
+
 // page is what one Receive returned.
 type page struct {
 	at   time.Time
 	left int // messages without an outcome
+
+	lease      Lease
+	deliveries []Delivery // nil once all are vacated
+	occupied   int
+}
+
+func newPage(lease Lease, deliveries []Delivery, now time.Time) *page {
+	n := len(deliveries)
+	return &page{at: now, left: n, lease: lease, deliveries: deliveries[:n:n], occupied: n}
+}
+
+// vacated notes that one of the deliveries is empty. After the last one, the lease gets them back.
+func (p *page) vacated() {
+	if p.occupied--; p.occupied != 0 {
+		return
+	}
+	if r, ok := wrap.As[recycler](p.lease); ok {
+		r.Recycle(p.deliveries)
+	}
+	p.deliveries = nil
 }
 
 func (p *page) ended()     { p.left-- }

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/postrider/postrider/outbox"
@@ -39,10 +40,13 @@ func newLedger(many int, acknowledged map[identity]struct{}) *ledger {
 
 // add notes an outcome. size is the message's. If the message stays in flight, the outcome is
 // committed at once.
-func (l *ledger) add(o Outcome, size int64) {
+func (l *ledger) add(o *Outcome, size int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.outcomes = append(l.outcomes, o)
+	if n := len(l.outcomes); n == cap(l.outcomes) {
+		l.outcomes = slices.Grow(l.outcomes, min(3*n, l.many)) // append grows in small steps, and outcomes are large
+	}
+	l.outcomes = append(l.outcomes, *o)
 	if o.Kept {
 		l.commitNow()
 		return
@@ -100,6 +104,10 @@ func (l *ledger) take() entries {
 	e := l.entries
 	l.entries = entries{outcomes: l.spare[:0]}
 	l.spare, l.hurry = nil, false
+	select {
+	case <-l.now: // it was about these entries
+	default:
+	}
 	return e
 }
 

@@ -17,15 +17,15 @@ func numbered(seq int64) Delivery {
 func TestLedgerRemembersWhatIsNotRecorded(t *testing.T) {
 	var l ledger
 	sent := func(seq int64) Outcome { return Outcome{Delivery: numbered(seq), State: outbox.StateSent} }
-	l.add(sent(1), 10)
-	l.add(Outcome{Delivery: numbered(2), State: outbox.StateRetrying}, 10)
-	l.add(Outcome{Delivery: numbered(3), State: outbox.StatePending, Kept: true}, 10)
+	l.add(new(sent(1)), 10)
+	l.add(&Outcome{Delivery: numbered(2), State: outbox.StateRetrying}, 10)
+	l.add(&Outcome{Delivery: numbered(3), State: outbox.StatePending, Kept: true}, 10)
 	e := l.take()
 	if len(e.outcomes) != 3 || e.ended != 2 || e.bytes != 20 {
 		t.Errorf("taken: %+v", e)
 	}
 	l.putBack(e.outcomes)
-	l.add(sent(4), 10)
+	l.add(new(sent(4)), 10)
 
 	next := ledger{acknowledged: l.allAcknowledged()}
 	for seq, want := range map[int64]bool{1: true, 2: false, 3: false, 4: true} {
@@ -42,14 +42,14 @@ func TestLedgerRemembersWhatIsNotRecorded(t *testing.T) {
 // The list of outcomes is used again, and keeps nothing of what it held.
 func TestLedgerListIsReused(t *testing.T) {
 	var l ledger
-	l.add(Outcome{Delivery: numbered(1)}, 1)
+	l.add(&Outcome{Delivery: numbered(1)}, 1)
 	e := l.take()
 	l.restore(e)
 	if e.outcomes[0].Delivery.Seq != 0 {
 		t.Error("it keeps an outcome")
 	}
 	l.take()
-	l.add(Outcome{Delivery: numbered(2)}, 1)
+	l.add(&Outcome{Delivery: numbered(2)}, 1)
 	if &l.outcomes[0] != &e.outcomes[0] {
 		t.Error("it has made a new list")
 	}

@@ -142,7 +142,7 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		return refuse(outbox.StateFailed)
 	}
 	key := strings.TrimRight(name, "0123456789")
-	it := &item{key: key, delivery: &Delivery{Seq: arrivals[name], Arrival: arrivals[name], Parked: parked, Place: place,
+	it := &item{key: key, detached: true, delivery: &Delivery{Seq: arrivals[name], Arrival: arrivals[name], Parked: parked, Place: place,
 		Message: outbox.Message{Key: key, Topic: name}}}
 	items[name] = it
 	o.enter(it)

@@ -295,7 +295,7 @@ func (w *worker) recordKept(it *item, o Outcome) (closes bool) {
 	o.Kept, o.Delivery = true, *it.delivery
 	closes = w.order.record(it, &o)
 	it.parked()
-	w.ledger.add(o, it.size)
+	w.ledger.add(&o, it.size)
 	return closes
 }
 

@@ -32,10 +32,10 @@ type decoder struct {
 	log pgstore.LogDecoder
 }
 
-// begin prepares for a statement that returns up to n rows.
+// begin prepares for a statement that returns about n rows.
 func (d *decoder) begin(n int) {
 	d.result, d.sorted, d.bytes, d.serverNow = readResult{}, true, 0, time.Time{}
-	d.result.rows = make([]relay.Delivery, 0, min(n, 1024))
+	d.result.rows = emptyPage(n)
 }
 
 // rowsPerPage returns how many rows to ask for, if they are as large as those of the last page.
@@ -139,9 +139,11 @@ func (d *decoder) appendRow(seq int64) *outbox.Message {
 	if len(rows) > 0 && rows[len(rows)-1].Seq >= seq {
 		d.sorted = false
 	}
-	rows = append(rows, relay.Delivery{Seq: seq})
+	n := len(rows)
+	rows = slices.Grow(rows, 1)[:n+1] // the new row is empty already
+	rows[n].Seq = seq
 	d.result.rows = rows
-	return &rows[len(rows)-1].Message
+	return &rows[n].Message
 }
 
 func (d *decoder) setXid(seq int64, xid uint64) {

@@ -18,7 +18,7 @@ func (l *lease) readChecked(ctx context.Context, numbers []int64, in numset.Rang
 	l.mu.Lock()
 	known := l.bounds.confirmed
 	l.mu.Unlock()
-	l.reader.doneSeq = known.pos
+	l.reader.doneSeq, l.reader.tail = known.pos, l.tail
 	got, err := l.reader.read(ctx, numbers, in, limit, withXids)
 	switch {
 	case err != nil:

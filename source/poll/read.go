@@ -76,6 +76,7 @@ type reader struct {
 	ownTx      bool
 	rowsHidden *atomic.Bool // see Store.rowsHidden
 	doneSeq    int64        // a number that counts as done; each statement looks at its row
+	tail       int64        // the lease's; it tells how many rows to expect
 }
 
 func newReader(db pgstore.DB, schema pgstore.Schema, route string, shard int, token uuid.UUID) *reader {
@@ -157,7 +158,7 @@ func (r *reader) readOnce(ctx context.Context, numbers []int64, in numset.Range,
 		return readResult{}, fmt.Errorf("read the message table of shard %d: %w", r.shard, err)
 	}
 	defer rows.Close()
-	r.decoder.begin(len(numbers) + limit)
+	r.decoder.begin(len(numbers) + int(min(int64(limit), max(r.tail-in.First+1, 0))))
 	for rows.Next() {
 		if err := r.decoder.addRow(rows); err != nil {
 			return readResult{}, fmt.Errorf("read the message table of shard %d: %w", r.shard, err)
