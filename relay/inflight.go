@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -140,6 +141,7 @@ func (f *inFlight) add(p *page, messages int, bytes int64) {
 }
 
 func (f *inFlight) remove(messages int, bytes int64) {
+	f.pages = slices.DeleteFunc(f.pages, (*page).done)
 	f.messages -= messages
 	f.bytes -= bytes
 }
@@ -162,15 +164,10 @@ func (f *inFlight) addTo(out *RouteStats) {
 
 // oldest is when the oldest message without an outcome was received; zero if there is none.
 func (f *inFlight) oldest() time.Time {
-	done := 0
-	for done < len(f.pages) && f.pages[done].done() {
-		done++
+	for _, p := range f.pages {
+		if !p.done() {
+			return p.at
+		}
 	}
-	if done > 0 {
-		f.pages = append(f.pages[:0], f.pages[done:]...)
-	}
-	if len(f.pages) == 0 {
-		return time.Time{}
-	}
-	return f.pages[0].at
+	return time.Time{}
 }

@@ -35,3 +35,15 @@ func TestAPageGoesBackWhenNoMessageIsInIt(t *testing.T) {
 		t.Errorf("the page went back %d times, and is done: %t", len(lease.got), p.done())
 	}
 }
+
+func TestSettledPagesAreForgotten(t *testing.T) {
+	var f inFlight
+	slow, quick := &page{left: 1}, &page{left: 1}
+	f.add(slow, 1, 1)
+	f.add(quick, 1, 1)
+	quick.ended()
+	f.remove(1, 1)
+	if len(f.pages) != 1 || f.pages[0] != slow {
+		t.Errorf("it keeps %d pages, want only the one with a message", len(f.pages))
+	}
+}
