@@ -85,6 +85,7 @@ type options struct {
 	depths      []int         // messages of a drain whose depth is compared
 	sent        int           // published rows
 	connections []int         // of producers
+	routes      []int         // of one relay
 	answers     []int         // milliseconds that receivers of webhooks take
 	rate        int           // messages per second whose latency is measured
 	span        time.Duration // how long producers and latency are measured
@@ -116,10 +117,11 @@ func parse(args []string) (options, error) {
 	numbers(flags, &o.depths, "depths", "5000,200000,1000000", "`numbers` of messages of a drain in section depth")
 	numbers(flags, &o.connections, "connections", "1,8,32", "`numbers` of connections in section producers")
 	numbers(flags, &o.answers, "answers", "200,1000,3000,20000", "`milliseconds` that an answer takes in section receivers")
+	numbers(flags, &o.routes, "routes", "1,100,1000", "`numbers` of routes in section routes")
 	flags.IntVar(&o.sent, "sent", 5_000_000, "published rows in section sent")
 	flags.IntVar(&o.rate, "rate", 2000, "messages per second in section latency; section mysql takes half")
 	flags.DurationVar(&o.span, "span", 3*time.Second, "how long producers and latency are measured")
-	flags.DurationVar(&o.idle, "idle", 8*time.Second, "how long an idle contender is measured")
+	flags.DurationVar(&o.idle, "idle", 8*time.Second, "how long an idle contender is measured; section routes takes a quarter more")
 	flags.BoolVar(&o.verify, "verify", false, "fail when not all messages come, or one overtakes another of its key where the contender promises an order")
 	flags.DurationVar(&o.limit, "limit", 5*time.Second, "after which a slow contender's run is cut off")
 	flags.StringVar(&o.before, "before", "", "an earlier build of this `program`; its relay runs in the same rounds")
@@ -194,6 +196,7 @@ var sections = []section{
 	{"producers", (*bench).producersSection},
 	{"latency", (*bench).latencySection},
 	{"idle", (*bench).idleSection},
+	{"routes", (*bench).routesSection},
 	{"wal", (*bench).walSection},
 	{"retention", (*bench).retentionSection},
 	{"handlers", (*bench).handlersSection},

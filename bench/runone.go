@@ -42,6 +42,14 @@ type outcome struct {
 	CPU      time.Duration // of the process, from go or mark to the end
 	Peak     int64         // bytes resident at most, since the process began
 	Resident int64         // bytes resident at the end
+
+	UntilStop usage // from mark to stop
+}
+
+// usage is what a process has used in some time.
+type usage struct {
+	CPU        time.Duration
+	Statements int
 }
 
 // progressEvery is how often a process says at most how many messages it has.
@@ -84,12 +92,15 @@ func runJob(ctx context.Context, in *bufio.Scanner, stdout io.Writer) error {
 	defer stop()
 	var before atomic.Int64
 	before.Store(int64(processorTime()))
+	var untilStop usage
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		for in.Scan() && in.Text() == "mark" {
 			before.Store(int64(processorTime()))
+			contender.Statements.Store(0)
 		}
+		untilStop = usage{processorTime() - time.Duration(before.Load()), int(contender.Statements.Load())}
 		stop()
 	}()
 	endProfile, err := profile(j.Profile)
@@ -109,6 +120,7 @@ func runJob(ctx context.Context, in *bufio.Scanner, stdout io.Writer) error {
 		return err
 	}
 	<-stopped
+	out.UntilStop = untilStop
 	text, err := json.Marshal(out)
 	if err != nil {
 		return err

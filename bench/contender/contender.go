@@ -41,6 +41,8 @@ type Options struct {
 	After int
 	// Connections of a producer.
 	Connections int
+	// Routes of this project's relay. If it is set, the sink counts routes that have sent.
+	Routes int
 	// Times: note when each message comes.
 	Times bool
 	// Verify: report a message that overtakes an earlier one of its key, where

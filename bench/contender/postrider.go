@@ -127,10 +127,11 @@ func (p Postrider) Open(ctx context.Context, o Options, sink *Sink) (func(contex
 func connectPostrider(ctx context.Context, url string) (*pgxpool.Pool, error) {
 	return connect(ctx, url, postriderConnections, func(c *pgxpool.Config) {
 		pgstore.Watchful(c, 0)
+		c.ConnConfig.Tracer = statementCounter{}
 	})
 }
 
-// newRelay configures a relay with one route for all topics.
+// newRelay configures a relay that polls PostgreSQL.
 func newRelay(config poll.Config, o Options, sink *Sink) (*relay.Relay, error) {
 	store, err := poll.New(config)
 	if err != nil {
@@ -143,7 +144,7 @@ func newRelay(config poll.Config, o Options, sink *Sink) (*relay.Relay, error) {
 func relayOn(store relay.Store, o Options, sink *Sink) (*relay.Relay, error) {
 	return relay.New(relay.Config{
 		Store:  store,
-		Routes: []relay.Route{{Name: o.Reader, Topics: []string{"**"}, Publisher: &publisher{sink: sink, verify: o.Verify}}},
+		Routes: routesOf(o, sink),
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 }
