@@ -291,8 +291,7 @@ type settler struct {
 // when no more will come and all are committed, or with the first error.
 func (s *settler) settleLoop() error {
 	w := s.w
-	every := w.r.relay.config.Lease / 3
-	renewal := time.NewTimer(every)
+	renewal := time.NewTimer(w.untilRenewal())
 	defer renewal.Stop()
 	moment := time.NewTimer(0)
 	defer moment.Stop()
@@ -319,7 +318,7 @@ func (s *settler) settleLoop() error {
 			return err
 		}
 		if settled {
-			renewal.Reset(every)
+			renewal.Reset(w.untilRenewal())
 		}
 	}
 }

@@ -324,3 +324,26 @@ type clockLease struct {
 }
 
 func (l clockLease) Deadline() time.Time { return l.store.deadline(l.Lease.Deadline()) }
+
+// A store can renew leases in batches only if they come at the same moment, whenever each has last settled.
+func TestLeasesAreRenewedAtTheSameMoments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, began := memstore.New(memstore.Options{}), time.Now()
+		var renewals atomic.Int64
+		counting := &faultyStore{Store: store, settle: func() {
+			if at := time.Since(began); at > 2*time.Second {
+				if renewals.Add(1); at%(5*time.Second) != 0 {
+					t.Errorf("a renewal after %v", at)
+				}
+			}
+		}}
+		_, stop := start(t, relay.Config{Store: counting, Lease: 15 * time.Second, Routes: []relay.Route{orders(&membroker.Publisher{Broker: membroker.New()})}})
+		time.Sleep(time.Second)
+		enqueue(t, store, message("a", 1))
+		time.Sleep(10 * time.Second)
+		shards, _ := store.Shards(t.Context())
+		if err := stop(); err != nil || renewals.Load() != 2*int64(shards) {
+			t.Errorf("%d renewals of %d leases, %v", renewals.Load(), shards, err)
+		}
+	})
+}

@@ -20,6 +20,7 @@ type Relay struct {
 	config  Config
 	backoff storeBackoff
 
+	began      time.Time       // when the run began
 	once       *singleRun      // nil: the relay runs until it is stopped
 	drain      time.Duration   // how long a stop may take
 	run        context.Context // ends when a stop begins
@@ -93,7 +94,7 @@ func (r *Relay) begin(once *singleRun, drain time.Duration) error {
 
 // relayUntil works until ctx ends, and then stops.
 func (r *Relay) relayUntil(ctx context.Context) error {
-	r.run = ctx
+	r.run, r.began = ctx, time.Now()
 	var cutPublishing, cutRecording context.CancelFunc
 	r.publishing, cutPublishing = context.WithCancel(context.WithoutCancel(ctx))
 	r.recording, cutRecording = context.WithCancel(context.WithoutCancel(ctx))
@@ -275,7 +276,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		}
 	}
 	for r.share.ask(asking, shard, idle) {
-		lease, err := r.relay.acquire(ctx, claim)
+		lease, err := r.relay.acquire(asking, claim) // with ctx, this loop would spin until a stop has reached asking
 		switch {
 		case errors.Is(err, ErrHeld):
 			r.failing.heldByOther(shard)

@@ -26,12 +26,13 @@ type rosterWatch struct {
 	shards int
 	self   Member
 
-	backoff storeBackoff // a separate one, so that a failing roster does not delay leases
-	members []Member     // at the last look
-	seen    time.Time    // when the last look succeeded; zero: never
-	eager   time.Time    // until then, leases of relays that have left may expire
-	failing bool         // the last look failed
-	said    bool         // the log has a warning about it
+	backoff  storeBackoff              // a separate one, so that a failing roster does not delay leases
+	members  []Member                  // at the last look
+	division map[string]map[string]int // of the shards among them
+	seen     time.Time                 // when the last look succeeded; zero: never
+	eager    time.Time                 // until then, leases of relays that have left may expire
+	failing  bool                      // the last look failed
+	said     bool                      // the log has a warning about it
 
 	reader  reportReader       // nil: no relay yields
 	reports map[string]*Report // by owner
@@ -126,22 +127,22 @@ func (l *rosterWatch) apply(roster Roster) {
 		return a.Owner == b.Owner && slices.Equal(a.Routes, b.Routes)
 	})
 	if changed {
-		l.members = roster.Members
+		l.members, l.division = roster.Members, divide(roster.Members, l.shards)
 		// The leases of a relay that has left may last a little longer than its place on
 		// the roster.
 		l.eager = now.Add(l.relay.config.Lease + time.Second)
 	}
 	l.relay.noteRoster(l, len(roster.Members))
-	l.chooseRoutes(roster)
-	division := divide(roster.Members, l.shards)
+	isPaused := setOf(roster.Paused)
+	l.chooseRoutes(roster.Members, isPaused)
 	var news []any // of the first route whose share has changed
 	level, others := slog.LevelDebug, -1
 	for _, route := range l.relay.running() {
-		quota := division[route.Name][l.self.Owner]
+		quota := l.division[route.Name][l.self.Owner]
 		if l.relay.once != nil {
 			quota = l.shards
 		}
-		paused := slices.Contains(roster.Paused, route.Name)
+		paused := isPaused[route.Name]
 		before, wasPaused := route.share.state()
 		if paused && !wasPaused {
 			route.log.Info("route paused by an operator")
@@ -151,7 +152,7 @@ func (l *rosterWatch) apply(roster Roster) {
 		}
 		if quota != before {
 			if others++; others == 0 {
-				news = []any{"route", route.Name, "shards", l.shards, "part", quota, "before", before, "relays", len(division[route.Name])}
+				news = []any{"route", route.Name, "shards", l.shards, "part", quota, "before", before, "relays", len(l.division[route.Name])}
 			}
 			if before != 0 || quota != l.shards { // a single relay gets all shards; that is the usual case and no news
 				level = slog.LevelInfo
@@ -162,6 +163,14 @@ func (l *rosterWatch) apply(roster Roster) {
 	if news != nil && l.sharer != nil {
 		l.relay.config.Logger.Log(context.Background(), level, "this relay's share of the shards has changed", append(news, "other_routes", others)...)
 	}
+}
+
+func setOf(names []string) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 func (l *rosterWatch) leave() {

@@ -53,11 +53,12 @@ func (l *rosterWatch) peers(members []Member) map[string][]yield.Peer {
 		for _, route := range m.Routes {
 			all[route] = append(all[route], yield.Peer{State: report.state(route)})
 		}
-		if report == nil {
+		if report == nil || len(report.Sending) == 0 {
 			continue
 		}
+		serves := setOf(m.Routes)
 		for route, state := range report.Sending {
-			if !slices.Contains(m.Routes, route) {
+			if !serves[route] {
 				all[route] = append(all[route], yield.Peer{State: yield.State(state), Yielded: true})
 			}
 		}
@@ -83,14 +84,14 @@ func (r *Report) state(route string) yield.State {
 }
 
 // chooseRoutes decides which routes this relay offers to serve at its next look.
-func (l *rosterWatch) chooseRoutes(roster Roster) {
+func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
 	if l.relay.once != nil {
 		return
 	}
-	peers := l.peers(roster.Members)
+	peers := l.peers(members)
 	l.self.Routes, l.sending = []string{}, map[string]string{}
 	for _, r := range l.relay.running() {
-		if slices.Contains(roster.Paused, r.Name) {
+		if isPaused[r.Name] {
 			if !r.choice.Status().Yielded || len(peers[r.Name]) == 0 {
 				l.self.Routes = append(l.self.Routes, r.Name)
 			}

@@ -17,8 +17,8 @@ const (
 	acquireTimeout = 30 * time.Second
 	// mostAsking is the maximum number of routes and shards that ask the store at the same
 	// time. With thousands of them, the requests for new leases would delay the renewing of
-	// leases.
-	mostAsking = 64
+	// leases. With only a few, the store could not take them in batches.
+	mostAsking = 256
 )
 
 // pauseAfter returns the wait after the given number of failures in a row.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -156,6 +157,13 @@ func (w *worker) usable() bool {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	return !w.deadline.IsZero()
+}
+
+// untilRenewal returns the time until the next renewal: at most a third of the lease. All leases of
+// a relay are renewed at the same moments, so the store can do it in batches.
+func (w *worker) untilRenewal() time.Duration {
+	r := w.r.relay
+	return time.Until(batching.Next(r.began, time.Now(), r.config.Lease/3))
 }
 
 // renewed notes that the lease was extended.

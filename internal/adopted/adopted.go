@@ -126,10 +126,15 @@ func All(ctx context.Context, db Querier, schema string) ([]*Table, error) {
 // OfRoute returns the table whose messages the route sends, or nil.
 func OfRoute(ctx context.Context, db Querier, schema, route string) (*Table, error) {
 	all, err := All(ctx, db, schema)
+	return Find(all, route), err
+}
+
+// Find is OfRoute for the result of All.
+func Find(all []*Table, route string) *Table {
 	for _, t := range all {
 		if t.Route == route && t.Source != "" {
-			return t, nil
+			return t
 		}
 	}
-	return nil, err
+	return nil
 }

@@ -41,9 +41,12 @@ func FitLeases(ctx context.Context, tx pgx.Tx, cursors string) error {
 
 // LimitLockWait makes the statements of a transaction fail if they wait longer for a lock.
 func LimitLockWait(ctx context.Context, tx pgx.Tx, wait time.Duration) error {
-	_, err := tx.Exec(ctx, lowerSQL(lockLimit, wait.Milliseconds(), true))
+	_, err := tx.Exec(ctx, LockWaitSQL(wait))
 	return err
 }
+
+// LockWaitSQL returns the statement of LimitLockWait.
+func LockWaitSQL(wait time.Duration) string { return lowerSQL(lockLimit, wait.Milliseconds(), true) }
 
 // LimitSession makes the server end a session that does not take the result of a single statement.
 // Such a statement keeps migrations from its tables. Do not use it behind a pooler.

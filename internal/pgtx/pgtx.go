@@ -39,6 +39,9 @@ const (
 	Snapshot Mode = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" // all statements see one state
 )
 
+// With adds a statement without arguments, which runs in the round trip of Begin.
+func (m Mode) With(statement string) Mode { return m + "; " + Mode(statement) }
+
 // DB is a connection or a pool of pgx.
 type DB interface {
 	BeginTx(ctx context.Context, opts pgx.TxOptions) (pgx.Tx, error)

@@ -8,18 +8,22 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
 // loadAdopted finds out whether the lease has to write the status column of an adopted table.
 func (l *lease) loadAdopted(ctx context.Context, route string) error {
-	t, err := adopted.OfRoute(ctx, l.cursor.DB(), l.store.cfg.Schema.Name(), route)
+	type sameOrigin int64
+	all, err := batching.Read(ctx, &l.store.batches, sameOrigin(l.cursor.Origin), func(ctx context.Context) ([]*adopted.Table, error) {
+		return adopted.All(ctx, l.cursor.DB(), l.store.cfg.Schema.Name())
+	})
 	if err != nil {
 		return err
 	}
-	if l.adopted = nil; t != nil && t.RelayMarks {
-		l.adopted = t
+	if l.adopted = adopted.Find(all, route); l.adopted != nil && !l.adopted.RelayMarks {
+		l.adopted = nil
 	}
 	return nil
 }

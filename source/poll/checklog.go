@@ -18,11 +18,7 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 	}
 	now := time.Now()
 	if now.After(l.nextInspection) {
-		every := inspectEvery
-		if l.nextInspection.IsZero() {
-			every = l.store.pace.firstInspection
-		}
-		l.nextInspection = now.Add(every)
+		l.nextInspection = l.store.pace.nextCheck(now, inspectEvery)
 		if err := l.store.inspectShared(ctx, l.watch, l.reader.shard); err != nil {
 			return err
 		}
@@ -31,7 +27,7 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 		}
 	}
 	if now.After(l.nextHeal) {
-		l.nextHeal = now.Add(healEvery)
+		l.nextHeal = l.store.pace.nextCheck(now, healEvery)
 		var err error
 		if l.healedUpTo, err = l.cursor.Heal(ctx, l.healedUpTo); err != nil {
 			return err

@@ -67,7 +67,7 @@ func (r *reader) whyUnproven(ctx context.Context, db pgstore.Querier) error {
 func (w *watch) recordLogsChanged() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.logsChanged = time.Now()
+	w.logsChanged, w.resting = time.Now(), 0
 	for _, l := range w.waiting {
 		l.nextInspection = time.Time{}
 	}
@@ -89,7 +89,7 @@ func (w *watch) lookForChanges(ctx context.Context) error {
 	}
 	w.nextLookForChanges = now.Add(lookForChangesEvery)
 	w.mu.Lock()
-	logs := make(map[int]uint32, len(w.waiting))
+	logs := map[int]uint32{}
 	for _, l := range w.waiting {
 		logs[l.reader.shard] = l.cursor.Log
 	}

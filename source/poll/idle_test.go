@@ -30,7 +30,7 @@ func (c *countingPool) Query(ctx context.Context, sql string, args ...any) (pgx.
 		c.polls.Add(1)
 	case strings.Contains(sql, "BETWEEN"):
 		c.pages.Add(1)
-	case strings.Contains(sql, "WITH ORDINALITY AS l (route, shard"):
+	case strings.Contains(sql, "WITH RECURSIVE earliest"):
 		c.parkedLooks.Add(1)
 	}
 	return c.Pool.Query(ctx, sql, args...)

@@ -98,6 +98,8 @@ type lease struct {
 	// messages are in flight. It is odd while such a settle is running.
 	parkedVersion int
 	readParkedNow bool // not only at nextParked
+	// watchedUntil replaces an earlier nextParked while noneDueSoon is true. The watch has found nothing due.
+	watchedUntil time.Time
 }
 
 func newLease(s *Store, w *watch, claim relay.Claim, match func(string) bool, c *pgstore.Cursor) *lease {
@@ -113,14 +115,14 @@ func newLease(s *Store, w *watch, claim relay.Claim, match func(string) bool, c 
 		feed:           feed{stream: s.cfg.Stream, wake: make(chan struct{}, 1)},
 	}
 	if now := time.Now(); !c.AnyParked {
-		l.nextParked, l.noneDueSoon, l.nextHeal = now.Add(lookForParkedEvery), true, now.Add(healEvery)
+		l.nextParked, l.noneDueSoon, l.nextHeal = now.Add(lookForParkedEvery), true, s.pace.nextCheck(now, healEvery)
 	}
 	// Unsettled numbers count as missing until they are read again.
 	for id, numbers := range c.Gaps {
 		l.gaps.load(id, numbers)
 	}
 	l.gaps.add(c.Unsettled, nil)
-	w.addToken(c.Token())
+	w.add(l)
 	return l
 }
 
@@ -151,7 +153,7 @@ func (l *lease) Deadline() time.Time {
 // relay.Lease.
 func (l *lease) Close(ctx context.Context) error {
 	l.unfollow()
-	l.watch.removeToken(l.cursor.Token())
+	l.watch.remove(l)
 	err := l.cursor.Close(ctx)
 	l.store.remember(l.routeShard(), l.cursor.Stood())
 	return err

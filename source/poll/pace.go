@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
+
+	"github.com/postrider/postrider/internal/batching"
 )
 
 // intervalDivisor is the factor by which the pause becomes shorter when a poll finds something new.
@@ -14,20 +16,25 @@ const intervalDivisor = 4
 // pace adapts the pause between two polls to the traffic. It is safe for concurrent use.
 type pace struct {
 	min, max, idleInterval, idleAfter time.Duration // see Config
-	// firstInspection is the time from a lease's start to its next inspection. It is random if the
+	// headStart makes the first regular checks come earlier. It is random if the
 	// process reads many databases. Otherwise they would all be inspected at the same moment.
-	firstInspection time.Duration
+	headStart time.Duration
 
 	createdAt time.Time
 	busyUntil atomic.Int64 // in ns after createdAt
 }
 
 func newPace(c Config) *pace {
-	p := &pace{min: c.MinInterval, max: c.MaxInterval, idleInterval: c.IdleInterval, idleAfter: c.IdleAfter, firstInspection: inspectEvery, createdAt: time.Now()}
+	p := &pace{min: c.MinInterval, max: c.MaxInterval, idleInterval: c.IdleInterval, idleAfter: c.IdleAfter, createdAt: time.Now()}
 	if c.IdleInterval > 0 {
-		p.firstInspection = rand.N(inspectEvery)
+		p.headStart = rand.N(inspectEvery)
 	}
 	return p
+}
+
+// nextCheck returns the time of a regular check. It is the same for all leases, so they share statements.
+func (p *pace) nextCheck(now time.Time, every time.Duration) time.Time {
+	return batching.Next(p.createdAt.Add(-p.headStart), now, every)
 }
 
 // noteMessages notes that there are messages.

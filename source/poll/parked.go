@@ -15,7 +15,8 @@ func (l *lease) parkedDue() bool {
 }
 
 func (l *lease) parkedDueAt(now time.Time) bool {
-	return len(l.parkedInFlight) < maxParkedInFlight && l.parkedVersion%2 == 0 && (l.readParkedNow || !now.Before(l.nextParked))
+	watched := l.noneDueSoon && now.Before(l.watchedUntil)
+	return len(l.parkedInFlight) < maxParkedInFlight && l.parkedVersion%2 == 0 && (l.readParkedNow || !watched && !now.Before(l.nextParked))
 }
 
 // chooseParked decides which parked messages are read next: only those that waited for a time

@@ -22,6 +22,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/pgtx"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
@@ -60,8 +61,9 @@ type Config struct {
 
 // Store is a relay.Store on PostgreSQL. It is safe for concurrent use.
 type Store struct {
-	cfg  Config
-	pace *pace
+	cfg     Config
+	pace    *pace
+	batches batching.Queue
 
 	opening sync.Once
 	watch   *watch       // set by opening
@@ -79,6 +81,14 @@ type Store struct {
 	cleanMu sync.Mutex
 	cleaner *pgstore.Cleaner // created at first use
 }
+
+// sharingPool makes the cursors that use it share their statements.
+type sharingPool struct {
+	pgstore.DB
+	batches *batching.Queue
+}
+
+func (p sharingPool) Batches() *batching.Queue { return p.batches }
 
 var (
 	_ relay.Store   = (*Store)(nil)
@@ -192,7 +202,7 @@ func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	s.mu.Lock()
 	stood := s.stood[at]
 	s.mu.Unlock()
-	cursor, err := pgstore.Acquire(ctx, s.cfg.Pool, s.cfg.Schema, claim, stood)
+	cursor, err := pgstore.Acquire(ctx, sharingPool{s.cfg.Pool, &s.batches}, s.cfg.Schema, claim, stood)
 	if err == nil || errors.Is(err, relay.ErrHeld) { // the cursor row exists
 		s.remember(at, nil)
 	}

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/store/pgstore"
@@ -37,9 +36,11 @@ type watch struct {
 
 	// mu guards the fields of this block.
 	mu          sync.Mutex
-	tokens      []uuid.UUID // of all leases, the oldest first
-	lastToken   int         // index of the last token whose mark was looked for
+	leases      []*lease // the oldest first
+	lastMark    int      // index of the last lease whose mark was looked for
 	waiting     []*lease
+	resting     int // so many leases at the front of waiting rest; see restPerLease
+	restUntil   time.Time
 	hasLeader   bool
 	nextPoll    time.Time     // by the leader
 	wakeLeader  chan struct{} // since another lease cannot wait until nextPoll
@@ -48,7 +49,7 @@ type watch struct {
 
 	// Only the leader uses these fields.
 	timer              *time.Timer
-	args               []any // arguments of the statement; nil if the tokens have changed
+	args               []any // arguments of the statement; nil if the leases have changed
 	argTokens          int   // how many tokens are in args
 	lastPollEnd        time.Time
 	lastUseful         time.Time     // when a poll last found numbers that the stream had not brought
@@ -56,6 +57,7 @@ type watch struct {
 	nextLookForChanges time.Time     // when to check again whether the leases can see every message
 	interval           time.Duration // the pause between two polls, adapted to the traffic
 	lastResult         pollResult
+	news               bool // a poll has found something that may concern leases which rest
 
 	createdAt    time.Time
 	lastStreamed atomic.Int64 // commit time of the stream's latest message, in ns after createdAt
@@ -93,7 +95,10 @@ const (
 	// the others' in turn. That is enough to notice a crash of the server, which deletes all
 	// marks. While any lease has not noticed it, the oldest lease is from before the crash. So
 	// its mark is missing.
-	marksPerPoll = 64
+	marksPerPoll = 16
+	// A lease rests if it has nothing to do. A poll that finds nothing new then skips it, for
+	// restPerLease times the number of such leases. So many idle leases cost no more than a few.
+	restPerLease, longestRest = 100 * time.Microsecond, 250 * time.Millisecond
 	// maxStreamSilence is how long the stream may be silent before a poll checks whether there
 	// is really nothing new.
 	maxStreamSilence = 4 * time.Millisecond
@@ -102,7 +107,8 @@ const (
 	idleAfter, idleInterval = 2 * time.Second, 200 * time.Millisecond
 
 	shardSQL = `SELECT {shard}, ` + pgstore.TailColumn + `, {origin} FROM {seq}`
-	marksSQL = ` UNION ALL SELECT -1, count(*), 0 FROM %s WHERE token = ANY ($1::text::uuid[])
+	// The subqueries make the server convert each list once, and keep one plan. The routes let it use the index.
+	marksSQL = ` UNION ALL SELECT -1, count(*), 0 FROM %s WHERE token = ANY ((SELECT $1::text::uuid[])::uuid[]) AND route = ANY ((SELECT $2::text[])::text[])
 		UNION ALL SELECT -2, pg_snapshot_xmax(pg_current_snapshot())::text::bigint, 0`
 )
 
@@ -126,10 +132,10 @@ func newWatch(db pgstore.DB, schema pgstore.Schema, shards int, pace *pace) *wat
 		sql:        strings.Join(parts, " UNION ALL ") + fmt.Sprintf(marksSQL, schema.Table("mark"))}
 }
 
-func (w *watch) addToken(token uuid.UUID) {
+func (w *watch) add(l *lease) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.tokens, w.args = append(w.tokens, token), nil
+	w.leases, w.args = append(w.leases, l), nil
 }
 
 // recordStreamed records when the latest message from the stream committed: late before now.
@@ -137,11 +143,12 @@ func (w *watch) recordStreamed(late time.Duration) {
 	w.lastStreamed.Store(int64(time.Since(w.createdAt) - late))
 }
 
-func (w *watch) removeToken(token uuid.UUID) {
+func (w *watch) remove(l *lease) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.tokens = slices.DeleteFunc(w.tokens, func(t uuid.UUID) bool { return t == token })
-	w.args = nil
+	if at := slices.Index(w.leases, l); at >= 0 {
+		w.leases, w.args = slices.Delete(w.leases, at, at+1), nil
+	}
 }
 
 // waitForPoll waits for a poll that concerns the lease. It returns errWoken if the stream was
@@ -198,7 +205,9 @@ func (w *watch) startWaiting(l *lease) bool {
 func (w *watch) stopWaiting(l *lease) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.waiting = slices.DeleteFunc(w.waiting, func(o *lease) bool { return o == l })
+	if at := slices.Index(w.waiting, l); at >= 0 {
+		w.waiting, w.resting = slices.Delete(w.waiting, at, at+1), min(w.resting, at)
+	}
 	select {
 	case <-l.notices: // a notice that came at the last moment
 	default:
@@ -224,8 +233,12 @@ func (w *watch) wakeConcerned(leader *lease, err error) (result shardResult, min
 	defer w.mu.Unlock()
 	now := time.Now()
 	last := &w.lastResult
-	kept := w.waiting[:0]
-	for _, l := range w.waiting {
+	if err != nil || w.news || last.marksFound < last.marksAsked || now.After(w.restUntil) {
+		w.news, w.resting = false, 0
+		w.restUntil = now.Add(min(time.Duration(len(w.waiting))*restPerLease, longestRest))
+	}
+	kept := w.waiting[:w.resting]
+	for _, l := range w.waiting[w.resting:] {
 		n := notice{err: err}
 		if err == nil {
 			shard := l.reader.shard
@@ -234,7 +247,10 @@ func (w *watch) wakeConcerned(leader *lease, err error) (result shardResult, min
 				w.lastUseful = now
 			}
 			if !l.concerned(n.result, l.pollsBefore < w.polls, now) {
-				kept = append(kept, l)
+				if kept = append(kept, l); l.pollsBefore < w.polls && l.mayRest() {
+					kept[len(kept)-1], kept[w.resting] = kept[w.resting], l
+					w.resting++
+				}
 				continue
 			}
 		}
@@ -269,6 +285,9 @@ func (w *watch) untilNextPoll() time.Duration {
 		w.nextPoll = w.lastPollEnd.Add(idleInterval)
 	}
 	for _, l := range w.waiting {
+		if !w.nextPoll.After(soonest) {
+			break
+		}
 		if at := l.needsPollAt(); at.Before(w.nextPoll) {
 			w.nextPoll = at
 		}
@@ -333,6 +352,7 @@ func (w *watch) poll(ctx context.Context) (moved bool, err error) {
 		default:
 			moved = moved || w.lastResult.tails[shard] != row[1]
 			altered = altered || w.lastResult.origins[shard] != row[2]
+			w.news = w.news || moved || altered
 			w.lastResult.tails[shard], w.lastResult.origins[shard] = row[1], row[2]
 		}
 	}
@@ -350,58 +370,55 @@ func (w *watch) beginPoll() []any {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.polls++
-	if w.args == nil || len(w.tokens) > marksPerPoll {
-		var tokens []string
-		for at := range min(len(w.tokens), marksPerPoll) {
+	if w.args == nil || len(w.leases) > marksPerPoll {
+		var tokens, routes []string
+		for at := range min(len(w.leases), marksPerPoll) {
 			if at > 0 {
-				w.lastToken = w.lastToken%(len(w.tokens)-1) + 1
-				at = w.lastToken
+				w.lastMark = w.lastMark%(len(w.leases)-1) + 1
+				at = w.lastMark
 			}
-			tokens = append(tokens, w.tokens[at].String())
+			l := w.leases[at]
+			tokens, routes = append(tokens, l.cursor.Token().String()), append(routes, l.reader.route)
 		}
-		w.args, w.argTokens = []any{textResults, "{" + strings.Join(tokens, ",") + "}"}, len(tokens)
+		w.args, w.argTokens = []any{textResults, "{" + strings.Join(tokens, ",") + "}", routes}, len(tokens)
 	}
 	w.lastResult.began, w.lastResult.marksFound, w.lastResult.marksAsked = time.Now(), 0, w.argTokens
 	return w.args
 }
 
 // lookForParked looks for parked messages that come due soon. One statement does so for all
-// leases that wait and know of no such message.
+// leases.
 func (w *watch) lookForParked(ctx context.Context) error {
 	now := time.Now()
 	if now.Before(w.nextLookForParked) {
 		return nil
 	}
 	w.nextLookForParked = now.Add(lookForParkedEvery)
-	var quiet []*lease
-	var of []pgstore.RouteShard
 	w.mu.Lock()
-	for _, l := range w.waiting {
-		if l.noneDueSoon {
-			quiet = append(quiet, l)
-			of = append(of, l.routeShard())
-		}
-	}
+	leases := slices.Clone(w.leases)
 	w.mu.Unlock()
-	if len(quiet) == 0 {
-		return nil
+	of := make([]pgstore.RouteShard, len(leases))
+	for i, l := range leases {
+		of[i] = l.routeShard()
 	}
 	due, err := pgstore.DueSoon(ctx, w.db, w.schema, of, lookForParkedEvery)
 	if err != nil {
 		return err
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for i, l := range quiet {
-		switch {
-		// The lease no longer waits, or has looked itself. The watch may read l.noneDueSoon
-		// only while the lease waits.
-		case !slices.Contains(w.waiting, l) || !l.noneDueSoon:
-		case due[i]:
-			l.nextParked = now
-		default:
-			l.nextParked = now.Add(lookForParkedEvery)
+	for i, l := range leases {
+		l.mu.Lock()
+		// Without the margin, all leases would look themselves whenever the watch is a little late.
+		if l.watchedUntil = w.nextLookForParked.Add(lookForParkedEvery / 4); due[i] {
+			l.watchedUntil, w.news = time.Time{}, true
 		}
+		l.mu.Unlock()
 	}
 	return nil
+}
+
+// mayRest reports whether the waiting lease expects nothing but new messages.
+func (l *lease) mayRest() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.noneDueSoon && !l.readParkedNow && l.inFlight.Empty()
 }

@@ -109,9 +109,6 @@ func continueRoute(ctx context.Context, tx pgx.Tx, schema Schema, route, from st
 	if yes {
 		return false, fmt.Errorf("it is paused: %w", relay.ErrHeld)
 	}
-	if _, err := tx.Exec(ctx, durableSQL); err != nil {
-		return false, err
-	}
 	for _, statement := range moveRouteSQL {
 		if _, err := tx.Exec(ctx, schema.sql(statement), route, from); err != nil {
 			return false, err

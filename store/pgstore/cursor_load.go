@@ -1,21 +1,27 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"math"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/numset"
 )
 
 const (
-	markSQL = `INSERT INTO {s}.mark (route, shard, token) VALUES ($1, $2, $3)
+	// These statements have the $1 of shared ones.
+	markSQL = `INSERT INTO {s}.mark (route, shard, token) SELECT key, {shard}, (value ->> 2)::uuid FROM jsonb_each($1::jsonb)
 		ON CONFLICT (route, shard) DO UPDATE SET token = excluded.token`
-	loadGapsSQL = `SELECT id, numbers::text FROM {s}.gap WHERE route = $1 AND shard = $2`
+	loadGapsSQL   = `SELECT route, id, numbers::text FROM {s}.gap AS c WHERE ` + namedSQL
+	withParkedSQL = `SELECT ARRAY(SELECT route FROM jsonb_object_keys($1::jsonb) AS c (route) WHERE ` + anyParkedSQL + `), ` + TailColumn + ` FROM {seq}`
+
 	// anyParkedSQL has ORDER BY so that it uses the index, whatever the planner expects.
-	anyParkedSQL  = `SELECT (SELECT seq FROM {s}.parked WHERE route = $1 AND shard = $2 ORDER BY seq DESC LIMIT 1) IS NOT NULL`
+	anyParkedSQL  = `((SELECT seq FROM {s}.parked WHERE route = c.route AND shard = {shard} ORDER BY seq DESC LIMIT 1) IS NOT NULL)`
 	closedKeysSQL = `SELECT key, count(*) FROM (
 			SELECT key FROM {s}.parked WHERE route = $1 AND shard = $2 AND state = 'blocked' AND closes
 			UNION ALL SELECT key FROM {s}.parked WHERE route = $1 AND shard = $2 AND state <> 'blocked' AND closes) AS p GROUP BY key`
@@ -25,36 +31,80 @@ const (
 		WHERE route = $1 AND shard = $2 AND closes AND state <> 'blocked' AND state = 'failed'`
 )
 
-// loadState marks the lease and reads its state. The transaction has locked the cursor's row.
-func (c *Cursor) loadState(ctx context.Context, tx pgx.Tx) error {
-	route, shard := c.claim.Route, c.claim.Shard
-	if _, err := tx.Exec(ctx, c.schema.sql(markSQL), route, shard, c.token); err != nil {
-		return err
+// errNeedsRepair ends a batch, because a repair can take long.
+var errNeedsRepair = errors.New("a cursor needs a repair")
+
+// loadState marks the leases and reads their state. The transaction has locked the cursors' rows.
+// It takes one round trip, unless messages are parked or something is wrong.
+func (t taker) loadState(ctx context.Context, tx pgx.Tx, cursors map[string]*Cursor) error {
+	leases, anyRead := map[string][]any{}, false
+	for route, c := range cursors {
+		leases[route], anyRead = c.leaseArgs(), anyRead || !c.fresh || c.Pos > 0
 	}
-	// A later version may have migrated the tables since they were checked. From here on, it waits
-	// for this transaction, because it empties the table mark.
-	if err := checkNotShutOut(ctx, tx, c.schema); err != nil {
+	object, err := json.Marshal(leases)
+	if err != nil {
 		return err
 	}
 	var batch pgx.Batch
-	batch.Queue(c.schema.sql(loadGapsSQL), route, shard).Query(c.scanGaps)
-	batch.Queue(c.schema.sql(anyParkedSQL), route, shard).QueryRow(func(row pgx.Row) error { return row.Scan(&c.AnyParked) })
+	queue := func(sql string) *pgx.QueuedQuery { return batch.Queue(t.schema.LogSQL(sql, t.shard), string(object)) }
+	queue(markSQL)
+	// A later version may have migrated the tables since they were checked. From here on, it waits
+	// for this transaction, because it empties the table mark.
+	batch.Queue(t.schema.sql(compatibleFromSQL)).QueryRow(scanCompatible)
+	queue(loadGapsSQL).Query(func(rows pgx.Rows) error { return scanGaps(rows, cursors) })
+	var parked, sound []string
+	var tail, log int64
+	queue(withParkedSQL).QueryRow(func(row pgx.Row) error { return row.Scan(&parked, &tail) })
+	if anyRead {
+		queue(`SELECT ARRAY(` + noneReusedSQL(namedSQL) + `)`).QueryRow(func(row pgx.Row) error { return row.Scan(&sound) })
+	}
+	// No row may be hidden from these statements. They have locked the tables, so those stay the same.
+	batch.Queue(serverSQL, t.schema.quoted()).QueryRow(t.schema.scanServer)
+	batch.Queue(`SELECT coalesce((`+soundTableSQL+`), 0)`, t.schema.Log(t.shard)).QueryRow(func(row pgx.Row) error { return row.Scan(&log) })
 	if err := tx.SendBatch(ctx, &batch).Close(); err != nil {
 		return err
 	}
-	if err := c.repairNumbers(ctx, tx); err != nil || !c.AnyParked {
-		return err
+	if log == 0 {
+		id, problems, err := inspectTable(ctx, tx, t.schema, t.shard)
+		if err = cmp.Or(err, stoppingError(problems)); err != nil {
+			return err
+		}
+		log = int64(id)
 	}
-	return c.loadParked(ctx, tx)
+	for route, c := range cursors {
+		c.Tail, c.Log, c.AnyParked = tail, uint32(log), slices.Contains(parked, route)
+		if tail < c.Pos || anyRead && !slices.Contains(sound, route) {
+			err = t.checkNumbers(ctx, tx, c)
+		}
+		if err == nil && c.AnyParked {
+			err = c.loadParked(ctx, tx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func (c *Cursor) scanGaps(rows pgx.Rows) error {
+// checkNumbers repairs the cursor if the sequence does not fit its position.
+func (t taker) checkNumbers(ctx context.Context, tx pgx.Tx, c *Cursor) error {
+	switch problem, err := c.findWrongNumbers(ctx, tx); {
+	case problem == nil:
+		return err
+	case t.shared:
+		return errNeedsRepair
+	default:
+		return c.repairNumbers(ctx, tx, problem)
+	}
+}
+
+func scanGaps(rows pgx.Rows, cursors map[string]*Cursor) error {
 	var id int64
-	var numbers string
-	_, err := pgx.ForEachRow(rows, []any{&id, &numbers}, func() error {
+	var route, numbers string
+	_, err := pgx.ForEachRow(rows, []any{&route, &id, &numbers}, func() error {
 		set, err := parseMultirange(numbers)
-		c.removeInvalid(&set)
-		c.Gaps[id] = set
+		cursors[route].removeInvalid(&set)
+		cursors[route].Gaps[id] = set
 		return err
 	})
 	return err
@@ -99,17 +149,4 @@ func (c *Cursor) removeInvalid(numbers *numset.Set) {
 	if c.Pos < math.MaxInt64 {
 		numbers.Remove(c.Pos+1, math.MaxInt64)
 	}
-}
-
-// checkNothingHidden checks that no row was hidden from the statements that loaded the state. The
-// transaction has locked the tables, so they are still the same.
-func (c *Cursor) checkNothingHidden(ctx context.Context, tx pgx.Tx) (err error) {
-	if err := CheckServer(ctx, tx, c.schema); err != nil {
-		return err
-	}
-	var problems []admin.LogProblem
-	if c.Log, problems, err = inspectTable(ctx, tx, c.schema, c.claim.Shard); err != nil {
-		return err
-	}
-	return stoppingError(problems)
 }

@@ -1,17 +1,8 @@
 package pgstore
 
-import (
-	"context"
-
-	"github.com/jackc/pgx/v5"
-)
+import "github.com/jackc/pgx/v5"
 
 const (
-	// describeSQL needs no privilege beyond those for the lease, so it works with the grants of
-	// every version.
-	describeSQL = `UPDATE {s}.cursor SET destination = $3, on_failure = CASE WHEN $4 THEN 'hold' ELSE 'release' END, described_by = owner
-		WHERE route = $1 AND shard = $2 RETURNING ctid::text`
-
 	// describedSQL selects the destination and on_failure of the cursor c. They are empty if an older
 	// relay had the last lease.
 	describedSQL = `CASE WHEN c.described_by = c.owner THEN c.destination ELSE '' END, CASE WHEN c.described_by = c.owner THEN c.on_failure ELSE '' END`
@@ -22,11 +13,6 @@ const (
 		SELECT p.state FROM {s}.parked AS p WHERE p.route = c.route AND p.shard = c.shard AND p.closes AND p.state <> 'blocked' ORDER BY p.key LIMIT 1000
 	) AS closing WHERE state = 'failed')`
 )
-
-// describe records the route's destination and on_failure. The transaction has taken the lease.
-func (c *Cursor) describe(ctx context.Context, tx pgx.Tx) error {
-	return tx.QueryRow(ctx, c.schema.sql(describeSQL), c.claim.Route, c.claim.Shard, errorText(c.claim.To), c.claim.Hold).Scan(&c.ctid)
-}
 
 func (r *statusReader) holding(row pgx.CollectableRow) error {
 	var name string

@@ -8,12 +8,13 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// dueSoonSQL reads only the first row of each index range. ORDER BY and LIMIT make sure of
-// that, whatever number of rows the planner expects.
-const dueSoonSQL = `SELECT l.place::integer FROM unnest($1::text[], $2::integer[]) WITH ORDINALITY AS l (route, shard, place)
-	CROSS JOIN LATERAL (SELECT due_at FROM {s}.parked AS p WHERE p.route = l.route AND p.shard = l.shard AND p.due_at IS NOT NULL
-		ORDER BY p.due_at, p.arrival LIMIT 1) AS first
-	WHERE first.due_at <= statement_timestamp() + $3::bigint * interval '1 microsecond'`
+// dueSoonSQL jumps through the index, and reads only the first row of each route and shard. ORDER BY
+// and LIMIT make sure of that, whatever number of rows the planner expects. Routes without such rows cost nothing.
+const dueSoonSQL = `WITH RECURSIVE earliest AS (
+		(SELECT route, shard, due_at FROM {s}.parked WHERE due_at IS NOT NULL ORDER BY route, shard, due_at LIMIT 1)
+		UNION ALL SELECT next.* FROM earliest AS e CROSS JOIN LATERAL (SELECT route, shard, due_at FROM {s}.parked
+			WHERE due_at IS NOT NULL AND (route, shard) > (e.route, e.shard) ORDER BY route, shard, due_at LIMIT 1) AS next)
+	SELECT route, shard FROM earliest WHERE due_at <= statement_timestamp() + $1::bigint * interval '1 microsecond'`
 
 // RouteShard names one shard of one route.
 type RouteShard struct {
@@ -24,18 +25,18 @@ type RouteShard struct {
 // DueSoon reports, for each of the given shards, whether parked messages are due, or will be due
 // within the given time. The server's clock decides. One statement reads one row of each shard.
 func DueSoon(ctx context.Context, db Querier, schema Schema, of []RouteShard, within time.Duration) ([]bool, error) {
-	routes, shards := make([]string, len(of)), make([]int32, len(of))
-	for i, r := range of {
-		routes[i], shards[i] = r.Route, int32(r.Shard)
-	}
-	rows, err := db.Query(ctx, schema.sql(dueSoonSQL), routes, shards, within.Microseconds())
+	rows, err := db.Query(ctx, schema.sql(dueSoonSQL), within.Microseconds())
 	if err != nil {
 		return nil, fmt.Errorf("find parked messages that are due: %w", err)
 	}
-	due := make([]bool, len(of))
-	var place int
-	if _, err := pgx.ForEachRow(rows, []any{&place}, func() error { due[place-1] = true; return nil }); err != nil {
+	found := map[RouteShard]bool{}
+	var at RouteShard
+	if _, err := pgx.ForEachRow(rows, []any{&at.Route, &at.Shard}, func() error { found[at] = true; return nil }); err != nil {
 		return nil, fmt.Errorf("find parked messages that are due: %w", err)
+	}
+	due := make([]bool, len(of))
+	for i, at := range of {
+		due[i] = found[at]
 	}
 	return due, nil
 }

@@ -20,6 +20,10 @@ const blockedKeysSQL = `WITH RECURSIVE k (key) AS (
 		FROM k WHERE k.key IS NOT NULL)
 	SELECT key FROM k WHERE key IS NOT NULL LIMIT $4`
 
+// sharedNoneBlocked lists the routes without such keys.
+var sharedNoneBlocked = &shared{sql: `SELECT route FROM {s}.cursor AS c WHERE ` + namedSQL + ` AND ` + provenSQL + `
+	AND (SELECT key FROM {s}.parked WHERE route = c.route AND shard = c.shard AND state = 'blocked' ORDER BY key LIMIT 1) IS NULL`}
+
 // lockLeaseSQL locks the cursor's row if the row still has the token.
 const lockLeaseSQL = `SELECT true FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $3 FOR UPDATE`
 
@@ -31,7 +35,11 @@ const healPage = 1000
 // 1000 keys that come after the given one. next is the key to give to the next call. It is empty
 // after the last key. The error wraps relay.ErrFenced if the lease is lost.
 func (c *Cursor) Heal(ctx context.Context, after string) (next string, err error) {
-	keys, err := c.blockedKeys(ctx, after)
+	var keys []string
+	err = c.shareOr(ctx, sharedNoneBlocked, func() (err error) {
+		keys, err = c.blockedKeys(ctx, after)
+		return err
+	})
 	if err == nil && len(keys) > 0 {
 		err = c.orderKeys(ctx, keys)
 	}

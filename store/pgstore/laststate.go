@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	markedSQL = `SELECT EXISTS (SELECT FROM {s}.mark WHERE route = $1 AND shard = $2)`
+	markedSQL = `SELECT ARRAY(SELECT route FROM {s}.mark WHERE route = ANY ($1::text[]) AND shard = $2)`
 
 	// resumeDeletedSQL can set seen to its own snapshot, because everything settled was read
 	// before.
@@ -51,20 +51,16 @@ func (c *Cursor) fencedError(ctx context.Context) (err error) {
 // resumeDeleted is for a cursor whose earlier row was deleted while a relay had the lease. The mark
 // of that lease shows this. If the lease was in this process, earlier is where it stood, and the
 // cursor goes on there. If it was in another process, resumeDeleted returns an error for
-// relay.StartNow. It returns false if the cursor has to begin like a new one.
-func (c *Cursor) resumeDeleted(ctx context.Context, tx pgx.Tx, earlier *Stood) (bool, error) {
-	var marked bool
-	err := tx.QueryRow(ctx, c.schema.sql(markedSQL), c.claim.Route, c.claim.Shard).Scan(&marked)
+// relay.StartNow.
+func (c *Cursor) resumeDeleted(ctx context.Context, tx pgx.Tx, earlier *Stood) error {
 	switch {
-	case err != nil || !marked:
-		return false, err
 	case earlier != nil:
 		c.Pos, c.Unsettled = earlier.pos, earlier.unsettled.Clone()
 		c.lastState.started, c.lastState.topicsFrom = earlier.started, earlier.topicsFrom
-		return true, tx.QueryRow(ctx, c.schema.sql(resumeDeletedSQL), c.claim.Route, c.claim.Shard, c.token, earlier.pos, earlier.started, earlier.topicsFrom, formatMultirange(earlier.unsettled)).Scan(&c.ctid)
+		return tx.QueryRow(ctx, c.schema.sql(resumeDeletedSQL), c.claim.Route, c.claim.Shard, c.token, earlier.pos, earlier.started, earlier.topicsFrom, formatMultirange(earlier.unsettled)).Scan(&c.ctid)
 	case c.claim.Start != relay.StartNow:
-		return false, nil // the route begins at the beginning, which loses nothing
+		return nil // the route begins at the beginning, which loses nothing
 	}
-	return false, fmt.Errorf("its row in %s was deleted while a relay had the lease, so start: now could skip unsent messages. "+
+	return fmt.Errorf("its row in %s was deleted while a relay had the lease, so start: now could skip unsent messages. "+
 		"If that relay is still running, it continues by itself. If not, set start: beginning to send all stored messages", c.schema.Table("cursor"))
 }

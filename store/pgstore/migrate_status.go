@@ -78,8 +78,12 @@ const compatibleFromSQL = `SELECT coalesce((SELECT value FROM {s}.meta WHERE nam
 // checkNotShutOut returns ErrNewerSchema if a later version has migrated the tables, and this
 // version cannot use them. It is for a caller that has checked the schema a moment before.
 func checkNotShutOut(ctx context.Context, db rowQuerier, schema Schema) error {
+	return scanCompatible(db.QueryRow(ctx, schema.sql(compatibleFromSQL)))
+}
+
+func scanCompatible(row pgx.Row) error {
 	var compatibleFrom string
-	if err := db.QueryRow(ctx, schema.sql(compatibleFromSQL)).Scan(&compatibleFrom); err != nil {
+	if err := row.Scan(&compatibleFrom); err != nil {
 		return err
 	}
 	return checkCompatible(compatibleFrom)

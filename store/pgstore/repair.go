@@ -79,12 +79,8 @@ const (
 // repairNumbers sends messages again if the sequence is behind the position, or has given out numbers
 // again. If that is not enough, the error says how to repair it. The transaction has locked
 // the cursor's row. After a repair, the state in c is out of date.
-func (c *Cursor) repairNumbers(ctx context.Context, tx pgx.Tx) error {
+func (c *Cursor) repairNumbers(ctx context.Context, tx pgx.Tx, problem *admin.LogProblem) (err error) {
 	route, shard := c.claim.Route, c.claim.Shard
-	problem, err := c.findWrongNumbers(ctx, tx)
-	if problem == nil {
-		return err
-	}
 	var again int64
 	var batch pgx.Batch
 	batch.Queue(keepUncleanedSQL, c.schema.Name(), shard)

@@ -39,23 +39,36 @@ const (
 	reusedNumberSQL = `(l.xid >= c.seen OR l.seq <= c.checked AND l.xid >= c.checked_xid)
 		AND l.xid < ` + nextXidSQL + ` AND (l.xmin::text::bigint - l.xid::xid::text::bigint)::bit(32)::integer >= 0`
 
-	// reusedSQL looks at the newest rows at or below the position. It leaves out the part of the
-	// message table that was cleaned, which may be full of dead rows. But it always looks at the
-	// last 1000 numbers, and at the first 100, where a new sequence begins.
-	//
-	// Rows that one transaction wrote here are copies, too, if they differ in xid.
-	reusedSQL = `WITH c AS MATERIALIZED (SELECT pos, unsettled, {seen} AS seen, checked, checked_xid,
-				least(coalesce((SELECT done FROM {s}.retention WHERE shard = $2 AND done <= (SELECT last_value FROM {seq})), 0), pos - 1000) AS cleaned
+	// sampleSQL has the newest rows at or below the position of c. It leaves out the part of the
+	// message table that was cleaned, which may be full of dead rows. But it always has the
+	// last 1000 numbers, and the first 100, where a new sequence begins.
+	sampleSQL = `(SELECT seq, xid, xmin FROM {log} WHERE seq <= c.pos AND seq > c.cleaned ORDER BY seq DESC LIMIT 1000) UNION ALL
+		(SELECT seq, xid, xmin FROM {log} WHERE seq BETWEEN 1 AND least(c.pos, 100) ORDER BY seq LIMIT 100)`
+	sampleFromSQL = `least(coalesce((SELECT done FROM {s}.retention WHERE shard = {shard} AND done <= (SELECT last_value FROM {seq})), 0), pos - 1000) AS cleaned`
+
+	// reusedInSampleSQL leaves out more copies: rows that one transaction wrote here, and that differ in xid.
+	reusedInSampleSQL = reusedNumberSQL + ` AND l.xmin::text NOT IN (SELECT xmin::text FROM sample GROUP BY 1 HAVING count(DISTINCT xid) > 1)`
+
+	reusedSQL = `WITH c AS MATERIALIZED (SELECT pos, unsettled, {seen} AS seen, checked, checked_xid, ` + sampleFromSQL + `
 			FROM {s}.cursor AS c WHERE route = $1 AND shard = $2),
-		sample AS MATERIALIZED (SELECT l.* FROM c CROSS JOIN LATERAL (
-			(SELECT seq, xid, xmin FROM {log} WHERE seq <= c.pos AND seq > c.cleaned ORDER BY seq DESC LIMIT 1000) UNION ALL
-			(SELECT seq, xid, xmin FROM {log} WHERE seq BETWEEN 1 AND least(c.pos, 100) ORDER BY seq LIMIT 100)) AS l)
+		sample AS MATERIALIZED (SELECT l.* FROM c CROSS JOIN LATERAL (` + sampleSQL + `) AS l)
 		SELECT min(l.seq) FROM c CROSS JOIN sample AS l
-		WHERE ` + reusedNumberSQL + `
+		WHERE ` + reusedInSampleSQL + `
 			AND NOT c.unsettled @> l.seq AND NOT EXISTS (SELECT FROM {s}.gap AS g WHERE g.route = $1 AND g.shard = $2 AND g.numbers @> l.seq)
-			AND l.xmin::text NOT IN (SELECT xmin::text FROM sample GROUP BY 1 HAVING count(DISTINCT xid) > 1)
 		HAVING count(*) > 0`
 )
+
+// noneReusedSQL returns a statement that lists routes for which reusedSQL would find nothing. which is
+// a condition for their cursors. Those with the same position share one sample, and the strictest of their ids.
+func noneReusedSQL(which string) string {
+	return `SELECT unnest(routes) FROM (
+			SELECT array_agg(route) AS routes, pos, checked, (array_agg(seen ORDER BY seen))[1] AS seen,
+				(array_agg(checked_xid ORDER BY checked_xid))[1] AS checked_xid, ` + sampleFromSQL + `
+			FROM {s}.cursor AS c WHERE ` + which + ` GROUP BY pos, checked OFFSET 0) AS c
+		WHERE NOT EXISTS (WITH sample AS MATERIALIZED (` + sampleSQL + `) SELECT FROM sample AS l WHERE ` + reusedInSampleSQL + `)`
+}
+
+var sharedReuseCheck = &shared{sql: noneReusedSQL(namedSQL + ` AND ` + provenSQL)}
 
 // FarNumber is a number that no sequence reaches by counting, even at a million a second for a
 // hundred thousand years. Higher numbers were set by hand.
@@ -66,11 +79,13 @@ const FarNumber = math.MaxInt64 / 2
 // chooses a number by hand. CheckReuse looks at about 1000 rows. The next Acquire repairs what it
 // has found, or says how.
 func (c *Cursor) CheckReuse(ctx context.Context) error {
-	problem, err := c.findReused(ctx, c.DB())
-	if problem != nil {
-		err = fmt.Errorf("%s: the relay reads its state again", problem.Text)
-	}
-	return err
+	return c.shareOr(ctx, sharedReuseCheck, func() error {
+		problem, err := c.findReused(ctx, c.DB())
+		if problem != nil {
+			err = fmt.Errorf("%s: the relay reads its state again", problem.Text)
+		}
+		return err
+	})
 }
 
 // findReused uses the column seen as it is. Acquire has translated it.

@@ -80,10 +80,36 @@ func (s Schema) sql(statement string) string {
 // and {seq} its sequence. {logname} and {seqname} become the names of the two as SQL literals.
 // {shard} becomes the shard's number, and {origin} an expression for Cursor.Origin.
 func (s Schema) LogSQL(statement string, shard int) string {
-	log, seq := s.Log(shard), s.LogSequence(shard)
-	statement = strings.ReplaceAll(statement, "{origin}", origin.SQL("{seqname}::regclass"))
-	return strings.NewReplacer("{s}", s.quoted(), "{log}", log, "{seq}", seq,
-		"{logname}", "'"+quoteLiteral(log)+"'", "{seqname}", "'"+quoteLiteral(seq)+"'", "{shard}", strconv.Itoa(shard)).Replace(statement)
+	// Building a strings.Replacer would cost more than sending the statement.
+	var filled strings.Builder
+	filled.Grow(2 * len(statement))
+	for part := range strings.SplitAfterSeq(statement, "}") {
+		at := max(strings.LastIndexByte(part, '{'), 0)
+		filled.WriteString(part[:at])
+		filled.WriteString(s.fill(part[at:], shard))
+	}
+	return filled.String()
+}
+
+// fill returns the value of a placeholder of LogSQL. It returns any other text as it is.
+func (s Schema) fill(text string, shard int) string {
+	switch text {
+	case "{s}":
+		return s.quoted()
+	case "{log}":
+		return s.Log(shard)
+	case "{seq}":
+		return s.LogSequence(shard)
+	case "{logname}":
+		return s.logLiteral(shard)
+	case "{seqname}":
+		return s.sequenceLiteral(shard)
+	case "{shard}":
+		return strconv.Itoa(shard)
+	case "{origin}":
+		return origin.SQL(s.sequenceLiteral(shard) + "::regclass")
+	}
+	return text
 }
 
 // shardsUpTo returns the numbers of n shards, from 0.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // ErrStandby means that the server is a standby. Nothing can be written there. Every number that
@@ -18,9 +20,13 @@ const serverSQL = `SELECT pg_is_in_recovery(), (SELECT min(relname::text) FROM p
 // ErrStandby on a standby. It is also an error if a policy hides rows of any table from this role,
 // because a number that the role does not see counts as rolled back.
 func CheckServer(ctx context.Context, db Querier, schema Schema) error {
+	return schema.scanServer(db.QueryRow(ctx, serverSQL, schema.quoted()))
+}
+
+func (s Schema) scanServer(row pgx.Row) error {
 	var standby bool
 	var hidden *string
-	if err := db.QueryRow(ctx, serverSQL, schema.quoted()).Scan(&standby, &hidden); err != nil {
+	if err := row.Scan(&standby, &hidden); err != nil {
 		return fmt.Errorf("check whether this role sees all rows: %w", err)
 	}
 	if standby {
@@ -28,7 +34,7 @@ func CheckServer(ctx context.Context, db Querier, schema Schema) error {
 	}
 	if hidden != nil {
 		return fmt.Errorf("row level security hides rows of table %[1]s from this role, so relays can miss messages: run ALTER TABLE %[1]s DISABLE ROW LEVEL SECURITY, or give the role BYPASSRLS",
-			schema.Table(*hidden))
+			s.Table(*hidden))
 	}
 	return nil
 }

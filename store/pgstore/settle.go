@@ -21,10 +21,10 @@ import (
 // relay that was replaced changes nothing. (A subquery that looks for the token would not wait.)
 // A standby has the token, too. So the update also proves that it runs on the lease's history.
 const (
-	updateCursorSQL = `UPDATE {s}.cursor SET pos = $4, unsettled = $5::text::int8multirange, seen = greatest(seen, least($10::text::xid8, pg_current_xact_id())),
-		lease_until = clock_timestamp() + $6 * interval '1 microsecond', deaths = CASE WHEN $7 THEN 0 ELSE deaths END,
-		checked = CASE WHEN $9::text = '0' THEN checked ELSE $8 END, checked_xid = CASE WHEN $9::text = '0' THEN checked_xid ELSE $9::text::xid8 END
-		WHERE route = $1 AND shard = $2 AND token = $3 AND ` + sameHistorySQL + `$11`
+	setProgressSQL = `UPDATE {s}.cursor AS c SET pos = $4::bigint, unsettled = $5::text::int8multirange, seen = greatest(seen, least($10::text::xid8, pg_current_xact_id())),
+		lease_until = clock_timestamp() + $6::bigint * interval '1 microsecond', deaths = CASE WHEN $7::boolean THEN 0 ELSE deaths END,
+		checked = CASE WHEN $9::text = '0' THEN checked ELSE $8::bigint END, checked_xid = CASE WHEN $9::text = '0' THEN checked_xid ELSE $9::text::xid8 END`
+	updateCursorSQL = setProgressSQL + ` WHERE route = $1 AND shard = $2 AND token = $3 AND ` + sameHistorySQL + `$11`
 
 	// settleCursorSQL also returns the id of its own transaction. The server gives that id out
 	// after everything that was read before the call.
@@ -33,8 +33,8 @@ const (
 	// settleCursorByCTIDSQL finds the row by its ctid. That stays fast while a long snapshot keeps
 	// the row's dead versions. A search by key would visit all of them. The commit does not wait
 	// for the disk. If a crash undoes it, messages are repeated, but none is lost.
-	settleCursorByCTIDSQL = updateCursorSQL + ` AND ctid = $12::text::tid
-		RETURNING ctid::text, pg_current_xact_id()::text, set_config('synchronous_commit', 'off', true)`
+	settleCursorByCTIDSQL = updateCursorSQL + ` AND ctid = $12::text::tid RETURNING ` + writtenLazilySQL
+	writtenLazilySQL      = `ctid::text, pg_current_xact_id()::text, set_config('synchronous_commit', 'off', true)`
 
 	// settleOrFailSQL makes the whole transaction fail if the update finds no row. It does so by
 	// dividing by zero. So a settle takes only one round trip.
@@ -48,6 +48,12 @@ const (
 		ON CONFLICT (route, shard, id) DO UPDATE SET numbers = excluded.numbers`
 	dropGapSQL = `DELETE FROM {s}.gap WHERE route = $1 AND shard = $2 AND id = $3`
 )
+
+// sharedSettle is settleCursorByCTIDSQL for many leases.
+var sharedSettle = &shared{sql: forEachRoute(setProgressSQL) + ` WHERE ctid = ANY (ARRAY(
+		SELECT ctid FROM {s}.cursor AS c WHERE ctid = ANY (ARRAY(SELECT (value ->> 11)::tid FROM jsonb_each($1::jsonb))) AND ` + provenSQL + `
+		FOR NO KEY UPDATE SKIP LOCKED))
+	RETURNING route, ` + writtenLazilySQL}
 
 // divisionByZero is PostgreSQL's code for that error.
 const divisionByZero = "22012"
@@ -116,19 +122,23 @@ func (c *Cursor) settleArgs(p Progress) []any {
 }
 
 func (c *Cursor) settlePosition(ctx context.Context, p Progress) (uint64, error) {
-	var xid, off string
 	args := c.settleArgs(p)
-	err := c.pool.QueryRow(ctx, c.settleSQL(settleCursorByCTIDSQL), append(args, c.ctid)...).Scan(&c.ctid, &xid, &off)
-	if errors.Is(err, pgx.ErrNoRows) { // the row has moved, or another relay has it
-		err = c.pool.QueryRow(ctx, c.settleSQL(settleCursorSQL), args...).Scan(&c.ctid, &xid)
-	}
+	byCTID := append(args, c.ctid)
+	w, err := c.share(ctx, sharedSettle, byCTID, func() (w written, err error) {
+		err = c.pool.QueryRow(ctx, c.settleSQL(settleCursorByCTIDSQL), byCTID...).Scan(&w.ctid, &w.xid, nil)
+		if errors.Is(err, pgx.ErrNoRows) { // the row has moved, or another relay has it
+			err = c.pool.QueryRow(ctx, c.settleSQL(settleCursorSQL), args...).Scan(&w.ctid, &w.xid)
+		}
+		return w, err
+	})
 	if errors.Is(err, pgx.ErrNoRows) {
 		return 0, relay.ErrFenced
 	}
 	if err != nil {
 		return 0, err
 	}
-	return strconv.ParseUint(xid, 10, 64)
+	c.ctid = w.ctid
+	return strconv.ParseUint(w.xid, 10, 64)
 }
 
 // settleWithRows first looks for the cursor's row by its ctid, as settlePosition does.

@@ -2,10 +2,12 @@ package pgstore
 
 import (
 	"context"
-	"errors"
+	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -13,11 +15,6 @@ const (
 	startNowSQL = `UPDATE {s}.cursor SET pos = $4, started = $4, topics_from = $4, unsettled = $5::text::int8multirange,
 			seen = pg_snapshot_xmax(pg_current_snapshot())
 		WHERE route = $1 AND shard = $2 AND token = $3 RETURNING ctid::text`
-
-	// startAtOldestSQL begins after the numbers that were cleaned away. Nothing is left of them.
-	startAtOldestSQL = `UPDATE {s}.cursor AS c SET pos = r.low, started = r.low, topics_from = r.low FROM {s}.retention AS r
-		WHERE c.route = $1 AND c.shard = $2 AND c.token = $3 AND r.shard = $2 AND r.low > 0 AND r.low <= (SELECT last_value FROM {seq})
-		RETURNING c.ctid::text, c.pos`
 
 	// missingSQL lists the numbers up to $1 that may still appear, as ranges. Up to the position of
 	// the route that has read furthest, these are the numbers without an outcome on that route that
@@ -41,44 +38,51 @@ const (
 		WHERE seq > before + 1`
 )
 
-// start sets the position of a new cursor: where the route begins, or where an earlier cursor
-// stood.
-func (c *Cursor) start(ctx context.Context, tx pgx.Tx, earlier *Stood) error {
-	if resumed, err := c.resumeDeleted(ctx, tx, earlier); err != nil || resumed {
-		return err
-	}
-	begin := c.startAtOldest
-	if c.claim.Start == relay.StartNow {
-		begin = c.startNow
-	}
-	err := begin(ctx, tx)
-	c.lastState.started, c.lastState.topicsFrom = c.Pos, c.Pos
-	return err
-}
-
-func (c *Cursor) startAtOldest(ctx context.Context, tx pgx.Tx) error {
-	err := tx.QueryRow(ctx, c.schema.LogSQL(startAtOldestSQL, c.claim.Shard), c.claim.Route, c.claim.Shard, c.token).Scan(&c.ctid, &c.Pos)
-	if errors.Is(err, pgx.ErrNoRows) { // nothing was deleted yet
+// begin sets the position of new cursors, unless they begin with the oldest message.
+func (t taker) begin(ctx context.Context, tx pgx.Tx, created map[string]*Cursor, wanted map[string]*request) error {
+	if len(created) == 0 {
 		return nil
 	}
-	return err
+	var marked []string
+	if err := tx.QueryRow(ctx, t.schema.sql(markedSQL), slices.Collect(maps.Keys(created)), t.shard).Scan(&marked); err != nil {
+		return err
+	}
+	var fresh []*Cursor
+	for route, c := range created {
+		if !slices.Contains(marked, route) {
+			c.fresh, fresh = true, append(fresh, c)
+		} else if err := c.resumeDeleted(ctx, tx, wanted[route].earlier); err != nil {
+			return err
+		}
+	}
+	if fresh == nil || t.start != relay.StartNow {
+		return nil
+	}
+	return t.startNow(ctx, tx, fresh)
 }
 
-// startNow puts a new cursor after everything that has committed. Some numbers were given out but
+// startNow puts new cursors after everything that has committed. Some numbers were given out but
 // have not committed. They stay unsettled, because they may commit later.
-func (c *Cursor) startNow(ctx context.Context, tx pgx.Tx) error {
-	tails, err := Tails(ctx, tx, c.schema, []int{c.claim.Shard})
+func (t taker) startNow(ctx context.Context, tx pgx.Tx, cursors []*Cursor) error {
+	tails, err := Tails(ctx, tx, t.schema, []int{t.shard})
 	if err != nil {
 		return err
 	}
-	c.Pos = tails[c.claim.Shard]
-	rows, err := tx.Query(ctx, c.schema.LogSQL(missingSQL, c.claim.Shard), c.Pos, c.claim.Shard, c.claim.Route)
+	pos := tails[t.shard]
+	rows, err := tx.Query(ctx, t.schema.LogSQL(missingSQL, t.shard), pos, t.shard, cursors[0].claim.Route)
 	if err != nil {
 		return err
 	}
+	var missing numset.Set
 	var first, last int64
-	if _, err := pgx.ForEachRow(rows, []any{&first, &last}, func() error { c.Unsettled.Add(first, last); return nil }); err != nil {
+	if _, err := pgx.ForEachRow(rows, []any{&first, &last}, func() error { missing.Add(first, last); return nil }); err != nil {
 		return err
 	}
-	return tx.QueryRow(ctx, c.schema.sql(startNowSQL), c.claim.Route, c.claim.Shard, c.token, c.Pos, formatMultirange(c.Unsettled)).Scan(&c.ctid)
+	var batch pgx.Batch
+	for _, c := range cursors {
+		c.Pos, c.Unsettled, c.lastState.started, c.lastState.topicsFrom = pos, missing.Clone(), pos, pos
+		batch.Queue(t.schema.sql(startNowSQL), c.claim.Route, t.shard, c.token, pos, formatMultirange(missing)).
+			QueryRow(func(row pgx.Row) error { return row.Scan(&c.ctid) })
+	}
+	return tx.SendBatch(ctx, &batch).Close()
 }

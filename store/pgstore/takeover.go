@@ -26,19 +26,17 @@ const endStalledSQL = `SELECT a.pid, pg_terminate_backend(a.pid) FROM pg_stat_ac
 // allShards stands for every shard of a route.
 const allShards = -1
 
+// takeoverMode is for a transaction that waits so long for a lock, and whose commit waits for the disk.
+func takeoverMode(wait time.Duration) pgtx.Mode {
+	return pgtx.Write.With(pgtx.LockWaitSQL(wait)).With(durableSQL)
+}
+
 // takeOver runs take, which locks the cursor at, in a transaction. It does not wait long for a lock,
 // because the holder may have frozen. If the server cannot notice that, takeOver ends the holder's
 // session and tries again.
 func (s Schema) takeOver(ctx context.Context, db DB, at RouteShard, lease time.Duration, take func(pgx.Tx) error) error {
 	wait := pgtx.PatienceFor(lease) / 2
-	try := func() error {
-		return pgtx.Run(ctx, db, pgtx.Write, lease, func(tx pgx.Tx) error {
-			if err := pgtx.LimitLockWait(ctx, tx, wait); err != nil {
-				return err
-			}
-			return take(tx)
-		})
-	}
+	try := func() error { return pgtx.Run(ctx, db, takeoverMode(wait), lease, take) }
 	err := try()
 	if sqlState(err) != lockNotAvailable {
 		return err

@@ -1,0 +1,168 @@
+// Package batching lets calls that overlap share their work. Nobody waits for a batch to fill.
+//
+// A batch does only the usual case, and leaves out each call that would delay it or make it fail.
+// Such a call then runs alone. So it alone waits, and it gets its own error.
+package batching
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// largest is the maximum number of calls in a batch.
+	largest = 250
+	// grace is how long a call still waits for its running batch after its context has ended. The
+	// batch goes on for the others, and the caller should learn what it has done.
+	grace = 250 * time.Millisecond
+)
+
+// Queue holds the calls that wait for a batch. The zero value works. It is safe for concurrent use.
+type Queue struct {
+	mu    sync.Mutex
+	lines map[any]*line // by key
+}
+
+// line has the calls with one key. Queue.mu guards it.
+type line struct {
+	waiting   []*call
+	firstDone bool // the call that opened the line has returned
+	running   bool // a goroutine runs the batches
+}
+
+type call struct {
+	in, out any           // out stays nil if the batch leaves the call out
+	taken   atomic.Bool   // by a batch, or back by the caller
+	done    chan struct{} // closed when its batch has ended
+	left    chan struct{} // closed when Do has returned
+}
+
+// Do calls alone if q is nil, or if no other call with this key is running. Otherwise in joins the
+// next batch, which does not wait for calls that run alone.
+//
+// together does the work of a batch. It must be the same for all calls with one key. It returns
+// results by the index of their input, and Do calls alone if there is none. Its context ends when all
+// callers have left, so it may still read in after Do has returned.
+func Do[In, Out any](ctx context.Context, q *Queue, key any, in In, together func(context.Context, []In) map[int]Out, alone func() (Out, error)) (out Out, err error) {
+	if q == nil {
+		return alone()
+	}
+	q.mu.Lock()
+	l := q.lines[key]
+	if l == nil {
+		defer q.end(key, q.begin(key))
+		q.mu.Unlock()
+		return alone()
+	}
+	c := &call{in: in, done: make(chan struct{}), left: make(chan struct{})}
+	defer close(c.left)
+	l.waiting = append(l.waiting, c)
+	if !l.running {
+		l.running = true
+		go func() {
+			for calls := q.next(key, l); calls != nil; calls = q.next(key, l) {
+				run(calls, together)
+			}
+		}()
+	}
+	q.mu.Unlock()
+	switch {
+	case !c.wait(ctx):
+		return out, ctx.Err()
+	case c.out == nil:
+		return alone()
+	}
+	return c.out.(Out), nil
+}
+
+// Read is Do for calls that would all read the same. A batch shares one result, which is no older
+// than any of its calls.
+func Read[T any](ctx context.Context, q *Queue, key any, read func(context.Context) (T, error)) (T, error) {
+	return Do(ctx, q, key, read, func(ctx context.Context, all []func(context.Context) (T, error)) map[int]T {
+		result, err := all[0](ctx)
+		results := map[int]T{}
+		for i := 0; err == nil && i < len(all); i++ {
+			results[i] = result
+		}
+		return results
+	}, func() (T, error) { return read(ctx) })
+}
+
+// begin opens a line. The caller holds mu.
+func (q *Queue) begin(key any) *line {
+	if q.lines == nil {
+		q.lines = map[any]*line{}
+	}
+	q.lines[key] = &line{}
+	return q.lines[key]
+}
+
+// end notes that the call has returned which opened the line.
+func (q *Queue) end(key any, l *line) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if l.firstDone = true; !l.running {
+		delete(q.lines, key)
+	}
+}
+
+// next returns the calls of the next batch, or nil if none waits.
+func (q *Queue) next(key any, l *line) (calls []*call) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for ; len(l.waiting) > 0 && len(calls) < largest; l.waiting = l.waiting[1:] {
+		if c := l.waiting[0]; !c.taken.Swap(true) {
+			calls = append(calls, c)
+		}
+	}
+	if l.running = calls != nil; !l.running && l.firstDone {
+		delete(q.lines, key)
+	}
+	return calls
+}
+
+// wait returns false if the caller has to leave before its batch has ended.
+func (c *call) wait(ctx context.Context) bool {
+	select {
+	case <-c.done:
+		return true
+	case <-ctx.Done():
+	}
+	if !c.taken.Swap(true) {
+		return false
+	}
+	select {
+	case <-c.done:
+		return true
+	case <-time.After(grace):
+		return false
+	}
+}
+
+func run[In, Out any](calls []*call, together func(context.Context, []In) map[int]Out) {
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		defer cancel()
+		for _, c := range calls {
+			<-c.left
+		}
+	}()
+	inputs := make([]In, len(calls))
+	for i, c := range calls {
+		inputs[i] = c.in.(In)
+	}
+	for i, out := range together(ctx, inputs) {
+		calls[i].out = out
+	}
+	for _, c := range calls {
+		close(c.done)
+	}
+}
+
+// Next returns the first time after now that is a whole number of periods after start. Regular calls
+// that use it come at the same moment, and so share batches.
+func Next(start, now time.Time, period time.Duration) time.Time {
+	return now.Add(period - now.Sub(start)%period)
+}
