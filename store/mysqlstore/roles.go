@@ -46,6 +46,7 @@ func (r Roles) list() []role {
 		}},
 		{cmp.Or(r.Relay, "postrider_relay"), "A relay numbers and reads messages, keeps its state, and deletes what is old.", []grant{
 			{"SELECT", relayTables},
+			{"SELECT (route, action, at)", "audit"}, // to tell a removed route from a deleted cursor
 			{"INSERT", "counter log cursor parked member receipt"},
 			{"UPDATE", "meta counter cursor parked member"}, // MySQL needs it to lock a row of meta
 			{"DELETE", "outbox log parked member receipt"},

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/mysqltest"
 	"github.com/postrider/postrider/internal/testsize"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
@@ -94,6 +96,25 @@ func TestRolesLetAnOperatorErase(t *testing.T) {
 	})
 }
 
+// The relay reads the audit to tell a deleted cursor from a removed route.
+func TestRolesLetARelayGoOnWhereADeletedCursorStood(t *testing.T) {
+	eachShop(t, func(s *shop) {
+		s.must(s.grantRoles(1))
+		store := openStore(s, s.as("relay").config)
+		claim := relay.Claim{Route: "route", Owner: "test", TTL: time.Hour, Topics: []string{"**"}, Start: relay.StartNow}
+		lease, err := store.Acquire(s.ctx, claim)
+		s.must(err)
+		s.must(s.commit(outbox.Message{Topic: "unsent"}))
+		_, err = lease.Receive(s.ctx, 1)
+		s.must(err)
+		s.run(s.db, "DELETE FROM postrider_cursor")
+		s.must(lease.Close(s.ctx))
+		_, err = store.Acquire(s.ctx, claim)
+		s.must(err)
+		s.has("SELECT pos FROM postrider_cursor", "0")
+	})
+}
+
 func TestRolesCanDoNoMore(t *testing.T) {
 	eachShop(t, func(s *shop) {
 		s.must(s.grantRoles(1))
@@ -113,6 +134,7 @@ func TestRolesCanDoNoMore(t *testing.T) {
 				"DELETE FROM postrider_cursor":                                        "owner operator",
 				"UPDATE postrider_route SET paused_at = NULL":                         "owner operator",
 				"UPDATE postrider_audit SET who = ''":                                 "owner",
+				"SELECT filter FROM postrider_audit":                                  "owner viewer operator",
 				"DELETE FROM postrider_audit":                                         "owner",
 				"DELETE FROM postrider_inbox":                                         "owner consumer",
 			} {
