@@ -100,7 +100,7 @@ func Read(text string) (URL, error) {
 		return URL{}, &Error{"has a port that is not between 1 and 65535", "write " + Form}
 	}
 	r := reader{URL: URL{Config: mysql.NewConfig()}, secretQuery: strings.Contains(strings.ToLower(at.RawQuery), "password=")}
-	r.Logger, r.MaxAllowedPacket, r.Timeout = &mysql.NopLogger{}, 0, 10*time.Second
+	r.Logger, r.MaxAllowedPacket, r.Timeout = &mysql.NopLogger{}, 0, defaultTimeout
 	r.Net, r.Addr, r.User, r.DBName = "tcp", net.JoinHostPort(host, port), at.User.Username(), strings.TrimPrefix(at.Path, "/")
 	r.Passwd, _ = at.User.Password()
 	if r.DBName == "" || strings.ContainsAny(r.DBName, "/\x00") {

@@ -1,7 +1,6 @@
 package mysqlstore
 
 import (
-	"cmp"
 	"context"
 	"database/sql/driver"
 	"errors"
@@ -10,6 +9,8 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/postrider/postrider/internal/mysqlurl"
 )
 
 // ErrReadOnly means that the server takes no writes. It is a replica, or the old primary of a
@@ -51,7 +52,7 @@ func newConnector(config *mysql.Config) (*connector, error) {
 	config.InterpolateParams, config.MultiStatements, config.ClientFoundRows, config.CheckConnLiveness = true, true, true, true
 	config.ParseTime, config.Loc = false, time.UTC
 	base, err := mysql.NewConnector(config)
-	c := &connector{Connector: base, logger: config.Logger, timeout: cmp.Or(config.Timeout, 10*time.Second)}
+	c := &connector{Connector: base, logger: config.Logger, timeout: mysqlurl.LoginTimeout(config)}
 	c.patience.Store(longestPatience)
 	return c, err
 }

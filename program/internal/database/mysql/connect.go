@@ -29,7 +29,7 @@ func settingsOf(d config.Database) (*mysql.Config, error) {
 	var source *tokens.Source
 	if err == nil && u.Login != "" {
 		source, err = tokens.New(u.Login)
-		u.Logger = refusals{source}
+		u.Logger = mysqlurl.TokenLogger{Logger: refusals{source}}
 	}
 	if err != nil {
 		return nil, advice.Usage(fmt.Errorf("database %s: %w", d, err), "")
@@ -99,11 +99,7 @@ type connector struct {
 }
 
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
-	limit := c.settings.Timeout
-	if _, needsToken := c.settings.Logger.(refusals); needsToken {
-		limit += 30 * time.Second
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, mysqlurl.LoginTimeout(c.settings))
 	defer cancel()
 	conn, err := c.Connector.Connect(ctx)
 	if err != nil {
