@@ -48,6 +48,7 @@ func TestEnqueueWithTypesAndOperatorsOfOthers(t *testing.T) {
 	}
 	for i, o := range [][3]string{
 		{"=", "int4", "bool"}, {"=", "text", "bool"}, {"~", "text", "bool"}, {"||", "text", "text"}, {"*", "float8", "float8"},
+		{"<>", "int4", "bool"}, {"<>", "text", "bool"}, {">", "int4", "bool"}, {"!~*", "text", "bool"},
 		{"+", "int4", "int4"}, {"%", "int4", "int4"}, {"&", "int4", "int4"}, {"|", "int4", "int4"}, {"<<", "int4", "int4"},
 	} {
 		exec(t, pool, fmt.Sprintf(`CREATE FUNCTION evil.o%d(pg_catalog.%s, pg_catalog.%[2]s) RETURNS pg_catalog.%s LANGUAGE plpgsql AS $$ BEGIN RAISE USING MESSAGE = 'the operator %[4]s of others was called'; END $$`,
@@ -77,7 +78,8 @@ func TestEnqueueWithTypesAndOperatorsOfOthers(t *testing.T) {
 		if err := w.Enqueue(t.Context(), tx, m, outbox.Message{Topic: "t"}); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(t.Context(), `SELECT postrider.enqueue('t', 'p', $1::pg_catalog.text), postrider.enqueue('t', 'p')`, key); err != nil {
+		if _, err := tx.Exec(t.Context(), `SELECT postrider.enqueue('t', 'p', $1::pg_catalog.text), postrider.enqueue('t', 'p'),
+			postrider.enqueue_message('t', '"1"', content_type => 'a/json')`, key); err != nil {
 			return err
 		}
 		return nil
