@@ -41,6 +41,13 @@ func TestCommittedIsSentAndRolledBackIsNot(t *testing.T) {
 			for name := range stacks {
 				if driver != "pgdriver" || name == "bun" { // pgdriver is bun's own driver
 					t.Run(name, func(t *testing.T) { testStack(t, s, name, next) })
+					if s.kind == onPostgres {
+						direct := *s
+						direct.writer = outbox.NewWriter(pgstore.AnySQL{Shards: pgstore.DefaultShards})
+						_, err := s.db.ExecContext(t.Context(), "DELETE FROM orders")
+						check(t, err)
+						t.Run(name+" with Shards", func(t *testing.T) { testStack(t, &direct, name, next) })
+					}
 				}
 			}
 		})

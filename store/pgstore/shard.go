@@ -3,20 +3,18 @@ package pgstore
 import (
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 )
 
 const (
 	// insertSQL is the INSERT of the function enqueue, without the cost of a function. The key's
-	// type exists only if there are {n} shards. So an outdated number of shards leads to an error,
+	// type exists only for the right number of shards. So another number leads to an error,
 	// and never to a wrong shard. The statement names all types. Otherwise a parameter would get
 	// the type of its column. That is a domain, which drivers do not know.
-	insertSQL = `INSERT INTO {log} (id, topic, key, type, payload, content_type, headers, not_before, expires)
-		VALUES ($1::pg_catalog.uuid, $2::pg_catalog.text, $3::pg_catalog.text::{s}.key_of_{n}_shards, $4::pg_catalog.text, $5::pg_catalog.bytea,
-			$6::pg_catalog.text, $7::pg_catalog.text::pg_catalog.json, $8::pg_catalog.timestamptz, $9::pg_catalog.timestamptz)`
+	insertSQL = `INSERT INTO %[1]s.log_%[2]d (topic, payload, key, type, headers, content_type, not_before, expires, id)
+		VALUES ($1::pg_catalog.text, $2::pg_catalog.bytea, $3::pg_catalog.text::%[1]s.key_of_%[3]d_shards, $4::pg_catalog.text,
+			$5::pg_catalog.text::pg_catalog.json, $6::pg_catalog.text, $7::pg_catalog.timestamptz, $8::pg_catalog.timestamptz, $9::pg_catalog.uuid)`
 
 	// shardsSQL needs no rights on any table.
 	shardsSQL = `SELECT pg_catalog.substr(t.typname::pg_catalog.text, 8, pg_catalog.length(t.typname::pg_catalog.text) - 14)::pg_catalog.int4
@@ -26,6 +24,11 @@ const (
 
 // undefinedObject is PostgreSQL's code for a type that does not exist.
 const undefinedObject = "42704"
+
+// insertStatement returns the statement that inserts into one of so many shards.
+func (s Schema) insertStatement(shard, shards int) string {
+	return fmt.Sprintf(insertSQL, s.quoted(), shard, shards)
+}
 
 // insertStatements returns the statements that insert into each shard's message table. It asks the
 // server once for each connection.
@@ -50,10 +53,9 @@ func (p Pgx) insertStatements(ctx context.Context, tx pgx.Tx) ([]string, error) 
 	if len(counts) != 1 {
 		return nil, fmt.Errorf("%w (schema %s)", ErrNoSchema, p.Schema.Name())
 	}
-	statement := strings.ReplaceAll(insertSQL, "{n}", strconv.Itoa(counts[0]))
 	logs := make([]string, counts[0])
 	for shard := range logs {
-		logs[shard] = p.Schema.LogSQL(statement, shard)
+		logs[shard] = p.Schema.insertStatement(shard, len(logs))
 	}
 	cache[p.cacheKey()] = logs
 	return logs, nil

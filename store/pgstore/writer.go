@@ -40,12 +40,11 @@ func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error
 	var batch pgx.Batch
 	for i := range msgs {
 		m := &msgs[i]
-		headers, err := headersArg(m)
+		args, err := messageArgs(pgtype.UUID{Bytes: m.ID, Valid: true}, m)
 		if err != nil {
 			return err
 		}
-		batch.Queue(logs[shardkey.Shard(m.Key, len(logs))],
-			pgtype.UUID{Bytes: m.ID, Valid: true}, m.Topic, m.Key, m.Type, payloadArg(m), m.ContentType, headers, timeArg(m.NotBefore), timeArg(m.Expires))
+		batch.Queue(logs[shardkey.Shard(m.Key, len(logs))], args...)
 	}
 	err = tx.SendBatch(ctx, &batch).Close()
 	if sqlState(err) == undefinedObject {
@@ -64,13 +63,11 @@ func (p Pgx) LockKeys(ctx context.Context, tx pgx.Tx, keys []string) error {
 	return err
 }
 
-// enqueueArgs uses only types that every driver passes alike.
-func enqueueArgs(m *outbox.Message) ([]any, error) {
+// messageArgs returns the arguments of enqueueSQL and insertSQL. Apart from the id, it uses only
+// types that every driver passes alike.
+func messageArgs(id any, m *outbox.Message) ([]any, error) {
 	headers, err := headersArg(m)
-	if err != nil {
-		return nil, err
-	}
-	return []any{m.Topic, payloadArg(m), m.Key, m.Type, headers, m.ContentType, timeArg(m.NotBefore), timeArg(m.Expires), m.ID.String()}, nil
+	return []any{m.Topic, payloadArg(m), m.Key, m.Type, headers, m.ContentType, timeArg(m.NotBefore), timeArg(m.Expires), id}, err
 }
 
 // headersArg returns nil, which means NULL, if there are no headers.

@@ -2,11 +2,16 @@ package compat
 
 import (
 	"context"
+	"database/sql"
 	"net/url"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 // The owner migrates, and nobody runs the script for the roles again. Each role still does its work.
@@ -25,6 +30,21 @@ func TestReleasedGrants(t *testing.T) {
 	}
 	for _, args := range []string{"pause orders", "replay --route orders --key s1 --yes", "resume orders", "route remove audit --force --yes"} {
 		succeed(t, as("operator"), strings.Fields(args)...)
+	}
+}
+
+// The plain INSERT of database/sql needs neither a migration nor a new grant.
+func TestReleasedGrantsAndSQLWithShards(t *testing.T) {
+	t.Parallel()
+	db := released(t, second, "postgres")
+	var with pgstore.SQL
+	if err := connect(t, db).QueryRowContext(t.Context(), `SELECT value::int FROM postrider.meta WHERE name = 'shards'`).Scan(&with.Shards); err != nil {
+		t.Fatal(err)
+	}
+	if err := sqltx.InTx(t.Context(), connect(t, releasedRoles(t, db)("writer")), func(tx *sql.Tx) error {
+		return outbox.NewWriter(with).Enqueue(t.Context(), tx, outbox.Message{Topic: "t", Key: "k"})
+	}); err != nil {
+		t.Error(err)
 	}
 }
 

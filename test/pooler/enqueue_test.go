@@ -73,6 +73,7 @@ func (e *enqueuer) run(url string) {
 	defer db.Close()
 	db.SetMaxOpenConns(4)
 	ctx := e.t.Context()
+	var turn atomic.Int64
 	ways := []func(m outbox.Message) error{
 		func(m outbox.Message) error {
 			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
@@ -87,6 +88,9 @@ func (e *enqueuer) run(url string) {
 			}
 			defer tx.Rollback()
 			w := outbox.NewWriter(pgstore.SQL{})
+			if turn.Add(1)%2 == 0 { // a plain INSERT, which needs a key in ASCII
+				w, m.Key = outbox.NewWriter(pgstore.SQL{Shards: 3}), "plain"
+			}
 			if err := errors.Join(w.LockKeys(ctx, tx, m.Key, "other"), w.Enqueue(ctx, tx, m)); err != nil {
 				return err
 			}
@@ -124,7 +128,7 @@ func (e *enqueuer) run(url string) {
 func (e *enqueuer) check(db *pgxpool.Pool) {
 	e.t.Helper()
 	var n, well int64
-	err := db.QueryRow(e.t.Context(), `SELECT count(*), count(*) FILTER (WHERE key = $2 AND type = $2 AND payload = '\x00ff275c' AND headers ->> 'h' = $2 AND shard = postrider.shard_of(key))
+	err := db.QueryRow(e.t.Context(), `SELECT count(*), count(*) FILTER (WHERE key IN ($2, 'plain') AND type = $2 AND payload = '\x00ff275c' AND headers ->> 'h' = $2 AND shard = postrider.shard_of(key))
 		FROM (SELECT *, 0 AS shard FROM postrider.log_0 UNION ALL SELECT *, 1 FROM postrider.log_1 UNION ALL SELECT *, 2 FROM postrider.log_2) AS log WHERE topic = $1`, e.topic, odd).Scan(&n, &well)
 	if err != nil {
 		e.t.Fatal(err)
