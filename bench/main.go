@@ -115,7 +115,7 @@ func parse(args []string) (options, error) {
 	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often each contender runs")
 	numbers(flags, &o.depths, "depths", "5000,200000,1000000", "`numbers` of messages of a drain in section depth")
-	numbers(flags, &o.connections, "connections", "1,8,32", "`numbers` of connections in section producers")
+	numbers(flags, &o.connections, "connections", "8,32", "`numbers` of connections in section producers")
 	numbers(flags, &o.answers, "answers", "200,1000,3000,20000", "`milliseconds` that an answer takes in section receivers")
 	numbers(flags, &o.routes, "routes", "1,100,1000", "`numbers` of routes in section routes")
 	flags.IntVar(&o.sent, "sent", 5_000_000, "published rows in section sent")

@@ -11,7 +11,7 @@ import (
 func (b *bench) producersSection(ctx context.Context) error {
 	entries := contender.Producers
 	t := &table{title: "Producers",
-		note: fmt.Sprintf("Transactions per second of begin, insert an order, perhaps a message, commit, over %v. Ratios are to the order alone and to the bare table at as many connections in the same round.", b.span),
+		note: fmt.Sprintf("Transactions per second of begin, insert an order, perhaps a message, commit, over %v. Before that, each connection commits about %d that are not measured. Ratios are to the order alone and to the bare table with the same driver, at as many connections in the same round.", b.span, contender.WarmUp),
 		header: []string{"transaction", "connections", "transactions/s", "× order alone", "× bare table", "PostgreSQL µs/transaction", "client µs/transaction",
 			"WAL bytes/transaction", "disk bytes/transaction"}}
 	for _, conns := range b.connections {
@@ -29,9 +29,13 @@ func (b *bench) producersSection(ctx context.Context) error {
 				wal[at], disk[at] = append(wal[at], grown.wal/float64(r.count)), append(disk[at], grown.disk/float64(r.count))
 				b.log.Info("produced", "round", round+1, "producer", entries[at].ID, "connections", conns, "per_second", int(r.rate()))
 			}
-			for i := range entries {
+			base := rates[1]
+			for i, e := range entries {
+				if e.Contender.(contender.Producer).Enqueue == contender.EnqueueBare {
+					base = rates[i]
+				}
 				got[i].ratio = append(got[i].ratio, rates[i]/rates[0])
-				bare[i] = append(bare[i], rates[i]/rates[1])
+				bare[i] = append(bare[i], rates[i]/base)
 			}
 		}
 		for i, e := range entries {
@@ -64,15 +68,15 @@ func (b *bench) produce(ctx context.Context, e contender.Entry, conns int) (r ra
 	if err := b.settle(ctx, d); err != nil {
 		return r, grown, err
 	}
-	before, err := sizesOf(ctx, d)
-	if err != nil {
-		return r, grown, err
-	}
 	c, err := b.crew(ctx, job{Contender: e.ID, Messages: mostProduced, Options: contender.Options{URL: d.url, Connections: conns}})
 	if err != nil {
 		return r, grown, err
 	}
 	defer c.close()
+	before, err := sizesOf(ctx, d)
+	if err != nil {
+		return r, grown, err
+	}
 	if err := c.begin(); err != nil {
 		return r, grown, err
 	}

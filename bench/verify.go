@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -25,17 +24,11 @@ const verifyLost = 17
 func (b *bench) verifySection(ctx context.Context) error {
 	const name = "bench_verify"
 	n := max(5*b.n, verifyLost)
-	folder := os.Getenv("POSTRIDER_TEST_PROGRAMS") // the tests have built the program already
-	if folder == "" {
-		var err error
-		if folder, err = os.MkdirTemp("", "bench-"); err != nil {
-			return err
-		}
-		defer os.RemoveAll(folder)
-		if out, err := exec.CommandContext(ctx, "go", "build", "-o", folder, "github.com/postrider/postrider/cmd/postrider").CombinedOutput(); err != nil {
-			return fmt.Errorf("build postrider: %w\n%s", err, out)
-		}
+	program, remove, err := contender.Program(ctx)
+	if err != nil {
+		return err
 	}
+	defer remove()
 	if err := b.fillVerified(ctx, name, n); err != nil {
 		return err
 	}
@@ -47,7 +40,7 @@ func (b *bench) verifySection(ctx context.Context) error {
 		var report struct{ Compared, Missing, Undecided int }
 		for range b.rounds {
 			url, began := b.server.URL(name), time.Now()
-			out, peak, err := runWatched(exec.CommandContext(ctx, filepath.Join(folder, "postrider"),
+			out, peak, err := runWatched(exec.CommandContext(ctx, program,
 				"verify", "--db", url, "--inbox", url, "--consumer", consumer, "--grace", "0s", "--json"))
 			if err != nil {
 				return err

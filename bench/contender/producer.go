@@ -2,14 +2,16 @@ package contender
 
 import (
 	"context"
-	"errors"
-	"sync"
+	"database/sql"
 	"sync/atomic"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -20,6 +22,10 @@ import (
 type Producer struct {
 	// Enqueue is how the message is written; empty: no message.
 	Enqueue Enqueue
+	// SQL means that the transactions are those of database/sql, with pgx as its driver.
+	SQL bool
+	// Shards is the field of pgstore.SQL.
+	Shards int
 }
 
 // Enqueue is a way to write a message in the order's transaction.
@@ -28,18 +34,24 @@ type Enqueue string
 const (
 	// EnqueueBare inserts into a table that has nothing but a primary key.
 	EnqueueBare Enqueue = "bare"
-	// EnqueueWriter uses the Writer of package outbox on pgstore.Pgx.
+	// EnqueueWriter uses the Writer of package outbox.
 	EnqueueWriter Enqueue = "writer"
 	// EnqueueFunction calls the SQL function that migrate makes.
 	EnqueueFunction Enqueue = "function"
+	// EnqueueAdopted inserts into the bare table after `postrider adopt` has taken it over.
+	EnqueueAdopted Enqueue = "adopted"
 )
 
-// Producers are the order services that are compared.
+// Producers are the order services that are compared. Each driver's bare table comes before its others.
 var Producers = []Entry{
 	{"produce_order", "order alone", "no message", "", Producer{}},
 	{"produce_bare", "order + bare table", "a table with one index, its primary key", "", Producer{Enqueue: EnqueueBare}},
-	{"produce_writer", "order + postrider's Writer", "outbox.Writer on pgstore.Pgx", "", Producer{Enqueue: EnqueueWriter}},
+	{"produce_writer", "order + postrider's Writer, Pgx", "outbox.Writer on pgstore.Pgx", "", Producer{Enqueue: EnqueueWriter}},
 	{"produce_function", "order + postrider.enqueue()", "the SQL function, called by hand", "", Producer{Enqueue: EnqueueFunction}},
+	{"produce_adopted", "order + adopted table", "the bare table with the trigger of postrider adopt", "", Producer{Enqueue: EnqueueAdopted}},
+	{"produce_sql_bare", "order + bare table, database/sql", "the bare table", "", Producer{Enqueue: EnqueueBare, SQL: true}},
+	{"produce_sql_writer", "order + postrider's Writer, database/sql", "outbox.Writer on pgstore.SQL", "", Producer{Enqueue: EnqueueWriter, SQL: true}},
+	{"produce_sql_shards", "order + postrider's Writer, database/sql with Shards", "pgstore.SQL knows the number of shards", "", Producer{Enqueue: EnqueueWriter, SQL: true, Shards: pgstore.DefaultShards}},
 }
 
 const (
@@ -64,97 +76,102 @@ const (
 	enqueueFunctionSQL = `SELECT postrider.enqueue($1, $2, $3, $4)`
 )
 
-// Setup makes the table of orders and the outbox.
+// Setup makes the table of orders and the outboxes.
 func (p Producer) Setup(ctx context.Context, db *pgxpool.Pool) error {
-	if err := exec(ctx, db, ordersTable); err != nil {
+	if err := exec(ctx, db, ordersTable, bareTable); err != nil {
 		return err
 	}
-	switch p.Enqueue {
-	case EnqueueBare:
-		return exec(ctx, db, bareTable)
-	case EnqueueWriter, EnqueueFunction:
-		return Postrider{}.Setup(ctx, db)
+	if err := (Postrider{}).Setup(ctx, db); err != nil || p.Enqueue != EnqueueAdopted {
+		return err
 	}
-	return nil
+	return adopt(ctx, db.Config().ConnString(), "bare_outbox")
 }
 
 // Fill does nothing: a producer needs no messages.
 func (Producer) Fill(context.Context, *pgxpool.Pool) error { return nil }
 
 // Reset empties the tables.
-func (p Producer) Reset(ctx context.Context, db *pgxpool.Pool) error {
-	if err := exec(ctx, db, "TRUNCATE orders"); err != nil {
-		return err
+func (Producer) Reset(ctx context.Context, db *pgxpool.Pool) error {
+	truncate := "TRUNCATE orders, bare_outbox"
+	for shard := range pgstore.DefaultShards {
+		truncate += ", " + pgstore.Schema("").Log(shard)
 	}
-	switch p.Enqueue {
-	case EnqueueBare:
-		return exec(ctx, db, "TRUNCATE bare_outbox")
-	case EnqueueWriter, EnqueueFunction:
-		return Postrider{}.Reset(ctx, db)
-	}
-	return nil
+	return exec(ctx, db, truncate)
 }
 
-// Open connects.
+// WarmUp is the number of orders that each connection commits before the clock starts. PostgreSQL
+// plans a statement anew for its first five runs, and each shard has a statement.
+const WarmUp = 10 * pgstore.DefaultShards
+
+// Open connects, and warms the connections up.
 func (p Producer) Open(ctx context.Context, o Options, sink *Sink) (func(context.Context) error, error) {
-	db, err := connect(ctx, o.URL, o.Connections)
+	pool, err := connect(ctx, o.URL, o.Connections)
 	if err != nil {
 		return nil, err
 	}
+	err = p.produce(ctx, pool, func(n int) bool { return n < WarmUp*o.Connections }, func(int) {})
 	return func(ctx context.Context) error {
-		var (
-			wait   sync.WaitGroup
-			number atomic.Int64
-			mu     sync.Mutex
-			errs   []error
-		)
-		for range o.Connections {
-			wait.Go(func() {
-				err := p.produce(ctx, db, &number, sink)
-				mu.Lock()
-				defer mu.Unlock()
-				errs = append(errs, err)
-			})
-		}
-		wait.Wait()
-		return errors.Join(errs...)
-	}, nil
+		return p.produce(context.WithoutCancel(ctx), pool, func(int) bool { return ctx.Err() == nil }, func(n int) {
+			sink.Mark(n)
+			sink.Batch(1)
+		})
+	}, err
 }
 
-// produce commits orders on one connection until ctx ends.
-func (p Producer) produce(ctx context.Context, db *pgxpool.Pool, number *atomic.Int64, sink *Sink) error {
-	finish := context.WithoutCancel(ctx)
-	conn, err := db.Acquire(finish)
+// produce commits numbered orders on all connections of the pool, as long as they are wanted.
+func (p Producer) produce(ctx context.Context, pool *pgxpool.Pool, wanted func(n int) bool, committed func(n int)) error {
+	connections := int(pool.Config().MaxConns)
+	commit := p.withPgx(ctx, pool)
+	if p.SQL {
+		db := stdlib.OpenDBFromPool(pool)
+		defer db.Close()
+		db.SetMaxIdleConns(connections)
+		commit = p.withSQL(ctx, db)
+	}
+	var group errgroup.Group
+	var number atomic.Int64
+	next := func() int { return int(number.Add(1) - 1) }
+	for range connections {
+		group.Go(func() error {
+			for n := next(); wanted(n); n = next() {
+				if err := commit(NewMessage(n)); err != nil {
+					return err
+				}
+				committed(n)
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+func (p Producer) withPgx(ctx context.Context, pool *pgxpool.Pool) func(Message) error {
+	writer := outbox.NewWriter(pgstore.Pgx{})
+	return func(m Message) error {
+		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error { return order(ctx, p.Enqueue, tx, tx.Exec, writer, m) })
+	}
+}
+
+func (p Producer) withSQL(ctx context.Context, db *sql.DB) func(Message) error {
+	writer := outbox.NewWriter(pgstore.SQL{Shards: p.Shards})
+	return func(m Message) error {
+		return sqltx.InTx(ctx, db, func(tx *sql.Tx) error { return order(ctx, p.Enqueue, tx, tx.ExecContext, writer, m) })
+	}
+}
+
+// order writes an order and its message. run runs a statement in tx.
+func order[Tx, Result any](ctx context.Context, how Enqueue, tx Tx, run func(context.Context, string, ...any) (Result, error), writer *outbox.Writer[Tx], m Message) error {
+	_, err := run(ctx, insertOrderSQL, uuid.New(), "c1", 4999)
 	if err != nil {
 		return err
 	}
-	defer conn.Release()
-	writer := outbox.NewWriter(pgstore.Pgx{})
-	for ctx.Err() == nil {
-		m := NewMessage(int(number.Add(1) - 1))
-		err := pgx.BeginFunc(finish, conn, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(finish, insertOrderSQL, uuid.New(), "c1", 4999); err != nil {
-				return err
-			}
-			return p.enqueue(finish, tx, writer, m)
-		})
-		if err != nil {
-			return err
-		}
-		sink.Mark(m.N)
-		sink.Batch(1)
-	}
-	return nil
-}
-
-func (p Producer) enqueue(ctx context.Context, tx pgx.Tx, writer *outbox.Writer[pgx.Tx], m Message) (err error) {
-	switch p.Enqueue {
-	case EnqueueBare:
-		_, err = tx.Exec(ctx, insertBareSQL, uuid.New(), "orders", m.Key, "order.created", m.Payload)
+	switch how {
+	case EnqueueBare, EnqueueAdopted:
+		_, err = run(ctx, insertBareSQL, uuid.New(), "orders", m.Key, "order.created", m.Payload)
 	case EnqueueWriter:
 		err = writer.Enqueue(ctx, tx, outbox.Message{Topic: "orders", Key: m.Key, Type: "order.created", Payload: m.Payload})
 	case EnqueueFunction:
-		_, err = tx.Exec(ctx, enqueueFunctionSQL, "orders", m.Payload, m.Key, "order.created")
+		_, err = run(ctx, enqueueFunctionSQL, "orders", m.Payload, m.Key, "order.created")
 	}
 	return err
 }
