@@ -56,7 +56,7 @@ export function driverOf(db: unknown): Driver {
       ({ sql, parameters, query: { kind: 'RawNode', sqlFragments: [sql], parameters: [] }, queryId: { queryId: 'postrider' } });
     return driver((sql, params) => d.executeQuery(compiled(sql, params)), !d.isTransaction, d.getExecutor?.());
   }
-  if (has(d.raw)) return driver((sql, params) => d.raw(sql.replace(/\$\d/g, '?'), params), !d.isTransaction || d.isCompleted());
+  if (has(d.raw)) return driver((sql, params) => d.raw(sql.replace(/\$\d+/g, '?'), params), !d.isTransaction || d.isCompleted());
   if (has(d.execute)) {
     return driver((sql, params) => d.execute({ getSQL: () => ({ toQuery: () => ({ sql, params }) }) }), !has(d.rollback), d._);
   }

@@ -23,6 +23,24 @@ export function postgres(db: unknown, options?: Options): Database {
   };
 }
 
+type Expression = [sql: string, ...params: string[]];
+
+// The server plans each statement anew, and a plain call is much less work than a query.
+function enqueueOne(schema: string, row: Row): Expression {
+  const params: string[] = [];
+  const text = (value: string | null): string => (value === null ? 'NULL' : `$${params.push(value)}::text`);
+  const sql = `${schema}.enqueue(${text(row.topic)}, decode(${text(row.payload)}, 'base64'), ${text(row.key)}, ${text(row.type)}, ${text(row.headers)}::json,
+    ${text(row.content_type)}, ${text(row.not_before)}::timestamptz, ${text(row.expires)}::timestamptz, ${text(row.id)}::uuid)`;
+  return [sql, ...params];
+}
+
+function enqueueAll(schema: string, rows: readonly Row[]): Expression {
+  const sql = `SELECT count(${schema}.enqueue(topic, decode(payload, 'base64'), key, type, headers::json, content_type, not_before, expires, id))
+    FROM json_to_recordset($1::text::json) AS m(id uuid, topic text, key text, type text, headers text,
+      payload text, content_type text, not_before timestamptz, expires timestamptz)`;
+  return [sql, JSON.stringify(rows)];
+}
+
 async function open(driver: Driver, schema: string, caller: string): Promise<Open> {
   const id = driver.outside ? undefined : await driver.value(`SELECT ${identity} AS v`);
   if (id === undefined) throw noTransaction(caller);
@@ -37,11 +55,7 @@ async function open(driver: Driver, schema: string, caller: string): Promise<Ope
   }
   return {
     id,
-    insert: (rows) => select(
-      `SELECT count(${schema}.enqueue(topic, decode(payload, 'base64'), key, type, headers::json, content_type, not_before, expires, id))
-       FROM json_to_recordset($1::text::json) AS m(id uuid, topic text, key text, type text, headers text,
-         payload text, content_type text, not_before timestamptz, expires timestamptz)`,
-      JSON.stringify(rows)),
+    insert: (rows) => select(...(rows.length === 1 ? enqueueOne(schema, rows[0] as Row) : enqueueAll(schema, rows))),
     lockKeys: (keys) => select(`${schema}.lock_keys(VARIADIC ARRAY(SELECT json_array_elements_text($1::text::json)))`, JSON.stringify(keys)),
     async enqueued() {
       // In base64, because some plugins parse each text that looks like JSON.

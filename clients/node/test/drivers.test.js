@@ -36,6 +36,15 @@ for (const [way, url] of [['direct', process.env.DATABASE_URL], ['pooled', proce
         assert.deepEqual(all[1], { id: ids[1], topic: 'sent', key: name, type: 'array', headers, payload: Buffer.from('[1,2]'), contentType: 'application/json' });
       }));
 
+      test('one message is stored like one of several', () => rollBack(d, async (tx) => {
+        const at = '2200-01-01T00:00:00+01:00'; // a text that a driver could take for a time
+        const message = { id: randomUUID(), topic: '["ä $1 ?"]', key: at, type: 'null', payload: Buffer.alloc(0), headers: { at }, notBefore: new Date(0), expires: new Date(at) };
+        await enqueue(tx, message);
+        await enqueue(tx, [message, message]);
+        const [one, ...several] = await enqueued(tx);
+        assert.deepEqual([one, one], several);
+      }));
+
       test('rolled back', () => rollBack(d, (tx) => enqueue(tx, never)));
 
       test('another schema', () => rollBack(d, async (tx) => {

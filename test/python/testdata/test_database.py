@@ -7,6 +7,7 @@ import unittest
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
+from enum import Enum
 from uuid import UUID, uuid4
 
 import drivers
@@ -69,6 +70,17 @@ class Pooled:
 
 
 class Writer(Pooled):
+    def test_one_message_is_stored_like_one_of_several(self):
+        at = datetime.fromisoformat("2200-01-01T00:00:00.000001+01:00")
+        full = replace(delivery(), key="%s '\\", type="t", headers={"a": "\0"})
+        full = replace(full, not_before=at, expires=at + timedelta(1))
+        for message in [full, replace(full, topic=Enum("Topic", {"NAME": "value"}, type=str).NAME)]:
+            with rolled_back(self.driver) as tx:
+                self.driver.enqueue(tx, message)
+                self.driver.enqueue(tx, [message, message])
+                one, *several = self.driver.enqueued(tx)
+                self.assertEqual([one, one], several)
+
     def test_rolled_back_is_not(self):
         with rolled_back(self.driver) as tx:
             id = self.driver.enqueue(tx, NEVER)

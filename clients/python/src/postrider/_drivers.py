@@ -79,7 +79,7 @@ class Psycopg(Driver):
 
         # Not the connection's factories. Not prepared, which a pooler may not support.
         with Cursor(self.tx, row_factory=rows.tuple_row) as cursor:
-            return cursor.execute(statement.sql("%s"), [statement.parameter], prepare=False).fetchall()[0][0]
+            return cursor.execute(*statement.unprepared(), prepare=False).fetchall()[0][0]
 
 
 class AsyncPsycopg(Psycopg):
@@ -96,7 +96,7 @@ class AsyncPsycopg(Psycopg):
         from psycopg import AsyncCursor, rows
 
         async with AsyncCursor(self.tx, row_factory=rows.tuple_row) as cursor:
-            await cursor.execute(statement.sql("%s"), [statement.parameter], prepare=False)
+            await cursor.execute(*statement.unprepared(), prepare=False)
             return (await cursor.fetchall())[0][0]
 
 
@@ -174,7 +174,7 @@ class Django(Driver):
         if self.tx.vendor in _MYSQL:
             return statement.run_on_mysql(self.execute)
         with self.tx.cursor() as cursor:
-            cursor.execute(statement.sql("%s"), [statement.parameter])
+            cursor.execute(*statement.unprepared())
             return cursor.fetchone()[0]
 
     def execute(self, sql: str, parameters: tuple[object, ...]) -> Any:

@@ -1,6 +1,6 @@
 """The statements, for sync and async callers alike.
 
-On PostgreSQL each has one parameter and one result, and both are text. So no driver's codec for
+On PostgreSQL the parameters and the one result are text. So no driver's codec for
 JSON, arrays, bytes or times can change a value.
 """
 
@@ -28,6 +28,10 @@ from ._message import (
     trace_headers,
 )
 
+_CALL = """SELECT {schema}.enqueue(%s::text, decode(%s::text, 'base64'), %s::text, %s::text, %s::text::json, %s::text,
+    %s::text::timestamptz, %s::text::timestamptz, %s::text::uuid)::text"""
+_ARGUMENTS = ("topic", "payload", "key", "type", "headers", "content_type", "not_before", "expires", "id")
+
 
 @dataclass
 class Statement:
@@ -35,6 +39,7 @@ class Statement:
     schema: str
     value: object
     mysql: Callable[[_mysql.Execute], str | None]
+    only_row: dict[str, Any] | None = None  # if it enqueues one message
 
     def run_on_mysql(self, execute: _mysql.Execute) -> str | None:
         if self.schema != "postrider":
@@ -51,6 +56,14 @@ class Statement:
     def parameter(self) -> str:
         return json.dumps(self.value)
 
+    def unprepared(self) -> tuple[str, list[str | None]]:
+        """Return SQL and parameters for psycopg. The server plans a plain call much faster than a query."""
+        row = self.only_row
+        # Only ASCII fits each client_encoding. Of an enum, psycopg may send the name instead of the value.
+        if row and all(text is None or (type(text) is str and text.isascii()) for text in row.values()):
+            return replace(self, template=_CALL).sql("%s"), [row[name] for name in _ARGUMENTS]
+        return self.sql("%s"), [self.parameter]
+
 
 def enqueue(messages: Message | Iterable[Message], schema: str) -> tuple[Statement, UUID | list[UUID]]:
     """Return the statement and the ids. All messages are encoded before the first is written."""
@@ -62,7 +75,8 @@ def enqueue(messages: Message | Iterable[Message], schema: str) -> tuple[Stateme
             topic, decode(payload, 'base64'), key, type, headers::json, content_type, not_before, expires, id))::text
         FROM json_to_recordset({json}) AS m(topic text, payload text, key text, type text, headers text,
             content_type text, not_before timestamptz, expires timestamptz, id uuid)"""
-    return Statement(template, schema, rows, partial(_mysql.enqueue, rows)), ids[0] if one else ids
+    only_row = rows[0] if len(rows) == 1 else None
+    return Statement(template, schema, rows, partial(_mysql.enqueue, rows), only_row), ids[0] if one else ids
 
 
 def _row(m: object, trace: dict[str, str]) -> dict[str, Any]:
