@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/google/uuid"
@@ -25,7 +26,9 @@ func publishRuns(r *brokerRig) {
 		r.until("the broker answers", func() bool { return r.publish(r.t, r.t.Context(), r.texts(1))[0].Err == nil })
 		run := r.texts(length)
 		for i := range run {
-			run[i].Key = fault
+			if run[i].Key = fault; i%3 == 1 { // no message may get the values of its neighbour
+				run[i].Type, run[i].Headers = "", map[string]string{"number": strconv.Itoa(i % 2), "shop": "north"}
+			}
 		}
 		if end := spoil(&run[middle]); end != nil {
 			defer end()

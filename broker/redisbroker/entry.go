@@ -33,7 +33,7 @@ var carrier = wire.Carrier{Name: func(name string) bool { return !reservedFields
 
 // encode returns the entry's fields: names and values in turn.
 func encode(m *outbox.Message) ([]any, error) {
-	values, err := carrier.Encode(nil, m)
+	values, err := carrier.Encode(make([]wire.Value, 0, 8), m)
 	if err != nil {
 		return nil, err
 	}

@@ -12,20 +12,26 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// runScript adds entries until Redis refuses one, and returns their ids. Each entry is the number of
-// its arguments, and then these arguments of XADD after the stream.
+// runScript adds entries until Redis refuses one, and returns their ids. Its arguments are pairs:
+// a place among the arguments of XADD after the stream, and a new value for it. A negative place is the
+// last one of an entry. So a value that the entry before has too is neither sent nor parsed again.
 //
 // A pipeline goes on after an error, and so does MULTI
 // (https://redis.io/docs/latest/develop/using-commands/transactions/#errors-inside-a-transaction).
 // A script is one command, and nothing runs beside it
 // (https://redis.io/docs/latest/develop/programmability/eval-intro/). EVAL sends it each time, so it
 // also works on a server that has lost its scripts.
-const runScript = `local ids, at, args, stream, call = {}, 1, ARGV, KEYS[1], redis.pcall
-while args[at] do
-	local last = at + args[at]
-	local id = call('XADD', stream, unpack(args, at + 1, last))
-	if type(id) ~= 'string' then break end
-	ids[#ids + 1], at = id, last + 1
+const runScript = `local ids, entry, args, stream, call = {}, {}, ARGV, KEYS[1], redis.pcall
+for at = 1, #args, 2 do
+	local place = args[at] + 0
+	if place > 0 then
+		entry[place] = args[at + 1]
+	else
+		entry[-place] = args[at + 1]
+		local id = call('XADD', stream, unpack(entry, 1, -place))
+		if type(id) ~= 'string' then break end
+		ids[#ids + 1] = id
+	end
 end
 return ids`
 
@@ -49,11 +55,11 @@ func (p *Publisher) publishRun(ctx context.Context, msgs []outbox.Message) []out
 	if refused := p.scriptRefused.Load(); ctx.Err() != nil || refused != nil && time.Since(*refused) < scriptPause {
 		return nil
 	}
-	items, args := p.runCommand(msgs)
-	if len(items) == 0 {
+	first, args := p.runCommand(msgs)
+	if args == nil {
 		return nil
 	}
-	c, prefix := &call{Publisher: p}, errorPrefix(items[0].stream)
+	c, prefix := &call{Publisher: p}, errorPrefix(first.stream)
 	pipe, added := p.cfg.Client.Pipeline(), redis.NewStringSliceCmd(ctx, args...)
 	_ = pipe.Process(ctx, added) // Process only queues the command
 	replicas := c.awaitReplicas(ctx, pipe)
@@ -78,27 +84,35 @@ func (p *Publisher) publishRun(ctx context.Context, msgs []outbox.Message) []out
 		c.results[i].BrokerID = id
 	}
 	if replicas != nil && len(c.results) > 0 {
-		if c.failUnreplicated(items[:1], replicas); c.results[0].Err != nil {
+		if c.failUnreplicated([]item{first}, replicas); c.results[0].Err != nil {
 			return c.results[:1]
 		}
 	}
 	return c.results
 }
 
-// runCommand returns the command for as many of the messages as fit into one.
-func (p *Publisher) runCommand(msgs []outbox.Message) (items []item, args []any) {
+// runCommand returns the command for as many of the messages as fit into one, or nil.
+func (p *Publisher) runCommand(msgs []outbox.Message) (first item, args []any) {
 	options, size := p.addOptions(), 0
+	var before []any
 	for i := range msgs {
 		it, err := p.item(&msgs[i])
-		if size += it.size; err != nil || size > pipelineBytes || len(it.values) > runValues || i > 0 && it.stream != items[0].stream {
+		if size += it.size; err != nil || size > pipelineBytes || len(it.values) > runValues || i > 0 && it.stream != first.stream {
 			break
 		}
 		if i == 0 {
-			items = make([]item, 0, len(msgs))
-			args = append(make([]any, 0, 4+len(msgs)*(1+len(options)+len(it.values))), "eval", runScript, 1, it.stream)
+			first, args = it, append(make([]any, 0, 5*len(msgs)), "eval", runScript, 1, it.stream)
+			for at, option := range options {
+				args = append(args, at+1, option)
+			}
 		}
-		items = append(items, it)
-		args = append(append(append(args, len(options)+len(it.values)), options...), it.values...)
+		payload := len(it.values) - 1
+		for at, text := range it.values[:payload] {
+			if at >= len(before) || text != before[at] {
+				args = append(args, len(options)+at+1, text)
+			}
+		}
+		args, before = append(args, -len(options)-payload-1, it.values[payload]), it.values[:payload]
 	}
-	return items, args
+	return first, args
 }
