@@ -12,6 +12,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,7 +28,6 @@ var settings = map[string]string{
 	"shared_buffers":     "512MB",
 	"max_wal_size":       "8GB",
 	"checkpoint_timeout": "30min",
-	"max_connections":    "200",
 }
 
 // bench is one run of this program.
@@ -44,6 +44,7 @@ type bench struct {
 // measure starts the server and runs the sections.
 func measure(ctx context.Context, o options, out io.Writer) (err error) {
 	all := maps.Clone(settings)
+	all["max_connections"] = strconv.Itoa(200 + len(contender.Producers)*slices.Max(o.connections)) // producers stay connected between their turns
 	maps.Copy(all, o.settings)
 	server, err := pgserver.Start(ctx, pgserver.Options{Settings: all})
 	if err != nil {

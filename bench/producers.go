@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/postrider/postrider/bench/contender"
 )
@@ -11,7 +13,7 @@ import (
 func (b *bench) producersSection(ctx context.Context) error {
 	entries := contender.Producers
 	t := &table{title: "Producers",
-		note: fmt.Sprintf("Transactions per second of begin, insert an order, perhaps a message, commit, over %v. Before that, each connection commits about %d that are not measured. Ratios are to the order alone and to the bare table with the same driver, at as many connections in the same round.", b.span, contender.WarmUp),
+		note: fmt.Sprintf("Transactions per second of begin, insert an order, perhaps a message, commit, over %v in turns of about %v. Before that, each connection commits about %d that are not measured. Ratios are to the order alone and to the bare table with the same driver, at as many connections in the same round.", b.span, producerTurn, contender.WarmUp),
 		header: []string{"transaction", "connections", "transactions/s", "× order alone", "× bare table", "PostgreSQL µs/transaction", "client µs/transaction",
 			"WAL bytes/transaction", "disk bytes/transaction"}}
 	for _, conns := range b.connections {
@@ -19,11 +21,12 @@ func (b *bench) producersSection(ctx context.Context) error {
 		bare, wal, disk := make([]spread, len(entries)), make([]spread, len(entries)), make([]spread, len(entries))
 		for round := range b.rounds {
 			rates := make([]float64, len(entries))
-			for _, at := range turn(len(entries), round) {
-				r, grown, err := b.produce(ctx, entries[at], conns)
-				if err != nil {
-					return fmt.Errorf("%s: %w", entries[at].Name, err)
-				}
+			all, err := b.produce(ctx, entries, conns)
+			if err != nil {
+				return err
+			}
+			for at, p := range all {
+				r, grown := p.sum, p.grown
 				rates[at] = r.rate()
 				got[at].add(r)
 				wal[at], disk[at] = append(wal[at], grown.wal/float64(r.count)), append(disk[at], grown.disk/float64(r.count))
@@ -47,7 +50,7 @@ func (b *bench) producersSection(ctx context.Context) error {
 }
 
 // mostProduced bounds the numbers of the messages that producers make.
-const mostProduced = 8 << 20
+const mostProduced = 1 << 20
 
 // sizes are bytes of the write-ahead log, and of a database's tables with their indexes.
 type sizes struct{ wal, disk float64 }
@@ -57,34 +60,65 @@ func sizesOf(ctx context.Context, d *database) (s sizes, err error) {
 	return s, err
 }
 
-func (b *bench) produce(ctx context.Context, e contender.Entry, conns int) (r ran, grown sizes, err error) {
-	d, err := b.database(ctx, e)
-	if err != nil {
-		return r, grown, err
+// producerTurn is how long a producer runs before the next one does. A machine's speed changes within
+// seconds by more than the producers differ.
+const producerTurn = 300 * time.Millisecond
+
+// producer is one entry's process, with the sums of its turns.
+type producer struct {
+	crew  crew
+	sum   ran
+	grown sizes
+}
+
+// produce is one round: the entries take turns until each has run for the span.
+func (b *bench) produce(ctx context.Context, entries []contender.Entry, conns int) ([]producer, error) {
+	all := make([]producer, len(entries))
+	for i, e := range entries {
+		defer all[i].crew.close()
+		all[i].sum.outs = make([]outcome, 1)
+		d, err := b.database(ctx, e)
+		if err != nil {
+			return nil, err
+		}
+		if err := errors.Join(e.Contender.Reset(ctx, d.pool), b.settle(ctx, d)); err != nil {
+			return nil, fmt.Errorf("%s: %w", e.Name, err)
+		}
 	}
-	if err := e.Contender.Reset(ctx, d.pool); err != nil {
-		return r, grown, err
+	turns := max(1, b.span/producerTurn)
+	for n := range int(turns) {
+		for _, at := range turn(len(entries), n) {
+			if err := b.takeTurn(ctx, &all[at], entries[at], conns, b.span/turns); err != nil {
+				return nil, fmt.Errorf("%s: %w", entries[at].Name, err)
+			}
+		}
 	}
-	if err := b.settle(ctx, d); err != nil {
-		return r, grown, err
+	return all, nil
+}
+
+func (b *bench) takeTurn(ctx context.Context, p *producer, e contender.Entry, conns int, span time.Duration) error {
+	d := b.databases[e.ID]
+	if err := b.prepare(ctx, &p.crew, []job{{Contender: e.ID, Messages: mostProduced, Options: contender.Options{URL: d.url, Connections: conns}}}); err != nil {
+		return err
 	}
-	c, err := b.crew(ctx, job{Contender: e.ID, Messages: mostProduced, Options: contender.Options{URL: d.url, Connections: conns}})
-	if err != nil {
-		return r, grown, err
-	}
-	defer c.close()
 	before, err := sizesOf(ctx, d)
 	if err != nil {
-		return r, grown, err
+		return err
 	}
-	if err := c.begin(); err != nil {
-		return r, grown, err
+	if err := p.crew.begin(); err != nil {
+		return err
 	}
-	c.await(ctx, mostProduced, b.span)
-	if r.outs, r.server, err = c.finish(ctx); err != nil {
-		return r, grown, err
+	p.crew.await(ctx, mostProduced, span)
+	outs, server, err := p.crew.finish(ctx)
+	if err != nil {
+		return err
 	}
-	r.count = r.outs[0].Count
 	after, err := sizesOf(ctx, d)
-	return r, sizes{after.wal - before.wal, after.disk - before.disk}, err
+	p.sum.count += outs[0].Count
+	p.sum.server += server
+	p.sum.outs[0].Elapsed += outs[0].Elapsed
+	p.sum.outs[0].CPU += outs[0].CPU
+	p.grown.wal += after.wal - before.wal
+	p.grown.disk += after.disk - before.disk
+	return err
 }

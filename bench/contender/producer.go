@@ -103,15 +103,16 @@ func (Producer) Reset(ctx context.Context, db *pgxpool.Pool) error {
 // plans a statement anew for its first five runs, and each shard has a statement.
 const WarmUp = 10 * pgstore.DefaultShards
 
-// Open connects, and warms the connections up.
+// Open connects, and warms new connections up.
 func (p Producer) Open(ctx context.Context, o Options, sink *Sink) (func(context.Context) error, error) {
+	cold := kept == nil
 	pool, err := connect(ctx, o.URL, o.Connections)
 	if err != nil {
 		return nil, err
 	}
-	err = p.produce(ctx, pool, func(n int) bool { return n < WarmUp*o.Connections }, func(int) {})
+	err = p.produce(ctx, pool, func(n int) bool { return cold && n < WarmUp*o.Connections }, func(int) {})
 	return func(ctx context.Context) error {
-		return p.produce(context.WithoutCancel(ctx), pool, func(int) bool { return ctx.Err() == nil }, func(n int) {
+		return p.produce(context.WithoutCancel(ctx), pool, func(n int) bool { return n == 0 || ctx.Err() == nil }, func(n int) {
 			sink.Mark(n)
 			sink.Batch(1)
 		})
