@@ -37,7 +37,8 @@ type destination struct {
 	passes   uint64 // how often the broker has answered about a single message
 	slow     bool   // it is slow, and takes more room than the other destinations can spare
 
-	unreached bool // a stop has ended a call before it could send anything
+	runRefusals int  // how often in a row it has refused the shortest run
+	unreached   bool // a stop has ended a call before it could send anything
 }
 
 // destination returns the destination with this name, and creates it if necessary.

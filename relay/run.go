@@ -21,9 +21,11 @@ const (
 	runGrowth = 4
 	// slowRun is the time of a call from which runs stop growing.
 	slowRun = time.Second
-	// runPause is about how many messages go one at a time if even the shortest run is refused.
-	runPause = 500
 )
+
+// runPauses says how many more messages go one at a time, each time in a row that a destination
+// refuses the shortest run. The first time, one message or an outage is the likely cause.
+var runPauses = []int{0, 50, 100, 500}
 
 // window limits the runs of a key. It grows with each sent message, and shrinks when a run ends
 // early. So a message that spoils its run is alone after a few tries. The zero value allows firstRun.
@@ -38,8 +40,6 @@ func (w window) after(length int, results []outbox.Result, took time.Duration) w
 	switch n := len(results); {
 	case n > 0 && results[n-1].Err != nil:
 		return windowOf(0)
-	case n == 0 && length/2 < shortestRun:
-		return windowOf(-runPause / runGrowth)
 	case n < length:
 		return windowOf(max(n+n/runGrowth, length/2))
 	case took >= slowRun:
@@ -111,8 +111,14 @@ func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (l
 	head := c.items[last]
 	head.turn.window = head.turn.window.after(len(c.items), results, now.Sub(c.began))
 	if len(results) == 0 {
+		if head.turn.window.size() < shortestRun {
+			head.turn.window = d.refusedRuns()
+		}
 		c.outlet.putBack(&c.batch)
-	} else if err := results[last].Err; err != nil && c.timedOut(err) && !outbox.IsUnsent(err) {
+		return last
+	}
+	d.runRefusals = 0
+	if err := results[last].Err; err != nil && c.timedOut(err) && !outbox.IsUnsent(err) {
 		for _, it := range c.items[last+1:] {
 			if it.noAnswer() {
 				d.r.figures.duplicatesPossible.Add(1)
@@ -120,4 +126,12 @@ func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (l
 		}
 	}
 	return last
+}
+
+// refusedRuns notes that even the shortest run was refused, and returns the window of its key.
+func (d *destination) refusedRuns() window {
+	if d.runRefusals++; d.runRefusals == len(runPauses) {
+		d.logger().Info("a busy key is sent one message at a time, because the destination refuses runs of messages; on Redis, allow EVAL")
+	}
+	return windowOf(-runPauses[min(d.runRefusals, len(runPauses))-1] / runGrowth)
 }

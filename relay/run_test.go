@@ -2,7 +2,9 @@ package relay_test
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -43,6 +45,7 @@ type busyKey struct {
 	broker      *membroker.Publisher
 	route       relay.Route
 	run         wrap.Run
+	log         strings.Builder // read it after the stop
 	calls, runs atomic.Int64
 }
 
@@ -72,7 +75,7 @@ func newBusyKey(t *testing.T, change func(int, *outbox.Message)) *busyKey {
 }
 
 func (k *busyKey) relay(t *testing.T, span time.Duration) (arrived []outbox.Message, stats relay.RouteStats) {
-	r, stop := start(t, relay.Config{Store: k.store, Routes: []relay.Route{k.route}})
+	r, stop := start(t, relay.Config{Store: k.store, Routes: []relay.Route{k.route}, Logger: slog.New(slog.NewTextHandler(&k.log, nil))})
 	time.Sleep(span)
 	if err := stop(); err != nil {
 		t.Error(err)
@@ -155,8 +158,29 @@ func TestRunsThatAreAlwaysRefusedBecomeRare(t *testing.T) {
 		k.run = func(context.Context, []outbox.Message) []outbox.Result { return nil }
 		arrived, _ := k.relay(t, time.Minute)
 		wantInOrder(t, arrived, busyMessages)
-		if runs := k.runs.Load(); runs > 20 {
-			t.Errorf("%d runs", runs)
+		if runs := k.runs.Load(); runs > 20 || strings.Count(k.log.String(), "refuses runs") != 1 {
+			t.Errorf("%d runs:\n%s", runs, &k.log)
+		}
+	})
+}
+
+func TestRunsComeBackSoonAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, back := newBusyKey(t, nil), time.Now().Add(time.Second)
+		k.broker.Before = func(context.Context, outbox.Message) error {
+			if time.Now().Before(back) {
+				return outbox.Unavailable(errAway)
+			}
+			return nil
+		}
+		usual := k.run
+		k.run = func(ctx context.Context, run []outbox.Message) []outbox.Result {
+			return slices.DeleteFunc(usual(ctx, run), func(r outbox.Result) bool { return r.Err != nil })
+		}
+		arrived, _ := k.relay(t, time.Minute)
+		wantInOrder(t, arrived, busyMessages)
+		if calls := k.calls.Load(); calls > 100 || strings.Contains(k.log.String(), "refuses runs") {
+			t.Errorf("%d calls:\n%s", calls, &k.log)
 		}
 	})
 }

@@ -71,7 +71,7 @@ func (p *Publisher) publishRun(ctx context.Context, msgs []outbox.Message) []out
 		if endsConnection(reply) {
 			c.discardEnded(ctx)
 		}
-		if redis.HasErrorPrefix(reply, "NOPERM") || redis.HasErrorPrefix(reply, "unknown command") {
+		if isDenied(reply, "eval") || redis.HasErrorPrefix(reply, "unknown command") {
 			p.scriptRefused.Store(new(time.Now()))
 		}
 		return nil // Publish finds out whether XADD is refused, too

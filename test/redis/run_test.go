@@ -78,7 +78,10 @@ func TestRunsNeedEval(t *testing.T) {
 			t.Errorf("EVAL was refused %d times", refusal.Count)
 		}
 	}
-	r.do("acl", "setuser", "relay", "+eval")
-	wantTaken(t, r.open(url), run, len(run))
+	r.do("acl", "setuser", "relay", "+eval", "resetkeys")
+	p = r.open(url)
+	wantTaken(t, p, run, 0) // a refused stream says nothing about scripts
+	r.do("acl", "setuser", "relay", "~"+stream)
+	wantTaken(t, p, run, len(run))
 	r.once(stream, run...)
 }
