@@ -36,6 +36,15 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 	return nil
 }
 
+// skipFirstPoll lets a new lease read at once, if Acquire has just made the checks of checkLog. Acquire
+// may have relied on another lease's inspection. That counts if the sequence was never altered since
+// the store's first poll.
+func (l *lease) skipFirstPoll(now time.Time) {
+	if now.Sub(l.takenAt) < inspectionValidFor && l.cursor.Origin == l.watch.firstOrigins[l.reader.shard] {
+		l.tail, l.nextInspection = min(l.cursor.Tail, maxNumber), l.store.pace.nextCheck(now, inspectEvery)
+	}
+}
+
 // bound says that every transaction that drew a number up to pos has an id below xid.
 type bound struct {
 	pos     int64

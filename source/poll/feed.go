@@ -55,6 +55,7 @@ type feed struct {
 	followingSince time.Time
 	joinTail       int64 // found by the first poll after followingSince; -1 until then
 	joined         bool  // the stream feeds the lease, see above
+	polledTail     int64 // found by the last poll that concerned the lease
 	rejoinAfter    time.Time
 	mustPoll       bool // now, see maxStreamedWithoutPoll
 
@@ -218,6 +219,19 @@ func (l *lease) setJoinTail(r shardResult) {
 	if f := &l.feed; f.subscription != nil && f.joinTail < 0 && r.began.After(f.followingSince) {
 		f.joinTail = r.tail
 	}
+}
+
+// overdue takes the tail that a poll has found, and returns the number up to which the lease must
+// look for messages itself. A busy stream gets until the next poll to bring the newest ones. They
+// are mostly still committing, and the stream's messages would wait for the read.
+func (l *lease) overdue(tail int64) int64 {
+	f := &l.feed
+	before := f.polledTail
+	f.polledTail = tail
+	if f.joined && time.Now().Before(l.watch.streamSilentAt()) {
+		return min(before, tail)
+	}
+	return tail
 }
 
 // needsPollToJoin reports whether the lease needs this poll in order to join.

@@ -72,6 +72,7 @@ type lease struct {
 	nextWritersCheck time.Time // see checkWriters
 	// finite is true in a single run. The lease then polls only once, and reads up to that tail.
 	finite, polled bool
+	begun          bool // Receive was called
 
 	// The watch uses these fields, under its lock. While the lease waits, the watch also uses
 	// the fields of Receive.
@@ -185,6 +186,10 @@ func (l *lease) checkTail(ctx context.Context) error {
 // new messages. So messages that fail again and again do not delay the others.
 func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) {
 	l.finite = finite.Is(ctx)
+	if !l.begun {
+		l.begun = true
+		l.skipFirstPoll(time.Now())
+	}
 	for {
 		if len(l.ready) > 0 {
 			n := min(max, len(l.ready))
@@ -243,8 +248,9 @@ func (l *lease) wait(ctx context.Context, max int) error {
 	if err := l.checkLog(ctx, result); err != nil {
 		return err
 	}
+	tail := l.overdue(result.tail)
 	l.mu.Lock()
-	missing, behind := !l.gaps.empty(), result.tail < l.pos
+	missing, behind := !l.gaps.empty() && (tail == result.tail || l.gaps.anyUpTo(tail)), result.tail < l.pos
 	l.mu.Unlock()
 	if behind {
 		// Only a tail that is read now can show that numbers are gone. The page is read
@@ -254,7 +260,7 @@ func (l *lease) wait(ctx context.Context, max int) error {
 		}
 		return l.checkTail(ctx)
 	}
-	l.tail = min(result.tail, maxNumber)
+	l.tail = min(tail, maxNumber)
 	if missing {
 		if err := l.checkWriters(ctx); err != nil {
 			return err
@@ -273,7 +279,6 @@ func (l *lease) concerned(r shardResult, fresh bool, now time.Time) bool {
 	if r.began.Before(l.takenAt) { // the server may have crashed since, which does not change the origin
 		return false
 	}
-	l.lastPoll = r.began
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if r.tail >= l.pos {
@@ -284,6 +289,7 @@ func (l *lease) concerned(r shardResult, fresh bool, now time.Time) bool {
 	} else if !fresh {
 		return false
 	}
+	l.lastPoll = r.began
 	return (l.feed.mustPoll || l.finite) && fresh || r.tail != l.pos || r.markMissing || r.origin != l.cursor.Origin || !l.gaps.empty() ||
 		now.After(l.nextInspection) || now.After(l.nextHeal) || l.parkedDueAt(now) || l.mayFollow(now) || l.needsPollToJoin(r)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source/poll"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 // heldPoll holds the answer to the next poll for new numbers back, once armed.
@@ -95,5 +96,40 @@ func TestAPollOlderThanThePage(t *testing.T) {
 	w.enqueue(w.pool, "", "4")
 	if err := <-received; err != nil {
 		t.Errorf("the lease that joined: %v", err)
+	}
+}
+
+func TestANewLeaseReadsBeforeItPolls(t *testing.T) {
+	t.Parallel()
+	pool, _ := migrated(t, pgstore.Options{Shards: 1})
+	if _, err := pool.Exec(t.Context(), `SELECT postrider.enqueue('t', '')`); err != nil {
+		t.Fatal(err)
+	}
+	db := &heldPoll{Pool: pool, asked: make(chan struct{}), release: make(chan struct{})}
+	t.Cleanup(func() { close(db.release) })
+	store, err := poll.New(poll.Config{Pool: db})
+	if err != nil {
+		t.Fatal(err)
+	}
+	began := time.Now()
+	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "relay", TTL: time.Hour, Topics: []string{"**"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	db.armed.Store(true)
+	received := make(chan error, 1)
+	go func() {
+		_, err := lease.Receive(t.Context(), 1)
+		received <- err
+	}()
+	select {
+	case err := <-received:
+		if err != nil {
+			t.Fatal(err)
+		}
+	case <-db.asked:
+		if time.Since(began) < time.Second { // an older lease must poll
+			t.Error("the lease has polled first")
+		}
 	}
 }

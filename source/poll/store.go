@@ -16,6 +16,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -149,6 +150,7 @@ func (s *Store) Shards(ctx context.Context) (int, error) {
 		// The first poll takes all sequences for changed, and so voids earlier inspections. If it
 		// fails here, the leases' first poll does that, or reports the error.
 		_, _ = w.poll(ctx)
+		w.firstOrigins = slices.Clone(w.lastResult.origins)
 		s.watch = w
 	})
 	s.shards.Store(int64(status.Shards))

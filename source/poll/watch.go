@@ -20,7 +20,7 @@ import (
 // of a shard is the highest number that its sequence has given out. The watch wakes the leases
 // that the answer concerns. The pause between two polls adapts to the traffic.
 //
-// The watch has no goroutine of its own. One of the leases that wait is the leader, and polls
+// The watch has no lasting goroutine. One of the leases that wait is the leader, and polls
 // for all of them. When the leader has something else to do, another lease becomes the
 // leader.
 //
@@ -33,6 +33,7 @@ type watch struct {
 	pace             *pace
 	inspections      []inspection // by shard
 	serverInspection inspection
+	firstOrigins     []int64 // by shard, from before all inspections; 0 if that poll failed
 
 	// mu guards the fields of this block.
 	mu          sync.Mutex
@@ -60,7 +61,7 @@ type watch struct {
 	news               bool // a poll has found something that may concern leases which rest
 
 	createdAt    time.Time
-	lastStreamed atomic.Int64 // commit time of the stream's latest message, in ns after createdAt
+	lastStreamed atomic.Int64 // in ns after createdAt; see recordStreamed
 }
 
 // pollResult holds what one poll saw.
@@ -102,6 +103,9 @@ const (
 	// maxStreamSilence is how long the stream may be silent before a poll checks whether there
 	// is really nothing new.
 	maxStreamSilence = 4 * time.Millisecond
+	// usualStreamDelay does not count as silence. A commit gets its time before it waits for the
+	// disk, and no poll sees it during that wait.
+	usualStreamDelay = 20 * time.Millisecond
 	// If the stream feeds all leases, and no poll was faster than it for idleAfter, then
 	// idleInterval is the pause between two polls.
 	idleAfter, idleInterval = 2 * time.Second, 200 * time.Millisecond
@@ -138,9 +142,17 @@ func (w *watch) add(l *lease) {
 	w.leases, w.args = append(w.leases, l), nil
 }
 
-// recordStreamed records when the latest message from the stream committed: late before now.
+// recordStreamed records that the stream has brought a message, which committed late before now.
 func (w *watch) recordStreamed(late time.Duration) {
+	if late > 0 {
+		late = max(late-usualStreamDelay, 0)
+	}
 	w.lastStreamed.Store(int64(time.Since(w.createdAt) - late))
+}
+
+// streamSilentAt returns the time from which the stream counts as silent, unless it brings more.
+func (w *watch) streamSilentAt() time.Time {
+	return w.createdAt.Add(time.Duration(w.lastStreamed.Load()) + maxStreamSilence)
 }
 
 func (w *watch) remove(l *lease) {
@@ -154,22 +166,30 @@ func (w *watch) remove(l *lease) {
 // waitForPoll waits for a poll that concerns the lease. It returns errWoken if the stream was
 // faster.
 func (w *watch) waitForPoll(ctx context.Context, l *lease) (shardResult, error) {
-	if !w.startWaiting(l) {
-		select {
-		case <-ctx.Done():
-			w.stopWaiting(l)
-			return shardResult{}, ctx.Err()
-		case <-l.woken():
-			w.stopWaiting(l)
-			return shardResult{}, errWoken
-		case n := <-l.notices:
-			if !n.lead {
-				return n.result, n.err
+	for leads := w.startWaiting(l); ; {
+		if !leads {
+			select {
+			case <-ctx.Done():
+				w.stopWaiting(l)
+				return shardResult{}, ctx.Err()
+			case <-l.woken():
+				w.stopWaiting(l)
+				return shardResult{}, errWoken
+			case n := <-l.notices:
+				if leads = n.lead; !leads {
+					return n.result, n.err
+				}
 			}
 		}
-	}
-	for {
-		err := w.pollWhenDue(ctx, l)
+		err := w.waitUntilDue(ctx, l)
+		if err == nil && l.woken() != nil {
+			w.pollAside(ctx, l)
+			leads = false
+			continue
+		}
+		if err == nil {
+			err = w.pollAndLook(ctx)
+		}
 		switch {
 		case errors.Is(err, errWoken):
 			w.stopWaiting(l)
@@ -182,6 +202,22 @@ func (w *watch) waitForPoll(ctx context.Context, l *lease) (shardResult, error) 
 			return result, err
 		}
 	}
+}
+
+// pollAside makes a new goroutine the leader for one poll. Messages from the stream would otherwise
+// wait for the leader's statements.
+func (w *watch) pollAside(ctx context.Context, leader *lease) {
+	w.mu.Lock()
+	leader.leads = false
+	w.mu.Unlock()
+	go func() {
+		if err := w.pollAndLook(ctx); err == nil || ctx.Err() == nil {
+			w.wakeConcerned(nil, err)
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.chooseLeader()
+	}()
 }
 
 // startWaiting adds the lease to those that wait. It reports whether the lease is the leader.
@@ -220,6 +256,10 @@ func (w *watch) stopWaiting(l *lease) {
 // passLead makes another lease the leader, if one waits. The caller holds mu.
 func (w *watch) passLead(l *lease) {
 	l.leads = false
+	w.chooseLeader()
+}
+
+func (w *watch) chooseLeader() {
 	if w.hasLeader = len(w.waiting) > 0; w.hasLeader {
 		w.waiting[0].leads = true
 		w.waiting[0].notices <- notice{lead: true}
@@ -278,11 +318,11 @@ func (w *watch) untilNextPoll() time.Duration {
 	defer w.mu.Unlock()
 	soonest := w.lastPollEnd.Add(w.interval)
 	w.nextPoll = soonest
-	if quiet := w.createdAt.Add(time.Duration(w.lastStreamed.Load()) + maxStreamSilence); quiet.After(soonest) {
+	if quiet := w.streamSilentAt(); quiet.After(soonest) {
 		w.nextPoll = quiet
 	}
-	if w.lastPollEnd.Sub(w.lastUseful) > idleAfter {
-		w.nextPoll = w.lastPollEnd.Add(idleInterval)
+	if latest := w.lastPollEnd.Add(idleInterval); w.lastPollEnd.Sub(w.lastUseful) > idleAfter || w.nextPoll.After(latest) {
+		w.nextPoll = latest
 	}
 	for _, l := range w.waiting {
 		if !w.nextPoll.After(soonest) {
@@ -298,8 +338,8 @@ func (w *watch) untilNextPoll() time.Duration {
 	return time.Until(w.nextPoll)
 }
 
-// pollWhenDue waits until the next poll is due, and runs it.
-func (w *watch) pollWhenDue(ctx context.Context, l *lease) error {
+// waitUntilDue waits until the next poll is due.
+func (w *watch) waitUntilDue(ctx context.Context, l *lease) error {
 	for wait := w.untilNextPoll(); wait > 0; wait = w.untilNextPoll() {
 		if w.timer == nil {
 			w.timer = time.NewTimer(wait)
@@ -317,6 +357,11 @@ func (w *watch) pollWhenDue(ctx context.Context, l *lease) error {
 		case <-w.timer.C:
 		}
 	}
+	return nil
+}
+
+// pollAndLook polls, and makes the regular checks that are due.
+func (w *watch) pollAndLook(ctx context.Context) error {
 	moved, err := w.poll(ctx)
 	if err != nil {
 		return fmt.Errorf("poll the message tables: %w", err)
