@@ -46,8 +46,8 @@ func TestRandomWritersNoticeMistakes(t *testing.T) {
 		{
 			name: "a restart at the bare position",
 			rewrite: func(sql string) string {
-				sql = strings.ReplaceAll(sql, `RETURNING ctid::text, pos, unsettled::text`, `RETURNING ctid::text, pos, '{}'`)
-				if strings.HasPrefix(sql, `SELECT id, numbers::text FROM`) {
+				sql = strings.ReplaceAll(sql, `ctid::text, pos, unsettled::text`, `ctid::text, pos, '{}'`)
+				if strings.HasPrefix(sql, `SELECT route, id, numbers::text FROM`) {
 					sql += ` AND false`
 				}
 				return sql
