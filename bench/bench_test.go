@@ -79,7 +79,7 @@ func TestEverySection(t *testing.T) {
 		"From PostgreSQL to Kafka":                                   toKafka,
 		"Slow receivers of webhooks":                                 {"0s", "100ms"},
 		"Two relays":                                                 {"postrider"},
-		"Producers":                                                  {"order alone", "order + bare table", "order + postrider's Writer, Pgx", "order + postrider.enqueue()", "order + adopted table", "order + bare table, database/sql", "order + postrider's Writer, database/sql", "order + postrider's Writer, database/sql with Shards"},
+		"Producers":                                                  {"order alone", "order + bare table", "order + postrider's Writer, Pgx", "order + postrider.enqueue()", "order + adopted table", "order + bare table, database/sql", "order + postrider's Writer, database/sql", "order + postrider's Writer, DirectSQL"},
 		"Commit to publish at 100 messages/s":                        {"postrider, source wal", "postrider"},
 		"Idle: 2 messages/s":                                         {"postrider", "postrider, source wal"},
 		"Publishers beside their client libraries":                   {"kafka", "nats", "rabbitmq", "redis", "sqs", "eventbridge", "pubsub", "webhook"},

@@ -24,7 +24,7 @@ type Producer struct {
 	Enqueue Enqueue
 	// SQL means that the transactions are those of database/sql, with pgx as its driver.
 	SQL bool
-	// Shards is the field of pgstore.SQL.
+	// Shards is the field of pgstore.DirectSQL. With 0, pgstore.AnySQL enqueues.
 	Shards int
 }
 
@@ -50,8 +50,8 @@ var Producers = []Entry{
 	{"produce_function", "order + postrider.enqueue()", "the SQL function, called by hand", "", Producer{Enqueue: EnqueueFunction}},
 	{"produce_adopted", "order + adopted table", "the bare table with the trigger of postrider adopt", "", Producer{Enqueue: EnqueueAdopted}},
 	{"produce_sql_bare", "order + bare table, database/sql", "the bare table", "", Producer{Enqueue: EnqueueBare, SQL: true}},
-	{"produce_sql_writer", "order + postrider's Writer, database/sql", "outbox.Writer on pgstore.SQL", "", Producer{Enqueue: EnqueueWriter, SQL: true}},
-	{"produce_sql_shards", "order + postrider's Writer, database/sql with Shards", "pgstore.SQL knows the number of shards", "", Producer{Enqueue: EnqueueWriter, SQL: true, Shards: pgstore.DefaultShards}},
+	{"produce_sql_writer", "order + postrider's Writer, database/sql", "outbox.Writer on pgstore.AnySQL", "", Producer{Enqueue: EnqueueWriter, SQL: true}},
+	{"produce_sql_shards", "order + postrider's Writer, DirectSQL", "a plain INSERT", "", Producer{Enqueue: EnqueueWriter, SQL: true, Shards: pgstore.DefaultShards}},
 }
 
 const (
@@ -154,9 +154,12 @@ func (p Producer) withPgx(ctx context.Context, pool *pgxpool.Pool) func(Message)
 }
 
 func (p Producer) withSQL(ctx context.Context, db *sql.DB) func(Message) error {
-	writer := outbox.NewWriter(pgstore.SQL{Shards: p.Shards})
+	writer := outbox.NewWriter(pgstore.AnySQL{})
+	if p.Shards > 0 {
+		writer = outbox.NewWriter(pgstore.DirectSQL{Shards: p.Shards})
+	}
 	return func(m Message) error {
-		return sqltx.InTx(ctx, db, func(tx *sql.Tx) error { return order(ctx, p.Enqueue, tx, tx.ExecContext, writer, m) })
+		return sqltx.InTx(ctx, db, func(tx *sql.Tx) error { return order(ctx, p.Enqueue, outbox.SQLTx(tx), tx.ExecContext, writer, m) })
 	}
 }
 

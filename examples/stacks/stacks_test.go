@@ -43,7 +43,7 @@ func TestCommittedIsSentAndRolledBackIsNot(t *testing.T) {
 					t.Run(name, func(t *testing.T) { testStack(t, s, name, next) })
 					if s.kind == onPostgres {
 						direct := *s
-						direct.writer = outbox.NewWriter(pgstore.AnySQL{Shards: pgstore.DefaultShards})
+						direct.writer = outbox.NewWriter(pgstore.DirectSQL{Shards: pgstore.DefaultShards})
 						_, err := s.db.ExecContext(t.Context(), "DELETE FROM orders")
 						check(t, err)
 						t.Run(name+" with Shards", func(t *testing.T) { testStack(t, &direct, name, next) })

@@ -34,10 +34,10 @@ func TestReleasedGrants(t *testing.T) {
 }
 
 // The plain INSERT of database/sql needs neither a migration nor a new grant.
-func TestReleasedGrantsAndSQLWithShards(t *testing.T) {
+func TestReleasedGrantsAndDirectSQL(t *testing.T) {
 	t.Parallel()
 	db := released(t, second, "postgres")
-	var with pgstore.SQL
+	var with pgstore.DirectSQL
 	if err := connect(t, db).QueryRowContext(t.Context(), `SELECT value::int FROM postrider.meta WHERE name = 'shards'`).Scan(&with.Shards); err != nil {
 		t.Fatal(err)
 	}

@@ -87,9 +87,9 @@ func (e *enqueuer) run(url string) {
 				return err
 			}
 			defer tx.Rollback()
-			w := outbox.NewWriter(pgstore.SQL{})
+			w := outbox.NewWriter(pgstore.AnySQL{})
 			if turn.Add(1)%2 == 0 { // a plain INSERT, which needs a key in ASCII
-				w, m.Key = outbox.NewWriter(pgstore.SQL{Shards: 3}), "plain"
+				w, m.Key = outbox.NewWriter(pgstore.DirectSQL{Shards: 3}), "plain"
 			}
 			if err := errors.Join(w.LockKeys(ctx, tx, m.Key, "other"), w.Enqueue(ctx, tx, m)); err != nil {
 				return err

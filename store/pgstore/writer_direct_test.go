@@ -13,23 +13,23 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// With Shards, a message gets into its key's shard or into none. That also holds in a session whose
+// A message gets into its key's shard or into none. That also holds in a session whose
 // encoding makes the server read another key.
-func TestSQLWithShards(t *testing.T) {
+func TestDirectSQL(t *testing.T) {
 	pool := migrated(t, pgstore.Options{Shards: 2})
 	db := stdlib.OpenDBFromPool(setDatabase(t, pool, "client_encoding = LATIN1"))
 	defer db.Close()
-	enqueue := func(with pgstore.SQL, key string) error {
+	enqueue := func(with pgstore.DirectSQL, key string) error {
 		return sqltx.InTx(t.Context(), db, func(tx *sql.Tx) error {
 			return outbox.NewWriter(with).Enqueue(t.Context(), tx, outbox.Message{Topic: "t", Key: key})
 		})
 	}
 	for key := range strings.SplitSeq("abcdefgh", "") {
-		if err := errors.Join(enqueue(pgstore.SQL{Shards: 2}, key), enqueue(pgstore.SQL{Shards: 2}, key+"ü")); err != nil {
+		if err := errors.Join(enqueue(pgstore.DirectSQL{Shards: 2}, key), enqueue(pgstore.DirectSQL{Shards: 2}, key+"ü")); err != nil {
 			t.Fatal(err)
 		}
 		for _, wrong := range []int{-1, 1, 4} {
-			if err := enqueue(pgstore.SQL{Shards: wrong}, key); err == nil || !strings.Contains(err.Error(), "set Shards to") {
+			if err := enqueue(pgstore.DirectSQL{Shards: wrong}, key); err == nil || !strings.Contains(err.Error(), "set Shards to") {
 				t.Errorf("with %d shards: %v", wrong, err)
 			}
 		}
@@ -40,7 +40,7 @@ func TestSQLWithShards(t *testing.T) {
 	if err != nil || all != 16 || right != 16 {
 		t.Errorf("%d of %d messages are in their shard, want all 16: %v", right, all, err)
 	}
-	if err := enqueue(pgstore.SQL{Schema: "missing", Shards: 2}, "a"); !errors.Is(err, pgstore.ErrNoSchema) {
+	if err := enqueue(pgstore.DirectSQL{Schema: "missing", Shards: 2}, "a"); !errors.Is(err, pgstore.ErrNoSchema) {
 		t.Errorf("without tables: %v", err)
 	}
 }
