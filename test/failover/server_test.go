@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"sync"
 	"syscall"
 	"testing"
@@ -142,6 +144,17 @@ func relay(t *testing.T, to *receiver, flags ...string) *programs.Process {
 	return programs.Start(t, programs.Environment(t), programs.Postrider, append([]string{"relay", "--http", "off", "--to", to.to}, flags...)...)
 }
 
+// crowdedRelay starts a relay with five more routes. They read all messages, and take none.
+func crowdedRelay(t *testing.T, to *receiver, flags ...string) *programs.Process {
+	text := fmt.Sprintf("routes:\n- {name: default, topics: ['**'], to: %q}\n", to.to)
+	for n := range 5 {
+		text += fmt.Sprintf("- {name: other-%d, topics: [other], to: 'stdout:'}\n", n)
+	}
+	file := filepath.Join(t.TempDir(), "postrider.yaml")
+	must(t, os.WriteFile(file, []byte(text), 0o600))
+	return programs.Start(t, programs.Environment(t), programs.Postrider, append([]string{"relay", "--http", "off", "--config", file}, flags...)...)
+}
+
 // delivers waits until all messages have arrived that the server has now, and checks their order.
 func (s *server) delivers(to *receiver) tally {
 	s.t.Helper()
@@ -162,4 +175,4 @@ func (s *server) delivers(to *receiver) tally {
 }
 
 // allSent is true when every message counts as sent.
-const allSent = `NOT EXISTS (SELECT FROM postrider.messages WHERE state <> 'sent') AND (SELECT count(*) FROM postrider.cursor) = 4`
+const allSent = `NOT EXISTS (SELECT FROM postrider.messages WHERE state <> 'sent') AND (SELECT count(*) = 4 * count(DISTINCT route) AND count(*) > 0 FROM postrider.cursor)`

@@ -48,6 +48,7 @@ type round struct {
 	Relays    int
 	Stopped   bool // no relay runs during the switch
 	Busy      bool // one key has most messages, and the destination takes runs
+	Crowded   bool // relays have more routes, so their leases share statements
 }
 
 func draw(random *rand.Rand) round {
@@ -116,9 +117,13 @@ func (r round) run(t *testing.T, random *rand.Rand) result {
 	t.Logf("%+v", r)
 	p := newPair(t, r, random)
 	var relays []*programs.Process
+	startOne := relay
+	if r.Crowded {
+		startOne = crowdedRelay
+	}
 	start := func() {
 		for range r.Relays {
-			relays = append(relays, relay(t, p.to, p.flags...))
+			relays = append(relays, startOne(t, p.to, p.flags...))
 		}
 	}
 	start()
@@ -207,7 +212,7 @@ func TestRandomFailovers(t *testing.T) {
 				t.Run(fmt.Sprint(n), func(t *testing.T) {
 					random := testsize.Rand(seed, t.Name())
 					round := draw(random)
-					round.Busy = n%2 == 0
+					round.Busy, round.Crowded = n%2 == 0, n%4 < 2
 					r := round.run(t, random)
 					t.Logf("%d messages, %d repeats, the first new one after %v", r.messages, r.repeats, r.recovery.Round(time.Millisecond))
 					mu.Lock()
