@@ -20,10 +20,13 @@ const (
 	// countSharedSQL counts the messages that both routes take. Matching a topic takes longer than
 	// reading it, so the statement matches each topic only once. OFFSET 0 keeps the planner
 	// from matching the topic of each row.
-	countSharedSQL = `SELECT c.route, (SELECT coalesce(sum(t.count), 0)::bigint FROM (
-			SELECT topic, count(*) FROM (SELECT topic FROM {log} WHERE seq > c.started AND seq <= c.pos ORDER BY seq DESC LIMIT $2) AS l GROUP BY topic OFFSET 0) AS t
-			WHERE {s}.takes_topic($1, t.topic) AND {s}.takes_topic(c.topics, t.topic))
-		FROM {s}.cursor AS c WHERE c.shard = {shard} AND c.pos > c.started`
+	// Routes that have read the same numbers share one scan.
+	countSharedSQL = `WITH counted AS MATERIALIZED (
+			SELECT started, pos, t.* FROM (SELECT DISTINCT started, pos FROM {s}.cursor WHERE shard = {shard} AND pos > started) AS c, LATERAL (
+				SELECT topic, count(*) FROM (SELECT topic FROM {log} WHERE seq > c.started AND seq <= c.pos ORDER BY seq DESC LIMIT $2) AS l GROUP BY topic OFFSET 0) AS t
+			WHERE {s}.takes_topic($1, t.topic))
+		SELECT c.route, coalesce(sum(t.count) FILTER (WHERE t.topic IS NOT NULL AND {s}.takes_topic(c.topics, t.topic)), 0)::bigint
+		FROM {s}.cursor AS c LEFT JOIN counted AS t USING (started, pos) WHERE c.shard = {shard} AND c.pos > c.started GROUP BY c.route ORDER BY c.route`
 
 	// lockCursorsSQL waits for a relay that is taking a shard at this moment.
 	lockCursorsSQL = `SELECT CASE WHEN lease_until > clock_timestamp() THEN owner ELSE '' END FROM {s}.cursor WHERE route = $1 ORDER BY shard FOR UPDATE`

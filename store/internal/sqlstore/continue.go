@@ -53,19 +53,27 @@ func (s *Store) Before(ctx context.Context, route string, topics []string) (all 
 			return err
 		})
 	}
+	counted := map[[3]int64]map[string]int64{} // routes that have read the same numbers share one scan
 	for i := 0; i < len(ranges) && err == nil; i++ {
 		p, read := ranges[i], relay.Predecessor{Route: ranges[i].route}
-		err = sqltx.EachRow(ctx, s.reads, logSQL(countTopicsSQL, p.shard), []any{p.started, p.until, relay.MostBefore}, func(scan func(...any) error) error {
-			var topic string
-			var n int64
-			if err := scan(&topic, &n); err != nil {
+		numbers := [3]int64{int64(p.shard), p.started, p.until}
+		if counted[numbers] == nil {
+			counted[numbers] = map[string]int64{}
+			err = sqltx.EachRow(ctx, s.reads, logSQL(countTopicsSQL, p.shard), []any{p.started, p.until, relay.MostBefore}, func(scan func(...any) error) error {
+				var topic string
+				var n int64
+				err := scan(&topic, &n)
+				if err == nil && match(topic) {
+					counted[numbers][topic] = n
+				}
 				return err
-			}
-			if match(topic) && p.takes(topic) {
+			})
+		}
+		for topic, n := range counted[numbers] {
+			if p.takes(topic) {
 				read.Messages += n
 			}
-			return nil
-		})
+		}
 		all = read.AddTo(all)
 	}
 	if err != nil {
