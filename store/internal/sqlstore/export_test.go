@@ -2,6 +2,8 @@ package sqlstore
 
 import (
 	"context"
+	"database/sql"
+	"sync/atomic"
 
 	"github.com/postrider/postrider/relay"
 )
@@ -19,3 +21,26 @@ func CommitSettle(ctx context.Context, of relay.Lease, outcomes []relay.Outcome)
 
 // Page is how many rows of the log the lease reads next for so many messages.
 func Page(of relay.Lease, most int) int { return of.(*lease).stride.Page(most, pageSize) }
+
+// CountQuestions counts how often the leases of one store ask for commits, or send a query.
+func CountQuestions(of relay.Lease) *atomic.Int64 {
+	s := of.(*lease).store
+	e := &countingEngine{Engine: s.engine}
+	s.engine = e
+	return &e.questions
+}
+
+type countingEngine struct {
+	Engine
+	questions atomic.Int64
+}
+
+func (e *countingEngine) Query(ctx context.Context, origin int64, text string, args ...any) (*sql.Rows, error) {
+	e.questions.Add(1)
+	return e.Engine.Query(ctx, origin, text, args...)
+}
+
+func (e *countingEngine) LogVersion(ctx context.Context, shard int) (LogVersion, error) {
+	e.questions.Add(1)
+	return e.Engine.LogVersion(ctx, shard)
+}

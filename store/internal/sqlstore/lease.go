@@ -59,6 +59,7 @@ type lease struct {
 	inFlight map[int64]bool
 	// settleCount is how many settles have ended. It shows whether one ended during a read.
 	settleCount int
+	settled     chan struct{} // of capacity one: outcomes were settled, which may have made parked messages due
 	// changingParked is true while a settle changes which parked messages are due or in flight.
 	// Until it has ended, no parked message can be handed out.
 	changingParked bool
@@ -100,7 +101,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	if err != nil {
 		return nil, s.dialect.errorf("acquire: %w", err)
 	}
-	l := &lease{store: s, origin: origin, claim: claim, takesTopic: takesTopic, queries: queriesOf(claim.Shard), inFlight: map[int64]bool{}, pollInterval: minPollInterval, pageRows: pageSize}
+	l := &lease{store: s, origin: origin, claim: claim, takesTopic: takesTopic, queries: queriesOf(claim.Shard), inFlight: map[int64]bool{}, settled: make(chan struct{}, 1), pollInterval: minPollInterval, pageRows: pageSize}
 	l.reads = reader{s.dialect, func(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
 		return s.engine.Query(ctx, origin, text, args...)
 	}}

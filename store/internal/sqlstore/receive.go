@@ -52,7 +52,6 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		settleCount := l.countSettles()
 		before, err := l.store.engine.LogVersion(ctx, l.claim.Shard)
 		if err == nil {
 			err = l.checkNumbers(ctx, before)
@@ -74,7 +73,7 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 		if finite.Is(ctx) {
 			return nil, nil
 		}
-		if err := l.wait(ctx, before, settleCount, got.untilDue); err != nil {
+		if err := l.wait(ctx, before, got.untilDue); err != nil {
 			return nil, l.receiveError(ctx, err)
 		}
 	}
@@ -87,44 +86,6 @@ func (l *lease) receiveError(ctx context.Context, err error) error {
 		return ctx.Err()
 	}
 	return l.store.dialect.errorf("receive from shard %d of route %q: %w", l.claim.Shard, l.claim.Route, err)
-}
-
-// wait returns when something was enqueued or settled, or when a parked message may be due. The
-// collect after maxWait finds what operators have changed.
-func (l *lease) wait(ctx context.Context, before LogVersion, settleCount int, due time.Duration) error {
-	if err := l.store.engine.Stalled(); err != nil {
-		return err
-	}
-	end := time.Now().Add(maxWait)
-	if due >= 0 && due < maxWait {
-		end = time.Now().Add(due)
-	}
-	for {
-		left := time.Until(end)
-		if left <= 0 {
-			return nil
-		}
-		timer := time.NewTimer(min(l.pollInterval, left))
-		select {
-		case <-ctx.Done():
-			timer.Stop()
-			return ctx.Err()
-		case <-before.Outdated:
-		case <-timer.C:
-		}
-		l.pollInterval = min(l.pollInterval*3/2, maxPollInterval)
-		now, err := l.store.engine.LogVersion(ctx, l.claim.Shard)
-		if err != nil || now != before || l.countSettles() != settleCount {
-			return err
-		}
-	}
-}
-
-// countSettles returns how many settles have ended. Each may have made parked messages due.
-func (l *lease) countSettles() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.settleCount
 }
 
 // collect takes the messages that are there now. One time the parked messages come first, and the

@@ -90,6 +90,12 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	l.lastState = recorded
 	l.deadline = before.Add(l.claim.TTL)
 	l.settleCount++
+	if len(outcomes) > 0 {
+		select {
+		case l.settled <- struct{}{}:
+		default:
+		}
+	}
 	for _, o := range outcomes {
 		switch {
 		case o.Returned(), o.Delivery.Parked && o.Kept:

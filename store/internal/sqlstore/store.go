@@ -7,6 +7,7 @@ import (
 	"context"
 	"database/sql"
 	"sync"
+	"time"
 
 	"github.com/postrider/postrider/admin"
 )
@@ -33,7 +34,7 @@ type Engine interface {
 	// Write runs fn in a transaction. On another origin, the error is an OtherOrigin. Unless durable
 	// is true, a power failure may undo the commit.
 	Write(ctx context.Context, origin int64, durable bool, fn func(context.Context, *sql.Tx) error) error
-	// LogVersion is cheap, because each lease calls it every few milliseconds.
+	// LogVersion is cheap, because a lease of each shard calls it every few milliseconds.
 	LogVersion(ctx context.Context, shard int) (LogVersion, error)
 	// TooNew reports whether an error of CheckTables comes from the migration of a later version.
 	TooNew(error) bool
@@ -64,6 +65,8 @@ type Store struct {
 	dialect       *Dialect
 	shards        int
 	reads, writes pool // for statements that belong to no lease
+	createdAt     time.Time
+	rooms         []waitingRoom // by shard
 
 	mu         sync.Mutex
 	lastStates map[cursorKey]cursorState // where leases stood whose cursor's row is gone
@@ -75,7 +78,7 @@ type Store struct {
 // NewStore returns a Store. The two pools may be the same. They stay the caller's.
 func NewStore(e Engine, shards int, reads, writes *sql.DB) *Store {
 	d := e.Dialect()
-	return &Store{engine: e, dialect: d, shards: shards, reads: d.pool(reads), writes: d.pool(writes)}
+	return &Store{engine: e, dialect: d, shards: shards, reads: d.pool(reads), writes: d.pool(writes), createdAt: time.Now(), rooms: newWaitingRooms(shards)}
 }
 
 // Shards returns the number of shards. It was fixed when the store was created.
