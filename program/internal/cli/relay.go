@@ -98,11 +98,15 @@ func (r *relayCommand) Run(p *process, ctx context.Context) error {
 // memoryBase is the memory that the process needs in addition to messages.
 const memoryBase = 64 << 20
 
+// memoryPerRoute is about twice what a route with four shards needs. Without it, the garbage collector
+// of a relay with a thousand routes would never rest.
+const memoryPerRoute = 400 << 10
+
 // limitMemory makes the garbage collector run more often when the process uses more than
 // twice the bytes that may be in flight. So garbage does not add to the maximum that the
 // process uses. GOMEMLIMIT overrides this.
 func limitMemory(c *config.Config, databases int) {
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(2*int64(c.Limits.InFlightBytes)*int64(databases) + memoryBase)
+		debug.SetMemoryLimit((2*int64(c.Limits.InFlightBytes)+memoryPerRoute*int64(len(c.Routes)))*int64(databases) + memoryBase)
 	}
 }
