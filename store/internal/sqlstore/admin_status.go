@@ -23,6 +23,7 @@ const (
 	pausedRoutesSQL = `SELECT name, paused_at, paused_by, paused_note FROM postrider_route WHERE paused_at IS NOT NULL ORDER BY name`
 	membersSQL      = `SELECT owner, routes, joined, expires FROM postrider_member WHERE expires > {now} ORDER BY owner`
 	nextTopicsSQL   = `SELECT topic, created_at FROM {log} WHERE seq > ?1 AND seq <= ?2 ORDER BY seq LIMIT ?3`
+	anyParkedSQL    = `SELECT EXISTS (SELECT 1 FROM postrider_parked WHERE route = ?)`
 	countParkedSQL  = `SELECT count(*) FROM (SELECT 1 FROM postrider_parked {index by_state} WHERE route = ? AND state = ? AND shard = ? LIMIT ?) AS p`
 	oldestParkedSQL = `SELECT coalesce(p.created_at, l.created_at) FROM postrider_parked AS p {index by_state} LEFT JOIN {log} AS l ON l.seq = p.seq
 	WHERE p.route = ? AND p.state = ? AND p.shard = ? ORDER BY p.seq LIMIT 1`
@@ -245,6 +246,11 @@ func (r *statusReader) member(scan func(...any) error) error {
 
 // parked counts the parked messages of a route.
 func (r *statusReader) parked(route *admin.RouteStatus) error {
+	var some bool
+	r.each.scan(r.ctx, &some, anyParkedSQL, route.Name)
+	if err := r.each.flush(r.ctx); err != nil || !some {
+		return err
+	}
 	counts := make([]int64, len(admin.States)*len(route.Shards))
 	for i := range counts {
 		state, shard := admin.States[i/len(route.Shards)], route.Shards[i%len(route.Shards)].Shard
