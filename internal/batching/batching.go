@@ -6,6 +6,7 @@ package batching
 
 import (
 	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +34,7 @@ type line struct {
 }
 
 type call struct {
+	ctx     context.Context
 	in, out any           // out stays nil if the batch leaves the call out
 	taken   atomic.Bool   // by a batch, or back by the caller
 	done    chan struct{} // closed when its batch has ended
@@ -43,8 +45,9 @@ type call struct {
 // next batch, which does not wait for calls that run alone.
 //
 // together does the work of a batch. It must be the same for all calls with one key. It returns
-// results by the index of their input, and Do calls alone if there is none. Its context ends when all
-// callers have left, so it may still read in after Do has returned.
+// results by the index of their input, and Do calls alone if there is none. It may still read in after Do
+// has returned. Its context has the values of one caller, and ends when all callers have left. It also
+// ends halfway to their first deadline. So a batch that hangs leaves them time to run alone.
 func Do[In, Out any](ctx context.Context, q *Queue, key any, in In, together func(context.Context, []In) map[int]Out, alone func() (Out, error)) (out Out, err error) {
 	if q == nil {
 		return alone()
@@ -56,7 +59,7 @@ func Do[In, Out any](ctx context.Context, q *Queue, key any, in In, together fun
 		q.mu.Unlock()
 		return alone()
 	}
-	c := &call{in: in, done: make(chan struct{}), left: make(chan struct{})}
+	c := &call{ctx: ctx, in: in, done: make(chan struct{}), left: make(chan struct{})}
 	defer close(c.left)
 	l.waiting = append(l.waiting, c)
 	if !l.running {
@@ -142,7 +145,13 @@ func (c *call) wait(ctx context.Context) bool {
 }
 
 func run[In, Out any](calls []*call, together func(context.Context, []In) map[int]Out) {
-	ctx, cancel := context.WithCancel(context.Background())
+	limit := time.Duration(math.MaxInt64)
+	for _, c := range calls {
+		if deadline, ok := c.ctx.Deadline(); ok {
+			limit = min(limit, time.Until(deadline)/2)
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(calls[0].ctx), limit)
 	go func() {
 		defer cancel()
 		for _, c := range calls {

@@ -61,9 +61,9 @@ func TestCallersLeave(t *testing.T) {
 		var calls sync.WaitGroup
 		for _, seconds := range []time.Duration{1, 3, 2, 4, 5} {
 			calls.Go(func() {
-				ctx, cancel := context.WithTimeout(t.Context(), seconds*time.Second)
-				defer cancel()
-				if _, err := Read(ctx, &q, "key", hang); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > seconds*time.Second+grace {
+				ctx, cancel := context.WithCancel(t.Context())
+				time.AfterFunc(seconds*time.Second, cancel)
+				if _, err := Read(ctx, &q, "key", hang); !errors.Is(err, context.Canceled) || time.Since(began) > seconds*time.Second+grace {
 					t.Errorf("the call with %d s returned %v after %v", seconds, err, time.Since(began))
 				}
 			})
@@ -74,5 +74,30 @@ func TestCallersLeave(t *testing.T) {
 		if !slices.Equal(ended, []time.Duration{1, 3, 5}) {
 			t.Errorf("the work ended after %d s", ended)
 		}
+	})
+}
+
+func TestCallsOutliveABatchThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var q Queue
+		type key struct{}
+		ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), key{}, true), 10*time.Second)
+		defer cancel()
+		hang := func(ctx context.Context, _ []int) map[int]int {
+			if <-ctx.Done(); ctx.Value(key{}) == nil {
+				t.Error("the batch lacks the values of its callers")
+			}
+			return nil
+		}
+		var calls sync.WaitGroup
+		for n := range 4 {
+			calls.Go(func() {
+				if _, err := Do(ctx, &q, key{}, n, hang, func() (int, error) { time.Sleep(time.Second); return n, ctx.Err() }); err != nil {
+					t.Errorf("call %d: %v", n, err)
+				}
+			})
+			synctest.Wait()
+		}
+		calls.Wait()
 	})
 }
