@@ -86,6 +86,9 @@ const (
 	lastNumberSQL = `SELECT coalesce(({sqlite}SELECT seq FROM sqlite_sequence WHERE name = '{log}'{mysql}SELECT last_seq FROM postrider_counter WHERE shard = {shard}{end}), 0)`
 )
 
+// mostAcquiring is how many leases are taken at a time. More would delay the renewals of the others.
+const mostAcquiring = 64
+
 // Acquire takes the lease on one shard of one route. The error wraps relay.ErrHeld if another owner
 // has it. A *relay.ShardError says what somebody has to mend first, or what Acquire has repaired.
 // Acquire implements relay.Store.
@@ -93,6 +96,12 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	takesTopic, err := claim.Validate(s.shards)
 	if err != nil {
 		return nil, s.dialect.errorf("acquire: %w", err)
+	}
+	select {
+	case s.acquiring <- struct{}{}:
+		defer func() { <-s.acquiring }()
+	case <-ctx.Done():
+		return nil, s.dialect.errorf("acquire: %w", ctx.Err())
 	}
 	origin, err := s.engine.Origin(ctx)
 	if err == nil {

@@ -67,6 +67,7 @@ type Store struct {
 	reads, writes pool // for statements that belong to no lease
 	createdAt     time.Time
 	rooms         []waitingRoom // by shard
+	acquiring     chan struct{} // holds a value for each Acquire at work
 
 	mu         sync.Mutex
 	lastStates map[cursorKey]cursorState // where leases stood whose cursor's row is gone
@@ -78,7 +79,8 @@ type Store struct {
 // NewStore returns a Store. The two pools may be the same. They stay the caller's.
 func NewStore(e Engine, shards int, reads, writes *sql.DB) *Store {
 	d := e.Dialect()
-	return &Store{engine: e, dialect: d, shards: shards, reads: d.pool(reads), writes: d.pool(writes), createdAt: time.Now(), rooms: newWaitingRooms(shards)}
+	return &Store{engine: e, dialect: d, shards: shards, reads: d.pool(reads), writes: d.pool(writes), createdAt: time.Now(), rooms: newWaitingRooms(shards),
+		acquiring: make(chan struct{}, mostAcquiring)}
 }
 
 // Shards returns the number of shards. It was fixed when the store was created.
