@@ -62,9 +62,10 @@ type Config struct {
 
 // Store is a relay.Store on PostgreSQL. It is safe for concurrent use.
 type Store struct {
-	cfg     Config
-	pace    *pace
-	batches batching.Queue
+	cfg       Config
+	pace      *pace
+	batches   batching.Queue
+	lockWaits chan struct{}
 
 	opening sync.Once
 	watch   *watch       // set by opening
@@ -83,13 +84,14 @@ type Store struct {
 	cleaner *pgstore.Cleaner // created at first use
 }
 
-// sharingPool makes the cursors that use it share their statements.
+// sharingPool makes the cursors that use it share their statements, and the places to wait for locks.
 type sharingPool struct {
 	pgstore.DB
-	batches *batching.Queue
+	store *Store
 }
 
-func (p sharingPool) Batches() *batching.Queue { return p.batches }
+func (p sharingPool) Batches() *batching.Queue { return &p.store.batches }
+func (p sharingPool) LockWaits() chan struct{} { return p.store.lockWaits }
 
 var (
 	_ relay.Store   = (*Store)(nil)
@@ -131,7 +133,7 @@ func New(cfg Config) (*Store, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("poll: %w", err)
 	}
-	return &Store{cfg: cfg, pace: newPace(cfg), stood: make(map[pgstore.RouteShard]*pgstore.Stood)}, nil
+	return &Store{lockWaits: make(chan struct{}, pgstore.DefaultShards), cfg: cfg, pace: newPace(cfg), stood: make(map[pgstore.RouteShard]*pgstore.Stood)}, nil
 }
 
 // Idle reports whether the store polls rarely now; see Config.IdleInterval.
@@ -204,7 +206,7 @@ func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	s.mu.Lock()
 	stood := s.stood[at]
 	s.mu.Unlock()
-	cursor, err := pgstore.Acquire(ctx, sharingPool{s.cfg.Pool, &s.batches}, s.cfg.Schema, claim, stood)
+	cursor, err := pgstore.Acquire(ctx, sharingPool{s.cfg.Pool, s}, s.cfg.Schema, claim, stood)
 	if err == nil || errors.Is(err, relay.ErrHeld) { // the cursor row exists
 		s.remember(at, nil)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/relay"
@@ -140,6 +141,18 @@ func (c *crowd) heal(ctx context.Context, i int) error {
 func (c *crowd) check(ctx context.Context, i int) error { return c.cursors[i].CheckReuse(ctx) }
 func (c *crowd) close(ctx context.Context, i int) error { return c.cursors[i].Close(ctx) }
 
+// leases takes the lease of each route from one store.
+func (c *crowd) leases(pool pgstore.DB) (leases [crowdSize]relay.Lease) {
+	store, err := poll.New(poll.Config{Pool: pool})
+	must(c.t, err)
+	for i := range leases {
+		c.claim.Route = fmt.Sprint(i)
+		leases[i], err = store.Acquire(c.t.Context(), c.claim)
+		must(c.t, err)
+	}
+	return leases
+}
+
 // crowdWorld has a message for each position of crowd.settle.
 func crowdWorld(t *testing.T) (*world, *crowd) {
 	t.Parallel()
@@ -160,14 +173,7 @@ func TestLeasesShareTransactions(t *testing.T) {
 
 func TestLeasesOfAStoreAreRenewedTogether(t *testing.T) {
 	_, c := crowdWorld(t)
-	store, err := poll.New(poll.Config{Pool: struct{ pgstore.DB }{c}})
-	must(t, err)
-	var leases [crowdSize]relay.Lease
-	for i := range leases {
-		c.claim.Route = fmt.Sprint(i)
-		leases[i], err = store.Acquire(t.Context(), c.claim)
-		must(t, err)
-	}
+	leases := c.leases(struct{ pgstore.DB }{c})
 	c.all(func(ctx context.Context, i int) error { return leases[i].Settle(ctx, nil) })
 	c.wantBatches()
 }
@@ -318,4 +324,38 @@ func TestABatchWritesNothingIntoAnotherHistory(t *testing.T) {
 			t.Errorf("the state was %s, and is %s", before, after)
 		}
 	})
+}
+
+// More rows are locked than the pool has connections.
+func TestLockedCursorsLeaveConnectionsFree(t *testing.T) {
+	w, c := crowdWorld(t)
+	config := w.pool.Config()
+	config.MaxConns = 8
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	must(t, err)
+	defer pool.Close()
+	leases := c.leases(pool)
+	var locked sync.WaitGroup
+	defer locked.Wait()
+	tx := w.begin()
+	defer tx.Rollback(t.Context())
+	_, err = tx.Exec(t.Context(), `SELECT FROM postrider.cursor WHERE route <> '0' FOR UPDATE`)
+	must(t, err)
+	for i, lease := range leases[1:] {
+		locked.Go(func() {
+			call := lease.Close
+			if i%2 == 0 {
+				call = func(ctx context.Context) error { return lease.Settle(ctx, nil) }
+			}
+			if err := call(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	w.waitFor(`SELECT count(*) >= 4 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
+	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
+	defer cancel()
+	for range crowdSize {
+		must(t, leases[0].Settle(ctx, nil))
+	}
 }

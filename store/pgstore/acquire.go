@@ -111,9 +111,12 @@ func (t taker) alone(ctx context.Context, db DB, r request) (answer, error) {
 		return answer{err: refused[route]}, err
 	}
 	var taken map[string]*Cursor
-	err = t.schema.takeOver(ctx, db, RouteShard{Route: route, Shard: t.shard}, t.ttl, func(tx pgx.Tx) (err error) {
-		taken, err = t.take(ctx, db, tx, wanted)
-		return err
+	at := RouteShard{Route: route, Shard: t.shard}
+	err = t.schema.lockingCursor(ctx, db, at, func() error {
+		return t.schema.takeOver(ctx, db, at, t.ttl, func(tx pgx.Tx) (err error) {
+			taken, err = t.take(ctx, db, tx, wanted)
+			return err
+		})
 	})
 	if taken[route] == nil {
 		return answer{err: relay.ErrHeld}, err

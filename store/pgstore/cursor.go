@@ -98,7 +98,7 @@ func (c *Cursor) Close(ctx context.Context) error {
 			return nil
 		})
 		batch.Queue(c.schema.sql(unmarkSQL), c.claim.Route, c.claim.Shard, c.token)
-		return c.pool.SendBatch(ctx, &batch).Close()
+		return c.locking(ctx, func() error { return c.pool.SendBatch(ctx, &batch).Close() })
 	})
 	if err != nil {
 		return fmt.Errorf("close shard %d of route %s: %w", c.claim.Shard, c.claim.Route, err)

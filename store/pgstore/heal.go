@@ -41,7 +41,7 @@ func (c *Cursor) Heal(ctx context.Context, after string) (next string, err error
 		return err
 	})
 	if err == nil && len(keys) > 0 {
-		err = c.orderKeys(ctx, keys)
+		err = c.locking(ctx, func() error { return c.orderKeys(ctx, keys) })
 	}
 	if err != nil {
 		return "", fmt.Errorf("check the blocked keys of shard %d of route %s: %w", c.claim.Shard, c.claim.Route, err)

@@ -21,7 +21,9 @@ const recallSQL = `WITH held AS MATERIALIZED (
 // relay.Recaller.
 func (c *Cursor) Recall(ctx context.Context, seqs []int64) error {
 	var held int
-	err := c.DB().QueryRow(ctx, c.schema.sql(recallSQL), c.claim.Route, c.claim.Shard, c.token, seqs).Scan(&held)
+	err := c.locking(ctx, func() error {
+		return c.DB().QueryRow(ctx, c.schema.sql(recallSQL), c.claim.Route, c.claim.Shard, c.token, seqs).Scan(&held)
+	})
 	if err != nil {
 		return fmt.Errorf("make pending messages of shard %d of route %s due: %w", c.claim.Shard, c.claim.Route, err)
 	}

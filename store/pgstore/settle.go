@@ -89,7 +89,10 @@ func (c *Cursor) Settle(ctx context.Context, p Progress, outcomes []relay.Outcom
 	if len(p.Gaps) == 0 && changes == nil {
 		xid, err = c.settlePosition(ctx, p)
 	} else {
-		xid, err = c.settleWithRows(ctx, p, changes)
+		err = c.locking(ctx, func() (err error) {
+			xid, err = c.settleWithRows(ctx, p, changes)
+			return err
+		})
 	}
 	if errors.Is(err, relay.ErrFenced) {
 		return 0, c.fencedError(ctx)
@@ -125,10 +128,13 @@ func (c *Cursor) settlePosition(ctx context.Context, p Progress) (uint64, error)
 	args := c.settleArgs(p)
 	byCTID := append(args, c.ctid)
 	w, err := c.share(ctx, sharedSettle, byCTID, func() (w written, err error) {
-		err = c.pool.QueryRow(ctx, c.settleSQL(settleCursorByCTIDSQL), byCTID...).Scan(&w.ctid, &w.xid, nil)
-		if errors.Is(err, pgx.ErrNoRows) { // the row has moved, or another relay has it
-			err = c.pool.QueryRow(ctx, c.settleSQL(settleCursorSQL), args...).Scan(&w.ctid, &w.xid)
-		}
+		err = c.locking(ctx, func() error {
+			err := c.pool.QueryRow(ctx, c.settleSQL(settleCursorByCTIDSQL), byCTID...).Scan(&w.ctid, &w.xid, nil)
+			if errors.Is(err, pgx.ErrNoRows) { // the row has moved, or another relay has it
+				err = c.pool.QueryRow(ctx, c.settleSQL(settleCursorSQL), args...).Scan(&w.ctid, &w.xid)
+			}
+			return err
+		})
 		return w, err
 	})
 	if errors.Is(err, pgx.ErrNoRows) {
