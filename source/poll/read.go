@@ -74,9 +74,10 @@ type reader struct {
 	// ownTx makes each statement begin a transaction of its own. Single statements are not
 	// READ COMMITTED in this role's sessions.
 	ownTx      bool
-	rowsHidden *atomic.Bool // see Store.rowsHidden
-	doneSeq    int64        // a number that counts as done; each statement looks at its row
-	tail       int64        // the lease's; it tells how many rows to expect
+	rowsHidden *atomic.Bool  // see Store.rowsHidden
+	places     chan struct{} // for the reads of all routes on this shard; nil: no limit
+	doneSeq    int64         // a number that counts as done; each statement looks at its row
+	tail       int64         // the lease's; it tells how many rows to expect
 }
 
 func newReader(db pgstore.DB, schema pgstore.Schema, route string, shard int, token uuid.UUID) *reader {
@@ -118,9 +119,21 @@ type readResult struct {
 	proven bool
 }
 
+// readsAtOnce limits the reads of one shard. Hundreds of routes would otherwise all wait for the pool,
+// and on a slow link the renewals of their leases would run out of time behind them.
+const readsAtOnce = 8
+
 // read looks for the given numbers, and for at most limit rows of the range. With withXids it
 // also returns transaction ids, and only then is the result proven.
 func (r *reader) read(ctx context.Context, numbers []int64, in numset.Range, limit int, withXids bool) (readResult, error) {
+	if r.places != nil {
+		select {
+		case r.places <- struct{}{}:
+			defer func() { <-r.places }()
+		case <-ctx.Done():
+			return readResult{}, ctx.Err()
+		}
+	}
 	result, err := r.readOnce(ctx, numbers, in, limit, withXids)
 	if errors.Is(err, errIsolation) && !r.ownTx {
 		r.ownTx = true

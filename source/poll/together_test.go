@@ -329,17 +329,12 @@ func TestABatchWritesNothingIntoAnotherHistory(t *testing.T) {
 // More rows are locked than the pool has connections.
 func TestLockedCursorsLeaveConnectionsFree(t *testing.T) {
 	w, c := crowdWorld(t)
-	config := w.pool.Config()
-	config.MaxConns = 8
-	pool, err := pgxpool.NewWithConfig(t.Context(), config)
-	must(t, err)
-	defer pool.Close()
-	leases := c.leases(pool)
+	leases := c.leases(poolOf(t, w, 8))
 	var locked sync.WaitGroup
 	defer locked.Wait()
 	tx := w.begin()
 	defer tx.Rollback(t.Context())
-	_, err = tx.Exec(t.Context(), `SELECT FROM postrider.cursor WHERE route <> '0' FOR UPDATE`)
+	_, err := tx.Exec(t.Context(), `SELECT FROM postrider.cursor WHERE route <> '0' FOR UPDATE`)
 	must(t, err)
 	for i, lease := range leases[1:] {
 		locked.Go(func() {
@@ -352,10 +347,42 @@ func TestLockedCursorsLeaveConnectionsFree(t *testing.T) {
 			}
 		})
 	}
-	w.waitFor(`SELECT count(*) >= 4 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
+	renewsBesideWaiters(t, w, leases[0])
+}
+
+func TestSlowReadsLeaveRoomForRenewals(t *testing.T) {
+	w, c := crowdWorld(t)
+	leases := c.leases(poolOf(t, w, 14))
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	tx := w.begin()
+	defer tx.Rollback(t.Context())
+	_, err := tx.Exec(t.Context(), `LOCK postrider.log_0`)
+	must(t, err)
+	for _, lease := range leases[1:] {
+		reading.Go(func() {
+			if _, err := lease.Receive(t.Context(), 1); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	renewsBesideWaiters(t, w, leases[0])
+}
+
+func poolOf(t *testing.T, w *world, connections int32) *pgxpool.Pool {
+	config := w.pool.Config()
+	config.MaxConns = connections
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	must(t, err)
+	t.Cleanup(pool.Close)
+	return pool
+}
+
+func renewsBesideWaiters(t *testing.T, w *world, lease relay.Lease) {
+	w.waitFor(`SELECT count(*) > 0 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'`)
 	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 	defer cancel()
-	for range crowdSize {
-		must(t, leases[0].Settle(ctx, nil))
+	for range 100 {
+		must(t, lease.Settle(ctx, nil))
 	}
 }

@@ -31,7 +31,8 @@ type watch struct {
 	schema           pgstore.Schema
 	sql              string
 	pace             *pace
-	inspections      []inspection // by shard
+	inspections      []inspection    // by shard
+	reads            []chan struct{} // by shard; see readsAtOnce
 	serverInspection inspection
 	firstOrigins     []int64 // by shard, from before all inspections; 0 if that poll failed
 
@@ -124,11 +125,11 @@ var errWoken = errors.New("the poll was interrupted for other work")
 var textResults = pgx.QueryResultFormats{pgx.TextFormatCode}
 
 func newWatch(db pgstore.DB, schema pgstore.Schema, shards int, pace *pace) *watch {
-	parts := make([]string, shards)
+	parts, reads := make([]string, shards), make([]chan struct{}, shards)
 	for shard := range parts {
-		parts[shard] = schema.LogSQL(shardSQL, shard)
+		parts[shard], reads[shard] = schema.LogSQL(shardSQL, shard), make(chan struct{}, readsAtOnce)
 	}
-	return &watch{db: db, schema: schema, pace: pace, interval: pace.min, createdAt: time.Now(),
+	return &watch{db: db, schema: schema, pace: pace, reads: reads, interval: pace.min, createdAt: time.Now(),
 		// New leases have just looked for both.
 		nextLookForParked: time.Now().Add(lookForParkedEvery), nextLookForChanges: time.Now().Add(lookForChangesEvery),
 		wakeLeader: make(chan struct{}, 1), inspections: newInspections(shards), serverInspection: newInspection(),
