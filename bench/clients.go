@@ -47,7 +47,8 @@ func opened[P outbox.Publisher](open func(string) (P, func() error, error)) func
 
 func bareKafka(_ context.Context, address string) (func(context.Context, []outbox.Message) error, func() error, error) {
 	seeds, topic, _ := strings.Cut(strings.TrimPrefix(address, "kafka://"), "/")
-	client, err := kgo.NewClient(append(kafkabroker.PublisherOptions(), kgo.SeedBrokers(strings.Split(seeds, ",")...))...)
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(seeds, ",")...), kgo.RequiredAcks(kgo.AllISRAcks()),
+		kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return nil, nil, err
 	}

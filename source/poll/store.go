@@ -214,7 +214,7 @@ func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		return nil, err
 	}
 	l := newLease(s, watch, claim, match, cursor)
-	l.reader.rowsHidden, l.reader.places = &s.rowsHidden, s.watch.reads[claim.Shard]
+	l.reader.rowsHidden, l.reader.places = &s.rowsHidden, watch.reads[claim.Shard]
 	l.reader.buildSQL(cursor.Log)
 	if err := l.loadAdopted(ctx, claim.Route); err != nil {
 		return nil, errors.Join(err, l.Close(context.WithoutCancel(ctx)))
