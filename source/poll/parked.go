@@ -2,9 +2,13 @@ package poll
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 // parkedDue reports whether it is time to read the parked messages.
@@ -33,6 +37,32 @@ func (l *lease) chooseParked(max, inFlight int) (timed bool, limit int) {
 	return false, min(max, maxUnblockedInFlight-inFlight)
 }
 
+// mayBeDue spares the read of a lease that expects no parked message. If the watch is late, as on a slow
+// link, all such leases would read at once. So they ask together while others of the shard read.
+func (l *lease) mayBeDue(ctx context.Context) (bool, error) {
+	l.mu.Lock()
+	expected := l.finite || l.readParkedNow || !l.noneDueSoon
+	l.mu.Unlock()
+	if expected || len(l.reader.places) == 0 {
+		return true, nil
+	}
+	ask := func(ctx context.Context, of []pgstore.RouteShard) map[int]bool {
+		due, _ := pgstore.DueSoon(ctx, l.watch.db, l.watch.schema, of, lookForParkedEvery) // the reads report an error
+		return maps.Collect(slices.All(due))
+	}
+	at := l.routeShard()
+	due, err := batching.Do(ctx, &l.store.batches, "due", at, ask, func() (bool, error) {
+		due, known := ask(ctx, []pgstore.RouteShard{at})[0]
+		return due || !known, nil
+	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !due && err == nil && l.noneDueSoon { // a settle may have parked a message meanwhile
+		l.nextParked = time.Now().Add(lookForParkedEvery)
+	}
+	return due, err
+}
+
 // readParked hands out parked messages that are due. It discards what it has read if a settle
 // has changed the parked messages in flight meanwhile:
 //   - The settle may give messages back. The statement may then see the messages behind them
@@ -40,6 +70,13 @@ func (l *lease) chooseParked(max, inFlight int) (timed bool, limit int) {
 //   - The settle may record a message that stays in flight. The statement may then see this
 //     message as due.
 func (l *lease) readParked(ctx context.Context, max int) error {
+	if due, err := l.mayBeDue(ctx); !due || err != nil {
+		return err
+	}
+	if err := l.reader.takePlace(ctx); err != nil {
+		return err
+	}
+	defer l.reader.leavePlace()
 	l.mu.Lock()
 	l.readParkedNow = false
 	version := l.parkedVersion

@@ -75,7 +75,7 @@ type reader struct {
 	// READ COMMITTED in this role's sessions.
 	ownTx      bool
 	rowsHidden *atomic.Bool  // see Store.rowsHidden
-	places     chan struct{} // for the reads of all routes on this shard; nil: no limit
+	places     chan struct{} // for the reads of all routes on this shard
 	doneSeq    int64         // a number that counts as done; each statement looks at its row
 	tail       int64         // the lease's; it tells how many rows to expect
 }
@@ -123,17 +123,24 @@ type readResult struct {
 // and on a slow link the renewals of their leases would run out of time behind them.
 const readsAtOnce = 8
 
+func (r *reader) takePlace(ctx context.Context) error {
+	select {
+	case r.places <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (r *reader) leavePlace() { <-r.places }
+
 // read looks for the given numbers, and for at most limit rows of the range. With withXids it
 // also returns transaction ids, and only then is the result proven.
 func (r *reader) read(ctx context.Context, numbers []int64, in numset.Range, limit int, withXids bool) (readResult, error) {
-	if r.places != nil {
-		select {
-		case r.places <- struct{}{}:
-			defer func() { <-r.places }()
-		case <-ctx.Done():
-			return readResult{}, ctx.Err()
-		}
+	if err := r.takePlace(ctx); err != nil {
+		return readResult{}, err
 	}
+	defer r.leavePlace()
 	result, err := r.readOnce(ctx, numbers, in, limit, withXids)
 	if errors.Is(err, errIsolation) && !r.ownTx {
 		r.ownTx = true
