@@ -57,7 +57,7 @@ func (l *lease) mayBeDue(ctx context.Context) (bool, error) {
 	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !due && err == nil && l.noneDueSoon { // a settle may have parked a message meanwhile
+	if !due && err == nil {
 		l.nextParked = time.Now().Add(lookForParkedEvery)
 	}
 	return due, err
