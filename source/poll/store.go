@@ -84,6 +84,10 @@ type Store struct {
 	cleaner *pgstore.Cleaner // created at first use
 }
 
+// lockWaitsAtOnce is how many calls may wait in the server for a cursor's row. It is enough for one
+// route with the default number of shards.
+const lockWaitsAtOnce = pgstore.DefaultShards
+
 // sharingPool makes the cursors that use it share their statements, and the places to wait for locks.
 type sharingPool struct {
 	pgstore.DB
@@ -133,7 +137,7 @@ func New(cfg Config) (*Store, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("poll: %w", err)
 	}
-	return &Store{lockWaits: make(chan struct{}, pgstore.DefaultShards), cfg: cfg, pace: newPace(cfg), stood: make(map[pgstore.RouteShard]*pgstore.Stood)}, nil
+	return &Store{lockWaits: make(chan struct{}, lockWaitsAtOnce), cfg: cfg, pace: newPace(cfg), stood: make(map[pgstore.RouteShard]*pgstore.Stood)}, nil
 }
 
 // Idle reports whether the store polls rarely now; see Config.IdleInterval.
