@@ -91,8 +91,7 @@ func newPair(t *testing.T, r round, random *rand.Rand) *pair {
 		p.flags, p.lead = []string{"--db", gate.URL}, func() { gate.LeadTo(t, p.next.url) }
 	case bouncer:
 		b := pgbouncer.New(t, p.old.url, "server_login_retry=1")
-		pause := r.End == killedLate && r.Lagging && random.IntN(2) == 0 // PAUSE waits for the old server's answers
-		p.flags, p.lead = []string{"--db", b.URL(), "--direct-database", both}, func() { b.LeadTo(p.next.url, pause) }
+		p.flags, p.lead = []string{"--db", b.URL(), "--direct-database", both}, func() { r.leadBouncer(t, b, p.next, random) }
 	}
 	return p
 }

@@ -169,13 +169,7 @@ func (b *Bouncer) launch() error {
 			return nil
 		default:
 		}
-		ctx, cancel := context.WithTimeout(b.t.Context(), 5*time.Second)
-		defer cancel()
-		conn, err := pgx.Connect(ctx, b.URL())
-		if err == nil {
-			err = conn.Close(ctx)
-		}
-		return err
+		return b.Ping()
 	})
 	select {
 	case <-ended:
@@ -185,6 +179,18 @@ func (b *Bouncer) launch() error {
 	default:
 		return err
 	}
+}
+
+// Ping returns an error unless a new client reaches the server.
+func (b *Bouncer) Ping() error {
+	ctx, cancel := context.WithTimeout(b.t.Context(), 5*time.Second)
+	defer cancel()
+	conn, err := pgx.Connect(ctx, b.URL())
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	return conn.Ping(ctx)
 }
 
 // Stop ends it at once, as SIGTERM does: its clients are cut off.
