@@ -166,7 +166,7 @@ func TestADatabaseThatNeverAnswers(t *testing.T) {
 		}
 	}()
 	db := "postgres://shop:" + canary + "@" + l.Addr().String() + "/orders?sslmode=disable"
-	world{}.run(t, "migrate", "status", "--db", db+"&connect_timeout=1").wantExit(3, "cannot connect", "timeout")
+	world{}.run(t, "migrate", "status", "--db", db+"&connect_timeout=1").wantExit(3, "cannot connect", "timeout", "no server has answered in time")
 	(<-connected).Close()
 
 	p := world{}.start(t, "relay", "--db", db, "--to", "sqs://orders", "--http", "off")

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -75,6 +76,9 @@ func connectAdvice(d config.Database, err error) string {
 		return pgtx.FullAdvice
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "start the server, or correct the host and port in the URL (--db, --db-file)"
+	case pgconn.Timeout(err), errors.Is(err, context.DeadlineExceeded):
+		return "no server has answered in time: check the host, the port and the firewall, and that neither the server nor a pooler hangs. " +
+			"For a slow network, add connect_timeout=SECONDS to the URL"
 	}
 	return "check the URL, the password (" + places + "), and that this machine may connect"
 }
