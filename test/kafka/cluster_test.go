@@ -43,8 +43,10 @@ func TestKilledNode(t *testing.T) {
 	publish()
 	kept, late := orders(t, 3), orders(t, 3)
 	brokertest.Publish(t, strict, kept...)
-	k.Kill(2)
-	publish()
+	r.runsAround(func() {
+		k.Kill(2)
+		publish()
+	})
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
 	for _, result := range strict.Publish(ctx, late) {

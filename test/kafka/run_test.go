@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -91,6 +92,58 @@ func TestRunsBesideEachOther(t *testing.T) {
 	for key := range keys {
 		if n := next[fmt.Sprint(key)]; n != good {
 			t.Errorf("key %d has %d records, want %d", key, n, good)
+		}
+	}
+}
+
+// runsAround sends runs to all partitions of a topic, from before a fault until after it. Like a relay, it
+// sends again what was not acknowledged. All must arrive, in the order of their key.
+func (r *rig) runsAround(fault func()) {
+	topic := r.topic(3, map[string]string{"min.insync.replicas": "2"})
+	publish := wrap.RunOf(r.publisher(topic))
+	lasts, end := context.WithTimeout(r.t.Context(), 2*brokertest.Patience)
+	var sent [12][]string
+	var begun, senders sync.WaitGroup
+	defer senders.Wait()
+	defer end()
+	for key := range sent {
+		send := func() {
+			run := brokertest.Run(r.t, fmt.Sprint(key), 10)
+			for _, m := range run {
+				sent[key] = append(sent[key], m.ID.String())
+			}
+			for deadline := time.Now().Add(brokertest.Patience); len(run) > 0 && time.Now().Before(deadline); <-time.After(50 * time.Millisecond) {
+				ctx, cancel := context.WithTimeout(r.t.Context(), 3*time.Second)
+				results := publish(ctx, run)
+				cancel()
+				if at := wrap.FirstError(results); at >= 0 {
+					results = results[:at]
+				}
+				run = run[len(results):]
+			}
+		}
+		begun.Add(1)
+		senders.Go(func() {
+			send()
+			begun.Done()
+			for lasts.Err() == nil {
+				send()
+			}
+		})
+	}
+	begun.Wait()
+	fault()
+	end()
+	senders.Wait()
+	first, seen := map[string][]string{}, map[string]bool{}
+	for _, record := range r.records(topic) {
+		if key, id := string(record.Key), header(record, "postrider-id"); !seen[id] {
+			first[key], seen[id] = append(first[key], id), true
+		}
+	}
+	for key, want := range sent {
+		if got := first[fmt.Sprint(key)]; !slices.Equal(got, want) {
+			r.t.Errorf("key %d: the %d records are not its %d messages in order", key, len(got), len(want))
 		}
 	}
 }
