@@ -19,8 +19,8 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
 # One PostgreSQL server for all packages' tests, unless POSTRIDER_TEST_POSTGRES names one.
-WITH = $(GO) run ./internal/pgtest/with --
-REPORT = $(GO) run ./internal/testreport -skips test/skips.txt
+WITH = $(GO) run ./internal/testkit/pgtest/with --
+REPORT = $(GO) run ./internal/testkit/testreport -skips test/skips.txt
 TEST = $(GO) test $(RACE) $(if $(RUN),-run '$(RUN)')
 
 # The demo is built without optimization. Its first build takes minutes, and it needs no speed.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/erased"
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/db/erased"
 )
 
 func TestALeaseThatAnErasureEndsIsNoFinding(t *testing.T) {

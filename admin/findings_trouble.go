@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/db/erased"
 )
 
 // mostAway is the maximum number of destinations that get a Finding each. If more are away,

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/shardkey"
+	"github.com/postrider/postrider/internal/db/shardkey"
 )
 
 // Admin works on the messages and routes of one store. It is safe for concurrent use.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/postrider/postrider/internal/shardkey"
+	"github.com/postrider/postrider/internal/db/shardkey"
 )
 
 // TailReader is an optional interface of a Store. With it, Newest works even if Status fails.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/db/erased"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/bench/contender"
-	"github.com/postrider/postrider/internal/shellword"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/internal/text/shellword"
 )
 
 // TestMain lets the test binary be a contender's process, as the program is.

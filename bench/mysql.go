@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/bench/contender"
-	"github.com/postrider/postrider/internal/mysqlserver"
+	"github.com/postrider/postrider/internal/servers/mysqlserver"
 )
 
 // mysqlFlags make both servers durable, with a binary log as for a replica.

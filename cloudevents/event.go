@@ -14,8 +14,8 @@ import (
 
 	"github.com/cloudevents/sdk-go/v2/event"
 
-	"github.com/postrider/postrider/internal/pointer"
-	"github.com/postrider/postrider/internal/wire"
+	"github.com/postrider/postrider/internal/transport/pointer"
+	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 // Given contains the flags that Load got, ready for a shell and without passwords. Each text

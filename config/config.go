@@ -9,7 +9,7 @@ package config
 import (
 	"time"
 
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/relay"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/topics"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/relay"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/pgurl"
-	"github.com/postrider/postrider/internal/mysqlurl"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // Values of Database.Kind.

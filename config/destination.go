@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/scheme"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
+	"github.com/postrider/postrider/internal/transport/scheme"
 )
 
 // Destination is the place to which a route sends messages, such as sqs://orders.

@@ -10,8 +10,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/postrider/postrider/internal/routename"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/routename"
+	"github.com/postrider/postrider/internal/text/shellword"
 )
 
 // In a fleet, the limits hold for each database. So their defaults are lower.

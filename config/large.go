@@ -6,7 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/postrider/postrider/internal/pointer"
+	"github.com/postrider/postrider/internal/transport/pointer"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

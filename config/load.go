@@ -14,8 +14,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/relay"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // secretFile returns the only line of a file. what names its content.

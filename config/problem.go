@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/scheme"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/scheme"
 )
 
 // Problem is one problem in the settings.

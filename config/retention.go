@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/relay"
 )
 

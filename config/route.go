@@ -12,8 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/routename"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/routename"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/duration"
+	"github.com/postrider/postrider/internal/text/duration"
 )
 
 // ByteSize is a number of bytes.

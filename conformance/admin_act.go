@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

@@ -17,7 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
 	"github.com/postrider/postrider/internal/overview"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/outbox"
 )
 

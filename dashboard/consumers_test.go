@@ -9,8 +9,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // A login is a cookie of the form SIGNATURE.END.NAME, signed with the token. So it does not contain

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/admintext"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/text/admintext"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // message is everything about one message.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/admintext"
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/admintext"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // filterNames are the parameters that select messages. Pages and API have the same.

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/text/admintext"
 )
 
 // This file has the lists that the pages and the API share.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/text/admintext"
 )
 
 // trendOver is about how far a trend looks back. So a route that hangs looks stuck after this time.

@@ -17,7 +17,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/pointer"
+	"github.com/postrider/postrider/internal/transport/pointer"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -15,9 +15,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/postrider/postrider/internal/awsmsg"
-	"github.com/postrider/postrider/internal/pointer"
-	"github.com/postrider/postrider/internal/wire"
+	"github.com/postrider/postrider/internal/transport/awsmsg"
+	"github.com/postrider/postrider/internal/transport/pointer"
+	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/vectors"
+	"github.com/postrider/postrider/internal/testkit/vectors"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/internal/planted"
+	"github.com/postrider/postrider/internal/proof/planted"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/internal/wrap"
 )
 

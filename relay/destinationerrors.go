@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/membroker"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"

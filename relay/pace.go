@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/outbox"
 )
 

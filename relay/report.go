@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/postrider/postrider/internal/errtext"
+	"github.com/postrider/postrider/internal/text/errtext"
 )
 
 // Stats contains the relay's state and its counters since New.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/postrider/postrider/internal/errtext"
+	"github.com/postrider/postrider/internal/text/errtext"
 )
 
 // Error texts are shown to people and stored: no passwords, nothing that a

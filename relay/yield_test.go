@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/membroker"
-	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

@@ -15,7 +15,7 @@ for step in tools format vet lint tidy alone build compat; do
 done
 
 echo "== tests ($SECONDS s)"
-go build -o bin/test/ ./internal/pgtest/with ./internal/testqueue ./internal/testreport || exit 1
+go build -o bin/test/ ./internal/testkit/pgtest/with ./internal/testkit/testqueue ./internal/testkit/testreport || exit 1
 run="$go_test -timeout 30m"
 
 # The race detector makes code four to ten times slower. These packages run without it: most of them

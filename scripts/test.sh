@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.." || exit 1
 source scripts/go-env.sh
 unset POSTRIDER_TEST_SIZE # a test that calls testsize.Slow is left out
 
-go build -o bin/test/ ./internal/pgtest/with ./internal/testreport || exit 1
+go build -o bin/test/ ./internal/testkit/pgtest/with ./internal/testkit/testreport || exit 1
 # Most tests wait more than they compute, so more of them run at a time than there are processors.
 run="bin/test/with -- $go_test -timeout 15m -p 6 -parallel 6"
 {

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/debian"
+	"github.com/postrider/postrider/internal/servers/debian"
 )
 
 // ErrNotInstalled means that this machine lacks something that a contender needs.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/downloads"
-	"github.com/postrider/postrider/internal/maven"
+	"github.com/postrider/postrider/internal/servers/downloads"
+	"github.com/postrider/postrider/internal/servers/maven"
 )
 
 var (

@@ -26,7 +26,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"github.com/postrider/postrider/examples/orders/awsemulator"
-	"github.com/postrider/postrider/internal/pgserver"
+	"github.com/postrider/postrider/internal/servers/pgserver"
 )
 
 type options struct {

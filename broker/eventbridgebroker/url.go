@@ -3,7 +3,7 @@ package eventbridgebroker
 import (
 	"fmt"
 
-	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 // ParseURL reads eventbridge://BUS?source=SOURCE. BUS is a name or an ARN, and the source is

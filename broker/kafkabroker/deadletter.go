@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/postrider/postrider/broker/internal/consume"
-	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -3,7 +3,7 @@ package kafkabroker
 import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/postrider/postrider/internal/debezium"
+	"github.com/postrider/postrider/internal/transport/debezium"
 )
 
 // debeziumItem returns the item for a row of a table that Debezium read before.

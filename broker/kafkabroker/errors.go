@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/postrider/postrider/internal/answer"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 // codeMeanings are the meanings of Kafka's error codes. They follow from the table in

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/postrider/postrider/broker/internal/consume"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 // unreachableTimeout is how long all brokers may be unreachable before Publish returns the

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/postrider/postrider/broker/internal/msk"
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/detour"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/proof/detour"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 // The values of the parameter sasl for logins with tokens.

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
 
-	"github.com/postrider/postrider/internal/brokerurl"
 	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 // extension is the form that RFC 7628 gives to a key and its value, without control characters.

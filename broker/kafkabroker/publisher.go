@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/postrider/postrider/broker/internal/waves"
-	"github.com/postrider/postrider/internal/debezium"
-	"github.com/postrider/postrider/internal/destination"
+	"github.com/postrider/postrider/internal/transport/debezium"
+	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
 )
 

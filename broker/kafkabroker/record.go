@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/postrider/postrider/internal/pointer"
-	"github.com/postrider/postrider/internal/wire"
+	"github.com/postrider/postrider/internal/transport/pointer"
+	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/postrider/postrider/internal/pointer"
+	"github.com/postrider/postrider/internal/transport/pointer"
 	"github.com/postrider/postrider/outbox"
 )
 

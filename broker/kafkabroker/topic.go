@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/postrider/postrider/internal/destination"
+	"github.com/postrider/postrider/internal/transport/destination"
 )
 
 // maxTopicName is the largest length of a topic's name, in characters:

@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/postrider/postrider/internal/vectors"
-	"github.com/postrider/postrider/internal/vectors/samples"
+	"github.com/postrider/postrider/internal/testkit/vectors"
+	"github.com/postrider/postrider/internal/testkit/vectors/samples"
 	"github.com/postrider/postrider/outbox"
 )
 

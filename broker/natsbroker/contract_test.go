@@ -3,7 +3,7 @@ package natsbroker
 import (
 	"testing"
 
-	"github.com/postrider/postrider/internal/vectors"
+	"github.com/postrider/postrider/internal/testkit/vectors"
 )
 
 func TestTheContractsPage(t *testing.T) {

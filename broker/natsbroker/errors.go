@@ -7,8 +7,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/postrider/postrider/internal/answer"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/netfault"
 	"github.com/postrider/postrider/outbox"
 )
 

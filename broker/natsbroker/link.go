@@ -14,9 +14,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/postrider/postrider/internal/answer"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/netfault"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/postrider/postrider/broker/internal/waves"
-	"github.com/postrider/postrider/internal/destination"
+	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
 )
 

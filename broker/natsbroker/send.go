@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/postrider/postrider/broker/internal/waves"
-	"github.com/postrider/postrider/internal/answer"
-	"github.com/postrider/postrider/internal/pointer"
+	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/pointer"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/detour"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/proof/detour"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 var form = brokerurl.Form{Scheme: "nats", Port: "4222", TLSScheme: "tls", TLSPort: "4222"}

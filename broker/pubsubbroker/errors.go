@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/transport/answer"
 )
 
 // noRetries turns the client's retries off. They would hide the cause behind a time-out, and the

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/postrider/postrider/internal/answer"
-	"github.com/postrider/postrider/internal/destination"
-	"github.com/postrider/postrider/internal/pointer"
+	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/destination"
+	"github.com/postrider/postrider/internal/transport/pointer"
 	"github.com/postrider/postrider/outbox"
 )
 

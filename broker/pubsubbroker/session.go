@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 
-	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 const scheme = "pubsub"

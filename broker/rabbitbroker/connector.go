@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/answer"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/postrider/postrider/internal/answer"
-	"github.com/postrider/postrider/internal/netfault"
-	"github.com/postrider/postrider/internal/pointer"
+	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/netfault"
+	"github.com/postrider/postrider/internal/transport/pointer"
 )
 
 // codeMeanings are the meanings of RabbitMQ's reply codes. These are the constants of AMQP 0-9-1

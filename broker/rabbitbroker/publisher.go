@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/postrider/postrider/internal/destination"
+	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/postrider/postrider/internal/answer"
-	"github.com/postrider/postrider/internal/detour"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/proof/detour"
+	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 var form = brokerurl.Form{Scheme: "amqp", Port: "5672", TLSScheme: "amqps", TLSPort: "5671"}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/postrider/postrider/internal/answer"
+	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/outbox"
 )
 

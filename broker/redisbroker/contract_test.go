@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/postrider/postrider/internal/vectors"
+	"github.com/postrider/postrider/internal/testkit/vectors"
 )
 
 func TestTheContractsPage(t *testing.T) {

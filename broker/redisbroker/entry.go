@@ -3,7 +3,7 @@ package redisbroker
 import (
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/wire"
+	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/detour"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/proof/detour"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 var form = brokerurl.Form{Scheme: "redis", Port: "6379", TLSScheme: "rediss", TLSPort: "6379"}

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 // allowRenegotiation lets the receiver repeat the handshake of TLS 1.2, if the URL says so. Some

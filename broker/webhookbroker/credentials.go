@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/answer"
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/netfault"
-	"github.com/postrider/postrider/internal/pointer"
-	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
+	"github.com/postrider/postrider/internal/transport/netfault"
+	"github.com/postrider/postrider/internal/transport/pointer"
+	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 )
 

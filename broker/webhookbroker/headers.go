@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/destination"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
+	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
 )
 

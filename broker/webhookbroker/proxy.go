@@ -10,8 +10,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 // useProxy sends all requests through the URL's proxy, if it has one. The dialer then connects only

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/internal/waves"
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
+	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 )
 

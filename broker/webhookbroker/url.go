@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 // Parameters of a URL.

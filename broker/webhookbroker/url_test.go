@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/internal/brokerurl"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 func TestWrongURLs(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/examples/orders/inboxdb"
 	"github.com/postrider/postrider/examples/orders/notification"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 type notificationCommand struct {

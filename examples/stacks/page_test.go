@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
 	"github.com/postrider/postrider/store/pgstore"

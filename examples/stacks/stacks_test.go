@@ -19,8 +19,8 @@ import (
 
 	"github.com/postrider/postrider/examples/stacks/ent"
 	"github.com/postrider/postrider/examples/stacks/sqlc"
-	"github.com/postrider/postrider/internal/mysqltest"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/outboxtest"
 	"github.com/postrider/postrider/pgrelay"

@@ -28,7 +28,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
 	"github.com/postrider/postrider/outbox"
 )
 

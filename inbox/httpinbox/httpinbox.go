@@ -29,7 +29,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 )
 

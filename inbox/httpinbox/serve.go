@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/errtext"
-	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/internal/text/errtext"
+	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 )
 

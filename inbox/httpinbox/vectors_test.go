@@ -15,9 +15,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox/httpinbox"
-	"github.com/postrider/postrider/internal/vectors"
-	"github.com/postrider/postrider/internal/vectors/samples"
-	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/internal/testkit/vectors"
+	"github.com/postrider/postrider/internal/testkit/vectors/samples"
+	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 	"weak"
 
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 const (

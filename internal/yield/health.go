@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/errtext"
+	"github.com/postrider/postrider/internal/text/errtext"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/adopted"
 	"github.com/postrider/postrider/internal/batching"
+	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

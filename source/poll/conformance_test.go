@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/conformance"
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/source/poll"

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/numset"
-	"github.com/postrider/postrider/internal/planted"
+	"github.com/postrider/postrider/internal/db/numset"
+	"github.com/postrider/postrider/internal/proof/planted"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/store/pgstore"

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/numset"
-	"github.com/postrider/postrider/internal/planted"
+	"github.com/postrider/postrider/internal/db/numset"
+	"github.com/postrider/postrider/internal/proof/planted"
 )
 
 // group holds numbers that one statement found missing. Each number belongs to a transaction

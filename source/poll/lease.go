@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/db/numset"
+	"github.com/postrider/postrider/internal/db/stride"
 	"github.com/postrider/postrider/internal/finite"
-	"github.com/postrider/postrider/internal/numset"
-	"github.com/postrider/postrider/internal/stride"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )

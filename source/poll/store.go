@@ -24,7 +24,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/batching"
-	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/store/pgstore"

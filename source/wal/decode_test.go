@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/postrider/postrider/internal/slotname"
+	"github.com/postrider/postrider/internal/db/slotname"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

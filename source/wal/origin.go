@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/postrider/postrider/internal/origin"
+	"github.com/postrider/postrider/internal/db/origin"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/store/pgstore"
 )

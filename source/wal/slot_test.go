@@ -6,7 +6,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/source/wal"
 )
 

@@ -22,7 +22,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/slotname"
+	"github.com/postrider/postrider/internal/db/slotname"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/store/pgstore"
 )

@@ -25,7 +25,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/shardkey"
+	"github.com/postrider/postrider/internal/db/shardkey"
 	"github.com/postrider/postrider/outbox"
 )
 

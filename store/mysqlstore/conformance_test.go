@@ -10,7 +10,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/conformance"
-	"github.com/postrider/postrider/internal/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
 )

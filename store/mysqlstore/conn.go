@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/postrider/postrider/internal/mysqlurl"
+	"github.com/postrider/postrider/internal/db/mysqlurl"
 )
 
 // ErrReadOnly means that the server takes no writes. It is a replica, or the old primary of a

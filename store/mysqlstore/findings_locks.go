@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 // MariaDB shows a row's lock only while somebody waits for it, and relays skip locked rows. So if work

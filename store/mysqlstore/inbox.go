@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/handling"
-	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/store/internal/places"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/internal/handling"
-	"github.com/postrider/postrider/internal/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
 )

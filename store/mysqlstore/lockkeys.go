@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/shardkey"
+	"github.com/postrider/postrider/internal/db/shardkey"
 )
 
 // The server reads a whole payload to tell its length. So batches grow only while messages are small.

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/postrider/postrider/internal/mysqltest"
-	"github.com/postrider/postrider/internal/shardkey"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/db/shardkey"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 var producerLevels = []string{"SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
-	"github.com/postrider/postrider/internal/mysqltest"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 )
 
 // numberRig is a migrated database with a numberer. Nothing runs in the background.

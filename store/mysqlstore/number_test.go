@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/postrider/postrider/internal/mysqltest"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 func TestNumberingKeepsEveryColumn(t *testing.T) {

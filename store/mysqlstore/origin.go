@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 

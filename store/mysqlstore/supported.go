@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 // ErrUnsupported means that Postrider cannot keep its promises on this kind or version of server.

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/store/internal/migration"
 )
 

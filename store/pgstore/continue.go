@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/adopted"
-	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/relay"
 )
 

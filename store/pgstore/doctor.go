@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
 // Doctor asks a server about everything that may keep Postrider from working. It changes nothing.

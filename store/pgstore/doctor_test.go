@@ -14,9 +14,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/pgserver"
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/servers/pgserver"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

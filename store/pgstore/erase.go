@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/adopted"
-	"github.com/postrider/postrider/internal/erased"
-	"github.com/postrider/postrider/internal/erasure"
-	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/db/erasure"
+	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/pgtx"
-	"github.com/postrider/postrider/internal/planted"
+	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/proof/planted"
 	"github.com/postrider/postrider/relay"
 )
 

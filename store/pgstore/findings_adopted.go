@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/db/adopted"
 )
 
 // KindAdopted is the Kind of a Finding about a table that `postrider adopt` has taken over.

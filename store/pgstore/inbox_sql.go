@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/handling"
-	"github.com/postrider/postrider/internal/sqltx"
 	"github.com/postrider/postrider/store/internal/places"
 )
 

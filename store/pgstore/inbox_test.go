@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )

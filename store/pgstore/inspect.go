@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/errtext"
+	"github.com/postrider/postrider/internal/text/errtext"
 	"github.com/postrider/postrider/relay"
 )
 

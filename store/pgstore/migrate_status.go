@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/outdated"
+	"github.com/postrider/postrider/internal/db/outdated"
 )
 
 // ErrNoSchema means that the tables, or some of them, are missing.

@@ -24,7 +24,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/origin"
+	"github.com/postrider/postrider/internal/db/origin"
 )
 
 // DefaultSchema is the schema of the tables, unless a setting names another one.

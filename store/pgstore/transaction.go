@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
 // write runs work in a transaction, for a caller that does not know how long the relays' leases

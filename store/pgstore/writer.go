@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/postrider/postrider/internal/shardkey"
+	"github.com/postrider/postrider/internal/db/shardkey"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/postrider/postrider/internal/shardkey"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/shardkey"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 

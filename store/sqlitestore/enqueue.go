@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/internal/shardkey"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/shardkey"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/store/internal/places"
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )

@@ -7,7 +7,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 // librarySQL returns a text that tells the SQLite libraries of a process apart. It has the release,

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/conformance"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/sqlitestore"
 )

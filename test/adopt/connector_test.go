@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/debezium"
+	"github.com/postrider/postrider/internal/transport/debezium"
 )
 
 func TestConnectorFiles(t *testing.T) {

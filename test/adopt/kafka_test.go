@@ -13,8 +13,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/broker/kafkabroker"
-	"github.com/postrider/postrider/internal/debezium"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/transport/debezium"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/kafkaserver"

@@ -15,8 +15,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/debezium"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/internal/transport/debezium"
 	"github.com/postrider/postrider/outbox"
 	judge "github.com/postrider/postrider/test/internal/debezium"
 	"github.com/postrider/postrider/test/internal/programs"

@@ -8,7 +8,7 @@ import (
 	"github.com/ThreeDotsLabs/watermill/components/forwarder"
 	"github.com/ThreeDotsLabs/watermill/message"
 
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
 
 // Watermill itself writes the table, and reads it until the switch. It needs a server of its own,

@@ -13,7 +13,7 @@ import (
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/brokertest"

@@ -6,7 +6,7 @@ import (
 	"os"
 	"os/exec"
 
-	"github.com/postrider/postrider/internal/debian"
+	"github.com/postrider/postrider/internal/servers/debian"
 )
 
 // chromiumVariable names the browser to use, for machines where it is not found.

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/broker/sqsbroker"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
 
 // What status --json tells, by which a deployment can decide.

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

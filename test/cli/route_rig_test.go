@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/store/sqlitestore"
 	"github.com/postrider/postrider/test/internal/programs"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
 
 // A URL may have the folder of PostgreSQL's socket where the host stands, as libpq has

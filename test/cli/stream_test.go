@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/examples/orders/awsproxy"
-	"github.com/postrider/postrider/internal/pgserver"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/servers/pgserver"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/sqlwait"
 )
 

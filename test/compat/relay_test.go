@@ -17,7 +17,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/examples/orders/awsemulator"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/telemetry"
 	"github.com/postrider/postrider/test/compat/shop"

@@ -7,8 +7,8 @@ import (
 	apps "k8s.io/api/apps/v1"
 	batch "k8s.io/api/batch/v1"
 
-	"github.com/postrider/postrider/internal/mysqltest"
-	"github.com/postrider/postrider/internal/ports"
+	"github.com/postrider/postrider/internal/servers/ports"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 )
 
 func TestChartOnMySQL(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/postrider/postrider/internal/condaforge"
+	"github.com/postrider/postrider/internal/servers/condaforge"
 )
 
 // packages are the packages of conda-forge, by their program.

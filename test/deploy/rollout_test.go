@@ -16,8 +16,8 @@ import (
 	batch "k8s.io/api/batch/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/ports"
+	"github.com/postrider/postrider/internal/servers/ports"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 	"github.com/postrider/postrider/test/internal/load"

@@ -10,7 +10,7 @@ import (
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 // releasedChart is from: git archive --format=tar.gz --prefix=postrider/ d9bedd8:deploy/helm/postrider

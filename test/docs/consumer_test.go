@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/broker/redisbroker"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"

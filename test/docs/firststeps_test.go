@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/redisserver"
 )

@@ -15,9 +15,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/downloads"
-	"github.com/postrider/postrider/internal/maven"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/servers/downloads"
+	"github.com/postrider/postrider/internal/servers/maven"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
 )

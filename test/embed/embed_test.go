@@ -20,7 +20,7 @@ import (
 	"go.opentelemetry.io/otel"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/program"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/test/internal/programs"

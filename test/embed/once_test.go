@@ -18,8 +18,8 @@ import (
 
 	"github.com/postrider/postrider/broker/membroker"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program"
 	"github.com/postrider/postrider/relay"

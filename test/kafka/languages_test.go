@@ -17,7 +17,7 @@ import (
 
 	"github.com/postrider/postrider/broker/kafkabroker"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/brokertest"

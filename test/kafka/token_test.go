@@ -20,7 +20,7 @@ import (
 
 	"github.com/postrider/postrider/broker/kafkabroker"
 	_ "github.com/postrider/postrider/broker/kafkabroker/mskiam"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/kafkaserver"

@@ -15,7 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	cehttp "github.com/cloudevents/sdk-go/v2/protocol/http"
 
-	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/largepayload"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/awsrig"

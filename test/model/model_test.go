@@ -3,7 +3,7 @@ package model
 import (
 	"testing"
 
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 // limit is how many states an instance may have.

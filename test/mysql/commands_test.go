@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

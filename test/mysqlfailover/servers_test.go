@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/postrider/postrider/internal/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 )
 
 // newServer starts one that writes each commit to its files, and does not wait for the disk.

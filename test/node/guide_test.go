@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/ports"
+	"github.com/postrider/postrider/internal/servers/ports"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/npm"
 	"github.com/postrider/postrider/test/internal/programs"
 )

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"github.com/postrider/postrider/internal/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/test/internal/mysqlclients"
 	"github.com/postrider/postrider/test/internal/npm"
 )

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/debian"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/servers/debian"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/pgbouncer"
 )
 

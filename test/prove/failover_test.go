@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/history"
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/planted"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/proof/history"
+	"github.com/postrider/postrider/internal/proof/planted"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 // The run turns red if the relay makes a mistake, and the report shows the evidence.

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/shellword"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/destinations"
 	"github.com/postrider/postrider/test/internal/kafkaserver"

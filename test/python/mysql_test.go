@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/test/internal/mysqlclients"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/pyclient"

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/postrider/postrider/internal/webhook"
+	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/pgbouncer"

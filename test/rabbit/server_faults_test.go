@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/rabbitbroker"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 )

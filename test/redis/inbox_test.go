@@ -15,7 +15,7 @@ import (
 	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/inbox/redisinbox"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/redisserver"

@@ -22,8 +22,8 @@ import (
 
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/pgserver"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/servers/pgserver"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/sqlwait"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/examples/orders/natsserver"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/rabbitserver"

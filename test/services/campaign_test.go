@@ -20,8 +20,8 @@ import (
 	"github.com/postrider/postrider/examples/orders/fanout"
 	"github.com/postrider/postrider/examples/orders/fulfilment"
 	"github.com/postrider/postrider/examples/orders/order"
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

@@ -21,8 +21,8 @@ import (
 	"github.com/postrider/postrider/examples/orders/mailcatcher"
 	"github.com/postrider/postrider/examples/orders/notification"
 	"github.com/postrider/postrider/examples/orders/service"
-	"github.com/postrider/postrider/internal/pgtest"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/pgserver"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/servers/pgserver"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/dbgate"
 	"github.com/postrider/postrider/test/internal/programs"
 )

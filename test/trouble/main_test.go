@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/postrider/postrider/internal/pgserver"
+	"github.com/postrider/postrider/internal/servers/pgserver"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

@@ -3,7 +3,7 @@ package trouble
 import (
 	"testing"
 
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
 
 // The server goes and comes back in several ways.

@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/examples/orders/awsemulator"
-	"github.com/postrider/postrider/internal/pgserver"
+	"github.com/postrider/postrider/internal/servers/pgserver"
 	"github.com/postrider/postrider/test/internal/awsrig"
 	"github.com/postrider/postrider/test/internal/dbgate"
 	"github.com/postrider/postrider/test/internal/programs"

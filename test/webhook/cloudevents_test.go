@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/cloudevents"
 	"github.com/postrider/postrider/inbox/httpinbox"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/programs"
 )

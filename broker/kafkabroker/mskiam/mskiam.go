@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
 	"github.com/postrider/postrider/broker/internal/msk"
-	"github.com/postrider/postrider/internal/awskeys"
+	"github.com/postrider/postrider/internal/login/awskeys"
 )
 
 func init() {

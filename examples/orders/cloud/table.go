@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb/types"
 
-	"github.com/postrider/postrider/internal/awsbody"
+	"github.com/postrider/postrider/internal/transport/awsbody"
 )
 
 // DynamoDB returns a client that loses no answers; package awsbody says how one

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/postrider/postrider/internal/filelock"
+	"github.com/postrider/postrider/internal/servers/filelock"
 )
 
 // Variables of the emulator, which reads them before main begins.

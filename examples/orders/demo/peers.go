@@ -12,7 +12,7 @@ import (
 	"github.com/postrider/postrider/examples/orders/awsproxy"
 	"github.com/postrider/postrider/examples/orders/database"
 	"github.com/postrider/postrider/examples/orders/natsserver"
-	"github.com/postrider/postrider/internal/pgserver"
+	"github.com/postrider/postrider/internal/servers/pgserver"
 )
 
 // peers are the servers that the shop needs: an emulated AWS, with a proxy that

@@ -15,8 +15,8 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/examples/orders/inboxdb"
-	"github.com/postrider/postrider/internal/mysqltest"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/filelock"
+	"github.com/postrider/postrider/internal/servers/filelock"
 )
 
 func TestOnlyOneProcess(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"github.com/blevesearch/bleve/v2/index/scorch"
 	"go.etcd.io/bbolt"
 
-	"github.com/postrider/postrider/internal/filelock"
+	"github.com/postrider/postrider/internal/servers/filelock"
 )
 
 // DamagedError means that the index is there and not whole, after a disk error

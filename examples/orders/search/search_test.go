@@ -17,7 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/examples/orders/event"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // endChildren makes the time limit of a command end its children too, where the system can do that.

@@ -10,8 +10,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/feature/rds/auth"
 
-	"github.com/postrider/postrider/internal/awskeys"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/login/awskeys"
+	"github.com/postrider/postrider/internal/transport/netfault"
 )
 
 // rdsRegion finds the region in the name of an endpoint. In China it stands after "rds".

@@ -7,8 +7,8 @@ import (
 	"os"
 	"sync"
 
-	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // Account says who logs in where.

@@ -17,8 +17,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/pgtx"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/store/pgstore"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/db/adopted"
 )
 
 // PlanAgain plans to replace the functions of an adopted table with those of this version. The

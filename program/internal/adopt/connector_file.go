@@ -10,8 +10,8 @@ import (
 	"github.com/magiconair/properties"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/debezium"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/debezium"
 )
 
 // strimzi matches the kind of a connector in Strimzi's YAML.

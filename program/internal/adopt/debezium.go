@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/debezium"
+	"github.com/postrider/postrider/internal/transport/debezium"
 )
 
 // isDebeziums reports whether the table has the columns from Debezium's documentation, and no

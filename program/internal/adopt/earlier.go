@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/db/adopted"
 )
 
 // earlierRows are the rows from before the trigger. Only the old relay or Move can send them.

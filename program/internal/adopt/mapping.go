@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/shellword"
 )
 
 // mapping says where each part of a message comes from. It is the parsed flag --map.

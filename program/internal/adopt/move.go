@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/db/adopted"
 )
 
 // MoveOptions say which rows Move sends, and in which order. Both are SQL on the table's columns.

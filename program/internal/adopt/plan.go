@@ -8,9 +8,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/adopted"
-	"github.com/postrider/postrider/internal/debezium"
-	"github.com/postrider/postrider/internal/routename"
+	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/text/routename"
+	"github.com/postrider/postrider/internal/transport/debezium"
 )
 
 // Options say how to adopt a table. The zero value finds everything by the columns.

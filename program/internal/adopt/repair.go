@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/adopted"
-	"github.com/postrider/postrider/internal/debezium"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/transport/debezium"
 )
 
 // storedOptions are in the record, so that a repair needs no flags. Later versions must be able to read them.

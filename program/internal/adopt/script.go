@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )

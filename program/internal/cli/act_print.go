@@ -8,7 +8,7 @@ import (
 	"io"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/program/internal/texts"
 )
 

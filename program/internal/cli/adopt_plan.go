@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/admintext"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/admintext"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/program/internal/adopt"
 	"github.com/postrider/postrider/program/internal/texts"
 )

@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"github.com/postrider/postrider/internal/adopted"
-	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/program/internal/adopt"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/store/pgstore"

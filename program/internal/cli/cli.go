@@ -9,7 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/scheme"
+	"github.com/postrider/postrider/internal/transport/scheme"
 	"github.com/postrider/postrider/program/internal/version"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/publishers"
 	"github.com/postrider/postrider/program/internal/texts"

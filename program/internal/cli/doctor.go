@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/routename"
+	"github.com/postrider/postrider/internal/text/routename"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/publishers"
 	"github.com/postrider/postrider/program/internal/service"

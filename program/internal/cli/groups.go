@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/texts"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/publishers"
 	"github.com/postrider/postrider/program/internal/texts"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
 )

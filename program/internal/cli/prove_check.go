@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/postrider/postrider/internal/history"
+	"github.com/postrider/postrider/internal/proof/history"
 	"github.com/postrider/postrider/program/internal/advice"
 	provereport "github.com/postrider/postrider/program/internal/prove/report"
 	"github.com/postrider/postrider/program/internal/texts"

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/admintext"
-	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
 )

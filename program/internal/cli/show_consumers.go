@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/admintext"
 	"github.com/postrider/postrider/internal/overview"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/texts"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/program/internal/texts"
 )
 

@@ -2,7 +2,7 @@ package cli
 
 import (
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/program/internal/texts"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/admintext"
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/admintext"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"

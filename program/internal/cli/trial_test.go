@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
 
 // postrider runs a command in this process.

@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/duration"
-	"github.com/postrider/postrider/internal/topics"
+	"github.com/postrider/postrider/internal/text/duration"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/inboxes"
 	"github.com/postrider/postrider/program/internal/texts"

@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/erased"
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
 	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"

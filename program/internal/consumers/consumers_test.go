@@ -13,7 +13,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/erased"
+	"github.com/postrider/postrider/internal/db/erased"
 	"github.com/postrider/postrider/internal/overview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"

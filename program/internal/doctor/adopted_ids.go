@@ -1,6 +1,6 @@
 package doctor
 
-import "github.com/postrider/postrider/internal/adopted"
+import "github.com/postrider/postrider/internal/db/adopted"
 
 // checkAdoptedIDs reports tables whose message ids another database may also make, and tables that
 // have the trigger of an older version.

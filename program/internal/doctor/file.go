@@ -4,7 +4,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/store/sqlitestore"
 )

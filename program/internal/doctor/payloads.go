@@ -16,7 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/store/pgstore"
 )

@@ -15,8 +15,8 @@ import (
 
 	"github.com/postrider/postrider/inbox/dynamoinbox"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/brokerurl"
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/publishers"
 )

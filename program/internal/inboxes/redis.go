@@ -13,7 +13,7 @@ import (
 
 	"github.com/postrider/postrider/broker/redisbroker"
 	"github.com/postrider/postrider/inbox/redisinbox"
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
 )
 
 func isRedis(scheme string) bool { return scheme == "redis" || scheme == "rediss" }

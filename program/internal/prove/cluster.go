@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/internal/pgserver"
+	"github.com/postrider/postrider/internal/servers/pgserver"
 )
 
 // Each transaction on a cluster writes a witness, which tells after a failover whether its commit

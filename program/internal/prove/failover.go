@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/history"
-	"github.com/postrider/postrider/internal/pgserver"
+	"github.com/postrider/postrider/internal/proof/history"
+	"github.com/postrider/postrider/internal/servers/pgserver"
 )
 
 // A burst has many more messages in each shard than the 32 numbers by which a standby's sequence

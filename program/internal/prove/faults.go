@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/history"
+	"github.com/postrider/postrider/internal/proof/history"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/program/internal/prove/link"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // Options decide about the faults of a run.

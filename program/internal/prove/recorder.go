@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/history"
+	"github.com/postrider/postrider/internal/proof/history"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // recorder writes the history. It also counts, so that the run knows how long to wait. The verdict

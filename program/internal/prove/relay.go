@@ -14,8 +14,8 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/history"
 	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/proof/history"
 	"github.com/postrider/postrider/program/internal/prove/link"
 )
 

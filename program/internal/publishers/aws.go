@@ -20,9 +20,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/detour"
-	"github.com/postrider/postrider/internal/scheme"
+	"github.com/postrider/postrider/internal/proof/detour"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/transport/scheme"
 	"github.com/postrider/postrider/largepayload"
 	"github.com/postrider/postrider/outbox"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/vectors"
+	"github.com/postrider/postrider/internal/testkit/vectors"
 )
 
 func TestTheContractsPage(t *testing.T) {

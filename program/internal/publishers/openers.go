@@ -19,7 +19,7 @@ import (
 	"github.com/postrider/postrider/broker/webhookbroker"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/scheme"
+	"github.com/postrider/postrider/internal/transport/scheme"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/prove/target"
 )

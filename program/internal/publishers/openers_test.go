@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/scheme"
+	"github.com/postrider/postrider/internal/transport/scheme"
 )
 
 func TestTheTablesMatch(t *testing.T) {

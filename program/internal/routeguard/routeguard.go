@@ -14,8 +14,8 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/shellword"
 )
 
 // Flag lets a relay start in spite of a Conflict.

@@ -22,8 +22,8 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 	"golang.org/x/time/rate"
 
-	"github.com/postrider/postrider/internal/clean"
 	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/program/internal/version"
 	"github.com/postrider/postrider/relay"

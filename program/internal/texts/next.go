@@ -7,7 +7,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/shellword"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/program/internal/routeguard"
 )
 

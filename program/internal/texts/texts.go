@@ -12,7 +12,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/admintext"
+	"github.com/postrider/postrider/internal/text/admintext"
 )
 
 // Count returns a number and the word for what it counts, such as "1 shard" or "4 shards".

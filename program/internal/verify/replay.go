@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
 )
 
 // Replayed says what became of the missing messages.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/erased"
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/inboxrecord"
+	"github.com/postrider/postrider/internal/db/inboxrecord"
 )
 
 var errInboxChanged = errors.New("the inbox has lost records during the comparison: if it was restored or replaced, run verify again. " +

@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/postrider/postrider/internal/outdated"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/outdated"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 // Version has the fields of each store's type Version, which explains them.

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/store/internal/backlog"
 )
 

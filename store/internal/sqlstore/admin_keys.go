@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 var _ admin.KeyReader = (*Admin)(nil)

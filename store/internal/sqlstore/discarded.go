@@ -3,7 +3,7 @@ package sqlstore
 import (
 	"context"
 
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 const discardedSQL = `SELECT seq, error FROM postrider_parked

@@ -13,9 +13,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/erased"
-	"github.com/postrider/postrider/internal/erasure"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/db/erasure"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/relay"
 )
 

@@ -7,9 +7,9 @@ import (
 	"fmt"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/erased"
-	"github.com/postrider/postrider/internal/numset"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/db/numset"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"context"
 	"database/sql"
 
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 // Querier is a *sql.DB or a *sql.Tx.

@@ -7,8 +7,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/postrider/postrider/internal/db/numset"
 	"github.com/postrider/postrider/internal/finite"
-	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
 )
 

@@ -3,7 +3,7 @@ package sqlstore
 import (
 	"context"
 
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/relay"
 )
 

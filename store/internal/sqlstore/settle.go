@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/erased"
-	"github.com/postrider/postrider/internal/sqltx"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )

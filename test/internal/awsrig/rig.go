@@ -25,8 +25,8 @@ import (
 	"github.com/postrider/postrider/broker/sqsbroker"
 	"github.com/postrider/postrider/examples/orders/awsemulator"
 	"github.com/postrider/postrider/examples/orders/awsproxy"
-	"github.com/postrider/postrider/internal/awsbody"
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/internal/transport/awsbody"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/ports"
+	"github.com/postrider/postrider/internal/servers/ports"
 	"github.com/postrider/postrider/outbox"
 )
 

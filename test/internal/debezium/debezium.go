@@ -15,8 +15,8 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/postrider/postrider/internal/downloads"
-	"github.com/postrider/postrider/internal/maven"
+	"github.com/postrider/postrider/internal/servers/downloads"
+	"github.com/postrider/postrider/internal/servers/maven"
 )
 
 //go:embed pom.xml

@@ -15,7 +15,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 	fake "github.com/twmb/franz-go/pkg/kfake"
 
-	"github.com/postrider/postrider/internal/ports"
+	"github.com/postrider/postrider/internal/servers/ports"
 	"github.com/postrider/postrider/test/internal/kafkaserver"
 	"github.com/postrider/postrider/test/internal/natsserver"
 	"github.com/postrider/postrider/test/internal/rabbitserver"

@@ -9,8 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/postrider/postrider/internal/downloads"
-	"github.com/postrider/postrider/internal/maven"
+	"github.com/postrider/postrider/internal/servers/downloads"
+	"github.com/postrider/postrider/internal/servers/maven"
 )
 
 // ErrOnlyKfake means that there is no Apache Kafka for the tests.

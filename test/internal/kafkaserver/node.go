@@ -15,7 +15,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/postrider/postrider/internal/ports"
+	"github.com/postrider/postrider/internal/servers/ports"
 	"github.com/postrider/postrider/test/internal/certs"
 )
 

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/postrider/postrider/internal/downloads"
+	"github.com/postrider/postrider/internal/servers/downloads"
 )
 
 // client is the folder of the package postrider, seen from a folder of test/.

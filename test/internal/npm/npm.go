@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/postrider/postrider/internal/downloads"
+	"github.com/postrider/postrider/internal/servers/downloads"
 )
 
 // Install copies a program into a temporary folder, and installs what its lock file names.

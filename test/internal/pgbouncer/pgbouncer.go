@@ -22,7 +22,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/debian"
+	"github.com/postrider/postrider/internal/servers/debian"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/postrider/postrider/internal/downloads"
+	"github.com/postrider/postrider/internal/servers/downloads"
 	"github.com/postrider/postrider/test/internal/pypi"
 )
 

@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/postrider/postrider/internal/downloads"
+	"github.com/postrider/postrider/internal/servers/downloads"
 )
 
 // ErrNoPython means that this machine has no Python that can make virtual environments.

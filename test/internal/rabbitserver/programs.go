@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/postrider/postrider/internal/condaforge"
-	"github.com/postrider/postrider/internal/debian"
+	"github.com/postrider/postrider/internal/servers/condaforge"
+	"github.com/postrider/postrider/internal/servers/debian"
 )
 
 // Version is a version of RabbitMQ that tests run on.

@@ -23,7 +23,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/postrider/postrider/internal/ports"
+	"github.com/postrider/postrider/internal/servers/ports"
 )
 
 const (

@@ -21,8 +21,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/postrider/postrider/internal/debian"
-	"github.com/postrider/postrider/internal/ports"
+	"github.com/postrider/postrider/internal/servers/debian"
+	"github.com/postrider/postrider/internal/servers/ports"
 )
 
 const (

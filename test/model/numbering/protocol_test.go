@@ -3,7 +3,7 @@ package numbering
 import (
 	"testing"
 
-	"github.com/postrider/postrider/internal/testsize"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 var (

@@ -13,9 +13,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/detour"
+	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/login/tokens"
-	"github.com/postrider/postrider/internal/mysqlurl"
+	"github.com/postrider/postrider/internal/proof/detour"
 	"github.com/postrider/postrider/program/internal/advice"
 )
 

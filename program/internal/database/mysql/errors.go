@@ -12,10 +12,10 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/tokens"
-	"github.com/postrider/postrider/internal/mysqlurl"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/transport/netfault"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/texts"

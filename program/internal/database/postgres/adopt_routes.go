@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/adopted"
+	"github.com/postrider/postrider/internal/db/adopted"
 )
 
 // warnOfAdopted warns if a route takes all topics, and so sends the rows of a table that was adopted

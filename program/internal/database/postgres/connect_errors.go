@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/clean"
-	"github.com/postrider/postrider/internal/pgtx"
+	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/program/internal/advice"
 )
 

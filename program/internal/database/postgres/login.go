@@ -9,7 +9,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/tokens"
-	"github.com/postrider/postrider/internal/netfault"
+	"github.com/postrider/postrider/internal/transport/netfault"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/store/pgstore"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/login"
-	"github.com/postrider/postrider/internal/netfault"
-	"github.com/postrider/postrider/internal/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/transport/netfault"
 	"github.com/postrider/postrider/pglogin"
 )
 

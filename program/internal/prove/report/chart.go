@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/history"
+	"github.com/postrider/postrider/internal/proof/history"
 )
 
 // Sizes in the units of the SVG. report.html relies on them.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/dustin/go-humanize"
 
-	"github.com/postrider/postrider/internal/history"
+	"github.com/postrider/postrider/internal/proof/history"
 )
 
 //go:embed report.html

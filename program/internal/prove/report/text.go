@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/history"
+	"github.com/postrider/postrider/internal/proof/history"
 )
 
 // Text returns the verdict as lines. They contain texts of the history, which the caller must make

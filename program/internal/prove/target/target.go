@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/internal/clean"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // Target is a topic, queue or stream that was created for one run.

@@ -1,0 +1,140 @@
+// Package adopted is what relays, status and doctor know about the tables that `postrider adopt`
+// has taken over. Package adopt creates the records and the functions that this package uses.
+package adopted
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/text/shellword"
+)
+
+// Prefix begins the name of each record in the table meta, and of all objects of an adoption.
+const Prefix = "adopted_"
+
+// IDHeader is the header with the id of a row whose id column does not have the type uuid.
+const IDHeader = "outbox-id"
+
+// Version is that of the functions which `postrider adopt` creates. The first ones had version 0.
+const Version = 1
+
+// Stage says how far an adoption is.
+type Stage string
+
+const (
+	Overlap  Stage = "overlap"  // the trigger enqueues, the route is paused, and the old relay sends
+	Moving   Stage = "moving"   // new rows wait until the older ones are enqueued
+	Switched Stage = "switched" // Postrider sends
+	Undoing  Stage = "undoing"  // the trigger is gone, and the route sends its last messages
+)
+
+// Table is an adopted table. Its record is a row of meta, which every relay may read and only the
+// owner may change. Later versions must be able to read the record.
+type Table struct {
+	Schema string `json:"-"` // Postrider's schema
+	Name   string `json:"-"` // the name of the record
+	// Source is the table's present name in SQL. It is empty if somebody has dropped the table.
+	Source string `json:"-"`
+	OID    uint32 `json:"-"`
+	bare   string // Source without schema and quotes
+
+	Route string `json:"route"`
+	Stage Stage  `json:"stage"`
+	// Version is that of the table's functions.
+	Version int `json:"version,omitempty"`
+	// HasStatus means that the table shows which rows are not sent.
+	HasStatus bool `json:"has_status,omitempty"`
+	// CanMark means that the function mark exists. RelayMarks means that relays call it.
+	CanMark    bool `json:"can_mark,omitempty"`
+	RelayMarks bool `json:"relay_marks,omitempty"`
+	// AtCommit means that the trigger reads each row again when its transaction commits.
+	AtCommit bool `json:"at_commit,omitempty"`
+	// Slot and Publication are Debezium's. They are empty for other layouts.
+	Slot        string `json:"slot,omitempty"`
+	Publication string `json:"publication,omitempty"`
+	// LSN is the end of the write-ahead log when the trigger was created.
+	LSN string `json:"lsn,omitempty"`
+	// Watched is the name in SQL under which the table was adopted. The first records lack it.
+	Watched string `json:"table,omitempty"`
+	// Options belong to package adopt. The first records lack them.
+	Options json.RawMessage `json:"options,omitempty"`
+	// Repaired means that a move takes only the rows that the trigger has missed.
+	Repaired bool `json:"repaired,omitempty"`
+}
+
+// Object returns the name in SQL of one of the adoption's functions, tables or types.
+func (t *Table) Object(part string) string {
+	return pgx.Identifier{t.Schema, t.Name + "_" + part}.Sanitize()
+}
+
+// Trigger returns the name of the trigger.
+func (t *Table) Trigger() string { return "postrider_" + t.Name }
+
+// Command returns the words after "postrider" of a command about this table.
+func (t *Table) Command(flags string) string {
+	return "adopt --table " + shellword.Quote(t.Source) + " " + flags
+}
+
+// EnqueueSQL returns a statement for rows of the table, or of a partition, that the trigger has missed.
+func (t *Table) EnqueueSQL(table string) string {
+	return fmt.Sprintf("SELECT %s(t.*) FROM %s AS t;    -- enqueues each row that is not marked as sent; you can add WHERE and ORDER BY", t.Object("take"), table)
+}
+
+// RemoveSQL returns the statements that remove the trigger, the functions and the record.
+func (t *Table) RemoveSQL() string {
+	functions := t.Object("json") + "(text), " + t.Object("json") + "(bytea)"
+	for _, part := range []string{"trigger", "again", "take", "read", "salt", "mark", "attached", "text", "utf8", "headers", "claim", "here", "place"} {
+		functions += ", " + t.Object(part)
+	}
+	return fmt.Sprintf("DROP FUNCTION IF EXISTS %s CASCADE; DROP TYPE %s; DROP TABLE IF EXISTS %s, %s; DROP SEQUENCE IF EXISTS %s, %s; DELETE FROM %s WHERE name = '%s'",
+		functions, t.Object("message"), t.Object("ids"), t.Object("moved"), t.Object("last"), t.Object("skipped"), pgx.Identifier{t.Schema, "meta"}.Sanitize(), t.Name)
+}
+
+// Querier is a connection, a pool or a transaction.
+type Querier interface {
+	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
+
+// sourceSQL finds the table by the argument of its function. That also works after the table was
+// renamed or restored.
+const sourceSQL = `SELECT coalesce(min(c.oid), 0), coalesce(min(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname)), ''), coalesce(min(c.relname::text), '')
+	FROM pg_catalog.pg_proc AS p JOIN pg_catalog.pg_class AS c ON c.reltype = p.proargtypes[0] WHERE p.oid = to_regproc($1)`
+
+// All returns the adopted tables of Postrider's schema.
+func All(ctx context.Context, db Querier, schema string) ([]*Table, error) {
+	rows, _ := db.Query(ctx, `SELECT name, value FROM `+pgx.Identifier{schema, "meta"}.Sanitize()+` WHERE starts_with(name, $1) ORDER BY name`, Prefix)
+	all, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Table, error) {
+		t, record := &Table{Schema: schema}, ""
+		if err := row.Scan(&t.Name, &record); err != nil {
+			return nil, err
+		}
+		return t, json.Unmarshal([]byte(record), t)
+	})
+	for i := 0; err == nil && i < len(all); i++ {
+		err = db.QueryRow(ctx, sourceSQL, all[i].Object("read")).Scan(&all[i].OID, &all[i].Source, &all[i].bare)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read which tables are adopted: %w", err)
+	}
+	return all, nil
+}
+
+// OfRoute returns the table whose messages the route sends, or nil.
+func OfRoute(ctx context.Context, db Querier, schema, route string) (*Table, error) {
+	all, err := All(ctx, db, schema)
+	return Find(all, route), err
+}
+
+// Find is OfRoute for the result of All.
+func Find(all []*Table, route string) *Table {
+	for _, t := range all {
+		if t.Route == route && t.Source != "" {
+			return t
+		}
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+package mysqlserver
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/postrider/postrider/internal/servers/condaforge"
+	"github.com/postrider/postrider/internal/servers/debian"
+	"github.com/postrider/postrider/internal/servers/downloads"
+)
+
+// Flavor is a kind and version of server.
+type Flavor string
+
+// MariaDB comes from the system's packages, MySQL from conda-forge.
+const (
+	MariaDB Flavor = "mariadb"
+	MySQL8  Flavor = "mysql8"
+	MySQL9  Flavor = "mysql9"
+)
+
+var condaPackages = map[Flavor]string{MySQL8: "mysql-server=8.4.2", MySQL9: "mysql-server=9.6.0"}
+
+// program returns the path of the server's program. It installs the program if it is missing.
+func (f Flavor) program(ctx context.Context) (string, error) {
+	if f == MariaDB {
+		return debian.Find(ctx, findMariaDB, "mariadb-server-core", "mariadb-client-core")
+	}
+	name, ok := condaPackages[f]
+	if !ok {
+		return "", fmt.Errorf("unknown server %q: use mariadb, mysql8 or mysql9", f)
+	}
+	dir, err := condaforge.Install(ctx, name)
+	return filepath.Join(dir, "bin", "mysqld"), err
+}
+
+func findMariaDB() string {
+	for _, name := range []string{"mariadbd", "/usr/sbin/mariadbd"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path
+		}
+	}
+	return ""
+}
+
+// dataFlags are the flags for each program that opens the data in dir. They must come first.
+func (f Flavor) dataFlags(dir string) []string {
+	flags := []string{"--no-defaults", "--datadir=" + dir}
+	if os.Geteuid() == 0 {
+		flags = append(flags, "--user=root")
+	}
+	if f == MariaDB {
+		return append(flags, "--innodb-log-file-size=32M")
+	}
+	return append(flags, "--innodb-redo-log-capacity=32M")
+}
+
+// template returns a cached folder with the data of a new server. Copying it saves several seconds.
+func (f Flavor) template(ctx context.Context, program string) (string, error) {
+	info, err := os.Stat(program)
+	if err != nil {
+		return "", err
+	}
+	name := downloads.Name(string(f)+"-data", fmt.Append(nil, program, info.Size(), strings.Join(f.dataFlags(""), " ")))
+	return downloads.Folder(ctx, name, func(ctx context.Context, dir string) error {
+		if f == MariaDB {
+			return downloads.Run(ctx, "", "mariadb-install-db",
+				append(f.dataFlags(dir), "--auth-root-authentication-method=normal", "--skip-test-db", "--skip-name-resolve")...)
+		}
+		if err := downloads.Run(ctx, "", program, append(f.dataFlags(dir), "--initialize-insecure")...); err != nil {
+			return err
+		}
+		return os.Remove(filepath.Join(dir, "auto.cnf")) // so each copy gets its own server_uuid
+	})
+}

@@ -1,0 +1,167 @@
+// Package admintext reads and writes the texts that the command line and the dashboard share:
+// filters, places and messages.
+package admintext
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/duration"
+	"github.com/postrider/postrider/outbox"
+)
+
+// Filter is an admin.Filter as an operator writes it.
+type Filter struct {
+	States, Messages                               []string
+	Key                                            *string
+	Route, Topic, Type, Since, Until, Error, Cause string
+	KeyPrefix, Header, Payload                     string
+}
+
+// Parse reports all mistakes together. now is the present time by the database's clock. prefix
+// stands before the names of fields in errors.
+func (f *Filter) Parse(now time.Time, prefix string) (admin.Filter, error) {
+	out := admin.Filter{
+		Route: f.Route, Topic: f.Topic, Key: f.Key, Type: f.Type, Error: f.Error, Cause: f.Cause,
+		KeyPrefix: f.KeyPrefix, Header: f.Header, Payload: f.Payload,
+	}
+	var errs []error
+	for _, s := range f.States {
+		out.States = append(out.States, outbox.State(s))
+	}
+	for _, m := range f.Messages {
+		id, place, err := ParseMessage(m)
+		switch {
+		case err != nil:
+			errs = append(errs, err)
+		case place.Seq > 0:
+			out.Places = append(out.Places, place)
+		default:
+			out.IDs = append(out.IDs, id)
+		}
+	}
+	for _, t := range []struct {
+		name, text string
+		into       *time.Time
+	}{{"since", f.Since, &out.Since}, {"until", f.Until, &out.Until}} {
+		at, err := parseTime(t.text, now)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", prefix+t.name, err))
+		}
+		*t.into = at
+	}
+	return out, errors.Join(append(errs, out.Validate())...)
+}
+
+// WithUnrouted lets a filter that names no state and no error also select messages that no route
+// takes. Lists for people use it. Programs get such messages only if they ask for them.
+func WithUnrouted(f admin.Filter) admin.Filter {
+	if len(f.States) == 0 && f.Error == "" && f.Cause == "" {
+		f.States = append(slices.Clone(admin.States), admin.NoRoute)
+	}
+	return f
+}
+
+// State returns a state in words.
+func State(s outbox.State) string {
+	if s == admin.NoRoute {
+		return "no route"
+	}
+	return string(s)
+}
+
+// ParseMessage reads the ID or the place of a message.
+func ParseMessage(text string) (uuid.UUID, admin.Place, error) {
+	if strings.Contains(text, "/") {
+		place, err := admin.ParsePlace(text)
+		return uuid.Nil, place, err
+	}
+	id, err := uuid.Parse(text)
+	if err != nil || len(text) != 36 {
+		return uuid.Nil, admin.Place{}, fmt.Errorf("%q is not a message: give its id, such as 019ad3f2-7c1e-7e5c-9d7b-2f6a4c1e8b90, or its place, such as 2/4711", text)
+	}
+	return id, admin.Place{}, nil
+}
+
+// parseTime reads a time, or how long ago it was. A time without a zone is in UTC, like all
+// times in the output.
+func parseTime(text string, now time.Time) (time.Time, error) {
+	if text == "" {
+		return time.Time{}, nil
+	}
+	if d, ok := parseAgo(text); ok {
+		return now.Add(-d), nil
+	}
+	if t, ok := parseDate(text); ok {
+		return t, nil
+	}
+	return time.Time{}, fmt.Errorf("%q is not a time: write how long ago, such as 90m or 2d, or a date, such as 2026-11-30T16:00:00Z", text)
+}
+
+// ParseFuture reads a time, or how long after now it is. A time without a zone is in UTC.
+func ParseFuture(text string, now time.Time) (time.Time, error) {
+	if d, ok := parseAgo(text); ok {
+		return now.Add(d), nil
+	}
+	if t, ok := parseDate(text); ok {
+		return t, nil
+	}
+	return time.Time{}, fmt.Errorf("%.80q is not a time: write how long from now, such as 90m or 2d, or a date, such as 2026-11-30T16:00:00Z", text)
+}
+
+func parseDate(text string) (time.Time, bool) {
+	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", time.DateOnly} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return t, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// parseAgo reads a duration that may contain days: 2d, 2d6h, 90m.
+func parseAgo(text string) (time.Duration, bool) {
+	var sum time.Duration
+	if days, rest, found := strings.Cut(text, "d"); found {
+		n, err := strconv.ParseUint(days, 10, 16)
+		if err != nil {
+			return 0, false
+		}
+		sum, text = time.Duration(n)*24*time.Hour, rest
+		if rest == "" {
+			return sum, true
+		}
+	}
+	d, err := duration.Parse(text)
+	return sum + d, err == nil && d <= 10*365*24*time.Hour
+}
+
+// After returns the text with which a list continues.
+func After(r *admin.Ref) string {
+	if r == nil {
+		return ""
+	}
+	return r.Route + "/" + r.Place.String()
+}
+
+// ParseAfter reads a result of After.
+func ParseAfter(text string) (*admin.Ref, error) {
+	if text == "" {
+		return nil, nil
+	}
+	parts := strings.Split(text, "/")
+	if n := len(parts); n >= 3 {
+		shard, err1 := strconv.ParseUint(parts[n-2], 10, 16)
+		seq, err2 := strconv.ParseUint(parts[n-1], 10, 63)
+		if err1 == nil && err2 == nil {
+			return &admin.Ref{Route: strings.Join(parts[:n-2], "/"), Place: admin.Place{Shard: int(shard), Seq: int64(seq)}}, nil
+		}
+	}
+	return nil, fmt.Errorf("after %q: give the place that the list before printed, such as orders/2/4711", text)
+}
