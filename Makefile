@@ -56,10 +56,12 @@ test-all: test test-rest ## Then all checks and all tests, with real brokers and
 test-rest:
 	@scripts/test-rest.sh
 
-test-%: ## The tests of one broker or another folder of test/; make test-kafka
-	@[ -d test/$* ] || { echo "there is no folder test/$*; try one of:" $$(cd test && ls -d */ | tr -d / | grep -vx internal); exit 2; }
+SUITES = $(patsubst %/,%,$(wildcard $(addprefix test/,compat/ docs/ model/ $(foreach group,brokers clients faults program,$(group)/ $(group)/*/))))
+
+test-%: ## One suite or group of test/; make test-kafka, make test-faults
+	@[ -n "$(filter %/$*,$(SUITES))" ] || { echo "test/ has no suite $*; try one of: $(sort $(notdir $(SUITES)))"; exit 2; }
 	@source scripts/go-env.sh; POSTRIDER_TEST_SIZE=short $(WITH) $$go_test -timeout 30m $(if $(RUN),-run '$(RUN)') \
-		./test/$*/... $(wildcard ./broker/$*broker) | $(REPORT)
+		./$(filter %/$*,$(SUITES))/... $(wildcard ./broker/$*broker) | $(REPORT)
 
 .PHONY: unit
 unit: tools ## Some tests with the race detector; make unit PACKAGES=./relay/... RUN=TestStop
@@ -113,7 +115,7 @@ microbench: ## Go's benchmarks; takes PACKAGES and BENCH
 
 .PHONY: pictures
 pictures: ## The manual's pictures in docs/images, from the running product
-	POSTRIDER_TEST_SIZE=short $(GO) test -count=1 ./test/browser -run TestPictures -pictures '$(CURDIR)/docs/images'
+	POSTRIDER_TEST_SIZE=short $(GO) test -count=1 ./test/program/browser -run TestPictures -pictures '$(CURDIR)/docs/images'
 
 .PHONY: audit
 audit: ## Known vulnerabilities of what we use; needs the internet

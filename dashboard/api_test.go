@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// test/dashboard compares the answers with the description.
+// test/program/dashboard compares the answers with the description.
 func TestDescriptionHasTheEndpoints(t *testing.T) {
 	d := start(t, Config{})
 	var doc struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/postrider/postrider/store/memstore"
 )
 
-// These tests need fake time or fake addresses. test/dashboard and test/browser use real servers.
+// These tests need fake time or fake addresses. test/program/dashboard and test/program/browser use real servers.
 
 func start(t *testing.T, c Config) *Dashboard {
 	t.Helper()

@@ -21,7 +21,7 @@ run="$go_test -timeout 30m"
 # The race detector makes code four to ten times slower. These packages run without it: most of them
 # only start the programs below, which have it. With cgo, the libraries of examples/stacks take long
 # to compile.
-without_race='/examples/stacks|/test/(adopt|browser|cli|deploy|docs|e2e|failover|fleet|frozen|model|mysql|mysqlfailover|node|pooler|prove|python|restore|services|traces|verify|years)$'
+without_race='/examples/stacks|/test/([a-z]+/)?(adopt|browser|cli|deploy|docs|e2e|failover|fleet|frozen|model|mysql|mysqlfailover|node|pooler|prove|python|restore|services|traces|verify|years)$'
 packages=$(largest_first work) || exit 1
 raced=$(grep -vE "$without_race" <<<"$packages")
 plain=$(grep -E "$without_race" <<<"$packages")

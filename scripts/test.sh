@@ -10,7 +10,7 @@ go build -o bin/test/ ./internal/testkit/pgtest/with ./internal/testkit/testrepo
 # Most tests wait more than they compute, so more of them run at a time than there are processors.
 run="bin/test/with -- $go_test -timeout 15m -p 6 -parallel 6"
 {
-	$run $(largest_first ./... ./test/model/... ./test/embed)
+	$run $(largest_first ./... ./test/model/... ./test/program/embed)
 	code=$?
-	$run ./test/orders -run '^TestOrdersReachFulfilment$' && exit $code
+	$run ./test/program/orders -run '^TestOrdersReachFulfilment$' && exit $code
 } | bin/test/testreport

@@ -4,7 +4,7 @@
 # and Python for ministack, an emulator of AWS. On Debian as root it is installed;
 # elsewhere it is asked for, but the tests also run without Java and Python, which skips
 # some of them. (PostgreSQL and a browser are seen to in the same way when a test first
-# needs them, by internal/servers/pgserver and test/browser.)
+# needs them, by internal/servers/pgserver and test/program/browser.)
 set -eu
 
 missing=

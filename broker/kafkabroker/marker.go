@@ -14,7 +14,7 @@ import (
 // Kafka 4.3 leaves the marker out if the partition has no leader at that moment, for example after
 // a crash: TransactionMarkerChannelManager takes the partition for deleted. The producer's next
 // marker then decides about the records, and that may be an abort. So a record counts as sent only
-// when its marker is there. test/kafka.TestKilledBeforeTheMarkers shows the loss.
+// when its marker is there. test/brokers/kafka.TestKilledBeforeTheMarkers shows the loss.
 
 const (
 	// The pause between two looks for markers grows from firstMarkerPause to lastMarkerPause.

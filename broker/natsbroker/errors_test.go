@@ -22,7 +22,7 @@ func reply(status int, code jetstream.ErrorCode) error {
 }
 
 // What JetStream, the client and the network say. That it is so is seen on a real server in
-// test/nats, for all that it can be brought to say.
+// test/brokers/nats, for all that it can be brought to say.
 func TestClasses(t *testing.T) {
 	for _, c := range []struct {
 		name   string

@@ -17,7 +17,7 @@ import (
 )
 
 // What RabbitMQ and the network say. That it is so is seen on a real server in
-// test/rabbit, for all that it can be brought to say.
+// test/brokers/rabbit, for all that it can be brought to say.
 func TestClasses(t *testing.T) {
 	reply := func(code int) error { return &amqp.Error{Code: code, Reason: "no", Server: true} }
 	own := func(code int) error { return &amqp.Error{Code: code, Reason: "no"} }

@@ -24,7 +24,7 @@ type reply string
 func (r reply) Error() string { return string(r) }
 func (reply) RedisError()     {}
 
-// What Redis and the network say. That it is so is seen on a real server in test/redis,
+// What Redis and the network say. That it is so is seen on a real server in test/brokers/redis,
 // for all that it can be brought to say.
 func TestClasses(t *testing.T) {
 	for _, c := range []struct {

@@ -1,4 +1,4 @@
-// TestESLint in test/node applies this to the package, to examples/node and to the programs of tests.
+// TestESLint in test/clients/node applies this to the package, to examples/node and to the programs of tests.
 import js from '@eslint/js';
 import ts from 'typescript-eslint';
 

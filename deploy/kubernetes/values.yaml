@@ -1,6 +1,6 @@
 # The values from which postrider.yaml is made, together with migration.inRelay. To write that file again, run:
 #
-#   go test ./test/deploy -run TestPlainManifests -update
+#   go test ./test/program/deploy -run TestPlainManifests -update
 image: {repository: registry.example/postrider}
 database: {existingSecret: postrider-database}
 settings:

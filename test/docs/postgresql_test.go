@@ -15,7 +15,7 @@ import (
 const postgresql = "../../docs/operate/postgresql.md"
 
 // The table of roles in the document has those that `postrider migrate print --roles`
-// creates. (What the roles can do is tried in test/roles.)
+// creates. (What the roles can do is tried in test/program/roles.)
 func TestDocumentedRolesAreThoseOfTheCommand(t *testing.T) {
 	command := osexec.CommandContext(t.Context(), programs.Path(programs.Postrider), "migrate", "print", "--roles")
 	command.Dir = t.TempDir() // without a file of settings

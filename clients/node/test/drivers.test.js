@@ -1,5 +1,5 @@
 // The same tests for each driver, directly and through PgBouncer. Afterwards a relay sends what
-// they have committed, and test/node compares it. Only messages with the topic "sent" may be there.
+// they have committed, and test/clients/node compares it. Only messages with the topic "sent" may be there.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';

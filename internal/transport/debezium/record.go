@@ -5,7 +5,7 @@
 //
 // The options are described in
 // https://debezium.io/documentation/reference/stable/transformations/outbox-event-router.html.
-// That page does not have all details. So test/adopt compares our records with the router's own.
+// That page does not have all details. So test/program/adopt compares our records with the router's own.
 package debezium
 
 import (

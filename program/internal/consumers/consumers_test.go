@@ -19,7 +19,7 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// test/dashboard has the tests with real databases and inboxes.
+// test/program/dashboard has the tests with real databases and inboxes.
 
 const last = 1_000_000
 

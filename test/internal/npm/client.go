@@ -9,8 +9,8 @@ import (
 	"github.com/postrider/postrider/internal/servers/downloads"
 )
 
-// client is the folder of the package postrider, seen from a folder of test/.
-const client = "../../clients/node"
+// client is the folder of the package postrider, seen from a suite such as test/clients/node.
+const client = "../../../clients/node"
 
 // Modules returns a folder node_modules with what the lock file in from names. All tests share it
 // in a cache, so do not change it.
@@ -23,7 +23,7 @@ func Modules(t testing.TB, from string) string {
 }
 
 // Packed returns the path of the file that `npm pack` makes of clients/node. The build checks the
-// types. Call it from a test in a folder of test/.
+// types. Call it from a suite two levels below test/.
 func Packed(t testing.TB) string {
 	t.Helper()
 	modules := Modules(t, client)
