@@ -40,7 +40,7 @@ func Source(t testing.TB) string {
 	dir, err := os.Getwd()
 	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		source := filepath.Join(dir, "clients", "python")
-		if _, err := os.Stat(source); err == nil {
+		if _, err := os.Stat(filepath.Join(source, "pyproject.toml")); err == nil {
 			return source
 		}
 	}
