@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/handling"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -45,7 +45,7 @@ type Reserver interface {
 func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.Message) error, around ...Middleware) outbox.Publisher {
 	p := &publisher{
 		handle: Recover(Chain(Once(impatient[Tx]{i.store}, i.name, effect), around...)),
-		inbox:  handling.Inbox{Name: i.name, Store: i.store},
+		inbox:  contract.Inbox{Name: i.name, Store: i.store},
 		log:    cmp.Or(i.options.Logger, slog.Default()),
 	}
 	p.reserver, _ = i.store.(Reserver)
@@ -61,8 +61,8 @@ func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.M
 type impatient[Tx any] struct{ Store[Tx] }
 
 func (s impatient[Tx]) Record(ctx context.Context, tx Tx, consumer string, id uuid.UUID) (bool, error) {
-	first, err := s.Store.Record(handling.NoWait(ctx), tx, consumer, id)
-	if errors.Is(err, handling.ErrHeld) {
+	first, err := s.Store.Record(contract.WithNoWait(ctx), tx, consumer, id)
+	if errors.Is(err, contract.ErrRecordHeld) {
 		err = outbox.Unsent(outbox.Ambiguous(err)) // delays only its key, and spends no attempt
 	}
 	return first, err
@@ -71,13 +71,13 @@ func (s impatient[Tx]) Record(ctx context.Context, tx Tx, consumer string, id uu
 // publisher runs a handler in place of sending to a broker.
 type publisher struct {
 	handle   Handler
-	inbox    handling.Inbox
+	inbox    contract.Inbox
 	reserver Reserver // may be nil
 	log      *slog.Logger
 }
 
-// Inbox implements handling.Publisher.
-func (p *publisher) Inbox() handling.Inbox { return p.inbox }
+// Inbox implements contract.HandlerPublisher.
+func (p *publisher) Inbox() contract.Inbox { return p.inbox }
 
 // CallLimits implements outbox.CallLimiter.
 func (p *publisher) CallLimits(concurrency int) (calls int, timeout time.Duration) {
@@ -113,7 +113,7 @@ func (p *publisher) publish(ctx context.Context, m outbox.Message) error {
 	if panicked, ok := errors.AsType[*PanicError](err); ok {
 		p.log.ErrorContext(ctx, "handler panicked", "consumer", p.inbox.Name, "message_id", m.ID, "error", err, "stack", string(panicked.Stack))
 	}
-	if errors.Is(err, handling.ErrHeld) {
+	if errors.Is(err, contract.ErrRecordHeld) {
 		p.log.WarnContext(ctx, "a message and its key wait", "consumer", p.inbox.Name, "message_id", m.ID, "error", err)
 	}
 	switch _, classified := errors.AsType[*outbox.Error](err); {

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 )
 
 const (
@@ -53,7 +53,7 @@ func (s *Store) Run(ctx context.Context) {
 		if err != nil && ctx.Err() == nil {
 			s.cfg.Logger.Warn("cannot delete old payloads; trying again in an hour", "error", err)
 		}
-		if finite.Is(ctx) || !backoff.Pause(ctx, cleanEvery) {
+		if contract.IsSingleRun(ctx) || !backoff.Pause(ctx, cleanEvery) {
 			return
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/transport/awsmsg"
 	"github.com/postrider/postrider/internal/transport/pointer"
 	"github.com/postrider/postrider/internal/transport/wire"
@@ -85,7 +86,7 @@ func (s *Store) offload(ctx context.Context, m *outbox.Message) (name string, er
 	key := s.unsent.find(name)
 	if key == "" {
 		key = s.folder(time.Now()) + name
-		ctx, cancel := wrap.Step(ctx)
+		ctx, cancel := contract.StepContext(ctx)
 		defer cancel()
 		if err := s.put(ctx, key, m.Payload, sum); err != nil {
 			return "", err

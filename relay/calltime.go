@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -82,7 +83,7 @@ func (w *worker) callContext(c *call, left time.Duration) (ctx context.Context, 
 			cancel()
 		}
 	}
-	ctx = wrap.WithStepTimeout(r.relay.publishing, r.relay.config.Lease/2)
+	ctx = contract.WithStepTimeout(r.relay.publishing, r.relay.config.Lease/2)
 	var cancel context.CancelFunc
 	if r.PublishTimeout > 0 {
 		ctx, cancel = context.WithTimeout(ctx, r.PublishTimeout)

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -67,7 +67,7 @@ func (e *destinationErrors) begin(name string, err error, now time.Time) errorRo
 	defer e.mu.Unlock()
 	row := e.byName[name]
 	row.away, row.err, row.alarm = now, err, row.alarm || outbox.IsAlarm(err)
-	row.throttled = answer.IsThrottled(err)
+	row.throttled = contract.IsThrottled(err)
 	e.byName[name] = row
 	return row
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -52,7 +52,7 @@ func (w *worker) receiveLoop() error {
 	want := min(firstPage, w.r.page)
 	ctx, once := w.ctx, w.r.relay.once != nil
 	if once {
-		ctx = finite.With(ctx)
+		ctx = contract.WithSingleRun(ctx)
 	}
 	for {
 		if w.cautious() {

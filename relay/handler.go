@@ -5,13 +5,13 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/postrider/postrider/internal/handling"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 )
 
 // inbox returns the inbox of a route whose publisher runs a handler in this process.
-func (r *Route) inbox() (inbox handling.Inbox, ok bool) {
-	p, ok := wrap.As[handling.Publisher](r.Publisher)
+func (r *Route) inbox() (inbox contract.Inbox, ok bool) {
+	p, ok := wrap.As[contract.HandlerPublisher](r.Publisher)
 	if !ok {
 		return inbox, false
 	}

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/shardkey"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
@@ -256,7 +257,7 @@ func TestStepBeforeALongCallIsLimited(t *testing.T) {
 		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{orders(wrap.Publisher(p,
 			func(ctx context.Context, msgs []outbox.Message, next outbox.Publisher) []outbox.Result {
 				began := time.Now()
-				step, cancel := wrap.Step(ctx)
+				step, cancel := contract.StepContext(ctx)
 				defer cancel()
 				if <-step.Done(); time.Since(began) != relay.DefaultLease/2 {
 					t.Errorf("the step ended after %v", time.Since(began))

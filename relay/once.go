@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 )
 
@@ -53,7 +53,7 @@ type Result struct {
 func (r *Relay) RunOnce(ctx context.Context) (Result, error) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
-		deadline = time.Now().Add(finite.DefaultTimeout)
+		deadline = time.Now().Add(contract.SingleRunTimeout)
 	}
 	total := max(time.Until(deadline), 0)
 	drain := min(r.config.Drain, total/5)
@@ -118,7 +118,7 @@ func (o *singleRun) cannotBegin(err error) {
 	}
 }
 
-func (o *singleRun) noteDue(next finite.Next) {
+func (o *singleRun) noteDue(next contract.NextDue) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if at := time.Now().Add(max(next.In, 0)); next.Any && (o.nextDue.IsZero() || at.Before(o.nextDue)) {
@@ -229,7 +229,7 @@ func (r *route) ended(shard int, end shardEnd) bool {
 func (w *worker) finish() error {
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease)
 	defer cancel()
-	lease, _ := wrap.As[finite.Lease](w.lease)
+	lease, _ := wrap.As[contract.Finisher](w.lease)
 	next, err := lease.Finish(ctx)
 	if err == nil {
 		err = w.lease.Settle(ctx, nil)

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -104,7 +104,7 @@ func (d *destination) adaptPace(c *call, results []outbox.Result, now time.Time)
 		return
 	}
 	switch err := results[0].Err; {
-	case answer.IsThrottled(err) && !c.probe:
+	case contract.IsThrottled(err) && !c.probe:
 		d.pace.refused(c.round, now)
 	case err == nil:
 		d.pace.accepted(now)

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
-	"github.com/postrider/postrider/internal/yield"
 )
 
 // Recaller is an optional interface of a Lease. With it, messages that were parked as
@@ -109,7 +109,7 @@ func (w *worker) recall(seqs []int64) error {
 func (w *worker) recallForNext() error {
 	r := w.r
 	_, paused := r.share.state()
-	yielded := r.choice.Status().Yielded || yield.Has(w.ctx)
+	yielded := r.choice.Status().Yielded || contract.HasYielded(w.ctx)
 	var seqs []int64
 	r.mu.Lock()
 	if _, stuck := r.awayState(); yielded || stuck && !paused && !r.relay.stopping() && r.relay.once == nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 )
 
@@ -365,7 +365,7 @@ func (r *Relay) acquire(ctx context.Context, claim Claim) (lease Lease, err erro
 		lease, err = r.config.Store.Acquire(ctx, claim)
 		return err
 	})
-	if _, ok := wrap.As[finite.Lease](lease); err == nil && r.once != nil && !ok {
+	if _, ok := wrap.As[contract.Finisher](lease); err == nil && r.once != nil && !ok {
 		err = errors.New("relay: the store does not support RunOnce")
 		r.once.cannotBegin(err)
 		r.once.stop()

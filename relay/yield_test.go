@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/membroker"
-	"github.com/postrider/postrider/internal/transport/answer"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -350,7 +350,7 @@ func TestLeasesStayIfYieldingWouldNotHelp(t *testing.T) {
 	for name, f := range map[string]lineFault{
 		"a message is refused": refusing(outbox.Ambiguous(errors.New("502")), first),
 		"a message is invalid": refusing(outbox.Permanent(errors.New("400")), first),
-		"the rate is limited":  refusing(outbox.Unavailable(answer.Throttled(errors.New("429"))), nil),
+		"the rate is limited":  refusing(outbox.Unavailable(contract.Throttled(errors.New("429"))), nil),
 	} {
 		withCrew(t, name, func(c *crew) {
 			c.add("a", f)

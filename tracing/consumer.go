@@ -8,7 +8,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/settling"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -26,7 +26,7 @@ type consumer struct {
 func (c *consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 	// A span of the program that lasts as long as Consume must not become the parent of everything.
 	ctx = trace.ContextWithSpanContext(ctx, trace.SpanContext{})
-	return c.from.Consume(settling.With(ctx, c.settle), c.process(handle))
+	return c.from.Consume(contract.WithAckWatcher(ctx, c.settle), c.process(handle))
 }
 
 // Process returns a Middleware that records a span "process DESTINATION" for each call of the
@@ -56,7 +56,7 @@ func (t *tracer) process(handle inbox.Handler) inbox.Handler {
 	}
 }
 
-// settle is a settling.Watcher.
+// settle is a contract.AckWatcher.
 func (t *tracer) settle(messages int) func(error) {
 	var count []attribute.KeyValue
 	if messages > 1 {

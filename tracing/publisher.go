@@ -7,7 +7,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/postrider/postrider/internal/handling"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -24,7 +24,7 @@ func Publisher(p outbox.Publisher, c Config) outbox.Publisher {
 	if s.template {
 		s.resolver, _ = wrap.As[outbox.Resolver](p)
 	}
-	_, s.handler = wrap.As[handling.Publisher](p)
+	_, s.handler = wrap.As[contract.HandlerPublisher](p)
 	return wrap.Publisher(p, s.send)
 }
 

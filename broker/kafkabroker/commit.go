@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/settling"
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // committer commits handled messages until ctx ends.
@@ -144,7 +144,7 @@ func (s *session) commit(ctx context.Context, of []*partition) (left int, err er
 	for _, t := range topics {
 		req.Topics = append(req.Topics, *t)
 	}
-	end := settling.Begin(s.work, left)
+	end := contract.BeginAck(s.work, left)
 	defer func() { end(err) }()
 	resp, err := req.RequestWith(ctx, s.client)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/postrider/postrider/broker/internal/consume"
-	"github.com/postrider/postrider/internal/settling"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -160,7 +160,7 @@ func (c *consumption) logFailure(d *delivery, err error, count int, last bool) {
 
 // acknowledge tells RabbitMQ that the message is done.
 func (c *consumption) acknowledge(d *delivery) {
-	end := settling.Begin(c.work, 1)
+	end := contract.BeginAck(c.work, 1)
 	var err error = amqp.ErrClosed
 	if d.s.alive() {
 		err = d.Ack(false)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/internal/waves"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/internal/transport/webhook"
 	"github.com/postrider/postrider/outbox"
@@ -112,7 +113,7 @@ func (c *call) post(outer context.Context, it item) error {
 		body, _ = io.ReadAll(io.LimitReader(response.Body, mostBody)) // a part is enough
 	}
 	if err = c.classify(it.path, response, body); response.StatusCode == http.StatusTooManyRequests {
-		return answer.Throttled(err)
+		return contract.Throttled(err)
 	}
 	return err
 }

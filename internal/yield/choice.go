@@ -1,7 +1,6 @@
 package yield
 
 import (
-	"context"
 	"log/slog"
 	"slices"
 	"strings"
@@ -123,13 +122,5 @@ func (c *Choice) Status() Status {
 	return Status{Yielded: c.yielded, Since: c.changed, Problem: c.problem}
 }
 
-type key struct{}
-
-// With returns a context for the relays that a fleet stops when c yields.
-func With(ctx context.Context, c *Choice) context.Context { return context.WithValue(ctx, key{}, c) }
-
-// Has reports whether ctx comes from With, and its Choice has yielded.
-func Has(ctx context.Context) bool {
-	c, ok := ctx.Value(key{}).(*Choice)
-	return ok && c.Status().Yielded
-}
+// Yielded reports whether the relay has yielded at the last step.
+func (c *Choice) Yielded() bool { return c.Status().Yielded }

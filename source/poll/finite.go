@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // firstDueSQL returns in how many seconds the first parked message is due. The limit keeps a message
@@ -13,20 +13,20 @@ import (
 const firstDueSQL = `SELECT (SELECT least(extract(epoch FROM greatest(due_at, statement_timestamp()) - statement_timestamp())::float8, 9e9)
 	FROM %s WHERE route = $1 AND shard = $2 AND due_at < 'infinity' ORDER BY due_at LIMIT 1)`
 
-// Finish implements finite.Lease.
-func (l *lease) Finish(ctx context.Context) (finite.Next, error) {
+// Finish implements contract.Finisher.
+func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
 	if err := l.dropDeadGaps(ctx); err != nil {
-		return finite.Next{}, err
+		return contract.NextDue{}, err
 	}
 	var seconds *float64
 	err := l.cursor.DB().QueryRow(ctx, fmt.Sprintf(firstDueSQL, l.store.cfg.Schema.Table("parked")), l.reader.route, l.reader.shard).Scan(&seconds)
 	if err != nil {
-		return finite.Next{}, fmt.Errorf("read when the next parked message is due: %w", err)
+		return contract.NextDue{}, fmt.Errorf("read when the next parked message is due: %w", err)
 	}
 	if seconds == nil {
-		return finite.Next{}, nil
+		return contract.NextDue{}, nil
 	}
-	return finite.Next{Any: true, In: time.Duration(*seconds * float64(time.Second))}, nil
+	return contract.NextDue{Any: true, In: time.Duration(*seconds * float64(time.Second))}, nil
 }
 
 // dropDeadGaps forgets the numbers of transactions that were rolled back. Horizons exist only in

@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/internal/db/numset"
 	"github.com/postrider/postrider/internal/db/stride"
-	"github.com/postrider/postrider/internal/finite"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -185,7 +185,7 @@ func (l *lease) checkTail(ctx context.Context) error {
 // already, and then looks for missing numbers. After that it alternates between parked and
 // new messages. So messages that fail again and again do not delay the others.
 func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) {
-	l.finite = finite.Is(ctx)
+	l.finite = contract.IsSingleRun(ctx)
 	if !l.begun {
 		l.begun = true
 		l.skipFirstPoll(time.Now())

@@ -4,16 +4,16 @@ import (
 	"context"
 	"time"
 
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 )
 
-// Finish implements finite.Lease.
-func (l *lease) Finish(context.Context) (next finite.Next, err error) {
+// Finish implements contract.Finisher.
+func (l *lease) Finish(context.Context) (next contract.NextDue, err error) {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	for _, p := range l.cursor.parked {
 		if in := time.Until(p.due); !p.due.IsZero() && (!next.Any || in < next.In) {
-			next = finite.Next{Any: true, In: in}
+			next = contract.NextDue{Any: true, In: in}
 		}
 	}
 	return next, l.usable()

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/numset"
-	"github.com/postrider/postrider/internal/finite"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -59,7 +59,7 @@ type lease struct {
 	takenAt    time.Time
 	readBefore int64 // messages up to this number were read before the lease was taken
 	lastNumber int64 // of the shard when the lease was taken
-	finite     bool  // see finite.With
+	finite     bool  // see contract.WithSingleRun
 	deaths     int
 	passed     relay.Passed
 	survived   bool
@@ -209,11 +209,11 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 			l.store.mu.Unlock()
 			return nil, err
 		}
-		l.finite = finite.Is(ctx)
+		l.finite = contract.IsSingleRun(ctx)
 		deliveries, next := l.collect(max, time.Now())
 		changed := l.store.changed
 		l.store.mu.Unlock()
-		if len(deliveries) > 0 || finite.Is(ctx) {
+		if len(deliveries) > 0 || contract.IsSingleRun(ctx) {
 			return deliveries, nil
 		}
 		var due <-chan time.Time

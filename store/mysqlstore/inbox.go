@@ -12,8 +12,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/handling"
 	"github.com/postrider/postrider/store/internal/places"
 )
 
@@ -44,7 +44,7 @@ func (i Inbox) Reserve(ctx context.Context) (release func(), err error) {
 // Record waits until that one ends, except in the handler of a route. The error wraps ErrNoTables
 // if the tables are missing.
 func (Inbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
-	if handling.IsNoWait(ctx) {
+	if contract.IsNoWait(ctx) {
 		first, err = tryRecord(ctx, tx, consumer, id)
 		return first, explainWrite(err)
 	}
@@ -65,7 +65,7 @@ func insertRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID
 	return err == nil, err
 }
 
-// tryRecord is Record for handling.NoWait. It locks no bucket, so a frozen handler
+// tryRecord is Record for contract.WithNoWait. It locks no bucket, so a frozen handler
 // delays only its own message.
 func tryRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
 	if _, err := tx.ExecContext(ctx, `SET @postrider_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = `+shortestWaitSQL); err != nil {
@@ -74,7 +74,7 @@ func tryRecord(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (
 	first, err = insertRecord(ctx, tx, consumer, id)
 	_, restoreErr := tx.ExecContext(ctx, `SET innodb_lock_wait_timeout = @postrider_wait`)
 	if hasCode(err, codeLockTimeout, codeDeadlock) {
-		return false, fmt.Errorf("%w; if its process is frozen, resume or stop it (information_schema.innodb_trx lists open transactions)", handling.ErrHeld)
+		return false, fmt.Errorf("%w; if its process is frozen, resume or stop it (information_schema.innodb_trx lists open transactions)", contract.ErrRecordHeld)
 	}
 	return first, cmp.Or(err, restoreErr)
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/conformance"
-	"github.com/postrider/postrider/internal/handling"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -91,9 +91,9 @@ func TestInboxContendersDoNotDeadlock(t *testing.T) {
 func TestInboxDoesNotWaitForAFrozenHandler(t *testing.T) {
 	eachShop(t, func(s *shop) {
 		s = s.with("innodb_lock_wait_timeout=7777")
-		id, route := uuid.New(), handling.NoWait(s.ctx)
+		id, route := uuid.New(), contract.WithNoWait(s.ctx)
 		s.hold(id)
-		s.is(s.handle(route, id, s.order), handling.ErrHeld)
+		s.is(s.handle(route, id, s.order), contract.ErrRecordHeld)
 		s.has("SELECT @@innodb_lock_wait_timeout", "7777")
 		s.must(s.handle(route, uuid.New(), func(tx *sql.Tx) error { return s.try(tx, "INSERT INTO orders VALUES (@@innodb_lock_wait_timeout)") }))
 		s.has("SELECT id FROM orders", "7777")

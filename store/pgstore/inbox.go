@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/handling"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/internal/places"
 )
@@ -103,7 +103,7 @@ func isServers(code string) bool {
 // already. If another transaction is recording the same, Record waits until that one ends, except
 // in the handler of a route. The error wraps ErrNoSchema if the table is missing.
 func (i Inbox) Record(ctx context.Context, tx pgx.Tx, consumer string, id uuid.UUID) (bool, error) {
-	if handling.IsNoWait(ctx) {
+	if contract.IsNoWait(ctx) {
 		return tryRecord(i.Schema, consumer, id, func(statement string, args ...any) pgx.Row { return tx.QueryRow(ctx, statement, args...) })
 	}
 	tag, err := tx.Exec(ctx, i.Schema.sql(recordHandledSQL), consumer, id)

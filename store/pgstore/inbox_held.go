@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/handling"
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // An INSERT cannot skip a row that another transaction is inserting, and nobody can see whose row
@@ -25,7 +25,7 @@ const (
 		WHERE l.granted AND l.locktype = 'advisory' AND a.datname = current_database() AND (l.classid::bigint << 32 | l.objid::bigint) = ` + recordLockKey
 )
 
-// tryRecord is Record for handling.NoWait. query runs a statement in the handler's transaction.
+// tryRecord is Record for contract.WithNoWait. query runs a statement in the handler's transaction.
 func tryRecord(schema Schema, consumer string, id uuid.UUID, query func(statement string, args ...any) pgx.Row) (first bool, err error) {
 	var free bool
 	if err := query(schema.sql(tryRecordSQL), consumer, id, schema.Name()).Scan(&free, &first); err != nil || free {
@@ -34,8 +34,8 @@ func tryRecord(schema Schema, consumer string, id uuid.UUID, query func(statemen
 	var l locker
 	var began *time.Time
 	if query(recordHolderSQL, consumer, id, schema.Name()).Scan(&l.PID, &l.id, &l.Application, &l.User, &l.State, &began) != nil {
-		return false, handling.ErrHeld // most likely it has just ended
+		return false, contract.ErrRecordHeld // most likely it has just ended
 	}
 	l.Since = valueOrZero(began)
-	return false, fmt.Errorf("%w: %s; if that process is frozen, resume or stop it, or run: "+endTransactionSQL, handling.ErrHeld, l.Holder, l.PID, l.id)
+	return false, fmt.Errorf("%w: %s; if that process is frozen, resume or stop it, or run: "+endTransactionSQL, contract.ErrRecordHeld, l.Holder, l.PID, l.id)
 }

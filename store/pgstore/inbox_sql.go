@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/handling"
 	"github.com/postrider/postrider/store/internal/places"
 )
 
@@ -51,7 +51,7 @@ func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 
 // Record notes that the consumer has handled the message; see Inbox.Record.
 func (i SQLInbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (bool, error) {
-	if handling.IsNoWait(ctx) {
+	if contract.IsNoWait(ctx) {
 		return tryRecord(i.Schema, consumer, id, func(statement string, args ...any) pgx.Row { return tx.QueryRowContext(ctx, statement, args...) })
 	}
 	n, err := sqltx.Affected(tx.ExecContext(ctx, i.Schema.sql(recordHandledSQL), consumer, id))

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -242,7 +242,7 @@ func (c *Cursor) Due(ctx context.Context, max int, timed bool, except []int64) (
 	}
 	var batch pgx.Batch
 	statement := dueSQL
-	if finite.Is(ctx) {
+	if contract.IsSingleRun(ctx) {
 		statement = finiteDueSQL
 	}
 	batch.Queue(c.schema.LogSQL(statement, c.claim.Shard), c.claim.Route, c.claim.Shard, except, max, relay.PageBytes, c.takenAt, from).Query(func(rows pgx.Rows) error {

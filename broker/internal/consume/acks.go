@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/settling"
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // Acks acknowledges handled messages in batches. A batch holds the messages that were finished
@@ -38,7 +38,7 @@ func (a *Acks[E]) Run(ctx context.Context, done <-chan E) {
 
 func (a *Acks[E]) acknowledge(retrying context.Context, batch []E, trouble *TroubleLog) {
 	for wait := (backoff.Backoff{}); ; {
-		end := settling.Begin(retrying, len(batch))
+		end := contract.BeginAck(retrying, len(batch))
 		left, err := a.Tell(batch)
 		end(err)
 		if err == nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/routeguard"
 	"github.com/postrider/postrider/program/internal/service"
@@ -27,7 +27,7 @@ type onceFlags struct {
 
 // limit checks the flags. With --once it returns a context with the deadline.
 func (f *onceFlags) limit(ctx context.Context, p *process) (context.Context, context.CancelFunc, error) {
-	timeout := finite.DefaultTimeout
+	timeout := contract.SingleRunTimeout
 	if f.Timeout != nil {
 		timeout = *f.Timeout
 	}

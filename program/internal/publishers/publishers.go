@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/cloudevents"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/transport/scheme"
 	"github.com/postrider/postrider/largepayload"
@@ -205,7 +205,7 @@ func Routes(ctx context.Context, c *config.Config, out io.Writer, closed func(er
 		cleaning.Go(func() { store.Run(ctx) })
 	}
 	return made, func() error {
-		if !finite.Is(ctx) { // a single run cleans once, and waits for that
+		if !contract.IsSingleRun(ctx) { // a single run cleans once, and waits for that
 			stop()
 		}
 		cleaning.Wait()

@@ -13,8 +13,8 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/owner"
-	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/database/postgres"
@@ -76,7 +76,7 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	if routeguard.Prints(c) && !s.guard.insist {
 		background.Go(func() { f.guardOthers(ctx) })
 	}
-	f.fleet.Run(yield.With(ctx, &f.yield.choice))
+	f.fleet.Run(contract.WithYield(ctx, f.yield.choice.Yielded))
 	background.Wait()
 	if n := f.unsettled.Load(); n > 0 {
 		return &relay.UnsettledError{Messages: int(n)}

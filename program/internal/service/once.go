@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/relay"
 )
@@ -37,7 +37,7 @@ func RunOnce(ctx context.Context, c *config.Config, o Options) (*relay.Result, e
 	}
 	deadline, ok := ctx.Deadline()
 	if !ok {
-		deadline = time.Now().Add(finite.DefaultTimeout)
+		deadline = time.Now().Add(contract.SingleRunTimeout)
 	}
 	closing := min(time.Until(deadline)/10, lastSpansTimeout+time.Second) // for traces and connections
 	ctx, cancel := context.WithDeadline(ctx, deadline.Add(-closing))

@@ -16,7 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"
@@ -91,7 +91,7 @@ func Run(ctx context.Context, c *config.Config, o Options) (err error) {
 	stopPrinting := func(why error) { cancel(ownStop{why}) }
 	opening := ctx
 	if o.once != nil {
-		opening = finite.With(ctx)
+		opening = contract.WithSingleRun(ctx)
 	}
 	made, end, err := publishers.Routes(opening, c, o.Stdout, stopPrinting, logger)
 	if err != nil {

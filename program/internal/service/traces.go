@@ -22,7 +22,7 @@ import (
 	semconv "go.opentelemetry.io/otel/semconv/v1.43.0"
 	"golang.org/x/time/rate"
 
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/program/internal/version"
@@ -122,7 +122,7 @@ func spanExporter(ctx context.Context, ownsGlobals bool) (sdk.SpanExporter, erro
 	}
 	switch cmp.Or(protocol, "http/protobuf") {
 	case "http/protobuf":
-		if finite.Is(ctx) {
+		if contract.IsSingleRun(ctx) {
 			return orNone(otlptracehttp.New(ctx, otlptracehttp.WithProxy(withoutKeepAlive)))
 		}
 		return orNone(otlptracehttp.New(ctx))

@@ -6,16 +6,16 @@ import (
 	"math"
 	"time"
 
-	"github.com/postrider/postrider/internal/finite"
+	"github.com/postrider/postrider/internal/contract"
 )
 
-// Finish implements finite.Lease.
-func (l *lease) Finish(ctx context.Context) (finite.Next, error) {
+// Finish implements contract.Finisher.
+func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
 	var micros sql.NullInt64
 	if err := l.reads.QueryRowContext(ctx, firstDueSQL, l.claim.Route, l.claim.Shard).Scan(&micros); err != nil {
-		return finite.Next{}, l.store.dialect.errorf("read when the next parked message is due: %w", err)
+		return contract.NextDue{}, l.store.dialect.errorf("read when the next parked message is due: %w", err)
 	}
-	return finite.Next{Any: micros.Valid, In: time.Duration(min(max(micros.Int64, 0), math.MaxInt64/1000)) * time.Microsecond}, nil
+	return contract.NextDue{Any: micros.Valid, In: time.Duration(min(max(micros.Int64, 0), math.MaxInt64/1000)) * time.Microsecond}, nil
 }
 
 // awaitNumbers makes a single run include the messages that had no number when it took the lease.

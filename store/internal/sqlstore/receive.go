@@ -7,8 +7,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/numset"
-	"github.com/postrider/postrider/internal/finite"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -43,7 +43,7 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 	if max <= 0 {
 		return nil, l.store.dialect.errorf("cannot receive %d messages: ask for one or more", max)
 	}
-	if finite.Is(ctx) {
+	if contract.IsSingleRun(ctx) {
 		if err := l.awaitNumbers(ctx); err != nil {
 			return nil, l.receiveError(ctx, err)
 		}
@@ -70,7 +70,7 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 		if got.collectAgain {
 			continue
 		}
-		if finite.Is(ctx) {
+		if contract.IsSingleRun(ctx) {
 			return nil, nil
 		}
 		if err := l.wait(ctx, before, got.untilDue); err != nil {
@@ -124,7 +124,9 @@ func (l *lease) collect(ctx context.Context, limit int, now LogVersion) (collect
 
 // savesRoundTrips reports whether the lease may rely on what it has seen a moment ago. A single run
 // may not, because it ends as soon as it finds nothing.
-func (l *lease) savesRoundTrips(ctx context.Context) bool { return l.reads.mysql && !finite.Is(ctx) }
+func (l *lease) savesRoundTrips(ctx context.Context) bool {
+	return l.reads.mysql && !contract.IsSingleRun(ctx)
+}
 
 // hasRead reports whether the lease has read all messages up to this number.
 func (l *lease) hasRead(last int64) bool {
@@ -142,7 +144,7 @@ func (l *lease) collectLog(ctx context.Context, limit int) (collected, error) {
 
 	limit = min(limit, l.pageRows)
 	if backlog.Empty() {
-		if finite.Is(ctx) && pos >= l.lastNumber {
+		if contract.IsSingleRun(ctx) && pos >= l.lastNumber {
 			return collected{untilDue: -1}, nil
 		}
 		rows, err := l.readMessages(ctx, nil, l.queries.readNew, pos, min(l.stride.Page(limit, pageSize), l.pageRows))
@@ -286,7 +288,7 @@ func (l *lease) untilDue(ctx context.Context, query string) (time.Duration, erro
 // dueArrivals returns the arrival numbers of the first messages that are due and not in flight.
 func (l *lease) dueArrivals(ctx context.Context, max int) ([]int64, error) {
 	scheduledUntil := int64(math.MaxInt64)
-	if finite.Is(ctx) {
+	if contract.IsSingleRun(ctx) {
 		scheduledUntil = l.takenAt
 	}
 	l.mu.Lock()

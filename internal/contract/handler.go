@@ -1,6 +1,4 @@
-// Package handling lets a relay recognize a publisher that runs a handler in the relay's process.
-// Packages inbox and relay do not import each other.
-package handling
+package contract
 
 import (
 	"context"
@@ -8,8 +6,8 @@ import (
 	"time"
 )
 
-// Publisher is an optional interface of an outbox.Publisher. inbox.Inbox.Publisher implements it.
-type Publisher interface {
+// HandlerPublisher is an optional interface of an outbox.Publisher. inbox.Inbox.Publisher implements it.
+type HandlerPublisher interface {
 	// Inbox always returns the same value, and does not wait.
 	Inbox() Inbox
 }
@@ -28,14 +26,16 @@ type Inbox struct {
 	Err error
 }
 
-// ErrHeld is what a store's Record wraps if it does not wait for another transaction; see NoWait.
-var ErrHeld = errors.New("another transaction holds its inbox record")
+// ErrRecordHeld is what a store's Record wraps if it does not wait for another transaction; see WithNoWait.
+var ErrRecordHeld = errors.New("another transaction holds its inbox record")
 
 type noWaitKey struct{}
 
-// NoWait returns a context for a store's Record. It asks the store to return ErrHeld if the handler of
+// WithNoWait returns a context for a store's Record. It asks the store to return ErrRecordHeld if the handler of
 // another relay has the same message in an open transaction. A store may wait all the same.
-func NoWait(ctx context.Context) context.Context { return context.WithValue(ctx, noWaitKey{}, true) }
+func WithNoWait(ctx context.Context) context.Context {
+	return context.WithValue(ctx, noWaitKey{}, true)
+}
 
-// IsNoWait reports whether ctx comes from NoWait.
+// IsNoWait reports whether ctx comes from WithNoWait.
 func IsNoWait(ctx context.Context) bool { return ctx.Value(noWaitKey{}) != nil }

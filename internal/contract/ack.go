@@ -1,0 +1,21 @@
+package contract
+
+import "context"
+
+// AckWatcher is called before a consumer acknowledges messages. The consumer calls end with the result.
+type AckWatcher func(messages int) (end func(error))
+
+type ackWatcherKey struct{}
+
+// WithAckWatcher returns a context with the watcher.
+func WithAckWatcher(ctx context.Context, w AckWatcher) context.Context {
+	return context.WithValue(ctx, ackWatcherKey{}, w)
+}
+
+// BeginAck calls the watcher of ctx, if it has one.
+func BeginAck(ctx context.Context, messages int) (end func(error)) {
+	if w, ok := ctx.Value(ackWatcherKey{}).(AckWatcher); ok {
+		return w(messages)
+	}
+	return func(error) {}
+}

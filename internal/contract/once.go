@@ -1,0 +1,38 @@
+package contract
+
+import (
+	"context"
+	"time"
+)
+
+// SingleRunTimeout is how long a run may take. Runs that start each minute then do not overlap.
+const SingleRunTimeout = 50 * time.Second
+
+// Finisher is an optional interface of a relay.Lease. Its Receive heeds WithSingleRun.
+type Finisher interface {
+	// Finish does what a long lease would do over time, and finds the next parked message. The caller
+	// calls it after the last Receive, and then settles once more.
+	Finish(ctx context.Context) (NextDue, error)
+}
+
+// NextDue says when the first parked message is due.
+type NextDue struct {
+	Any bool          // false: no message waits for a time
+	In  time.Duration // by the store's clock; not positive if the message is due already
+}
+
+type singleRunKey struct{}
+
+// WithSingleRun marks the context of a single run. Work that would repeat until the context ends is done once.
+//
+// If all calls of Receive on a lease have such a context, the lease hands out a finite number of
+// messages, and never waits for one:
+//   - It hands out all messages that were committed when the lease was taken. It may leave out later ones.
+//   - It leaves out scheduled messages that were not due when the lease was taken.
+//   - It returns no deliveries if nothing else is due now.
+func WithSingleRun(ctx context.Context) context.Context {
+	return context.WithValue(ctx, singleRunKey{}, true)
+}
+
+// IsSingleRun reports whether ctx comes from WithSingleRun.
+func IsSingleRun(ctx context.Context) bool { return ctx.Value(singleRunKey{}) != nil }
