@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -136,9 +137,7 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			m := idOf(message("", "a"), 7)
 			r.enqueue(m, message("", "b"))
 			lease := r.acquire()
-			finder, ok := lease.(interface {
-				Discarded(context.Context, []int64) (map[int64]string, error)
-			})
+			finder, ok := lease.(contract.DiscardFinder)
 			if !ok {
 				r.tb.Skip("the store cannot")
 			}

@@ -1,7 +1,6 @@
 package conformance
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -342,9 +342,7 @@ func (s seenRoster[Tx]) pauses(want ...string) {
 // offer that.
 func (r *storeRig[Tx]) otherRelaysRead(owner string, troubles int) {
 	r.tb.Helper()
-	reader, ok := r.second().(interface {
-		Reports(context.Context) (map[string][]byte, error)
-	})
+	reader, ok := r.second().(contract.ReportReader)
 	if !ok {
 		return
 	}

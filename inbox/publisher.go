@@ -76,6 +76,8 @@ type publisher struct {
 	log      *slog.Logger
 }
 
+var _ contract.HandlerPublisher = (*publisher)(nil)
+
 // Inbox implements contract.HandlerPublisher.
 func (p *publisher) Inbox() contract.Inbox { return p.inbox }
 

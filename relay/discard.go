@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -18,16 +19,9 @@ import (
 // discardsEvery is how often a worker asks, while parked messages are in flight.
 const discardsEvery = 500 * time.Millisecond
 
-// discardFinder is an optional interface of a Lease.
-type discardFinder interface {
-	// Discarded returns those of the messages that are discarded, each with its last error. It only
-	// reads, and may run at the same time as the other methods.
-	Discarded(ctx context.Context, seqs []int64) (map[int64]string, error)
-}
-
 // discardLoop looks for discarded messages until the worker ends.
 func (w *worker) discardLoop() {
-	finder, ok := wrap.As[discardFinder](w.lease)
+	finder, ok := wrap.As[contract.DiscardFinder](w.lease)
 	for ok {
 		select {
 		case <-w.cameBack:

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -100,9 +101,7 @@ func (l *faultyLease) Discarded(ctx context.Context, seqs []int64) (map[int64]st
 	if err := l.store.check(false); err != nil {
 		return nil, err
 	}
-	return l.Lease.(interface {
-		Discarded(context.Context, []int64) (map[int64]string, error)
-	}).Discarded(ctx, seqs)
+	return l.Lease.(contract.DiscardFinder).Discarded(ctx, seqs)
 }
 
 func (l *faultyLease) Deaths() int { return l.Lease.(relay.DeathCounter).Deaths() }

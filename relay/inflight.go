@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 )
 
@@ -91,13 +92,6 @@ type identity struct {
 
 func identityOf(d *Delivery) identity { return identity{d.Seq, d.Message.ID} }
 
-// recycler is an optional interface of a Lease.
-type recycler interface {
-	// Recycle takes back a slice that Receive has returned, and that nobody uses any more. It must not
-	// wait. It may run at the same time as the other methods, and after Close.
-	Recycle(empty []Delivery)
-}
-
 // page is what one Receive returned.
 type page struct {
 	at   time.Time
@@ -118,7 +112,7 @@ func (p *page) vacated() {
 	if p.occupied--; p.occupied != 0 {
 		return
 	}
-	if r, ok := wrap.As[recycler](p.lease); ok {
+	if r, ok := wrap.As[contract.Recycler[Delivery]](p.lease); ok {
 		r.Recycle(p.deliveries)
 	}
 	p.deliveries = nil

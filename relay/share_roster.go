@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 )
 
@@ -34,8 +35,8 @@ type rosterWatch struct {
 	failing  bool                      // the last look failed
 	said     bool                      // the log has a warning about it
 
-	reader  reportReader       // nil: no relay yields
-	reports map[string]*Report // by owner
+	reader  contract.ReportReader // nil: no relay yields
+	reports map[string]*Report    // by owner
 	readAt  time.Time
 	sending map[string]string // for Report.Sending
 }
@@ -48,7 +49,7 @@ func newRosterWatch(r *Relay, shards int) *rosterWatch {
 		l.self.Routes = []string{} // so that no relay hands shards over to it
 		return l
 	}
-	l.reader, _ = wrap.As[reportReader](r.config.Store)
+	l.reader, _ = wrap.As[contract.ReportReader](r.config.Store)
 	l.sending = map[string]string{}
 	for _, route := range r.config.Routes {
 		l.self.Routes = append(l.self.Routes, route.Name)

@@ -17,12 +17,6 @@ import (
 // readReportsEvery is how often a relay reads the reports of the others, if there are others.
 const readReportsEvery = 2 * time.Second
 
-// reportReader is an optional interface of a Reporter. Without it no relay yields.
-type reportReader interface {
-	// Reports returns the last Report of each relay on the roster, as JSON, by owner.
-	Reports(ctx context.Context) (map[string][]byte, error)
-}
-
 // readReports renews l.reports when that is due. After an error nothing is known about the others.
 func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
 	if l.reader == nil || len(roster.Members) < 2 || time.Since(l.readAt) < readReportsEvery {

@@ -6,16 +6,12 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 )
 
 // sourceEvery is how often a relay checks the adopted tables.
 const sourceEvery = 15 * time.Second
-
-// sourceChecker is a Store whose routes can get their messages from tables of the application.
-type sourceChecker interface {
-	BrokenSources(ctx context.Context) (map[string]string, error)
-}
 
 // sourceWatch reports adopted tables that no longer make messages. Their routes would only look idle.
 type sourceWatch struct {
@@ -31,7 +27,7 @@ func (w *sourceWatch) why(route string) string {
 
 // watchSources checks until ctx ends. It ignores errors of the store, because the routes report them.
 func (r *Relay) watchSources(ctx context.Context) {
-	store, ok := wrap.As[sourceChecker](r.config.Store)
+	store, ok := wrap.As[contract.SourceChecker](r.config.Store)
 	for ok && backoff.Pause(ctx, sourceEvery) {
 		if r.backoff.away() {
 			continue

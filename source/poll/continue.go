@@ -8,8 +8,6 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-var _ relay.Continuer = (*Store)(nil)
-
 // Before returns the other routes that have already read messages of these topics. It
 // implements relay.Continuer.
 func (s *Store) Before(ctx context.Context, route string, topics []string) ([]relay.Predecessor, error) {

@@ -8,11 +8,6 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-var (
-	_ relay.Sharer   = (*Store)(nil)
-	_ relay.Reporter = (*Store)(nil)
-)
-
 // Look puts the relay on the roster or keeps it there, and returns the roster. It implements
 // relay.Sharer.
 func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {

@@ -2,11 +2,7 @@ package poll
 
 import (
 	"context"
-
-	"github.com/postrider/postrider/relay"
 )
-
-var _ relay.Recaller = (*lease)(nil)
 
 // Recall makes pending parked messages due at once. It implements relay.Recaller.
 func (l *lease) Recall(ctx context.Context, seqs []int64) error {

@@ -89,6 +89,7 @@ type Store struct {
 const lockWaitsAtOnce = pgstore.DefaultShards
 
 // sharingPool makes the cursors that use it share their statements, and the places to wait for locks.
+// It implements contract.LeasePool.
 type sharingPool struct {
 	pgstore.DB
 	store *Store
@@ -96,11 +97,6 @@ type sharingPool struct {
 
 func (p sharingPool) Batches() *batching.Queue { return &p.store.batches }
 func (p sharingPool) LockWaits() chan struct{} { return p.store.lockWaits }
-
-var (
-	_ relay.Store   = (*Store)(nil)
-	_ relay.Cleaner = (*Store)(nil)
-)
 
 // New checks the configuration and fills in the defaults. It does not connect. Its error
 // lists every mistake.

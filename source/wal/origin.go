@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/origin"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/store/pgstore"
@@ -40,7 +41,7 @@ func (n *session) readOrigins(ctx context.Context) error {
 // mayFeed reports whether the follower's numbers are those of the stream. If not, the stream connects
 // again. The caller holds mu.
 func (s *Stream) mayFeed(shard int, f source.Follower) bool {
-	lease, ok := f.(interface{ Origin() int64 })
+	lease, ok := f.(contract.OriginFollower)
 	if ok && lease.Origin() != s.origins[shard] {
 		s.otherOrigin.Store(true)
 		return false

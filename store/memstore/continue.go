@@ -8,8 +8,6 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-var _ relay.Continuer = (*Store)(nil)
-
 // begun reports whether the route has a cursor. The caller holds mu.
 func (s *Store) begun(route string) bool {
 	for at := range s.cursors {

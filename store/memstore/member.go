@@ -11,11 +11,6 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-var (
-	_ relay.Sharer   = (*Store)(nil)
-	_ relay.Reporter = (*Store)(nil)
-)
-
 // member is a relay on the roster. The Store's mutex guards it.
 type member struct {
 	routes    []string

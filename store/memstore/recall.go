@@ -5,10 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
-
-var _ relay.Recaller = (*lease)(nil)
 
 // Recall makes the messages with these numbers due at once, if they are parked as pending. It
 // implements relay.Recaller.

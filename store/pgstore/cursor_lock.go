@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // rowFreeSQL is true unless another session has locked the cursor's row. It decides only when a
@@ -18,7 +20,7 @@ const rowFreeEvery = 500 * time.Millisecond
 // occupies a connection. So a source has only a few places for such calls, or locked routes would
 // take its whole pool. A call without a place runs once its row is free.
 func (s Schema) lockingCursor(ctx context.Context, db DB, at RouteShard, run func() error) error {
-	source, ok := db.(interface{ LockWaits() chan struct{} })
+	source, ok := db.(contract.LockLimitingPool)
 	if !ok {
 		return run()
 	}

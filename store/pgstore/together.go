@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/batching"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
@@ -49,7 +50,7 @@ func forEachRoute(sql string) string {
 
 // queueOf returns nil unless db comes from a source whose leases share their statements.
 func queueOf(db DB) *batching.Queue {
-	if db, ok := db.(interface{ Batches() *batching.Queue }); ok {
+	if db, ok := db.(contract.BatchingPool); ok {
 		return db.Batches()
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 
 	_ "modernc.org/sqlite" // driver "sqlite"
 
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
@@ -55,8 +54,6 @@ type Store struct {
 }
 
 type sharedStore = sqlstore.Store
-
-var _ relay.Store = (*Store)(nil)
 
 // SQLite has one writer at a time. So more connections would cost memory and bring nothing.
 const (

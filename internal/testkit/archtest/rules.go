@@ -41,7 +41,7 @@ var parts = map[string]part{
 	"inbox":  {plain: true, ours: []string{"outbox", "internal"}},
 	"admin":  {plain: true, ours: []string{"outbox", "internal"}},
 
-	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal", "internal/db/erasure", "store/internal"}},
+	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal", "internal/contract/full", "internal/db/erasure", "store/internal"}},
 	"source":       {ours: []string{"outbox", "relay"}},
 	"source/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
 	"broker/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal", "broker/internal"}},
@@ -58,7 +58,7 @@ var parts = map[string]part{
 	"outboxtest": {tests: true, ours: []string{"outbox", "inbox", "internal", "store/memstore", "store/pgstore"}},
 
 	"broker/internal": {ours: []string{"outbox", "inbox", "internal"}},
-	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal", "internal/db/erasure"}},
+	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal", "internal/contract/full", "internal/db/erasure"}},
 
 	"program":                     {wires: true},
 	"program/internal/adopt":      {adapter: true, ours: []string{"admin", "outbox", "store/pgstore", "internal"}},
@@ -76,6 +76,9 @@ var parts = map[string]part{
 
 	"conformance":                 {tests: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
 	"internal":                    {ours: []string{"outbox"}},
+	"internal/batching":           {plain: true},
+	"internal/contract":           {plain: true, ours: []string{"internal/batching"}},
+	"internal/contract/full":      {adapter: true, ours: []string{"relay", "internal/contract"}},
 	"internal/text/admintext":     {adapter: true, ours: []string{"admin", "outbox", "internal/text/duration"}},
 	"internal/db/erasure":         {adapter: true, ours: []string{"admin", "internal"}},
 	"internal/transport/awsmsg":   {adapter: true, ours: []string{"outbox", "internal"}},
@@ -101,7 +104,7 @@ var also = map[string][]string{
 	"broker/sqsbroker":         {"internal/transport/awsmsg"},
 	"broker/snsbroker":         {"internal/transport/awsmsg"},
 	"broker/eventbridgebroker": {"internal/transport/awsmsg"},
-	"source/poll":              {"source", "store/pgstore"},
+	"source/poll":              {"internal/contract/full", "source", "store/pgstore"},
 	"source/wal":               {"source", "store/pgstore"},
 }
 

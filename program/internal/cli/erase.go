@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/erasure"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -57,11 +58,6 @@ type eraseResult struct {
 	vacuumed bool
 }
 
-// vacuumer is a store whose file keeps old data until it is written anew.
-type vacuumer interface {
-	Vacuum(ctx context.Context) error
-}
-
 func (e *eraseCommand) Run(p *process, ctx context.Context) error {
 	// An empty key comes from a variable that is not set. It would select the messages of other people.
 	if e.Key != nil && *e.Key == "" {
@@ -79,7 +75,7 @@ func (e *eraseCommand) Run(p *process, ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		can, ok := o.store.(interface{ Eraser() erasure.Store })
+		can, ok := o.store.(contract.Erasable[erasure.Store])
 		if !ok {
 			return errors.New("this database cannot erase messages")
 		}
@@ -112,7 +108,7 @@ func (e *eraseCommand) selection(now time.Time) (erasure.Selection, error) {
 
 // erase asks the operator, and does the work.
 func (e *eraseCommand) erase(ctx context.Context, o *office, store erasure.Store, plan *erasure.Plan, result *eraseResult) error {
-	file, vacuums := store.(vacuumer)
+	file, vacuums := store.(contract.Vacuumer)
 	vacuums = vacuums && !e.NoVacuum
 	if !e.Yes {
 		what := "erase " + texts.Count(result.Matched, "message") + " for good"

@@ -9,6 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // growAgainAfter is how long a pool does not try for an extra connection after it has failed to get one.
@@ -35,6 +37,11 @@ type Pool struct {
 	growAt  time.Time
 	closed  bool
 }
+
+var (
+	_ contract.ConfiguredPool[*pgxpool.Config] = (*Pool)(nil)
+	_ contract.ResettablePool                  = (*Pool)(nil)
+)
 
 // lane is also the tracer of its pool. That is how it learns when it is free again.
 type lane struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/dashboard"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"
@@ -114,11 +115,6 @@ func addDashboard(ctx context.Context, mux *http.ServeMux, listener net.Listener
 	return stop, nil
 }
 
-// restricted is an admin.Store whose database has roles.
-type restricted interface {
-	MayAct(context.Context) (bool, error)
-}
-
 // startDashboard runs a dashboard until ctx ends or stop is called. stop waits for its end.
 func startDashboard(ctx context.Context, c *config.Config, db database.Database, delays *consumers.Watch, listener net.Listener, inRelay bool, logger *slog.Logger) (_ http.Handler, stop func(), err error) {
 	url := "http://" + listener.Addr().String() + "/"
@@ -168,7 +164,7 @@ func newDashboard(ctx context.Context, c *config.Config, db database.Database, d
 	if err != nil {
 		return nil, false, err
 	}
-	if roles, ok := store.(restricted); ok && !s.ReadOnly {
+	if roles, ok := store.(contract.ActChecker); ok && !s.ReadOnly {
 		may, err := roles.MayAct(ctx)
 		s.ReadOnly = err == nil && !may // after an error, the first action finds out
 	}

@@ -10,8 +10,6 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-var _ relay.Continuer = (*Store)(nil)
-
 const (
 	begunSQL       = `SELECT EXISTS (SELECT 1 FROM postrider_cursor WHERE route = ?)`
 	readRangesSQL  = `SELECT route, shard, started, pos, topics FROM postrider_cursor WHERE pos > started`

@@ -65,8 +65,6 @@ type lease struct {
 	changingParked bool
 }
 
-var _ relay.Lease = (*lease)(nil)
-
 const (
 	readCursorSQL = `SELECT token, owner, expires > {now}, expires > {now} + 86400000000 + ?3, pos, unsettled, topics
 	FROM postrider_cursor WHERE route = ?1 AND shard = ?2`

@@ -9,8 +9,6 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-var _ relay.Sharer = (*Store)(nil)
-
 const (
 	// rosterSQL returns the relays at work, and after them the paused routes. The third column is
 	// true while a relay's row has more than two thirds of its time left.

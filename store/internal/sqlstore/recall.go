@@ -14,8 +14,6 @@ const (
 	WHERE route = ?1 AND shard = ?2 AND state = 'pending' AND seq {in ?3}`
 )
 
-var _ relay.Recaller = (*lease)(nil)
-
 // Recall makes the messages with these numbers due at once, if they are parked as pending. The
 // error wraps relay.ErrFenced if another relay has taken over. Recall implements relay.Recaller.
 func (l *lease) Recall(ctx context.Context, seqs []int64) error {

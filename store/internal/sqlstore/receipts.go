@@ -6,8 +6,6 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-var _ relay.ReceiptKeeper = (*Store)(nil)
-
 const keepReceiptSQL = `REPLACE INTO postrider_receipt (shard, slot, route, seq, id, sent_at, destination, broker_id) VALUES (?, ?, ?, ?, ?, {now}, ?, ?)`
 
 // KeepReceipts stores where sent messages are at the broker. It implements relay.ReceiptKeeper.

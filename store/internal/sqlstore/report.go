@@ -9,8 +9,6 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-var _ relay.Reporter = (*Store)(nil)
-
 const (
 	reportSQL  = `UPDATE postrider_member SET report = ?2, reported = {now} WHERE owner = ?1 AND expires > 0`
 	reportsSQL = `SELECT owner, reported, report FROM postrider_member WHERE expires > {now} AND report IS NOT NULL AND reported IS NOT NULL ORDER BY owner`

@@ -13,8 +13,6 @@ import (
 	"github.com/postrider/postrider/store/internal/sweep"
 )
 
-var _ relay.Cleaner = (*Store)(nil)
-
 const (
 	neededSQL = `SELECT pos, unsettled, topics FROM postrider_cursor WHERE shard = ?`
 	// routeWithoutCursorSQL tells whether a relay at work has a route that has not begun to read

@@ -15,6 +15,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
@@ -40,7 +41,7 @@ type operator interface {
 	doctor.MySQLStore
 	admin.TailReader
 	sqltx.Querier
-	Origin(context.Context) (int64, error)
+	contract.OriginReader
 }
 
 // Open connects to the database. It refuses a server that is not supported.

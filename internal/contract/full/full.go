@@ -1,0 +1,45 @@
+// Package full names everything that a relay can ask of a store and of a lease, public and private.
+// A wrapper that must intercept every call asserts Store and Lease. It then stops compiling when the
+// relay gains a capability.
+//
+// It is separate from package contract because it imports relay.
+package full
+
+import (
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/relay"
+)
+
+// Store is a relay.Store with every optional interface.
+type Store interface {
+	CommonStore
+	relay.Cleaner          // retention; not in memstore
+	relay.ReceiptKeeper    // a route's setting "receipts"; not in memstore
+	contract.SourceChecker // broken adopted tables are reported; only in poll
+}
+
+// CommonStore is the part of Store that all our stores implement.
+type CommonStore interface {
+	relay.Store
+	relay.Sharer          // relays divide the shards evenly, and learn which routes are paused
+	relay.Continuer       // a route's setting "continue"
+	relay.Reporter        // status and the dashboard show the problems of relays
+	contract.ReportReader // a relay that cannot send leaves its shards to one that can
+}
+
+// Lease is a relay.Lease with every optional interface.
+type Lease interface {
+	CommonLease
+	relay.ReceiptKeeper               // used instead of the store's; only in poll
+	contract.Recycler[relay.Delivery] // the store reuses the memory of its pages; only in poll
+}
+
+// CommonLease is the part of Lease that the leases of all our stores implement.
+type CommonLease interface {
+	relay.Lease
+	relay.Recaller         // parked messages come back as soon as their destination works again
+	relay.DeathCounter     // a message that crashes the relay does not do so for ever
+	relay.PassedCounter    // the relay reports messages that a route had passed before it got their topic
+	contract.DiscardFinder // a discard stops a message that already waits in the relay's memory
+	contract.Finisher      // relay.Relay.RunOnce
+}

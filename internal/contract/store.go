@@ -1,0 +1,39 @@
+package contract
+
+import "context"
+
+// ReportReader is an optional interface of a relay.Store that is a relay.Reporter. Without it no
+// relay yields.
+type ReportReader interface {
+	// Reports returns the last relay.Report of each relay on the roster, as JSON, by owner.
+	Reports(ctx context.Context) (map[string][]byte, error)
+}
+
+// SourceChecker is an optional interface of a relay.Store whose routes can get their messages from
+// tables of the application.
+type SourceChecker interface {
+	// BrokenSources returns, by route, why an adopted table no longer produces messages.
+	BrokenSources(ctx context.Context) (map[string]string, error)
+}
+
+// DiscardFinder is an optional interface of a relay.Lease. With it, a discard also stops a message
+// that already waits in the relay's memory.
+type DiscardFinder interface {
+	// Discarded returns those of the messages that are discarded, each with its last error. It only
+	// reads, and may run at the same time as the other methods.
+	Discarded(ctx context.Context, seqs []int64) (map[int64]string, error)
+}
+
+// Recycler is an optional interface of a relay.Lease that reuses memory. Delivery is relay.Delivery.
+type Recycler[Delivery any] interface {
+	// Recycle takes back a slice that Receive has returned, and that nobody uses any more. It must not
+	// wait. It may run at the same time as the other methods, and after Close.
+	Recycle(empty []Delivery)
+}
+
+// OriginFollower is an optional interface of a source.Follower. A stream feeds it only if both read
+// from the same server.
+type OriginFollower interface {
+	// Origin identifies the server and the sequence of the follower's shard. It must not wait.
+	Origin() int64
+}
