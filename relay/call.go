@@ -169,7 +169,7 @@ func (r *route) publishTime(deadline, now time.Time) time.Duration {
 // weight returns what a call adds to the route's calls, if its destination has so many others. If
 // each message has its own call, the calls to one of several destinations count as one, like a batch.
 func (r *route) weight(others int) int {
-	if r.rules.each && r.resolver != nil && others > 0 {
+	if r.rules.each && r.can.resolver != nil && others > 0 {
 		return 0
 	}
 	return 1
@@ -177,7 +177,7 @@ func (r *route) weight(others int) int {
 
 // maxPublishers returns the maximum number of publishing goroutines.
 func (r *route) maxPublishers() int {
-	if r.rules.each && r.resolver != nil {
+	if r.rules.each && r.can.resolver != nil {
 		return r.maxCalls() * r.Concurrency
 	}
 	return r.maxCalls()
@@ -185,7 +185,7 @@ func (r *route) maxPublishers() int {
 
 // maxCalls returns the maximum number of Publish calls that run at the same time.
 func (r *route) maxCalls() int {
-	if r.resolver == nil {
+	if r.can.resolver == nil {
 		return r.Concurrency
 	}
 	return max(8*r.Concurrency, mostCalls)

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -28,10 +27,9 @@ type callRules struct {
 	endless bool          // a call has no time limit, so a discard cancels it
 }
 
-// callRulesOf returns the rules of a route whose defaults are filled in.
-func callRulesOf(r *Route, lease time.Duration) callRules {
-	limiter, ok := wrap.As[outbox.CallLimiter](r.Publisher)
-	if !ok {
+// callRulesOf returns the rules of a route whose defaults are filled in. limiter may be nil.
+func callRulesOf(r *Route, limiter outbox.CallLimiter, lease time.Duration) callRules {
+	if limiter == nil {
 		return callRules{places: r.Concurrency, grace: r.PublishTimeout}
 	}
 	calls, timeout := limiter.CallLimits(r.Concurrency)

@@ -53,7 +53,7 @@ func TestCallRules(t *testing.T) {
 		"no timeout, and no places": {limited{}, 0, callRules{true, 1, 10 * s, true}},
 		"the route's timeout wins":  {limited{calls: 2, timeout: 30 * s}, 3 * s, callRules{true, 2, 3 * s, false}},
 	} {
-		if got := callRulesOf(&Route{Publisher: c.publisher, Concurrency: 8, PublishTimeout: c.timeout}, 20*s); got != c.want {
+		if got := callRulesOf(&Route{Publisher: c.publisher, Concurrency: 8, PublishTimeout: c.timeout}, resolvePublisher(c.publisher).limiter, 20*s); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)
 		}
 	}

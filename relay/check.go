@@ -3,7 +3,6 @@ package relay
 import (
 	"context"
 
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -14,8 +13,8 @@ import (
 // acknowledges. A destination that is away gets no warning: the first Publish call logs that. But the
 // first error that somebody must mend is logged, because the first message may come much later.
 func (r *route) checker() func(context.Context) error {
-	checker, ok := wrap.As[outbox.Checker](r.Publisher)
-	if !ok {
+	checker := r.can.checker
+	if checker == nil {
 		return nil
 	}
 	passed, alarmed := false, false

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -96,10 +95,9 @@ type janitor struct {
 }
 
 // newJanitor returns nil if the store cannot delete messages, or if all are kept for ever.
-func newJanitor(r *Relay) *janitor {
-	cleaner, ok := wrap.As[Cleaner](r.config.Store)
+func newJanitor(r *Relay, cleaner Cleaner) *janitor {
 	keep := r.config.Retention
-	if !ok || keep.Sent < 0 && keep.Failed < 0 {
+	if cleaner == nil || keep.Sent < 0 && keep.Failed < 0 {
 		return nil
 	}
 	return &janitor{relay: r, cleaner: cleaner, keep: keep}

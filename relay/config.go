@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/owner"
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -197,7 +196,7 @@ func (p RetryPolicy) wait(attempt int, chance float64) time.Duration {
 
 // withDefaults returns the configuration with all defaults filled in. The error contains
 // all problems of the configuration.
-func (c Config) withDefaults() (Config, error) {
+func (c Config) withDefaults(store storeCapabilities) (Config, error) {
 	if len(c.Routes) > MaxRoutes {
 		return Config{}, fmt.Errorf("relay: configuration: %d routes are too many, a relay serves %d: let several relays serve a part each, or use fewer routes with more topics", len(c.Routes), MaxRoutes)
 	}
@@ -241,27 +240,29 @@ func (c Config) withDefaults() (Config, error) {
 		c.Owner = owner.New()
 	}
 	routes := make([]Route, len(c.Routes))
+	publishers := make([]publisherCapabilities, len(c.Routes))
 	names := make(map[string]bool)
 	longest := time.Duration(0)
 	for i, r := range c.Routes {
-		if err := r.setDefaults(c.Lease); err != nil {
+		can := resolvePublisher(r.Publisher)
+		if err := r.setDefaults(can, c.Lease); err != nil {
 			wrong("route %q: %w", r.Name, err)
 		}
 		if names[r.Name] {
 			wrong("route %q: another route has the same name, so both would share one position", r.Name)
 		}
 		names[r.Name] = true
-		if err := r.checkOwnInbox(routes[:i]); err != nil {
+		if err := r.checkOwnInbox(can, routes[:i], publishers[:i]); err != nil {
 			wrong("route %q: %w", r.Name, err)
 		}
-		if _, ok := wrap.As[Continuer](c.Store); r.Continue != "" && c.Store != nil && !ok {
+		if r.Continue != "" && c.Store != nil && store.continuer == nil {
 			wrong("route %q: it cannot continue %q: the store does not support that", r.Name, r.Continue)
 		}
 		if slices.ContainsFunc(c.Routes, func(other Route) bool { return r.Continue != "" && other.Name == r.Continue }) {
 			wrong("route %q: it cannot continue %q, which this relay serves too", r.Name, r.Continue)
 		}
-		longest = max(longest, callRulesOf(&r, c.Lease).grace)
-		routes[i] = r
+		longest = max(longest, callRulesOf(&r, can.limiter, c.Lease).grace)
+		routes[i], publishers[i] = r, can
 	}
 	c.Routes = routes
 	orDefault(&c.Drain, longest+5*time.Second)
@@ -271,7 +272,7 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
-func (r *Route) setDefaults(lease time.Duration) error {
+func (r *Route) setDefaults(can publisherCapabilities, lease time.Duration) error {
 	var errs []error
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if r.Name == "" {
@@ -283,7 +284,7 @@ func (r *Route) setDefaults(lease time.Duration) error {
 	if r.Publisher == nil {
 		wrong("it has no publisher")
 	}
-	errs = append(errs, r.setHandlerDefaults())
+	errs = append(errs, r.setHandlerDefaults(can))
 	orDefault(&r.Start, StartBeginning)
 	if r.Start != StartBeginning && r.Start != StartNow {
 		wrong("start %q is neither %q nor %q", r.Start, StartBeginning, StartNow)
@@ -307,7 +308,7 @@ func (r *Route) setDefaults(lease time.Duration) error {
 		wrong("concurrency %d is negative", r.Concurrency)
 	}
 	orDefault(&r.Concurrency, DefaultConcurrency)
-	_, long := wrap.As[outbox.CallLimiter](r.Publisher)
+	long := can.limiter != nil
 	if !long {
 		orDefault(&r.PublishTimeout, lease/2)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/text/shellword"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
 // Continuer is an optional interface of a Store. With it a new route can continue at the
@@ -51,9 +50,9 @@ const (
 // if the route will send messages again. It returns when the route may begin, or when ctx
 // ends.
 func (r *route) begin(ctx context.Context) {
-	store, ok := wrap.As[Continuer](r.relay.config.Store)
+	store := r.relay.can.continuer
 	switch {
-	case !ok:
+	case store == nil:
 	case r.Continue != "":
 		r.takeOver(ctx, store)
 	case r.Start == StartBeginning:

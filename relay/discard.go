@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -21,8 +19,8 @@ const discardsEvery = 500 * time.Millisecond
 
 // discardLoop looks for discarded messages until the worker ends.
 func (w *worker) discardLoop() {
-	finder, ok := wrap.As[contract.DiscardFinder](w.lease)
-	for ok {
+	finder := w.can.discards
+	for finder != nil {
 		select {
 		case <-w.cameBack:
 		case <-w.ctx.Done():

@@ -102,7 +102,7 @@ func (w *worker) receiveLoop() error {
 
 // admit takes in what one Receive returned, and returns its size in bytes.
 func (w *worker) admit(deliveries []Delivery, now time.Time) (bytes int64) {
-	p := newPage(w.lease, deliveries, now)
+	p := newPage(w.can.recycler, deliveries, now)
 	var newest time.Time
 	items := make([]item, len(deliveries))
 	for i := range deliveries {
@@ -127,8 +127,8 @@ func (w *worker) decide(it *item, now time.Time) {
 	if d.State == outbox.StatePending {
 		w.r.clock.alive(d.Message.CreatedAt, d.Message.Expires, now)
 	}
-	if d.Retried && w.r.reopener != nil {
-		w.r.reopener.Reopen(&d.Message)
+	if d.Retried && w.r.can.reopener != nil {
+		w.r.can.reopener.Reopen(&d.Message)
 	}
 	if d.Parked && d.State == outbox.StatePending {
 		w.back[d.Seq] = nil
@@ -261,7 +261,7 @@ func (w *worker) record(it *item, o Outcome, cause *outlet) (closes bool) {
 	o.Delivery = *it.delivery
 	closes = w.order.record(it, &o)
 	w.r.figures.count(&o)
-	if w.r.resolver != nil {
+	if w.r.can.resolver != nil {
 		w.noteParkedFor(it.key, &o, cause)
 	}
 	w.forgetSuspect(&o)

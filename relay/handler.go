@@ -6,21 +6,19 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
-// inbox returns the inbox of a route whose publisher runs a handler in this process.
-func (r *Route) inbox() (inbox contract.Inbox, ok bool) {
-	p, ok := wrap.As[contract.HandlerPublisher](r.Publisher)
-	if !ok {
+// inbox returns the inbox of a publisher that runs a handler in this process.
+func (can publisherCapabilities) inbox() (inbox contract.Inbox, ok bool) {
+	if can.handler == nil {
 		return inbox, false
 	}
-	return p.Inbox(), true
+	return can.handler.Inbox(), true
 }
 
 // setHandlerDefaults fills in what a route knows from its handler's inbox.
-func (r *Route) setHandlerDefaults() error {
-	inbox, ok := r.inbox()
+func (r *Route) setHandlerDefaults(can publisherCapabilities) error {
+	inbox, ok := can.inbox()
 	if ok {
 		orDefault(&r.To, "handler:"+inbox.Name)
 		orDefault(&r.InboxRetention, inbox.Keep)
@@ -33,8 +31,8 @@ func (r *Route) setHandlerDefaults() error {
 const settleHandled = 250 * time.Millisecond
 
 // collectTime returns how long outcomes are collected if nobody waits for their commit.
-func (r *Route) collectTime(lease time.Duration) time.Duration {
-	if _, ok := r.inbox(); ok {
+func (r *route) collectTime(lease time.Duration) time.Duration {
+	if r.can.handler != nil {
 		return max(min(settleHandled, lease/10), settleLater)
 	}
 	return settleLater
@@ -42,13 +40,13 @@ func (r *Route) collectTime(lease time.Duration) time.Duration {
 
 // checkOwnInbox returns an error if the route surely shares messages and its inbox with one of the
 // others. The inbox would let only one of the two handlers have each of these messages.
-func (r *Route) checkOwnInbox(others []Route) error {
-	mine, ok := r.inbox()
+func (r *Route) checkOwnInbox(can publisherCapabilities, others []Route, othersCan []publisherCapabilities) error {
+	mine, ok := can.inbox()
 	if !ok || !reflect.ValueOf(mine.Store).Comparable() {
 		return nil
 	}
-	for _, other := range others {
-		theirs, ok := other.inbox()
+	for i, other := range others {
+		theirs, ok := othersCan[i].inbox()
 		if ok && theirs.Name == mine.Name && theirs.Store == mine.Store && (coversOne(r.Topics, other.Topics) || coversOne(other.Topics, r.Topics)) {
 			return fmt.Errorf("route %q has the same inbox, %q, so only one of the two handlers would get each message: give each handler an inbox with its own name", other.Name, mine.Name)
 		}

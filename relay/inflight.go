@@ -7,7 +7,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
 // item is one message in flight: it was received and is not settled yet.
@@ -97,14 +96,14 @@ type page struct {
 	at   time.Time
 	left int // messages without an outcome
 
-	lease      Lease
-	deliveries []Delivery // nil once all are vacated
+	recycler   contract.Recycler[Delivery] // may be nil
+	deliveries []Delivery                  // nil once all are vacated
 	occupied   int
 }
 
-func newPage(lease Lease, deliveries []Delivery, now time.Time) *page {
+func newPage(recycler contract.Recycler[Delivery], deliveries []Delivery, now time.Time) *page {
 	n := len(deliveries)
-	return &page{at: now, left: n, lease: lease, deliveries: deliveries[:n:n], occupied: n}
+	return &page{at: now, left: n, recycler: recycler, deliveries: deliveries[:n:n], occupied: n}
 }
 
 // vacated notes that one of the deliveries is empty. After the last one, the lease gets them back.
@@ -112,8 +111,8 @@ func (p *page) vacated() {
 	if p.occupied--; p.occupied != 0 {
 		return
 	}
-	if r, ok := wrap.As[contract.Recycler[Delivery]](p.lease); ok {
-		r.Recycle(p.deliveries)
+	if p.recycler != nil {
+		p.recycler.Recycle(p.deliveries)
 	}
 	p.deliveries = nil
 }

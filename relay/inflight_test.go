@@ -7,7 +7,6 @@ import (
 )
 
 type recyclingLease struct {
-	Lease
 	got [][]Delivery
 }
 

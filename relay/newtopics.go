@@ -10,7 +10,6 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/text/shellword"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
 // PassedCounter is an optional interface of a Lease. It tells which messages the route had
@@ -53,9 +52,8 @@ type passedLog struct {
 
 // warnOfPassed logs a warning if the lease's shard has passed messages of topics that the
 // route takes only now. It does not wait for the count.
-func (r *route) warnOfPassed(ctx context.Context, lease Lease) {
-	counter, ok := wrap.As[PassedCounter](lease)
-	if !ok {
+func (r *route) warnOfPassed(ctx context.Context, counter PassedCounter) {
+	if counter == nil {
 		return
 	}
 	p := &r.passed

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
 // Result says what RunOnce has done, and what is left. A message counts once for each of its routes.
@@ -149,7 +148,7 @@ func (o *singleRun) clean(ctx context.Context, r *Relay) {
 			more = err == nil && cleaned.More
 		}
 		for _, route := range r.running() {
-			if inbox, _ := route.inbox(); inbox.ForgetOnce != nil && ctx.Err() == nil {
+			if inbox, _ := route.can.inbox(); inbox.ForgetOnce != nil && ctx.Err() == nil {
 				inbox.ForgetOnce(ctx)
 			}
 		}
@@ -229,8 +228,7 @@ func (r *route) ended(shard int, end shardEnd) bool {
 func (w *worker) finish() error {
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease)
 	defer cancel()
-	lease, _ := wrap.As[contract.Finisher](w.lease)
-	next, err := lease.Finish(ctx)
+	next, err := w.can.finisher.Finish(ctx)
 	if err == nil {
 		err = w.lease.Settle(ctx, nil)
 	}

@@ -38,10 +38,10 @@ func (w *worker) outletFor(m *outbox.Message) *outlet {
 
 // destinationOf returns the name of a message's destination. It is empty if the route has only one.
 func (r *route) destinationOf(m *outbox.Message) string {
-	if r.resolver == nil {
+	if r.can.resolver == nil {
 		return ""
 	}
-	return r.resolver.Destination(m)
+	return r.can.resolver.Destination(m)
 }
 
 // push puts a message at the end of the ready queue.

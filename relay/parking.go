@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -279,7 +278,7 @@ func (d *destination) unload(allowed int, now time.Time) {
 
 // park parks a message of an outlet until its destination may be back.
 func (w *worker) park(it *item, o *outlet, why string, now time.Time) {
-	_, recalls := wrap.As[Recaller](w.lease)
+	recalls := w.can.recaller != nil
 	seq := it.delivery.Seq
 	w.parkFor(it, o, why, o.to.comeBack(recalls, now))
 	if w.r.relay.once != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
 // Recaller is an optional interface of a Lease. With it, messages that were parked as
@@ -96,8 +95,7 @@ func (s *settler) recall(seqs []int64) error {
 func (w *worker) recall(seqs []int64) error {
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
 	defer cancel()
-	recaller, _ := wrap.As[Recaller](w.lease)
-	if err := recaller.Recall(ctx, seqs); err != nil {
+	if err := w.can.recaller.Recall(ctx, seqs); err != nil {
 		w.breakLease()
 		return fmt.Errorf("recall: %w", err)
 	}

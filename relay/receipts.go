@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -42,11 +41,11 @@ func (s *settler) keepReceipts(outcomes []Outcome) {
 	if !r.Receipts || time.Since(s.receiptsFailed) < receiptPause {
 		return
 	}
-	keeper, ok := wrap.As[ReceiptKeeper](s.w.lease)
-	if !ok {
-		keeper, ok = wrap.As[ReceiptKeeper](r.relay.config.Store)
+	keeper := s.w.can.receipts
+	if keeper == nil {
+		keeper = r.relay.can.receipts
 	}
-	if !ok {
+	if keeper == nil {
 		return
 	}
 	receipts := r.receiptsOf(outcomes)

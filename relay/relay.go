@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
 // Relay publishes committed messages. For each shard of each route it receives messages
@@ -20,18 +18,19 @@ type Relay struct {
 	config  Config
 	backoff storeBackoff
 
-	began      time.Time       // when the run began
-	once       *singleRun      // nil: the relay runs until it is stopped
-	drain      time.Duration   // how long a stop may take
-	run        context.Context // ends when a stop begins
-	publishing context.Context // the context of Publish calls
-	recording  context.Context // the context of writes to the store; goes on after a stop has begun
-	alone      chan struct{}   // of capacity one; holds a value while a message is published alone
-	janitor    *janitor        // nil: there are no old messages to delete
-	sources    sourceWatch     // which adopted tables make no messages
-	overdue    chan struct{}   // closed when a stop no longer waits for publishers
-	failing    stallLog        // logs shards that the store gives no lease on, or whose lease was lost
-	held       stallLog        // logs shards of this relay's share that another relay still holds
+	can        storeCapabilities // set when the run begins
+	began      time.Time         // when the run began
+	once       *singleRun        // nil: the relay runs until it is stopped
+	drain      time.Duration     // how long a stop may take
+	run        context.Context   // ends when a stop begins
+	publishing context.Context   // the context of Publish calls
+	recording  context.Context   // the context of writes to the store; goes on after a stop has begun
+	alone      chan struct{}     // of capacity one; holds a value while a message is published alone
+	janitor    *janitor          // nil: there are no old messages to delete
+	sources    sourceWatch       // which adopted tables make no messages
+	overdue    chan struct{}     // closed when a stop no longer waits for publishers
+	failing    stallLog          // logs shards that the store gives no lease on, or whose lease was lost
+	held       stallLog          // logs shards of this relay's share that another relay still holds
 
 	mu      sync.Mutex
 	routes  []*route // set by Run
@@ -54,7 +53,8 @@ func (e *UnsettledError) Error() string {
 // New returns a Relay. It does nothing until Run is called. The error contains all problems
 // of the configuration.
 func New(config Config) (*Relay, error) {
-	config, err := config.withDefaults()
+	store := resolveStore(config.Store)
+	config, err := config.withDefaults(store)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func New(config Config) (*Relay, error) {
 	r.backoff.open()
 	r.failing = stallLog{log: config.Logger, level: slog.LevelWarn, over: "all shards work again", gather: gatherFor}
 	r.held = stallLog{log: config.Logger, level: slog.LevelInfo, over: "another relay's leases are free", gather: 2 * gatherFor, brief: true}
-	r.janitor = newJanitor(r)
+	r.janitor = newJanitor(r, store.cleaner)
 	return r, nil
 }
 
@@ -95,6 +95,7 @@ func (r *Relay) begin(once *singleRun, drain time.Duration) error {
 // relayUntil works until ctx ends, and then stops.
 func (r *Relay) relayUntil(ctx context.Context) error {
 	r.run, r.began = ctx, time.Now()
+	r.can = resolveStore(r.config.Store)
 	var cutPublishing, cutRecording context.CancelFunc
 	r.publishing, cutPublishing = context.WithCancel(context.WithoutCancel(ctx))
 	r.recording, cutRecording = context.WithCancel(context.WithoutCancel(ctx))
@@ -217,7 +218,7 @@ func (r *Relay) maintain(ctx context.Context, others *sync.WaitGroup) {
 	}
 	for _, route := range r.routes {
 		route.background.Go(func() { route.health.Run(ctx) })
-		if inbox, _ := route.inbox(); inbox.Forget != nil {
+		if inbox, _ := route.can.inbox(); inbox.Forget != nil {
 			route.background.Go(func() { inbox.Forget(ctx) })
 		}
 	}
@@ -276,7 +277,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		}
 	}
 	for r.share.ask(asking, shard, idle) {
-		lease, err := r.relay.acquire(asking, claim) // with ctx, this loop would spin until a stop has reached asking
+		lease, can, err := r.relay.acquire(asking, claim) // with ctx, this loop would spin until a stop has reached asking
 		switch {
 		case errors.Is(err, ErrHeld):
 			r.failing.heldByOther(shard)
@@ -300,10 +301,10 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		r.log.Debug("lease taken", "shard", shard)
 		r.ended(shard, endOpen)
 		r.relay.held.goesOn(routeShard{r.Name, shard})
-		r.warnOfPassed(ctx, lease)
+		r.warnOfPassed(ctx, can.passed)
 		held, done := r.share.hold(ctx, shard)
 		claim.Alive = true
-		w := r.newWorker(held, shard, lease, acknowledged)
+		w := r.newWorker(held, shard, lease, can, acknowledged)
 		err = w.run()
 		done()
 		r.share.free(shard)
@@ -358,18 +359,22 @@ func (r *Relay) seesOthers() bool {
 }
 
 // acquire asks the store for a lease.
-func (r *Relay) acquire(ctx context.Context, claim Claim) (lease Lease, err error) {
+func (r *Relay) acquire(ctx context.Context, claim Claim) (lease Lease, can leaseCapabilities, err error) {
 	err = r.backoff.do(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, max(r.config.Lease, acquireTimeout))
 		defer cancel()
 		lease, err = r.config.Store.Acquire(ctx, claim)
 		return err
 	})
-	if _, ok := wrap.As[contract.Finisher](lease); err == nil && r.once != nil && !ok {
+	if err != nil {
+		return nil, can, err
+	}
+	can = resolveLease(lease)
+	if r.once != nil && can.finisher == nil {
 		err = errors.New("relay: the store does not support RunOnce")
 		r.once.cannotBegin(err)
 		r.once.stop()
-		return nil, errors.Join(err, lease.Close(r.recording))
+		return nil, can, errors.Join(err, lease.Close(r.recording))
 	}
-	return lease, err
+	return lease, can, nil
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/text/clean"
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -110,9 +109,7 @@ type reporter struct {
 }
 
 func newReporter(r *Relay) *reporter {
-	p := &reporter{relay: r}
-	p.store, _ = wrap.As[Reporter](r.config.Store)
-	return p
+	return &reporter{relay: r, store: r.can.reporter}
 }
 
 // report makes a report if anything has changed.

@@ -8,9 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/internal/yield"
-	"github.com/postrider/postrider/outbox"
 )
 
 const (
@@ -24,6 +22,7 @@ const (
 // and goroutines that publish for all workers.
 type route struct {
 	Route
+	can      publisherCapabilities
 	relay    *Relay
 	log      *slog.Logger
 	keyed    bool // messages of a key keep their order
@@ -42,8 +41,6 @@ type route struct {
 	passed   passedLog
 	errors   destinationErrors
 	outages  outageLog
-	resolver outbox.Resolver // nil: all messages go to the same destination
-	reopener outbox.Reopener // may be nil
 
 	settleWithin time.Duration // how long outcomes are collected if nobody waits for the commit
 
@@ -81,7 +78,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	// leave room for the others.
 	messages := max(limits.InFlightMessages/routes, 2*shards)
 	r := &route{
-		Route: config, relay: relay, log: relay.config.Logger.With("route", config.Name),
+		Route: config, can: resolvePublisher(config.Publisher), relay: relay, log: relay.config.Logger.With("route", config.Name),
 		keyed: config.Order == OrderKey,
 		page:  min(messages/(2*shards), largestPage), settleAt: max(min(messages/(2*shards), 2000), 1),
 		budget: newBudget(messages, limits.InFlightBytes/int64(routes), shards),
@@ -92,18 +89,16 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	}
 	r.work.L = &r.mu
 	r.health = yield.NewHealth(r.checker())
-	r.settleWithin = config.collectTime(relay.config.Lease)
-	r.rules = callRulesOf(&config, relay.config.Lease)
+	r.settleWithin = r.collectTime(relay.config.Lease)
+	r.rules = callRulesOf(&config, r.can.limiter, relay.config.Lease)
 	r.Concurrency = r.rules.places
 	r.errors = destinationErrors{to: r.To, byName: make(map[string]errorRow)}
 	r.outages = outageLog{log: r.log, errors: &r.errors, share: r.share}
 	r.destinations, r.sweepAt, r.stuck = make(map[string]*destination), mostKnown, make(map[*destination]struct{})
 	r.recallable = make(map[*destination]struct{})
-	if resolver, ok := wrap.As[outbox.Resolver](config.Publisher); ok {
-		r.resolver = resolver
+	if r.can.resolver != nil {
 		r.budget.stalled = r.makeRoom
 	}
-	r.reopener, _ = wrap.As[outbox.Reopener](config.Publisher)
 	r.failing = shardFailures{route: r.Name, relay: relay, log: r.log, figures: &r.figures}
 	if config.Rate > 0 {
 		r.limiter = rate.NewLimiter(rate.Limit(config.Rate), max(1, int(config.Rate/10)))

@@ -8,7 +8,6 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
 const (
@@ -44,12 +43,12 @@ type rosterWatch struct {
 func newRosterWatch(r *Relay, shards int) *rosterWatch {
 	l := &rosterWatch{relay: r, shards: shards, self: Member{Owner: r.config.Owner}}
 	l.backoff.open()
-	l.sharer, _ = wrap.As[Sharer](r.config.Store)
+	l.sharer = r.can.sharer
 	if r.once != nil {
 		l.self.Routes = []string{} // so that no relay hands shards over to it
 		return l
 	}
-	l.reader, _ = wrap.As[contract.ReportReader](r.config.Store)
+	l.reader = r.can.reports
 	l.sending = map[string]string{}
 	for _, route := range r.config.Routes {
 		l.self.Routes = append(l.self.Routes, route.Name)

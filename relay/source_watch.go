@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/wrap"
 )
 
 // sourceEvery is how often a relay checks the adopted tables.
@@ -27,8 +25,8 @@ func (w *sourceWatch) why(route string) string {
 
 // watchSources checks until ctx ends. It ignores errors of the store, because the routes report them.
 func (r *Relay) watchSources(ctx context.Context) {
-	store, ok := wrap.As[contract.SourceChecker](r.config.Store)
-	for ok && backoff.Pause(ctx, sourceEvery) {
+	store := r.can.sources
+	for store != nil && backoff.Pause(ctx, sourceEvery) {
 		if r.backoff.away() {
 			continue
 		}

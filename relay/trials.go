@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -175,7 +174,7 @@ func (s *settler) survive() {
 	if now.Sub(s.lastDanger) < s.w.r.relay.config.Lease || s.w.mayCrashLate() {
 		return
 	}
-	if counter, ok := wrap.As[DeathCounter](s.w.lease); ok {
+	if counter := s.w.can.deaths; counter != nil {
 		counter.Survived()
 	}
 	s.survived = true

@@ -17,6 +17,7 @@ type worker struct {
 	r     *route
 	shard int
 	lease Lease
+	can   leaseCapabilities
 	began time.Time
 	// publisher is the route's Publisher, or the one that Fencer.Fence returned for this
 	// lease. The broker rejects the latter once the next owner of the shard publishes. It
@@ -61,10 +62,10 @@ type worker struct {
 	shutOut    error // the broker refuses everything under this lease
 }
 
-func (r *route) newWorker(ctx context.Context, shard int, lease Lease, acknowledged map[identity]struct{}) *worker {
+func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can leaseCapabilities, acknowledged map[identity]struct{}) *worker {
 	now := time.Now()
 	w := &worker{
-		r: r, shard: shard, lease: lease, began: now, publisher: r.Publisher,
+		r: r, shard: shard, lease: lease, can: can, began: now, publisher: r.Publisher,
 		ledger: newLedger(r.settleAt, acknowledged), danger: make(chan struct{}, 1), recalled: make(chan []int64, 1),
 		quiet: make(chan struct{}), done: make(chan struct{}), ended: make(chan struct{}),
 		outlets: make(map[string]*outlet), parkedFor: make(map[int64]*outlet), deadline: lease.Deadline(),
@@ -72,15 +73,15 @@ func (r *route) newWorker(ctx context.Context, shard int, lease Lease, acknowled
 		unloaded: make(map[int64]struct{}), committed: make(chan struct{}, 1),
 	}
 	w.clock = callClock{margin: leaseMargin(r.relay.config.Lease), leaseEnd: w.deadline}
-	if fencer, ok := wrap.As[outbox.Fencer](r.Publisher); ok {
+	if fencer := r.can.fencer; fencer != nil {
 		if p, end := fencer.Fence(r.Name, shard); p != nil {
 			w.publisher, w.unfence = p, end
 		}
 	}
 	if !r.rules.each {
-		w.runs = wrap.RunOf(w.publisher)
+		w.runs = resolveRuns(w.publisher)
 	}
-	if counter, ok := wrap.As[DeathCounter](lease); ok && counter.Deaths() > 0 {
+	if counter := can.deaths; counter != nil && counter.Deaths() > 0 {
 		w.trials = newTrials(counter.Deaths())
 	}
 	w.settler = settler{w: w, lastDanger: now, survived: w.trials == nil}

@@ -1,0 +1,95 @@
+package archtest
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The constructs that can hide a contract.
+const (
+	lookup       = "looks for an optional interface: add a field in relay/capabilities.go"
+	anonymous    = "asks for an anonymous interface: name it in internal/contract"
+	contextValue = "sets a context value: declare it in internal/contract, or list the file in ownContextValues"
+)
+
+// ownContextValues are the files whose context values no other package of ours reads.
+var ownContextValues = []string{"broker/kafkabroker/oauth.go", "dashboard/fleet.go", "program/internal/fleet/budget.go", "store/mysqlstore/origin.go"}
+
+func TestNoHiddenContracts(t *testing.T) {
+	packages, err := Packages(top)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := 0
+	for _, p := range packages {
+		if within(p.Path, "bench") || within(p.Path, "examples") || within(p.Path, "test") {
+			continue
+		}
+		files, _ := filepath.Glob(filepath.Join(top, p.Path, "*.go"))
+		for _, path := range slices.DeleteFunc(files, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
+			name := p.Path + "/" + filepath.Base(path)
+			permitted := map[string]bool{
+				lookup:       !within(p.Path, "relay") || name == "relay/capabilities.go",
+				anonymous:    name == "internal/wrap/wrap.go", // Unwrap
+				contextValue: p.Path == "internal/contract" || slices.Contains(ownContextValues, name),
+			}
+			for _, construct := range constructs(t, path, nil) {
+				if found++; !permitted[construct] {
+					t.Errorf("%s %s", name, construct)
+				}
+			}
+		}
+	}
+	if found == 0 {
+		t.Error("the tree was not read")
+	}
+}
+
+func TestPlantedContracts(t *testing.T) {
+	for code, want := range map[string][]string{
+		`wrap.As[Sharer](s)`:               {lookup},
+		`wrap.RunOf(p)`:                    {lookup},
+		`s.(Sharer)`:                       {lookup},
+		`s.(interface{ Reset() })`:         {lookup, anonymous},
+		`wrap.As[interface{ Reset() }](s)`: {anonymous, lookup},
+		`context.WithValue(ctx, k, v)`:     {contextValue},
+		`errors.As(err, &target)`:          nil,
+	} {
+		if got := constructs(t, "x.go", "package x\nvar _ = "+code); !slices.Equal(got, want) {
+			t.Errorf("%s: found %q, want %q", code, got, want)
+		}
+	}
+}
+
+// constructs returns each use of one of the constructs in a file.
+func constructs(t *testing.T, path string, source any) (found []string) {
+	file, err := parser.ParseFile(token.NewFileSet(), path, source, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for node := range ast.Preorder(file) {
+		var asked ast.Expr
+		switch node := node.(type) {
+		case *ast.TypeAssertExpr:
+			found, asked = append(found, lookup), node.Type
+		case *ast.IndexExpr:
+			asked = node.Index
+		case *ast.SelectorExpr:
+			switch lastName(node.X) + "." + node.Sel.Name {
+			case "wrap.As", "wrap.RunOf":
+				found = append(found, lookup)
+			case "context.WithValue":
+				found = append(found, contextValue)
+			}
+		}
+		if _, ok := asked.(*ast.InterfaceType); ok {
+			found = append(found, anonymous)
+		}
+	}
+	return found
+}

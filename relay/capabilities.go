@@ -1,0 +1,79 @@
+package relay
+
+import (
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/outbox"
+)
+
+// Only this file looks for optional interfaces. A field is nil if neither the value nor one that it
+// wraps has the interface. A run resolves its store and publishers when it begins, and each lease
+// when it is taken. New resolves them separately, to validate the configuration.
+
+// storeCapabilities is what a Store can do. It matches full.Store in internal/contract/full.
+type storeCapabilities struct {
+	sharer    Sharer
+	cleaner   Cleaner
+	continuer Continuer
+	reporter  Reporter
+	receipts  ReceiptKeeper
+	reports   contract.ReportReader
+	sources   contract.SourceChecker
+}
+
+func resolveStore(s Store) (can storeCapabilities) {
+	can.sharer, _ = wrap.As[Sharer](s)
+	can.cleaner, _ = wrap.As[Cleaner](s)
+	can.continuer, _ = wrap.As[Continuer](s)
+	can.reporter, _ = wrap.As[Reporter](s)
+	can.receipts, _ = wrap.As[ReceiptKeeper](s)
+	can.reports, _ = wrap.As[contract.ReportReader](s)
+	can.sources, _ = wrap.As[contract.SourceChecker](s)
+	return can
+}
+
+// leaseCapabilities is what a Lease can do. It matches full.Lease in internal/contract/full.
+type leaseCapabilities struct {
+	recaller Recaller
+	deaths   DeathCounter
+	passed   PassedCounter
+	receipts ReceiptKeeper
+	discards contract.DiscardFinder
+	finisher contract.Finisher
+	recycler contract.Recycler[Delivery]
+}
+
+func resolveLease(l Lease) (can leaseCapabilities) {
+	can.recaller, _ = wrap.As[Recaller](l)
+	can.deaths, _ = wrap.As[DeathCounter](l)
+	can.passed, _ = wrap.As[PassedCounter](l)
+	can.receipts, _ = wrap.As[ReceiptKeeper](l)
+	can.discards, _ = wrap.As[contract.DiscardFinder](l)
+	can.finisher, _ = wrap.As[contract.Finisher](l)
+	can.recycler, _ = wrap.As[contract.Recycler[Delivery]](l)
+	return can
+}
+
+// publisherCapabilities is what a route's publisher can do.
+type publisherCapabilities struct {
+	checker  outbox.Checker            // the relay warns if the destination does not keep messages
+	resolver outbox.Resolver           // an unavailable destination does not delay the others of its route
+	limiter  outbox.CallLimiter        // each message has its own call, which may take longer than a lease
+	fencer   outbox.Fencer             // the broker refuses a relay that has lost its lease
+	reopener outbox.Reopener           // an operator's retry reopens a destination that was given up
+	handler  contract.HandlerPublisher // the route takes its defaults from the inbox
+}
+
+func resolvePublisher(p outbox.Publisher) (can publisherCapabilities) {
+	can.checker, _ = wrap.As[outbox.Checker](p)
+	can.resolver, _ = wrap.As[outbox.Resolver](p)
+	can.limiter, _ = wrap.As[outbox.CallLimiter](p)
+	can.fencer, _ = wrap.As[outbox.Fencer](p)
+	can.reopener, _ = wrap.As[outbox.Reopener](p)
+	can.handler, _ = wrap.As[contract.HandlerPublisher](p)
+	return can
+}
+
+// resolveRuns returns how p publishes several messages of a key in one call, or nil. It is resolved
+// for each lease, because a Fencer gives each lease its own publisher.
+func resolveRuns(p outbox.Publisher) wrap.Run { return wrap.RunOf(p) }
