@@ -7,12 +7,20 @@ import (
 	"sync/atomic"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/contract/full"
 	"github.com/postrider/postrider/relay"
+)
+
+var (
+	_ full.CommonStore = (*sharing)(nil)
+	_ full.CommonLease = (*recallingLease)(nil)
 )
 
 var errAway = errors.New("away, says the test")
 
-// faultyStore is a store that can be away, and counts the calls.
+// faultyStore is a store that can be away, and counts the calls. It has no Unwrap, because calls
+// would bypass its faults. It deliberately lacks the roster, which sharing adds, and its leases lack
+// Recall unless recalls is set.
 type faultyStore struct {
 	relay.Store
 	mu       sync.Mutex
@@ -83,6 +91,20 @@ func (s *faultyStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lea
 	return &faultyLease{lease, s}, nil
 }
 
+func (s *faultyStore) Before(ctx context.Context, route string, topics []string) ([]relay.Predecessor, error) {
+	if err := s.check(false); err != nil {
+		return nil, err
+	}
+	return s.Store.(relay.Continuer).Before(ctx, route, topics)
+}
+
+func (s *faultyStore) Continue(ctx context.Context, route, from string) (bool, error) {
+	if err := s.check(false); err != nil {
+		return false, err
+	}
+	return s.Store.(relay.Continuer).Continue(ctx, route, from)
+}
+
 type recallingLease struct{ faultyLease }
 
 func (l *recallingLease) Recall(ctx context.Context, seqs []int64) error {
@@ -102,6 +124,20 @@ func (l *faultyLease) Discarded(ctx context.Context, seqs []int64) (map[int64]st
 		return nil, err
 	}
 	return l.Lease.(contract.DiscardFinder).Discarded(ctx, seqs)
+}
+
+func (l *faultyLease) Passed(ctx context.Context) (relay.Passed, error) {
+	if err := l.store.check(false); err != nil {
+		return relay.Passed{}, err
+	}
+	return l.Lease.(relay.PassedCounter).Passed(ctx)
+}
+
+func (l *faultyLease) Finish(ctx context.Context) (contract.NextDue, error) {
+	if err := l.store.check(false); err != nil {
+		return contract.NextDue{}, err
+	}
+	return l.Lease.(contract.Finisher).Finish(ctx)
 }
 
 func (l *faultyLease) Deaths() int { return l.Lease.(relay.DeathCounter).Deaths() }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -42,6 +43,20 @@ func (s *sharing) Leave(ctx context.Context, owner string) error {
 		return err
 	}
 	return sharer.Leave(ctx, owner)
+}
+
+func (s *sharing) Report(ctx context.Context, owner string, r relay.Report) error {
+	if _, err := s.sharer(); err != nil {
+		return err
+	}
+	return s.Store.(relay.Reporter).Report(ctx, owner, r)
+}
+
+func (s *sharing) Reports(ctx context.Context) (map[string][]byte, error) {
+	if _, err := s.sharer(); err != nil {
+		return nil, err
+	}
+	return s.Store.(contract.ReportReader).Reports(ctx)
 }
 
 // fleet is several relays on one store, with a stream of messages.

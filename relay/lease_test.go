@@ -224,6 +224,8 @@ type mortal struct {
 	dead *atomic.Bool
 }
 
+func (m mortal) Unwrap() outbox.Publisher { return m.Publisher }
+
 func (m mortal) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	if !m.dead.Load() {
 		return m.Publisher.Publish(ctx, msgs)
@@ -233,10 +235,6 @@ func (m mortal) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Res
 		results[i].Err = outbox.Unavailable(errAway)
 	}
 	return results
-}
-
-func (m mortal) Destination(msg *outbox.Message) string {
-	return m.Publisher.(outbox.Resolver).Destination(msg)
 }
 
 // A relay that was stopped past its lease publishes nothing with it, its
@@ -313,6 +311,8 @@ type clockStore struct {
 	deadline func(time.Time) time.Time
 }
 
+func (s *clockStore) Unwrap() relay.Store { return s.Store }
+
 func (s *clockStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	return clockLease{lease, s}, err
@@ -322,6 +322,8 @@ type clockLease struct {
 	relay.Lease
 	store *clockStore
 }
+
+func (l clockLease) Unwrap() relay.Lease { return l.Lease }
 
 func (l clockLease) Deadline() time.Time { return l.store.deadline(l.Lease.Deadline()) }
 

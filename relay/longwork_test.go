@@ -21,6 +21,8 @@ type slow struct {
 	most  int // 0: any number
 }
 
+func (p slow) Unwrap() outbox.Publisher { return p.Publisher }
+
 func (p slow) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	time.Sleep(p.takes)
 	n := len(msgs)

@@ -294,6 +294,8 @@ func TestOnceFailsAMessageThatIsAlwaysRefused(t *testing.T) {
 // byKey sends each key to its own destination.
 type byKey struct{ outbox.Publisher }
 
+func (p byKey) Unwrap() outbox.Publisher { return p.Publisher }
+
 func (byKey) Destination(m *outbox.Message) string { return m.Key[:1] }
 
 // Messages that were due are parked while their destination is unavailable. The run still sends them.

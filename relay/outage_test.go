@@ -329,6 +329,8 @@ type aheadStore struct {
 	ahead atomic.Bool
 }
 
+func (s *aheadStore) Unwrap() relay.Store { return s.Store }
+
 func (s *aheadStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	lease, err := s.Store.Acquire(ctx, claim)
 	return &aheadLease{lease, s}, err
@@ -338,6 +340,8 @@ type aheadLease struct {
 	relay.Lease
 	store *aheadStore
 }
+
+func (l *aheadLease) Unwrap() relay.Lease { return l.Lease }
 
 func (l *aheadLease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) {
 	deliveries, err := l.Lease.Receive(ctx, max)

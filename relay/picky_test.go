@@ -39,6 +39,7 @@ func picky(broker *membroker.Broker, answer func(ctx context.Context, n int) err
 	return orders(likeWebhook{inBatches(broker, answer).Publisher})
 }
 
+// likeWebhook has no Unwrap, so all its messages have one destination.
 type likeWebhook struct{ outbox.Publisher }
 
 func (likeWebhook) CallLimits(int) (int, time.Duration) { return 16, 15 * time.Second }

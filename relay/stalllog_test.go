@@ -125,6 +125,8 @@ func TestTheLeasesOfADeadRelayMakeOneLine(t *testing.T) {
 // countless is a store that does not say how many shards it has.
 type countless struct{ relay.Store }
 
+func (s countless) Unwrap() relay.Store { return s.Store }
+
 func (countless) Shards(context.Context) (int, error) { return 0, errAway }
 
 func TestAStoreWithoutAnAnswerMakesOneLineAMinute(t *testing.T) {

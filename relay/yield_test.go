@@ -66,7 +66,7 @@ func (l *line) Check(ctx context.Context) (outbox.Checked, error) {
 
 func (l *line) route() relay.RouteStats { return l.Stats().Routes[0] }
 
-// olderStore makes a relay behave like one that knows no yielding.
+// olderStore makes a relay behave like one that knows no yielding. It has no Unwrap, to hide Reports.
 type olderStore struct {
 	relay.Store
 	relay.Sharer
