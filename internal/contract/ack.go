@@ -7,7 +7,7 @@ type AckWatcher func(messages int) (end func(error))
 
 type ackWatcherKey struct{}
 
-// WithAckWatcher returns a context with the watcher.
+// WithAckWatcher returns a context for Consume, so that consumers need no setting for tracing.
 func WithAckWatcher(ctx context.Context, w AckWatcher) context.Context {
 	return context.WithValue(ctx, ackWatcherKey{}, w)
 }

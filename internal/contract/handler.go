@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// HandlerPublisher is an optional interface of an outbox.Publisher. inbox.Inbox.Publisher implements it.
+// HandlerPublisher is an optional interface of an outbox.Publisher that runs a handler in the
+// relay's process. inbox.Inbox.Publisher implements it.
 type HandlerPublisher interface {
 	// Inbox always returns the same value, and does not wait.
 	Inbox() Inbox

@@ -5,10 +5,12 @@ import (
 	"time"
 )
 
-// SingleRunTimeout is how long a run may take. Runs that start each minute then do not overlap.
+// SingleRunTimeout is how long relay.Relay.RunOnce may take by default. Runs that start each minute
+// then do not overlap.
 const SingleRunTimeout = 50 * time.Second
 
-// Finisher is an optional interface of a relay.Lease. Its Receive heeds WithSingleRun.
+// Finisher is an optional interface of a relay.Lease. RunOnce requires it. Its Receive heeds
+// WithSingleRun.
 type Finisher interface {
 	// Finish does what a long lease would do over time, and finds the next parked message. The caller
 	// calls it after the last Receive, and then settles once more.
@@ -23,7 +25,8 @@ type NextDue struct {
 
 type singleRunKey struct{}
 
-// WithSingleRun marks the context of a single run. Work that would repeat until the context ends is done once.
+// WithSingleRun marks the context of a single run. Work that would repeat until the context
+// ends is done once.
 //
 // If all calls of Receive on a lease have such a context, the lease hands out a finite number of
 // messages, and never waits for one:
