@@ -10,14 +10,15 @@ import (
 
 // The released trigger goes on enqueueing, and a relay of this version sends and marks its rows.
 func TestReleasedAdoption(t *testing.T) {
-	t.Parallel()
-	db := released(t, second, "postgres")
-	succeed(t, db, "migrate", "up")
-	finishAdopted(t, db, func(string) string { return db })
-	succeed(t, db, "adopt", "--table", "invoices", "--undo", "--yes")
-	if left := column(t, connect(t, db), `SELECT tgname FROM pg_trigger WHERE tgrelid = 'invoices'::regclass`); left != nil {
-		t.Errorf("--undo has left the triggers %v", left)
-	}
+	eachSince(t, second, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		succeed(t, db, "migrate", "up")
+		finishAdopted(t, db, func(string) string { return db })
+		succeed(t, db, "adopt", "--table", "invoices", "--undo", "--yes")
+		if left := column(t, connect(t, db), `SELECT tgname FROM pg_trigger WHERE tgrelid = 'invoices'::regclass`); left != nil {
+			t.Errorf("--undo has left the triggers %v", left)
+		}
+	}, "postgres")
 }
 
 // finishAdopted sends the rows of the adopted table; testdata/make/d9bedd8.go describes them.
@@ -48,4 +49,29 @@ func finishAdopted(t *testing.T, db string, as func(role string) string) {
 	if text := succeed(t, as("viewer"), "status"); !strings.Contains(text, "refused") {
 		t.Errorf("status does not show the refused row:\n%s", text)
 	}
+}
+
+// Since bc988bd0 the trigger refuses a row that an UPDATE makes pending again, and a restored
+// database keeps its message ids, also when the table is adopted again.
+func TestReleasedAdoptionKeepsItsIDs(t *testing.T) {
+	eachSince(t, third, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		handle := connect(t, db)
+		const messagesSQL = `SELECT (postrider.adopted_invoices_0586f3_read(r))::text FROM invoices AS r`
+		before := column(t, handle, messagesSQL)
+		succeed(t, db, "migrate", "up")
+		if out := doctorSays(t, db); !strings.Contains(out, "adopted_invoices_0586f3_claim") {
+			t.Errorf("doctor does not warn that the database may be a copy:\n%s", out)
+		}
+		column(t, handle, `UPDATE invoices SET status = 'pending' WHERE id = 1`)
+		column(t, handle, `UPDATE invoices SET status = 'sent' WHERE id = 1`)
+		if got := column(t, handle, `SELECT reason FROM postrider.adopted_invoices_0586f3_refused`); len(got) != 2 {
+			t.Errorf("want row 6 and the UPDATE refused, got %q", got)
+		}
+		succeed(t, db, "adopt", "--table", "invoices", "--again", "--yes")
+		if got := column(t, handle, messagesSQL); !slices.Equal(got, before) {
+			t.Errorf("the messages have changed from %q to %q", before, got)
+		}
+		finishAdopted(t, db, func(string) string { return db })
+	}, "postgres")
 }

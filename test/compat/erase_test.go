@@ -12,7 +12,7 @@ import (
 func TestWhoMayErase(t *testing.T) {
 	t.Parallel()
 	db := released(t, second, "postgres")
-	as := releasedRoles(t, db)
+	as := releasedRoles(t, second, db)
 	succeed(t, as("owner"), "migrate", "up")
 	refused := func(role string) {
 		t.Helper()

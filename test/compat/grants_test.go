@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -16,83 +17,102 @@ import (
 
 // The owner migrates, and nobody runs the script for the roles again. Each role still does its work.
 func TestReleasedGrants(t *testing.T) {
-	t.Parallel()
-	db := released(t, second, "postgres")
-	as := releasedRoles(t, db)
-	succeed(t, as("owner"), "migrate", "up")
-	finishStored(t, as, true)
-	if _, err := connect(t, as("writer")).ExecContext(t.Context(), `SELECT postrider.enqueue_text('other', '{}', headers => '{"a":"b"}')`); err != nil {
-		t.Error(err)
-	}
-	finishAdopted(t, db, as)
-	for _, args := range []string{"status", "list", "show 0/1", "audit", "route list"} {
-		succeed(t, as("viewer"), strings.Fields(args)...)
-	}
-	for _, args := range []string{"pause orders", "replay --route orders --key s1 --yes", "resume orders", "route remove audit --force --yes"} {
-		succeed(t, as("operator"), strings.Fields(args)...)
-	}
+	eachSince(t, second, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		as := releasedRoles(t, version, db)
+		succeed(t, as("owner"), "migrate", "up")
+		finishStored(t, as, true)
+		if dialect(kind) == "mysql" {
+			writeToMySQL(t, as)
+		} else {
+			if _, err := connect(t, as("writer")).ExecContext(t.Context(), `SELECT postrider.enqueue_text('other', '{}', headers => '{"a":"b"}')`); err != nil {
+				t.Error(err)
+			}
+			finishAdopted(t, db, as)
+		}
+		for _, args := range []string{"status", "list", "show 0/1", "audit", "route list"} {
+			succeed(t, as("viewer"), strings.Fields(args)...)
+		}
+		for _, args := range []string{"pause orders", "replay --route orders --key s1 --yes", "resume orders", "route remove audit --force --yes"} {
+			succeed(t, as("operator"), strings.Fields(args)...)
+		}
+		if version != second { // see TestWhoMayErase
+			succeed(t, as("operator"), "erase", "--key", "s2", "--keys-too", "--yes")
+		}
+	}, "postgres", "mysql")
 }
 
 // The plain INSERT of database/sql needs neither a migration nor a new grant.
 func TestReleasedGrantsAndDirectSQL(t *testing.T) {
-	t.Parallel()
-	db := released(t, second, "postgres")
-	var with pgstore.DirectSQL
-	if err := connect(t, db).QueryRowContext(t.Context(), `SELECT value::int FROM postrider.meta WHERE name = 'shards'`).Scan(&with.Shards); err != nil {
-		t.Fatal(err)
-	}
-	if err := sqltx.InTx(t.Context(), connect(t, releasedRoles(t, db)("writer")), func(tx *sql.Tx) error {
-		return outbox.NewWriter(with).Enqueue(t.Context(), tx, outbox.Message{Topic: "t", Key: "k"})
-	}); err != nil {
-		t.Error(err)
-	}
+	eachSince(t, second, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		var with pgstore.DirectSQL
+		if err := connect(t, db).QueryRowContext(t.Context(), `SELECT value::int FROM postrider.meta WHERE name = 'shards'`).Scan(&with.Shards); err != nil {
+			t.Fatal(err)
+		}
+		if err := sqltx.InTx(t.Context(), connect(t, releasedRoles(t, version, db)("writer")), func(tx *sql.Tx) error {
+			return outbox.NewWriter(with).Enqueue(t.Context(), tx, outbox.Message{Topic: "t", Key: "k"})
+		}); err != nil {
+			t.Error(err)
+		}
+	}, "postgres")
 }
 
 // The functions of later migrations work with the released grants, also if the released script runs
 // after the migration. They let no role do another one's work.
 func TestReleasedGrantsAndNewFunctions(t *testing.T) {
-	t.Parallel()
-	for _, scriptFirst := range []bool{true, false} {
-		db := released(t, second, "postgres")
-		if !scriptFirst {
-			succeed(t, db, "migrate", "up")
-		}
-		as := releasedRoles(t, db)
-		succeed(t, as("owner"), "migrate", "up")
-		for sql, may := range map[string]string{
-			`SELECT (SELECT count(*) FROM postrider.enqueued()) = 0`:                                                                             "writer",
-			`SELECT id IN (SELECT e.id FROM postrider.enqueued() AS e WHERE e.id = m.id) FROM postrider.enqueue_message('t', '{}', 1) AS m (id)`: "writer",
-			`SELECT postrider.inbox_record('new', gen_random_uuid())`:                                                                            "consumer",
-			`SELECT postrider.inbox_forget('new', '1 day') = 0`:                                                                                  "consumer",
-		} {
-			for _, role := range []string{"writer", "consumer", "viewer"} {
-				var right bool
-				err := connect(t, as(role)).QueryRowContext(t.Context(), sql).Scan(&right)
-				if denied := err != nil && strings.Contains(err.Error(), "permission denied"); role == may && !right || role != may && !denied {
-					t.Errorf("%s: %s: %t, %v", role, sql, right, err)
+	eachSince(t, second, func(t *testing.T, version, kind string) {
+		for _, scriptFirst := range []bool{true, false} {
+			db := released(t, version, kind)
+			if !scriptFirst {
+				succeed(t, db, "migrate", "up")
+			}
+			as := releasedRoles(t, version, db)
+			succeed(t, as("owner"), "migrate", "up")
+			for sql, may := range map[string]string{
+				`SELECT (SELECT count(*) FROM postrider.enqueued()) = 0`:                                                                             "writer",
+				`SELECT id IN (SELECT e.id FROM postrider.enqueued() AS e WHERE e.id = m.id) FROM postrider.enqueue_message('t', '{}', 1) AS m (id)`: "writer",
+				`SELECT postrider.inbox_record('new', gen_random_uuid())`:                                                                            "consumer",
+				`SELECT postrider.inbox_forget('new', '1 day') = 0`:                                                                                  "consumer",
+			} {
+				for _, role := range []string{"writer", "consumer", "viewer"} {
+					var right bool
+					err := connect(t, as(role)).QueryRowContext(t.Context(), sql).Scan(&right)
+					if denied := err != nil && strings.Contains(err.Error(), "permission denied"); role == may && !right || role != may && !denied {
+						t.Errorf("%s: %s: %t, %v", role, sql, right, err)
+					}
 				}
 			}
 		}
-	}
+	}, "postgres")
 }
 
 // A program may call MigrateInbox at each start, with a role that may not add the inbox's functions.
 func TestMigrateInboxWithReleasedGrants(t *testing.T) {
-	t.Parallel()
-	db := released(t, second, "postgres")
-	as := releasedRoles(t, db)
-	succeed(t, as("relay"), "migrate", "up", "--inbox-only")
-	succeed(t, as("owner"), "migrate", "up", "--inbox-only")
-	if _, err := connect(t, as("consumer")).ExecContext(t.Context(), `SELECT postrider.inbox_record('new', gen_random_uuid())`); err != nil {
-		t.Error(err)
-	}
-	succeed(t, as("owner"), "migrate", "up")
+	eachSince(t, second, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		as := releasedRoles(t, version, db)
+		succeed(t, as("relay"), "migrate", "up", "--inbox-only")
+		succeed(t, as("owner"), "migrate", "up", "--inbox-only")
+		if _, err := connect(t, as("consumer")).ExecContext(t.Context(), `SELECT postrider.inbox_record('new', gen_random_uuid())`); err != nil {
+			t.Error(err)
+		}
+		succeed(t, as("owner"), "migrate", "up")
+	}, "postgres")
 }
 
+var (
+	roles     = []string{"owner", "writer", "relay", "viewer", "operator", "consumer"}
+	roleNames = regexp.MustCompile(`postrider_(` + strings.Join(roles, "|") + `)`)
+)
+
 // releasedRoles runs the released script for the roles. as returns the URL for one of them.
-func releasedRoles(t *testing.T, db string) (as func(role string) string) {
+func releasedRoles(t *testing.T, version, db string) (as func(role string) string) {
 	t.Helper()
-	script, err := os.ReadFile("testdata/" + second + "/roles.sql")
+	if mysqlurl.Is(db) {
+		return releasedMySQLRoles(t, version, db)
+	}
+	script, err := os.ReadFile("testdata/" + version + "/roles.sql")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,8 +127,8 @@ func releasedRoles(t *testing.T, db string) (as func(role string) string) {
 		}
 	}
 	// Roles belong to the whole server, so their names get the random end of the database's name.
-	prefix, roles := "r"+u.Path[len(u.Path)-8:]+"_", []string{"owner", "writer", "relay", "viewer", "operator", "consumer"}
-	exec(regexp.MustCompile(`postrider_(`+strings.Join(roles, "|")+`)`).ReplaceAllString(string(script), prefix+"$1"))
+	prefix := "r" + u.Path[len(u.Path)-8:] + "_"
+	exec(roleNames.ReplaceAllString(string(script), prefix+"$1"))
 	for _, role := range roles {
 		t.Cleanup(func() { exec(`DROP OWNED BY ` + prefix + role + ` CASCADE; DROP ROLE ` + prefix + role) })
 		exec(`ALTER ROLE ` + prefix + role + ` LOGIN PASSWORD 'for-the-test'`)

@@ -9,7 +9,7 @@ import (
 
 // The first version took large headers from SQL. The tables take all that a relay sends, and no more.
 func TestLargeHeadersFromSQL(t *testing.T) {
-	eachReleased(t, func(t *testing.T, version, kind string) {
+	eachSince(t, first, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		succeed(t, db, "migrate", "up")
 		enqueue, handle := map[string]string{
@@ -30,5 +30,5 @@ func TestLargeHeadersFromSQL(t *testing.T) {
 			got := broker.Messages("large")
 			return programs.Unless(len(got) == 1 && got[0].Headers["a"] == largest, "%d messages have come, or the header has changed", len(got))
 		})
-	})
+	}, "postgres", "sqlite")
 }

@@ -5,51 +5,46 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5/pgxpool"
-
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // This version reads the attempts, receipts and actions that the released one has recorded.
 func TestReleasedHistory(t *testing.T) {
-	t.Parallel()
-	for _, kind := range []string{"postgres", "sqlite"} {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
-			db := released(t, second, kind)
-			succeed(t, db, "migrate", "up")
-			var store admin.Historian = sqlitestore.NewAdmin(connect(t, db))
-			if kind == "postgres" {
-				pool, err := pgxpool.New(t.Context(), db)
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer pool.Close()
-				store = pgstore.NewAdmin(pool, "")
+	eachSince(t, second, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		succeed(t, db, "migrate", "up")
+		var store admin.Historian
+		switch dialect(kind) {
+		case "postgres":
+			store = pgstore.NewAdmin(openPool(t, db), "")
+		case "sqlite":
+			store = sqlitestore.NewAdmin(connect(t, db))
+		case "mysql":
+			store = openStore(t, db).(*mysqlstore.Store).Admin().(admin.Historian)
+		}
+		history := func(key, state string) (admin.History, string) {
+			var list struct{ Messages []admin.Item }
+			if err := json.Unmarshal([]byte(succeed(t, db, "list", "--json", "--route", "orders", "--key", key, "--state", state)), &list); err != nil || len(list.Messages) != 1 {
+				t.Fatalf("%s messages of the key %s: %+v, %v", state, key, list, err)
 			}
-			history := func(key, state string) (admin.History, string) {
-				var list struct{ Messages []admin.Item }
-				if err := json.Unmarshal([]byte(succeed(t, db, "list", "--json", "--route", "orders", "--key", key, "--state", state)), &list); err != nil || len(list.Messages) != 1 {
-					t.Fatalf("%s messages of the key %s: %+v, %v", state, key, list, err)
-				}
-				m := list.Messages[0]
-				h, err := store.History(t.Context(), admin.Place{Shard: m.Shard, Seq: m.Seq}, m.ID)
-				if err != nil {
-					t.Fatal(err)
-				}
-				return h, m.ID.String()
+			m := list.Messages[0]
+			h, err := store.History(t.Context(), admin.Place{Shard: m.Shard, Seq: m.Seq}, m.ID)
+			if err != nil {
+				t.Fatal(err)
 			}
-			if h, _ := history("later", "retrying"); len(h.Attempts) != 1 || !strings.Contains(h.Attempts[0].Error, "refused this time") {
-				t.Errorf("the attempts are %+v", h.Attempts)
-			}
-			if h, id := history("gone", "sent"); len(h.Receipts) != 1 || h.Receipts[0].BrokerID != "at-"+id {
-				t.Errorf("the receipts are %+v", h.Receipts)
-			}
-			if h, _ := history("gone", "discarded"); len(h.Actions) != 1 || h.Actions[0].Note != "the customer is gone" {
-				t.Errorf("the actions are %+v", h.Actions)
-			}
-		})
-	}
+			return h, m.ID.String()
+		}
+		if h, _ := history("later", "retrying"); len(h.Attempts) != 1 || !strings.Contains(h.Attempts[0].Error, "refused this time") {
+			t.Errorf("the attempts are %+v", h.Attempts)
+		}
+		if h, id := history("gone", "sent"); len(h.Receipts) != 1 || h.Receipts[0].BrokerID != "at-"+id {
+			t.Errorf("the receipts are %+v", h.Receipts)
+		}
+		if h, _ := history("gone", "discarded"); len(h.Actions) != 1 || h.Actions[0].Note != "the customer is gone" {
+			t.Errorf("the actions are %+v", h.Actions)
+		}
+	}, "postgres", "sqlite", "mysql")
 }

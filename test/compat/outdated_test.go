@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -11,6 +12,14 @@ import (
 func TestCommandsOnTablesThatLackMigrations(t *testing.T) {
 	eachReleased(t, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
+		if isCurrent(t, version, kind) {
+			succeed(t, db, "migrate", "status")
+			return
+		}
+		lack := "the outbox tables lack 000"
+		if next := schemaVersions[version][dialect(kind)] + 1; next > 9 {
+			lack = fmt.Sprintf("the outbox tables lack %04d", next)
+		}
 		commands := []string{"status", "pause orders"}
 		if version == first {
 			commands = append(commands, "status --check", "list", "list --group", "keys", "show 0/1", "audit", "resume audit",
@@ -22,7 +31,7 @@ func TestCommandsOnTablesThatLackMigrations(t *testing.T) {
 		}
 		for _, command := range commands {
 			code, _, said := programs.Run(t, programs.Environment(t), programs.Postrider, append(strings.Fields(command), "--db", db)...)
-			if code != 2 || !strings.Contains(said, "the outbox tables lack 000") || !strings.Contains(said, "update them with: postrider migrate up") {
+			if code != 2 || !strings.Contains(said, lack) || !strings.Contains(said, "update them with: postrider migrate up") {
 				t.Errorf("%s: exit code %d: %s", command, code, said)
 			}
 		}

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -10,8 +11,12 @@ import (
 // The script for tables of a version brings those that a released version made up
 // to date, in a transaction of somebody else's. It changes no other tables.
 func TestReleasedTablesAndTheScriptFromTheirVersion(t *testing.T) {
-	eachReleased(t, func(t *testing.T, version, kind string) {
+	eachSince(t, first, func(t *testing.T, version, kind string) {
 		db, env := released(t, version, kind), programs.Environment(t)
+		if isCurrent(t, version, kind) {
+			succeed(t, db, "migrate", "status")
+			return
+		}
 		run := func(want int, args ...string) string {
 			t.Helper()
 			code, stdout, stderr := programs.Run(t, env, programs.Postrider, append(args, "--db", db)...)
@@ -33,10 +38,7 @@ func TestReleasedTablesAndTheScriptFromTheirVersion(t *testing.T) {
 			return tx.Commit()
 		}
 
-		shards, from := "2", "1"
-		if version == second {
-			from = map[string]string{"postgres": "5", "sqlite": "4"}[kind]
-		}
+		shards, from := "2", strconv.Itoa(schemaVersions[version][kind])
 		script := run(0, "migrate", "print", "--no-transaction", "--from", from, "--shards", shards)
 		for other, flag := range map[string]string{
 			run(0, "migrate", "print", "--no-transaction", "--from", from, "--shards", "3"):   "--shards",
@@ -61,5 +63,5 @@ func TestReleasedTablesAndTheScriptFromTheirVersion(t *testing.T) {
 		if text := run(2, "migrate", "print", "--roles", "--from", "1"); !strings.Contains(text, "--from") {
 			t.Error(text)
 		}
-	})
+	}, "postgres", "sqlite") // MySQL cannot change tables in a transaction
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -15,9 +16,11 @@ import (
 
 	"github.com/postrider/postrider/broker/membroker"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source/poll"
+	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -53,7 +56,7 @@ func TestStoredMessagesAreFinished(t *testing.T) {
 	eachReleased(t, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		succeed(t, db, "migrate", "up")
-		finishStored(t, func(string) string { return db }, version == second)
+		finishStored(t, func(string) string { return db }, version != first)
 	})
 }
 
@@ -61,8 +64,7 @@ func TestStoredMessagesAreFinished(t *testing.T) {
 // role, such as "relay".
 func finishStored(t *testing.T, as func(role string) string, receipts bool) {
 	run := func(args ...string) string { t.Helper(); return succeed(t, as("operator"), args...) }
-	store, _ := open(t, as("relay"))
-	_, handle := open(t, as("consumer"))
+	store, handle := openStore(t, as("relay")), openInbox(t, as("consumer"))
 	orders, audit := membroker.New(), membroker.New()
 	r, err := relay.New(relay.Config{
 		Store: store, Logger: slog.New(slog.DiscardHandler), Retention: relay.Retention{Sent: relay.Keep, Failed: relay.Keep},
@@ -147,9 +149,40 @@ func checkOrder(t *testing.T, all []label) {
 	}
 }
 
-// open returns the store, and a function that handles the message again which the
-// inbox of the consumer billing has recorded; it reports whether that had an effect.
-func open(t *testing.T, db string) (relay.Store, func(*testing.T) bool) {
+// openStore opens the relay's store until the test ends.
+func openStore(t *testing.T, db string) relay.Store {
+	t.Helper()
+	var store relay.Store
+	var err error
+	if path, ok := strings.CutPrefix(db, "sqlite:"); ok {
+		store, err = sqlitestore.Open(t.Context(), path, sqlitestore.Options{})
+	} else if mysqlurl.Is(db) {
+		store, err = mysqlstore.Open(t.Context(), mysqlConfig(t, db))
+	} else {
+		store, err = poll.New(poll.Config{Pool: openPool(t, db)})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if closer, ok := store.(io.Closer); ok {
+		t.Cleanup(func() { _ = closer.Close() })
+	}
+	return store
+}
+
+func openPool(t *testing.T, db string) *pgxpool.Pool {
+	t.Helper()
+	pool, err := pgxpool.New(t.Context(), db)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(pool.Close)
+	return pool
+}
+
+// openInbox returns a function that handles the message again which the inbox of the
+// consumer billing has recorded; it reports whether that had an effect.
+func openInbox(t *testing.T, db string) func(*testing.T) bool {
 	t.Helper()
 	m := outbox.Message{ID: uuid.MustParse("019ad3f2-7c1e-7e5c-9d7b-2f6a4c1e8b90")}
 	effect := false
@@ -162,32 +195,21 @@ func open(t *testing.T, db string) (relay.Store, func(*testing.T) bool) {
 			return effect
 		}
 	}
-	if path, ok := strings.CutPrefix(db, "sqlite:"); ok {
-		store, err := sqlitestore.Open(t.Context(), path, sqlitestore.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = store.Close() })
-		return store, again(inbox.Once(sqlitestore.Inbox{DB: store.DB()}, "billing",
-			func(context.Context, *sql.Tx, outbox.Message) error { effect = true; return nil }))
+	apply := func(context.Context, *sql.Tx, outbox.Message) error { effect = true; return nil }
+	if strings.HasPrefix(db, "sqlite:") {
+		return again(inbox.Once(sqlitestore.Inbox{DB: openStore(t, db).(*sqlitestore.Store).DB()}, "billing", apply))
 	}
-	pool, err := pgxpool.New(t.Context(), db)
-	if err != nil {
-		t.Fatal(err)
+	if mysqlurl.Is(db) {
+		return again(inbox.Once(mysqlstore.Inbox{DB: connect(t, db)}, "billing", apply))
 	}
-	t.Cleanup(pool.Close)
-	store, err := poll.New(poll.Config{Pool: pool})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return store, again(inbox.Once(pgstore.Inbox{DB: pool}, "billing",
+	return again(inbox.Once(pgstore.Inbox{DB: openPool(t, db)}, "billing",
 		func(context.Context, pgx.Tx, outbox.Message) error { effect = true; return nil }))
 }
 
 // serve runs a relay with one route for a topic of the same name, until the test ends.
 func serve(t *testing.T, db, name string) *membroker.Broker {
 	t.Helper()
-	store, _ := open(t, db)
+	store := openStore(t, db)
 	broker := membroker.New()
 	r, err := relay.New(relay.Config{
 		Store: store, Logger: slog.New(slog.DiscardHandler), Retention: relay.Retention{Sent: relay.Keep, Failed: relay.Keep},

@@ -22,7 +22,9 @@ func TestMigrationsKeepEveryRow(t *testing.T) {
 					AND relname <> 'meta' GROUP BY attrelid`,
 			"sqlite": `SELECT format('SELECT %s FROM %s', group_concat('"' || c.name || '"'), t.name)
 				FROM sqlite_schema AS t, pragma_table_info(t.name) AS c WHERE t.type = 'table' AND t.name <> 'postrider_meta' GROUP BY t.name`,
-		}[kind])
+			"mysql": `SELECT concat('SELECT ', group_concat('t.', column_name), ' FROM ', table_name, ' AS t')
+				FROM information_schema.columns WHERE table_schema = database() AND table_name <> 'postrider_meta' GROUP BY table_name`,
+		}[dialect(kind)])
 		read := func() (all map[string][]string, rows int) {
 			all = map[string][]string{}
 			for _, query := range queries {
@@ -58,6 +60,11 @@ func column(t *testing.T, db *sql.DB, query string) (all []string) {
 		}
 		if err := rows.Scan(places...); err != nil {
 			t.Fatal(err)
+		}
+		for i, value := range values {
+			if text, ok := value.([]byte); ok { // MySQL's driver returns text as bytes
+				values[i] = string(text)
+			}
 		}
 		all = append(all, strings.TrimSpace(fmt.Sprintln(values...)))
 	}

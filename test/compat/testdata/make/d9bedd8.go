@@ -17,7 +17,7 @@ func init() {
 // adopt leaves an adopted table on PostgreSQL. Its rows 1 and 2 are sent, 3 has failed, 4 and 5 are
 // pending, and 6 is refused.
 func adopt(ctx context.Context, w *world) error {
-	if strings.HasPrefix(w.at, "sqlite:") {
+	if !strings.HasPrefix(w.at, "postgres") {
 		return nil
 	}
 	conn, err := pgx.Connect(ctx, w.at)

@@ -75,8 +75,13 @@ type world struct {
 
 // A version that can do more than 3ffaded replaces these, in a file of its own.
 var (
-	prepare = func(context.Context, *world) error { return nil } // runs when the tables are new
-	tune    = func(r relay.Route) relay.Route { return r }
+	prepare     = func(context.Context, *world) error { return nil } // runs when the tables are new
+	tune        = func(r relay.Route) relay.Route { return r }
+	finish      = func(context.Context, *world) error { return nil } // runs before the dump
+	openServer  = (*world).openPostgres
+	dumpCommand = func(at string) *exec.Cmd {
+		return exec.Command("pg_dump", "--inserts", "--no-owner", "--no-privileges", at)
+	}
 )
 
 func main() {
@@ -96,7 +101,7 @@ func run(ctx context.Context, program, at string) error {
 		if isSQLite {
 			return w.openSQLite(ctx, path)
 		}
-		return w.openPostgres(ctx)
+		return openServer(w, ctx)
 	}()
 	if err != nil {
 		return err
@@ -194,9 +199,12 @@ func run(ctx context.Context, program, at string) error {
 	if err := w.handle(ctx, outbox.Message{ID: uuid.MustParse("019ad3f2-7c1e-7e5c-9d7b-2f6a4c1e8b90")}); err != nil {
 		return err
 	}
+	if err := finish(ctx, w); err != nil {
+		return err
+	}
 	if !isSQLite {
 		// The open transaction must not have ended yet.
-		dump := exec.Command("pg_dump", "--inserts", "--no-owner", "--no-privileges", w.at)
+		dump := dumpCommand(w.at)
 		dump.Stdout, dump.Stderr = os.Stdout, os.Stderr
 		if err := dump.Run(); err != nil {
 			return err
