@@ -15,8 +15,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/postrider/postrider/internal/awsmsg"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/transport/awsmsg"
 	"github.com/postrider/postrider/internal/transport/pointer"
 	"github.com/postrider/postrider/internal/transport/wire"
 	"github.com/postrider/postrider/internal/wrap"

@@ -12,8 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	"github.com/aws/aws-sdk-go-v2/service/eventbridge"
 
+	"github.com/postrider/postrider/internal/awsmsg"
 	"github.com/postrider/postrider/internal/transport/awsbody"
-	"github.com/postrider/postrider/internal/transport/awsmsg"
 )
 
 // busName matches the name or ARN of a bus. Only buses of partners have a slash in their names, and

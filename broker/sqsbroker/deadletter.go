@@ -17,7 +17,7 @@ import (
 
 	"github.com/postrider/postrider/broker/internal/redrive"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/transport/awsmsg"
+	"github.com/postrider/postrider/internal/awsmsg"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
 	"github.com/postrider/postrider/broker/internal/consume"
-	"github.com/postrider/postrider/internal/transport/awsmsg"
+	"github.com/postrider/postrider/internal/awsmsg"
 )
 
 // envelope is the JSON object into which SNS puts a message if the subscription has no raw

@@ -1,6 +1,6 @@
 package sqsbroker
 
-import "github.com/postrider/postrider/internal/transport/awsmsg"
+import "github.com/postrider/postrider/internal/awsmsg"
 
 // These are the limits of SQS.
 const (

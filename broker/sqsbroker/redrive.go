@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/broker/internal/redrive"
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/internal/transport/awsmsg"
+	"github.com/postrider/postrider/internal/awsmsg"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
 
-	"github.com/postrider/postrider/internal/transport/awsmsg"
+	"github.com/postrider/postrider/internal/awsmsg"
 )
 
 // DeadLetterRetention returns how long the dead-letter queue of a queue keeps a message, or 0

@@ -13,8 +13,8 @@ import (
 
 	"github.com/postrider/postrider/broker/internal/consume"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/awsmsg"
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/transport/awsmsg"
 	"github.com/postrider/postrider/outbox"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/numset"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/proof/planted"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"

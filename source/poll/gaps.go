@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/numset"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/proof/planted"
 )
 

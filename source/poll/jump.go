@@ -3,7 +3,7 @@ package poll
 import (
 	"context"
 
-	"github.com/postrider/postrider/internal/db/numset"
+	"github.com/postrider/postrider/internal/numset"
 )
 
 // readChecked works like reader.read. Before anything is handed out, it also checks whether the

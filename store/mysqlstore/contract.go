@@ -4,7 +4,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/contract/full"
-	"github.com/postrider/postrider/internal/db/erasure"
+	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/relay"
 )
 

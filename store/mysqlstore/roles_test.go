@@ -11,7 +11,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/conformance"
-	"github.com/postrider/postrider/internal/db/erasure"
+	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"

@@ -14,8 +14,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/erasure"
 	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"

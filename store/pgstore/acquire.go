@@ -13,8 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/batching"
-	"github.com/postrider/postrider/internal/db/numset"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/proof/planted"
 	"github.com/postrider/postrider/relay"
 )

@@ -3,7 +3,7 @@ package pgstore
 import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/erasure"
+	"github.com/postrider/postrider/internal/erasure"
 )
 
 // Callers find optional interfaces at run time, so only these assertions catch a changed signature.

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/postrider/postrider/internal/db/numset"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
 )
 

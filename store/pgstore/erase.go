@@ -11,8 +11,8 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/internal/db/erased"
-	"github.com/postrider/postrider/internal/db/erasure"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/erasure"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/internal/db/erasure"
+	"github.com/postrider/postrider/internal/erasure"
 )
 
 // Eraser returns what 'postrider erase' needs. It is not for other programs.

@@ -41,7 +41,7 @@ var parts = map[string]part{
 	"inbox":  {plain: true, ours: []string{"outbox", "internal"}},
 	"admin":  {plain: true, ours: []string{"outbox", "internal"}},
 
-	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal", "internal/contract/full", "internal/db/erasure", "store/internal"}},
+	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal", "internal/contract/full", "internal/erasure", "store/internal"}},
 	"source":       {ours: []string{"outbox", "relay"}},
 	"source/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
 	"broker/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal", "broker/internal"}},
@@ -49,7 +49,7 @@ var parts = map[string]part{
 	"telemetry":    {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal"}},
 	"tracing":      {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
 	"cloudevents":  {adapter: true, ours: []string{"outbox", "internal"}},
-	"largepayload": {adapter: true, ours: []string{"outbox", "inbox", "internal", "internal/transport/awsmsg"}},
+	"largepayload": {adapter: true, ours: []string{"outbox", "inbox", "internal", "internal/awsmsg"}},
 	"dashboard":    {adapter: true, ours: []string{"outbox", "relay", "admin", "internal", "internal/text/admintext"}},
 	"config":       {ours: []string{"outbox", "relay", "internal"}},
 
@@ -58,7 +58,7 @@ var parts = map[string]part{
 	"outboxtest": {tests: true, ours: []string{"outbox", "inbox", "internal", "store/memstore", "store/pgstore"}},
 
 	"broker/internal": {ours: []string{"outbox", "inbox", "internal"}},
-	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal", "internal/contract/full", "internal/db/erasure"}},
+	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal", "internal/contract/full", "internal/erasure"}},
 
 	"program":                     {wires: true},
 	"program/internal/adopt":      {adapter: true, ours: []string{"admin", "outbox", "store/pgstore", "internal"}},
@@ -80,8 +80,8 @@ var parts = map[string]part{
 	"internal/contract":           {plain: true, ours: []string{"internal/batching"}},
 	"internal/contract/full":      {adapter: true, ours: []string{"relay", "internal/contract"}},
 	"internal/text/admintext":     {adapter: true, ours: []string{"admin", "outbox", "internal/text/duration"}},
-	"internal/db/erasure":         {adapter: true, ours: []string{"admin", "internal"}},
-	"internal/transport/awsmsg":   {adapter: true, ours: []string{"outbox", "internal"}},
+	"internal/erasure":            {adapter: true, ours: []string{"admin", "internal"}},
+	"internal/awsmsg":             {adapter: true, ours: []string{"outbox", "internal"}},
 	"internal/servers/condaforge": {ours: []string{"internal/servers/downloads"}},
 	"internal/servers/pgserver":   {ours: []string{"internal/servers/condaforge", "internal/servers/filelock", "internal/servers/ports"}},
 	"internal/servers/debian":     {ours: []string{"internal/servers/filelock"}},
@@ -101,9 +101,9 @@ var parts = map[string]part{
 // also holds further imports for some adapters. The two readers of PostgreSQL's log share its
 // tables. The services of AWS share the form of messages.
 var also = map[string][]string{
-	"broker/sqsbroker":         {"internal/transport/awsmsg"},
-	"broker/snsbroker":         {"internal/transport/awsmsg"},
-	"broker/eventbridgebroker": {"internal/transport/awsmsg"},
+	"broker/sqsbroker":         {"internal/awsmsg"},
+	"broker/snsbroker":         {"internal/awsmsg"},
+	"broker/eventbridgebroker": {"internal/awsmsg"},
 	"source/poll":              {"internal/contract/full", "source", "store/pgstore"},
 	"source/wal":               {"source", "store/pgstore"},
 }

@@ -21,9 +21,9 @@ var knowBrokers = []string{
 	"program/internal/publishers/openers.go", // the table of openers
 	"cloudevents/binary.go",                  // CloudEvents' bindings
 
-	"program/internal/publishers/aws.go",  // the clients for the openers on AWS
-	"program/internal/prove/target",       // the openers' column Target
-	"broker", "internal/transport/awsmsg", // their own folders
+	"program/internal/publishers/aws.go", // the clients for the openers on AWS
+	"program/internal/prove/target",      // the openers' column Target
+	"broker", "internal/awsmsg",          // their own folders
 	"inbox/redisinbox", "program/internal/inboxes/redis.go", // Redis as a database
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/erasure"
+	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/publishers"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/erased"
-	"github.com/postrider/postrider/internal/db/erasure"
 	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/relay"
 )
 

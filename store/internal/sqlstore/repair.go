@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/db/numset"
 	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
 )
 

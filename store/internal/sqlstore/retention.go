@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/numset"
 	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/internal/sweep"
