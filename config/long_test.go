@@ -47,6 +47,7 @@ func TestAnErrorStaysShort(t *testing.T) {
 
 // A small file cannot take much time or memory, through aliases or through mistakes.
 func TestASmallFileIsLittleWork(t *testing.T) {
+	testsize.Slow(t)
 	list := func(n int, form string) string {
 		var b strings.Builder
 		for i := range n {

@@ -11,10 +11,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 // Both tiers run the packages that largest_first lists. Tests in any other folder would never run.
 func TestEveryFolderWithTestsIsListed(t *testing.T) {
+	testsize.Slow(t)
 	list := exec.CommandContext(t.Context(), "bash", "-c", "source scripts/go-env.sh; largest_first -find work")
 	list.Dir, list.Stderr = "..", os.Stderr
 	out, err := list.Output()

@@ -179,6 +179,7 @@ func TestLogSpoiledUnderLoad(t *testing.T) {
 
 // The same while no relay runs.
 func TestLogSpoiledBeforeTheStart(t *testing.T) {
+	testsize.Slow(t)
 	forEachLogChange(t, func(o *outboxRig, s logChange) {
 		_, stop := o.startRelay()
 		o.enqueue(2000, "t")

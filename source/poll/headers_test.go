@@ -3,11 +3,14 @@ package poll_test
 import (
 	"strings"
 	"testing"
+
+	"github.com/postrider/postrider/internal/testkit/testsize"
 )
 
 // Headers that nobody can send fail their own message. It may have been enqueued
 // before the database refused them.
 func TestHugeHeadersFailTheirMessage(t *testing.T) {
+	testsize.Slow(t)
 	o := newOutboxRig(t, openPool(t), "huge headers", 1, "route")
 	o.exec(`INSERT INTO {s}.log_0 (id, topic, headers, payload) VALUES (gen_random_uuid(), 't', json_build_object('n', repeat('x', 20000000)), '')`)
 	_, stop := o.startRelay()

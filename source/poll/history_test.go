@@ -139,6 +139,7 @@ func (w *world) park(lease relay.Lease, state outbox.State, after time.Duration)
 }
 
 func TestALeaseWritesNothingIntoAnotherHistory(t *testing.T) {
+	testsize.Slow(t)
 	eachFork(t, func(t *testing.T, f *fork) {
 		ctx, lease := t.Context(), f.acquire(nil)
 		parked := f.old.park(lease, outbox.StatePending, time.Hour)

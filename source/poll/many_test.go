@@ -39,6 +39,7 @@ func migrated(t *testing.T, options pgstore.Options) (*pgxpool.Pool, *poll.Store
 // A single lease that an operator ends notices it while nothing happens, however
 // many others there are.
 func TestALeaseOfManyEnds(t *testing.T) {
+	testsize.Slow(t)
 	pool, store := migrated(t, pgstore.Options{Shards: 1})
 	const leases, ended = 150, 140
 	errs := make([]chan error, leases)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
@@ -101,6 +102,7 @@ func TestMessageMissedByABusyStream(t *testing.T) {
 // While the stream brings each message first, a lease polls five times a second. That still finds
 // what the stream misses.
 func TestIdleStreamNeedsFewPolls(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	pool, _ := migrated(t, pgstore.Options{Shards: 1})
 	db := &countingPool{Pool: pool}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -39,6 +40,7 @@ func (w *world) runRepairs() {
 // In each state, messages that were never sent count as sent, or a careless repair would make them.
 // After the relay's own repair, and after the printed one, they arrive in order.
 func TestNoRepairLosesAMessage(t *testing.T) {
+	testsize.Slow(t)
 	const (
 		unsent = `SELECT postrider.enqueue('t', convert_to('unsent ' || i, 'UTF8'), 'k') FROM generate_series(1, 3) AS i; `
 		empty  = `DELETE FROM postrider.log_0; SELECT setval('postrider.log_0_seq', 1, false); `

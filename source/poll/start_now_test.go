@@ -16,6 +16,7 @@ import (
 // through that again; and what is numbered by now and commits later comes to
 // both, whether the other knows of it or has not come so far.
 func TestStartNowBesideARouteThatHasRead(t *testing.T) {
+	testsize.Slow(t)
 	w := newWorld(t)
 	early := w.begin() // holds a number that the other route passes
 	w.enqueue(early, "", "early")

@@ -33,6 +33,7 @@ func (p *poisonRefuser) Publish(ctx context.Context, msgs []outbox.Message) []ou
 // More messages than are handed out of the parked set at a time fail again and
 // again, and are due nearly always: new ones are read and sent all the same.
 func TestDuePoisonDoesNotStarveTheLog(t *testing.T) {
+	testsize.Slow(t)
 	poison := testsize.Pick(1500, 5000)
 	o := newOutboxRig(t, openPool(t), "poison", 1, "route")
 	o.limits.InFlightMessages = 100

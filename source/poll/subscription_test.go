@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -15,6 +16,7 @@ import (
 // still come from the old server, no relay reads on the new one, and status says
 // why. Afterwards all of them arrive, those that came last too.
 func TestASubscriptionWritesToTheLog(t *testing.T) {
+	testsize.Slow(t)
 	o := newOutboxRig(t, openPool(t), "postrider", 1, "route")
 	old := newOutboxRig(t, openPool(t), "postrider", 1)
 	name := o.pool.Config().ConnConfig.Database

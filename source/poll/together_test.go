@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/batching"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
@@ -307,6 +308,7 @@ func TestABatchLocksNoRowOfAnotherRelay(t *testing.T) {
 }
 
 func TestABatchWritesNothingIntoAnotherHistory(t *testing.T) {
+	testsize.Slow(t)
 	eachFork(t, func(t *testing.T, f *fork) {
 		c := newCrowd(t, f, "a")
 		c.all(c.acquire)

@@ -59,6 +59,7 @@ func TestAnOpenTransactionDelaysNobody(t *testing.T) {
 // Rolled-back numbers are given up although a transaction that never touched
 // the log stays open, in this database and in another one.
 func TestForeignTransactionsKeepNoGapsAlive(t *testing.T) {
+	testsize.Slow(t)
 	w := newWorld(t)
 	stop := w.holdElsewhere(t.Context())
 	defer stop()

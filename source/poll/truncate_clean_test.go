@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
@@ -18,6 +19,7 @@ import (
 // Cleaning leaves them where they are until that is mended, however much was
 // cleaned before.
 func TestCleaningLeavesNumbersGivenOutAgain(t *testing.T) {
+	testsize.Slow(t)
 	for _, before := range []int{5, 1500} {
 		for _, again := range []string{`TRUNCATE postrider.log_0 RESTART IDENTITY`, `SELECT setval('postrider.log_0_seq', 3)`} {
 			t.Run(fmt.Sprint(before, again), func(t *testing.T) {

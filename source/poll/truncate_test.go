@@ -20,6 +20,7 @@ import (
 // work. What he deleted unsent is gone. Everything that commits afterwards arrives,
 // once what status names is mended; so does what he did not delete.
 func TestTablesEmptiedUnderLoad(t *testing.T) {
+	testsize.Slow(t)
 	pool := openPool(t)
 	for i, test := range []struct {
 		sql   string

@@ -24,6 +24,7 @@ const slotOfPostgres = "postrider_postgres"
 // the reason and what mends it are told; once it is mended, they come by the
 // stream.
 func TestRefusals(t *testing.T) {
+	testsize.Slow(t)
 	for _, c := range []struct {
 		name           string
 		settings       []string

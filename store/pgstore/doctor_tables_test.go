@@ -216,6 +216,7 @@ func everything(t *testing.T, d *pgstore.Doctor) error {
 // Every question has an answer on a standby, and whatever the session's settings
 // are.
 func TestDoctorOnAStandby(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	p := newPatient(t)
 	p.exec(`SELECT pg_create_physical_replication_slot('physical', true)`)

@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
 // It does not wait for a transaction that has enqueued, and that transaction goes on.
 func TestAllowLargePayloadsBesideATransaction(t *testing.T) {
+	testsize.Slow(t)
 	if err := pgstore.AllowLargePayloads(t.Context(), open(t), ""); !errors.Is(err, pgstore.ErrNoSchema) {
 		t.Errorf("without tables: %v", err)
 	}

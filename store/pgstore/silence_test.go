@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -99,6 +100,7 @@ func TestSilentConnectionsAreGivenUp(t *testing.T) {
 
 // A server that is slow is waited for in the end.
 func TestSlowServerGetsMoreTime(t *testing.T) {
+	testsize.Slow(t)
 	const silence = 500 * time.Millisecond
 	pool, _ := watched(t, silence)
 	slow := func() error {
@@ -166,6 +168,7 @@ func TestLimitsForASlowServer(t *testing.T) {
 // One that works is left alone, however long its statement takes while rows
 // come, and however long it had nothing to do.
 func TestConnectionsThatWorkAreKept(t *testing.T) {
+	testsize.Slow(t)
 	pool, _ := watched(t, time.Second)
 	pid := func() (pid int) {
 		t.Helper()

@@ -198,6 +198,7 @@ func TestUpgradeNamesAPreparedTransaction(t *testing.T) {
 // off the roster, so that those of the later version have all shards. An
 // application goes on.
 func TestUpgradeThatLeavesThisVersionOut(t *testing.T) {
+	testsize.Slow(t)
 	tr := startTraffic(t)
 	text := strings.Replace(additive, "compatible_from 1", "compatible_from {next}", 1)
 	if _, err := pgstore.MigrateWith(t.Context(), next(t, text), tr.pool, pgstore.Options{Timeout: time.Minute}); err != nil {

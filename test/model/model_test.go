@@ -68,6 +68,9 @@ var instances = []struct {
 	{"failover and an operator", true, Instance{Writers: []Writer{before(1, 1)}, Hold: true, InlineGaps: everywhere, Permanent: 1, Retries: 1, Releases: 1, Discards: 1, Failover: Standby, Strays: 1}},
 }
 
+// slowInstances are the largest of the short size. The first tier leaves them out.
+var slowInstances = map[string]bool{"late and rolled back": true, "hidden and shown in passes": true}
+
 // In no order of events is a promise broken.
 func TestNoOrderOfEventsBreaksAPromise(t *testing.T) {
 	t.Parallel()
@@ -77,6 +80,9 @@ func TestNoOrderOfEventsBreaksAPromise(t *testing.T) {
 			continue
 		}
 		t.Run(i.name, func(t *testing.T) {
+			if slowInstances[i.name] {
+				testsize.Slow(t)
+			}
 			r := exploreAll(t, i.in)
 			states += r.States
 			t.Logf("%d states, %d steps, the last after %d", r.States, r.Steps, r.Depth)

@@ -82,6 +82,7 @@ var planted = []struct {
 // Every rule of the protocol is needed: without it there is an order of events
 // that breaks a promise, and none with it.
 func TestEveryMistakeIsFound(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	right := map[string]Result{} // by instance
 	states := 0
@@ -134,6 +135,7 @@ func TestEveryMistakeIsPlanted(t *testing.T) {
 // What the explorer takes for one state, and the orders that it leaves out, make
 // no difference to what it finds.
 func TestShortCutsHideNothing(t *testing.T) {
+	testsize.Slow(t)
 	t.Parallel()
 	right := map[string]bool{} // instances that are done
 	compared := 0

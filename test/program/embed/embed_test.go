@@ -21,6 +21,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/program"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -69,6 +70,7 @@ func TestRunReturnsNilWhateverEndsTheContext(t *testing.T) {
 }
 
 func TestAFleetInOneProcess(t *testing.T) {
+	testsize.Slow(t)
 	a, b := newShop(t, pgtest.Database(t)), newShop(t, pgtest.Database(t))
 	to, got := newReceiver(t, accept)
 	nothingLeft := watchGoroutines(t)
@@ -88,6 +90,7 @@ func TestAFleetInOneProcess(t *testing.T) {
 }
 
 func TestRunReturnsWhateverTheDestinationDoes(t *testing.T) {
+	testsize.Slow(t)
 	s := newShop(t, pgtest.Database(t))
 	to, got := newReceiver(t, func(payload string, r *http.Request) int {
 		switch payload {
