@@ -15,6 +15,14 @@ export GOGC=400
 # Without the tables for debuggers (-s) the linker takes a third less time.
 go_test="go test -count=1 -vet=off -ldflags=-s -json"
 
+# Tests create and delete many databases, and no test cuts the power. Memory is faster for that.
+temporary_files_in_memory() {
+	if [ -z "${TMPDIR:-}" ] && [ "$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')" -gt 8000000 ] 2>/dev/null &&
+		! grep -q ' /dev/shm .*noexec' /proc/mounts; then
+		export TMPDIR=/dev/shm
+	fi
+}
+
 # Lists the packages that have tests. Those with many files of tests take long. They come first, so
 # that nobody waits for them alone in the end.
 largest_first() {

@@ -31,11 +31,7 @@ CGO_ENABLED=1 go build -buildvcs=false $RACE -ldflags="-w -X main.version=v9.8.7
 go build -buildvcs=false -ldflags=-w -o bin/test/programs/nats-server ./test/internal/natsserver/program || exit 1
 export POSTRIDER_TEST_PROGRAMS=$PWD/bin/test/programs
 
-# Tests create and delete many databases, and no test cuts the power. Memory is faster for that.
-if [ -z "${TMPDIR:-}" ] && [ "$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }')" -gt 8000000 ] 2>/dev/null &&
-	! grep -q ' /dev/shm .*noexec' /proc/mounts; then
-	export TMPDIR=/dev/shm
-fi
+temporary_files_in_memory
 
 # The two halves share one queue, which decides how many packages run at a time.
 rm -rf bin/test/{raced,plain,queue}

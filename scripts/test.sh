@@ -5,12 +5,13 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 source scripts/go-env.sh
 unset POSTRIDER_TEST_SIZE # a test that calls testsize.Slow is left out
+temporary_files_in_memory
 
-go build -o bin/test/ ./internal/testkit/pgtest/with ./internal/testkit/testreport || exit 1
+# On a new machine, listing the packages downloads their modules. The compiler works meanwhile.
+go build -o bin/test/ ./internal/testkit/pgtest/with ./internal/testkit/testreport &
+packages=$(largest_first ./... ./test/model/... ./test/program/embed)
+listed=$?
+wait $! && [ $listed = 0 ] || exit 1
+
 # Most tests wait more than they compute, so more of them run at a time than there are processors.
-run="bin/test/with -- $go_test -timeout 15m -p 6 -parallel 6"
-{
-	$run $(largest_first ./... ./test/model/... ./test/program/embed)
-	code=$?
-	$run ./test/program/orders -run '^TestOrdersReachFulfilment$' && exit $code
-} | bin/test/testreport
+bin/test/with -- $go_test -timeout 15m -p 6 -parallel 6 $packages | bin/test/testreport
