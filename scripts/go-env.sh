@@ -1,8 +1,16 @@
 # What both tiers of tests share. With the same settings, the second compiles nothing that the first has.
 exec </dev/null
 
+# Without inlining (-l) and tables for debuggers, the compiler takes about a third less time. Code that
+# computes much keeps inlining: the standard library, SQLite, staticcheck and the model.
+# The last pattern that matches a package decides.
+gcflags="'-gcflags=all=-dwarf=false -l'"
+for pattern in std golang.org/x/... modernc.org/... honnef.co/... github.com/postrider/postrider/test/model/...; do
+	gcflags+=" -gcflags=$pattern=-dwarf=false"
+done
+
 # Without paths in what is compiled, all clones on a machine share the build cache.
-export GOFLAGS="-trimpath ${GOFLAGS:-}"
+export GOFLAGS="-trimpath $gcflags ${GOFLAGS:-}"
 
 # The race detector needs cgo. All else does without, also the programs that tests build.
 export CGO_ENABLED=0

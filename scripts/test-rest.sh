@@ -26,6 +26,9 @@ packages=$(largest_first work) || exit 1
 raced=$(grep -vE "$without_race" <<<"$packages")
 plain=$(grep -E "$without_race" <<<"$packages")
 
+# With the race detector, all code is inlined as in a release. These builds share nothing with the others anyway.
+RACE="-gcflags=all=-dwarf=false $RACE"
+
 # Many packages run these programs. See test/internal/programs.
 CGO_ENABLED=1 go build -buildvcs=false $RACE -ldflags="-w -X main.version=v9.8.7-test -X main.commit=abc123" -o bin/test/programs/ ./cmd/postrider ./examples/orders || exit 1
 go build -buildvcs=false -ldflags=-w -o bin/test/programs/nats-server ./test/internal/natsserver/program || exit 1

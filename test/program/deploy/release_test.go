@@ -74,7 +74,8 @@ func TestInstallFromGit(t *testing.T) {
 	env := []string{
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://" + release(t) + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module, "GIT_ALLOW_PROTOCOL=file",
 		"GOPRIVATE=" + module, "GONOSUMDB=*", "GOPROXY=file://" + run(t, ".", nil, "go", "env", "GOMODCACHE") + "/cache/download",
-		"GOMODCACHE=" + t.TempDir(), "GOFLAGS=-modcacherw -trimpath", "GOWORK=off", "CGO_ENABLED=0", "GOBIN=" + bin,
+		"GOMODCACHE=" + t.TempDir(), "GOWORK=off", "CGO_ENABLED=0", "GOBIN=" + bin,
+		"GOFLAGS=-modcacherw -trimpath " + os.Getenv("GOFLAGS"), // with the same flags, the dependencies are compiled already
 	}
 	must(t, os.WriteFile(filepath.Join(app, "main.go"), []byte(`package main
 
