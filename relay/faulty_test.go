@@ -30,24 +30,6 @@ type faultyStore struct {
 	died     atomic.Bool
 	acquires int
 	settle   func() // called before each Settle
-	cuts     []bool // the next Settles that fail; true: it was recorded all the same
-}
-
-// cut has one Settle more fail.
-func (s *faultyStore) cut(recorded bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.cuts = append(s.cuts, recorded)
-}
-
-func (s *faultyStore) takeCut() (recorded, cut bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.cuts) == 0 {
-		return false, false
-	}
-	recorded, s.cuts = s.cuts[0], s.cuts[1:]
-	return recorded, true
 }
 
 func (s *faultyStore) set(err error) {
@@ -160,12 +142,6 @@ func (l *faultyLease) Settle(ctx context.Context, outcomes []relay.Outcome) erro
 			_ = l.Lease.Settle(ctx, outcomes)
 		}
 		return err
-	}
-	if recorded, cut := l.store.takeCut(); cut {
-		if recorded {
-			_ = l.Lease.Settle(ctx, outcomes)
-		}
-		return errAway
 	}
 	return l.Lease.Settle(ctx, outcomes)
 }

@@ -9,7 +9,7 @@ temporary_files_in_memory
 
 # On a new machine, listing the packages downloads their modules. The compiler works meanwhile.
 go build -o bin/test/ ./internal/testkit/pgtest/with ./internal/testkit/testreport &
-packages=$(largest_first ./... ./test/model/... ./test/program/embed)
+packages=$(largest_first ./... ./test/model/... ./test/faults/simulation ./test/program/embed)
 listed=$?
 wait $! && [ $listed = 0 ] || exit 1
 

@@ -36,7 +36,7 @@ func onEach(t *testing.T, test func(t *testing.T, url string)) {
 	on := func(t *testing.T, f mysqltest.Flavor) { test(t, mysqltest.URL(mysqltest.Database(t, f))) }
 	if testsize.Full() {
 		mysqltest.Each(t, on)
-	} else if !testsize.Quick() { // `make test` selects one of these tests by its name
+	} else if !testsize.Quick() {
 		t.Run("MariaDB", func(t *testing.T) { on(t, mysqltest.MariaDB) })
 	}
 }

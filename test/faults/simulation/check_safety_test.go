@@ -1,0 +1,144 @@
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/relay"
+)
+
+// actionDelay is how long an operator's action may take to reach a relay.
+const actionDelay = 2 * time.Second
+
+// attempts checks that each attempt was allowed to start.
+func (c *checker) attempts(route int, m *message) {
+	d := &m.on[route]
+	for i, a := range d.attempts {
+		broken := func(r rule, what string) {
+			c.report(violation{rule: r, route: route, message: m, attempt: a}, "is sent by %s at %v, %s", a.by.name, a.from, what)
+		}
+		asked := d.did(admin.Retry, span{0, a.from}) || d.did(admin.Replay, span{0, a.from})
+		switch {
+		case m.tx.rollback:
+			broken(ruleAtomic, "although it was rolled back")
+		case a.replay != 0 && !d.did(admin.Replay, span{0, a.from}):
+			broken(ruleOperator, "as a replay that nobody asked for")
+		case !asked && a.from < m.notBefore-clockGrain:
+			broken(ruleEarly, "before its time "+m.notBefore.String())
+		case c.timed && !asked && m.expires > 0 && a.from > m.expires+c.slack():
+			broken(ruleLate, "after its expiry at "+m.expires.String())
+		case c.timed && m.erased != nil && a.from > m.erased.to+c.slack():
+			broken(ruleOperator, "after its erasure")
+		case c.timed && !c.plan.Minimal && c.stopped(route, d, a):
+			broken(ruleOperator, "after a pause or a discard")
+		case slices.ContainsFunc(d.attempts[:i], func(earlier *attempt) bool { return d.final(earlier, a) }):
+			broken(ruleRepeated, "after a final answer")
+		case !asked && c.exhausted(route, d.attempts[:i], a):
+			broken(ruleRepeated, "after its last attempt")
+		}
+	}
+}
+
+// stopped reports whether a pause or a discard must have reached the relay before the attempt.
+func (c *checker) stopped(route int, d *delivery, a *attempt) bool {
+	reached := func(at time.Duration) bool {
+		return a.from > at+actionDelay+c.slack() && !a.by.faultIn(span{at - c.scale(relay.DefaultLease), a.from})
+	}
+	pauses := c.past.routes[route].pauses[a.by.routes[route].Settings.Name]
+	return slices.ContainsFunc(pauses, func(p span) bool { return reached(p.from) && a.from < p.to }) ||
+		slices.ContainsFunc(d.actions, func(discard *action) bool {
+			since := span{discard.from, a.from}
+			return discard.kind == admin.Discard && reached(discard.to) && !d.did(admin.Retry, since) && !d.did(admin.Replay, since)
+		})
+}
+
+// final reports whether the answer to the earlier attempt rules the later one out.
+func (d *delivery) final(earlier, later *attempt) bool {
+	// A relay may notice a lost lease long after another has repeated its messages.
+	since := span{earlier.from, forever}
+	if earlier.replay != later.replay || earlier.by.faultIn(since) || earlier.by.exitErr != nil || later.by != earlier.by && later.by.faultIn(span{earlier.from, later.to}) {
+		return false
+	}
+	return earlier.answer == accepted || earlier.answer == permanent && !d.did(admin.Retry, span{earlier.from, later.from})
+}
+
+// exhausted reports whether the earlier attempts have certainly used up max_attempts. A refused run costs none.
+func (c *checker) exhausted(index int, earlier []*attempt, next *attempt) bool {
+	spent := 0
+	for _, a := range earlier {
+		if a.answer == retryable && a.by.routes[index].Mode != runs && len(a.by.faults)+len(next.by.faults) == 0 && a.by.exitErr == nil {
+			spent++
+		}
+	}
+	return !c.anyRelay(index, always, func(r route) bool { return spent < r.maxAttempts() })
+}
+
+// cleanStops checks that a relay exits without an error if it met no fault and no timeout.
+func (c *checker) cleanStops() {
+	timedOut := map[*lifetime]bool{}
+	for _, m := range c.past.messages {
+		for _, d := range m.on {
+			for _, a := range d.attempts {
+				timedOut[a.by] = timedOut[a.by] || a.answer == hang
+			}
+		}
+	}
+	for _, l := range c.past.relays {
+		if c.timed && l.exitErr != nil && !l.once && len(l.faults) == 0 && !timedOut[l] {
+			c.report(violation{rule: ruleError}, "%s exits with: %v", l.name, l.exitErr)
+		}
+	}
+}
+
+// joins returns the time in which the message takes its place in its key.
+func (m *message) joins() span {
+	if m.notBefore == 0 {
+		return m.tx.span
+	}
+	return span{max(m.tx.from, m.notBefore-clockGrain), max(m.tx.to, m.notBefore+clockGrain)}
+}
+
+// precedes reports whether m certainly comes before another message of its key.
+func (m *message) precedes(other *message) bool {
+	if m.tx == other.tx && m.notBefore == other.notBefore {
+		return m.index < other.index
+	}
+	return m.joins().to < other.joins().from
+}
+
+// order checks that a message first arrives when each earlier one of its key has arrived or was given up.
+func (c *checker) order(route int, keys map[string][]*message) {
+	for _, messages := range keys {
+		for _, m := range messages {
+			first := m.on[route].first
+			if first == nil && !c.owed(route, m) {
+				continue
+			}
+			for _, later := range messages {
+				a := later.on[route].first
+				if a != nil && (first == nil || a.arrival < first.arrival) && m.precedes(later) && !c.mayOvertake(route, later, m) {
+					c.report(violation{rule: ruleOrder, route: route, message: m, other: later}, "is overtaken by %s at %v", later, a.to)
+				}
+			}
+		}
+	}
+}
+
+// mayOvertake has the exceptions of guarantee 4.
+func (c *checker) mayOvertake(index int, later, m *message) bool {
+	d, at := &m.on[index], later.on[index].first.to
+	waited := span{m.tx.from, at}
+	if c.anyRelay(index, waited, func(r route) bool { return r.Settings.Order == relay.OrderNone }) {
+		return true
+	}
+	if later.on[index].did(admin.Retry, span{0, at}) && (later.mayBeDropped(index, at) || c.mayHaveFailed(index, later, at)) {
+		return true // the later message has lost its place
+	}
+	released := d.did(admin.Release, waited) || c.anyRelay(index, waited, func(r route) bool { return r.Settings.OnFailure != relay.Hold })
+	if !m.mayBeDropped(index, at) && !(released && c.mayHaveFailed(index, m, at)) {
+		return false
+	}
+	// If it was given up, only an operator brings it back, or a relay that has lost its lease.
+	return d.first == nil || d.did(admin.Retry, span{0, d.first.from}) || d.first.by.faultIn(d.first.span)
+}

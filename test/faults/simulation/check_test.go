@@ -1,0 +1,214 @@
+package simulation
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// rule is a statement of docs/reference/guarantees.md. The comments have the numbers of the guarantees.
+type rule string
+
+const (
+	// Safety.
+	ruleAtomic    rule = "atomic"    // 1: nothing that was rolled back is published
+	ruleLost      rule = "lost"      // 1, 9: a message arrives, or an operator can see why not
+	ruleRepeated  rule = "repeated"  // 2, 6: only a fault repeats a message that was accepted or has failed
+	ruleOrder     rule = "order"     // 4
+	ruleEarly     rule = "early"     // nothing starts before its time
+	ruleLate      rule = "late"      // nothing starts after its expiry
+	ruleOperator  rule = "operator"  // 8: pause, discard, retry and erase take effect
+	ruleReplay    rule = "replay"    // 8: a replayed message is sent again
+	ruleRetention rule = "retention" // 9: nothing is deleted early
+	ruleUnchanged rule = "unchanged" // 10
+	// Progress.
+	ruleStalled rule = "stalled" // 1, 5: if one relay can send, everything arrives
+	ruleIdle    rule = "idle"    // 5, 6: a healthy key does not wait while calls are idle
+	ruleShares  rule = "shares"  // relays divide the shards evenly
+	// Truth.
+	ruleState      rule = "state"       // 2, 6, 8: a message's state and attempts are what has happened to it
+	ruleCount      rule = "count"       // Status counts these states
+	ruleUnreported rule = "unreported"  // a stranded message is a finding
+	ruleFalseAlarm rule = "false alarm" // nothing else is, at rest
+
+	ruleError rule = "error" // calls of applications and operators succeed
+)
+
+// violation is a broken rule. Which fields are set depends on the rule.
+type violation struct {
+	rule    rule
+	route   int
+	message *message
+	other   *message // that has overtaken it
+	attempt *attempt
+	during  span         // the message has waited
+	kind    admin.Kind   // of the finding
+	state   outbox.State // that is listed or miscounted
+	excess  int64        // of the count
+	text    string
+	known   string // the name of the known bug that explains it
+}
+
+func (v violation) String() string {
+	if v.message == nil {
+		return fmt.Sprintf("%s: route %d: %s", v.rule, v.route, v.text)
+	}
+	return fmt.Sprintf("%s: route %d: %s %s", v.rule, v.route, v.message, v.text)
+}
+
+// checker compares a history with the guarantees. Of package relay it uses only settings and their defaults.
+type checker struct {
+	backend
+	plan       plan
+	past       *history
+	seen       *observation // nil for the rules that need only the history
+	timed      bool
+	violations []violation
+}
+
+// clockGrain covers SQLite's clock, which ticks in milliseconds.
+const clockGrain = 2 * time.Millisecond
+
+// slack is how much later than promised something may happen.
+func (c *checker) slack() time.Duration {
+	if c.fakeTime {
+		return clockGrain
+	}
+	return time.Second
+}
+
+func (c *checker) report(v violation, format string, args ...any) {
+	v.text = fmt.Sprintf(format, args...)
+	c.violations = append(c.violations, v)
+}
+
+// history applies the rules that hold at every moment.
+func (c *checker) history() {
+	for route := range c.plan.Routes {
+		for _, m := range c.past.messages {
+			c.attempts(route, m)
+		}
+		keys := c.byKey()
+		c.order(route, keys)
+		if c.timed {
+			c.idle(route, keys)
+		}
+	}
+	c.cleanStops()
+}
+
+// atRest applies the rules that hold some time after the last fault.
+func (c *checker) atRest() {
+	c.progress()
+	c.truth()
+	c.noFalseAlarms()
+	c.shares()
+}
+
+func (c *checker) byKey() map[string][]*message {
+	keys := map[string][]*message{}
+	for _, m := range c.past.messages {
+		if m.committed() && m.key != "" {
+			keys[m.key] = append(keys[m.key], m)
+		}
+	}
+	return keys
+}
+
+// served yields the index and the name of each route that relays have at the observation.
+func (c *checker) served() iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		for i, r := range c.seen.config {
+			if !r.Off && !yield(i, r.Settings.Name) {
+				return
+			}
+		}
+	}
+}
+
+// anyRelay reports whether a relay that served the route in the given time had a certain configuration.
+func (c *checker) anyRelay(index int, during span, has func(route) bool) bool {
+	return slices.ContainsFunc(c.past.relays, func(l *lifetime) bool { return l.overlaps(during) && !l.routes[index].Off && has(l.routes[index]) })
+}
+
+var always = span{0, forever}
+
+// topicChanged reports whether some relays of the route took the topic, and others did not.
+func (c *checker) topicChanged(index int, topic string) bool {
+	return c.anyRelay(index, always, func(r route) bool { return r.takes(topic) }) && c.anyRelay(index, always, func(r route) bool { return !r.takes(topic) })
+}
+
+// owed reports whether the route certainly has to send the message.
+func (c *checker) owed(index int, m *message) bool {
+	r := c.past.routes[index]
+	if !m.committed() || r.began == forever {
+		return false
+	}
+	if m.tx.from <= r.began {
+		mayBeDeleted := c.plan.Routes[index].Off && c.plan.Retention.Sent > 0
+		if mayBeDeleted || c.anyRelay(index, span{0, r.began}, func(r route) bool { return r.Settings.Start == relay.StartNow }) {
+			return false
+		}
+	}
+	if !c.anyRelay(index, always, func(r route) bool { return !r.takes(m.topic) }) {
+		return true
+	}
+	return slices.ContainsFunc(c.past.relays, func(l *lifetime) bool {
+		return l.routes[index].takes(m.topic) && l.serving.from < m.tx.from && m.tx.to < l.serving.to
+	})
+}
+
+// did reports whether an operator has applied the action in the given time.
+func (d *delivery) did(kind admin.Action, during span) bool {
+	return slices.ContainsFunc(d.actions, func(a *action) bool { return a.kind == kind && a.overlaps(during) })
+}
+
+func (d *delivery) got(want answer, by time.Duration) bool {
+	return slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.answer == want && a.to <= by })
+}
+
+func (l *lifetime) faultIn(during span) bool { return slices.ContainsFunc(l.faults, during.overlaps) }
+
+// mostAttempts returns how many attempts the message may have spent. After crashes a relay records an attempt
+// before it makes it, so each further crash can cost one.
+func (c *checker) mostAttempts(route int, m *message, by time.Duration) (n int) {
+	for _, a := range m.on[route].attempts {
+		if a.from <= by && a.answer.costs() {
+			n++
+		}
+	}
+	return n + c.faults(by)
+}
+
+// faults counts the faults of all relays up to a time.
+func (c *checker) faults(by time.Duration) (n int) {
+	for _, l := range c.past.relays {
+		for _, f := range l.faults {
+			if f.from <= by {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+func (c *checker) mayHaveFailed(index int, m *message, by time.Duration) bool {
+	spent := c.mostAttempts(index, m, by)
+	return m.on[index].got(permanent, by) || c.anyRelay(index, span{m.tx.from, by}, func(r route) bool { return spent >= r.maxAttempts() })
+}
+
+func (m *message) mayBeErased(by time.Duration) bool { return m.erased != nil && m.erased.from <= by }
+
+func (m *message) mayHaveExpired(by time.Duration) bool {
+	return m.expires > 0 && m.expires <= by+clockGrain || m.mayBeErased(by)
+}
+
+// mayBeDropped reports whether the message may have expired or been discarded.
+func (m *message) mayBeDropped(route int, by time.Duration) bool {
+	return m.mayHaveExpired(by) || m.on[route].did(admin.Discard, span{0, by})
+}

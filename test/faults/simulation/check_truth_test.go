@@ -1,0 +1,157 @@
+package simulation
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// truth compares what an operator sees with the history. It checks the listed state of each message first,
+// and then Status against its own counts of these states.
+func (c *checker) truth() {
+	for route, name := range c.served() {
+		counts := map[outbox.State]int64{}
+		for _, m := range c.past.messages {
+			s := c.seen.listed[listing{name, m.id}]
+			counts[s.State]++
+			if m.tx.to < c.seen.from {
+				c.state(route, m, s)
+			}
+		}
+		c.counts(route, name, counts)
+	}
+	c.unrouted()
+}
+
+// state checks one message on one route. The state is empty if the route does not list the message.
+func (c *checker) state(route int, m *message, s admin.Standing) {
+	d, now := &m.on[route], c.seen.to
+	possible := m.committed()
+	switch s.State {
+	case "":
+		c.absent(route, m)
+		return
+	case admin.Unknown:
+		if c.owed(route, m) && !d.got(accepted, now) && !c.mayBeGivenUp(route, m) {
+			c.report(violation{rule: ruleLost, route: route, message: m}, "was skipped")
+		}
+		possible = !d.got(accepted, now)
+	case outbox.StateSent:
+		possible = d.got(accepted, now)
+		c.replayed(route, m)
+	case outbox.StateFailed:
+		possible = c.mayHaveFailed(route, m, now)
+	case outbox.StateExpired:
+		possible = m.mayHaveExpired(now)
+	case outbox.StateDiscarded:
+		possible = d.did(admin.Discard, always) || m.mayBeErased(now)
+	case outbox.StateScheduled:
+		possible = m.notBefore > 0
+	}
+	if !possible || s.Attempts > c.mostAttempts(route, m, now) {
+		c.report(violation{rule: ruleState, route: route, message: m, state: s.State}, "is listed at %v as %s after %d attempts: %s", now, s.State, s.Attempts, s.Error)
+	}
+}
+
+// replayed checks a message that the store is done with: its last replay must have arrived.
+func (c *checker) replayed(route int, m *message) {
+	d := &m.on[route]
+	for _, replay := range d.actions {
+		arrived := func(a *attempt) bool { return a.replay != 0 && a.answer == accepted && a.from >= replay.from }
+		if replay.kind == admin.Replay && !slices.ContainsFunc(d.attempts, arrived) && !c.mayBeGivenUp(route, m) {
+			c.report(violation{rule: ruleReplay, route: route, message: m}, "was replayed at %v, but not sent", replay.from)
+		}
+	}
+}
+
+// mayBeGivenUp reports whether the message may have ended unsent, in a state that retention deletes.
+func (c *checker) mayBeGivenUp(route int, m *message) bool {
+	return m.mayBeDropped(route, c.seen.to) || c.plan.Retention.Failed > 0 && c.mayHaveFailed(route, m, c.seen.to)
+}
+
+// absent checks a message that the route does not list.
+func (c *checker) absent(route int, m *message) {
+	keep := c.scale(cmp.Or(c.plan.Retention.Sent, relay.DefaultRetentionSent))
+	c.replayed(route, m)
+	switch {
+	case !c.owed(route, m):
+	case !m.on[route].got(accepted, c.seen.to) && !c.mayBeGivenUp(route, m):
+		if c.seen.config[route].takes(m.topic) || c.seen.listed[listing{"", m.id}].State == "" {
+			c.report(violation{rule: ruleLost, route: route, message: m}, "is neither sent nor listed at %v", c.seen.to)
+		}
+	case c.topicChanged(route, m.topic): // a route lists only its present topics
+	case keep < 0 || m.tx.from+keep > c.seen.to+clockGrain:
+		c.report(violation{rule: ruleRetention, route: route, message: m}, "is gone at %v", c.seen.to)
+	}
+}
+
+func (c *checker) counts(route int, name string, counts map[outbox.State]int64) {
+	status := cmp.Or(c.seen.status.Route(name), &admin.RouteStatus{})
+	for _, state := range admin.States {
+		n, _ := status.Count(state)
+		if state == outbox.StatePending {
+			n = status.Pending
+		}
+		if n != counts[state] && state != outbox.StateSent && state != admin.Unknown {
+			c.report(violation{rule: ruleCount, route: route, state: state, excess: n - counts[state]}, "Status counts %d %s messages at %v, but there are %d", n, state, c.seen.to, counts[state])
+		}
+	}
+	stranded := counts[outbox.StateFailed] + counts[outbox.StatePending] + counts[outbox.StateRetrying] + counts[outbox.StateBlocked]
+	// If nothing changes, they must be a problem a little later.
+	later := c.seen.status
+	later.At = later.At.Add(admin.DefaultMaxAge + time.Second)
+	if stranded > 0 && !slices.ContainsFunc(later.Findings(0), func(f admin.Finding) bool { return f.Bad && f.Route == name }) {
+		c.report(violation{rule: ruleUnreported, route: route}, "Status reports no problem at %v, with these messages: %v", c.seen.to, counts)
+	}
+}
+
+// unrouted checks the messages that no route has had to send or was told to skip. They must stay, as a finding.
+func (c *checker) unrouted() {
+	findings := c.seen.status.Findings(0)
+	for _, m := range c.past.messages {
+		stranded := m.committed() && m.tx.to < c.seen.from && !m.mayHaveExpired(c.seen.to)
+		for i, r := range c.seen.config {
+			state := c.seen.listed[listing{r.Settings.Name, m.id}].State
+			taken := c.anyRelay(i, always, func(r route) bool { return r.takes(m.topic) }) && !c.topicChanged(i, m.topic)
+			touched := len(m.on[i].attempts)+len(m.on[i].actions) > 0 || state != "" && state != admin.Unknown
+			stranded = stranded && !taken && !touched && !c.owed(i, m)
+		}
+		if !stranded {
+			continue
+		}
+		if c.seen.listed[listing{"", m.id}].State == "" || !slices.ContainsFunc(findings, func(f admin.Finding) bool { return f.Bad && f.Topic == m.topic }) {
+			c.report(violation{rule: ruleUnreported, message: m}, "had no route, and is not listed and reported as unrouted at %v", c.seen.to)
+		}
+	}
+}
+
+// noFalseAlarms checks that only failed and unrouted messages are problems, and that each relay is ready.
+func (c *checker) noFalseAlarms() {
+	for _, f := range c.seen.status.Findings(0) {
+		routed := slices.ContainsFunc(c.seen.config, func(r route) bool { return r.takes(f.Topic) })
+		if f.Bad && f.Kind != admin.KindFailed && (f.Kind != admin.KindUnrouted || routed) {
+			c.report(violation{rule: ruleFalseAlarm, route: c.routeNamed(f.Route), kind: f.Kind}, "Status reports at %v: %s: %s: %s", c.seen.to, f.Route, f.Kind, f.Text)
+		}
+	}
+	for route, name := range c.served() {
+		for _, s := range c.statsOf(name) {
+			if s.Unfit != "" || s.Stuck || s.Yielded {
+				c.report(violation{rule: ruleFalseAlarm, route: route, kind: admin.KindAway}, "a relay is not ready at %v: %s", c.seen.to, cmp.Or(s.Unfit, s.LastError))
+			}
+		}
+	}
+}
+
+// routeNamed returns the index of the route that has or had the name, or 0.
+func (c *checker) routeNamed(name string) int {
+	for i := range c.plan.Routes {
+		if c.anyRelay(i, always, func(r route) bool { return r.Settings.Name == name }) {
+			return i
+		}
+	}
+	return 0
+}

@@ -1,0 +1,138 @@
+package simulation
+
+import (
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/relay"
+)
+
+// directed is a small plan for one situation. If a known bug has its name, the plan must show that bug.
+type directed struct {
+	name string
+	plan plan
+	only []string // the backends that have the bug; nil: all
+	long bool     // it waits for the relay's built-in times, so in real time only `make soak` runs it
+}
+
+var onlyA = []string{"a"}
+
+// oneRoute returns a route for the topic a.
+func oneRoute(settings relay.Route, m mode, to receiver) []route {
+	settings.Name, settings.Topics = "r", onlyA
+	return []route{{Settings: settings, Mode: m, Receiver: to}}
+}
+
+var plain = oneRoute(relay.Route{}, batches, receiver{})
+
+var directedPlans = []directed{
+	{name: "topic-rollout-skips", plan: plan{Shards: 4, Routes: plain, Steps: []step{
+		{Do: deploy{Change: "Topics", Overlap: 30 * time.Second}},
+		{Do: load{Name: "old", Topics: onlyA, Count: 40, Keys: 40, Over: 25 * time.Second}},
+		{Do: load{Name: "new", Topics: []string{newTopic}, Count: 100, Keys: 100, Over: 25 * time.Second}},
+	}}},
+	{name: "topic-change-hides-unrouted", plan: plan{Retention: relay.Retention{Sent: time.Second}, Routes: plain, Steps: []step{
+		{Do: load{Name: "m", Topics: []string{"a", newTopic}, Count: 20}},
+		{10 * time.Second, deploy{Change: "Topics"}},
+	}}},
+	{name: "topic-change-forgets-sent", plan: plan{Routes: plain, Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 5}},
+		{10 * time.Second, deploy{Change: "Topics"}},
+	}}},
+	{name: "rename-recreates-old-route", plan: plan{Relays: 2, Routes: plain, Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 5}},
+		{time.Second, deploy{Change: "Continue", Overlap: 5 * time.Second}},
+		{3 * time.Second, restart{Relay: 1, Down: 15 * time.Second}},
+	}}},
+	{name: "scheduled-is-overtaken", plan: plan{Routes: plain, Steps: []step{
+		{Do: load{Name: "scheduled", Topics: onlyA, Count: 10, PerTransaction: 10, Scheduled: 100, Delay: 10 * time.Second}},
+		{5 * time.Second, shutdown{For: 30 * time.Second, Runs: 1}},
+		{15 * time.Second, load{Name: "plain", Topics: onlyA, Count: 1}},
+	}}},
+	{name: "scheduled-overtakes-backlog", plan: plan{Routes: plain, Steps: []step{
+		{Do: load{Name: "scheduled", Topics: onlyA, Count: 1, Scheduled: 100, Delay: 15 * time.Second}},
+		{5 * time.Second, shutdown{For: 15 * time.Second}},
+		{10 * time.Second, load{Name: "plain", Topics: onlyA, Count: 10, PerTransaction: 10}},
+	}}},
+	{name: "rate-wait-ignores-expiry", plan: plan{Routes: oneRoute(relay.Route{Rate: 0.5}, webhook, receiver{}), Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 30, PerTransaction: 30, Keyless: 100, Expiring: 100, Lifetime: 10 * time.Second}},
+	}}},
+	{name: "backlog-delays-expiry", plan: plan{Routes: oneRoute(relay.Route{}, webhook, receiver{Latency: time.Second}), Steps: []step{
+		{Do: shutdown{For: 20 * time.Second}},
+		{5 * time.Second, load{Name: "m", Topics: onlyA, Count: 30, PerTransaction: 30, Expiring: 100, Lifetime: 25 * time.Second}},
+	}}},
+	{name: "lost-commit-swallows-replay", plan: plan{Routes: plain, Steps: []step{
+		{Do: cut{Committed: true}},
+		{Do: load{Name: "m", Topics: onlyA, Count: 1}},
+		{5 * time.Second, act{Action: admin.Replay, Percent: 100}},
+	}}},
+	{name: "status-omits-late-commits", only: []string{"postgres"}, plan: plan{Routes: plain, Steps: []step{
+		{Do: load{Name: "late", Topics: onlyA, Count: 500, PerTransaction: 500, Keyless: 100, Open: 40 * time.Second}},
+		{time.Second, load{Name: "m", Topics: onlyA, Count: 30, Over: 30 * time.Second}},
+		{35 * time.Second, shutdown{For: 15 * time.Second}},
+	}}},
+	{name: "status-counts-gaps", only: []string{"postgres"}, plan: plan{Routes: plain, Steps: []step{
+		{Do: load{Name: "other", Topics: []string{"b"}, Count: 5, PerTransaction: 5, Open: 10 * time.Second}},
+		{time.Second, load{Name: "m", Topics: onlyA, Count: 1}},
+		{4 * time.Second, shutdown{For: 10 * time.Second}},
+	}}},
+	{name: "hot-key-fills-memory", plan: plan{
+		Limits: relay.Limits{InFlightMessages: 20}, Routes: oneRoute(relay.Route{}, webhook, receiver{Latency: 200 * time.Millisecond}),
+		Steps: []step{
+			{Do: load{Name: "hot", Topics: onlyA, Count: 200, PerTransaction: 200}},
+			{3 * time.Second, load{Name: "quiet", Topics: onlyA, Count: 5, Keys: 1000}},
+		},
+	}},
+	{name: "refusals-open-breaker", long: true, plan: plan{Routes: oneRoute(relay.Route{Order: relay.OrderNone}, webhook, receiver{}), Steps: []step{
+		{Do: outage{Key: "k0", Answer: forbidden, For: time.Minute}},
+		{time.Second, load{Name: "refused", Topics: onlyA, Count: 200, PerTransaction: 200}},
+		{5 * time.Second, load{Name: "good", Topics: onlyA, Count: 10, Keyless: 100}},
+	}}},
+	{name: "outage-verdict-never-expires", long: true, plan: plan{Relays: 2, Routes: oneRoute(relay.Route{}, webhook, receiver{}), Steps: []step{
+		{Do: outage{Answer: unavailable, For: 250 * time.Second}},
+		{time.Second, load{Name: "m", Topics: onlyA, Count: 1}},
+	}}},
+	{name: "stale-verdict-prevents-takeover", long: true, plan: plan{Routes: oneRoute(relay.Route{}, webhook, receiver{}), Steps: []step{
+		{Do: misconfigured{Answer: forbidden}},
+		{Do: outage{Answer: unavailable, For: 250 * time.Second}},
+		{5 * time.Second, restart{}}, // the oldest relay gets the shard
+		{10 * time.Second, load{Name: "m", Topics: onlyA, Count: 1}},
+	}}},
+	{name: "idle-destination-prevents-yield", long: true, plan: plan{
+		Shards: 2, Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{PerTopic: true, Latency: 3 * time.Second}}},
+		Steps: []step{
+			{Do: misconfigured{Answer: forbidden}},
+			{15 * time.Second, load{Name: "brief", Topics: []string{"b"}, Count: 8, PerTransaction: 8, Keys: 100, Expiring: 100, Lifetime: 2 * time.Second}},
+			{20 * time.Second, load{Name: "m", Topics: onlyA, Count: 20, Keys: 100}},
+		},
+	}},
+	{name: "crashes-serialize-backlog", long: true, plan: plan{Routes: oneRoute(relay.Route{}, webhook, receiver{Latency: 2 * time.Second}), Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 250, PerTransaction: 250, Keyless: 100}},
+		{3 * time.Second, kill{}},
+		{25 * time.Second, kill{}},
+	}}},
+
+	// These reach what random plans rarely do.
+	{name: "poison-message", long: true, plan: plan{Routes: oneRoute(relay.Route{Retry: relay.RetryPolicy{MaxAttempts: 1}}, batches, receiver{Crash: 30}), Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 20, PerTransaction: 20, Keys: 5}},
+	}}},
+	{name: "slow-destination", long: true, plan: plan{
+		Limits: relay.Limits{InFlightMessages: 100, ParkedPending: 100},
+		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{PerTopic: true, SlowTopic: "a"}}},
+		Steps: []step{
+			{Do: load{Name: "m", Topics: topics, Count: 900, PerTransaction: 10, Keys: 1000, Over: 10 * time.Second}},
+			{4 * time.Second, outage{Topic: "b", Answer: unavailable, For: 30 * time.Second}},
+			{20 * time.Second, act{Action: admin.Discard, Percent: 20}},
+		},
+	}},
+	{name: "long-outages", long: true, plan: plan{Shards: 2, Relays: 2, Routes: plain, Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 60, Keys: 5, Over: 6 * time.Minute}},
+		{time.Second, partition{All: true, For: 150 * time.Second}},
+		{3 * time.Minute, outage{Answer: unreachable, For: 150 * time.Second}},
+	}}},
+	{name: "failing-cron", plan: plan{Retention: relay.Retention{Sent: time.Nanosecond}, Routes: plain, Steps: []step{
+		{Do: shutdown{For: 6 * time.Second, Runs: 2}},
+		{Do: load{Name: "m", Topics: onlyA, Count: 30, Keys: 5, Over: 5 * time.Second}},
+		{time.Second, outage{Answer: unreachable, For: 45 * time.Second}},
+	}}},
+}

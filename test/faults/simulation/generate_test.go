@@ -1,0 +1,149 @@
+package simulation
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/relay"
+)
+
+// horizon is the time in which the events of a random plan start.
+const horizon = 40 * time.Second
+
+var topics = []string{"a", "b", "c"}
+
+func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
+
+// rarely returns value in one of n cases, and otherwise the zero value.
+func rarely[T any](r *rand.Rand, n int, value T) (zero T) {
+	if r.IntN(n) == 0 {
+		return value
+	}
+	return zero
+}
+
+func upTo(r *rand.Rand, limit time.Duration) time.Duration {
+	const grain = 100 * time.Millisecond
+	return time.Duration(1+r.Int64N(int64(limit/grain))) * grain
+}
+
+// generate returns the plan of a seed. Each plan has only a few kinds of events, because one fault
+// often excuses what another would reveal.
+func generate(seed int64) plan {
+	r := testsize.Rand(seed, "plan")
+	p := plan{
+		Seed: seed, Shards: 1 + r.IntN(4), Relays: pick(r, 1, 2, 2, 3, 5), Minimal: rarely(r, 12, true),
+		Limits:    relay.Limits{InFlightMessages: pick(r, 0, 0, 1, 40, 200), InFlightBytes: rarely[int64](r, 8, 64<<10), ParkedPending: rarely(r, 5, 30)},
+		Retention: relay.Retention{Sent: pick(r, 0, relay.Keep, time.Nanosecond, 20*time.Second), Failed: rarely(r, 5, 20*time.Second)},
+	}
+	for i := range pick(r, 1, 1, 2, 3) {
+		p.Routes = append(p.Routes, generateRoute(r, i))
+	}
+	// Steady traffic on the first route gives each event something to disturb. If it is sparse, relays
+	// run out of messages.
+	steady := generateLoad(r, "steady")
+	steady.Count, steady.Over = pick(r, 5, 30, 100, 180), horizon
+	steady.PerTransaction = min(steady.PerTransaction, steady.Count/5)
+	p.Steps = []step{{Do: steady}}
+	for i := range r.IntN(3) {
+		p.Steps = append(p.Steps, step{upTo(r, horizon), generateLoad(r, fmt.Sprint("burst", i))})
+	}
+	if r.IntN(3) == 0 {
+		extra := generateLoad(r, "extra")
+		extra.Topics, extra.Count, extra.Over = []string{newTopic}, 30, horizon
+		p.Steps = append(p.Steps, step{Do: extra})
+	}
+	kinds := eventKinds(r, &p)
+	for range r.IntN(6) {
+		kind := pick(r, kinds...)
+		for range 1 + r.IntN(kind.most) {
+			p.Steps = append(p.Steps, step{upTo(r, horizon), kind.draw()})
+		}
+	}
+	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
+	return p
+}
+
+func generateRoute(r *rand.Rand, i int) route {
+	percent := func() int { return rarely(r, 3, pick(r, 2, 15)) }
+	out := route{
+		Settings: relay.Route{
+			Name: fmt.Sprint("r", i), Topics: pick(r, topics, topics, []string{"**"}),
+			Order: rarely(r, 8, relay.OrderNone), OnFailure: rarely(r, 3, relay.Hold),
+			Retry: relay.RetryPolicy{MaxAttempts: rarely(r, 2, 3)}, Rate: rarely(r, 6, pick(r, 10.0, 100)),
+			Concurrency: pick(r, 0, 0, 1, 3), Receipts: rarely(r, 4, true),
+		},
+		Mode: pick(r, modes...),
+		Receiver: receiver{
+			PerTopic: rarely(r, 2, true), Latency: pick[time.Duration](r, 1, 20, 100) * time.Millisecond,
+			SlowTopic: rarely(r, 6, pick(r, topics...)), Limit: rarely(r, 6, 20),
+			Retry: percent(), Fail: percent(), LostAck: percent(), Gateway: percent(),
+			Hang: rarely(r, 6, 1), Long: rarely(r, 4, 1), Panic: rarely(r, 12, 1), Crash: rarely(r, 12, 1),
+		},
+	}
+	if i > 0 {
+		out.Settings.Topics, out.Settings.Start, out.Off = topics[r.IntN(len(topics)):], rarely(r, 4, relay.StartNow), rarely(r, 5, true)
+	}
+	return out
+}
+
+func generateLoad(r *rand.Rand, name string) load {
+	return load{
+		Name: name, Topics: pick(r, topics, topics, topics[:1]), Count: pick(r, 5, 50, 250), Over: rarely(r, 2, upTo(r, 5*time.Second)),
+		Keys: pick(r, 1, 3, 20, 200), Hot: rarely(r, 3, 80), Keyless: rarely(r, 3, 10),
+		PerTransaction: pick(r, 1, 5, 50), Open: rarely(r, 4, upTo(r, 3*time.Second)), Rollback: rarely(r, 2, 10),
+		Scheduled: rarely(r, 4, 20), Delay: upTo(r, 20*time.Second), Expiring: rarely(r, 4, 20), Lifetime: upTo(r, 20*time.Second),
+	}
+}
+
+type eventKind struct {
+	most int // events of this kind at a time
+	draw func() event
+}
+
+func eventKinds(r *rand.Rand, p *plan) []eventKind {
+	anyRelay := func() int { return r.IntN(p.Relays) }
+	anyRoute := func() int { return r.IntN(len(p.Routes)) }
+	length := func() time.Duration { return upTo(r, pick(r, 5*time.Second, 40*time.Second)) }
+	kinds := []eventKind{
+		{6, func() event { return kill{Relay: anyRelay()} }},
+		{4, func() event { return restart{Relay: anyRelay(), Down: rarely(r, 3, length())} }},
+		{2, func() event { return freeze{Relay: anyRelay(), For: length()} }},
+		{2, func() event { return partition{Relay: anyRelay(), All: rarely(r, 2, true), For: length()} }},
+		{12, func() event { return cut{Relay: anyRelay(), Committed: rarely(r, 2, true)} }},
+		{2, func() event {
+			return outage{Route: anyRoute(), Topic: rarely(r, 2, pick(r, topics...)), For: length(), Answer: pick(r, unreachable, unavailable, gateway, hang)}
+		}},
+		{1, func() event {
+			return outage{Route: anyRoute(), Key: "k0", For: 2 * length(), Answer: pick(r, forbidden, gateway, retryable)}
+		}},
+		{20, func() event {
+			return act{Route: anyRoute(), Action: pick(r, admin.Retry, admin.Release, admin.Discard, admin.Replay), Percent: pick(r, 10, 50)}
+		}},
+		{2, func() event { return erase{Key: pick(r, "k1", "k2")} }},
+	}
+	if p.Minimal {
+		return kinds
+	}
+	deploys := eventKind{2, func() event {
+		d := deploy{Route: anyRoute(), Change: pick(r, slices.Sorted(maps.Keys(changes))...), Overlap: upTo(r, 5*time.Second), RollbackAfter: rarely(r, 2, 1+anyRelay())}
+		if d.Route == 0 && d.Change == "Name" { // a relay needs a route
+			d.Change = "Topics"
+		}
+		return d
+	}}
+	return append(kinds, deploys, deploys, deploys,
+		eventKind{2, func() event { return pause{Route: anyRoute(), For: length()} }},
+		eventKind{3, func() event { return runOnce{} }},
+		eventKind{1, func() event { return shutdown{For: length(), Runs: r.IntN(3)} }},
+		eventKind{2, func() event {
+			return misconfigured{Answer: pick(r, unreachable, forbidden), For: rarely(r, 2, length())}
+		}},
+	)
+}

@@ -1,0 +1,184 @@
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// knownBug excludes the violations of one bug that is not fixed yet.
+type knownBug struct {
+	name     string
+	explains func(*checker, violation) bool // keep it as narrow as possible
+}
+
+// knownBugs is the only list of exclusions. Each needs a directed plan that shows it, so TestDirectedPlans
+// fails until the entry of a fixed bug is deleted. Its plan stays as a regression test.
+var knownBugs = []knownBug{
+	// While relays differ in their topics, each skips what only the others take.
+	{"topic-rollout-skips", func(c *checker, v violation) bool {
+		return (v.rule == ruleLost || v.rule == ruleOrder && v.message.on[v.route].first == nil) && c.topicChanged(v.route, v.message.topic)
+	}},
+	// Once a route takes their topic, unrouted messages are no finding, and retention deletes them unsent.
+	{"topic-change-hides-unrouted", func(c *checker, v violation) bool {
+		return v.rule == ruleUnreported && v.message != nil && c.anyRoute(func(i int) bool { return c.topicChanged(i, v.message.topic) })
+	}},
+	// When a route gains a topic, all that it has sent becomes unknown.
+	{"topic-change-forgets-sent", func(c *checker, v violation) bool {
+		return v.rule == ruleState && v.state == admin.Unknown && c.topicsChanged(v.route)
+	}},
+	// A relay that returns after its route was renamed creates the old route again, and repeats all messages.
+	// The checker cannot tell the two routes apart.
+	{"rename-recreates-old-route", func(c *checker, v violation) bool { return c.past.routes[v.route].recreated && v.rule != ruleError }},
+	// Stores alternate between pages of due and of new messages, whatever their times are.
+	{"scheduled-is-overtaken", func(_ *checker, v violation) bool { return v.rule == ruleOrder && v.message.notBefore > 0 }},
+	// A scheduled message passes unread messages that were committed before its time.
+	{"scheduled-overtakes-backlog", func(_ *checker, v violation) bool { return v.rule == ruleOrder && v.other.notBefore > 0 }},
+	// The expiry is not checked again after the wait for the route's rate.
+	{"rate-wait-ignores-expiry", func(_ *checker, v violation) bool {
+		return v.rule == ruleLate && v.attempt.by.routes[v.route].Settings.Rate > 0
+	}},
+	// The relay estimates the database's time from the newest message that it has read. With a backlog, it is
+	// behind by that message's age.
+	{"backlog-delays-expiry", func(c *checker, v violation) bool {
+		a, m := v.attempt, v.message
+		return v.rule == ruleLate && a.from-m.expires <= a.readAt-m.tx.from+c.slack() && (a.readAt <= m.expires+c.slack() || a.by.faultIn(span{m.expires, a.readAt}))
+	}},
+	// If the response to a Settle is lost, the relay remembers what it has sent. It takes a replay of such a
+	// message for the original, and records it as sent.
+	{"lost-commit-swallows-replay", func(_ *checker, v violation) bool {
+		return v.rule == ruleReplay && slices.ContainsFunc(v.message.on[v.route].attempts, func(a *attempt) bool {
+			return a.answer == accepted && a.by.faultIn(span{a.from, a.to + relay.DefaultLease})
+		})
+	}},
+	// On PostgreSQL, Status leaves out messages whose transaction was open for long while a relay read past them.
+	{"status-omits-late-commits", func(c *checker, v violation) bool {
+		missing := v.rule == ruleCount && v.state == outbox.StatePending && v.excess < 0 || v.rule == ruleUnreported && v.message == nil
+		return c.name == "postgres" && missing && c.lateCommits(v.route) >= max(-v.excess, 1)
+	}},
+	// On PostgreSQL, Status counts each unsettled number as pending, also that of an open transaction or of another topic.
+	{"status-counts-gaps", func(c *checker, v violation) bool {
+		return c.name == "postgres" && v.rule == ruleCount && v.state == outbox.StatePending && v.excess > 0 && v.excess <= c.unsettled(v.route)
+	}},
+	// Messages that wait for their key or a slow destination fill the memory, and the relay stops reading.
+	{"hot-key-fills-memory", func(c *checker, v violation) bool {
+		return v.rule == ruleIdle && c.backlog(v.route, v.during.from+longestIdle/2) > c.plan.window()
+	}},
+	// Messages that get 502 or 403, or time out, open the circuit breaker for all others.
+	{"refusals-open-breaker", func(c *checker, v violation) bool {
+		return v.rule == ruleIdle && c.anyAttempt(v.route, func(a *attempt) bool { return a.answer.ambiguous() && v.during.overlaps(span{a.to, a.to + recovery}) })
+	}},
+	// After two crashes, all that was read is sent one message at a time.
+	{"crashes-serialize-backlog", func(c *checker, v violation) bool {
+		return v.rule == ruleIdle && c.faults(v.during.to) >= 2 && c.faults(v.during.to) > c.faults(v.message.joins().from-recovery)
+	}},
+	// A relay that has no message left to probe with never learns that an outage is over.
+	{"outage-verdict-never-expires", func(c *checker, v violation) bool {
+		return (v.rule == ruleFalseAlarm && v.kind == admin.KindAway || v.rule == ruleShares) && c.staleVerdict(v.route)
+	}},
+	// Then a relay with a wrong secret does not yield to it.
+	{"stale-verdict-prevents-takeover", func(c *checker, v violation) bool {
+		return v.rule == ruleStalled && c.misconfigured() && c.staleVerdict(v.route)
+	}},
+	// A relay with a wrong secret never yields if one of its destinations ran out of messages before its
+	// circuit breaker opened.
+	{"idle-destination-prevents-yield", func(c *checker, v violation) bool {
+		return v.rule == ruleStalled && c.misconfigured() && c.plan.Routes[v.route].Receiver.PerTopic
+	}},
+}
+
+// explain returns the name of the known bug that causes a violation, or "".
+func explain(c *checker, v violation) string {
+	for _, bug := range knownBugs {
+		if bug.explains(c, v) {
+			return bug.name
+		}
+	}
+	return ""
+}
+
+func unexplained(all []violation) []violation {
+	return slices.DeleteFunc(slices.Clone(all), func(v violation) bool { return v.known != "" })
+}
+
+func (c *checker) anyRoute(has func(int) bool) bool {
+	for i := range c.plan.Routes {
+		if has(i) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *checker) anyAttempt(route int, has func(*attempt) bool) bool {
+	return slices.ContainsFunc(c.past.messages, func(m *message) bool { return slices.ContainsFunc(m.on[route].attempts, has) })
+}
+
+func (c *checker) topicsChanged(index int) bool {
+	return c.anyRelay(index, always, func(r route) bool { return !slices.Equal(r.Settings.Topics, c.plan.Routes[index].Settings.Topics) })
+}
+
+// backlog counts the messages that were due at a time, and that the route still had to send.
+func (c *checker) backlog(route int, at time.Duration) (n int) {
+	for _, m := range c.past.messages {
+		if tried := m.on[route].attempts; m.joins().to <= at && len(tried) > 0 && tried[len(tried)-1].to >= at {
+			n++
+		}
+	}
+	return n
+}
+
+// lateCommits counts the pending messages whose transaction was open while another committed.
+func (c *checker) lateCommits(route int) (n int64) {
+	for _, m := range c.past.messages {
+		passes := func(other *message) bool { return other.tx != m.tx && other.tx.overlaps(m.tx.span) }
+		if c.seen.listed[listing{c.seen.config[route].Settings.Name, m.id}].State == outbox.StatePending && slices.ContainsFunc(c.past.messages, passes) {
+			n++
+		}
+	}
+	return n
+}
+
+func (c *checker) unsettled(route int) (n int64) {
+	for _, s := range c.seen.status.Route(c.seen.config[route].Settings.Name).Shards {
+		n += s.Unsettled
+	}
+	return n
+}
+
+// misconfigured reports whether such a relay is running.
+func (c *checker) misconfigured() bool {
+	return slices.ContainsFunc(c.past.relays, func(l *lifetime) bool { return l.refused != unanswered && l.to == forever })
+}
+
+// staleVerdict reports whether the last thing that a running, correctly configured relay has heard from one of
+// its destinations was a refusal.
+func (c *checker) staleVerdict(route int) bool {
+	type link struct {
+		relay *lifetime
+		topic string
+	}
+	accepts, refusals := map[link]time.Duration{}, map[link]time.Duration{}
+	for _, m := range c.past.messages {
+		for _, a := range m.on[route].attempts {
+			l := link{relay: a.by}
+			if c.plan.Routes[route].Receiver.PerTopic {
+				l.topic = m.topic
+			}
+			if a.answer == accepted {
+				accepts[l] = max(accepts[l], a.from)
+			} else if a.answer != permanent && a.by.to == forever && a.by.refused == unanswered {
+				refusals[l] = max(refusals[l], a.to)
+			}
+		}
+	}
+	for l, at := range refusals {
+		if at >= accepts[l] {
+			return true
+		}
+	}
+	return false
+}

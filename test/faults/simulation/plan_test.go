@@ -1,0 +1,113 @@
+package simulation
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/relay"
+)
+
+// plan describes one run. It is plain data, and the zero value of each optional field is its simplest
+// case: printing and shrinking rely on both. Times are those of production. A backend in real time
+// scales them down.
+type plan struct {
+	Seed      int64 // of the messages and their faults
+	Shards    int
+	Relays    int
+	Limits    relay.Limits
+	Retention relay.Retention
+	Minimal   bool // the store hides all its optional interfaces
+	Routes    []route
+	Steps     []step
+}
+
+// window returns a number of messages that surely fit into a route's part of a relay's memory. Idle shards
+// reserve much of that part.
+func (p plan) window() int {
+	const messageBytes = 1 << 10
+	messages := cmp.Or(p.Limits.InFlightMessages, relay.DefaultInFlightMessages)
+	return min(messages, int(cmp.Or(p.Limits.InFlightBytes, relay.DefaultInFlightBytes)/messageBytes)) / len(p.Routes) / 3
+}
+
+// step starts an event. Events run concurrently.
+type step struct {
+	At time.Duration
+	Do event
+}
+
+type event interface{ run(*world) }
+
+// route is one version of a route's configuration. Routes are identified by their index in the plan,
+// because a deploy can rename them.
+type route struct {
+	Settings relay.Route // without a Publisher
+	Mode     mode
+	Off      bool // relays do not serve it
+	Receiver receiver
+}
+
+// takes does not use relay.Matcher, so that the checker shares no code with the relay.
+func (r route) takes(topic string) bool {
+	return !r.Off && (slices.Contains(r.Settings.Topics, topic) || slices.Contains(r.Settings.Topics, "**"))
+}
+
+func (r route) maxAttempts() int {
+	return cmp.Or(r.Settings.Retry.MaxAttempts, relay.DefaultMaxAttempts)
+}
+
+// mode selects the optional interfaces of a route's publisher.
+type mode string
+
+const (
+	batches mode = ""        // like SQS
+	runs    mode = "runs"    // like Redis
+	fenced  mode = "fenced"  // like Kafka with fencing
+	webhook mode = "webhook" // one call per message, which may outlast a lease
+	handler mode = "handler" // the same, without a check or a timeout
+)
+
+var modes = []mode{batches, runs, webhook, fenced, handler}
+
+func (m mode) perMessage() bool { return m == webhook || m == handler }
+
+// receiver describes what a route sends to.
+type receiver struct {
+	PerTopic  bool          // each topic is a destination of its own
+	Latency   time.Duration // of a call
+	SlowTopic string        // calls with this topic take a second longer
+	Limit     int           // it answers 429 above this many messages a second
+
+	// The percentages of messages whose first attempts meet each fault.
+	Retry, Fail, LostAck, Gateway, Hang, Long, Panic, Crash int
+}
+
+// changes has a change for each field of relay.Route.
+var changes = map[string]func(*route){
+	"Topics":         func(r *route) { r.Settings.Topics = append(slices.Clone(r.Settings.Topics), newTopic) },
+	"Topics/swap":    func(r *route) { r.Settings.Topics = append(slices.Clone(r.Settings.Topics[1:]), newTopic) },
+	"Name":           func(r *route) { r.Off = !r.Off }, // without Continue, a name is added or removed
+	"Continue":       func(r *route) { r.Settings.Name, r.Settings.Continue = r.Settings.Name+"x", r.Settings.Name },
+	"Publisher":      func(r *route) { r.Mode = modes[(slices.Index(modes, r.Mode)+1)%len(modes)] },
+	"To":             func(r *route) { toggle(&r.Settings.To, "sqs://other") },
+	"Start":          func(r *route) { toggle(&r.Settings.Start, relay.StartNow) },
+	"Order":          func(r *route) { toggle(&r.Settings.Order, relay.OrderNone) },
+	"OnFailure":      func(r *route) { toggle(&r.Settings.OnFailure, relay.Hold) },
+	"Retry":          func(r *route) { toggle(&r.Settings.Retry.MaxAttempts, 3) },
+	"InboxRetention": func(r *route) { toggle(&r.Settings.InboxRetention, 10*time.Second) },
+	"Rate":           func(r *route) { toggle(&r.Settings.Rate, 20) },
+	"Concurrency":    func(r *route) { toggle(&r.Settings.Concurrency, 2) },
+	"PublishTimeout": func(r *route) { toggle(&r.Settings.PublishTimeout, 4*time.Second) },
+	"Receipts":       func(r *route) { toggle(&r.Settings.Receipts, true) },
+}
+
+const newTopic = "new"
+
+// toggle sets a field that has its default to value, and any other to its default.
+func toggle[T comparable](field *T, value T) {
+	var zero T
+	if *field != zero {
+		value = zero
+	}
+	*field = value
+}

@@ -1,0 +1,139 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/postrider/postrider/relay"
+)
+
+// process is a running relay. It cannot really be killed or frozen, so these faults act on each of its
+// calls to the store and the receivers.
+type process struct {
+	*lifetime
+	w       *world
+	relay   *relay.Relay // nil if it could not start
+	cancel  func()
+	exited  chan struct{}
+	nextCut atomic.Pointer[cut]
+
+	// The world's mutex guards these.
+	dead                          bool
+	frozenUntil, partitionedUntil time.Duration
+}
+
+// start runs a relay. Of life it needs routes, refused and once.
+func (w *world) start(life lifetime) *process {
+	ctx, cancel := context.WithCancel(context.Background())
+	p := &process{lifetime: &life, w: w, cancel: cancel, exited: make(chan struct{})}
+	w.locked(func() {
+		p.name, p.span, p.serving = fmt.Sprint("relay", len(w.relays)), span{w.now(), forever}, span{forever, forever}
+		p.busy = make([][]span, len(p.routes))
+		w.relays, w.processes = append(w.relays, p.lifetime), append(w.processes, p)
+	})
+	inner, disconnect, err := w.db.connect()
+	if err == nil {
+		p.relay, err = relay.New(p.config(&store{p, inner}))
+	}
+	if !w.ok("start a relay", err) {
+		close(p.exited)
+		return p
+	}
+	w.logf("%s starts", p.name)
+	go func() {
+		defer close(p.exited)
+		defer disconnect()
+		err := p.run(ctx)
+		w.logf("%s exits: %v", p.name, err)
+		w.locked(func() {
+			p.to, p.serving.to = w.now(), min(p.serving.to, w.now())
+			p.exitErr = err
+			w.disturbances = append(w.disturbances, span{p.serving.to, p.to})
+		})
+	}()
+	return p
+}
+
+func (p *process) run(ctx context.Context) error {
+	if !p.once {
+		return p.relay.Run(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.w.scale(50*time.Second))
+	defer cancel()
+	_, err := p.relay.RunOnce(ctx)
+	return err
+}
+
+func (p *process) config(s relay.Store) relay.Config {
+	w := p.w
+	if w.plan.Minimal {
+		s = struct{ relay.Store }{s}
+	}
+	c := relay.Config{
+		Store: s, Owner: p.name, Lease: w.scale(relay.DefaultLease), Limits: w.plan.Limits, Logger: w.logger().With("relay", p.name),
+		Retention: relay.Retention{Sent: w.scale(w.plan.Retention.Sent), Failed: w.scale(w.plan.Retention.Failed)},
+	}
+	for i, r := range p.routes {
+		if r.Off {
+			continue
+		}
+		s := r.Settings
+		s.Publisher = newPublisher(p, i)
+		s.Rate /= w.scale(time.Second).Seconds()
+		s.PublishTimeout, s.InboxRetention = w.scale(s.PublishTimeout), w.scale(s.InboxRetention)
+		s.Retry.Initial, s.Retry.Max = w.scale(time.Second), w.scale(10*time.Second)
+		c.Routes = append(c.Routes, s)
+	}
+	return c
+}
+
+// stop is SIGTERM, and waits for the exit.
+func (p *process) stop() {
+	p.w.locked(p.signal)
+	<-p.exited
+}
+
+// signal needs the world's mutex.
+func (p *process) signal() {
+	p.serving.to = min(p.serving.to, p.w.now())
+	p.cancel()
+}
+
+// kill is SIGKILL: neither the store nor a receiver hears of the process again.
+func (p *process) kill() {
+	p.w.logf("%s is killed", p.name)
+	p.w.locked(func() {
+		p.dead = true
+		p.fault(0)
+		p.signal()
+	})
+}
+
+// fault records that the process may lose its leases in the given time. It needs the world's mutex.
+func (p *process) fault(length time.Duration) {
+	p.faults = append(p.faults, span{p.w.now(), p.w.now() + length})
+	p.w.disturb(length)
+}
+
+// alive waits while the process is frozen. It returns false if the process is dead.
+func (p *process) alive() bool {
+	for {
+		p.w.mu.Lock()
+		dead, left := p.dead, p.frozenUntil-p.w.now()
+		p.w.mu.Unlock()
+		if dead || left <= 0 {
+			return !dead
+		}
+		time.Sleep(left)
+	}
+}
+
+// connected is like alive, and also returns false if the process cannot reach the database.
+func (p *process) connected() (ok bool) {
+	if p.alive() {
+		p.w.locked(func() { ok = p.w.now() >= p.partitionedUntil })
+	}
+	return ok
+}

@@ -1,0 +1,111 @@
+package simulation
+
+import (
+	"context"
+	"time"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/outbox"
+)
+
+// publisher connects one process to the receiver of one route.
+type publisher struct {
+	route
+	p     *process
+	index int
+	fence *fence         // nil without fencing
+	calls map[string]int // running calls by destination, guarded by the world's mutex
+	held  *int           // messages in them
+}
+
+// fence is the producer of one lease. The receiver refuses it once a later one has published.
+type fence struct{ shard, epoch int }
+
+// newPublisher returns a publisher with the optional interfaces that the route asks for.
+func newPublisher(p *process, index int) outbox.Publisher {
+	base := &publisher{route: p.routes[index], p: p, index: index, calls: map[string]int{}, held: new(int)}
+	var out outbox.Publisher = base
+	if base.Receiver.PerTopic {
+		out = resolver{layer{out, base}}
+	}
+	if base.Mode != handler {
+		out = checkable{layer{out, base}}
+	}
+	switch l := (layer{out, base}); base.Mode {
+	case runs:
+		return pipeliner{l}
+	case fenced:
+		return fencer{l}
+	case webhook:
+		return callLimiter{l}
+	case handler:
+		return inProcess{callLimiter{l}}
+	}
+	return out
+}
+
+func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	return p.call(ctx, msgs, false)
+}
+
+// layer adds an optional interface to those of the publisher inside it.
+type layer struct {
+	outbox.Publisher
+	base *publisher
+}
+
+func (l layer) Unwrap() outbox.Publisher { return l.Publisher }
+
+type (
+	resolver    struct{ layer }
+	checkable   struct{ layer }
+	pipeliner   struct{ layer }
+	fencer      struct{ layer }
+	callLimiter struct{ layer }
+	inProcess   struct{ callLimiter }
+)
+
+var (
+	_ outbox.Resolver           = resolver{}
+	_ outbox.Checker            = checkable{}
+	_ outbox.Pipeliner          = pipeliner{}
+	_ outbox.Fencer             = fencer{}
+	_ outbox.CallLimiter        = callLimiter{}
+	_ contract.HandlerPublisher = inProcess{}
+)
+
+func (resolver) Destination(m *outbox.Message) string { return m.Topic }
+
+func (c checkable) Check(context.Context) (_ outbox.Checked, err error) {
+	c.base.p.alive()
+	c.base.p.w.locked(func() {
+		if c.base.refusal(&message{}) == unreachable {
+			err = unreachable.err()
+		}
+	})
+	return outbox.Checked{}, err
+}
+
+func (p pipeliner) Pipeline(outbox.Publisher) func(context.Context, []outbox.Message) []outbox.Result {
+	return func(ctx context.Context, run []outbox.Message) []outbox.Result { return p.base.call(ctx, run, true) }
+}
+
+func (f fencer) Fence(_ string, shard int) (outbox.Publisher, func()) {
+	own := *f.base
+	own.fence = &fence{shard: shard}
+	return &own, func() {}
+}
+
+// callTimeout is when a webhook or a handler gives up. It is longer than a lease.
+const callTimeout = 25 * time.Second
+
+func (c callLimiter) CallLimits(concurrency int) (int, time.Duration) {
+	if c.base.Mode == handler {
+		return concurrency, 0
+	}
+	return concurrency, c.base.p.w.scale(callTimeout)
+}
+
+func (h inProcess) Inbox() contract.Inbox {
+	return contract.Inbox{Name: h.base.Settings.Name, Store: h.base.p}
+}

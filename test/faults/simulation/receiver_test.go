@@ -1,0 +1,226 @@
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// receiverState is what all relays meet at the receiver of a route. The world's mutex guards it.
+type receiverState struct {
+	outages []*outage
+	recent  []time.Duration // when it took the messages of the last second
+	epochs  map[int]int     // of the newest producer, by shard
+}
+
+// request is a message in a running call.
+type request struct {
+	*attempt
+	message *message
+	planned answer
+}
+
+// call publishes a batch, or a run, which ends at its first error.
+func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) []outbox.Result {
+	w := p.p.w
+	requests, takes := p.begin(msgs, run)
+	defer p.occupy(msgs)()
+	if slices.ContainsFunc(requests, func(r request) bool { return r.planned == crashed }) {
+		w.crash(p.p)
+	}
+	// A call that a freeze interrupts still arrives afterwards, whatever its context says by then.
+	timedOut := !backoff.Pause(ctx, w.scale(takes))
+	if !p.p.alive() {
+		p.end(requests, crashed)
+		return slices.Repeat([]outbox.Result{{Err: unreachable.err()}}, len(msgs))
+	}
+	switch {
+	case timedOut:
+		return p.end(requests, hang)
+	case slices.ContainsFunc(requests, func(r request) bool { return r.planned == panicked }):
+		p.end(requests, panicked)
+		panic("simulated bug in a publisher")
+	}
+	return p.end(requests, unanswered)
+}
+
+// begin records the attempts of a call, and decides their answers and its duration.
+func (p *publisher) begin(msgs []outbox.Message, run bool) (requests []request, takes time.Duration) {
+	w := p.p.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if p.p.dead {
+		return nil, 0
+	}
+	takes = max(p.Receiver.Latency, time.Millisecond)
+	if run { // a run may stop anywhere
+		m := w.byID[msgs[0].ID]
+		msgs = msgs[:min(w.random("run", m.name, len(m.on[p.index].attempts)).IntN(3*len(msgs)), len(msgs))]
+	}
+	for _, sent := range msgs {
+		m := w.byID[sent.ID]
+		if string(sent.Payload) != m.name || sent.Key != m.key || sent.Topic != m.topic {
+			w.errors = append(w.errors, violation{rule: ruleUnchanged, route: p.index, message: m, text: fmt.Sprintf("is published as %+v", sent)})
+		}
+		d := &m.on[p.index]
+		r := request{&attempt{span: span{w.now(), forever}, by: p.p.lifetime, replay: sent.Replay, readAt: d.readAt}, m, p.decide(m)}
+		d.attempts, requests = append(d.attempts, r.attempt), append(requests, r)
+		switch {
+		case r.planned == hang:
+			takes = callTimeout
+		case r.planned == long:
+			takes = max(takes, relay.DefaultLease+5*time.Second)
+		case m.topic == p.Receiver.SlowTopic:
+			takes = max(takes, p.Receiver.Latency+time.Second)
+		}
+		if run && r.planned != accepted {
+			break
+		}
+	}
+	return requests, takes
+}
+
+// end answers a call. If all is set, each message gets that answer.
+func (p *publisher) end(requests []request, all answer) (results []outbox.Result) {
+	w := p.p.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if f, epochs := p.fence, w.receivers[p.index].epochs; f != nil && all == unanswered {
+		if f.epoch == 0 {
+			epochs[f.shard]++
+			f.epoch = epochs[f.shard]
+		} else if f.epoch < epochs[f.shard] {
+			all = replaced
+			p.p.fault(0)
+		}
+	}
+	for _, r := range requests {
+		r.to, r.answer = w.now(), cmp.Or(all, r.planned)
+		if r.answer == long {
+			r.answer = accepted
+		}
+		if d := &r.message.on[p.index]; r.answer == accepted || r.answer == lostAck {
+			w.arrivals++
+			r.arrival = w.arrivals
+			if !slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a != r.attempt && a.arrival > 0 && a.replay == r.replay }) {
+				w.progressed = w.now()
+			}
+			if d.first == nil && r.replay == 0 {
+				d.first = r.attempt
+			}
+		}
+		w.logf("%s sends %s on %s, since %v: %s", p.p.name, r.message, p.Settings.Name, r.from, r.answer)
+		results = append(results, outbox.Result{Err: r.answer.err()})
+	}
+	return results
+}
+
+// occupy counts a running call, and records it if the relay has no room for another.
+func (p *publisher) occupy(msgs []outbox.Message) (release func()) {
+	w, destination, size := p.p.w, "", len(msgs)
+	if p.Receiver.PerTopic {
+		destination = msgs[0].Topic
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	p.calls[destination]++
+	*p.held += size
+	from := w.now()
+	busy := p.Mode == fenced || p.calls[destination] >= cmp.Or(p.Settings.Concurrency, relay.DefaultConcurrency) || *p.held >= w.plan.window()
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		p.calls[destination]--
+		*p.held -= size
+		if busy {
+			p.p.busy[p.index] = append(p.p.busy[p.index], span{from, w.now()})
+		}
+	}
+}
+
+// decide returns the answer to the next attempt. Apart from outages and the rate limit, it depends only
+// on the seed, the message and the number of the attempt.
+func (p *publisher) decide(m *message) answer {
+	if refusal := p.refusal(m); refusal != unanswered {
+		return refusal
+	}
+	if p.overLimit() {
+		return throttled
+	}
+	r, random := p.Receiver, p.p.w.random("fault", p.index, m.name)
+	number := len(m.on[p.index].attempts)
+	for _, f := range []struct {
+		answer        answer
+		percent, most int // of the messages; attempts in a row
+	}{
+		{crashed, r.Crash, 4}, {panicked, r.Panic, 1}, {hang, r.Hang, 2}, {gateway, r.Gateway, 6},
+		{retryable, r.Retry, 4}, {permanent, r.Fail, 3}, {lostAck, r.LostAck, 1}, {long, r.Long, 1},
+	} {
+		hit, times := random.IntN(100) < f.percent, 1+random.IntN(f.most)
+		if !hit || f.answer == long && !p.Mode.perMessage() {
+			continue
+		}
+		if number -= times; number < 0 {
+			return f.answer
+		}
+	}
+	return accepted
+}
+
+// refusal returns what a wrong configuration or an outage answers to the message.
+func (p *publisher) refusal(m *message) answer {
+	for _, o := range p.p.w.receivers[p.index].outages {
+		if cmp.Or(o.Topic, m.topic) == m.topic && cmp.Or(o.Key, m.key) == m.key {
+			return cmp.Or(p.p.refused, o.Answer)
+		}
+	}
+	return p.p.refused
+}
+
+func (p *publisher) overLimit() bool {
+	if p.Receiver.Limit == 0 {
+		return false
+	}
+	w := p.p.w
+	s := &w.receivers[p.index]
+	s.recent = slices.DeleteFunc(s.recent, func(at time.Duration) bool { return w.now()-at >= w.scale(time.Second) })
+	if len(s.recent) >= p.Receiver.Limit {
+		return true
+	}
+	s.recent = append(s.recent, w.now())
+	return false
+}
+
+// err classifies the answer as our publishers do.
+func (a answer) err() error {
+	err := errors.New(string(a))
+	switch a {
+	case accepted:
+		return nil
+	case permanent:
+		return outbox.Permanent(err)
+	case gateway:
+		return outbox.Ambiguous(err)
+	case forbidden:
+		return outbox.Ambiguous(outbox.Refused(err))
+	case hang:
+		return outbox.TimedOut(err)
+	case unavailable:
+		return outbox.Unavailable(err)
+	case throttled:
+		return contract.Throttled(outbox.Unavailable(err))
+	case unreachable:
+		return outbox.Unsent(outbox.Unavailable(err))
+	case replaced:
+		return outbox.Fenced(err)
+	}
+	return outbox.Retryable(err)
+}

@@ -1,0 +1,100 @@
+package simulation
+
+import (
+	"go/parser"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// Each case falsifies the record of a healthy run. The checker must notice, and no known bug may excuse it.
+func TestCheckerNotices(t *testing.T) {
+	list := func(o *observation, m *message, s outbox.State) {
+		o.listed[listing{"r", m.id}] = admin.Standing{State: s}
+	}
+	for want, falsify := range map[rule]func(m *message, d *delivery, o *observation){
+		ruleAtomic:     func(m *message, _ *delivery, _ *observation) { m.tx.rollback = true },
+		ruleLost:       func(m *message, d *delivery, o *observation) { *d = delivery{}; list(o, m, "") },
+		ruleRepeated:   func(_ *message, d *delivery, _ *observation) { d.attempts = append(d.attempts, d.first) },
+		ruleOrder:      func(_ *message, d *delivery, _ *observation) { d.first.arrival += 10 },
+		ruleEarly:      func(m *message, d *delivery, _ *observation) { m.notBefore = d.first.from + time.Second },
+		ruleLate:       func(m *message, d *delivery, _ *observation) { m.expires = d.first.from; d.first.from += time.Second },
+		ruleOperator:   func(m *message, _ *delivery, _ *observation) { m.erased = &span{} },
+		ruleReplay:     func(_ *message, d *delivery, _ *observation) { d.actions = []*action{{kind: admin.Replay}} },
+		ruleRetention:  func(m *message, _ *delivery, o *observation) { list(o, m, "") },
+		ruleStalled:    func(m *message, _ *delivery, o *observation) { list(o, m, outbox.StateBlocked) },
+		ruleIdle:       func(_ *message, d *delivery, _ *observation) { d.first.from += 2 * longestIdle },
+		ruleShares:     func(_ *message, _ *delivery, o *observation) { o.replicas[0].Routes[0].ShardsHeld = 0 },
+		ruleState:      func(_ *message, d *delivery, _ *observation) { d.first.answer = retryable },
+		ruleCount:      func(_ *message, _ *delivery, o *observation) { o.status.Routes[0].Pending++ },
+		ruleUnreported: func(m *message, _ *delivery, o *observation) { list(o, m, outbox.StateFailed) },
+		ruleFalseAlarm: func(_ *message, _ *delivery, o *observation) { o.replicas[0].Routes[0].Stuck = true },
+	} {
+		t.Run(string(want), func(t *testing.T) {
+			w := verify(t, inMemory, plan{Routes: plain, Steps: []step{{Do: load{Name: "m", Topics: onlyA, Count: 2, Over: time.Minute}}}}, options{timed: true})
+			falsify(w.messages[0], &w.messages[0].on[0], w.observed)
+			got := w.check(w.observed, func(c *checker) { c.history(); c.atRest() })
+			if !slices.ContainsFunc(unexplained(got), func(v violation) bool { return v.rule == want }) {
+				t.Errorf("got only %v", got)
+			}
+		})
+	}
+}
+
+func TestEachRouteSettingHasAChange(t *testing.T) {
+	for field := range reflect.TypeFor[relay.Route]().Fields() {
+		if field.IsExported() && changes[field.Name] == nil {
+			t.Errorf("add relay.Route.%s to changes", field.Name)
+		}
+	}
+}
+
+func TestEachKnownBugHasAPlan(t *testing.T) {
+	for _, bug := range knownBugs {
+		if !slices.ContainsFunc(directedPlans, func(d directed) bool { return d.name == bug.name }) {
+			t.Errorf("add %s to directedPlans", bug.name)
+		}
+	}
+}
+
+func TestSeedFixesThePlan(t *testing.T) {
+	for seed := range int64(20) {
+		text := literal(generate(seed))
+		if again := literal(generate(seed)); again != text {
+			t.Errorf("first %s\nthen %s", text, again)
+		}
+		if _, err := parser.ParseExpr(text); err != nil {
+			t.Errorf("%v in %s", err, text)
+		}
+	}
+}
+
+// A receiver that never accepts a message stands for a relay that stalls.
+func TestFailurePrintsAShrunkPlanAndItsLog(t *testing.T) {
+	w := simulate(t, inMemory, plan{Shards: 2, Routes: plain, Steps: []step{
+		{Do: refuseForever{load{Name: "m", Topics: onlyA, Count: 4}}},
+		{time.Second, kill{}},
+	}}, options{})
+	if len(unexplained(w.errors)) == 0 {
+		t.Fatal("the stall was not noticed")
+	}
+	got := diagnose(t, w)
+	for text, want := range map[string]bool{"stalled: ": true, "Count: 1}": true, "relay0 sends m.0": true, "kill{}": false, "Shards: 2": false} {
+		if strings.Contains(got, text) != want {
+			t.Errorf("contains %q: want %t\n%s", text, want, got)
+		}
+	}
+}
+
+type refuseForever struct{ Load load }
+
+func (r refuseForever) run(w *world) {
+	w.locked(func() { w.receivers[0].outages = []*outage{{Answer: unavailable}} })
+	r.Load.run(w)
+}

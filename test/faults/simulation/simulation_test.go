@@ -1,0 +1,218 @@
+// Package simulation runs whole relays through seeded plans of load, faults, deploys and operators' actions,
+// and checks each run against docs/reference/guarantees.md. test/README.md says how to use and extend it.
+package simulation
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/relay"
+)
+
+var planCount = flag.Int("plans", 0, "random plans for each backend; the default depends on "+testsize.EnvSize)
+
+func TestMain(m *testing.M) {
+	useGoClockInSQLite()
+	m.Run()
+}
+
+// onEachBackend runs a test in fake time, and from the second tier on also in real time.
+func onEachBackend(t *testing.T, test func(*testing.T, backend)) {
+	for _, b := range []backend{inMemory, sqliteFakeTime} {
+		t.Run(b.name, func(t *testing.T) { test(t, b) })
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, b := range []backend{sqliteRealTime, postgres} {
+		running.Go(func() {
+			t.Run(b.name, func(t *testing.T) {
+				testsize.Slow(t)
+				test(t, b)
+			})
+		})
+	}
+	t.Run("mysql", func(t *testing.T) {
+		mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+			t.Parallel()
+			test(t, mysql(f))
+		})
+	})
+}
+
+// optionsFor trusts real time only in `make soak`, because an overloaded machine misses any deadline.
+func optionsFor(b backend) options {
+	return options{timed: b.fakeTime || testsize.Full(), patient: b.name == inMemory.name}
+}
+
+// together runs subtests a few at a time. In real time they mostly wait, so -parallel would allow too few.
+func together(t *testing.T, b backend, names []string, test func(t *testing.T, i int)) {
+	room := make(chan struct{}, 4)
+	if b.fakeTime {
+		room = make(chan struct{}, 2)
+	}
+	var running sync.WaitGroup
+	for i, name := range names {
+		if room <- struct{}{}; t.Failed() {
+			break // shrinking is slow, and further failures would mostly be the same
+		}
+		running.Go(func() {
+			defer func() { <-room }()
+			t.Run(name, func(t *testing.T) { test(t, i) })
+		})
+	}
+	running.Wait()
+}
+
+func TestRandomPlans(t *testing.T) {
+	// Only `make soak` explores. Other runs have fixed seeds, so that a new failure means a changed relay.
+	first := int64(1)
+	if testsize.Full() || os.Getenv(testsize.EnvSeed) != "" {
+		first = testsize.Seed(t)
+	}
+	onEachBackend(t, func(t *testing.T, b backend) {
+		var names []string
+		for i := range b.plans() {
+			names = append(names, fmt.Sprint(first+int64(i)))
+		}
+		var mu sync.Mutex
+		messages, arrivals, empty, plansWith := 0, 0, 0, map[string]int{}
+		together(t, b, names, func(t *testing.T, i int) {
+			w := verify(t, b, generate(first+int64(i)), optionsFor(b))
+			mu.Lock()
+			defer mu.Unlock()
+			messages, arrivals = messages+len(w.messages), arrivals+w.arrivals
+			if w.arrivals == 0 {
+				empty++
+			}
+			for bug := range w.bugs() {
+				plansWith[bug]++
+			}
+		})
+		if empty > len(names)/100 {
+			t.Errorf("%d of %d plans deliver no message", empty, len(names))
+		}
+		t.Logf("%d plans, %d messages, %d arrivals; plans with known bugs: %v", len(names), messages, arrivals, plansWith)
+	})
+}
+
+func (b backend) plans() int {
+	switch {
+	case *planCount > 0:
+		return *planCount
+	case b.name == inMemory.name:
+		return testsize.PickOf(30, 100, 5000)
+	case b.fakeTime:
+		return testsize.PickOf(1, 3, 300)
+	}
+	return testsize.Pick(3, 100)
+}
+
+func TestDirectedPlans(t *testing.T) {
+	onEachBackend(t, func(t *testing.T, b backend) {
+		if b.name != inMemory.name {
+			testsize.Slow(t)
+		}
+		o := optionsFor(b)
+		plans := slices.DeleteFunc(slices.Clone(directedPlans), func(d directed) bool { return d.long && !o.timed })
+		var names []string
+		for _, d := range plans {
+			names = append(names, d.name)
+		}
+		together(t, b, names, func(t *testing.T, i int) {
+			d := plans[i]
+			w := verify(t, b, d.plan, options{timed: o.timed, patient: o.patient || d.long && testsize.Full()})
+			known := slices.ContainsFunc(knownBugs, func(bug knownBug) bool { return bug.name == d.name })
+			if v, found := w.bugs()[d.name]; found {
+				t.Log("known bug: ", v)
+			} else if known && o.timed && (d.only == nil || slices.Contains(d.only, b.name)) {
+				t.Errorf("the plan does not show the bug: if it is fixed, delete it from knownBugs\n%s", excerpt(t, w, violation{}))
+			}
+		})
+	})
+}
+
+// Each setting changes under load: to the end, with a rollback halfway, and with a rollback afterwards.
+func TestRollingChanges(t *testing.T) {
+	for _, change := range slices.Sorted(maps.Keys(changes)) {
+		for rollbackAfter := range 3 {
+			t.Run(fmt.Sprint(change, "/", rollbackAfter), func(t *testing.T) {
+				changed := route{Settings: relay.Route{Name: "changed", Topics: topics}, Receiver: receiver{Retry: 15, Fail: 5}}
+				verify(t, inMemory, plan{Shards: 4, Relays: 2, Routes: []route{plain[0], changed}, Steps: []step{
+					{Do: load{Name: "m", Topics: []string{"a", "b", newTopic}, Count: 100, Keys: 10, Over: 20 * time.Second}},
+					{2 * time.Second, deploy{Route: 1, Change: change, Overlap: 2 * time.Second, RollbackAfter: rollbackAfter}},
+				}}, options{timed: true})
+			})
+		}
+	}
+}
+
+// bugs returns a violation for each known bug that the run has met.
+func (w *world) bugs() map[string]violation {
+	met := map[string]violation{}
+	for _, v := range slices.Backward(w.errors) {
+		met[v.known] = v
+	}
+	delete(met, "")
+	return met
+}
+
+// verify runs a plan, and fails the test if a violation is no known bug.
+func verify(t *testing.T, b backend, p plan, o options) *world {
+	w := simulate(t, b, p, o)
+	if len(unexplained(w.errors)) > 0 {
+		t.Errorf("on %s with %s=%d\n%s", b.name, testsize.EnvSeed, p.Seed, diagnose(t, w))
+	}
+	return w
+}
+
+// shrinkTime is how long a failed plan is shrunk.
+const shrinkTime = 2 * time.Minute
+
+// diagnose describes a failed run by the simplest plan that breaks the same rule.
+func diagnose(t *testing.T, w *world) string {
+	original := unexplained(w.errors)[0]
+	v, end := original, time.Now().Add(shrinkTime)
+	shrink(w.plan, func(p plan) bool {
+		if time.Now().After(end) {
+			return false
+		}
+		again := simulate(t, w.backend, p, w.options)
+		for _, other := range unexplained(again.errors) {
+			if other.rule == v.rule {
+				w, v = again, other
+				return true
+			}
+		}
+		return false
+	})
+	return fmt.Sprintf("%s\nshrunk to %s\n%s\n%s", original, v, literal(w.plan), excerpt(t, w, v))
+}
+
+// excerpt returns the log of a run. A long one is saved, and reduced to the events and the violation's key.
+func excerpt(t *testing.T, w *world, v violation) string {
+	const most = 200
+	text := w.text()
+	lines := strings.Split(text, "\n")
+	if len(lines) <= most {
+		return text
+	}
+	const root = "../../.."
+	name := filepath.Join(".artifacts", "simulation", t.Name()+".log")
+	must(t, os.MkdirAll(filepath.Join(root, filepath.Dir(name)), 0o755))
+	must(t, os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
+	lines = slices.DeleteFunc(lines, func(line string) bool {
+		aboutMessages := strings.Contains(line, " sends ") || strings.Contains(line, " written") || strings.Contains(line, "operator: ")
+		return aboutMessages && (v.message == nil || !strings.Contains(line, ","+v.message.key+")"))
+	})
+	return strings.Join(lines[:min(len(lines), most)], "\n") + "\nThe whole log is in " + name
+}
