@@ -106,6 +106,11 @@ var directedPlans = []directed{
 			{20 * time.Second, load{Name: "m", Topics: onlyA, Count: 20, Keys: 100}},
 		},
 	}},
+	{name: "suspects-take-all-turns", long: true, plan: plan{Routes: oneRoute(relay.Route{Concurrency: 1}, webhook, receiver{Latency: 2 * time.Second}), Steps: []step{
+		{Do: misconfigured{Answer: forbidden}},
+		{5 * time.Second, restart{}}, // the oldest relay gets the shard
+		{15 * time.Second, load{Name: "m", Topics: onlyA, Count: 20, PerTransaction: 20, Keyless: 100}},
+	}}},
 	{name: "crashes-serialize-backlog", long: true, plan: plan{Routes: oneRoute(relay.Route{}, webhook, receiver{Latency: 2 * time.Second}), Steps: []step{
 		{Do: load{Name: "m", Topics: onlyA, Count: 250, PerTransaction: 250, Keyless: 100}},
 		{3 * time.Second, kill{}},
@@ -130,6 +135,17 @@ var directedPlans = []directed{
 		{time.Second, partition{All: true, For: 150 * time.Second}},
 		{3 * time.Minute, outage{Answer: unreachable, For: 150 * time.Second}},
 	}}},
+	{name: "long-calls-delay-only-their-keys", plan: plan{Routes: oneRoute(relay.Route{}, handler, receiver{Long: 5}), Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 60, Keys: 30, Over: 20 * time.Second}},
+	}}},
+	{name: "retention-and-erasure-in-a-backlog", plan: plan{
+		Retention: relay.Retention{Sent: time.Nanosecond}, Routes: oneRoute(relay.Route{Receipts: true}, webhook, receiver{Latency: time.Second, Retry: 15, Fail: 15}),
+		Steps: []step{
+			{Do: load{Name: "m", Topics: onlyA, Count: 45, PerTransaction: 45, Keys: 3}},
+			{5 * time.Second, erase{Key: "k1"}},
+			{10 * time.Second, kill{}},
+		},
+	}},
 	{name: "failing-cron", plan: plan{Retention: relay.Retention{Sent: time.Nanosecond}, Routes: plain, Steps: []step{
 		{Do: shutdown{For: 6 * time.Second, Runs: 2}},
 		{Do: load{Name: "m", Topics: onlyA, Count: 30, Keys: 5, Over: 5 * time.Second}},

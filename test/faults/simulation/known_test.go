@@ -75,6 +75,15 @@ var knownBugs = []knownBug{
 	{"crashes-serialize-backlog", func(c *checker, v violation) bool {
 		return v.rule == ruleIdle && c.faults(v.during.to) >= 2 && c.faults(v.during.to) > c.faults(v.message.joins().from-recovery)
 	}},
+	// With one call at a time, fewer than 16 refused messages can take all turns. No other message is tried, so
+	// the circuit breaker stays closed, and a relay with a wrong secret neither yields nor logs it.
+	{"suspects-take-all-turns", func(c *checker, v violation) bool {
+		if v.rule != ruleStalled || !c.misconfigured() {
+			return false
+		}
+		r := c.seen.config[v.route]
+		return r.Mode == fenced || r.Settings.Concurrency == 1
+	}},
 	// A relay that has no message left to probe with never learns that an outage is over.
 	{"outage-verdict-never-expires", func(c *checker, v violation) bool {
 		return (v.rule == ruleFalseAlarm && v.kind == admin.KindAway || v.rule == ruleShares) && c.staleVerdict(v.route)

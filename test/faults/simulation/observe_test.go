@@ -68,6 +68,7 @@ func (w *world) settle(rules func(*checker), meanwhile func()) {
 		w.observed = w.observe()
 		violations := w.check(w.observed, rules)
 		w.mu.Lock()
+		began = max(began, w.acted) // a held key may need one action after another
 		quiet, limit := w.now()-max(began, w.progressed), w.patienceFor(violations)
 		done := len(violations) == 0 || quiet > limit || len(unexplained(w.errors)) > 0
 		if done && quiet > limit {

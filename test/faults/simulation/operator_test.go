@@ -31,7 +31,7 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 		items, err := w.list(admin.Filter{Route: filter.Route, States: states})
 		w.locked(func() {
 			for _, item := range items {
-				if chosen(w.byID[item.ID]) {
+				if m := w.byID[item.ID]; m != nil && chosen(m) { // a row without its message has no ID
 					filter.Places = append(filter.Places, item.Place)
 				}
 			}
@@ -43,6 +43,9 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 				}
 				w.locked(func() {
 					m := w.byID[t.ID]
+					if !m.on[route].did(kind, always) {
+						w.acted = w.now()
+					}
 					m.on[route].actions = append(m.on[route].actions, &action{span{from, w.now()}, kind})
 					w.logf("operator: %s %s on %s, which was %s", kind, m, t.Route, t.State)
 				})

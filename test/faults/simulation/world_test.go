@@ -42,6 +42,7 @@ type world struct {
 	openLeases map[*lease]bool
 	arrivals   int
 	progressed time.Duration // when something new arrived last
+	acted      time.Duration // when an operator last did something new
 	errors     []violation
 }
 
