@@ -24,10 +24,10 @@ var takes = map[Action]struct{ all, usual []outbox.State }{
 	},
 	Release: {[]outbox.State{outbox.StateFailed}, []outbox.State{outbox.StateFailed}},
 	Discard: {
-		[]outbox.State{outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired},
+		[]outbox.State{outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, outbox.StateExpired, NoRoute},
 		[]outbox.State{outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed},
 	},
-	Replay: {[]outbox.State{outbox.StateSent, Unknown}, []outbox.State{outbox.StateSent}},
+	Replay: {[]outbox.State{outbox.StateSent, Unknown, Skipped, NoRoute}, []outbox.State{outbox.StateSent}},
 }
 
 // Takes returns the states in which the action accepts a message. Stores use it.
@@ -164,6 +164,9 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 			return result, err
 		}
 	}
+	if err := r.selectUnrouted(); err != nil {
+		return result, err
+	}
 	entry := &Entry{By: r.By, Action: string(r.Action), Route: asked.Route, Filter: &asked, Note: r.Note}
 	var failed error
 	missing, err := a.walk(ctx, r.Filter, nil, func() int { return MaxOperation }, func(route string, shard int, w Window) bool {
@@ -207,10 +210,11 @@ func (r *Request) narrow(all, usual []outbox.State, now time.Time) error {
 // change does the action on the messages of one window, and calls Request.Each.
 func (a *Admin) change(ctx context.Context, r *Request, result *Result, entry *Entry, layout *Layout, route string, shard int, items []Item) error {
 	op := Operation{Action: r.Action, Route: route, Shard: shard}
-	touched := make([]Touched, 0, len(items))
+	touched, unrouted := make([]Touched, 0, len(items)), map[int64]bool{}
 	for i := range items {
 		left := r.Action.refuses(&items[i])
-		if left == "" && r.Action == Replay && !r.Force {
+		unrouted[items[i].Seq] = items[i].State == NoRoute
+		if left == "" && r.Action == Replay && !r.Force && items[i].State != NoRoute {
 			if left = layout.forgotten(&items[i]); left != "" {
 				result.Forgotten++
 			}
@@ -233,10 +237,10 @@ func (a *Admin) change(ctx context.Context, r *Request, result *Result, entry *E
 	}
 	var changed []int64
 	if !r.DryRun && len(op.Seqs) > 0 {
-		if changed, err = a.store.Change(ctx, op, entry); err != nil {
+		changed, err = a.changeStore(ctx, op, unrouted, entry)
+		if result.Changed += int64(len(changed)); err != nil {
 			return err
 		}
-		result.Changed += int64(len(changed))
 	}
 	for seq, n := range behind {
 		if r.DryRun || slices.Contains(changed, seq) {
@@ -264,6 +268,8 @@ func (a Action) refuses(item *Item) string {
 		return "it is erased"
 	case !slices.Contains(all, item.State):
 		return fmt.Sprintf("it is %s: %s works only on these states: %s", item.State, a, join(all))
+	case (item.State == NoRoute || item.State == Skipped) && item.Error != "" && (a == Replay || item.Route == ""):
+		return item.Error // the store says why it is out of reach
 	case item.State == outbox.StatePending && item.ChangedAt.IsZero():
 		return fmt.Sprintf("it is pending and not parked, so a relay may be sending it: %s it after a relay has parked it. "+
 			"A relay parks a message that it has tried in vain for a minute. If a handler hangs, pause the route: that cancels the call and parks its message", a)

@@ -37,10 +37,11 @@ const (
 	Release Action = "release"
 	// Discard gives up a retrying, blocked, scheduled, failed or expired message. It also
 	// gives up a pending message that is parked or being replayed. Later messages of the
-	// key continue.
+	// key continue. An unrouted message is discarded by an Operation with an empty Route.
 	Discard Action = "discard"
 	// Replay sends again a message that counts as done and is still in its message table. It keeps
-	// no order with other messages of its key and does not block them.
+	// no order with other messages of its key and does not block them. A skipped or unrouted message
+	// is sent for the first time: it joins its key's order now, and keeps its NotBefore and Expires.
 	Replay Action = "replay"
 )
 

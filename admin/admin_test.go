@@ -51,7 +51,7 @@ func TestFindings(t *testing.T) {
 		"bad mixed mixed: its relays take different topics, so each skips what the others take: relay-1 takes a,b, relay-2 takes b",
 		"bad failed failing: 1 message failed; the latest error: no such queue",
 		"bad failed holding: 2 messages failed, 31 messages blocked; the latest error: too large",
-		"bad unrouted : no route takes topic lost: 2 messages lately, the newest 1m0s ago",
+		"bad unrouted : no route takes topic lost: 2 messages, the newest 1m0s ago",
 		"note slot : a slot keeps much",
 		"note orphaned idle: no relay serves it; no messages wait",
 		"note retrying waiting: 1 message refused, more than 2 messages blocked; the latest error: not recorded",

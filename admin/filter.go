@@ -41,15 +41,19 @@ type Ref struct {
 	Place
 }
 
-// Unknown is the state of a message that the route passed before its topics were changed.
-// The store does not record whether the route took the message then.
+// Unknown is the state of a message that the route passed before a relay up to v0.3.0 changed its
+// topics. There is no record of whether the route took the message then.
 const Unknown outbox.State = "unknown"
+
+// Skipped is the state of a message that the route passed before it took the topic, and that needs no
+// operator: another route handles it, or it has expired or was discarded.
+const Skipped outbox.State = "skipped"
 
 // States lists all states that a message can have on a route, in the order in which people
 // see them.
 var States = []outbox.State{
 	outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled,
-	outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded, outbox.StateSent, Unknown,
+	outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded, outbox.StateSent, Unknown, Skipped,
 }
 
 // parkedStates are the states of parked messages.
@@ -92,6 +96,8 @@ type Filter struct {
 	// Payload is a part of the payload. Upper and lower case count as the same. The audit does not
 	// record it. Header and Payload read each message that fits the other fields.
 	Payload string `json:"payload,omitempty"`
+
+	onRoutes bool // NoRoute selects messages on their routes, as if Route were set
 }
 
 // Validate returns an error if no message can fit the filter.

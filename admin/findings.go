@@ -97,7 +97,7 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 		}
 	}
 	for _, u := range s.Unrouted {
-		add(Finding{Kind: KindUnrouted, Bad: true, Topic: u.Topic, Text: fmt.Sprintf("no route takes topic %s: %s lately, the newest %s ago", u.Topic, messages(u.Messages, false), Short(Age(u.Newest, s.At)))})
+		add(u.finding(s.At))
 	}
 	return append(bad, other...)
 }

@@ -13,8 +13,8 @@ type StatusOptions struct {
 	// CountUpTo is the maximum number of parked messages to count, for each state in each
 	// shard of a route. The default is 100,000.
 	CountUpTo int
-	// LookBack is how many of the newest messages of each shard are searched for topics
-	// that no route takes. The default is 1000.
+	// LookBack is how many of the newest messages of each shard are searched for unrouted
+	// ones, as far as no relay has done that. The default is 100,000.
 	LookBack int
 	// Slot is the name of the relays' replication slot on PostgreSQL, if the setting
 	// wal.slot gives one. Slots whose names begin with postrider_ are always checked. The
@@ -35,7 +35,7 @@ func (o StatusOptions) Normal() StatusOptions {
 		o.CountUpTo = 100_000
 	}
 	if o.LookBack <= 0 {
-		o.LookBack = 1000
+		o.LookBack = 100_000
 	}
 	if o.MaxRetained <= 0 {
 		o.MaxRetained = 1 << 30
@@ -54,7 +54,7 @@ type Status struct {
 	// RelaySeen is when the last relay stopped, or began to count as gone. It is zero if that is
 	// not known.
 	RelaySeen time.Time `json:"-"`
-	// Unrouted lists topics of recent messages that no route takes.
+	// Unrouted lists the topics of messages in the state NoRoute.
 	Unrouted []Unrouted `json:"unrouted"`
 	Stored   Stored     `json:"stored"`
 	// Slots are the relays' replication slots on PostgreSQL.
@@ -150,6 +150,8 @@ type RouteStatus struct {
 	Destinations []string `json:"destinations,omitempty"`
 	// OnFailure is "hold" if a shard has it. Otherwise it is "release", or empty if it is not known.
 	OnFailure string `json:"on_failure,omitempty"`
+	// RetentionSent is the setting retention.sent of its relays: a duration or "keep". It is empty for the default.
+	RetentionSent string `json:"retention_sent,omitempty"`
 	// Paused means that an operator has paused the route.
 	Paused   bool      `json:"paused"`
 	PausedAt time.Time `json:"paused_at,omitzero"`
@@ -262,12 +264,15 @@ func (r *RouteStatus) Count(s outbox.State) (n int64, atLeast bool) {
 	return 0, false
 }
 
-// Unrouted is a topic that no route takes.
+// Unrouted describes the messages of one topic that have the state NoRoute.
 type Unrouted struct {
-	Topic string `json:"topic"`
-	// Messages is how many of the recent messages have this topic.
+	Topic    string    `json:"topic"`
 	Messages int64     `json:"messages"`
 	Newest   time.Time `json:"newest_at"`
+	// AtLeast means that there may be more messages.
+	AtLeast bool `json:"at_least,omitempty"`
+	// Route takes the topic by now, and can replay them. It is empty if there is no such route.
+	Route string `json:"route,omitempty"`
 }
 
 // Removed says what the removal of a route has deleted.

@@ -4,29 +4,78 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/outbox"
 )
 
-// NoRoute is the state of a message that no route takes. Its Route is empty. A filter selects such
-// messages only if Filter.States names NoRoute. They come after those of all routes.
+// NoRoute is the state of a message that no route has taken, or that a route owes and has passed over.
+// It stays until an operator replays or discards it.
+//
+// If Filter.States names NoRoute and Filter.Route is empty, each such message comes once, with an empty
+// Route, after those of all routes. Otherwise it appears on the routes that take or owe its topic.
 const NoRoute outbox.State = "unrouted"
 
 // UnroutedReader is an optional interface of a Store. Without it, no message has the state NoRoute.
 // The store must also be a TailReader.
 type UnroutedReader interface {
-	// ScanUnrouted is like Scan, for the messages that Scan returns for no route. s.Route is empty.
+	// ScanUnrouted is like Scan, for unrouted messages and those that Scan returns for no route.
+	// s.Route is empty.
 	ScanUnrouted(ctx context.Context, s Scan) (Window, error)
+}
+
+// withoutRoute reports whether the filter selects messages with an empty Route.
+func (f *Filter) withoutRoute() bool {
+	return f.Route == "" && !f.onRoutes && slices.Contains(f.States, NoRoute)
+}
+
+// selectUnrouted adapts the filter to what the action can do with unrouted messages.
+func (r *Request) selectUnrouted() error {
+	switch f := &r.Filter; {
+	case r.Action == Discard && len(f.States) == 0 && len(f.IDs)+len(f.Places) > 0:
+		f.States = append(slices.Clone(States), NoRoute)
+	case r.Action != Replay:
+	case f.withoutRoute():
+		return fmt.Errorf("%w: name the route that should send the %s messages", ErrWrongState, NoRoute)
+	case slices.Contains(f.States, Unknown): // up to v0.3.0, that state included these two
+		f.States, f.onRoutes = append(slices.Clone(f.States), Skipped, NoRoute), true
+	}
+	return nil
+}
+
+// changeStore does the operation. An unrouted message is discarded for all routes at once.
+func (a *Admin) changeStore(ctx context.Context, op Operation, unrouted map[int64]bool, entry *Entry) (changed []int64, err error) {
+	parts := [2]Operation{{Action: op.Action, Route: op.Route, Shard: op.Shard}, {Action: op.Action, Shard: op.Shard}}
+	for i, seq := range op.Seqs {
+		part := &parts[0]
+		if op.Action == Discard && unrouted[seq] {
+			part = &parts[1]
+		}
+		part.Seqs, part.IDs = append(part.Seqs, seq), append(part.IDs, op.IDs[i])
+	}
+	for _, part := range parts {
+		if part.Seqs == nil {
+			continue
+		}
+		some, err := a.store.Change(ctx, part, entry)
+		if err != nil {
+			return changed, err
+		}
+		changed = append(changed, some...)
+	}
+	return changed, nil
 }
 
 // routesOf returns the routes on which messages may fit. The empty name stands for no route.
 func (a *Admin) routesOf(ctx context.Context, f *Filter) (Layout, []string, error) {
 	layout, routes, err := a.routes(ctx, f.Route)
-	if f.Only(NoRoute) {
-		routes = nil
-	}
-	if f.Route == "" && slices.Contains(f.States, NoRoute) {
+	if f.withoutRoute() {
+		if f.Only(NoRoute) {
+			routes = nil
+		}
 		routes = append(slices.Clone(routes), "")
 	}
 	return layout, routes, err
@@ -43,6 +92,9 @@ func compareRoutes(a, b string) int {
 // scanStore asks the store for a window of a route, or of no route.
 func (a *Admin) scanStore(ctx context.Context, s Scan) (Window, error) {
 	if s.Route != "" {
+		if s.Filter.withoutRoute() {
+			s.Filter.States = slices.DeleteFunc(slices.Clone(s.Filter.States), func(s outbox.State) bool { return s == NoRoute })
+		}
 		return a.store.Scan(ctx, s)
 	}
 	if reader, ok := a.store.(UnroutedReader); ok {
@@ -51,4 +103,24 @@ func (a *Admin) scanStore(ctx context.Context, s Scan) (Window, error) {
 		}
 	}
 	return Window{Last: s.After}, nil
+}
+
+// finding returns the problem, with the commands that resolve it.
+func (u Unrouted) finding(now time.Time) Finding {
+	f := Finding{Kind: KindUnrouted, Bad: true, Route: u.Route, Topic: u.Topic}
+	count := messages(u.Messages, false) + ", the newest " + Short(Age(u.Newest, now)) + " ago"
+	if u.AtLeast {
+		count = "at least " + count
+	}
+	filter := " --state unrouted --topic " + shellword.Quote(u.Topic)
+	if u.Route == "" {
+		f.Text = "no route takes topic " + u.Topic + ": " + count
+		f.Next = "add a route for the topic to the relay's settings, or correct the topic in the application\n" +
+			"postrider replay --route NAME" + filter + "    # afterwards, if the route already existed: sends them"
+	} else {
+		f.Text = "it takes topic " + u.Topic + ", but has not sent " + count
+		f.Next = "postrider replay --route " + shellword.Quote(u.Route) + filter + "    # sends them in key order"
+	}
+	f.Next += "\npostrider discard" + filter + "    # if nobody needs them"
+	return f
 }

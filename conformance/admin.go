@@ -10,6 +10,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -205,7 +207,7 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 			r.lists(admin.Filter{States: none.States, Route: "route"})
 			r.close(lease)
 			r.acquire(topics("mail")) // a parked message stays on its route
-			r.lists(none, "taken")
+			r.lists(admin.Filter{States: none.States, Topic: "orders"}, "taken")
 		}},
 		{name: "filters", shards: 2, run: func(r *storeRig[Tx]) {
 			in := func(topic, key, name string) outbox.Message {
@@ -263,7 +265,11 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 			r.close(one)
 			r.close(r.acquire(route("one"), topics("c*"))) // it took these before, too
 			r.standings("one 3 sent", "two 3 failed", "two 4 pending")
-			r.acquire(route("one"), topics("b", "c*")) // the messages that it took before are not recorded
+			r.acquire(route("one"), topics("b", "c*"))
+			if r.keepsCoverage() {
+				r.standings("one 2 skipped", "one 3 sent", "two 3 failed", "two 4 pending")
+				return
+			}
 			r.standings("one 2 unknown", "one 3 unknown", "two 3 failed", "two 4 pending")
 			r.lists(admin.Filter{States: []outbox.State{admin.Unknown}}, "2", "3")
 		}},
@@ -308,4 +314,10 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 			r.close(two)
 		}},
 	}
+}
+
+// keepsCoverage reports whether the store records which topics a route took earlier.
+func (r *storeRig[Tx]) keepsCoverage() bool {
+	_, ok := wrap.As[contract.CoverageKeeper](r.h.Store)
+	return ok
 }

@@ -181,7 +181,7 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 				r.tb.Errorf("pending: %+v", s)
 			}
 			r.enqueue(outbox.Message{Topic: "a"}, outbox.Message{Topic: "c"})
-			if strays := r.status().Unrouted; slices.ContainsFunc(strays, func(u admin.Unrouted) bool { return u.Topic == "a" || u.Topic == "c" }) {
+			if strays := r.status().Unrouted; !r.keepsCoverage() && slices.ContainsFunc(strays, func(u admin.Unrouted) bool { return u.Topic == "a" || u.Topic == "c" }) {
 				r.tb.Errorf("a relay takes them: %+v", strays)
 			}
 		}},

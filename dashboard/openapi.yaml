@@ -233,7 +233,7 @@ components:
     action: {name: id, in: path, required: true, schema: {type: string}}
     name: {name: name, in: path, required: true, schema: {type: string}}
   schemas:
-    State: {type: string, enum: [pending, retrying, blocked, scheduled, failed, expired, discarded, sent, unknown, unrouted], description: "A list has unrouted messages only if the filter names that state. Their route is empty"}
+    State: {type: string, enum: [pending, retrying, blocked, scheduled, failed, expired, discarded, sent, unknown, skipped, unrouted], description: "If a filter names unrouted and no route, such messages have an empty route"}
     Error:
       type: object
       required: [error]
@@ -292,6 +292,7 @@ components:
         topics: {type: array, items: {type: string}}
         destinations: {type: array, items: {type: string}, description: "Without secrets. Missing if not known"}
         on_failure: {type: string, description: "release or hold. Missing if not known"}
+        retention_sent: {type: string, description: "A duration or keep. Missing for the default"}
         paused: {type: boolean}
         paused_at: {type: string, format: date-time}
         paused_by: {type: string}
@@ -377,6 +378,8 @@ components:
         topic: {type: string}
         messages: {type: integer, format: int64}
         newest_at: {type: string, format: date-time}
+        at_least: {type: boolean, description: "There may be more messages"}
+        route: {type: string, description: "A route that takes the topic by now, and can replay them"}
     Stored:
       type: object
       required: [bytes]

@@ -45,11 +45,13 @@ var wordings = map[admin.Kind][2]string{
 		"They are not tried again by themselves. Fix the cause and retry them, or discard them."},
 	admin.KindRetrying: {"The broker refuses messages of route NAME",
 		"The relay tries again. Fix what the error says before the messages run out of attempts."},
-	admin.KindMixed:    {"The relays of route NAME have different settings", "Give them the same settings. Then replay the messages that they skipped or sent elsewhere."},
+	admin.KindMixed:    {"The relays of route NAME have different settings", "Give them the same settings. If they had different destinations, replay the messages that went elsewhere."},
 	admin.KindUnrouted: {"No route takes topic NAME", "Nobody sends these messages. Add a route for the topic, or correct the topic in the application."},
 	admin.KindLog:      {"Somebody has changed Postrider's tables by hand", "Run the statement below."},
 	admin.KindDisk: {"The database's disk is full", "Applications and relays cannot write. No committed message is lost. " +
 		"Make room, but keep the files that end with -wal and -shm. Running relays then continue by themselves."},
+	"unchecked":       {"Older messages are not checked yet", ""},
+	"unrecorded":      {"Route NAME has messages of unknown state", ""},
 	"slot":            {"A replication slot fills the database's disk", ""},
 	admin.KindUnknown: {"The database is too slow for some figures", "They show as “?”. Find out what slows the database down."},
 }
@@ -94,6 +96,9 @@ func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 	}
 	if f.Kind == admin.KindUnrouted && len(p.Steps) > 0 { // the steps say the rest
 		p.Advice = "Nobody sends these messages."
+	}
+	if f.Kind == admin.KindUnrouted && f.Route != "" {
+		p.Title = "Route " + f.Route + " has not sent older messages of topic " + f.Topic
 	}
 	if f.CatchingUp {
 		p.Title, p.Advice, p.Steps = "Route "+f.Route+" is catching up", "Nothing, if you can wait that long. Its relays are sending the backlog.", nil

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 )
@@ -19,6 +20,7 @@ type storeCapabilities struct {
 	receipts  ReceiptKeeper
 	reports   contract.ReportReader
 	sources   contract.SourceChecker
+	coverage  contract.CoverageKeeper
 }
 
 func resolveStore(s Store) (can storeCapabilities) {
@@ -29,7 +31,16 @@ func resolveStore(s Store) (can storeCapabilities) {
 	can.receipts, _ = wrap.As[ReceiptKeeper](s)
 	can.reports, _ = wrap.As[contract.ReportReader](s)
 	can.sources, _ = wrap.As[contract.SourceChecker](s)
+	can.coverage, _ = wrap.As[contract.CoverageKeeper](s)
 	return can
+}
+
+// coverageTables returns nil if the store keeps no coverage.
+func (can storeCapabilities) coverageTables() (tables coverage.Tables) {
+	if can.coverage != nil {
+		tables, _ = can.coverage.Coverage().(coverage.Tables)
+	}
+	return tables
 }
 
 // leaseCapabilities is what a Lease can do. It matches full.Lease in internal/contract/full.

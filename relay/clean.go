@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -19,11 +20,11 @@ const DefaultRetentionSent = 24 * time.Hour
 // Retention says how long messages are kept after every route has finished with them. A
 // message that a route has not sent yet is never deleted.
 type Retention struct {
-	// Sent is how long a message is kept after it was enqueued, once every route has sent
-	// it or given it up. An expired or discarded message is kept for this time after it
+	// Sent is how long a message is kept after it was due, once every route has sent
+	// it or given it up. If it was sent late, the time counts from about then. An expired or discarded message is kept for this time after it
 	// expired or was discarded. The value Keep means for ever. The shortest duration, 1 ns,
 	// deletes a message as soon as every route has finished with it. The default is
-	// DefaultRetentionSent, 24 h.
+	// DefaultRetentionSent, 24 h, or a longer time that the relays of another route have set.
 	Sent time.Duration
 	// Failed is how long a message is kept after it failed. It is kept at least until Sent
 	// has passed. A failed message that blocks its key stays until an operator acts. The
@@ -134,7 +135,15 @@ func (j *janitor) run(ctx context.Context) {
 func (j *janitor) clean(ctx context.Context) (Cleaned, error) {
 	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
 	defer cancel()
-	return j.cleaner.Clean(ctx, j.keep)
+	keep := j.keep
+	if r := j.relay; r.explicitRetention == 0 && r.tables != nil {
+		cursors, err := coverage.ReadCursors(ctx, r.tables, coverage.AllShards, nil)
+		if err != nil {
+			return Cleaned{}, err
+		}
+		keep.Sent = r.retentionWith(cursors)
+	}
+	return j.cleaner.Clean(ctx, keep)
 }
 
 func (j *janitor) note(ctx context.Context, cleaned Cleaned, err error) {

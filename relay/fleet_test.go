@@ -22,6 +22,9 @@ type sharing struct {
 	blind atomic.Bool // the roster alone does not answer
 }
 
+// Coverage has no faults here. The simulation gives it some.
+func (s *sharing) Coverage() any { return s.Store.(contract.CoverageKeeper).Coverage() }
+
 func (s *sharing) sharer() (relay.Sharer, error) {
 	if s.blind.Load() {
 		return nil, errors.New("permission denied for table member")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -66,7 +67,7 @@ func (w *worker) receiveLoop() error {
 		deliveries, err := w.lease.Receive(ctx, room.messages)
 		if err != nil || len(deliveries) == 0 {
 			b.received(room, 0, 0)
-			if w.ctx.Err() != nil {
+			if w.ctx.Err() != nil || errors.Is(err, coverage.ErrOutdated) {
 				return nil
 			}
 			if err != nil {
@@ -140,6 +141,8 @@ func (w *worker) decide(it *item, now time.Time) {
 		w.record(it, Outcome{State: outbox.StateSent, Attempts: d.Attempts + 1}, nil)
 	case d.State != outbox.StatePending:
 		w.recordGiven(it)
+	case w.dropped(d):
+		w.failDropped(it)
 	case w.trials != nil && d.Parked && d.Attempts >= w.r.Retry.MaxAttempts:
 		w.giveUpOn(it)
 	default:
@@ -155,6 +158,10 @@ func (w *worker) decide(it *item, now time.Time) {
 
 // offer lets a message be published whose turn it is in its key.
 func (w *worker) offer(it *item) {
+	if w.lacks(it.delivery) {
+		w.parkForOthers(it)
+		return
+	}
 	if w.trials.dangerous(it.delivery) {
 		w.trials.add(it)
 		signal(w.danger)
@@ -285,6 +292,7 @@ type settler struct {
 	survived   bool      // the store counts crashes from zero again
 
 	receiptsFailed time.Time
+	late           lateMarks
 }
 
 // settleLoop commits outcomes soon after they come up, and renews the lease. It returns
@@ -354,6 +362,7 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 		return false, nil
 	}
 	e := w.ledger.take()
+	s.markLate(e.outcomes)
 	recorded, err := s.settleInParts(e.outcomes)
 	s.useful = s.useful || recorded > 0
 	if err != nil {

@@ -52,9 +52,12 @@ type passedLog struct {
 
 // warnOfPassed logs a warning if the lease's shard has passed messages of topics that the
 // route takes only now. It does not wait for the count.
-func (r *route) warnOfPassed(ctx context.Context, counter PassedCounter) {
+func (r *route) warnOfPassed(ctx context.Context, counter PassedCounter, reads []string) {
 	if counter == nil {
 		return
+	}
+	if reads == nil {
+		reads = r.Topics
 	}
 	p := &r.passed
 	p.mu.Lock()
@@ -65,7 +68,7 @@ func (r *route) warnOfPassed(ctx context.Context, counter PassedCounter) {
 		counting, cancel := context.WithTimeout(context.WithoutCancel(ctx), acquireTimeout)
 		defer cancel()
 		passed, err := counter.Passed(counting)
-		if p.add(&passed, r.Topics, err) {
+		if p.add(&passed, reads, err) {
 			backoff.Pause(ctx, collectPassed)
 		}
 		p.finish(r)
@@ -110,7 +113,7 @@ func (p *passedLog) finish(r *route) {
 	p.messages, p.more, p.err = nil, false, nil
 	if err != nil {
 		r.log.Warn("cannot count the messages that the route skipped before it took their topics", "error", describe(err),
-			"mend", "if its topics were changed, see "+r.listUnknown())
+			"mend", "if its topics were changed, see "+r.listPassed())
 	}
 	if len(messages) == 0 && !more {
 		return
@@ -121,7 +124,7 @@ func (p *passedLog) finish(r *route) {
 	for i, topic := range topics {
 		total += messages[topic]
 		if i < mostPassedTopics {
-			commands = append(commands, r.relay.config.Command("replay --route "+shellword.Quote(r.Name)+" --state unknown --topic "+shellword.Quote(topic)))
+			commands = append(commands, r.relay.config.Command("replay --route "+shellword.Quote(r.Name)+" --state "+r.passedStates()+" --topic "+shellword.Quote(topic)))
 		}
 	}
 	var mend []string
@@ -129,12 +132,20 @@ func (p *passedLog) finish(r *route) {
 		mend = append(mend, "if no other route has sent them: "+strings.Join(commands, "; "))
 	}
 	if more || len(topics) > mostPassedTopics {
-		mend = append(mend, "there may be more: "+r.listUnknown())
+		mend = append(mend, "there may be more: "+r.listPassed())
 	}
 	r.log.Warn("route takes new topics, but does not send their older messages, which it has skipped",
 		"messages", total, "topics", strings.Join(topics[:min(len(topics), mostPassedTopics)], ", "), "mend", strings.Join(mend, "; "))
 }
 
-func (r *route) listUnknown() string {
-	return r.relay.config.Command("list --route " + shellword.Quote(r.Name) + " --state unknown")
+func (r *route) listPassed() string {
+	return r.relay.config.Command("list --route " + shellword.Quote(r.Name) + " --state " + r.passedStates())
+}
+
+// passedStates returns the states of messages that the route has passed over.
+func (r *route) passedStates() string {
+	if r.relay.tables == nil {
+		return "unknown"
+	}
+	return "unrouted,skipped"
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/coverage"
 )
 
 // Result says what RunOnce has done, and what is left. A message counts once for each of its routes.
@@ -229,7 +230,7 @@ func (w *worker) finish() error {
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease)
 	defer cancel()
 	next, err := w.can.finisher.Finish(ctx)
-	if err == nil {
+	if err == nil || errors.Is(err, coverage.ErrOutdated) {
 		err = w.lease.Settle(ctx, nil)
 	}
 	if err != nil {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // Relay publishes committed messages. For each shard of each route it receives messages
@@ -18,7 +20,11 @@ type Relay struct {
 	config  Config
 	backoff storeBackoff
 
+	explicitRetention time.Duration      // Retention.Sent without its default
+	subscriptions     *subscriptionWatch // set when the routes begin
+
 	can        storeCapabilities // set when the run begins
+	tables     coverage.Tables   // of can; nil: the store has none
 	began      time.Time         // when the run began
 	once       *singleRun        // nil: the relay runs until it is stopped
 	drain      time.Duration     // how long a stop may take
@@ -53,12 +59,12 @@ func (e *UnsettledError) Error() string {
 // New returns a Relay. It does nothing until Run is called. The error contains all problems
 // of the configuration.
 func New(config Config) (*Relay, error) {
-	store := resolveStore(config.Store)
+	store, explicitRetention := resolveStore(config.Store), config.Retention.Sent
 	config, err := config.withDefaults(store)
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{config: config, overdue: make(chan struct{}), alone: make(chan struct{}, 1)}
+	r := &Relay{config: config, explicitRetention: explicitRetention, overdue: make(chan struct{}), alone: make(chan struct{}, 1)}
 	r.backoff.open()
 	r.failing = stallLog{log: config.Logger, level: slog.LevelWarn, over: "all shards work again", gather: gatherFor}
 	r.held = stallLog{log: config.Logger, level: slog.LevelInfo, over: "another relay's leases are free", gather: 2 * gatherFor, brief: true}
@@ -96,6 +102,7 @@ func (r *Relay) begin(once *singleRun, drain time.Duration) error {
 func (r *Relay) relayUntil(ctx context.Context) error {
 	r.run, r.began = ctx, time.Now()
 	r.can = resolveStore(r.config.Store)
+	r.tables = r.can.coverageTables()
 	var cutPublishing, cutRecording context.CancelFunc
 	r.publishing, cutPublishing = context.WithCancel(context.WithoutCancel(ctx))
 	r.recording, cutRecording = context.WithCancel(context.WithoutCancel(ctx))
@@ -165,11 +172,17 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 		unsettled int
 	}
 	var routes, others sync.WaitGroup
-	others.Go(func() { newRosterWatch(r, shards).run(ctx) })
+	r.subscriptions = newSubscriptionWatch(r, shards)
+	others.Go(func() { r.subscriptions.run(ctx) })
+	others.Go(func() {
+		<-r.subscriptions.joined // so the topics of a relay on the roster are owed
+		newRosterWatch(r, shards).run(ctx)
+	})
 	if r.once != nil {
 		r.once.expect(shards * len(r.routes))
 		others.Go(func() {
 			r.once.clean(ctx, r)
+			r.survey(ctx)
 			r.once.stop()
 		})
 	} else {
@@ -213,6 +226,7 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 // maintain starts what a relay does beside its routes until ctx ends.
 func (r *Relay) maintain(ctx context.Context, others *sync.WaitGroup) {
 	others.Go(func() { r.watchSources(ctx) })
+	others.Go(func() { r.surveyLoop(ctx) })
 	if r.janitor != nil {
 		others.Go(func() { r.janitor.run(ctx) })
 	}
@@ -277,7 +291,8 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		}
 	}
 	for r.share.ask(asking, shard, idle) {
-		lease, can, err := r.relay.acquire(asking, claim) // with ctx, this loop would spin until a stop has reached asking
+		request := &coverage.Request{Subscriber: r.subscriber()}
+		lease, can, err := r.relay.acquire(asking, claim, request) // with ctx, this loop would spin until a stop has reached asking
 		switch {
 		case errors.Is(err, ErrHeld):
 			r.failing.heldByOther(shard)
@@ -301,10 +316,13 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		r.log.Debug("lease taken", "shard", shard)
 		r.ended(shard, endOpen)
 		r.relay.held.goesOn(routeShard{r.Name, shard})
-		r.warnOfPassed(ctx, can.passed)
+		r.warnOfPassed(ctx, can.passed, request.Reads)
 		held, done := r.share.hold(ctx, shard)
 		claim.Alive = true
 		w := r.newWorker(held, shard, lease, can, acknowledged)
+		if w.reads, w.readsMore = request.Reads, !topics.Covers(r.Topics, request.Reads); w.readsMore {
+			signal(r.relay.subscriptions.wake)
+		}
 		err = w.run()
 		done()
 		r.share.free(shard)
@@ -359,7 +377,10 @@ func (r *Relay) seesOthers() bool {
 }
 
 // acquire asks the store for a lease.
-func (r *Relay) acquire(ctx context.Context, claim Claim) (lease Lease, can leaseCapabilities, err error) {
+func (r *Relay) acquire(ctx context.Context, claim Claim, request *coverage.Request) (lease Lease, can leaseCapabilities, err error) {
+	if r.tables != nil {
+		ctx = coverage.WithRequest(ctx, request)
+	}
 	err = r.backoff.do(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, max(r.config.Lease, acquireTimeout))
 		defer cancel()

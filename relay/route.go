@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/yield"
 )
 
@@ -54,6 +55,7 @@ type route struct {
 	idle       int       // publishing goroutines that wait for work
 	closed     bool      // no more workers will come
 	workers    []*worker
+	rivals     []*coverage.Subscription // the topics of all its relays
 
 	destinations map[string]*destination
 	sweepAt      int                       // the number of destinations at which sweep runs

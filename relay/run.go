@@ -78,7 +78,7 @@ func (o *outlet) runLength(head *item, ready int, now time.Time) int {
 // mayJoinRun reports whether offer and pull would put the message into a batch of this outlet.
 func (o *outlet) mayJoinRun(it *item, now time.Time) bool {
 	w, d := o.w, it.delivery
-	return w.suspects[d.Seq] == nil && !w.trials.needed(d) && !w.discarded(it) && !w.expired(it, now) &&
+	return w.suspects[d.Seq] == nil && !w.lacks(d) && !w.trials.needed(d) && !w.discarded(it) && !w.expired(it, now) &&
 		w.r.destinationOf(&d.Message) == o.to.name
 }
 

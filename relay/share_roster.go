@@ -127,6 +127,9 @@ func (l *rosterWatch) apply(roster Roster) {
 		return a.Owner == b.Owner && slices.Equal(a.Routes, b.Routes)
 	})
 	if changed {
+		if l.members != nil {
+			signal(l.relay.subscriptions.wake)
+		}
 		l.members, l.division = roster.Members, divide(roster.Members, l.shards)
 		// The leases of a relay that has left may last a little longer than its place on
 		// the roster.
@@ -138,7 +141,7 @@ func (l *rosterWatch) apply(roster Roster) {
 	var news []any // of the first route whose share has changed
 	level, others := slog.LevelDebug, -1
 	for _, route := range l.relay.running() {
-		quota := l.division[route.Name][l.self.Owner]
+		quota := route.quotaOf(l.self.Owner, l.division[route.Name])
 		if l.relay.once != nil {
 			quota = l.shards
 		}
@@ -151,6 +154,7 @@ func (l *rosterWatch) apply(roster Roster) {
 			route.log.Info("route resumed")
 		}
 		if quota != before {
+			l.eager = now.Add(l.relay.config.Lease + time.Second)
 			if others++; others == 0 {
 				news = []any{"route", route.Name, "shards", l.shards, "part", quota, "before", before, "relays", len(l.division[route.Name])}
 			}

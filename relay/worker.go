@@ -29,6 +29,9 @@ type worker struct {
 	ctx    context.Context // ends when the worker begins nothing new
 	cancel context.CancelFunc
 
+	reads     []string // the topics of the lease; nil: the store does not tell
+	readsMore bool     // they include some that this relay lacks
+
 	served bool // a single run has found that nothing more is due. Read it after run
 
 	ledger    *ledger

@@ -11,7 +11,7 @@
 // the feature off.
 //
 //	of a              asked by         interfaces
-//	relay.Store       relay            ReportReader, SourceChecker
+//	relay.Store       relay            CoverageKeeper, ReportReader, SourceChecker
 //	relay.Lease       relay            DiscardFinder, Finisher, Recycler
 //	outbox.Publisher  relay, tracing   HandlerPublisher
 //	pgstore.DB        pgstore          BatchingPool, LockLimitingPool
@@ -34,4 +34,6 @@
 //	WithYield        program          relay
 //	WithNoWait       inbox            inbox stores
 //	WithAckWatcher   tracing          consumers
+//
+// One more, coverage.WithRequest, goes from the relay to relay.Store.Acquire.
 package contract

@@ -9,6 +9,13 @@ type ReportReader interface {
 	Reports(ctx context.Context) (map[string][]byte, error)
 }
 
+// CoverageKeeper is an optional interface of a relay.Store. Without it, each relay of a route skips the
+// topics that it lacks, and retention counts from the time of enqueueing.
+type CoverageKeeper interface {
+	// Coverage returns a coverage.Tables. The method is public on our stores, so it does not name that type.
+	Coverage() any
+}
+
 // SourceChecker is an optional interface of a relay.Store whose routes can get their messages from
 // tables of the application.
 type SourceChecker interface {

@@ -74,8 +74,9 @@ type streamedPart struct {
 // subscription is the lease's source.Follower. It holds what the stream has handed over and
 // the lease has not taken yet.
 type subscription struct {
-	lease *lease
-	leave func() // ends the subscription
+	lease   *lease
+	leave   func() // ends the subscription
+	checked bool   // see mayPassOver
 
 	// mu guards the fields of this block.
 	mu          sync.Mutex
@@ -272,6 +273,9 @@ func (l *lease) takeStreamed(ctx context.Context) error {
 	if lost {
 		l.unfollow()
 		return nil
+	}
+	if err := l.mayPassOver(ctx, queue); err != nil {
+		return err
 	}
 	if l.streamShowsReuse(queue) {
 		if err := l.cursor.CheckReuse(ctx); err != nil {

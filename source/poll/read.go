@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
@@ -29,7 +30,7 @@ var errWentBack = errors.New("the database crashed or failed over and lost this 
 //   - The rows of the missing numbers ({missing}).
 //   - The rows of a range of numbers.
 //
-// The row with the snapshot is absent on a standby, and if the lease's mark is gone. It is
+// The row with the snapshot is absent on a standby, and if the lease's mark is gone or outdated. It is
 // also absent if the statement may not see every message ({proven}).
 //
 // The statement computes nothing for a message's row. That would cost as much as reading the
@@ -38,7 +39,7 @@ const readSQL = `
 	SELECT 0::bigint, pg_current_snapshot()::text, '00000000-0000-0000-0000-000000000000'::uuid, coalesce({origin}::text, ''),
 		coalesce((SELECT xid::text FROM {log} WHERE seq = $7), ''), '', NULL::json, ''::bytea,
 		clock_timestamp(), NULL::timestamptz, NULL::timestamptz{no xid}
-	WHERE NOT pg_is_in_recovery() AND EXISTS (SELECT FROM {mark} WHERE route = $1 AND shard = $2 AND token = $3::text::uuid) AND {proven}{missing}
+	WHERE NOT pg_is_in_recovery() AND EXISTS (SELECT FROM {mark} WHERE route = $1 AND shard = $2 AND token = $3::text::uuid AND NOT outdated) AND {proven}{missing}
 	UNION ALL (SELECT {columns} FROM {log} WHERE seq BETWEEN $4 AND $5 ORDER BY seq LIMIT $6)`
 
 // missingSQL reads the rows of missing numbers. It is left out if no number is missing.
@@ -53,7 +54,7 @@ var readColumns = pgstore.LogList + `{xid}`
 
 // whyNoSnapshotSQL finds out why the row with the snapshot was absent.
 const whyNoSnapshotSQL = `SELECT pg_is_in_recovery(), EXISTS (SELECT FROM {cursor} WHERE route = $1 AND shard = $2 AND token = $3::text::uuid),
-	EXISTS (SELECT FROM {mark} WHERE route = $1 AND shard = $2 AND token = $3::text::uuid)`
+	(SELECT outdated FROM {mark} WHERE route = $1 AND shard = $2 AND token = $3::text::uuid)`
 
 // reader reads one shard's message table under one lease.
 type reader struct {
@@ -206,8 +207,9 @@ func (r *reader) readOnce(ctx context.Context, numbers []int64, in numset.Range,
 // whyNoSnapshot returns the reason why the row with the snapshot was absent. db must be where
 // the statement ran, since another session may have another isolation level.
 func (r *reader) whyNoSnapshot(ctx context.Context, db pgstore.Querier) error {
-	var standby, ours, marked bool
-	err := db.QueryRow(ctx, r.whyNoSnapshotSQL, r.route, r.shard, r.token.String()).Scan(&standby, &ours, &marked)
+	var standby, ours bool
+	var outdated *bool
+	err := db.QueryRow(ctx, r.whyNoSnapshotSQL, r.route, r.shard, r.token.String()).Scan(&standby, &ours, &outdated)
 	switch {
 	case err != nil:
 		return fmt.Errorf("read the message table of shard %d: %w", r.shard, err)
@@ -215,8 +217,10 @@ func (r *reader) whyNoSnapshot(ctx context.Context, db pgstore.Querier) error {
 		return pgstore.ErrStandby
 	case !ours:
 		return relay.ErrFenced
-	case !marked:
+	case outdated == nil:
 		return errWentBack
+	case *outdated:
+		return coverage.ErrOutdated
 	}
 	return r.whyUnproven(ctx, db)
 }

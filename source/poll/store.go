@@ -24,7 +24,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/internal/batching"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
 	"github.com/postrider/postrider/store/pgstore"
@@ -213,6 +215,9 @@ func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	if err != nil {
 		return nil, err
 	}
+	if r := coverage.RequestOf(ctx); r != nil && !slices.Equal(r.Reads, claim.Topics) {
+		match = func(topic string) bool { return topics.Match(r.Reads, topic) }
+	}
 	l := newLease(s, watch, claim, match, cursor)
 	l.reader.rowsHidden, l.reader.places = &s.rowsHidden, watch.reads[claim.Shard]
 	l.reader.buildSQL(cursor.Log)
@@ -231,6 +236,9 @@ func (s *Store) remember(at pgstore.RouteShard, stood *pgstore.Stood) {
 		s.stood[at] = stood
 	}
 }
+
+// Coverage is for this module's relay. Other programs cannot use its result.
+func (s *Store) Coverage() any { return pgstore.Coverage(s.cfg.Pool, s.cfg.Schema) }
 
 // Clean deletes old messages. It implements relay.Cleaner.
 func (s *Store) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
 )
@@ -109,6 +110,9 @@ func (r *reader) handleChange(x pglogrepl.XLogData) error {
 	case *pglogrepl.LogicalDecodingMessage:
 		if m.Prefix == heartbeatPrefix {
 			r.handleHeartbeat(string(m.Content))
+		}
+		if m.Prefix == coverage.StreamNotice && string(m.Content) == r.cfg.Schema.Name() {
+			r.loseFollowers() // each lease finds out by a read whether it is outdated
 		}
 	}
 	return nil

@@ -88,7 +88,7 @@ func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Ent
 	}
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
-	changed, err = a.store.operate(op)
+	changed, err = a.store.operate(ctx, op)
 	if err == nil && len(changed) > 0 {
 		a.store.recordEntry(entry, int64(len(changed)))
 	}
@@ -134,13 +134,16 @@ func (a *Admin) SetPaused(_ context.Context, route string, paused bool, entry *a
 
 // RemoveRoute deletes everything that the store has about a route. The error wraps admin.ErrServed
 // if a relay serves the route, unless force is true. It implements admin.Router.
-func (a *Admin) RemoveRoute(_ context.Context, route string, force bool, entry *admin.Entry) (removed admin.Removed, err error) {
+func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, entry *admin.Entry) (removed admin.Removed, err error) {
 	s := a.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
 	if owner := s.servedBy(route, now); owner != "" && !force {
 		return removed, fmt.Errorf("memstore: remove route %q: %w: %s", route, admin.ErrServed, owner)
+	}
+	if err := s.retire(ctx, route); err != nil {
+		return removed, fmt.Errorf("memstore: remove route %q: %w", route, err)
 	}
 	for shard := range s.shards {
 		at := cursorKey{route, shard}

@@ -11,11 +11,12 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
 // Scan returns the next messages of one shard of one route that match the filter. It implements
 // admin.Reader.
-func (a *Admin) Scan(_ context.Context, scan admin.Scan) (admin.Window, error) {
+func (a *Admin) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error) {
 	w := admin.Window{Last: scan.After}
 	fits, err := filterFunc(scan.Filter)
 	if err != nil {
@@ -23,13 +24,11 @@ func (a *Admin) Scan(_ context.Context, scan admin.Scan) (admin.Window, error) {
 	}
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
-	c := a.store.cursors[cursorKey{scan.Route, scan.Shard}]
-	if scan.Route == "" {
-		c = &cursor{}
+	l, err := unrouted.NewLister(ctx, a.store.coverage(), scan)
+	if l == nil {
+		return w, err
 	}
-	if c == nil {
-		return w, nil // the route has not begun with this shard
-	}
+	c := cmp.Or(a.store.cursors[cursorKey{scan.Route, scan.Shard}], &cursor{})
 	log := a.store.shards[scan.Shard]
 	last := min(cmp.Or(scan.UpTo, math.MaxInt64), int64(len(log)))
 	for n := scan.After + 1; n <= last; n++ {
@@ -38,11 +37,12 @@ func (a *Admin) Scan(_ context.Context, scan admin.Scan) (admin.Window, error) {
 			continue
 		}
 		w.Last, w.Looked = n, w.Looked+1
-		var item admin.Item
-		if at := (admin.Ref{Route: scan.Route, Place: admin.Place{Shard: scan.Shard, Seq: n}}); scan.Route == "" {
-			item = a.unroutedItem(row, at)
-		} else {
-			item = c.item(row, p, at)
+		m, at := &row.message, admin.Ref{Route: scan.Route, Place: admin.Place{Shard: scan.Shard, Seq: n}}
+		item := admin.Item{Ref: at, ID: m.ID, Topic: m.Topic, Key: m.Key, Type: m.Type, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires}
+		if p != nil {
+			item.Expires, item.Standing = p.message.Expires, p.standing()
+		} else if err := l.SetState(ctx, &item); err != nil {
+			return w, err
 		}
 		if item.State != "" && fits(&item) {
 			w.Items = append(w.Items, item)
@@ -70,38 +70,6 @@ func (a *Admin) Tails(context.Context, int) (map[int]int64, error) {
 		tails[shard] = int64(len(log))
 	}
 	return tails, nil
-}
-
-// unroutedItem describes a message that no route takes. If a route takes it, the item has no state.
-func (a *Admin) unroutedItem(row *row, at admin.Ref) admin.Item {
-	for key, c := range a.store.cursors {
-		if key.shard == at.Shard && c.item(row, c.parked[at.Seq], at).State != "" {
-			return admin.Item{}
-		}
-	}
-	item := (&cursor{started: at.Seq}).item(row, nil, at)
-	item.State = admin.NoRoute
-	return item
-}
-
-// item describes a message on the route. p is nil if the message is not parked. If the route does
-// not take the message, the item has no state.
-func (c *cursor) item(row *row, p *parked, at admin.Ref) admin.Item {
-	m := &row.message
-	item := admin.Item{Ref: at, ID: m.ID, Topic: m.Topic, Key: m.Key, Type: m.Type, CreatedAt: m.CreatedAt, NotBefore: m.NotBefore, Expires: m.Expires}
-	switch {
-	case p != nil:
-		item.Expires = p.message.Expires
-		item.Standing = p.standing()
-	case at.Seq <= c.started || !c.takesTopic(m.Topic):
-	case at.Seq > c.pos || c.unsettled.Has(at.Seq):
-		item.State = outbox.StatePending
-	case at.Seq > c.topicsFrom:
-		item.State = outbox.StateSent
-	default:
-		item.State = admin.Unknown
-	}
-	return item
 }
 
 func (p *parked) standing() admin.Standing {

@@ -4,22 +4,22 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
 // Status returns figures about the routes, the relays and the stored messages. It implements
 // admin.Reader.
-func (a *Admin) Status(_ context.Context, o admin.StatusOptions) (admin.Status, error) {
+func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
 	o = o.Normal()
 	s := a.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	status := admin.Status{At: now, Shards: len(s.shards), Routes: []admin.RouteStatus{}, Relays: []admin.RelayStatus{}, Unrouted: s.unrouted(o.LookBack)}
+	status := admin.Status{At: now, Shards: len(s.shards), Routes: []admin.RouteStatus{}, Relays: []admin.RelayStatus{}, Unrouted: []admin.Unrouted{}}
 	for _, log := range s.shards {
 		if len(log) > 0 && (status.Stored.Oldest.IsZero() || log[0].message.CreatedAt.Before(status.Stored.Oldest)) {
 			status.Stored.Oldest = log[0].message.CreatedAt
@@ -36,7 +36,8 @@ func (a *Admin) Status(_ context.Context, o admin.StatusOptions) (admin.Status, 
 			}
 		}
 	}
-	return status, nil
+	err := unrouted.AddStatus(ctx, s.coverage(), o, &status)
+	return status, err
 }
 
 func (s *Store) routeStatus(name string, countUpTo int, now time.Time) admin.RouteStatus {
@@ -142,32 +143,4 @@ func (c *cursor) countParked(r *admin.RouteStatus, counts map[outbox.State]*admi
 			r.LastError, r.LastErrorAt = p.err, asStored(p.changedAt)
 		}
 	}
-}
-
-// unrouted returns the topics that no route takes. It looks at the newest messages of each shard,
-// up to lookBack.
-func (s *Store) unrouted(lookBack int) []admin.Unrouted {
-	byTopic := make(map[string]admin.Unrouted)
-	for _, log := range s.shards {
-		looked := 0
-		for i := len(log) - 1; i >= 0 && looked < lookBack; i-- {
-			r := &log[i]
-			if r.tx.state != txCommitted {
-				continue
-			}
-			looked++
-			u := byTopic[r.message.Topic]
-			u.Topic, u.Messages = r.message.Topic, u.Messages+1
-			if r.message.CreatedAt.After(u.Newest) {
-				u.Newest = r.message.CreatedAt
-			}
-			byTopic[u.Topic] = u
-		}
-	}
-	for _, c := range s.cursors {
-		maps.DeleteFunc(byTopic, func(topic string, _ admin.Unrouted) bool { return c.takesTopic(topic) })
-	}
-	all := slices.AppendSeq([]admin.Unrouted{}, maps.Values(byTopic))
-	slices.SortFunc(all, func(a, b admin.Unrouted) int { return strings.Compare(a.Topic, b.Topic) })
-	return all
 }

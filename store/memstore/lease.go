@@ -1,6 +1,7 @@
 package memstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -22,12 +24,13 @@ type cursorKey struct {
 
 // cursor is the state of one shard of one route. The Store's mutex guards it.
 type cursor struct {
-	owner      string // of the relay that has the lease; empty after the lease was closed
-	deaths     int    // how many leases in a row ended in a crash
-	token      int64  // of the present lease; it grows by one with each lease
-	expires    time.Time
-	topics     []string                // of the last claim
-	takesTopic func(topic string) bool // reports whether the topics include this one
+	owner    string // of the relay that has the lease; empty after the lease was closed
+	deaths   int    // how many leases in a row ended in a crash
+	token    int64  // of the present lease; it grows by one with each lease
+	expires  time.Time
+	topics   []string // of the last claim
+	coverage string   // see coverage.Cursor
+	outdated bool     // the lease must read no further
 
 	inboxRetention time.Duration // of the last claim
 
@@ -77,8 +80,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	takesTopic, err := claim.Validate(len(s.shards))
-	if err != nil {
+	if _, err := claim.Validate(len(s.shards)); err != nil {
 		return nil, fmt.Errorf("memstore: %w", err)
 	}
 	s.mu.Lock()
@@ -98,17 +100,14 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		c.deaths++
 	}
 	c.owner, c.expires = claim.Owner, now.Add(claim.TTL)
-	var passed relay.Passed
-	if c.topics != nil && !slices.Equal(c.topics, claim.Topics) {
-		if !relay.Covers(c.topics, claim.Topics) {
-			c.topicsFrom = c.pos
-		}
-		passed = s.countPassed(claim.Shard, c)
+	passed, err := s.chooseTopics(ctx, c, claim)
+	if err != nil {
+		return nil, fmt.Errorf("memstore: %w", err)
 	}
-	c.topics, c.takesTopic, c.inboxRetention = slices.Clone(claim.Topics), takesTopic, claim.InboxRetention
+	c.inboxRetention = claim.InboxRetention
 	c.prepareForLease(claim.Hold)
 	l := &lease{
-		store: s, cursor: c, claim: claim, takesTopic: takesTopic, token: c.token, deadline: now.Add(claim.TTL),
+		store: s, cursor: c, claim: claim, takesTopic: c.takesTopic, token: c.token, deadline: now.Add(claim.TTL),
 		takenAt: now, readBefore: c.pos, lastNumber: int64(len(s.shards[claim.Shard])), deaths: c.deaths, passed: passed,
 		closedKeys: make(map[string]int),
 		pos:        c.pos, unsettled: c.unsettled.Clone(), backlog: c.unsettled.Clone(),
@@ -123,7 +122,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 }
 
 func (s *Store) newCursor(claim relay.Claim) *cursor {
-	c := &cursor{parked: make(map[int64]*parked), keys: make(map[string]*parkedOfKey)}
+	c := &cursor{topics: slices.Clone(claim.Topics), parked: make(map[int64]*parked), keys: make(map[string]*parkedOfKey)}
 	if claim.Start == relay.StartNow {
 		log := s.shards[claim.Shard]
 		c.pos = int64(len(log))
@@ -205,9 +204,9 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 			return nil, err
 		}
 		l.store.mu.Lock()
-		if err := l.usable(); err != nil {
+		if err := l.usable(); err != nil || l.cursor.outdated {
 			l.store.mu.Unlock()
-			return nil, err
+			return nil, cmp.Or(err, coverage.ErrOutdated)
 		}
 		l.finite = contract.IsSingleRun(ctx)
 		deliveries, next := l.collect(max, time.Now())

@@ -3,9 +3,12 @@ package memstore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -17,38 +20,27 @@ func (s *Store) Operate(ctx context.Context, op admin.Operation) (changed []int6
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.operate(op)
+	return s.operate(ctx, op)
 }
 
 // operate does the work of Operate. The caller holds mu.
-func (s *Store) operate(op admin.Operation) (changed []int64, err error) {
+func (s *Store) operate(ctx context.Context, op admin.Operation) (changed []int64, err error) {
 	c := s.cursors[cursorKey{op.Route, op.Shard}]
-	if c == nil {
+	switch {
+	case op.Action == admin.Discard && op.Route == "":
+		return coverage.Discard(ctx, s.coverage(), op.Shard, s.unparked(&cursor{}, op))
+	case c == nil:
 		return nil, nil
-	}
-	var do func(seq int64) (key string, done bool)
-	switch op.Action {
-	case admin.Replay:
-		do = func(seq int64) (string, bool) { return "", s.replay(c, op.Shard, seq) }
-	case admin.Retry, admin.Release, admin.Discard:
-		do = func(seq int64) (string, bool) {
-			p := c.parked[seq]
-			if p == nil || !c.applyAction(p, op.Action) {
-				return "", false
-			}
-			return p.message.Key, true
-		}
-	default:
+	case op.Action == admin.Replay:
+		return s.replay(ctx, c, op)
+	case op.Action.Takes() == nil:
 		return nil, fmt.Errorf("memstore: unknown action %q", op.Action)
 	}
 	touched := make(map[string]bool)
 	for _, seq := range op.Seqs {
-		key, done := do(seq)
-		if !done {
-			continue
+		if p := c.parked[seq]; p != nil && c.applyAction(p, op.Action) {
+			changed, touched[p.message.Key] = append(changed, seq), true
 		}
-		changed = append(changed, seq)
-		touched[key] = true
 	}
 	for key := range touched {
 		c.orderKey(key)
@@ -82,19 +74,44 @@ func (c *cursor) applyAction(p *parked, action admin.Action) bool {
 	return true
 }
 
-// replay parks a message that was sent, and makes it due. It returns false if the message was not
-// sent.
-func (s *Store) replay(c *cursor, shard int, seq int64) bool {
-	if seq <= c.started || seq > c.pos || c.unsettled.Has(seq) || c.parked[seq] != nil {
-		return false
+// unparked returns those messages of the operation that exist and are not parked.
+func (s *Store) unparked(c *cursor, op admin.Operation) coverage.Selection {
+	selected := coverage.Selection{}
+	for _, seq := range op.Seqs {
+		for topic := range s.coverage().committed(op.Shard, coverage.Range{seq, seq}) {
+			if c.parked[seq] == nil {
+				selected[seq] = topic
+			}
+		}
 	}
-	r := &s.shards[shard][seq-1]
-	if r.tx.state != txCommitted || !c.takesTopic(r.message.Topic) {
-		return false
+	return selected
+}
+
+// replay parks messages and makes them due. One that was never sent joins its key's order.
+func (s *Store) replay(ctx context.Context, c *cursor, op admin.Operation) ([]int64, error) {
+	again, first, err := coverage.Replay(ctx, s.coverage(), op.Shard, op.Route, s.unparked(c, op))
+	for _, seq := range again {
+		p := &parked{message: s.shards[op.Shard][seq-1].message, seq: seq}
+		s.replayCount++
+		p.message.Replay, p.message.Expires = s.replayCount, time.Time{}
+		c.setState(p, outbox.StatePending, false, atOnce)
 	}
-	p := &parked{message: r.message, seq: seq}
-	s.replayCount++
-	p.message.Replay, p.message.Expires = s.replayCount, time.Time{}
-	c.setState(p, outbox.StatePending, false, atOnce)
-	return true
+	for _, seq := range first {
+		p := &parked{message: s.shards[op.Shard][seq-1].message, seq: seq}
+		c.setState(p, outbox.StateScheduled, false, slices.MaxFunc([]time.Time{asStored(time.Now()), p.message.NotBefore}, time.Time.Compare))
+	}
+	s.wake()
+	return slices.Sorted(slices.Values(append(again, first...))), err
+}
+
+// retire keeps the outcomes of a route that is being removed.
+func (s *Store) retire(ctx context.Context, route string) error {
+	return coverage.Retire(ctx, s.coverage(), route, func(shard int) (unsent numset.Set, _ error) {
+		for seq, p := range s.cursors[cursorKey{route, shard}].parked {
+			if p.message.Replay == 0 && p.state != outbox.StateExpired && p.state != outbox.StateDiscarded {
+				unsent.Add(seq, seq)
+			}
+		}
+		return unsent, nil
+	})
 }

@@ -45,13 +45,14 @@ type Options struct {
 // Store keeps the messages. It implements outbox.Inserter[*Tx], outbox.KeyLocker[*Tx] and
 // relay.Store. It is safe for concurrent use. Use New to create one.
 type Store struct {
-	mu          sync.Mutex
-	shards      [][]row // a row's number is its index plus one
-	cursors     map[cursorKey]*cursor
-	inbox       map[inboxKey]*Tx // which transaction recorded a message
-	locks       map[string]*Tx   // by key, the transaction that has the lock
-	replayCount int64
-	changed     chan struct{} // closed and replaced when there may be more to receive
+	mu            sync.Mutex
+	shards        [][]row // a row's number is its index plus one
+	cursors       map[cursorKey]*cursor
+	shardCoverage []string         // see coverage.ShardRow
+	inbox         map[inboxKey]*Tx // which transaction recorded a message
+	locks         map[string]*Tx   // by key, the transaction that has the lock
+	replayCount   int64
+	changed       chan struct{} // closed and replaced when there may be more to receive
 
 	members   map[string]member // by owner
 	joinCount int
@@ -75,6 +76,8 @@ func New(options Options) *Store {
 		inbox:   make(map[inboxKey]*Tx),
 		locks:   make(map[string]*Tx),
 		changed: make(chan struct{}),
+
+		shardCoverage: make([]string, options.Shards),
 
 		members: make(map[string]member),
 		paused:  make(map[string]pause),

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/batching"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/proof/planted"
@@ -23,25 +24,25 @@ const (
 	// heldSQL tells whether another owner has the lease, and whether that lease ends later
 	// than any relay asks for.
 	heldSQL = `SELECT route, lease_until > clock_timestamp() AND owner <> $3, lease_until > clock_timestamp() + interval '1 day' + $4 * interval '1 microsecond',
-			owner, lease_until::text, ARRAY(SELECT t FROM unnest(topics) AS t WHERE t IS NOT NULL) FROM {s}.cursor WHERE route = ANY ($1::text[]) AND shard = $2`
+			owner, lease_until::text FROM {s}.cursor WHERE route = ANY ($1::text[]) AND shard = $2`
 
 	// In the statements that take leases, $1 has a record w for each route. $2 is the owner, and $3
 	// the length of the lease.
-	claimSQL        = ` AS w (token uuid, topics text[], covering text[], alive boolean, retention bigint, destination text, hold boolean)`
-	leaseColumnsSQL = `token, owner, lease_until, topics, inbox_retention, destination, on_failure, described_by`
-	leaseValuesSQL  = `w.token, $2::text, clock_timestamp() + $3 * interval '1 microsecond', w.topics, w.retention, w.destination, CASE WHEN w.hold THEN 'hold' ELSE 'release' END, $2`
-	takenSQL        = ` RETURNING route, token, ctid::text, pos, unsettled::text, deaths, clock_timestamp(), started, topics_from, {origin}`
+	claimSQL        = ` AS w (token uuid, topics text[], alive boolean, retention bigint, destination text, hold boolean)`
+	leaseColumnsSQL = `token, owner, lease_until, inbox_retention, destination, on_failure, described_by`
+	leaseValuesSQL  = `w.token, $2::text, clock_timestamp() + $3 * interval '1 microsecond', w.retention, w.destination, CASE WHEN w.hold THEN 'hold' ELSE 'release' END, $2`
+	takenSQL        = ` RETURNING route, token, ctid::text, pos, unsettled::text, deaths, clock_timestamp(), started, topics_from, {origin},
+		array_remove(topics, NULL), covered_to, coalesce(coverage::text, '')`
 
 	// createSQL begins after the numbers that were cleaned away. Nothing is left of them. All relays
 	// insert in the same order, and before they lock other rows. So they do not deadlock.
-	createSQL = `INSERT INTO {s}.cursor (route, shard, pos, started, topics_from, ` + leaseColumnsSQL + `)
-		SELECT key, {shard}, low, low, low, ` + leaseValuesSQL + ` FROM jsonb_each($1::jsonb), jsonb_to_record(value)` + claimSQL + `,
+	createSQL = `INSERT INTO {s}.cursor (route, shard, pos, started, topics_from, topics, ` + leaseColumnsSQL + `)
+		SELECT key, {shard}, low, low, low, w.topics, ` + leaseValuesSQL + ` FROM jsonb_each($1::jsonb), jsonb_to_record(value)` + claimSQL + `,
 			greatest(0, (SELECT low FROM {s}.retention WHERE shard = {shard} AND low <= (SELECT last_value FROM {seq}))) AS low
 		ORDER BY key ON CONFLICT (route, shard) DO NOTHING` + takenSQL
 
 	freeSQL  = namedSQL + ` AND (c.lease_until <= clock_timestamp() OR c.owner = $2::text)`
-	leaseSQL = `UPDATE {s}.cursor AS c SET (` + leaseColumnsSQL + `, topics_from, deaths) = (SELECT ` + leaseValuesSQL + `,
-				CASE WHEN c.topics = w.topics OR c.topics = w.covering THEN c.topics_from ELSE c.pos END,
+	leaseSQL = `UPDATE {s}.cursor AS c SET (` + leaseColumnsSQL + `, deaths) = (SELECT ` + leaseValuesSQL + `,
 				CASE WHEN c.lease_until = '-infinity' THEN 0 WHEN w.alive AND c.owner = $2 THEN c.deaths ELSE c.deaths + 1 END
 			FROM jsonb_to_record($1::jsonb -> c.route)` + claimSQL + `),
 		checked = least(c.checked, c.pos), seen = ` + seenHereSQL + ` WHERE `
@@ -58,10 +59,10 @@ const sharedLockWait = 100 * time.Millisecond
 
 // request is one call of Acquire.
 type request struct {
-	claim   relay.Claim
-	earlier *Stood
-	exists  bool     // the cursor's row
-	topics  []string // of the lease before
+	claim      relay.Claim
+	earlier    *Stood
+	exists     bool              // the cursor's row
+	subscriber *coverage.Request // may be nil
 }
 
 // answer is the result of a request.
@@ -86,7 +87,7 @@ type taker struct {
 // somebody has to mend first, or what Acquire has mended by itself. Then the next call succeeds.
 func Acquire(ctx context.Context, db DB, schema Schema, claim relay.Claim, earlier *Stood) (*Cursor, error) {
 	t := taker{schema: schema, shard: claim.Shard, owner: claim.Owner, ttl: claim.TTL, start: claim.Start}
-	r := request{claim: claim, earlier: earlier}
+	r := request{claim: claim, earlier: earlier, subscriber: coverage.RequestOf(ctx)}
 	a, err := batching.Do(ctx, queueOf(db), t, r,
 		func(ctx context.Context, all []request) map[int]answer { return t.together(ctx, db, all) },
 		func() (answer, error) { return t.alone(ctx, db, r) })
@@ -95,6 +96,8 @@ func Acquire(ctx context.Context, db DB, schema Schema, claim relay.Claim, earli
 		return nil, acquireError(claim, err)
 	case a.err == nil && a.cursor.repaired != nil: // an error is the way to the relay's log, and to status
 		return nil, errors.Join(&relay.ShardError{Err: a.cursor.repaired}, a.cursor.Close(ctx))
+	case a.err == nil:
+		coverage.Grant(ctx, a.cursor.claim.Topics)
 	}
 	return a.cursor, a.err
 }
@@ -162,10 +165,9 @@ func (t taker) removeHeld(ctx context.Context, db DB, wanted map[string]*request
 	refused := map[string]error{}
 	var held, tooLong bool
 	var route, owner, until string
-	var topics []string
-	_, err = pgx.ForEachRow(rows, []any{&route, &held, &tooLong, &owner, &until, &topics}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&route, &held, &tooLong, &owner, &until}, func() error {
 		r := wanted[route]
-		if r.exists, r.topics = true, topics; !held {
+		if r.exists = true; !held {
 			return nil
 		}
 		if refused[route] = relay.ErrHeld; tooLong {
@@ -199,9 +201,11 @@ func (t taker) take(ctx context.Context, db DB, tx pgx.Tx, wanted map[string]*re
 	if err := t.loadState(ctx, tx, taken); err != nil {
 		return nil, err
 	}
-	for route, c := range taken {
+	for _, c := range taken {
 		c.lastState.pos, c.lastState.unsettled = c.Pos, c.Unsettled.Clone()
-		c.notePassed(wanted[route].topics)
+	}
+	if err := t.setTopics(ctx, tx, taken, wanted); err != nil {
+		return nil, err
 	}
 	return taken, nil
 }
@@ -225,9 +229,10 @@ func (t taker) write(ctx context.Context, db DB, tx pgx.Tx, statement string, wa
 	}
 	defer rows.Close()
 	for rows.Next() {
-		c := &Cursor{pool: db, schema: t.schema, deadline: deadline, Gaps: map[int64]numset.Set{}, Closed: map[string]int{}}
+		c := &Cursor{pool: db, schema: t.schema, deadline: deadline, Gaps: map[int64]numset.Set{}, gapStarts: map[int64]int64{}, Closed: map[string]int{}}
 		var route, unsettled string
-		if err := rows.Scan(&route, &c.token, &c.ctid, &c.Pos, &unsettled, &c.deaths, &c.takenAt, &c.lastState.started, &c.lastState.topicsFrom, &c.Origin); err != nil {
+		if err := rows.Scan(&route, &c.token, &c.ctid, &c.Pos, &unsettled, &c.deaths, &c.takenAt, &c.lastState.started, &c.lastState.topicsFrom, &c.Origin,
+			&c.coverage.Topics, &c.coverage.CoveredTo, &c.coverage.Stored); err != nil {
 			return nil, err
 		}
 		if c.Unsettled, err = parseMultirange(unsettled); err != nil {
@@ -245,9 +250,6 @@ func (r *request) record() map[string]any {
 	w := map[string]any{"token": uuid.New(), "topics": c.Topics, "alive": c.Alive, "retention": int64(c.InboxRetention), "destination": errorText(c.To), "hold": c.Hold}
 	if planted.Is(planted.NoToken) {
 		w["token"] = uuid.UUID{byte(c.Shard)}
-	}
-	if relay.Covers(r.topics, c.Topics) { // then it stays known which messages the route has sent
-		w["covering"] = r.topics
 	}
 	return w
 }

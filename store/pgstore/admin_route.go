@@ -90,6 +90,9 @@ func (a *Admin) removeRoute(ctx context.Context, route string, force bool, entry
 	written := *entry
 	err = a.write(ctx, func(tx pgx.Tx) error {
 		removed.Pending, err = a.keepRelaysAway(ctx, tx, route, force, entry.By)
+		if err == nil {
+			err = a.schema.retire(ctx, tx, route)
+		}
 		if err != nil {
 			return err
 		}

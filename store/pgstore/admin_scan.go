@@ -36,7 +36,8 @@ const (
 			ORDER BY p.seq LIMIT $5),
 		looked AS (SELECT seq FROM found)` + scanResultSQL
 
-	// scanLogSQL reads a message table, and the parked messages that are not in it any more.
+	// scanLogSQL reads a message table, and the parked messages that are not in it any more. $14
+	// has the route's patterns.
 	//
 	// The numbers without an outcome are collected into one value first (waiting). If each
 	// row were compared with the columns that store them, the server would read these
@@ -57,13 +58,13 @@ const (
 			SELECT l.seq, l.id, l.topic, l.key, l.type, l.created_at, l.not_before, l.expires,
 				CASE WHEN p.state IS NOT NULL THEN p.state
 					WHEN l.seq > c.pos OR coalesce((SELECT numbers FROM waiting) @> l.seq, false) THEN 'pending'
-					WHEN l.seq > c.topics_from THEN 'sent' ELSE 'unknown' END AS state,
+					ELSE 'sent' END AS state,
 				coalesce(p.attempts, 0) AS attempts, coalesce(p.error, '') AS error, p.due_at, p.changed_at,
 				coalesce(p.holds, false) AS holds, coalesce(p.replay, 0) AS replay, coalesce(p.error_class, '') AS error_class
 			FROM {s}.cursor AS c CROSS JOIN fitting AS l LEFT JOIN LATERAL (
 				SELECT ` + parkedColumnsSQL + ` FROM {s}.parked AS p WHERE p.route = $1 AND p.shard = $2 AND p.seq = l.seq OFFSET 0) AS p ON true
 			WHERE c.route = $1 AND c.shard = $2
-				AND (p.state IS NOT NULL OR l.seq > c.started AND {s}.takes_topic(c.topics, l.topic))
+				AND (p.state IS NOT NULL OR {s}.takes_topic($14::text[], l.topic))
 			UNION ALL
 			SELECT ` + parkedColumnsSQL + ` FROM {s}.parked AS p WHERE p.route = $1 AND p.shard = $2 AND p.seq > $3 AND p.seq <= (SELECT max(seq) FROM looked)
 				AND ($9::text IS NULL OR p.key = $9) AND NOT EXISTS (SELECT FROM {log} AS l WHERE l.seq = p.seq OFFSET 0))` + scanResultSQL
@@ -73,8 +74,6 @@ const (
 			(SELECT min(lower(numbers)) - 1 FROM {s}.gap WHERE route = $1 AND shard = $2),
 			(SELECT seq - 1 FROM {s}.parked WHERE route = $1 AND state = 'pending' AND shard = $2 ORDER BY seq LIMIT 1))
 		FROM {s}.cursor AS c WHERE c.route = $1 AND c.shard = $2`
-
-	positionSQL = `SELECT pos FROM {s}.cursor WHERE route = $1 AND shard = $2`
 
 	atNumberSQL = `SELECT seq, created_at FROM {log} WHERE seq >= $1 ORDER BY seq LIMIT 1`
 )
@@ -88,11 +87,10 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (admin.Window, error) {
 		if err != nil || from >= to {
 			return err
 		}
-		statement := scanLogSQL
 		if s.Filter.ParkedOnly() {
-			statement = scanParkedSQL
+			return a.scan(ctx, tx, a.schema.LogSQL(scanParkedSQL, s.Shard), s, from, to, &w)
 		}
-		return a.scan(ctx, tx, a.schema.LogSQL(statement, s.Shard), s, from, to, &w)
+		return a.scanStates(ctx, tx, s, from, to, &w)
 	})
 	if err != nil {
 		return admin.Window{}, fmt.Errorf("list messages of shard %d of route %s: %w", s.Shard, s.Route, err)
@@ -100,10 +98,10 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (admin.Window, error) {
 	return w, nil
 }
 
-func (a *Admin) scan(ctx context.Context, tx pgx.Tx, statement string, s admin.Scan, from, to int64, w *admin.Window) error {
+func (a *Admin) scan(ctx context.Context, tx pgx.Tx, statement string, s admin.Scan, from, to int64, w *admin.Window, more ...any) error {
 	f := s.Filter
-	rows, err := tx.Query(ctx, statement, s.Route, s.Shard, from, to, s.Look, s.Limit,
-		statesOrNull(f.States), f.Topic, f.Key, f.Type, timeOrNull(f.Since), timeOrNull(f.Until), f.KeyPrefix)
+	rows, err := tx.Query(ctx, statement, append([]any{s.Route, s.Shard, from, to, s.Look, s.Limit,
+		statesOrNull(f.States), f.Topic, f.Key, f.Type, timeOrNull(f.Since), timeOrNull(f.Until), f.KeyPrefix}, more...)...)
 	if err != nil {
 		return err
 	}
@@ -186,12 +184,6 @@ func (a *Admin) bounds(ctx context.Context, tx pgx.Tx, s admin.Scan) (from, to i
 			return 0, 0, err
 		}
 		from = max(from, low)
-	case f.Only(outbox.StateSent, admin.Unknown):
-		high := int64(0)
-		if err := raise(positionSQL, &high); err != nil {
-			return 0, 0, err
-		}
-		to = min(to, high)
 	}
 	// Only the first page of a shard has to find the number where the time range begins.
 	if !s.Filter.Since.IsZero() && s.After == 0 && s.UpTo == 0 {

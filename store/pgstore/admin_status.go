@@ -2,7 +2,6 @@ package pgstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +12,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
 const (
@@ -68,8 +67,7 @@ func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status
 type statusReader struct {
 	schema Schema
 	status admin.Status
-	tails  map[int]int64    // by shard, the highest number given out
-	topics []admin.Unrouted // all topics of recent messages
+	tails  map[int]int64 // by shard, the highest number given out
 }
 
 func (r *statusReader) read(ctx context.Context, tx pgx.Tx, o admin.StatusOptions) error {
@@ -122,7 +120,7 @@ func (r *statusReader) read(ctx context.Context, tx pgx.Tx, o admin.StatusOption
 		query(admin.FigureStored, onEachLog(storedSQL), r.stored),
 		query(admin.FigureParked, countParkedSQL, r.count, o.CountUpTo),
 		query(admin.FigureLastError, lastErrorSQL, r.lastError),
-		query(admin.FigureUnrouted, `SELECT topic, sum(count)::bigint, max(newest) FROM (`+onEachLog(recentTopicsSQL)+`) AS t (topic, count, newest) GROUP BY topic`, r.topic, o.LookBack),
+		{admin.FigureUnrouted, func() error { return unrouted.AddStatus(ctx, r.schema.coverage(tx), o, &r.status) }},
 	}
 	for _, find := range finders {
 		figures = append(figures, figure{admin.FigureProblems, func() error { return find(ctx, tx, r.schema, o, &r.status) }})
@@ -131,7 +129,8 @@ func (r *statusReader) read(ctx context.Context, tx pgx.Tx, o admin.StatusOption
 	if err := r.figures(ctx, tx, figures); err != nil {
 		return err
 	}
-	return r.finish()
+	r.finish()
+	return nil
 }
 
 // forEachRow returns a function that calls each for every row.
@@ -255,35 +254,11 @@ func (r *statusReader) lastError(row pgx.CollectableRow) error {
 	return nil
 }
 
-func (r *statusReader) topic(row pgx.CollectableRow) error {
-	var t admin.Unrouted
-	err := row.Scan(&t.Topic, &t.Messages, &t.Newest)
-	r.topics = append(r.topics, t)
-	return err
-}
-
-// finish finds the topics that no route takes. It also sorts the counts.
-func (r *statusReader) finish() error {
-	var takes []func(string) bool
+// finish sorts the counts.
+func (r *statusReader) finish() {
 	for i := range r.status.Routes {
-		route := &r.status.Routes[i]
-		slices.SortFunc(route.Parked, func(a, b admin.StateCount) int {
+		slices.SortFunc(r.status.Routes[i].Parked, func(a, b admin.StateCount) int {
 			return slices.Index(admin.States, a.State) - slices.Index(admin.States, b.State)
 		})
-		if len(route.Topics) == 0 {
-			continue
-		}
-		match, err := relay.Matcher(route.Topics)
-		if err != nil {
-			return errors.Join(fmt.Errorf("the topics of route %q", route.Name), err)
-		}
-		takes = append(takes, match)
 	}
-	for _, t := range r.topics {
-		if !slices.ContainsFunc(takes, func(match func(string) bool) bool { return match(t.Topic) }) {
-			r.status.Unrouted = append(r.status.Unrouted, t)
-		}
-	}
-	slices.SortFunc(r.status.Unrouted, func(a, b admin.Unrouted) int { return strings.Compare(a.Topic, b.Topic) })
-	return nil
 }

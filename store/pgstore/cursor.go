@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
 )
@@ -48,6 +49,8 @@ type Cursor struct {
 	fresh        bool             // it is the first lease of the route on this shard
 	rowDeleted   bool             // somebody has deleted the cursor's row
 	promotePages map[string]int64 // by key, how many blocked messages may be due at a time
+	gapStarts    map[int64]int64  // by id, the first number of each saved gap
+	coverage     coverage.Cursor  // only while the lease is being taken
 	passed       passed
 	repaired     error // says what the takeover has repaired
 

@@ -16,7 +16,7 @@ import (
 const (
 	// These statements have the $1 of shared ones.
 	markSQL = `INSERT INTO {s}.mark (route, shard, token) SELECT key, {shard}, (value ->> 2)::uuid FROM jsonb_each($1::jsonb)
-		ON CONFLICT (route, shard) DO UPDATE SET token = excluded.token`
+		ON CONFLICT (route, shard) DO UPDATE SET token = excluded.token, outdated = false`
 	loadGapsSQL   = `SELECT route, id, numbers::text FROM {s}.gap AS c WHERE ` + namedSQL
 	withParkedSQL = `SELECT ARRAY(SELECT route FROM jsonb_object_keys($1::jsonb) AS c (route) WHERE ` + anyParkedSQL + `), ` + TailColumn + ` FROM {seq}`
 

@@ -44,26 +44,13 @@ const (
 		LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE seq = o.seq OFFSET 0) AS l ON true
 		WHERE p.route = $1 AND p.shard = $2 AND p.seq = o.seq AND p.state <> 'discarded'
 		RETURNING p.seq, p.key`
-
-	// replaySQL takes messages that count as sent: the route has read and settled them, and they
-	// are not parked. The number in replay tells this replay from all others. A replayed message
-	// waits for nothing of its key, so the statement returns no keys.
-	replaySQL = `INSERT INTO {s}.parked (route, shard, seq, state, due_at, replay, key, id, topic, created_at, not_before, type, content_type)
-		SELECT $1, $2, l.seq, 'pending', '-infinity', nextval($4::text::regclass), l.key, l.id, l.topic, l.created_at, l.not_before, l.type, l.content_type
-		FROM {s}.cursor AS c
-		CROSS JOIN LATERAL (SELECT * FROM {log} WHERE seq = ANY ($3::bigint[]) ORDER BY seq OFFSET 0) AS l
-		WHERE c.route = $1 AND c.shard = $2 AND l.seq <= c.pos AND l.seq > c.started AND NOT c.unsettled @> l.seq AND {s}.takes_topic(c.topics, l.topic)
-			AND NOT EXISTS (SELECT FROM {s}.gap AS g WHERE g.route = $1 AND g.shard = $2 AND g.numbers @> l.seq)
-		ON CONFLICT (route, shard, seq) DO NOTHING
-		RETURNING seq, ''`
 )
 
-// operateSQL has the statement of each action.
+// operateSQL has the statement of each action on parked messages.
 var operateSQL = map[admin.Action]string{
 	admin.Retry:   retrySQL,
 	admin.Release: releaseSQL,
 	admin.Discard: discardSQL,
-	admin.Replay:  replaySQL,
 }
 
 // Operate does what an operator asks for, in the transaction tx. It returns the numbers of the
@@ -71,10 +58,13 @@ var operateSQL = map[admin.Action]string{
 // of the shard begins before tx ends, so end tx soon. See admin.Operate.
 func (s Schema) Operate(ctx context.Context, tx pgx.Tx, op admin.Operation) (changed []int64, err error) {
 	statement, ok := operateSQL[op.Action]
-	if !ok {
+	unparked := op.Action == admin.Replay || op.Action == admin.Discard && op.Route == ""
+	if !ok && !unparked {
 		return nil, fmt.Errorf("unknown action %q", op.Action)
 	}
-	err = tx.QueryRow(ctx, s.sql(lockCursorSQL), op.Route, op.Shard).Scan()
+	if op.Route != "" {
+		err = tx.QueryRow(ctx, s.sql(lockCursorSQL), op.Route, op.Shard).Scan()
+	}
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, nil
 	}
@@ -88,14 +78,10 @@ func (s Schema) Operate(ctx context.Context, tx pgx.Tx, op admin.Operation) (cha
 		}
 		op.Seqs = same
 	}
-	args := []any{op.Route, op.Shard, op.Seqs}
-	if op.Action == admin.Replay {
-		if _, err := tx.Exec(ctx, keepUncleanedSQL, s.Name(), op.Shard); err != nil {
-			return nil, err
-		}
-		args = append(args, s.Table("parked_arrival_seq"))
+	if unparked {
+		return s.operateUnparked(ctx, tx, op)
 	}
-	rows, err := tx.Query(ctx, s.LogSQL(statement, op.Shard), args...)
+	rows, err := tx.Query(ctx, s.LogSQL(statement, op.Shard), op.Route, op.Shard, op.Seqs)
 	if err != nil {
 		return nil, err
 	}

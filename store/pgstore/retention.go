@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/internal/sweep"
 )
@@ -25,11 +26,11 @@ const (
 	// may have such numbers by now, and must be looked at first.
 	cleanedSQL = `SELECT coalesce(r.low, 0), coalesce(r.done, 0), {origin} FROM (SELECT max(pos) AS pos FROM {s}.cursor WHERE shard = $1) AS c
 		LEFT JOIN {s}.retention AS r ON r.shard = $1
-		WHERE greatest(c.pos, r.done) <= (SELECT last_value FROM {seq})`
+		WHERE greatest(c.pos, r.done, 0) <= (SELECT last_value FROM {seq})`
 
 	// forgetCleanedSQL is for that case. It makes the cleaning begin again at the first number. The
 	// messages that were cleaned away had these numbers before.
-	forgetCleanedSQL = `UPDATE {s}.retention SET low = 0, done = 0, changed_at = clock_timestamp() WHERE shard = $1 AND done > 0`
+	forgetCleanedSQL = `UPDATE {s}.retention SET low = 0, done = 0, coverage = NULL, changed_at = clock_timestamp() WHERE shard = $1 AND (done > 0 OR coverage IS NOT NULL)`
 
 	setCleanedSQL = `INSERT INTO {s}.retention AS r (shard, low, done) VALUES ($1, $2, $3)
 		ON CONFLICT (shard) DO UPDATE SET low = excluded.low, done = excluded.done, changed_at = clock_timestamp()`
@@ -40,6 +41,9 @@ const (
 	//   - every route has read it (at),
 	//   - it has an outcome on every route (waiting),
 	//   - and no route has to read it once more, for a blocked message or a replay (followers).
+	//
+	// With $8, a row also stays while it may be sent late, so that it can be verified afterwards: until
+	// its parked rows have ended and are old, too. $9 is the retention of failed ones.
 	//
 	// One snapshot shows all of this. A row that no route needs then is not needed later either,
 	// because no replay begins meanwhile.
@@ -55,16 +59,18 @@ const (
 	// still appear.
 	//
 	// The page ends before a row that was given an old number again (unread). Its number counts as
-	// done, but no relay has read the row. A row whose topic no route takes also stays, until a
-	// route takes it (strays).
+	// done, but no relay has read the row. A row also stays unless it has an outcome: $7 has such
+	// numbers by topic.
 	cleanLogSQL = `WITH cursors AS MATERIALIZED (
-			SELECT route, topics, pos, unsettled, ` + seenHereSQL + ` AS seen, checked, checked_xid FROM {s}.cursor AS c WHERE shard = $1),
+			SELECT route, pos, unsettled, ` + seenHereSQL + ` AS seen, checked, checked_xid FROM {s}.cursor AS c WHERE shard = $1),
 		at AS MATERIALIZED (
 			SELECT least(min(pos), $3) AS upto FROM cursors
 			HAVING count(*) > 0 AND {proven} AND NOT EXISTS (SELECT FROM {s}.member AS m CROSS JOIN unnest(m.routes) AS r (route)
 				WHERE m.expires > clock_timestamp() AND r.route NOT IN (SELECT route FROM cursors))),
 		page AS MATERIALIZED (
 			SELECT ctid AS row, seq, created_at <= statement_timestamp() - $5 * interval '1 microsecond' AS old,
+				coalesce(expires <= statement_timestamp() - $5 * interval '1 microsecond', false) AS expired,
+				coalesce(not_before > statement_timestamp() - $5 * interval '1 microsecond' AND not_before <= statement_timestamp(), false) AS recently_due,
 				topic, EXISTS (SELECT FROM cursors AS c WHERE ` + reusedNumberSQL + ` AND NOT c.unsettled @> l.seq
 					AND NOT EXISTS (SELECT FROM {s}.gap AS g WHERE g.route = c.route AND g.shard = $1 AND g.numbers @> l.seq)) AS unread
 			FROM {log} AS l WHERE seq > $2 AND seq <= (SELECT upto FROM at) ORDER BY seq LIMIT $4),
@@ -72,17 +78,21 @@ const (
 		last AS MATERIALIZED (SELECT CASE WHEN $6 AND count(*) < $4 AND (SELECT seq FROM cut) IS NULL THEN (SELECT upto FROM at)
 				ELSE max(seq) FILTER (WHERE old OR $6) END AS seq, count(*) AS rows
 			FROM page WHERE seq < coalesce((SELECT seq FROM cut), 9223372036854775807)),
-		strays AS MATERIALIZED (SELECT topic FROM (SELECT DISTINCT topic FROM page) AS t
-			WHERE NOT EXISTS (SELECT FROM cursors AS c WHERE {s}.takes_topic(c.topics, t.topic))),
+		by_topic AS MATERIALIZED (SELECT n AS seq FROM (SELECT ((SELECT $7::text::jsonb) ->> topic::text)::int8multirange AS numbers, array_agg(seq) AS seqs
+			FROM page GROUP BY topic OFFSET 0) AS t, unnest(seqs) AS n WHERE numbers @> n),
 		waiting AS MATERIALIZED (SELECT range_agg(w.numbers) AS numbers, min(greatest(lower(w.numbers), $2 + 1)) AS first FROM (
 				SELECT unnest(unsettled) FROM cursors UNION ALL
 				SELECT unnest(numbers) FROM {s}.gap WHERE shard = $1) AS w (numbers)
 			WHERE w.numbers && int8range($2, (SELECT seq FROM last), '(]')),
 		followers AS MATERIALIZED (SELECT f.seq FROM cursors AS c CROSS JOIN LATERAL (
 				SELECT seq FROM {s}.parked WHERE route = c.route AND shard = $1 AND seq > $2 AND seq <= (SELECT seq FROM last)
-					AND payload IS NULL AND state NOT IN ('failed', 'expired', 'discarded') OFFSET 0) AS f),
+					AND CASE WHEN state = 'failed' THEN $8::boolean AND (closes OR $9::bigint < 0 OR changed_at > statement_timestamp() - $9 * interval '1 microsecond')
+						WHEN state IN ('expired', 'discarded') THEN $8 AND changed_at > statement_timestamp() - $5 * interval '1 microsecond'
+						ELSE $8 OR payload IS NULL END OFFSET 0) AS f),
 		free AS MATERIALIZED (
-			SELECT row, seq FROM page WHERE old AND seq <= (SELECT seq FROM last) AND topic NOT IN (SELECT topic FROM strays) AND NOT coalesce((SELECT numbers FROM waiting) @> seq, false) AND seq NOT IN (SELECT seq FROM followers)),
+			SELECT row, seq FROM page WHERE old AND NOT recently_due AND seq <= (SELECT seq FROM last)
+				AND (expired OR (SELECT ($7::text::jsonb ->> '')::int8multirange) @> seq OR seq IN (SELECT seq FROM by_topic))
+				AND NOT coalesce((SELECT numbers FROM waiting) @> seq, false) AND seq NOT IN (SELECT seq FROM followers)),
 		gone AS (DELETE FROM {log} WHERE ctid = ANY (ARRAY(SELECT row FROM free)) RETURNING 1)
 		SELECT last.rows, coalesce(last.seq, 0), (SELECT count(*) FROM gone), coalesce(least((SELECT first FROM waiting),
 			(SELECT min(seq) FROM page WHERE seq <= last.seq AND seq NOT IN (SELECT seq FROM free))), 0) FROM last`
@@ -130,7 +140,7 @@ func (c *Cleaner) Clean(ctx context.Context, keep relay.Retention) (relay.Cleane
 		if keep.Sent < 0 {
 			break
 		}
-		n, more, err := c.cleanLog(ctx, shard, keep.Sent)
+		n, more, err := c.cleanLog(ctx, shard, keep)
 		if err != nil {
 			return total, fmt.Errorf("delete old messages of shard %d: %w", shard, err)
 		}
@@ -147,7 +157,7 @@ func (c *Cleaner) Clean(ctx context.Context, keep relay.Retention) (relay.Cleane
 }
 
 // cleanLog deletes one page of a shard's message table, in a transaction of its own.
-func (c *Cleaner) cleanLog(ctx context.Context, shard int, sent time.Duration) (deleted int64, more bool, err error) {
+func (c *Cleaner) cleanLog(ctx context.Context, shard int, keep relay.Retention) (deleted int64, more bool, err error) {
 	s := &c.shards[shard]
 	begun := time.Now()
 	err = c.schema.write(ctx, c.db, func(tx pgx.Tx) error {
@@ -170,13 +180,12 @@ func (c *Cleaner) cleanLog(ctx context.Context, shard int, sent time.Duration) (
 		if sweeping {
 			from, upto = s.sweep.Page(), done
 		}
-		var rows int
-		var last, first int64
-		err := tx.QueryRow(ctx, c.schema.cleanSQL(cleanLogSQL, shard), shard, from, upto, s.pageSize, sent.Microseconds(), sweeping).Scan(&rows, &last, &deleted, &first)
+		page, err := c.deletePage(ctx, tx, shard, coverage.Range{from + 1, upto}, keep, sweeping)
 		if err != nil {
 			return err
 		}
-		full := rows == s.pageSize
+		full, last, first := page.rows == s.pageSize, page.last, page.firstNeeded
+		deleted = page.deleted
 		newLow, newDone := low, done
 		switch {
 		case sweeping:
@@ -198,6 +207,9 @@ func (c *Cleaner) cleanLog(ctx context.Context, shard int, sent time.Duration) (
 		_, err = tx.Exec(ctx, c.schema.sql(setCleanedSQL), shard, newLow, newDone)
 		return err
 	})
+	if errors.Is(err, errSentLate) {
+		return 0, true, nil
+	}
 	if err != nil {
 		s.sweep.Fail()
 		s.pageSize = max(s.pageSize/2, minCleanPage) // the page may have taken too long

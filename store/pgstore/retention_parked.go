@@ -5,6 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -19,9 +20,11 @@ const (
 	//     row,
 	//   - all messages while the statement may not see the whole message table (see cleanSQL),
 	//   - a message whose change the relay does not know yet, or that keeps its key closed,
+	//   - a message that has failed only because the route lost its topic,
 	//   - a row that somebody changes meanwhile.
 	cleanParkedSQL = `WITH page AS MATERIALIZED (
-			SELECT ctid AS row, seq, NOT closes AND due_at IS NULL AND changed_at <= statement_timestamp() - $6 * interval '1 microsecond' AS old
+			SELECT ctid AS row, seq, NOT closes AND due_at IS NULL AND NOT (state = 'failed' AND error = '` + coverage.DroppedError + `')
+				AND changed_at <= statement_timestamp() - $6 * interval '1 microsecond' AS old
 			FROM {s}.parked WHERE route = $1 AND state = $2 AND shard = $3 AND seq > $4 ORDER BY seq LIMIT $5),
 		gone AS (DELETE FROM {s}.parked WHERE ctid = ANY (ARRAY(
 				SELECT row FROM page WHERE old AND {proven} AND NOT EXISTS (SELECT FROM {log} AS l WHERE l.seq = page.seq OFFSET 0)))

@@ -21,7 +21,7 @@ import (
 // relay that was replaced changes nothing. (A subquery that looks for the token would not wait.)
 // A standby has the token, too. So the update also proves that it runs on the lease's history.
 const (
-	setProgressSQL = `UPDATE {s}.cursor AS c SET pos = $4::bigint, unsettled = $5::text::int8multirange, seen = greatest(seen, least($10::text::xid8, pg_current_xact_id())),
+	setProgressSQL = `UPDATE {s}.cursor AS c SET pos = $4::bigint, covered_to = $12::bigint, unsettled = $5::text::int8multirange, seen = greatest(seen, least($10::text::xid8, pg_current_xact_id())),
 		lease_until = clock_timestamp() + $6::bigint * interval '1 microsecond', deaths = CASE WHEN $7::boolean THEN 0 ELSE deaths END,
 		checked = CASE WHEN $9::text = '0' THEN checked ELSE $8::bigint END, checked_xid = CASE WHEN $9::text = '0' THEN checked_xid ELSE $9::text::xid8 END`
 	updateCursorSQL = setProgressSQL + ` WHERE route = $1 AND shard = $2 AND token = $3 AND ` + sameHistorySQL + `$11`
@@ -33,7 +33,7 @@ const (
 	// settleCursorByCTIDSQL finds the row by its ctid. That stays fast while a long snapshot keeps
 	// the row's dead versions. A search by key would visit all of them. The commit does not wait
 	// for the disk. If a crash undoes it, messages are repeated, but none is lost.
-	settleCursorByCTIDSQL = updateCursorSQL + ` AND ctid = $12::text::tid RETURNING ` + writtenLazilySQL
+	settleCursorByCTIDSQL = updateCursorSQL + ` AND ctid = $13::text::tid RETURNING ` + writtenLazilySQL
 	writtenLazilySQL      = `ctid::text, pg_current_xact_id()::text, set_config('synchronous_commit', 'off', true)`
 
 	// settleOrFailSQL makes the whole transaction fail if the update finds no row. It does so by
@@ -42,7 +42,7 @@ const (
 	orFailEndSQL   = ` RETURNING ctid::text AS place, pg_current_xact_id()::text AS xid)
 		SELECT f.place, f.xid, 1 / n.n FROM (SELECT count(*) AS n FROM f) AS n LEFT JOIN f ON true`
 	settleOrFailSQL       = orFailBeginSQL + orFailEndSQL
-	settleOrFailByCTIDSQL = orFailBeginSQL + ` AND ctid = $12::text::tid` + orFailEndSQL // see settleCursorByCTIDSQL
+	settleOrFailByCTIDSQL = orFailBeginSQL + ` AND ctid = $13::text::tid` + orFailEndSQL // see settleCursorByCTIDSQL
 
 	setGapSQL = `INSERT INTO {s}.gap (route, shard, id, numbers) VALUES ($1, $2, $3, $4::text::int8multirange)
 		ON CONFLICT (route, shard, id) DO UPDATE SET numbers = excluded.numbers`
@@ -51,7 +51,7 @@ const (
 
 // sharedSettle is settleCursorByCTIDSQL for many leases.
 var sharedSettle = &shared{sql: forEachRoute(setProgressSQL) + ` WHERE ctid = ANY (ARRAY(
-		SELECT ctid FROM {s}.cursor AS c WHERE ctid = ANY (ARRAY(SELECT (value ->> 11)::tid FROM jsonb_each($1::jsonb))) AND ` + provenSQL + `
+		SELECT ctid FROM {s}.cursor AS c WHERE ctid = ANY (ARRAY(SELECT (value ->> 12)::tid FROM jsonb_each($1::jsonb))) AND ` + provenSQL + `
 		FOR NO KEY UPDATE SKIP LOCKED))
 	RETURNING route, ` + writtenLazilySQL}
 
@@ -121,7 +121,7 @@ func (c *Cursor) settleSQL(statement string) string {
 }
 
 func (c *Cursor) settleArgs(p Progress) []any {
-	return []any{c.claim.Route, c.claim.Shard, c.token, p.Pos, formatMultirange(p.Unsettled), c.claim.TTL.Microseconds(), c.survived, p.Checked, strconv.FormatUint(p.CheckedXid, 10), strconv.FormatUint(p.Seen, 10), c.Origin}
+	return []any{c.claim.Route, c.claim.Shard, c.token, p.Pos, formatMultirange(p.Unsettled), c.claim.TTL.Microseconds(), c.survived, p.Checked, strconv.FormatUint(p.CheckedXid, 10), strconv.FormatUint(p.Seen, 10), c.Origin, c.settledTo(p)}
 }
 
 func (c *Cursor) settlePosition(ctx context.Context, p Progress) (uint64, error) {

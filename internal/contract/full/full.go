@@ -21,10 +21,11 @@ type Store interface {
 // CommonStore is the part of Store that all our stores implement.
 type CommonStore interface {
 	relay.Store
-	relay.Sharer          // relays divide the shards evenly, and learn which routes are paused
-	relay.Continuer       // a route's setting "continue"
-	relay.Reporter        // status and the dashboard show the problems of relays
-	contract.ReportReader // a relay that cannot send leaves its shards to one that can
+	relay.Sharer            // relays divide the shards evenly, and learn which routes are paused
+	relay.Continuer         // a route's setting "continue"
+	relay.Reporter          // status and the dashboard show the problems of relays
+	contract.ReportReader   // a relay that cannot send leaves its shards to one that can
+	contract.CoverageKeeper // a rollout of topics skips nothing, and retention goes by outcomes
 }
 
 // Lease is a relay.Lease with every optional interface.

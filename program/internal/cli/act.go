@@ -56,12 +56,13 @@ func (r *releaseCommand) Run(p *process, ctx context.Context) error {
 type discardCommand struct{ actFlags }
 
 func (*discardCommand) Help() string {
-	return `Gives up messages that are retrying, blocked, scheduled or failed. With --state, or if you give ids, it also works on expired messages, and on pending ones that a relay has parked. The messages that wait for them are sent. Discarded messages stay in the list, and retry sends them after all.
+	return `Gives up messages that are retrying, blocked, scheduled or failed. With --state, or if you give ids, it also works on expired and unrouted messages, and on pending ones that a relay has parked. The messages that wait for them are sent. Discarded messages stay in the list, and retry sends them after all.
 
 Examples:
 
   postrider discard 2/4711 --note 'the customer is gone'
-  postrider discard --route orders --key 4711 --dry-run`
+  postrider discard --route orders --key 4711 --dry-run
+  postrider discard --state unrouted --topic odrers`
 }
 
 func (d *discardCommand) Run(p *process, ctx context.Context) error {
@@ -76,10 +77,13 @@ type replayCommand struct {
 func (*replayCommand) Help() string {
 	return `Sends messages again that were already sent and are still stored, without any order. An inbox ignores a message that it still knows. Messages older than the route's inbox_retention need --force.
 
+With --state unrouted or skipped, it sends messages that the route passed before it took their topic. These keep their key order, not_before and expires.
+
 Examples:
 
   postrider replay --route search --since 24h --dry-run
-  postrider replay --route search --since 24h --yes --note 'index was lost'`
+  postrider replay --route search --since 24h --yes --note 'index was lost'
+  postrider replay --route notify --state unrouted --topic sms`
 }
 
 func (r *replayCommand) Run(p *process, ctx context.Context) error {

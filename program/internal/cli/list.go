@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -117,14 +118,11 @@ func (o *office) printPage(ctx context.Context, page admin.Page, layout admin.La
 	if err := t.flush(); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(page.Messages, func(m admin.Item) bool { return m.State == admin.Unknown }) {
-		if err := printLines(o.p.Stdout, "unknown: "+whyUnknown); err != nil {
-			return err
-		}
-	}
-	if slices.ContainsFunc(page.Messages, func(m admin.Item) bool { return m.State == admin.NoRoute }) {
-		if err := printLines(o.p.Stdout, "no route: nobody sends it, because no route takes its topic, or the route began after it"); err != nil {
-			return err
+	for _, state := range slices.Sorted(maps.Keys(stateMeanings)) {
+		if slices.ContainsFunc(page.Messages, func(m admin.Item) bool { return m.State == state }) {
+			if err := printLines(o.p.Stdout, admintext.State(state)+": "+stateMeanings[state]); err != nil {
+				return err
+			}
 		}
 	}
 	if err := printLines(o.p.Stdout, o.whyPending(ctx, page)...); err != nil || page.Next == nil {
@@ -160,8 +158,12 @@ func (o *office) whyPending(ctx context.Context, page admin.Page) (lines []strin
 	return lines
 }
 
-// whyUnknown explains the state admin.Unknown.
-const whyUnknown = "the route read past it before the route took new topics, so it is not known whether it was sent"
+// stateMeanings explains the states of messages that a route has passed over.
+var stateMeanings = map[outbox.State]string{
+	admin.Unknown: "an earlier version read past it before the route took new topics, so it is not known whether it was sent",
+	admin.Skipped: "the route read past it before it took the topic; another route has it, or it was discarded or has expired",
+	admin.NoRoute: "nobody sends it, because no route takes its topic, or the route began to take the topic after it",
+}
 
 // printNone explains an empty list. Messages that no route takes wait, but are not pending.
 func (o *office) printNone(ctx context.Context, f *admin.Filter) error {
@@ -179,7 +181,7 @@ func (o *office) printNone(ctx context.Context, f *admin.Filter) error {
 		}
 		for _, u := range status.Unrouted {
 			if takes(u.Topic) {
-				lines = append(lines, fmt.Sprintf("%s with topic %s lately, which no route takes", texts.Count(int(u.Messages), "message"), texts.Safe(u.Topic)))
+				lines = append(lines, fmt.Sprintf("%s with topic %s, which no route has taken", texts.Count(int(u.Messages), "message"), texts.Safe(u.Topic)))
 			}
 		}
 	}

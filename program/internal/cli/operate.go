@@ -102,7 +102,7 @@ func checkLimit(flag string, n int) error {
 // filterFlags are the flags that select messages.
 type filterFlags struct {
 	Route string   `placeholder:"NAME" help:"Only on this route."`
-	State []string `placeholder:"STATE" help:"Only messages in these states, separated by commas: pending, retrying, blocked, scheduled, failed, expired, discarded, sent, unknown, unrouted."`
+	State []string `placeholder:"STATE" help:"Only messages in these states, separated by commas: pending, retrying, blocked, scheduled, failed, expired, discarded, sent, skipped, unknown, unrouted."`
 	Topic string   `placeholder:"TOPIC" help:"Only messages with this topic. Patterns such as billing.* work, too."`
 	Key   *string  `placeholder:"KEY" help:"Only messages with exactly this key. An empty key means messages without a key."`
 	Type  string   `placeholder:"TYPE" help:"Only messages with this type."`

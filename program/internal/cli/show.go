@@ -134,8 +134,8 @@ func (o *office) printStandings(d *admin.Detail, layout admin.Layout) error {
 		switch {
 		case r.Holds:
 			state += " (holds its key)"
-		case r.State == admin.Unknown:
-			state += " (" + whyUnknown + ")"
+		case stateMeanings[r.State] != "":
+			state += " (" + stateMeanings[r.State] + ")"
 		}
 		due := "-"
 		if wait := r.DueAt.Sub(layout.Now); !r.DueAt.IsZero() && wait > 0 {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -166,7 +167,21 @@ func (o *office) printRoutes(s *admin.Status) error {
 		}
 		t.row(append(cells, texts.Safe(served(s, r)), destinations(r))...)
 	}
-	return cmp.Or(t.flush(), printLines(o.p.Stdout, trendLines(s)...))
+	return cmp.Or(t.flush(), printLines(o.p.Stdout, append(trendLines(s), retentionLines(s)...)...))
+}
+
+// retentionLines names the routes whose relays have set retention.sent.
+func retentionLines(s *admin.Status) (lines []string) {
+	routes := map[string][]string{}
+	for i := range s.Routes {
+		if r := &s.Routes[i]; r.RetentionSent != "" {
+			routes[r.RetentionSent] = append(routes[r.RetentionSent], r.Name)
+		}
+	}
+	for _, keep := range slices.Sorted(maps.Keys(routes)) {
+		lines = append(lines, "retention.sent is "+keep+" on "+admintext.Brief(strings.Join(routes[keep], ", "), 80))
+	}
+	return lines
 }
 
 // pending returns how many messages of a route are pending.

@@ -59,7 +59,7 @@ func (f *facts) problem(p admin.Finding) []Finding {
 	case p.Kind == admin.KindLog:
 		return named("log", say(p.Text, p.Mend))
 	case p.Kind == admin.KindUnrouted:
-		if r := f.takes(p.Topic); r != nil {
+		if r := f.takes(p.Topic); r != nil && p.Route == "" {
 			mend := []string{texts.StartRelay(f.Config, r.Name, "its route "+r.Name+" takes the topic")}
 			if f.status.is.Route(r.Name) != nil {
 				mend = append(mend, texts.OlderMessages(f.Config, r.Name, p.Topic))

@@ -21,6 +21,7 @@ import (
 type Member struct {
 	Name      string
 	Databases []string // in order
+	Topics    string   // see Config.Topics; empty: an older version
 	State     yield.State
 	Yielded   bool // it cannot send, and lists only the databases that no other relay knows
 }
@@ -40,6 +41,9 @@ type Config[D any] struct {
 	Roster            Roster
 	Lease             time.Duration // of the relays in each database
 	RelaysPerDatabase int
+	// Topics identifies the routes and their topics. While relays differ in it, each database gets
+	// relays of each kind, so that it knows all topics that are owed.
+	Topics string
 	// Databases returns the present databases by name. It must not wait.
 	Databases func() map[string]D
 	// Same reports whether a database can go on without a restart.
@@ -161,7 +165,7 @@ func union(first, more []Member) []Member {
 
 // apply starts and stops the calls of Serve. It waits for none of them.
 func (f *Fleet[D]) apply(ctx context.Context, self Member, databases map[string]D) {
-	members := union([]Member{self}, f.members)
+	members := slices.DeleteFunc(union([]Member{self}, f.members), func(m Member) bool { return m.Topics != "" && m.Topics != f.Topics })
 	ours := func(name string) bool { return slices.Contains(Rank(members, name, f.RelaysPerDatabase), f.Name) }
 	for name, s := range f.running {
 		select {

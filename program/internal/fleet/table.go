@@ -56,11 +56,15 @@ func (t Table) Members(ctx context.Context) ([]Member, error) {
 // have such a name. So older versions ignore them.
 const (
 	stateMark   = "/state="
+	topicsMark  = "/topics="
 	yieldedMark = "/yielded"
 )
 
 func marked(m Member) []string {
 	marks := []string{stateMark + string(m.State)}
+	if m.Topics != "" {
+		marks = append(marks, topicsMark+m.Topics)
+	}
 	if m.Yielded {
 		marks = append(marks, yieldedMark)
 	}
@@ -73,6 +77,9 @@ func scanMember(row pgx.CollectableRow) (Member, error) {
 	m.Databases = slices.DeleteFunc(m.Databases, func(name string) bool {
 		if state, ok := strings.CutPrefix(name, stateMark); ok {
 			m.State = yield.State(state)
+		}
+		if topics, ok := strings.CutPrefix(name, topicsMark); ok {
+			m.Topics = topics
 		}
 		m.Yielded = m.Yielded || name == yieldedMark
 		return strings.HasPrefix(name, "/")

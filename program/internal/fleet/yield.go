@@ -32,7 +32,7 @@ func (f *Fleet[D]) self(databases []string) Member {
 			return slices.ContainsFunc(f.members, func(m Member) bool { return m.Name != f.Name && !m.Yielded && m.knows(name) })
 		})
 	}
-	return Member{Name: f.Name, Databases: databases, State: f.own.State, Yielded: f.own.Yielded}
+	return Member{Name: f.Name, Databases: databases, Topics: f.Topics, State: f.own.State, Yielded: f.own.Yielded}
 }
 
 func (m Member) knows(database string) bool {

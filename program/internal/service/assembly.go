@@ -105,8 +105,12 @@ func open(ctx context.Context, c *config.Config, o database.Opening) (database.D
 }
 
 func newRelay(c *config.Config, store relay.Store, routes []relay.Route, logger *slog.Logger) (*relay.Relay, error) {
+	keep := c.Retention
+	if c.RetentionUnset && keep.Sent == relay.DefaultRetentionSent {
+		keep.Sent = 0
+	}
 	r, err := relay.New(relay.Config{
-		Store: store, Routes: routes, Lease: c.Lease, Retention: c.Retention, Logger: logger, Command: c.Command,
+		Store: store, Routes: routes, Lease: c.Lease, Retention: keep, Logger: logger, Command: c.Command,
 		Limits: relay.Limits{InFlightMessages: c.Limits.InFlightMessages, InFlightBytes: int64(c.Limits.InFlightBytes), ParkedPending: c.Limits.ParkedPending},
 	})
 	if err != nil {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -56,7 +58,7 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	home := &homeRoster{settings: func() *config.Config { return c.ForDatabase(c.Fleet.Home, f.current()[c.Fleet.Home]) }}
 	defer home.end()
 	f.fleet = fleet.New(fleet.Config[config.Database]{
-		Name: owner.New(), Roster: home, Lease: c.Lease, RelaysPerDatabase: c.Fleet.RelaysPerDatabase,
+		Name: owner.New(), Roster: home, Lease: c.Lease, RelaysPerDatabase: c.Fleet.RelaysPerDatabase, Topics: topicsOf(c.Routes),
 		Databases: f.offered, Same: sameDatabase, Serve: f.serve, Yield: f.decide, Logger: logger,
 	})
 	announce(logger, c, listener, "databases", len(c.Fleet.Databases), "home_database", c.Fleet.Home, "name", f.fleet.Name, "schema", c.Schema)
@@ -82,6 +84,17 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 		return &relay.UnsettledError{Messages: int(n)}
 	}
 	return nil
+}
+
+// topicsOf returns a hash of the routes' names and topics, whatever their order is.
+func topicsOf(routes []config.Route) string {
+	var sum uint64
+	for i := range routes {
+		h := fnv.New64a()
+		fmt.Fprintf(h, "%q %q", routes[i].Name, slices.Sorted(slices.Values(routes[i].Topics)))
+		sum += h.Sum64()
+	}
+	return strconv.FormatUint(sum, 16)
 }
 
 func (f *fleetRelay) current() map[string]config.Database { return *f.databases.Load() }

@@ -43,9 +43,7 @@ func Next(c *config.Config, f admin.Finding) []string {
 	case admin.KindPaused:
 		commands = []string{"resume " + route}
 	case admin.KindMixed:
-		return []string{"give all its relays the same topics", c.Command("list --route " + route + " --state unknown    # the messages that they skipped")}
-	case admin.KindUnrouted:
-		return []string{"add a route for the topic to the relay's settings, or correct the topic in the application", OlderMessages(c, "NAME", f.Topic)}
+		return []string{"give all its relays the same topics", c.Command("list --route " + route + " --state unrouted,unknown    # the messages that they skipped")}
 	}
 	for i, words := range commands {
 		commands[i] = c.Command(words)
@@ -102,6 +100,6 @@ func hasRoute(c *config.Config, route string) bool {
 
 // OlderMessages says what a route that exists already does with a new topic.
 func OlderMessages(c *config.Config, route, topic string) string {
-	return c.Command("replay --route " + shellword.Quote(route) + " --state unknown --topic " + shellword.Quote(topic) +
+	return c.Command("replay --route " + shellword.Quote(route) + " --state unrouted --topic " + shellword.Quote(topic) +
 		"    # afterwards, if the route already existed: sends the topic's older messages")
 }

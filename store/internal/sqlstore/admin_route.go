@@ -74,6 +74,9 @@ func (a *Admin) removeRoute(ctx context.Context, route string, force bool, entry
 		if removed.Pending, err = a.keepRelaysAway(ctx, tx, route, force, entry.By); err != nil {
 			return err
 		}
+		if err := retire(ctx, tx, route); err != nil {
+			return err
+		}
 		return recordEntry(ctx, tx, &written, 0)
 	})
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,9 +12,9 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
 const (
@@ -48,35 +47,16 @@ const (
 	scanParkedSQL = `SELECT` + scanColumns + `FROM (
 	SELECT seq FROM postrider_parked {index by_state} WHERE route = ?1 AND shard = ?2 AND seq > ?3 AND seq <= ?4 AND state = ?6 ORDER BY seq LIMIT ?5) AS n` + scanJoins
 
-	positionSQL     = `SELECT pos, unsettled, started, topics, topics_from FROM postrider_cursor WHERE route = ? AND shard = ?`
 	firstPendingSQL = `SELECT min(seq) FROM postrider_parked WHERE route = ? AND state = 'pending' AND shard = ?`
 )
 
 // maxNumber is greater than the number of any message.
 const maxNumber = 1 << 62
 
-// position is how far a route has read a shard.
-type position struct {
-	pos, started, topicsFrom int64
-	unsettled                numset.Set
-	takesTopic               func(topic string) bool
-}
-
-func readPosition(ctx context.Context, tx *transaction, route string, shard int) (p position, err error) {
-	var unsettled, topics string
-	err = tx.QueryRowContext(ctx, positionSQL, route, shard).Scan(&p.pos, &unsettled, &p.started, &topics, &p.topicsFrom)
-	if err != nil {
-		return p, err
-	}
-	if p.unsettled, err = decodeNumbers(unsettled); err != nil {
-		return p, err
-	}
-	patterns, err := decodeTopics(topics)
-	if err != nil {
-		return p, err
-	}
-	p.takesTopic, err = relay.Matcher(patterns)
-	return p, err
+// ScanUnrouted returns the next messages of a shard that are unrouted, or that no route lists. It
+// implements admin.UnroutedReader.
+func (a *Admin) ScanUnrouted(ctx context.Context, s admin.Scan) (admin.Window, error) {
+	return a.Scan(ctx, s)
 }
 
 // Scan returns the next messages of one shard of one route that match the filter. It implements
@@ -86,14 +66,11 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (w admin.Window, err err
 	fits, err := filterFunc(s.Filter)
 	if err == nil {
 		err = a.read(ctx, func(tx *transaction) error {
-			p, err := readPosition(ctx, tx, s.Route, s.Shard)
-			if errors.Is(err, sql.ErrNoRows) {
-				return nil // the route has not begun with this shard
-			}
-			if err != nil {
+			l, err := unrouted.NewLister(ctx, tx.coverage(), s)
+			if l == nil {
 				return err
 			}
-			return scanWindow(ctx, tx, s, &p, fits, &w)
+			return scanWindow(ctx, tx, s, l, fits, &w)
 		})
 	}
 	if err != nil {
@@ -102,30 +79,26 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (w admin.Window, err err
 	return w, nil
 }
 
-func scanWindow(ctx context.Context, tx *transaction, s admin.Scan, p *position, fits func(*admin.Item) bool, w *admin.Window) error {
-	from, to := s.After, cmp.Or(s.UpTo, maxNumber)
-	switch f := &s.Filter; {
-	case f.ParkedOnly():
-	case f.Only(outbox.StatePending):
+func scanWindow(ctx context.Context, tx *transaction, s admin.Scan, l *unrouted.Lister, fits func(*admin.Item) bool, w *admin.Window) error {
+	from, to := s.After, min(cmp.Or(s.UpTo, maxNumber), l.Last(&s.Filter))
+	if s.Filter.Only(outbox.StatePending) && l.Cursor != nil {
 		var returned sql.NullInt64
 		if err := tx.QueryRowContext(ctx, firstPendingSQL, s.Route, s.Shard).Scan(&returned); err != nil {
 			return err
 		}
-		low := p.pos
-		if r := p.unsettled.Ranges(); len(r) > 0 {
-			low = min(low, r[0].First-1)
+		low := l.Cursor.Pos
+		if r := l.Cursor.Unsettled; len(r) > 0 {
+			low = min(low, r[0][0]-1)
 		}
 		if returned.Valid {
 			low = min(low, returned.Int64-1)
 		}
 		from = max(from, low)
-	case f.Only(outbox.StateSent, admin.Unknown):
-		to = min(to, p.pos)
 	}
 	if from >= to {
 		return nil
 	}
-	items, err := scanRows(ctx, tx, s, p, from, to, w)
+	items, err := scanRows(ctx, tx, s, from, to, w)
 	if err != nil {
 		return err
 	}
@@ -133,6 +106,11 @@ func scanWindow(ctx context.Context, tx *transaction, s admin.Scan, p *position,
 	w.More = w.Looked >= s.Look
 	for _, item := range items {
 		w.Last = max(w.Last, item.Seq)
+		if item.State == "" {
+			if err := l.SetState(ctx, &item); err != nil {
+				return err
+			}
+		}
 		if item.State == "" || !fits(&item) {
 			continue
 		}
@@ -145,11 +123,11 @@ func scanWindow(ctx context.Context, tx *transaction, s admin.Scan, p *position,
 	return nil
 }
 
-// scanRows reads up to s.Look messages. If the route does not take a message, its item has no
+// scanRows reads up to s.Look messages. If a message is not parked, its item has no
 // state. If it leaves messages out, it sets w.Looked and w.Last.
-func scanRows(ctx context.Context, tx *transaction, s admin.Scan, p *position, from, to int64, w *admin.Window) (items []admin.Item, err error) {
+func scanRows(ctx context.Context, tx *transaction, s admin.Scan, from, to int64, w *admin.Window) (items []admin.Item, err error) {
 	each := func(scan func(...any) error) error {
-		item, err := scanItem(scan, p)
+		item, err := scanItem(scan)
 		if err != nil {
 			return fmt.Errorf("number %d: %w", item.Seq, err)
 		}
@@ -177,7 +155,7 @@ func scanRows(ctx context.Context, tx *transaction, s admin.Scan, p *position, f
 	return items[:min(len(items), s.Look)], nil
 }
 
-func scanItem(scan func(...any) error, p *position) (item admin.Item, err error) {
+func scanItem(scan func(...any) error) (item admin.Item, err error) {
 	var id []byte
 	var topic, key, typ, state sql.NullString
 	var created, notBefore, expires, due, changed sql.NullInt64
@@ -192,19 +170,8 @@ func scanItem(scan func(...any) error, p *position) (item admin.Item, err error)
 	}
 	item.Topic, item.Key, item.Type, item.CreatedAt = topic.String, key.String, typ.String, fromMicros(created)
 	item.NotBefore, item.Expires, item.DueAt, item.ChangedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(due), fromMicros(changed)
-	switch n := item.Seq; {
-	case state.Valid:
-		item.State = outbox.State(state.String)
-		if item.State == outbox.StateFailed || item.State == outbox.StateDiscarded {
-			item.DueAt = time.Time{} // it is due only to tell the relay what an operator did
-		}
-	case n <= p.started || !p.takesTopic(item.Topic):
-	case n > p.pos || p.unsettled.Has(n):
-		item.State = outbox.StatePending
-	case n > p.topicsFrom:
-		item.State = outbox.StateSent
-	default:
-		item.State = admin.Unknown
+	if item.State = outbox.State(state.String); item.State == outbox.StateFailed || item.State == outbox.StateDiscarded {
+		item.DueAt = time.Time{} // it is due only to tell the relay what an operator did
 	}
 	return item, nil
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/admin"
@@ -16,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
 const (
@@ -77,13 +77,12 @@ func (r *statusReader) stored() (err error) {
 
 // statusReader collects the parts of a Status.
 type statusReader struct {
-	admin         *Admin
-	ctx           context.Context
-	tx            *transaction
-	each          *batch
-	options       admin.StatusOptions
-	status        admin.Status
-	topicMatchers []func(string) bool
+	admin   *Admin
+	ctx     context.Context
+	tx      *transaction
+	each    *batch
+	options admin.StatusOptions
+	status  admin.Status
 }
 
 func (r *statusReader) read() []error {
@@ -124,9 +123,7 @@ func (r *statusReader) read() []error {
 	for i := range r.status.Routes {
 		errs = append(errs, r.parked(&r.status.Routes[i]))
 	}
-	for shard := range layout.Shards {
-		errs = append(errs, r.topics(shard))
-	}
+	errs = append(errs, unrouted.AddStatus(r.ctx, r.tx.coverage(), r.options, &r.status))
 	return append(errs, countBacklog(r.ctx, r.tx, r.status.Routes), r.admin.database.AddStatus(r.ctx, r.tx.tx, &r.status))
 }
 
@@ -167,7 +164,6 @@ func (r *statusReader) cursor(c *cursorStatus) error {
 	if err != nil {
 		return err
 	}
-	r.topicMatchers = append(r.topicMatchers, match)
 	if s.Tail < s.Position {
 		r.status.Log = append(r.status.Log, wentBack(name, s.Shard, s.Tail, s.Position))
 	}
@@ -311,30 +307,4 @@ func (r *statusReader) parkedOf(route *admin.RouteStatus, state outbox.State, sh
 		route.LastError, route.LastErrorAt = text, at
 	}
 	return nil
-}
-
-// topics adds the topics that no route takes, of a shard's recent messages.
-func (r *statusReader) topics(shard int) error {
-	return sqltx.EachRow(r.ctx, r.tx, logSQL(recentTopicsSQL, shard), []any{r.options.LookBack}, func(scan func(...any) error) error {
-		var u admin.Unrouted
-		var newest int64
-		if err := scan(&u.Topic, &u.Messages, &newest); err != nil {
-			return err
-		}
-		if slices.ContainsFunc(r.topicMatchers, func(takes func(string) bool) bool { return takes(u.Topic) }) {
-			return nil
-		}
-		u.Newest = time.UnixMicro(newest).UTC()
-		i, found := slices.BinarySearchFunc(r.status.Unrouted, u.Topic, func(x admin.Unrouted, topic string) int { return strings.Compare(x.Topic, topic) })
-		if !found {
-			r.status.Unrouted = slices.Insert(r.status.Unrouted, i, u)
-			return nil
-		}
-		known := &r.status.Unrouted[i]
-		known.Messages += u.Messages
-		if u.Newest.After(known.Newest) {
-			known.Newest = u.Newest
-		}
-		return nil
-	})
 }

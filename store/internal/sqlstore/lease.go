@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/db/stride"
 	"github.com/postrider/postrider/internal/numset"
@@ -23,6 +24,7 @@ type lease struct {
 	origin     int64  // see Engine.Origin
 	reads      reader // its queries fail on another origin
 	claim      relay.Claim
+	subscriber *coverage.Request // may be nil
 	takesTopic func(topic string) bool
 	token      int64
 	closedKeys map[string]int // by key, how many parked messages keep it closed
@@ -74,7 +76,7 @@ const (
 	// acquireSQL takes the token from the clock. After a restore, a count would repeat that of a running lease.
 	acquireSQL = `UPDATE postrider_cursor SET deaths = CASE WHEN expires = 0 THEN 0 WHEN ?6 AND owner = ?1 THEN deaths ELSE deaths + 1 END,
 	token = {greatest}(token + 1, {now}), owner = ?1, expires = {now} + ?2,
-	topics_from = CASE WHEN ?8 THEN topics_from ELSE pos END, topics = ?5, inbox_retention = ?7,
+	topics_from = ?8, topics = ?5, coverage = ?11, outdated = 0, inbox_retention = ?7,
 	destination = ?9, on_failure = CASE WHEN ?10 THEN 'hold' ELSE 'release' END, described_by = ?1
 	WHERE route = ?3 AND shard = ?4`
 	acquiredSQL = `SELECT token, deaths, started, topics_from, {now} FROM postrider_cursor WHERE route = ? AND shard = ?`
@@ -91,8 +93,7 @@ const mostAcquiring = 64
 // has it. A *relay.ShardError says what somebody has to mend first, or what Acquire has repaired.
 // Acquire implements relay.Store.
 func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
-	takesTopic, err := claim.Validate(s.shards)
-	if err != nil {
+	if _, err := claim.Validate(s.shards); err != nil {
 		return nil, s.dialect.errorf("acquire: %w", err)
 	}
 	select {
@@ -108,7 +109,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	if err != nil {
 		return nil, s.dialect.errorf("acquire: %w", err)
 	}
-	l := &lease{store: s, origin: origin, claim: claim, takesTopic: takesTopic, queries: queriesOf(claim.Shard), inFlight: map[int64]bool{}, settled: make(chan struct{}, 1), pollInterval: minPollInterval, pageRows: pageSize}
+	l := &lease{store: s, origin: origin, claim: claim, subscriber: coverage.RequestOf(ctx), queries: queriesOf(claim.Shard), inFlight: map[int64]bool{}, settled: make(chan struct{}, 1), pollInterval: minPollInterval, pageRows: pageSize}
 	l.reads = reader{s.dialect, func(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
 		return s.engine.Query(ctx, origin, text, args...)
 	}}
@@ -136,6 +137,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		return nil, s.dialect.errorf("acquire: %w", l.repaired)
 	}
 	l.deadline = before.Add(claim.TTL)
+	coverage.Grant(ctx, l.claim.Topics)
 	return l, nil
 }
 
@@ -191,10 +193,6 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 	if c.held && c.owner != l.claim.Owner {
 		return fmt.Errorf("relay %q has the lease: %w", c.owner, relay.ErrHeld)
 	}
-	topics, err := json.Marshal(l.claim.Topics)
-	if err != nil {
-		return fmt.Errorf("encode the topics: %w", err)
-	}
 	var last int64
 	if err := tx.QueryRowContext(ctx, logSQL(lastNumberSQL, l.claim.Shard)).Scan(&last); err != nil {
 		return fmt.Errorf("read the last number of the message table: %w", err)
@@ -205,7 +203,7 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 			return err
 		}
 		c.pos, c.unsettled = at.pos, at.unsettled
-		if _, err := tx.ExecContext(ctx, newCursorSQL, l.claim.Route, l.claim.Shard, at.started, at.pos, at.unsettled, string(topics), at.topicsFrom); err != nil {
+		if _, err := tx.ExecContext(ctx, newCursorSQL, l.claim.Route, l.claim.Shard, at.started, at.pos, at.unsettled, jsonList(l.claim.Topics), at.topicsFrom); err != nil {
 			return fmt.Errorf("create the cursor: %w", err)
 		}
 	}
@@ -220,10 +218,11 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 	l.unsettled.Remove(math.MinInt64, 0)
 	l.unsettled.Remove(c.pos+1, math.MaxInt64)
 	l.pos, l.readBefore, l.lastNumber, l.backlog = c.pos, c.pos, last, l.unsettled.Clone()
-	before, err := decodeTopics(c.topics)
-	// If the topics before cover the present ones, it stays known which messages the route has sent.
-	sameTopics := !c.exists || c.topics == string(topics) || err == nil && relay.Covers(before, l.claim.Topics)
-	_, err = tx.ExecContext(ctx, acquireSQL, l.claim.Owner, leaseMicros(l.claim.TTL), l.claim.Route, l.claim.Shard, string(topics), l.claim.Alive, int64(l.claim.InboxRetention), sameTopics, l.claim.To, l.claim.Hold)
+	covered, err := l.chooseTopics(ctx, tx)
+	if err != nil {
+		return err
+	}
+	_, err = tx.ExecContext(ctx, acquireSQL, l.claim.Owner, leaseMicros(l.claim.TTL), l.claim.Route, l.claim.Shard, jsonList(l.claim.Topics), l.claim.Alive, int64(l.claim.InboxRetention), covered.TopicsFrom, l.claim.To, l.claim.Hold, covered.Stored)
 	if err == nil {
 		err = tx.QueryRowContext(ctx, acquiredSQL, l.claim.Route, l.claim.Shard).Scan(&l.token, &l.deaths, &l.lastState.started, &l.lastState.topicsFrom, &l.takenAt)
 	}
@@ -232,7 +231,7 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 	}
 	l.lastState.pos, l.lastState.unsettled, l.lastState.leaseTakenAt = c.pos, encodeNumbers(l.unsettled), l.takenAt
 	l.lastState.origin = l.origin
-	if c.exists && c.topics != string(topics) {
+	if c.exists && c.topics != jsonList(l.claim.Topics) {
 		l.passed = passed{c.topics, l.lastState.started, c.pos, l.unsettled.Clone()}
 	}
 	l.closedKeys, err = loadClosedKeys(ctx, tx, &l.claim)

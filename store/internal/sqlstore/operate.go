@@ -3,13 +3,10 @@ package sqlstore
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/erased"
-	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/numset"
 )
 
 const (
@@ -20,12 +17,6 @@ const (
 	// sameMessageSQL is false if the number belongs to a message with another id than ?4. The operator
 	// may have found the message before a failover.
 	sameMessageSQL = ` AND (?4 IS NULL OR ?4 = coalesce(id, (SELECT id FROM {log} WHERE seq = ?3), ?4))`
-
-	// nextReplaySQL makes a number for a replay that no other replay has. A failover may set the
-	// counter back, but not the clock.
-	nextReplaySQL = `INSERT INTO postrider_meta (name, value) VALUES ('replays', {sqlite}1{mysql}{now}{end})
-	{upsert name} value = {sqlite}value + 1{mysql}greatest(value + 1, {now}){end}`
-	topicsOfSQL = `SELECT seq, topic FROM {log} WHERE seq {in ?}`
 )
 
 // actions has two statements for each action. find returns the key that the action affects, if it
@@ -40,11 +31,6 @@ var actions = map[admin.Action]struct{ find, change string }{
 		`UPDATE postrider_parked SET due = 0, changed_at = {now}` + oneParkedSQL},
 	admin.Discard: {parkedKeySQL + ` AND state <> 'discarded'`,
 		`UPDATE postrider_parked SET state = 'discarded', due = CASE WHEN closes THEN 0 END, changed_at = {now}` + oneParkedSQL},
-	admin.Replay: {`SELECT '' FROM {log} WHERE seq = ?3 AND NOT EXISTS (` + parkedKeySQL + `)` + notErasedSQL,
-		`INSERT INTO postrider_parked (route, shard, seq, key, state, due, replay, attempts, error, changed_at,
-			id, topic, type, payload, content_type, headers, not_before, created_at)
-		SELECT ?1, ?2, seq, key, 'pending', 0, (SELECT value FROM postrider_meta WHERE name = 'replays'), 0, '', {now},
-			id, topic, type, payload, content_type, headers, not_before, created_at FROM {log} WHERE seq = ?3`},
 }
 
 // Operate does what an operator asks for. See admin.Operate.
@@ -53,6 +39,9 @@ func Operate(ctx context.Context, d *Dialect, tx *sql.Tx, op admin.Operation) (c
 }
 
 func operate(ctx context.Context, tx *transaction, op admin.Operation) (changed []int64, err error) {
+	if op.Action == admin.Replay || op.Action == admin.Discard && op.Route == "" {
+		return operateUnparked(ctx, tx, op)
+	}
 	action, ok := actions[op.Action]
 	if !ok {
 		return nil, fmt.Errorf("unknown action %q", op.Action)
@@ -61,22 +50,13 @@ func operate(ctx context.Context, tx *transaction, op admin.Operation) (changed 
 		return nil, err
 	}
 	each := tx.batch()
-	var sent numset.Set
-	if op.Action == admin.Replay {
-		if sent, err = settledNumbers(ctx, tx, op); err != nil || sent.Empty() {
-			return nil, err
-		}
-		each.exec(ctx, nextReplaySQL)
-	}
 	find, keys := logSQL(`SELECT (`+action.find+sameMessageSQL+`)`, op.Shard), make([]sql.NullString, len(op.Seqs))
 	for i, seq := range op.Seqs {
 		var id any
 		if i < len(op.IDs) {
 			id = op.IDs[i][:]
 		}
-		if op.Action != admin.Replay || sent.Has(seq) {
-			each.scan(ctx, &keys[i], find, op.Route, op.Shard, seq, id)
-		}
+		each.scan(ctx, &keys[i], find, op.Route, op.Shard, seq, id)
 	}
 	if err := each.flush(ctx); err != nil {
 		return nil, err
@@ -97,25 +77,4 @@ func operate(ctx context.Context, tx *transaction, op admin.Operation) (changed 
 		return nil, err
 	}
 	return changed, nil
-}
-
-// settledNumbers returns those of the numbers that count as done and have a topic of the route.
-func settledNumbers(ctx context.Context, tx *transaction, op admin.Operation) (seqs numset.Set, err error) {
-	p, err := readPosition(ctx, tx, op.Route, op.Shard)
-	if errors.Is(err, sql.ErrNoRows) {
-		return seqs, nil
-	}
-	if err != nil {
-		return seqs, fmt.Errorf("read the cursor: %w", err)
-	}
-	err = sqltx.EachRow(ctx, tx, logSQL(topicsOfSQL, op.Shard), []any{numbers(op.Seqs)}, func(scan func(...any) error) error {
-		var seq int64
-		var topic string
-		err := scan(&seq, &topic)
-		if seq > p.started && seq <= p.pos && !p.unsettled.Has(seq) && p.takesTopic(topic) {
-			seqs.Add(seq, seq)
-		}
-		return err
-	})
-	return seqs, err
 }

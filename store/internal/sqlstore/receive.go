@@ -148,6 +148,9 @@ func (l *lease) collectLog(ctx context.Context, limit int) (collected, error) {
 			return collected{untilDue: -1}, nil
 		}
 		rows, err := l.readMessages(ctx, nil, l.queries.readNew, pos, min(l.stride.Page(limit, pageSize), l.pageRows))
+		if err == nil {
+			err = l.mayPassOver(ctx, rows)
+		}
 		if err != nil || len(rows) == 0 {
 			return collected{untilDue: -1}, err
 		}

@@ -107,6 +107,9 @@ func (l *lease) repairNumbers(ctx context.Context, tx *transaction, last, pos in
 		if top += moved; err == nil {
 			err = readAgain(ctx, tx, shard, top, lowest, highest)
 		}
+		if err == nil {
+			err = tx.coverage().SaveShard(ctx, shard, "") // it was about the messages that had the numbers before
+		}
 		if err != nil {
 			return fmt.Errorf("send the messages again: %w", err)
 		}

@@ -2,28 +2,30 @@ package sqlstore
 
 import (
 	"context"
-	"math"
 	"slices"
-	"time"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/internal/sweep"
 )
 
 const (
-	neededSQL = `SELECT pos, unsettled, topics FROM postrider_cursor WHERE shard = ?`
 	// routeWithoutCursorSQL tells whether a relay at work has a route that has not begun to read
 	// the shard.
 	routeWithoutCursorSQL = `SELECT count(*) > 0 FROM postrider_member AS m, {texts m.routes} AS r
 	WHERE m.expires > {now} AND NOT EXISTS (SELECT 1 FROM postrider_cursor AS c WHERE c.route = r.value AND c.shard = ?)`
-	// parkedWithoutCopySQL lists messages that a route will read from the message table when their
-	// turn comes. Run it after neededSQL: meanwhile a settle may move a number from there to here.
-	parkedWithoutCopySQL = `SELECT p.seq FROM postrider_cursor AS c {sqlite}CROSS JOIN postrider_parked AS p ON p.seq > ?2 AND p.seq <= ?3
+	// parkedNeedsSQL lists messages that a route will read from the message table when their turn comes.
+	// With ?4 it also lists those that may be sent late, so that they can be verified afterwards. ?5 is
+	// the retention, and ?6 that of failed messages, which ?7 keeps for ever.
+	parkedNeedsSQL = `SELECT p.seq FROM postrider_cursor AS c {sqlite}CROSS JOIN postrider_parked AS p ON p.seq > ?2 AND p.seq <= ?3
 	{mysql}STRAIGHT_JOIN {log} AS l ON l.seq > ?2 AND l.seq <= ?3 STRAIGHT_JOIN postrider_parked AS p {index PRIMARY} ON p.seq = l.seq{end}
-	WHERE c.shard = ?1 AND p.route = c.route AND p.shard = ?1 AND p.id IS NULL AND p.state NOT IN ('failed', 'expired', 'discarded')`
+	WHERE c.shard = ?1 AND p.route = c.route AND p.shard = ?1 AND CASE WHEN p.state = 'failed' THEN ?4 AND (p.closes OR ?7 OR p.changed_at > {now} - ?6)
+		WHEN p.state IN ('expired', 'discarded') THEN ?4 AND p.changed_at > {now} - ?5 ELSE ?4 OR p.id IS NULL END`
+
+	cleanPageSQL = `SELECT seq, topic, created_at <= {now} - ?4, coalesce(not_before > {now} - ?4 AND not_before <= {now}, 0), coalesce(expires <= {now} - ?4, 0)
+	FROM {log} WHERE seq > ?1 AND seq <= ?2 ORDER BY seq LIMIT ?3`
 
 	deleteLogSQL   = `DELETE FROM {log} WHERE seq {in ?}`
 	cleanRoutesSQL = `SELECT DISTINCT route FROM postrider_cursor`
@@ -69,7 +71,7 @@ func (s *Store) Clean(ctx context.Context, keep relay.Retention) (total relay.Cl
 		if keep.Sent < 0 {
 			break
 		}
-		n, more, err := s.cleanLog(ctx, shard, keep.Sent)
+		n, more, err := s.cleanLog(ctx, shard, keep)
 		if err != nil {
 			return total, s.dialect.errorf("delete old messages of shard %d: %w", shard, err)
 		}
@@ -87,20 +89,20 @@ func (s *Store) Clean(ctx context.Context, keep relay.Retention) (total relay.Cl
 
 // cleanLog deletes one page of a shard's message table. It takes the lock for writing only if there
 // is something to delete.
-func (s *Store) cleanLog(ctx context.Context, shard int, sent time.Duration) (deleted int64, more bool, err error) {
+func (s *Store) cleanLog(ctx context.Context, shard int, keep relay.Retention) (deleted int64, more bool, err error) {
 	c := &s.cleaner.shards[shard]
 	sweeping := c.sweep.GoesOn() || c.hasLeftovers && c.sweep.Begin(0)
 	from, upto := c.cleanedUpTo, int64(1<<62)
 	if sweeping {
 		from, upto = c.sweep.Page(), c.cleanedUpTo
 	}
-	page, err := readCleanPage(ctx, s.reads, shard, from, upto, sent)
+	page, err := readCleanPage(ctx, s.reads, shard, from, upto, keep)
 	if err == nil && len(page.deletable) > 0 {
 		err = s.writes.inTx(ctx, func(tx *transaction) error {
 			if err := tx.lock(ctx, lockRoutesSQL); err != nil {
 				return err
 			}
-			if page, err = readCleanPage(ctx, tx, shard, from, upto, sent); err != nil || len(page.deletable) == 0 {
+			if page, err = readCleanPage(ctx, tx, shard, from, upto, keep); err != nil || len(page.deletable) == 0 {
 				return err
 			}
 			deleted, err = sqltx.Affected(tx.ExecContext(ctx, logSQL(deleteLogSQL, shard), numbers(page.deletable)))
@@ -132,105 +134,71 @@ type logPage struct {
 	full        bool    // there may be more rows
 }
 
-func readCleanPage(ctx context.Context, q querier, shard int, from, upto int64, sent time.Duration) (p logPage, err error) {
-	needs, err := readNeeds(ctx, q, shard)
-	if err != nil || needs == nil {
+// cleanRow is a row of cleanPageSQL.
+type cleanRow struct {
+	seq                       int64
+	topic                     string
+	old, recentlyDue, expired bool
+}
+
+// readCleanPage follows a message's way: open, parked, marked as late. So it misses none that moves on.
+func readCleanPage(ctx context.Context, q querier, shard int, from, upto int64, keep relay.Retention) (p logPage, err error) {
+	s, err := readRoutes(ctx, q, shard)
+	if s == nil {
 		return p, err
 	}
-	upto = min(upto, needs.readByAll)
-	p.lookedUpTo = upto
-	type row struct {
-		seq   int64
-		old   bool
-		topic string
-	}
-	var rows []row
-	query := `SELECT seq, created_at <= {now} - ?4, topic FROM ` + logTable(shard) + ` WHERE seq > ?1 AND seq <= ?2 ORDER BY seq LIMIT ?3`
-	err = sqltx.EachRow(ctx, q, query, []any{from, upto, cleanPage, sent.Microseconds()}, func(scan func(...any) error) error {
-		var r row
-		err := scan(&r.seq, &r.old, &r.topic)
-		rows = append(rows, r)
-		return err
-	})
+	p.lookedUpTo = min(upto, s.ReadByAll())
+	rows, err := collect(ctx, q, func(scan func(...any) error, r *cleanRow) error {
+		return scan(&r.seq, &r.topic, &r.old, &r.recentlyDue, &r.expired)
+	}, logSQL(cleanPageSQL, shard), from, p.lookedUpTo, cleanPage, keep.Sent.Microseconds())
 	if err != nil || len(rows) == 0 {
 		return p, err
 	}
 	if p.full = len(rows) == cleanPage; p.full {
 		p.lookedUpTo = rows[len(rows)-1].seq
 	}
-	err = sqltx.EachRow(ctx, q, logSQL(parkedWithoutCopySQL, shard), []any{shard, from, p.lookedUpTo}, func(scan func(...any) error) error {
-		var seq int64
-		err := scan(&seq)
-		needs.neededNumbers.Add(seq, seq)
+	keepLate := keep.Sent >= coverage.MinRetention
+	parked, err := collect(ctx, q, func(scan func(...any) error, r *coverage.Range) error {
+		err := scan(&r[0])
+		r[1] = r[0]
 		return err
-	})
+	}, logSQL(parkedNeedsSQL, shard), shard, from, p.lookedUpTo, keepLate, keep.Sent.Microseconds(), keep.Failed.Microseconds(), keep.Failed < 0)
+	needed := s.Open().Union(parked)
+	if tx, deletes := q.(*transaction); err == nil && keepLate && deletes && tx.mysql { // SQLite has one writer
+		s, err = coverage.ReadShard(ctx, tx.coverage(), shard)
+	}
+	if err != nil {
+		return p, err
+	}
+	deletable := map[string]coverage.Set{}
 	for _, row := range rows {
+		if _, known := deletable[row.topic]; row.old && !known {
+			deletable[row.topic] = s.Deletable(row.topic, keep.Sent)
+		}
 		if row.old {
 			p.lastOld = row.seq
 		}
 		switch {
-		case row.old && !needs.neededNumbers.Has(row.seq) && needs.hasRoute(row.topic):
+		case row.old && !row.recentlyDue && !needed.Has(row.seq) && (row.expired || deletable[row.topic].Has(row.seq)):
 			p.deletable = append(p.deletable, row.seq)
 		case p.firstNeeded == 0:
 			p.firstNeeded = row.seq
 		}
 	}
-	return p, err
+	return p, nil
 }
 
-// needs is what the routes still need of a shard's message table.
-type needs struct {
-	readByAll     int64      // all routes have read up to this number
-	neededNumbers numset.Set // some route has no outcome for these
-	topicMatchers []func(topic string) bool
-}
-
-// hasRoute reports whether a route takes the topic. A message whose topic no route takes stays
-// until a route takes it.
-func (n *needs) hasRoute(topic string) bool {
-	return slices.ContainsFunc(n.topicMatchers, func(takes func(string) bool) bool { return takes(topic) })
-}
-
-// readNeeds returns nil if nothing may be deleted. That is so if there is no route, or if a relay
+// readRoutes returns nil if nothing may be deleted. That is so if there is no route, or if a relay
 // at work has a route that has not begun to read. It is also so if the message table was reset:
 // then numbers count as done that it has not given out.
-func readNeeds(ctx context.Context, q querier, shard int) (*needs, error) {
+func readRoutes(ctx context.Context, q querier, shard int) (*coverage.Shard, error) {
 	var unread bool
 	if err := q.QueryRowContext(ctx, routeWithoutCursorSQL, shard).Scan(&unread); err != nil || unread {
 		return nil, err
 	}
-	var last int64
-	if err := q.QueryRowContext(ctx, logSQL(lastNumberSQL, shard)).Scan(&last); err != nil {
+	s, err := coverage.ReadShard(ctx, coverageReader{q}, shard)
+	if err != nil || len(s.Cursors) == 0 || slices.ContainsFunc(s.Cursors, func(c *coverage.Cursor) bool { return c.Pos > s.Tail }) {
 		return nil, err
 	}
-	n := needs{readByAll: math.MaxInt64}
-	err := sqltx.EachRow(ctx, q, neededSQL, []any{shard}, func(scan func(...any) error) error {
-		var pos int64
-		var text, topics string
-		if err := scan(&pos, &text, &topics); err != nil {
-			return err
-		}
-		unsettled, err := decodeNumbers(text)
-		if err != nil {
-			return err
-		}
-		for _, r := range unsettled.Ranges() {
-			n.neededNumbers.Add(r.First, r.Last)
-		}
-		patterns, err := decodeTopics(topics)
-		if err != nil {
-			return err
-		}
-		takes, err := relay.Matcher(patterns)
-		n.topicMatchers = append(n.topicMatchers, takes)
-		n.readByAll = min(n.readByAll, pos)
-		if pos > last {
-			n.readByAll = -1
-		}
-		return err
-	})
-	if err != nil || len(n.topicMatchers) == 0 || n.readByAll < 0 {
-		return nil, err
-	}
-	return &n, nil
+	return s, nil
 }

@@ -3,6 +3,7 @@ package sqlstore
 import (
 	"context"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/relay"
 )
@@ -10,7 +11,7 @@ import (
 // The queries have the same parameters: ?1 route, ?2 state, ?3 shard, ?4 after which number, ?5
 // how many to look at, ?6 for how long messages are kept, in microseconds.
 const (
-	parkedPageSQL = `SELECT seq, closes = 0 AND due IS NULL AND changed_at <= {now} - ?6
+	parkedPageSQL = `SELECT seq, closes = 0 AND due IS NULL AND changed_at <= {now} - ?6 AND NOT (state = 'failed' AND error = '` + coverage.DroppedError + `')
 		AND NOT EXISTS (SELECT 1 FROM {log} AS l WHERE l.seq = p.seq) AS free
 	FROM postrider_parked AS p {index by_state} WHERE route = ?1 AND state = ?2 AND shard = ?3 AND seq > ?4 ORDER BY seq LIMIT ?5`
 	countOldParkedSQL = `SELECT count(*), coalesce(max(seq), 0), coalesce(sum(free), 0) FROM (` + parkedPageSQL + `) AS page`
@@ -21,7 +22,8 @@ const (
 
 // cleanParked deletes one page of parked messages that have ended. A message that is still in the
 // message table stays, because it would count as sent without its row. A message also stays if the
-// relay does not know its change yet, or if it keeps its key closed.
+// relay does not know its change yet, or if it keeps its key closed, or if it has failed only
+// because the route lost its topic.
 func (s *Store) cleanParked(ctx context.Context, keep relay.Retention) (deleted int64, more bool, err error) {
 	c := &s.cleaner
 	line, after, ok, err := c.parked.Next(func() ([]parkedLine, error) { return s.parkedLines(ctx, keep) })

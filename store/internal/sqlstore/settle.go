@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/erased"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
@@ -18,7 +19,7 @@ const (
 	// settleCursorSQL comes first in every transaction that settles. It finds the row only if that
 	// has the lease's token. A dump that was restored on a running server has the token, too, but an
 	// earlier position.
-	settleCursorSQL = `UPDATE postrider_cursor SET pos = ?, unsettled = ?, expires = {now} + ?, deaths = CASE WHEN ? THEN 0 ELSE deaths END
+	settleCursorSQL = `UPDATE postrider_cursor SET pos = ?, covered_to = ?, unsettled = ?, expires = {now} + ?, deaths = CASE WHEN ? THEN 0 ELSE deaths END
 	WHERE route = ? AND shard = ? AND token = ?{sqlite}{mysql} AND pos >= ?{end}`
 	// parkBlockedSQL parks a message from the message table as blocked. The row has only the number
 	// of the message.
@@ -150,7 +151,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []
 		}
 	}
 	at.pos, at.unsettled = pos, encodeNumbers(unsettled)
-	moved, err := sqltx.Affected(tx.ExecContext(ctx, settleCursorSQL, pos, at.unsettled, leaseMicros(l.claim.TTL), l.survived, l.claim.Route, l.claim.Shard, l.token, l.lastState.pos))
+	moved, err := sqltx.Affected(tx.ExecContext(ctx, settleCursorSQL, pos, coverage.SettledTo(pos, unsettled), at.unsettled, leaseMicros(l.claim.TTL), l.survived, l.claim.Route, l.claim.Shard, l.token, l.lastState.pos))
 	if err != nil {
 		return false, fmt.Errorf("move the cursor: %w", err)
 	}

@@ -85,6 +85,11 @@ func (c *checker) idle(route int, keys map[string][]*message) {
 		if wait.to-wait.from <= longestIdle {
 			continue
 		}
+		if slices.ContainsFunc(keys[m.key], func(other *message) bool {
+			return other.tx.from < wait.to && c.mayBeAbandoned(route, other, wait.to+c.grace())
+		}) {
+			continue // its key may wait for the grace period
+		}
 		wait.from = max(wait.from, keyFreeAt(route, m, keys[m.key]))
 		if excuses[m.topic] == nil {
 			excuses[m.topic] = c.excuses(route, m.topic)

@@ -22,6 +22,8 @@ func (c *checker) attempts(route int, m *message) {
 		switch {
 		case m.tx.rollback:
 			broken(ruleAtomic, "although it was rolled back")
+		case !a.by.routes[route].takes(m.topic):
+			broken(ruleTopic, "which lacks its topic")
 		case a.replay != 0 && !d.did(admin.Replay, span{0, a.from}):
 			broken(ruleOperator, "as a replay that nobody asked for")
 		case !asked && a.from < m.notBefore-clockGrain:
@@ -130,6 +132,9 @@ func (c *checker) mayOvertake(index int, later, m *message) bool {
 	d, at := &m.on[index], later.on[index].first.to
 	waited := span{m.tx.from, at}
 	if c.anyRelay(index, waited, func(r route) bool { return r.Settings.Order == relay.OrderNone }) {
+		return true
+	}
+	if c.mayBeAbandoned(index, m, at) || len(later.on[index].actions) > 0 && c.mayBeAbandoned(index, later, at) {
 		return true
 	}
 	if later.on[index].did(admin.Retry, span{0, at}) && (later.mayBeDropped(index, at) || c.mayHaveFailed(index, later, at)) {

@@ -18,6 +18,7 @@ const (
 	// Safety.
 	ruleAtomic    rule = "atomic"    // 1: nothing that was rolled back is published
 	ruleLost      rule = "lost"      // 1, 9: a message arrives, or an operator can see why not
+	ruleTopic     rule = "topic"     // 1: a relay sends only its own topics
 	ruleRepeated  rule = "repeated"  // 2, 6: only a fault repeats a message that was accepted or has failed
 	ruleOrder     rule = "order"     // 4
 	ruleEarly     rule = "early"     // nothing starts before its time

@@ -36,21 +36,22 @@ func (c *checker) state(route int, m *message, s admin.Standing) {
 		c.absent(route, m)
 		return
 	case admin.Unknown:
-		if c.owed(route, m) && !d.got(accepted, now) && !c.mayBeGivenUp(route, m) {
-			c.report(violation{rule: ruleLost, route: route, message: m}, "was skipped")
+		possible = false // only released relays leave no record
+	case admin.Skipped:
+		if possible = !d.recorded(); !d.got(accepted, now) {
+			c.passedOver(route, m)
 		}
-		possible = !d.got(accepted, now)
 	case outbox.StateSent:
 		possible = d.got(accepted, now)
 		c.replayed(route, m)
 	case outbox.StateFailed:
-		possible = c.mayHaveFailed(route, m, now)
+		possible = c.mayHaveFailed(route, m, now) || c.mayBeAbandoned(route, m, now)
 	case outbox.StateExpired:
 		possible = m.mayHaveExpired(now)
 	case outbox.StateDiscarded:
 		possible = d.did(admin.Discard, always) || m.mayBeErased(now)
 	case outbox.StateScheduled:
-		possible = m.notBefore > 0
+		possible = m.notBefore > 0 || d.did(admin.Replay, always)
 	}
 	if !possible || s.Attempts > c.mostAttempts(route, m, now) {
 		c.report(violation{rule: ruleState, route: route, message: m, state: s.State}, "is listed at %v as %s after %d attempts: %s", now, s.State, s.Attempts, s.Error)
@@ -61,7 +62,9 @@ func (c *checker) state(route int, m *message, s admin.Standing) {
 func (c *checker) replayed(route int, m *message) {
 	d := &m.on[route]
 	for _, replay := range d.actions {
-		arrived := func(a *attempt) bool { return a.replay != 0 && a.answer == accepted && a.from >= replay.from }
+		arrived := func(a *attempt) bool {
+			return (a.replay != 0 || c.topicChanged(route, m.topic)) && a.answer == accepted && a.from >= replay.from
+		}
 		if replay.kind == admin.Replay && !slices.ContainsFunc(d.attempts, arrived) && !c.mayBeGivenUp(route, m) {
 			c.report(violation{rule: ruleReplay, route: route, message: m}, "was replayed at %v, but not sent", replay.from)
 		}
@@ -77,15 +80,15 @@ func (c *checker) mayBeGivenUp(route int, m *message) bool {
 func (c *checker) absent(route int, m *message) {
 	keep := c.scale(cmp.Or(c.plan.Retention.Sent, relay.DefaultRetentionSent))
 	c.replayed(route, m)
-	switch {
+	switch first := m.on[route].first; {
 	case !c.owed(route, m):
 	case !m.on[route].got(accepted, c.seen.to) && !c.mayBeGivenUp(route, m):
-		if c.seen.config[route].takes(m.topic) || c.seen.listed[listing{"", m.id}].State == "" {
-			c.report(violation{rule: ruleLost, route: route, message: m}, "is neither sent nor listed at %v", c.seen.to)
-		}
+		c.passedOver(route, m)
 	case c.topicChanged(route, m.topic): // a route lists only its present topics
 	case keep < 0 || m.tx.from+keep > c.seen.to+clockGrain:
 		c.report(violation{rule: ruleRetention, route: route, message: m}, "is gone at %v", c.seen.to)
+	case c.timed && keep >= time.Second && first != nil && first.answer == accepted && len(first.by.faults) == 0 && first.from+keep-max(keep/10, time.Second) > c.seen.to+c.slack():
+		c.report(violation{rule: ruleRetention, route: route, message: m}, "was sent at %v, and is gone at %v", first.from, c.seen.to)
 	}
 }
 
@@ -96,7 +99,7 @@ func (c *checker) counts(route int, name string, counts map[outbox.State]int64) 
 		if state == outbox.StatePending {
 			n = status.Pending
 		}
-		if n != counts[state] && state != outbox.StateSent && state != admin.Unknown {
+		if n != counts[state] && state != outbox.StateSent && state != admin.Skipped {
 			c.report(violation{rule: ruleCount, route: route, state: state, excess: n - counts[state]}, "Status counts %d %s messages at %v, but there are %d", n, state, c.seen.to, counts[state])
 		}
 	}
@@ -109,31 +112,10 @@ func (c *checker) counts(route int, name string, counts map[outbox.State]int64) 
 	}
 }
 
-// unrouted checks the messages that no route has had to send or was told to skip. They must stay, as a finding.
-func (c *checker) unrouted() {
-	findings := c.seen.status.Findings(0)
-	for _, m := range c.past.messages {
-		stranded := m.committed() && m.tx.to < c.seen.from && !m.mayHaveExpired(c.seen.to)
-		for i, r := range c.seen.config {
-			state := c.seen.listed[listing{r.Settings.Name, m.id}].State
-			taken := c.anyRelay(i, always, func(r route) bool { return r.takes(m.topic) }) && !c.topicChanged(i, m.topic)
-			touched := len(m.on[i].attempts)+len(m.on[i].actions) > 0 || state != "" && state != admin.Unknown
-			stranded = stranded && !taken && !touched && !c.owed(i, m)
-		}
-		if !stranded {
-			continue
-		}
-		if c.seen.listed[listing{"", m.id}].State == "" || !slices.ContainsFunc(findings, func(f admin.Finding) bool { return f.Bad && f.Topic == m.topic }) {
-			c.report(violation{rule: ruleUnreported, message: m}, "had no route, and is not listed and reported as unrouted at %v", c.seen.to)
-		}
-	}
-}
-
 // noFalseAlarms checks that only failed and unrouted messages are problems, and that each relay is ready.
 func (c *checker) noFalseAlarms() {
 	for _, f := range c.seen.status.Findings(0) {
-		routed := slices.ContainsFunc(c.seen.config, func(r route) bool { return r.takes(f.Topic) })
-		if f.Bad && f.Kind != admin.KindFailed && (f.Kind != admin.KindUnrouted || routed) {
+		if f.Bad && f.Kind != admin.KindFailed && f.Kind != admin.KindUnrouted {
 			c.report(violation{rule: ruleFalseAlarm, route: c.routeNamed(f.Route), kind: f.Kind}, "Status reports at %v: %s: %s: %s", c.seen.to, f.Route, f.Kind, f.Text)
 		}
 	}

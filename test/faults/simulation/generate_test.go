@@ -133,8 +133,8 @@ func eventKinds(r *rand.Rand, p *plan) []eventKind {
 	}
 	deploys := eventKind{2, func() event {
 		d := deploy{Route: anyRoute(), Change: pick(r, slices.Sorted(maps.Keys(changes))...), Overlap: upTo(r, 5*time.Second), RollbackAfter: rarely(r, 2, 1+anyRelay())}
-		if d.Route == 0 && d.Change == "Name" { // a relay needs a route
-			d.Change = "Topics"
+		if r.IntN(4) == 0 || d.Route == 0 && d.Change == "Name" { // a relay needs a route
+			d.Change = pick(r, "Topics", "Topics/swap", "Topics/remove")
 		}
 		return d
 	}}

@@ -18,18 +18,6 @@ type knownBug struct {
 // knownBugs is the only list of exclusions. Each needs a directed plan that shows it, so TestDirectedPlans
 // fails until the entry of a fixed bug is deleted. Its plan stays as a regression test.
 var knownBugs = []knownBug{
-	// While relays differ in their topics, each skips what only the others take.
-	{"topic-rollout-skips", func(c *checker, v violation) bool {
-		return (v.rule == ruleLost || v.rule == ruleOrder && v.message.on[v.route].first == nil) && c.topicChanged(v.route, v.message.topic)
-	}},
-	// Once a route takes their topic, unrouted messages are no finding, and retention deletes them unsent.
-	{"topic-change-hides-unrouted", func(c *checker, v violation) bool {
-		return v.rule == ruleUnreported && v.message != nil && c.anyRoute(func(i int) bool { return c.topicChanged(i, v.message.topic) })
-	}},
-	// When a route gains a topic, all that it has sent becomes unknown.
-	{"topic-change-forgets-sent", func(c *checker, v violation) bool {
-		return v.rule == ruleState && v.state == admin.Unknown && c.topicsChanged(v.route)
-	}},
 	// A relay that returns after its route was renamed creates the old route again, and repeats all messages.
 	// The checker cannot tell the two routes apart.
 	{"rename-recreates-old-route", func(c *checker, v violation) bool { return c.past.routes[v.route].recreated && v.rule != ruleError }},
@@ -113,21 +101,8 @@ func unexplained(all []violation) []violation {
 	return slices.DeleteFunc(slices.Clone(all), func(v violation) bool { return v.known != "" })
 }
 
-func (c *checker) anyRoute(has func(int) bool) bool {
-	for i := range c.plan.Routes {
-		if has(i) {
-			return true
-		}
-	}
-	return false
-}
-
 func (c *checker) anyAttempt(route int, has func(*attempt) bool) bool {
 	return slices.ContainsFunc(c.past.messages, func(m *message) bool { return slices.ContainsFunc(m.on[route].attempts, has) })
-}
-
-func (c *checker) topicsChanged(index int) bool {
-	return c.anyRelay(index, always, func(r route) bool { return !slices.Equal(r.Settings.Topics, c.plan.Routes[index].Settings.Topics) })
 }
 
 // backlog counts the messages that were due at a time, and that the route still had to send.

@@ -86,6 +86,7 @@ type receiver struct {
 var changes = map[string]func(*route){
 	"Topics":         func(r *route) { r.Settings.Topics = append(slices.Clone(r.Settings.Topics), newTopic) },
 	"Topics/swap":    func(r *route) { r.Settings.Topics = append(slices.Clone(r.Settings.Topics[1:]), newTopic) },
+	"Topics/remove":  func(r *route) { r.Settings.Topics = r.Settings.Topics[min(1, len(r.Settings.Topics)-1):] },
 	"Name":           func(r *route) { r.Off = !r.Off }, // without Continue, a name is added or removed
 	"Continue":       func(r *route) { r.Settings.Name, r.Settings.Continue = r.Settings.Name+"x", r.Settings.Name },
 	"Publisher":      func(r *route) { r.Mode = modes[(slices.Index(modes, r.Mode)+1)%len(modes)] },

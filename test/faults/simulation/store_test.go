@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/contract/full"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -147,7 +148,7 @@ type lease struct {
 
 // failed records an error that ends the lease. An erasure or an overloaded machine can cause one, too.
 func (l *lease) failed(err error) error {
-	if p := l.store.p; err != nil && !errors.Is(err, context.Canceled) {
+	if p := l.store.p; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, coverage.ErrOutdated) {
 		p.w.locked(func() {
 			if !p.dead {
 				p.fault(0)

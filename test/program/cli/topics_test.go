@@ -29,7 +29,7 @@ func TestListCountsMessagesWithoutARoute(t *testing.T) {
 		s.put(outbox.Message{Topic: "orders"}, outbox.Message{Topic: "mail"}, outbox.Message{Topic: "mail"})
 		for args, want := range map[string]string{
 			"":                             "\nno route: nobody sends it",
-			"--topic m* --state pending":   "but:\n2 messages with topic mail lately, which no route takes\nwhat to do: postrider status --db ",
+			"--topic m* --state pending":   "but:\n2 messages with topic mail, which no route has taken\nwhat to do: postrider status --db ",
 			"--topic other":                "no messages\n",
 			"--state failed":               "no messages\n",
 			"--topic mail --state pending": "2 messages with topic mail",

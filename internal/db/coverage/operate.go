@@ -1,0 +1,120 @@
+package coverage
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/internal/numset"
+)
+
+// Selection has the topics of the messages that an operator has selected, by number.
+type Selection map[int64]string
+
+// byTopic returns the sorted numbers of each topic.
+func (s Selection) byTopic() map[string][]int64 {
+	all := map[string][]int64{}
+	for seq, topic := range s {
+		all[topic] = append(all[topic], seq)
+	}
+	for _, seqs := range all {
+		slices.Sort(seqs)
+	}
+	return all
+}
+
+// spanOf returns a span that includes exactly these messages. To stay small, it also has the numbers
+// between them, if those are among seen and belong to other topics.
+func spanOf(ctx context.Context, r Reader, shard int, topic string, seqs []int64, seen Set) (span, error) {
+	s, previous := span{Topic: topic}, int64(0)
+	if len(seqs) == 0 {
+		return s, nil
+	}
+	err := r.Messages(ctx, shard, Range{seqs[0], seqs[len(seqs)-1]}, topic, func(m Message) {
+		if _, selected := slices.BinarySearch(seqs, m.Seq); !selected {
+			previous = 0
+			return
+		}
+		first := m.Seq
+		if previous > 0 && seen.Contains(Range{previous, m.Seq}) {
+			first = previous
+		}
+		s.Numbers, previous = s.Numbers.extend(Range{first, m.Seq}, 1), m.Seq
+	})
+	return s, err
+}
+
+// Replay divides messages that are not parked into those that the route sends again, and those that it
+// has passed over. It records the latter as read, so the store must park them in the same transaction.
+// The transaction has locked the cursor.
+func Replay(ctx context.Context, w Writer, shard int, route string, selected Selection) (again, first []int64, err error) {
+	c, err := ReadCursor(ctx, w, shard, route)
+	if c == nil {
+		return nil, nil, err
+	}
+	for topic, seqs := range selected.byTopic() {
+		if !c.Takes(topic) {
+			continue
+		}
+		states, n := c.States(topic), len(first)
+		for _, seq := range seqs {
+			switch states.At(seq) {
+			case Sent, Unknown:
+				again = append(again, seq)
+			case Skipped:
+				first = append(first, seq)
+			}
+		}
+		s, err := spanOf(ctx, w, shard, topic, first[n:], Between(0, End).Minus(c.open))
+		if err != nil {
+			return nil, nil, err
+		}
+		c.record.Read = c.record.Read.with(s)
+	}
+	slices.Sort(again)
+	slices.Sort(first)
+	if first != nil && c.Encode() {
+		err = w.SaveCursor(ctx, c)
+	}
+	return again, first, err
+}
+
+// Discard gives up those of the messages that are unrouted, and returns their numbers.
+func Discard(ctx context.Context, w Writer, shard int, selected Selection) (changed []int64, err error) {
+	if len(selected) == 0 {
+		return nil, nil
+	}
+	err = changeShard(ctx, w, shard, func(s *Shard) error {
+		for topic, seqs := range selected.byTopic() {
+			seqs = slices.DeleteFunc(seqs, s.Resolved(topic).Has)
+			discarded, err := spanOf(ctx, w, shard, topic, seqs, s.seen())
+			if err != nil {
+				return err
+			}
+			discarded.At = s.Now - s.Now%time.Second.Microseconds() // the transactions of one command share spans
+			s.record.Discarded, changed = s.record.Discarded.with(discarded), append(changed, seqs...)
+		}
+		return nil
+	})
+	slices.Sort(changed)
+	return changed, err
+}
+
+// Retire keeps the outcomes of a route that is being removed. unsent returns its parked messages without
+// one. The transaction has locked the route's cursors.
+func Retire(ctx context.Context, w Writer, route string, unsent func(shard int) (numset.Set, error)) error {
+	cursors, err := ReadCursors(ctx, w, AllShards, []string{route})
+	for i := 0; i < len(cursors) && err == nil; i++ {
+		c := cursors[i]
+		err = changeShard(ctx, w, c.Shard, func(s *Shard) error {
+			list := &s.record.Removed
+			if c.record.Debug {
+				list = &s.record.RemovedDebug
+			}
+			parked, err := unsent(c.Shard)
+			*list, s.record.Survey.To = list.with(c.handled().without(c.open.Union(SetOf(parked)))...), 0
+			return err
+		})
+	}
+	return err
+}

@@ -1,0 +1,140 @@
+package coverage
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Shard combines the records of all routes on one shard. It is not safe for concurrent use.
+type Shard struct {
+	ShardRow
+	Number  int
+	Cursors []*Cursor
+
+	record   shardRecord
+	counted  []*Cursor // whose outcomes count
+	handled  spans     // by these and by removed routes
+	debts    map[*Cursor]spans
+	resolved map[string]Set // caches Resolved
+}
+
+// shardRecord is ShardRow.Stored.
+type shardRecord struct {
+	Removed      spans  `json:"removed,omitempty"`       // handled by routes that no longer exist
+	RemovedDebug spans  `json:"removed_debug,omitempty"` // the same for routes that only printed
+	Discarded    spans  `json:"discarded,omitempty"`     // unrouted, until an operator discarded them
+	Survey       survey `json:"survey,omitzero"`
+}
+
+// ReadShard reads the cursors first, so it misses no route that is being removed.
+func ReadShard(ctx context.Context, r Reader, shard int) (s *Shard, err error) {
+	s = &Shard{Number: shard, debts: map[*Cursor]spans{}, resolved: map[string]Set{}}
+	if s.Cursors, err = ReadCursors(ctx, r, shard, nil); err != nil {
+		return nil, err
+	}
+	if s.ShardRow, err = r.Shard(ctx, shard); err == nil && s.Stored != "" {
+		err = json.Unmarshal([]byte(s.Stored), &s.record)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the coverage of shard %d: %w", shard, err)
+	}
+	s.counted = slices.DeleteFunc(slices.Clone(s.Cursors), func(c *Cursor) bool { return c.record.Debug })
+	if s.handled = slices.Clone(s.record.Removed); len(s.counted)+len(s.handled) == 0 {
+		s.counted, s.handled = s.Cursors, slices.Clone(s.record.RemovedDebug)
+	}
+	for _, c := range s.counted {
+		s.handled = append(s.handled, c.handled()...)
+		if debts := c.debts(); debts != nil {
+			s.debts[c] = debts
+		}
+	}
+	return s, nil
+}
+
+// changeShard locks, changes and saves the shard's record.
+func changeShard(ctx context.Context, w Writer, shard int, change func(*Shard) error) error {
+	if err := w.LockShard(ctx, shard); err != nil {
+		return err
+	}
+	s, err := ReadShard(ctx, w, shard)
+	if err != nil {
+		return err
+	}
+	if err := change(s); err != nil {
+		return err
+	}
+	r, gone := &s.record, Between(0, s.Floor)
+	r.Removed, r.RemovedDebug, r.Discarded = r.Removed.without(gone), r.RemovedDebug.without(gone), r.Discarded.without(gone)
+	return w.SaveShard(ctx, shard, encode(r))
+}
+
+// Resolved returns the numbers at which a message of the topic needs no operator: some route handles it,
+// and no route that owes it has passed it over. Any other message is unrouted until it expires.
+func (s *Shard) Resolved(topic string) Set {
+	numbers, known := s.resolved[topic]
+	if !known {
+		numbers = s.handled.of(topic)
+		for c := range s.debts {
+			numbers = numbers.Minus(s.missed(c, topic))
+		}
+		numbers = numbers.Union(s.record.Discarded.of(topic))
+		s.resolved[topic] = numbers
+	}
+	return numbers
+}
+
+// missed returns the numbers that the route owes and will not read. For EveryTopic they are too many.
+func (s *Shard) missed(c *Cursor, topic string) Set {
+	if topic == EveryTopic {
+		return s.debts[c].numbers()
+	}
+	return s.debts[c].of(topic).Minus(c.handled().of(topic))
+}
+
+// Deletable returns the numbers at which the records allow deleting a message of the topic. The store
+// also checks its age, and that no route has it open or parked. The records must be at least as new as
+// that check, because a relay marks a late message before it settles it.
+func (s *Shard) Deletable(topic string, retention time.Duration) Set {
+	since := s.Now - retention.Microseconds()
+	numbers, discarded := s.Resolved(topic), s.record.Discarded.since(since)
+	if topic == EveryTopic {
+		numbers = numbers.Minus(discarded.numbers())
+	}
+	for _, c := range s.counted {
+		if late := c.record.Late.since(since).numbers(); late != nil {
+			if topic != EveryTopic {
+				late = late.Intersect(c.read().of(topic))
+			}
+			numbers = numbers.Minus(late)
+		}
+	}
+	return numbers.Minus(discarded.of(topic))
+}
+
+// Open returns the numbers that some route has yet to read or settle.
+func (s *Shard) Open() (numbers Set) {
+	for _, c := range s.Cursors {
+		numbers = numbers.Union(c.open)
+	}
+	return numbers
+}
+
+// ReadByAll returns the lowest position, or 0 without a route.
+func (s *Shard) ReadByAll() int64 {
+	if len(s.Cursors) == 0 {
+		return 0
+	}
+	return slices.MinFunc(s.Cursors, func(a, b *Cursor) int { return cmp.Compare(a.Pos, b.Pos) }).Pos
+}
+
+// seen returns the numbers at which no message can still appear.
+func (s *Shard) seen() (numbers Set) {
+	for _, c := range s.Cursors {
+		numbers = numbers.Union(Between(0, c.Pos).Minus(c.open))
+	}
+	return numbers
+}

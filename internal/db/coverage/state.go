@@ -1,0 +1,116 @@
+package coverage
+
+import (
+	"slices"
+
+	"github.com/postrider/postrider/internal/text/topics"
+)
+
+// State is what the records say about a message that is not parked.
+type State int
+
+// The states.
+const (
+	Unlisted  State = iota // it does not concern the route
+	Pending                // it is open
+	Sent                   // the route has read and settled it
+	Unknown                // an older relay left no record
+	Skipped                // the route has passed it over. Shard.Unrouted tells whether that matters
+	Unrouted               // it needs an operator
+	Discarded              // it was unrouted
+	StartNow               // it is older than the routes that take its topic
+)
+
+// States gives the states of one topic's messages. The first entry that has a number applies.
+type States []struct {
+	numbers Set
+	state   State
+}
+
+// At returns the state of the message with this number.
+func (all States) At(seq int64) State {
+	for _, s := range all {
+		if s.numbers.Has(seq) {
+			return s.state
+		}
+	}
+	return Unlisted
+}
+
+// Listed returns the numbers with another state than Unlisted.
+func (all States) Listed() (numbers Set) {
+	for _, s := range slices.Backward(all) {
+		if s.state == Unlisted {
+			numbers = numbers.Minus(s.numbers)
+		} else {
+			numbers = numbers.Union(s.numbers)
+		}
+	}
+	return numbers
+}
+
+// Takes reports whether the route takes the topic now.
+func (c *Cursor) Takes(topic string) bool {
+	return topics.Match(c.Topics, topic) || slices.ContainsFunc(c.record.Subscriptions, func(s *Subscription) bool { return topics.Match(s.Topics, topic) })
+}
+
+// States returns the states on the route. It lists its present topics, and messages that it owes.
+func (c *Cursor) States(topic string) States {
+	r := &c.record
+	if c.Takes(topic) {
+		return States{{c.open, Pending}, {c.read().of(topic), Sent}, {r.Unknown.of(topic), Unknown}, {r.StartNow.of(topic), Unlisted}, {Between(0, End), Skipped}}
+	}
+	if owed := r.Owed.of(topic); owed != nil {
+		return States{{owed.Minus(c.handled().of(topic)), Skipped}}
+	}
+	return nil
+}
+
+// ListedTopics returns patterns for all topics that States may list.
+func (c *Cursor) ListedTopics() []string {
+	patterns := topics.Union(c.Topics, c.Wanted())
+	for _, s := range c.debts() {
+		patterns = topics.Union(patterns, s.Topics)
+	}
+	return patterns
+}
+
+// Plain returns the numbers at which all messages of ListedTopics are Pending or Sent.
+func (c *Cursor) Plain() Set {
+	if !topics.Covers(c.Topics, c.ListedTopics()) {
+		return nil
+	}
+	return c.record.Current
+}
+
+// Unrouted returns the numbers at which a message that the route has Skipped needs an operator.
+func (s *Shard) Unrouted(route, topic string) Set {
+	numbers := Between(0, End).Minus(s.handled.of(topic))
+	for c := range s.debts {
+		if c.Route == route {
+			numbers = numbers.Union(s.missed(c, topic))
+		}
+	}
+	return numbers.Minus(s.record.Discarded.of(topic))
+}
+
+// States returns the states of the messages that are unrouted, or that no route lists.
+func (s *Shard) States(topic string) States {
+	var listed, startNow, read Set
+	for _, c := range s.Cursors {
+		listed, startNow, read = listed.Union(c.States(topic).Listed()), startNow.Union(c.record.StartNow.of(topic)), read.Union(c.read().of(topic))
+	}
+	all := Between(0, End)
+	return States{{all.Minus(s.Resolved(topic)), Unrouted}, {listed, Unlisted}, {s.record.Discarded.of(topic), Discarded},
+		{startNow.Minus(read).Minus(s.record.Removed.of(topic)), StartNow}, {all, Sent}}
+}
+
+// Debtor names a route that could send unrouted messages in the range, or returns "".
+func (s *Shard) Debtor(topic string, in Range) string {
+	for _, c := range s.counted {
+		if c.Takes(topic) && s.Unrouted(c.Route, topic).Overlaps(in) {
+			return c.Route
+		}
+	}
+	return ""
+}

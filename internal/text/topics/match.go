@@ -1,0 +1,99 @@
+package topics
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Matcher implements relay.Matcher.
+func Matcher(patterns []string) (func(topic string) bool, error) {
+	if len(patterns) == 0 {
+		return nil, fmt.Errorf("no topic pattern: \"**\" takes every topic")
+	}
+	exact := make(map[string]bool)
+	var alternatives []string
+	for _, p := range patterns {
+		switch {
+		case p == "":
+			return nil, fmt.Errorf("an empty topic pattern: \"**\" takes every topic")
+		case p == "**":
+			return func(string) bool { return true }, nil
+		case !strings.Contains(p, "*"):
+			exact[p] = true
+		default:
+			alternatives = append(alternatives, translate(p))
+		}
+	}
+	if len(alternatives) == 0 {
+		return func(topic string) bool { return exact[topic] }, nil
+	}
+	re, err := regexp.Compile(`^(?s:` + strings.Join(alternatives, "|") + `)$`)
+	if err != nil {
+		return nil, fmt.Errorf("topic patterns %q: %w", patterns, err)
+	}
+	return func(topic string) bool { return exact[topic] || re.MatchString(topic) }, nil
+}
+
+// compiled caches the wildcard patterns of Match.
+var compiled sync.Map
+
+// Match reports whether one of a route's patterns matches the topic. An invalid pattern matches nothing.
+func Match(patterns []string, topic string) bool {
+	return slices.ContainsFunc(patterns, func(p string) bool {
+		if p == "**" || !strings.Contains(p, "*") {
+			return p == "**" || p == topic
+		}
+		match, ok := compiled.Load(p)
+		if !ok {
+			var err error
+			if match, err = Matcher([]string{p}); err != nil {
+				return false
+			}
+			compiled.Store(p, match)
+		}
+		return match.(func(string) bool)(topic)
+	})
+}
+
+// Covers reports whether wide certainly matches every topic that the patterns match.
+func Covers(wide, patterns []string) bool {
+	for _, p := range patterns {
+		// If a pattern matches the text "a.*", it also matches every topic that "a.*" matches,
+		// because only a wildcard matches the star. "**" can match more, namely dots.
+		sure := Match(wide, p) && !strings.Contains(p, "**")
+		if !sure && !slices.Contains(wide, p) && !slices.Contains(wide, "**") {
+			return false
+		}
+	}
+	return true
+}
+
+// Same reports whether both lists certainly match the same topics.
+func Same(a, b []string) bool { return slices.Equal(a, b) || Covers(a, b) && Covers(b, a) }
+
+// Union returns patterns that match the topics of both lists.
+func Union(a, b []string) []string {
+	if Covers(b, a) && !Covers(a, b) {
+		return b
+	}
+	return slices.Concat(a, slices.DeleteFunc(slices.Clone(b), func(p string) bool { return Covers(a, []string{p}) }))
+}
+
+func translate(pattern string) string {
+	var b strings.Builder
+	for i := 0; i < len(pattern); i++ {
+		switch {
+		case strings.HasPrefix(pattern[i:], "**"):
+			b.WriteString(`.*`)
+			i++
+		case pattern[i] == '*':
+			b.WriteString(`[^.]*`)
+		default:
+			b.WriteString(regexp.QuoteMeta(pattern[i : i+1]))
+		}
+	}
+	return b.String()
+}

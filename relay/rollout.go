@@ -1,0 +1,88 @@
+package relay
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
+)
+
+// While the relays of a route differ in their topics, each lease reads the topics of all. A relay parks
+// what it lacks, and leaves its shards to relays that take more.
+
+// follow acts on a cursor as the store had it after the given time.
+func (r *route) follow(c *coverage.Cursor, readAfter time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c.Shard == 0 {
+		r.rivals = c.Subscriptions()
+	}
+	for _, w := range r.workers {
+		if w.shard == c.Shard && w.began.Before(readAfter) && w.reads != nil && c.Outdated() {
+			w.cancel() // the lease is taken again
+		}
+	}
+}
+
+// quotaOf returns the owner's number of shards, after relays have passed theirs on to others that take all
+// their topics and more. The sum stays the same, also with older relays, which pass nothing on.
+func (r *route) quotaOf(owner string, quotas map[string]int) int {
+	r.mu.Lock()
+	rivals := r.rivals
+	r.mu.Unlock()
+	if len(rivals) < 2 {
+		return quotas[owner]
+	}
+	takes := map[string][]string{}
+	for _, s := range rivals {
+		for relay := range s.Relays {
+			if _, serves := quotas[relay]; serves {
+				takes[relay] = s.Topics
+			}
+		}
+	}
+	var best []string
+	shards, all := 0, slices.Sorted(maps.Keys(takes))
+	for _, relay := range all {
+		takesMore := func(other string) bool {
+			return topics.Covers(takes[other], takes[relay]) && !topics.Covers(takes[relay], takes[other])
+		}
+		if shards += quotas[relay]; !slices.ContainsFunc(all, takesMore) {
+			best = append(best, relay)
+		}
+	}
+	switch rank := slices.Index(best, owner); {
+	case takes[owner] == nil || len(best) == len(all):
+		return quotas[owner]
+	case rank < 0:
+		return 0
+	default:
+		return (shards + len(best) - 1 - rank) / len(best)
+	}
+}
+
+// lacks reports whether this relay must not send the message.
+func (w *worker) lacks(d *Delivery) bool {
+	return w.reads != nil && (w.readsMore || d.Parked) && !topics.Match(w.r.Topics, d.Message.Topic)
+}
+
+// dropped reports whether no relay of the route takes the message's topic any more.
+func (w *worker) dropped(d *Delivery) bool {
+	return w.lacks(d) && !topics.Match(w.reads, d.Message.Topic)
+}
+
+// parkForOthers leaves a message to a relay that takes its topic. It keeps its place in its key.
+func (w *worker) parkForOthers(it *item) {
+	wait := coverage.GraceLeases * w.r.relay.config.Lease // a new lease makes it due earlier
+	w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: coverage.WaitsError}, nil)
+}
+
+// failDropped fails a message without blocking its key, whatever on_failure says.
+func (w *worker) failDropped(it *item) {
+	d := it.delivery
+	d.State, d.Error, d.Place = outbox.StateFailed, coverage.DroppedError, PlaceNone
+	w.recordGiven(it)
+}

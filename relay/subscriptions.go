@@ -1,0 +1,167 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/postrider/postrider/internal/db/coverage"
+)
+
+// subscribeTogether is how many cursors one transaction changes.
+const subscribeTogether = 100
+
+// subscriptionWatch tells the store which topics this relay takes, also on shards that it does not hold.
+// It ends the subscriptions of relays that are gone. Package coverage has the rules.
+type subscriptionWatch struct {
+	relay  *Relay
+	shards int
+	joined chan struct{} // closed when the relay has subscribed, or should not wait for that any longer
+	wake   chan struct{} // of capacity one: the roster has changed
+
+	retention atomic.Int64 // of sent messages, with the other routes' settings
+	skew      atomic.Int64 // the store's clock minus this process's
+
+	// Only run uses these fields.
+	steadySince time.Time // since when all looks have succeeded; zero: none has
+	lastLook    time.Time
+	configured  bool
+}
+
+func newSubscriptionWatch(r *Relay, shards int) *subscriptionWatch {
+	s := &subscriptionWatch{relay: r, shards: shards, joined: make(chan struct{}), wake: make(chan struct{}, 1)}
+	s.retention.Store(int64(r.config.Retention.Sent))
+	return s
+}
+
+// subscriber returns the route's configuration for the store. Printing is a route's real purpose only if
+// it names its topics, and is deployed together with routes that send.
+func (r *route) subscriber() coverage.Subscriber {
+	c := &r.relay.config
+	sends := func(other Route) bool { return other.To != coverage.Stdout }
+	return coverage.Subscriber{Owner: c.Owner, Topics: r.Topics, Lease: c.Lease, Retention: r.relay.explicitRetention,
+		Debug: !sends(r.Route) && (slices.Contains(r.Topics, "**") || !slices.ContainsFunc(c.Routes, sends))}
+}
+
+// run looks once in each lease until ctx ends, and more often during a rollout.
+func (s *subscriptionWatch) run(ctx context.Context) {
+	r, join := s.relay, sync.OnceFunc(func() { close(s.joined) })
+	defer join()
+	if r.tables == nil {
+		return
+	}
+	lease, failures := r.config.Lease, 0
+	defer time.AfterFunc(lease/3, join).Stop()
+	for ctx.Err() == nil {
+		began, pause := time.Now(), min(lookEvery, lease/3)
+		if !r.backoff.away() {
+			switch calm, err := s.look(ctx); {
+			case err != nil:
+				if failures++; failures == 5 && ctx.Err() == nil && !r.backoff.away() {
+					r.config.Logger.Warn("cannot record this relay's topics in the store", "error", describe(err))
+				}
+				pause = min(pauseAfter(failures), lease)
+			case calm:
+				failures, pause = 0, lease
+			default:
+				failures, pause = 0, min(max(pause, 10*time.Since(began)), lease)
+			}
+			if failures == 0 || failures > 1 {
+				join()
+			}
+		}
+		select {
+		case <-time.After(pause):
+		case <-s.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// look brings the subscriptions up to date. calm means that no rollout is under way.
+func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
+	r, began := s.relay, time.Now()
+	ctx, cancel := context.WithTimeout(ctx, r.config.Lease)
+	defer cancel()
+	cursors, err := coverage.ReadCursors(ctx, r.tables, coverage.AllShards, nil)
+	if err != nil {
+		return false, err
+	}
+	s.retention.Store(int64(r.retentionWith(cursors)))
+	if len(cursors) > 0 {
+		s.skew.Store(int64(time.Until(time.UnixMicro(cursors[0].Now))))
+	}
+	if time.Since(s.lastLook) > 2*r.config.Lease {
+		s.steadySince = time.Now()
+	}
+	s.lastLook = time.Now()
+	settledIn := time.Since(s.steadySince) >= r.config.Lease
+	routes, own, stale := s.routesOf(cursors), map[routeShard]*coverage.Cursor{}, map[int][]string{}
+	renew := func(c *coverage.Cursor, tail int64) {
+		route := routes[c.Route]
+		c.Subscribe(route.subscriber(), tail)
+		// After an outage of the store, the other relays get time to renew theirs.
+		if settledIn || r.once != nil {
+			c.Expire(tail)
+		}
+		// A lease that is about to be taken stores the settings and the topics by itself.
+		if c.Held = c.Held || !settledIn; settledIn && !s.configured && c.Route == route.Name {
+			c.Configure(route.subscriber())
+		}
+		own[routeShard{c.Route, c.Shard}] = c
+	}
+	for _, c := range cursors {
+		if routes[c.Route] == nil {
+			continue
+		}
+		rivals := len(c.Subscriptions()) > 1
+		renew(c, c.Pos)
+		if c.Encode() && (settledIn || rivals || len(c.Subscriptions()) > 1) || c.Outdated() && !c.Held {
+			stale[c.Shard] = append(stale[c.Shard], c.Route)
+		}
+	}
+	for shard, names := range stale {
+		for some := range slices.Chunk(names, subscribeTogether) {
+			err = cmp.Or(s.update(ctx, shard, some, renew), err)
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+	s.configured = s.configured || settledIn
+	calm = settledIn || len(own) >= s.shards*len(r.config.Routes) // other relays may be creating cursors
+	for at, c := range own {
+		calm = calm && len(c.Subscriptions()) == 1
+		if route := routes[at.route]; route.Name == at.route {
+			route.follow(c, began)
+		}
+	}
+	return calm, nil
+}
+
+// update changes cursors. If that fails it tries each half, so that a locked row delays no other route.
+func (s *subscriptionWatch) update(ctx context.Context, shard int, routes []string, change func(*coverage.Cursor, int64)) error {
+	err := coverage.Update(ctx, s.relay.tables, shard, routes, change)
+	if half := len(routes) / 2; err != nil && half > 0 && ctx.Err() == nil && !s.relay.backoff.away() {
+		return cmp.Or(s.update(ctx, shard, routes[:half], change), s.update(ctx, shard, routes[half:], change))
+	}
+	return err
+}
+
+// routesOf returns the relay's routes by the name that they have in the store. One that waits to continue
+// another route has that route's name.
+func (s *subscriptionWatch) routesOf(cursors []*coverage.Cursor) map[string]*route {
+	begun, routes := map[string]bool{}, map[string]*route{}
+	for _, c := range cursors {
+		begun[c.Route] = true
+	}
+	for _, r := range s.relay.running() {
+		if routes[r.Name] = r; r.Continue != "" && !begun[r.Name] {
+			routes[r.Continue] = r
+		}
+	}
+	return routes
+}

@@ -1,0 +1,138 @@
+package sqlstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/db/sqltx"
+)
+
+const (
+	coverageCursorsSQL = `SELECT route, shard, topics, topics_from, started, pos, unsettled, covered_to,
+	CASE WHEN described_by = owner THEN destination ELSE '' END, expires > {now}, {now}, coalesce(coverage, '') FROM postrider_cursor WHERE ?1 IN (shard, -1)`
+
+	shardRowSQL      = ` WHERE name = 'coverage_{shard}'`
+	coverageShardSQL = `SELECT coalesce((SELECT coverage FROM postrider_meta` + shardRowSQL + `), ''),
+	coalesce((SELECT min(seq) - 1 FROM {log}), (` + lastNumberSQL + `)), (` + lastNumberSQL + `), {now}`
+	lockShardRowSQL = `SELECT 1 FROM postrider_meta` + shardRowSQL + ` FOR UPDATE`
+	saveShardSQL    = `UPDATE postrider_meta SET coverage = ?` + shardRowSQL
+
+	topicGroupsSQL = `SELECT topic, min(seq), max(seq), count(*), count(CASE WHEN expires IS NULL OR expires > {now} THEN 1 END), max(created_at)
+	FROM (SELECT seq, topic, created_at, expires FROM {log} WHERE seq BETWEEN ?1 AND ?2 ORDER BY seq LIMIT ?3) AS l GROUP BY topic`
+	topicMessagesSQL = `SELECT seq, created_at, coalesce(expires <= {now}, 0) FROM {log} WHERE seq BETWEEN ?1 AND ?2 AND topic = ?3 ORDER BY seq`
+
+	oneCursorSQL    = ` WHERE route = ?1 AND shard = ?2`
+	lockCoverageSQL = `SELECT 1 FROM postrider_cursor` + oneCursorSQL + ` FOR UPDATE`
+	saveCoverageSQL = `UPDATE postrider_cursor SET coverage = ?3` + oneCursorSQL
+	saveTopicsSQL   = `UPDATE postrider_cursor SET topics = ?3, topics_from = ?4, token = token + 1` + oneCursorSQL
+	outdateSQL      = `UPDATE postrider_cursor SET outdated = 1` + oneCursorSQL
+)
+
+// Coverage is for this module's relay. Other programs cannot use its result.
+func (s *Store) Coverage() any { return coverageTables{coverageReader{s.reads}, s.writes} }
+
+// coverageTables implements coverage.Tables.
+type coverageTables struct {
+	coverageReader
+	writes pool
+}
+
+func (t coverageTables) Write(ctx context.Context, fn func(coverage.Writer) error) error {
+	return t.writes.inTx(ctx, func(tx *transaction) error { return fn(tx.coverage()) })
+}
+
+type coverageReader struct{ q querier }
+
+func (r coverageReader) Cursors(ctx context.Context, shard int, routes []string) (all []*coverage.Cursor, err error) {
+	if routes == nil {
+		return collect(ctx, r.q, scanCoverage, coverageCursorsSQL+` ORDER BY route, shard`, shard)
+	}
+	for _, route := range routes {
+		some, err := collect(ctx, r.q, scanCoverage, coverageCursorsSQL+` AND route = ?2 ORDER BY shard`, shard, route)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, some...)
+	}
+	return all, nil
+}
+
+func scanCoverage(scan func(...any) error, into **coverage.Cursor) error {
+	var c coverage.Cursor
+	var topics, numbers string
+	if err := scan(&c.Route, &c.Shard, &topics, &c.TopicsFrom, &c.Started, &c.Pos, &numbers, &c.CoveredTo, &c.To, &c.Held, &c.Now, &c.Stored); err != nil {
+		return err
+	}
+	c.Topics, _ = decodeTopics(topics) // damaged topics match nothing, until the next lease replaces them
+	unsettled, err := decodeNumbers(numbers)
+	if err != nil {
+		return fmt.Errorf("the cursor of route %q, shard %d, is damaged: %w", c.Route, c.Shard, err)
+	}
+	c.Unsettled, *into = coverage.SetOf(unsettled), &c
+	return nil
+}
+
+func (r coverageReader) Shard(ctx context.Context, shard int) (s coverage.ShardRow, err error) {
+	err = r.q.QueryRowContext(ctx, logSQL(coverageShardSQL, shard)).Scan(&s.Stored, &s.Floor, &s.Tail, &s.Now)
+	return s, err
+}
+
+func (r coverageReader) Topics(ctx context.Context, shard int, in coverage.Range, limit int) ([]coverage.Group, error) {
+	return collect(ctx, r.q, func(scan func(...any) error, g *coverage.Group) error {
+		return scan(&g.Topic, &g.Range[0], &g.Range[1], &g.All, &g.Unexpired, &g.Newest)
+	}, logSQL(topicGroupsSQL, shard), in[0], in[1], limit)
+}
+
+func (r coverageReader) Messages(ctx context.Context, shard int, in coverage.Range, topic string, each func(coverage.Message)) error {
+	return sqltx.EachRow(ctx, r.q, logSQL(topicMessagesSQL, shard), []any{in[0], in[1], topic}, func(scan func(...any) error) error {
+		var m coverage.Message
+		err := scan(&m.Seq, &m.CreatedAt, &m.Expired)
+		if err == nil {
+			each(m)
+		}
+		return err
+	})
+}
+
+// coverageWriter implements coverage.Writer.
+type coverageWriter struct {
+	coverageReader
+	tx *transaction
+}
+
+func (t *transaction) coverage() coverageWriter { return coverageWriter{coverageReader{t}, t} }
+
+func (w coverageWriter) LockCursors(ctx context.Context, shard int, routes []string) error {
+	for _, route := range slices.Sorted(slices.Values(routes)) {
+		if err := w.tx.lock(ctx, lockCoverageSQL, route, shard); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w coverageWriter) SaveCursor(ctx context.Context, c *coverage.Cursor) error {
+	_, err := w.tx.ExecContext(ctx, saveCoverageSQL, c.Route, c.Shard, c.Stored)
+	return err
+}
+
+func (w coverageWriter) SaveTopics(ctx context.Context, c *coverage.Cursor) error {
+	_, err := w.tx.ExecContext(ctx, saveTopicsSQL, c.Route, c.Shard, jsonList(c.Topics), c.TopicsFrom)
+	return err
+}
+
+func (w coverageWriter) Outdate(ctx context.Context, c *coverage.Cursor) error {
+	_, err := w.tx.ExecContext(ctx, outdateSQL, c.Route, c.Shard)
+	return err
+}
+
+func (w coverageWriter) LockShard(ctx context.Context, shard int) error {
+	return w.tx.lock(ctx, logSQL(lockShardRowSQL, shard))
+}
+
+func (w coverageWriter) SaveShard(ctx context.Context, shard int, stored string) error {
+	_, err := w.tx.ExecContext(ctx, logSQL(saveShardSQL, shard), stored)
+	return err
+}

@@ -1,0 +1,102 @@
+// Package unrouted presents the records of package coverage to operators, for all stores.
+package unrouted
+
+import (
+	"context"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/outbox"
+)
+
+var stateNames = map[coverage.State]outbox.State{
+	coverage.Pending: outbox.StatePending, coverage.Sent: outbox.StateSent, coverage.Unknown: admin.Unknown, coverage.Skipped: admin.Skipped,
+	coverage.Unrouted: admin.NoRoute, coverage.Discarded: outbox.StateDiscarded, coverage.StartNow: admin.NoRoute,
+}
+
+// Lister gives messages that are not parked their state on one route, or on none.
+type Lister struct {
+	Cursor *coverage.Cursor // nil: on no route
+
+	reader   coverage.Reader
+	shard    *coverage.Shard // read only if it is needed, because it has all routes
+	states   map[string]coverage.States
+	unrouted map[string]coverage.Set
+}
+
+// NewLister returns nil if the route has not begun to read the shard.
+func NewLister(ctx context.Context, r coverage.Reader, s admin.Scan) (l *Lister, err error) {
+	l = &Lister{reader: r, states: map[string]coverage.States{}, unrouted: map[string]coverage.Set{}}
+	if s.Route == "" {
+		l.shard, err = coverage.ReadShard(ctx, r, s.Shard)
+	} else {
+		l.Cursor, err = coverage.ReadCursor(ctx, r, s.Shard, s.Route)
+	}
+	if l.shard == nil && l.Cursor == nil {
+		return nil, err
+	}
+	return l, nil
+}
+
+// States returns the states of a topic's messages.
+func (l *Lister) States(topic string) coverage.States {
+	states, known := l.states[topic]
+	if !known {
+		if l.Cursor == nil {
+			states = l.shard.States(topic)
+		} else {
+			states = l.Cursor.States(topic)
+		}
+		l.states[topic] = states
+	}
+	return states
+}
+
+// Last returns the highest number that a message can have if it fits the filter.
+func (l *Lister) Last(f *admin.Filter) int64 {
+	switch c := l.Cursor; {
+	case c == nil:
+	case f.Only(admin.Unknown, admin.Skipped, admin.NoRoute) && len(c.Plain()) > 0:
+		return c.Plain()[len(c.Plain())-1][0] - 1
+	case f.Only(outbox.StateSent, admin.Unknown):
+		return c.Pos
+	}
+	return coverage.End
+}
+
+// SetState sets the message's state. It is empty if the message is not listed. SetState may run a query.
+func (l *Lister) SetState(ctx context.Context, m *admin.Item) (err error) {
+	state := l.States(m.Topic).At(m.Seq)
+	m.State = stateNames[state]
+	switch state {
+	case coverage.StartNow:
+		m.Error = "it was skipped by start: now"
+	case coverage.Unrouted:
+		if l.expired(m) {
+			m.State = outbox.StateExpired
+		}
+	case coverage.Skipped:
+		if l.shard == nil {
+			if l.shard, err = coverage.ReadShard(ctx, l.reader, m.Shard); err != nil {
+				return err
+			}
+		}
+		numbers, known := l.unrouted[m.Topic]
+		if !known {
+			numbers = l.shard.Unrouted(m.Route, m.Topic)
+			l.unrouted[m.Topic] = numbers
+		}
+		if numbers.Has(m.Seq) && !l.expired(m) {
+			m.State = admin.NoRoute
+		}
+		if !l.Cursor.Takes(m.Topic) {
+			m.Error = "the route no longer takes its topic"
+		}
+	}
+	return nil
+}
+
+func (l *Lister) expired(m *admin.Item) bool {
+	return !m.Expires.IsZero() && !m.Expires.After(time.UnixMicro(l.shard.Now))
+}

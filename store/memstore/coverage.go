@@ -1,0 +1,149 @@
+package memstore
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// Coverage is for this module's relay. Other programs cannot use its result.
+func (s *Store) Coverage() any { return coverageTables{s, false} }
+
+// coverageTables implements coverage.Tables, and coverage.Writer while the Store is locked.
+type coverageTables struct {
+	store  *Store
+	locked bool
+}
+
+// coverage is for a caller that holds mu.
+func (s *Store) coverage() coverageTables { return coverageTables{s, true} }
+
+func (t coverageTables) lock() (unlock func()) {
+	if t.locked {
+		return func() {}
+	}
+	t.store.mu.Lock()
+	return t.store.mu.Unlock
+}
+
+func (t coverageTables) Write(_ context.Context, fn func(coverage.Writer) error) error {
+	defer t.lock()()
+	return fn(t.store.coverage())
+}
+
+func (t coverageTables) Cursors(_ context.Context, shard int, routes []string) (all []*coverage.Cursor, _ error) {
+	defer t.lock()()
+	for at, c := range t.store.cursors {
+		if (at.shard == shard || shard == coverage.AllShards) && (routes == nil || slices.Contains(routes, at.route)) {
+			all = append(all, c.covered(at))
+		}
+	}
+	slices.SortFunc(all, func(a, b *coverage.Cursor) int {
+		return cmp.Or(cmp.Compare(a.Route, b.Route), cmp.Compare(a.Shard, b.Shard))
+	})
+	return all, nil
+}
+
+func (c *cursor) covered(at cursorKey) *coverage.Cursor {
+	now := time.Now()
+	return &coverage.Cursor{Route: at.route, Shard: at.shard, Topics: c.topics, TopicsFrom: c.topicsFrom, Started: c.started, Pos: c.pos,
+		Unsettled: coverage.SetOf(c.unsettled), Held: c.owner != "" && now.Before(c.expires), Now: now.UnixMicro(), Stored: c.coverage}
+}
+
+// takesTopic reports whether the last lease read the topic.
+func (c *cursor) takesTopic(topic string) bool { return topics.Match(c.topics, topic) }
+
+// chooseTopics sets the topics of a new lease. It returns what the route has passed if they change.
+func (s *Store) chooseTopics(ctx context.Context, c *cursor, claim relay.Claim) (passed relay.Passed, err error) {
+	v := c.covered(cursorKey{claim.Route, claim.Shard})
+	v.To = claim.To
+	if _, err := v.Acquire(coverage.RequestOf(ctx), slices.Clone(claim.Topics)); err != nil {
+		return passed, err
+	}
+	if !slices.Equal(c.topics, v.Topics) {
+		passed = s.countPassed(claim.Shard, c)
+	}
+	c.topics, c.topicsFrom, c.coverage, c.outdated = v.Topics, v.TopicsFrom, v.Stored, false
+	for _, p := range c.parked {
+		if p.state == outbox.StatePending && p.err == coverage.WaitsError {
+			c.setDue(p, atOnce)
+		}
+	}
+	coverage.Grant(ctx, c.topics)
+	return passed, nil
+}
+
+func (t coverageTables) Shard(_ context.Context, shard int) (coverage.ShardRow, error) {
+	defer t.lock()()
+	return coverage.ShardRow{Stored: t.store.shardCoverage[shard], Tail: int64(len(t.store.shards[shard])), Now: time.Now().UnixMicro()}, nil
+}
+
+// committed yields the messages in the range, with their topics.
+func (t coverageTables) committed(shard int, in coverage.Range) iter.Seq2[string, coverage.Message] {
+	return func(yield func(string, coverage.Message) bool) {
+		defer t.lock()()
+		log, now := t.store.shards[shard], time.Now()
+		for n := max(in[0], 1); n <= min(in[1], int64(len(log))); n++ {
+			m := &log[n-1].message
+			if log[n-1].tx.state == txCommitted && !yield(m.Topic, coverage.Message{Seq: n, CreatedAt: m.CreatedAt.UnixMicro(), Expired: expired(m, now)}) {
+				return
+			}
+		}
+	}
+}
+
+func (t coverageTables) Topics(_ context.Context, shard int, in coverage.Range, limit int) ([]coverage.Group, error) {
+	groups := map[string]coverage.Group{}
+	for topic, m := range t.committed(shard, in) {
+		g := groups[topic]
+		g.Topic, g.Range, g.All, g.Newest = topic, coverage.Range{cmp.Or(g.Range[0], m.Seq), m.Seq}, g.All+1, max(g.Newest, m.CreatedAt)
+		if !m.Expired {
+			g.Unexpired++
+		}
+		if groups[topic], limit = g, limit-1; limit == 0 {
+			break
+		}
+	}
+	return slices.Collect(maps.Values(groups)), nil
+}
+
+func (t coverageTables) Messages(_ context.Context, shard int, in coverage.Range, topic string, each func(coverage.Message)) error {
+	for of, m := range t.committed(shard, in) {
+		if of == topic {
+			each(m)
+		}
+	}
+	return nil
+}
+
+func (coverageTables) LockCursors(context.Context, int, []string) error { return nil }
+func (coverageTables) LockShard(context.Context, int) error             { return nil }
+
+func (t coverageTables) SaveCursor(_ context.Context, v *coverage.Cursor) error {
+	t.store.cursors[cursorKey{v.Route, v.Shard}].coverage = v.Stored
+	return nil
+}
+
+func (t coverageTables) SaveTopics(_ context.Context, v *coverage.Cursor) error {
+	c := t.store.cursors[cursorKey{v.Route, v.Shard}]
+	c.topics, c.topicsFrom, c.token = v.Topics, v.TopicsFrom, c.token+1
+	return nil
+}
+
+func (t coverageTables) Outdate(_ context.Context, v *coverage.Cursor) error {
+	t.store.cursors[cursorKey{v.Route, v.Shard}].outdated = true
+	return nil
+}
+
+func (t coverageTables) SaveShard(_ context.Context, shard int, stored string) error {
+	t.store.shardCoverage[shard] = stored
+	return nil
+}

@@ -1,0 +1,166 @@
+package pgstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/db/pgtx"
+)
+
+const (
+	microsNowSQL = `(extract(epoch FROM clock_timestamp()) * 1000000)::bigint`
+
+	// coverageCursorsSQL ignores unsettled numbers above the position. Somebody has written them by hand.
+	coverageCursorsSQL = `SELECT route, shard, array_remove(topics, NULL), topics_from, started, pos,
+			((unsettled + coalesce((SELECT range_agg(r) FROM {s}.gap AS g, unnest(g.numbers) AS r WHERE g.route = c.route AND g.shard = c.shard), '{}'))
+				* int8multirange(int8range(1, least(pos, 9223372036854775806) + 1)))::text,
+			covered_to, CASE WHEN described_by = owner THEN destination ELSE '' END, lease_until > clock_timestamp(), ` + microsNowSQL + `, coalesce(coverage::text, '')
+		FROM {s}.cursor AS c WHERE $1::integer IN (shard, -1)`
+
+	coverageShardSQL = `SELECT coalesce(r.coverage::text, ''), CASE WHEN r.low <= q.tail THEN r.low ELSE 0 END, q.tail, ` + microsNowSQL + `
+		FROM (SELECT ` + TailColumn + ` AS tail FROM {seq}) AS q LEFT JOIN {s}.retention AS r ON r.shard = {shard}`
+
+	topicGroupsSQL = `SELECT topic::text, min(seq), max(seq), count(*), count(*) FILTER (WHERE expires IS NULL OR expires > statement_timestamp()), max(created_at)
+		FROM (SELECT seq, topic, created_at, expires FROM {log} WHERE seq BETWEEN $1 AND $2 ORDER BY seq LIMIT $3) AS l GROUP BY 1`
+	topicMessagesSQL = `SELECT seq, created_at::timestamptz, coalesce(expires <= statement_timestamp(), false) FROM {log} WHERE seq BETWEEN $1 AND $2 AND topic = $3::text ORDER BY seq`
+
+	// lockCoverageSQL updates seen, as each update of a relay must; see seenHereSQL.
+	lockCoverageSQL = `UPDATE {s}.cursor AS c SET seen = ` + seenHereSQL + ` WHERE shard = $1
+		AND route = ANY (ARRAY(SELECT route FROM {s}.cursor WHERE shard = $1 AND route = ANY ($2::text[]) ORDER BY route FOR NO KEY UPDATE))`
+	saveCoverageSQL = `UPDATE {s}.cursor SET coverage = $3::text::jsonb WHERE route = $1 AND shard = $2`
+	saveTopicsSQL   = `UPDATE {s}.cursor SET topics = $3, topics_from = $4, token = gen_random_uuid() WHERE route = $1 AND shard = $2`
+
+	// Each read checks the mark. A stream reads no table, so it gets a notice in the order of the commits.
+	// A role that may not write one cannot stream either.
+	outdateSQL = `WITH marked AS (UPDATE {s}.mark SET outdated = true WHERE route = $1 AND shard = $2 AND NOT outdated RETURNING 1)
+		SELECT EXISTS (SELECT FROM marked) AND current_setting('wal_level') = 'logical'
+			AND EXISTS (SELECT FROM pg_catalog.pg_proc WHERE proname = 'pg_logical_emit_message' AND proargtypes[2] = 'text'::regtype AND has_function_privilege(oid, 'EXECUTE'))`
+	noticeSQL = `SELECT pg_logical_emit_message(true, $1::text, $2::text)`
+
+	lockShardSQL = `INSERT INTO {s}.retention AS r (shard, low, done) VALUES ($1, 0, 0) ON CONFLICT (shard) DO UPDATE SET coverage = r.coverage`
+	saveShardSQL = `UPDATE {s}.retention SET coverage = $2::text::jsonb WHERE shard = $1`
+)
+
+// Coverage is for this module's relay. Other programs cannot use its result.
+func Coverage(db DB, schema Schema) any { return coverageTables{coverageReader{db, schema}, db} }
+
+// coverageTables implements coverage.Tables.
+type coverageTables struct {
+	coverageReader
+	pool DB
+}
+
+func (t coverageTables) Write(ctx context.Context, fn func(coverage.Writer) error) error {
+	return t.schema.write(ctx, t.pool, func(tx pgx.Tx) error { return fn(t.schema.coverage(tx)) })
+}
+
+type coverageReader struct {
+	db     Querier
+	schema Schema
+}
+
+func (r coverageReader) Cursors(ctx context.Context, shard int, routes []string) ([]*coverage.Cursor, error) {
+	statement, args := coverageCursorsSQL, []any{shard}
+	if routes != nil {
+		statement, args = statement+` AND route = ANY ($2::text[])`, append(args, routes)
+	}
+	rows, err := r.db.Query(ctx, r.schema.sql(statement+` ORDER BY route, shard`), args...)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (*coverage.Cursor, error) {
+		var c coverage.Cursor
+		var text string
+		if err := row.Scan(&c.Route, &c.Shard, &c.Topics, &c.TopicsFrom, &c.Started, &c.Pos, &text, &c.CoveredTo, &c.To, &c.Held, &c.Now, &c.Stored); err != nil {
+			return nil, err
+		}
+		unsettled, err := parseMultirange(text)
+		c.Unsettled = coverage.SetOf(unsettled)
+		return &c, err
+	})
+}
+
+func (r coverageReader) Shard(ctx context.Context, shard int) (s coverage.ShardRow, err error) {
+	err = r.db.QueryRow(ctx, r.schema.LogSQL(coverageShardSQL, shard)).Scan(&s.Stored, &s.Floor, &s.Tail, &s.Now)
+	return s, err
+}
+
+func (r coverageReader) Topics(ctx context.Context, shard int, in coverage.Range, limit int) ([]coverage.Group, error) {
+	rows, err := r.db.Query(ctx, r.schema.LogSQL(topicGroupsSQL, shard), in[0], in[1], limit)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (g coverage.Group, err error) {
+		var newest time.Time
+		err = row.Scan(&g.Topic, &g.Range[0], &g.Range[1], &g.All, &g.Unexpired, &newest)
+		g.Newest = newest.UnixMicro()
+		return g, err
+	})
+}
+
+func (r coverageReader) Messages(ctx context.Context, shard int, in coverage.Range, topic string, each func(coverage.Message)) error {
+	rows, err := r.db.Query(ctx, r.schema.LogSQL(topicMessagesSQL, shard), in[0], in[1], topic)
+	if err != nil {
+		return err
+	}
+	var m coverage.Message
+	var created time.Time
+	_, err = pgx.ForEachRow(rows, []any{&m.Seq, &created, &m.Expired}, func() error {
+		m.CreatedAt = created.UnixMicro()
+		each(m)
+		return nil
+	})
+	return err
+}
+
+// coverageWriter implements coverage.Writer.
+type coverageWriter struct {
+	coverageReader
+	tx pgx.Tx
+}
+
+func (s Schema) coverage(tx pgx.Tx) coverageWriter { return coverageWriter{coverageReader{tx, s}, tx} }
+
+func (w coverageWriter) exec(ctx context.Context, statement string, args ...any) error {
+	_, err := w.tx.Exec(ctx, w.schema.sql(statement), args...)
+	return err
+}
+
+// LockCursors waits only briefly, because the settles of the rows that it has locked wait meanwhile.
+func (w coverageWriter) LockCursors(ctx context.Context, shard int, routes []string) error {
+	var batch pgx.Batch
+	batch.Queue(durableSQL)
+	batch.Queue(pgtx.LockWaitSQL(time.Second))
+	batch.Queue(w.schema.sql(lockCoverageSQL), shard, routes)
+	return pgtx.SendEach(ctx, w.tx, &batch)
+}
+
+func (w coverageWriter) SaveCursor(ctx context.Context, c *coverage.Cursor) error {
+	return w.exec(ctx, saveCoverageSQL, c.Route, c.Shard, c.Stored)
+}
+
+func (w coverageWriter) SaveTopics(ctx context.Context, c *coverage.Cursor) error {
+	if err := w.exec(ctx, saveTopicsSQL, c.Route, c.Shard, c.Topics, c.TopicsFrom); err != nil {
+		return err
+	}
+	return w.Outdate(ctx, c)
+}
+
+func (w coverageWriter) Outdate(ctx context.Context, c *coverage.Cursor) error {
+	var notify bool
+	if err := w.tx.QueryRow(ctx, w.schema.sql(outdateSQL), c.Route, c.Shard).Scan(&notify); err != nil || !notify {
+		return err
+	}
+	return w.exec(ctx, noticeSQL, coverage.StreamNotice, w.schema.Name())
+}
+
+func (w coverageWriter) LockShard(ctx context.Context, shard int) error {
+	return w.exec(ctx, lockShardSQL, shard)
+}
+
+func (w coverageWriter) SaveShard(ctx context.Context, shard int, stored string) error {
+	return w.exec(ctx, saveShardSQL, shard, stored)
+}

@@ -1,0 +1,1 @@
+INSERT OR IGNORE INTO postrider_meta (name, value) VALUES ('coverage_{shard}', 0);

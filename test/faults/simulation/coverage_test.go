@@ -1,0 +1,35 @@
+package simulation
+
+import (
+	"context"
+
+	"github.com/postrider/postrider/internal/db/coverage"
+)
+
+// tables is the store's coverage, with the faults of the process's connection.
+type tables struct {
+	p     *process
+	inner coverage.Tables
+}
+
+func (s *store) Coverage() any { return tables{s.p, s.inner.Coverage().(coverage.Tables)} }
+
+func (t tables) Cursors(ctx context.Context, shard int, routes []string) ([]*coverage.Cursor, error) {
+	return query(t.p, func() ([]*coverage.Cursor, error) { return t.inner.Cursors(ctx, shard, routes) })
+}
+
+func (t tables) Shard(ctx context.Context, shard int) (coverage.ShardRow, error) {
+	return query(t.p, func() (coverage.ShardRow, error) { return t.inner.Shard(ctx, shard) })
+}
+
+func (t tables) Topics(ctx context.Context, shard int, in coverage.Range, limit int) ([]coverage.Group, error) {
+	return query(t.p, func() ([]coverage.Group, error) { return t.inner.Topics(ctx, shard, in, limit) })
+}
+
+func (t tables) Messages(ctx context.Context, shard int, in coverage.Range, topic string, each func(coverage.Message)) error {
+	return exec(t.p, func() error { return t.inner.Messages(ctx, shard, in, topic, each) })
+}
+
+func (t tables) Write(ctx context.Context, fn func(coverage.Writer) error) error {
+	return exec(t.p, func() error { return t.inner.Write(ctx, fn) })
+}
