@@ -90,7 +90,7 @@ func (r *RouteStatus) sends() bool {
 
 func (r *RouteStatus) trendSince(before *RouteStatus, passed time.Duration) *Trend {
 	change := float64(r.Pending - before.Pending)
-	if r.PendingEstimated > 0 && before.PendingEstimated > 0 {
+	if r.PendingEstimated > 0 && before.PendingEstimated > 0 && r.mostlyUnread(before) {
 		// Two samples may differ by more than the backlog has changed. The unread numbers are exact.
 		share := float64(r.PendingEstimated) / float64(max(r.unread(), 1))
 		change += share*float64(r.unread()-before.unread()) - float64(r.PendingEstimated-before.PendingEstimated)
@@ -118,6 +118,19 @@ func (r *RouteStatus) unread() (n int64) {
 		n += s.Tail - s.Position
 	}
 	return n
+}
+
+func (r *RouteStatus) unsettled() (n int64) {
+	for _, s := range r.Shards {
+		n += s.Unsettled
+	}
+	return n
+}
+
+// mostlyUnread reports whether unread numbers make up most of the backlog and of its change. They do
+// not while the route sends a large transaction that it had read past.
+func (r *RouteStatus) mostlyUnread(before *RouteStatus) bool {
+	return r.unsettled() < r.unread() && math.Abs(float64(r.unsettled()-before.unsettled())) <= math.Abs(float64(r.unread()-before.unread()))
 }
 
 // standsStill reports whether a shard had work, and has done none of it.

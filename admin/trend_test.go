@@ -34,6 +34,9 @@ func TestTrends(t *testing.T) {
 	sampled := func(n int64) func(*admin.RouteStatus) {
 		return func(r *admin.RouteStatus) { r.Pending, r.PendingEstimated = n, n }
 	}
+	late := func(n int64) func(*admin.RouteStatus) {
+		return func(r *admin.RouteStatus) { r.Pending, r.PendingEstimated, r.Shards[0].Unsettled = n, n, n }
+	}
 	away := func(r *admin.RouteStatus) { r.Troubles = []admin.Trouble{{Class: "unavailable", Since: noon}} }
 	start := lookAt(0, 0, 0)
 	for name, c := range map[string]struct {
@@ -51,6 +54,8 @@ func TestTrends(t *testing.T) {
 		"a destination is away": {looks{lookAt(0, 0, 0, away), lookAt(10, 500, 500, away)}, &admin.Trend{PerSecond: -100}},
 		"the later sample is higher by chance": {looks{lookAt(0, 0, 0, sampled(1800)), lookAt(10, 500, 500, sampled(1900))},
 			&admin.Trend{PerSecond: -10, SecondsLeft: 190}},
+		"a sampled late commit": {looks{lookAt(0, 10_000, 10_000, late(9000)), lookAt(10, 10_000, 10_000, late(8000))},
+			&admin.Trend{PerSecond: -100, SecondsLeft: 80}},
 		"the pause does not count": {looks{lookAt(-60, 0, 0, paused), start, lookAt(9, 0, 0), lookAt(10, 500, 500)},
 			&admin.Trend{PerSecond: -100, SecondsLeft: 190}},
 		"just resumed":       {looks{lookAt(0, 0, 0, paused), lookAt(10, 500, 500)}, nil},

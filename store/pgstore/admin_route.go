@@ -148,7 +148,7 @@ func (a *Admin) keepRelaysAway(ctx context.Context, tx pgx.Tx, route string, for
 		return 0, err
 	}
 	var s admin.ShardStatus
-	routes := make([]admin.RouteStatus, 1)
+	routes := []admin.RouteStatus{{Name: route}}
 	var owner, holder string
 	if _, err := pgx.ForEachRow(rows, []any{&s.Shard, &s.Position, &s.Topics, &s.Unsettled, &holder}, func() error {
 		s.Tail = max(tails[s.Shard], s.Position)
@@ -167,6 +167,9 @@ func (a *Admin) keepRelaysAway(ctx context.Context, tx pgx.Tx, route string, for
 	}
 	if owner != "" && !force {
 		return 0, fmt.Errorf("%w: %s", admin.ErrServed, owner)
+	}
+	if err := countUnsettled(ctx, tx, a.schema, routes); err != nil {
+		return 0, err
 	}
 	if err := countBacklog(ctx, tx, a.schema, routes); err != nil {
 		return 0, err

@@ -125,6 +125,7 @@ func (r *statusReader) read(ctx context.Context, tx pgx.Tx, o admin.StatusOption
 	for _, find := range finders {
 		figures = append(figures, figure{admin.FigureProblems, func() error { return find(ctx, tx, r.schema, o, &r.status) }})
 	}
+	figures = append(figures, figure{admin.FigureOldestPending, func() error { return countUnsettled(ctx, tx, r.schema, r.status.Routes) }})
 	figures = append(figures, figure{read: func() error { return countBacklog(ctx, tx, r.schema, r.status.Routes) }})
 	if err := r.figures(ctx, tx, figures); err != nil {
 		return err

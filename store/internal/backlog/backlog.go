@@ -1,5 +1,5 @@
-// Package backlog counts the messages of a route's topics that the route has not read yet. It chooses
-// which numbers to look at, and the store reads their topics.
+// Package backlog counts the messages of a route's topics that the route has not read or settled yet. It
+// chooses which numbers to look at, and the store reads their topics.
 package backlog
 
 import (
@@ -30,6 +30,8 @@ type Window struct {
 	First, Last int64
 }
 
+func (w Window) size() int64 { return w.Last - w.First + 1 }
+
 // Reader reads the committed messages in the windows. It calls found with the Shard and Route of their
 // window, and says how many have the topic. It may add up windows, or name a topic more than once.
 type Reader func(windows []Window, found func(shard, route int, topic string, n int64)) error
@@ -56,7 +58,7 @@ func Count(routes []admin.RouteStatus, read Reader) error {
 				continue
 			}
 			for _, w := range sample(Window{s.Shard, i, s.Position + 1, s.Tail}, (t.unread-1)/most+1) {
-				all, t.looked = append(all, w), t.looked+w.Last-w.First+1
+				all, t.looked = append(all, w), t.looked+w.size()
 			}
 		}
 	}
