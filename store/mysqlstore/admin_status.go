@@ -3,6 +3,8 @@ package mysqlstore
 import (
 	"context"
 	"database/sql"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/admin"
@@ -19,7 +21,8 @@ const (
 	readOnlyDatabaseSQL = `FALSE /*!80022 OR EXISTS (SELECT 1 FROM information_schema.schemata_extensions
 	WHERE schema_name = database() AND options LIKE '%READ ONLY=1%') */`
 
-	unnumberedSQL = `SELECT topic, count(*), coalesce(timestampdiff(MICROSECOND, min(created_at), utc_timestamp(6)), 0)
+	unnumberedSQL = `SELECT topic, count(*), coalesce(timestampdiff(MICROSECOND, min(created_at), utc_timestamp(6)), 0),
+		coalesce(timestampdiff(MICROSECOND, max(created_at), utc_timestamp(6)), 0)
 	FROM (SELECT topic, created_at FROM postrider_outbox ORDER BY arrival LIMIT ?) AS o GROUP BY topic`
 	mostUnnumbered = 100_000
 )
@@ -42,7 +45,8 @@ func (e *engine) AddStatus(ctx context.Context, tx *sql.Tx, s *admin.Status) err
 	return addUnnumbered(ctx, tx, s)
 }
 
-// addUnnumbered counts the messages without a number as pending for the routes that take them.
+// addUnnumbered counts the messages without a number as pending for the routes that take them, or
+// else as unrouted.
 func addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
 	takes := map[*admin.RouteStatus]func(string) bool{}
 	for i := range s.Routes {
@@ -53,8 +57,8 @@ func addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
 	var counted int64
 	return sqltx.EachRow(ctx, tx, unnumberedSQL, []any{mostUnnumbered}, func(scan func(...any) error) error {
 		var topic string
-		var n, age int64
-		if err := scan(&topic, &n, &age); err != nil {
+		var n, age, newestAge int64
+		if err := scan(&topic, &n, &age, &newestAge); err != nil {
 			return err
 		}
 		counted += n
@@ -62,16 +66,33 @@ func addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
 		if s.Stored.Oldest.IsZero() || oldest.Before(s.Stored.Oldest) {
 			s.Stored.Oldest = oldest
 		}
+		routed := false
 		for route, match := range takes {
 			route.PendingAtLeast = route.PendingAtLeast || counted == mostUnnumbered
 			if !match(topic) {
 				continue
 			}
 			route.Pending += n
+			routed = true
 			if route.OldestPending.IsZero() || oldest.Before(route.OldestPending) {
 				route.OldestPending = oldest
 			}
 		}
+		if !routed {
+			addUnrouted(s, topic, n, time.UnixMicro(s.At.UnixMicro()-newestAge).UTC())
+		}
 		return nil
 	})
+}
+
+// addUnrouted keeps Status.Unrouted sorted by topic.
+func addUnrouted(s *admin.Status, topic string, n int64, newest time.Time) {
+	i, found := slices.BinarySearchFunc(s.Unrouted, topic, func(u admin.Unrouted, topic string) int { return strings.Compare(u.Topic, topic) })
+	if !found {
+		s.Unrouted = slices.Insert(s.Unrouted, i, admin.Unrouted{Topic: topic})
+	}
+	u := &s.Unrouted[i]
+	if u.Messages += n; newest.After(u.Newest) {
+		u.Newest = newest
+	}
 }

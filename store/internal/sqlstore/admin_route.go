@@ -129,6 +129,10 @@ func (a *Admin) keepRelaysAway(ctx context.Context, tx *transaction, route strin
 	if err := countBacklog(ctx, tx, routes); err != nil {
 		return 0, err
 	}
+	// On MySQL, this adds the committed messages that have no number yet.
+	if err := a.database.AddStatus(ctx, tx.tx, &admin.Status{At: r.status.At, Routes: routes}); err != nil {
+		return 0, err
+	}
 	if _, err := pause(ctx, tx, route, by, "being removed"); err != nil {
 		return 0, err
 	}
