@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -41,15 +40,6 @@ var knownBugs = []knownBug{
 		return v.rule == ruleReplay && slices.ContainsFunc(v.message.on[v.route].attempts, func(a *attempt) bool {
 			return a.answer == accepted && a.by.faultIn(span{a.from, a.to + relay.DefaultLease})
 		})
-	}},
-	// On PostgreSQL, Status leaves out messages whose transaction was open for long while a relay read past them.
-	{"status-omits-late-commits", func(c *checker, v violation) bool {
-		missing := v.rule == ruleCount && v.state == outbox.StatePending && v.excess < 0 || v.rule == ruleUnreported && v.message == nil
-		return c.name == "postgres" && missing && c.lateCommits(v.route) >= max(-v.excess, 1)
-	}},
-	// On PostgreSQL, Status counts each unsettled number as pending, also that of an open transaction or of another topic.
-	{"status-counts-gaps", func(c *checker, v violation) bool {
-		return c.name == "postgres" && v.rule == ruleCount && v.state == outbox.StatePending && v.excess > 0 && v.excess <= c.unsettled(v.route)
 	}},
 	// Messages that wait for their key or a slow destination fill the memory, and the relay stops reading.
 	{"hot-key-fills-memory", func(c *checker, v violation) bool {
@@ -111,24 +101,6 @@ func (c *checker) backlog(route int, at time.Duration) (n int) {
 		if tried := m.on[route].attempts; m.joins().to <= at && len(tried) > 0 && tried[len(tried)-1].to >= at {
 			n++
 		}
-	}
-	return n
-}
-
-// lateCommits counts the pending messages whose transaction was open while another committed.
-func (c *checker) lateCommits(route int) (n int64) {
-	for _, m := range c.past.messages {
-		passes := func(other *message) bool { return other.tx != m.tx && other.tx.overlaps(m.tx.span) }
-		if c.seen.listed[listing{c.seen.config[route].Settings.Name, m.id}].State == outbox.StatePending && slices.ContainsFunc(c.past.messages, passes) {
-			n++
-		}
-	}
-	return n
-}
-
-func (c *checker) unsettled(route int) (n int64) {
-	for _, s := range c.seen.status.Route(c.seen.config[route].Settings.Name).Shards {
-		n += s.Unsettled
 	}
 	return n
 }
