@@ -24,6 +24,8 @@ const (
 	KindUnrouted Kind = "unrouted" // no route takes a topic
 	KindPaused   Kind = "paused"   // an operator has paused the route
 	KindRetrying Kind = "retrying" // messages were refused, and a relay tries again
+
+	KindDuplicate Kind = "duplicate" // two routes send a topic to the same destination
 )
 
 // Finding is a fact about a store that an operator should know.
@@ -82,7 +84,7 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 	if s.Unknown != nil {
 		add(Finding{Kind: KindUnknown, Bad: true, Text: fmt.Sprintf("the database was too slow to read some figures: %s", join(s.Unknown))})
 	}
-	for _, f := range s.Found {
+	for _, f := range slices.Concat(s.Found, s.duplicates()) {
 		add(f)
 	}
 	for i := range s.Routes {

@@ -41,6 +41,8 @@ var wordings = map[admin.Kind][2]string{
 		"If the backlog grows, messages come faster than the relays send them. If it stays the same, check the relay's health and its log."},
 	admin.KindPaused: {"Route NAME is paused",
 		"If the reason for the pause is over, resume the route. Its messages wait until then."},
+	admin.KindDuplicate: {"Route NAME shares its destination with another route",
+		"Consumers without an inbox handle these messages twice."},
 	admin.KindFailed: {"Messages have failed on route NAME",
 		"They are not tried again by themselves. Fix the cause and retry them, or discard them."},
 	admin.KindRetrying: {"The broker refuses messages of route NAME",
@@ -98,7 +100,7 @@ func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 		p.Advice = "Nobody sends these messages."
 	}
 	if f.Kind == admin.KindUnrouted && f.Route != "" {
-		p.Title = "Route " + f.Route + " has not sent older messages of topic " + f.Topic
+		p.Title, p.Advice = "Messages of topic "+f.Topic+" were never sent", "A route takes the topic, but has passed these messages. Replay or discard them."
 	}
 	if f.CatchingUp {
 		p.Title, p.Advice, p.Steps = "Route "+f.Route+" is catching up", "Nothing, if you can wait that long. Its relays are sending the backlog.", nil

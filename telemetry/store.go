@@ -42,7 +42,7 @@ type StoreConfig struct {
 //	postrider_route_paused                    1 if an operator has paused the route
 //	postrider_route_orphaned                  1 if no relay serves the route
 //	postrider_trouble_seconds                 by class: how long errors of a destination (unavailable, retryable, permanent) or of the database (store) have gone on, as relays report; absent if there are none
-//	postrider_unrouted_messages               (no label) recent messages whose topic no route takes
+//	postrider_unrouted_messages               (no label) stored messages that no route has sent or will send
 //	postrider_stored_bytes                    (no label) size of all messages on the disk, sent ones included; absent if the store does not tell
 //	postrider_oldest_stored_age_seconds       (no label) how long ago the oldest message in the log was enqueued; 0: the log is empty
 //	postrider_store_up                        (no label) 1 if the database answered
@@ -77,7 +77,7 @@ var (
 	routePaused     = describe("route_paused", "1 if an operator paused the route. The same from every relay.", "route")
 	routeOrphaned   = describe("route_orphaned", "1 if no relay serves the route. The same from every relay.", "route")
 	trouble         = describe("trouble_seconds", "How long errors of a class have lasted, as relays report. The same from every relay.", "route", "class")
-	unrouted        = describe("unrouted_messages", "Recent messages whose topic no route takes. The same from every relay.")
+	unrouted        = describe("unrouted_messages", "Stored messages that no route has sent or will send. The same from every relay.")
 	storedBytes     = describe("stored_bytes", "Size of all messages on the disk, sent ones included. The same from every relay.")
 	oldestStored    = describe("oldest_stored_age_seconds", "How long ago the oldest stored message was enqueued; 0 if none is stored. The same from every relay.")
 	unknownFigures  = describe("unknown_figures", "How many kinds of figures are missing or too low, because the database was too slow.")

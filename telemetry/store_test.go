@@ -47,7 +47,7 @@ postrider_route_orphaned{route="orders"} 0
 # HELP postrider_trouble_seconds How long errors of a class have lasted, as relays report. The same from every relay.
 # TYPE postrider_trouble_seconds gauge
 postrider_trouble_seconds{class="unavailable",route="orders"} 120
-# HELP postrider_unrouted_messages Recent messages whose topic no route takes. The same from every relay.
+# HELP postrider_unrouted_messages Stored messages that no route has sent or will send. The same from every relay.
 # TYPE postrider_unrouted_messages gauge
 postrider_unrouted_messages 5
 # HELP postrider_store_up 1 if the database answered the last request for the routes' state.

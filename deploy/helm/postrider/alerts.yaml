@@ -63,7 +63,7 @@ groups:
         expr: max by (namespace, database) (postrider_unrouted_messages) > 0
         labels: {severity: warning}
         annotations:
-          summary: There are new messages that no route takes.
+          summary: No route has sent some messages, and none will. They stay until you send or discard them.
       - alert: PostriderBlind
         expr: max by (namespace, database) (postrider_store_up) < 1 or absent(postrider_store_up)
         for: 5m

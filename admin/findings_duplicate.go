@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/postrider/postrider/internal/text/topics"
+)
+
+// defaultRoute is the route of a relay that has --to and no --route.
+const defaultRoute = "default"
+
+// duplicates returns a Finding for each route that shares a destination and a topic with an earlier
+// one. None is Bad, because the routes may differ in what the store does not record, such as their
+// format or AWS account.
+func (s *Status) duplicates() (all []Finding) {
+	byTarget := map[string]*subscriptions{}
+	for i := range s.Routes {
+		r := &s.Routes[i]
+		for _, to := range r.Destinations {
+			if to == "stdout:" { // each relay has its own
+				continue
+			}
+			key := target(to)
+			if byTarget[key] == nil {
+				byTarget[key] = &subscriptions{routeOf: map[string]string{}}
+			}
+			other := byTarget[key].overlapping(r)
+			byTarget[key].add(r)
+			// Webhooks often differ only in a secret part of their paths.
+			if other != "" && (!strings.Contains(key, "[redacted]") || other == defaultRoute || r.Name == defaultRoute) {
+				all = append(all, duplicate(r.Name, other, to))
+				break
+			}
+		}
+	}
+	return all
+}
+
+// duplicate advises to keep the older route. The newer one may have begun after messages that the
+// older one has yet to send.
+func duplicate(route, other, to string) Finding {
+	if other == defaultRoute {
+		route, other = other, route
+	}
+	remove := "postrider route remove NAME    # then, for the newer route: until it is removed, it blocks retention"
+	if route == defaultRoute {
+		remove = "postrider route remove default    # then, if a relay without --route has created it: until it is removed, it blocks retention"
+	}
+	return Finding{Kind: KindDuplicate, Route: route,
+		Text: "it has the same destination as route " + other + ", " + to + ", so messages of their common topics are sent twice",
+		Next: "unless that is intended, restart the newer route's relays with the older route's --route or settings file\n" + remove}
+}
+
+// subscriptions indexes the topics of one destination's routes, of which there may be thousands.
+type subscriptions struct {
+	routeOf        map[string]string // the first route with a topic or pattern
+	all, wildcards []string
+}
+
+func (s *subscriptions) add(r *RouteStatus) {
+	for _, topic := range r.Topics {
+		if s.routeOf[topic] != "" {
+			continue
+		}
+		s.routeOf[topic], s.all = r.Name, append(s.all, topic)
+		if strings.Contains(topic, "*") {
+			s.wildcards = append(s.wildcards, topic)
+		}
+	}
+}
+
+// overlapping returns another route that has a topic in common with r, or "".
+func (s *subscriptions) overlapping(r *RouteStatus) string {
+	for _, topic := range r.Topics {
+		if other := s.routeOf[topic]; other != "" && other != r.Name {
+			return other
+		}
+		candidates := s.wildcards
+		if strings.Contains(topic, "*") {
+			candidates = s.all
+		}
+		if i := slices.IndexFunc(candidates, func(c string) bool { return topics.Overlap(topic, c) && s.routeOf[c] != r.Name }); i >= 0 {
+			return s.routeOf[candidates[i]]
+		}
+	}
+	return ""
+}

@@ -1,0 +1,31 @@
+package cli_test
+
+import (
+	"strings"
+	"testing"
+)
+
+// A relay without --route creates a second route. The advice of status undoes that, and loses nothing.
+func TestForgottenRouteFlag(t *testing.T) {
+	onBoth(t, func(t *testing.T, db string) {
+		s := newShop(t, db)
+		relay := func(args ...string) {
+			s.world().run(t, append([]string{"relay", "--once", "--db", db, "--to", "sqs://" + s.queue}, args...)...).wantExit(0)
+		}
+		s.enqueue(1)
+		relay("--route", "orders")
+		relay()
+		text := "it has the same destination as route orders, sqs://" + s.queue
+		s.fails(0, []string{"status", "--check", "--once"}, "route default: "+text, "postrider route remove default --db ")
+		if out := s.world().run(t, "doctor", "--db", db).stdout.String(); !strings.Contains(out, text) {
+			t.Errorf("doctor: %s", out)
+		}
+
+		s.purge()
+		s.enqueue(3) // pending on both routes
+		s.run("route", "remove", "default", "--yes")
+		relay("--route", "orders")
+		s.receive(3)
+		s.fails(0, []string{"status", "--check", "--once"}, "No problems.")
+	})
+}
