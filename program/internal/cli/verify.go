@@ -28,12 +28,12 @@ type verifyCommand struct {
 	InboxSchema    string        `placeholder:"NAME" help:"PostgreSQL schema of the inbox (postrider)."`
 	InboxRetention string        `placeholder:"DURATION" help:"How long this inbox remembers a message, or keep for ever (the route's inbox_retention)."`
 	Topic          []string      `placeholder:"TOPIC" help:"The topics that the consumer takes, separated by commas. Patterns such as billing.* work, too (all of the route)."`
-	Since          string        `placeholder:"TIME" help:"The consumer's start. Only messages enqueued at this time or later: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
+	Since          string        `placeholder:"TIME" help:"Only messages enqueued at, or scheduled for, this time or later: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
 	Until          string        `placeholder:"TIME" help:"Only messages enqueued before this time."`
 	Grace          time.Duration `default:"1m" placeholder:"DURATION" help:"Messages are missing if the consumer handles none of them for this long (1m)."`
 	MaxWait        time.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for a consumer that is catching up (10m)."`
 	Limit          int           `default:"50" placeholder:"N" help:"How many missing messages to name (50). All are counted and replayed."`
-	Check          bool          `help:"End with exit code 1 if a message is missing."`
+	Check          bool          `help:"End with exit code 1 if a message is missing or unrouted, or its replay is still waiting."`
 	Replay         bool          `help:"Send the missing messages again. Every subscriber of the route gets them, out of order."`
 	Yes            bool          `short:"y" help:"Do not ask before the replay."`
 	byFlags
@@ -50,7 +50,7 @@ Examples:
 
   postrider verify --consumer billing
   postrider verify --route orders --consumer billing --inbox postgres://billing@db.example/billing
-  postrider verify --route orders --consumer mail --inbox dynamodb://postrider_inbox --topic 'orders.*' --since 2h --check
+  postrider verify --route orders --consumer mail --inbox dynamodb://postrider_inbox --topic 'orders.*' --check
   postrider verify --route orders --consumer billing --inbox sqlite:billing.db --replay`
 }
 
@@ -159,7 +159,7 @@ func (v *verifyCommand) checkTopics(ctx context.Context, o *office, route string
 // finish prints the result, and replays the missing messages if the operator wants that.
 func (v *verifyCommand) finish(ctx context.Context, o *office, run *verify.Run, inbox string, line *progressLine) (err error) {
 	if !o.json {
-		if err := v.print(o.p, &run.Report, inbox); err != nil {
+		if err := v.print(o, &run.Report, inbox); err != nil {
 			return err
 		}
 	}
@@ -178,7 +178,7 @@ func (v *verifyCommand) finish(ctx context.Context, o *office, run *verify.Run, 
 		paused := o.pauses(ctx, admin.Replay, map[string]int{run.Route: done.Changed})
 		err = errors.Join(err, printLines(o.p.Stdout, append(replayedLines(done, run.Missing), paused...)...))
 	}
-	if err == nil && (v.Check && run.Missing > 0 || done != nil && done.Changed < run.Missing) {
+	if err == nil && (v.Check && run.Failed() || done != nil && done.Changed < run.Missing) {
 		return &advice.AlreadySaid{Err: errors.New("messages are missing")}
 	}
 	return err

@@ -6,16 +6,18 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/program/internal/verify"
 )
 
 // print prints the verdict, the counts, and the missing messages.
-func (v *verifyCommand) print(p *process, r *verify.Report, inbox string) error {
-	if err := p.printVerdicts(verdictLines(r, inbox)...); err != nil || r.Missing == 0 {
+func (v *verifyCommand) print(o *office, r *verify.Report, inbox string) error {
+	if err := o.p.printVerdicts(verdictLines(o.config, r, inbox)...); err != nil || r.Missing == 0 {
 		return err
 	}
-	t := newTable(p.Stdout)
+	t := newTable(o.p.Stdout)
 	t.row()
 	t.row("MISSING", "TOPIC", "ENQUEUED FROM", "TO")
 	for _, g := range r.Groups {
@@ -36,21 +38,45 @@ func (v *verifyCommand) print(p *process, r *verify.Report, inbox string) error 
 	return t.flush()
 }
 
-func verdictLines(r *verify.Report, inbox string) []string {
+// verifyVerdicts returns each problem with its next step, or says that there is none.
+func verifyVerdicts(c *config.Config, r *verify.Report) (lines []string) {
 	route, consumer := texts.Safe(r.Route), texts.Safe(r.Consumer)
-	var verdict string
-	switch {
-	case r.Compared == 0:
-		return []string{fmt.Sprintf("note: nothing to compare: route %s has no stored message of these topics and times", route)}
-	case r.Missing > 0:
-		verdict = fmt.Sprintf("WRONG: %s has not handled %s that route %s has sent", consumer, texts.Count(r.Missing, "message"), route)
-	case r.Undecided+r.Unknown > 0:
-		verdict = fmt.Sprintf("note: no message is known to be missing, but for %d it cannot be said", r.Undecided+r.Unknown)
-	default:
-		verdict = fmt.Sprintf("No problems. %s has handled all that route %s has sent.", consumer, route)
+	say := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
+	if r.Missing > 0 {
+		say("WRONG: %s has not handled %s that route %s has sent", consumer, texts.Count(r.Missing, "message"), route)
 	}
-	lines := []string{verdict, "",
-		fmt.Sprintf("Compared %s since %s with the inbox in %s:", texts.Count(r.Compared, "message"), r.Oldest.Format(time.RFC3339), texts.Safe(inbox))}
+	if r.Unrouted > 0 {
+		say("WRONG: route %s has passed %s without sending", route, texts.Count(r.Unrouted, "message"))
+		say("    %s", texts.Safe(c.Command("replay --route "+shellword.Quote(r.Route)+" --state unrouted")))
+	}
+	if r.Replaying > 0 {
+		say("WRONG: route %s has %s waiting, which %s has not handled", route, texts.Count(r.Replaying, "replay"), consumer)
+		say("    %s", texts.Safe(c.Command("status    # shows why")))
+	}
+	switch {
+	case r.Failed():
+	case r.Compared == 0:
+		say("note: nothing to compare: route %s has no stored message of these topics and times", route)
+	case r.Undecided+r.Unknown > 0:
+		say("note: no message is known to be missing, but for %d it cannot be said", r.Undecided+r.Unknown)
+	case r.Waiting > 0:
+		say("note: %s has handled all that route %s has sent, but the route has not sent %s yet", consumer, route, texts.Count(r.Waiting, "message"))
+	default:
+		say("No problems. %s has handled all that route %s has sent.", consumer, route)
+	}
+	if r.LookBackExceeded {
+		say("note: at most %d messages from before --since were searched for scheduled ones. Leave it out to compare all", verify.LookBack)
+	}
+	return lines
+}
+
+func verdictLines(c *config.Config, r *verify.Report, inbox string) []string {
+	lines := verifyVerdicts(c, r)
+	if r.Compared == 0 {
+		return lines
+	}
+	lines = append(lines, "",
+		fmt.Sprintf("Compared %s since %s with the inbox in %s:", texts.Count(r.Compared, "message"), r.Oldest.Format(time.RFC3339), texts.Safe(inbox)))
 	add := func(n int, what string) {
 		if n > 0 {
 			lines = append(lines, fmt.Sprintf("  %*d %s", len(strconv.Itoa(r.Compared)), n, what))
@@ -58,7 +84,10 @@ func verdictLines(r *verify.Report, inbox string) []string {
 	}
 	add(r.Handled, "handled")
 	add(r.Missing, "missing")
-	add(r.NotSent, "not sent: waiting, failed, expired or discarded")
+	add(r.Unrouted, "unrouted")
+	add(r.Replaying, "replaying: not sent again yet")
+	add(r.Waiting, "not sent yet: waiting, scheduled or failed")
+	add(r.NotSent-r.Unrouted-r.Replaying-r.Waiting, "not sent: expired or discarded")
 	add(r.Unknown, "unknown: erased, deleted meanwhile, older than the inbox remembers (inbox_retention), or from before the route's topics changed")
 	if r.Behind {
 		add(r.Undecided, "undecided: the consumer is still catching up. Run this again later, or raise --max-wait")

@@ -38,9 +38,7 @@ func (v *verifyCommand) applySettings(settings *config.Config, c *verify.Check) 
 		at = inboxes.Address{URL: named.Inbox.Reveal(), Schema: cmp.Or(at.Schema, named.InboxSchema)}
 	}
 	c.Remembers = cmp.Or(c.Remembers, named.InboxRetention)
-	if named.Since.After(c.Since) {
-		c.Since = named.Since
-	}
+	c.Start = named.Since
 	if v.Topic == nil {
 		c.Takes, err = relay.Matcher(named.Topics)
 	}

@@ -26,7 +26,7 @@ type Report struct {
 	Compared int `json:"compared"`
 	Handled  int `json:"handled"`
 	Missing  int `json:"missing"`
-	// NotSent counts messages that wait, have failed or expired, or were discarded.
+	// NotSent counts messages that wait, are unrouted, have failed or expired, or were discarded.
 	NotSent int `json:"not_sent"`
 	// Unknown counts messages that the inbox may have forgotten, or that the route may not have taken.
 	Unknown int `json:"unknown"`
@@ -36,6 +36,18 @@ type Report struct {
 	Behind bool `json:"behind"`
 	// Full means that there were more suspects than MaxSuspects.
 	Full bool `json:"full"`
+
+	// The next three counts are separate parts of NotSent.
+
+	// Waiting counts messages that are pending, retrying, blocked, scheduled or failed.
+	Waiting int `json:"waiting"`
+	// Replaying counts replays that are still in such a state after the grace period.
+	Replaying int `json:"replaying"`
+	// Unrouted counts messages that the route has passed without an outcome. They need an operator.
+	Unrouted int `json:"unrouted"`
+
+	// LookBackExceeded means that some messages from before Check.Since were not searched. See LookBack.
+	LookBackExceeded bool `json:"look_back_exceeded,omitempty"`
 
 	// Groups has all missing messages, the oldest group first.
 	Groups []Group `json:"groups"`
@@ -67,6 +79,9 @@ type Message struct {
 	Type      string    `json:"type"`
 	CreatedAt time.Time `json:"created_at"`
 }
+
+// Failed reports whether the consumer lacks messages that it should have by now.
+func (r *Report) Failed() bool { return r.Missing+r.Replaying+r.Unrouted > 0 }
 
 // include counts a message as compared.
 func (r *Report) include(enqueued time.Time) {

@@ -27,6 +27,8 @@ const (
 	MaxSuspects = 500_000
 	// firstPause is the time before the second look. Each further pause is twice as long.
 	firstPause = 250 * time.Millisecond
+	// skipped is the state of a message that the route passed before it took the topic.
+	skipped outbox.State = "skipped"
 )
 
 // Inbox says which of the messages a consumer has handled.
@@ -41,8 +43,10 @@ type Check struct {
 	Route, Consumer string
 	// Takes reports whether the consumer takes a topic.
 	Takes func(topic string) bool
-	// Since and Until limit when the messages were enqueued. Each may be zero.
-	Since, Until time.Time
+	// Start and Until limit when the messages were enqueued. Each may be zero.
+	Start, Until time.Time
+	// Since leaves out messages that were both enqueued and due before it. It may be zero.
+	Since time.Time
 	// Remembers is how long this inbox keeps its records. 0 means the route's inbox_retention.
 	Remembers time.Duration
 	// Grace is how long the consumer must handle no suspect, before the suspects are missing.
@@ -60,7 +64,7 @@ type Check struct {
 // Forever is the value of Check.Remembers for an inbox that deletes no record.
 const Forever time.Duration = -1
 
-// suspect is a message that counts as sent, and that the inbox lacks.
+// suspect is a message that counts as sent or is being replayed, and that the inbox lacks.
 type suspect struct {
 	seq int64
 	id  uuid.UUID
@@ -118,7 +122,11 @@ func Compare(ctx context.Context, c Check) (*Run, error) {
 		r.check.maxSuspects = MaxSuspects
 	}
 	for _, shard := range route.Shards {
-		if err := r.scan(ctx, shard.Shard, 0, shard.Tail, func(items []admin.Item) error { return r.firstLook(ctx, shard.Shard, items) }); err != nil {
+		after, err := r.begin(ctx, shard, layout.Shards)
+		if err != nil {
+			return nil, err
+		}
+		if err := r.scan(ctx, shard.Shard, after, shard.Tail, func(items []admin.Item) error { return r.firstLook(ctx, shard.Shard, items) }); err != nil {
 			return nil, err
 		}
 	}
@@ -135,20 +143,25 @@ func Compare(ctx context.Context, c Check) (*Run, error) {
 func (r *Run) scan(ctx context.Context, shard int, after, last int64, each func([]admin.Item) error) error {
 	c := &r.check
 	for more := true; more && after < last; {
-		s := admin.Scan{Route: c.Route, Shard: shard, After: after, Filter: admin.Filter{Since: c.Since, Until: c.Until}, Look: page, Limit: page}
-		if after > 0 { // without both limits, a store can jump to Since
+		s := admin.Scan{Route: c.Route, Shard: shard, After: after, Filter: admin.Filter{Since: c.Start, Until: c.Until}, Look: page, Limit: page}
+		if after > 0 { // without both limits, a store can jump to Start
 			s.UpTo = last
 		}
 		w, err := c.Store.Scan(ctx, s)
 		if err != nil {
 			return err
 		}
-		if err := each(slices.DeleteFunc(w.Items, func(m admin.Item) bool { return m.Seq > last || !c.Takes(m.Topic) })); err != nil {
+		if err := each(slices.DeleteFunc(w.Items, func(m admin.Item) bool { return m.Seq > last || !c.covers(&m) })); err != nil {
 			return err
 		}
 		after, more = w.Last, w.More
 	}
 	return nil
+}
+
+// covers reports whether a message of the route is compared.
+func (c *Check) covers(m *admin.Item) bool {
+	return m.State != skipped && c.Takes(m.Topic) && (c.Since.IsZero() || !inboxrecord.Due(m.CreatedAt, m.NotBefore).Before(c.Since))
 }
 
 // firstLook counts the messages of a page, and keeps the suspects.
@@ -191,11 +204,19 @@ func (r *Run) firstLook(ctx context.Context, shard int, items []admin.Item) erro
 
 // excuse reports whether there is a reason why the inbox lacks the message. If so, it counts it.
 func (r *Run) excuse(m *admin.Item) bool {
+	forgotten := inboxrecord.MayBeForgotten(inboxrecord.Due(m.CreatedAt, m.NotBefore), r.now(), r.check.Remembers)
 	switch {
+	case m.State == outbox.StateExpired, m.State == outbox.StateDiscarded:
+		r.NotSent++
+	case m.State == admin.NoRoute:
+		r.NotSent++
+		r.Unrouted++
+	case m.Replay > 0 && !forgotten: // a replay repairs nothing until it arrives
+		return false
 	case m.State != outbox.StateSent && m.State != admin.Unknown:
 		r.NotSent++
-	case m.State == admin.Unknown, m.Expires.Equal(erased.Expires),
-		inboxrecord.MayBeForgotten(inboxrecord.Due(m.CreatedAt, m.NotBefore), r.now(), r.check.Remembers):
+		r.Waiting++
+	case m.State == admin.Unknown, m.Expires.Equal(erased.Expires), forgotten:
 		r.Unknown++
 	default:
 		return false
@@ -259,7 +280,8 @@ func (b *batch) ids() []uuid.UUID {
 	return ids
 }
 
-// conclude reads the remaining suspects again. Those that have no excuse by now are missing.
+// conclude reads the remaining suspects again. Those that have no excuse by now are missing,
+// unless their replay is waiting.
 func (r *Run) conclude(ctx context.Context) error {
 	for i := range r.batches {
 		b := &r.batches[i]
@@ -274,7 +296,12 @@ func (r *Run) conclude(ctx context.Context) error {
 				m := &items[j]
 				if s, ok := unseen[m.Seq]; ok && s.id == m.ID { // after a failover, the number may be another message's
 					delete(unseen, m.Seq)
-					if !r.excuse(m) {
+					switch {
+					case r.excuse(m):
+					case m.State != outbox.StateSent:
+						r.NotSent++
+						r.Replaying++
+					default:
 						b.suspects = append(b.suspects, s)
 						r.miss(m, r.check.Limit)
 					}

@@ -231,6 +231,10 @@ func TestAnOutboxOnSQLite(t *testing.T) {
 	s.says(stdout, "replay: changed 3 messages (audit entry 1)", `\x1b[2J`)
 	s.says(stderr, "every subscriber of route default gets these messages again, out of order")
 	s.says(postrider("audit"), "verify: missing in the inbox of billing")
+	postrider("pause", "default")
+	stdout, _ = s.run(1, "--check")
+	s.says(stdout, "WRONG: route default has 3 replays waiting", "postrider status --db ")
+	postrider("resume", "default")
 	if again := postrider("relay", "--once", "--to", "stdout:"); strings.Count(again, "\n") != 3 || strings.Contains(again, ids[3].String()) {
 		t.Errorf("sent again: %s", again)
 	}
