@@ -111,7 +111,7 @@ func (p *publisher) publish(ctx context.Context, m outbox.Message) error {
 		}
 		defer release()
 	}
-	err := p.handle(ctx, asConsumed(m))
+	err := p.handle(contract.WithHandler(ctx), asConsumed(m))
 	if panicked, ok := errors.AsType[*PanicError](err); ok {
 		p.log.ErrorContext(ctx, "handler panicked", "consumer", p.inbox.Name, "message_id", m.ID, "error", err, "stack", string(panicked.Stack))
 	}

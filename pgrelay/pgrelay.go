@@ -28,7 +28,8 @@ import (
 //
 // The relay does not close the pool. If the application uses all connections of the pool,
 // messages wait. So give the relay of a busy application its own pool, and set that up with
-// pgstore.Watchful. poll.Config says what a pool needs behind a pooler.
+// pgstore.Watchful. Handlers may share that pool. poll.Config says what a pool needs
+// behind a pooler.
 //
 // For other intervals, or for the write-ahead log, call poll.New and relay.New yourself.
 func New(pool *pgxpool.Pool, schema pgstore.Schema, config relay.Config) (*relay.Relay, error) {

@@ -19,6 +19,7 @@ type storeCapabilities struct {
 	reporter  Reporter
 	receipts  ReceiptKeeper
 	reports   contract.ReportReader
+	setup     contract.SetupChecker
 	sources   contract.SourceChecker
 	coverage  contract.CoverageKeeper
 }
@@ -30,6 +31,7 @@ func resolveStore(s Store) (can storeCapabilities) {
 	can.reporter, _ = wrap.As[Reporter](s)
 	can.receipts, _ = wrap.As[ReceiptKeeper](s)
 	can.reports, _ = wrap.As[contract.ReportReader](s)
+	can.setup, _ = wrap.As[contract.SetupChecker](s)
 	can.sources, _ = wrap.As[contract.SourceChecker](s)
 	can.coverage, _ = wrap.As[contract.CoverageKeeper](s)
 	return can

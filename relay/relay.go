@@ -103,6 +103,11 @@ func (r *Relay) relayUntil(ctx context.Context) error {
 	r.run, r.began = ctx, time.Now()
 	r.can = resolveStore(r.config.Store)
 	r.tables = r.can.coverageTables()
+	if r.can.setup != nil {
+		if warning := r.can.setup.SetupWarning(); warning != "" {
+			r.config.Logger.Warn(warning)
+		}
+	}
 	var cutPublishing, cutRecording context.CancelFunc
 	r.publishing, cutPublishing = context.WithCancel(context.WithoutCancel(ctx))
 	r.recording, cutRecording = context.WithCancel(context.WithoutCancel(ctx))

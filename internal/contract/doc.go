@@ -11,7 +11,7 @@
 // the feature off.
 //
 //	of a              asked by         interfaces
-//	relay.Store       relay            CoverageKeeper, ReportReader, SourceChecker
+//	relay.Store       relay            CoverageKeeper, ReportReader, SetupChecker, SourceChecker
 //	relay.Lease       relay            DiscardFinder, Finisher, Recycler
 //	outbox.Publisher  relay, tracing   HandlerPublisher
 //	pgstore.DB        pgstore          BatchingPool, LockLimitingPool
@@ -33,6 +33,7 @@
 //	WithStepTimeout  relay            largepayload
 //	WithYield        program          relay
 //	WithNoWait       inbox            inbox stores
+//	WithHandler      inbox            pgstore.Watchful
 //	WithAckWatcher   tracing          consumers
 //
 // One more, coverage.WithRequest, goes from the relay to relay.Store.Acquire.

@@ -40,3 +40,14 @@ func WithNoWait(ctx context.Context) context.Context {
 
 // IsNoWait reports whether ctx comes from WithNoWait.
 func IsNoWait(ctx context.Context) bool { return ctx.Value(noWaitKey{}) != nil }
+
+type handlerKey struct{}
+
+// WithHandler returns the context of a route's handler. Unlike the relay's own statements, those
+// of a handler may take any time.
+func WithHandler(ctx context.Context) context.Context {
+	return context.WithValue(ctx, handlerKey{}, true)
+}
+
+// IsHandler reports whether ctx comes from WithHandler.
+func IsHandler(ctx context.Context) bool { return ctx.Value(handlerKey{}) != nil }

@@ -16,6 +16,12 @@ type CoverageKeeper interface {
 	Coverage() any
 }
 
+// SetupChecker is an optional interface of a relay.Store. The relay logs its warning at startup.
+type SetupChecker interface {
+	// SetupWarning says what the store cannot do as it is configured, or returns "". It does no I/O.
+	SetupWarning() string
+}
+
 // SourceChecker is an optional interface of a relay.Store whose routes can get their messages from
 // tables of the application.
 type SourceChecker interface {

@@ -2,6 +2,7 @@ package poll
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -18,6 +19,17 @@ const checkAddressEvery = 20 * time.Second
 
 // primaryStartSQL returns no row on a standby.
 const primaryStartSQL = `SELECT pg_postmaster_start_time() WHERE NOT pg_is_in_recovery()`
+
+// SetupWarning returns a warning if the pool lacks the methods that are needed to follow a
+// failover, and otherwise "". The relay logs it at startup.
+func (s *Store) SetupWarning() string {
+	_, configured := s.cfg.Pool.(contract.ConfiguredPool[*pgxpool.Config])
+	if _, resettable := s.cfg.Pool.(contract.ResettablePool); configured && resettable {
+		return ""
+	}
+	return fmt.Sprintf("after a failover the relay may stay connected to the former primary: "+
+		"give its pool (%T) the methods Config and Reset of *pgxpool.Pool", s.cfg.Pool)
+}
 
 // followAddress makes the pool follow an address that has moved. A proxy or DNS may lead new
 // connections to a new primary, while the old one still answers on the open connections.

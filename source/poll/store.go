@@ -40,6 +40,9 @@ type Config struct {
 	// Behind a pooler that shares sessions, the pool must not use named statements: set
 	// pgx.QueryExecModeCacheDescribe. The search_path of the pool's role must not name a
 	// schema before pg_catalog.
+	//
+	// A wrapper of a *pgxpool.Pool must also forward Config and Reset. Without them the relay
+	// cannot leave a former primary that still answers, and warns at startup.
 	Pool pgstore.DB
 	// Stream reports committed messages sooner than a poll does. The default is no stream.
 	// The caller starts and stops it.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -42,6 +43,9 @@ const (
 // read-only transaction. Its connection is not used again. A session keeps the settings that its
 // role or database had when it began, so only a new session gets better ones.
 //
+// A connection that a route's handler has acquired with its context has no limit, and stays open
+// after these errors. It is still closed with the others when one of them gets no answer.
+//
 // One attempt to connect takes at most 5 s, or what connect_timeout in the URL says.
 func Watchful(config *pgxpool.Config, silence time.Duration) {
 	if silence == 0 {
@@ -60,9 +64,10 @@ func Watchful(config *pgxpool.Config, silence time.Duration) {
 		}
 		return conns.watch(conn), nil
 	}
+	exemptHandlers(config)
 	keep := c.OnPgError
 	c.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool {
-		if slices.Contains(hostileSessionCodes, err.Code) {
+		if slices.Contains(hostileSessionCodes, err.Code) && !isExempt(conn) {
 			return false
 		}
 		return keep == nil || keep(conn, err)
@@ -149,6 +154,7 @@ type watchedConn struct {
 	pool     *watchedConns
 	timer    *time.Timer
 	openedAt time.Time
+	exempt   atomic.Bool // a handler uses it, so a Read may wait for any time
 
 	mu           sync.Mutex
 	limit        time.Duration // how long the Read that waits may wait
@@ -166,7 +172,7 @@ func (c *watchedConn) Read(p []byte) (int, error) {
 	c.timer.Reset(limit)
 	c.mu.Unlock()
 	n, err := c.Conn.Read(p)
-	if n > 0 {
+	if n > 0 && !c.exempt.Load() {
 		c.pool.answered(time.Since(began))
 	}
 	c.mu.Lock()
@@ -213,6 +219,9 @@ func (c *watchedConn) silentSince(t time.Time) bool {
 
 // closeIfSilent gives up this connection, and all others that are as silent.
 func (c *watchedConn) closeIfSilent() {
+	if c.exempt.Load() {
+		return
+	}
 	c.mu.Lock()
 	limit, heard := c.limit, c.heard
 	answered := c.waitingSince.IsZero() || time.Since(c.waitingSince) < limit

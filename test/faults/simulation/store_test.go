@@ -131,6 +131,8 @@ func (s *store) KeepReceipts(ctx context.Context, route string, shard int, recei
 	})
 }
 
+func (*store) SetupWarning() string { return "" }
+
 func (s *store) BrokenSources(ctx context.Context) (map[string]string, error) {
 	return query(s.p, func() (map[string]string, error) {
 		if checker, ok := s.inner.(contract.SourceChecker); ok {
