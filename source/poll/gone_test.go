@@ -3,6 +3,7 @@ package poll_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -179,4 +180,23 @@ func TestARemovedRouteBeginsAnew(t *testing.T) {
 	lease := r.acquire(r.store)
 	r.enqueue(1, "new")
 	r.receive(lease, "new")
+}
+
+func TestACursorDeletedAfterAStopDoesNotStartNow(t *testing.T) {
+	for _, crashed := range []bool{false, true} {
+		r := newGoneRig(t, fmt.Sprint("stopped ", crashed))
+		if crashed { // only a parked message is left
+			if err := r.lease.Settle(t.Context(), []relay.Outcome{{Delivery: r.got[1], State: outbox.StateFailed}}); err != nil {
+				t.Fatal(err)
+			}
+			r.exec(`TRUNCATE {s}.mark`)
+		}
+		if err := r.lease.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		r.exec(`DELETE FROM {s}.cursor`)
+		if _, err := r.another().Acquire(t.Context(), r.claim); err == nil || !strings.Contains(err.Error(), "start: beginning") {
+			t.Errorf("crashed %v: got %v, want a refusal", crashed, err)
+		}
+	}
 }

@@ -168,7 +168,7 @@ func TestLeasesShareTransactions(t *testing.T) {
 		c.all(call)
 		c.wantBatches()
 	}
-	w.waitFor(`SELECT count(*) = $1 AND NOT EXISTS (SELECT FROM postrider.mark) FROM postrider.cursor
+	w.waitFor(`SELECT count(*) = $1 FROM postrider.cursor JOIN postrider.mark USING (route, shard)
 		WHERE pos::text = route AND destination = '"to" ' || route AND deaths = 0 AND lease_until = '-infinity'`, crowdSize)
 }
 

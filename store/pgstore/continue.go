@@ -36,6 +36,7 @@ const (
 // moveRouteSQL gives everything of one route to another. The new tokens fence relays that still
 // use the old name.
 var moveRouteSQL = []string{
+	`DELETE FROM {s}.mark WHERE route = $1 AND route <> $2`, // left by cursors that were deleted by hand
 	`UPDATE {s}.parked SET route = $1 WHERE route = $2`, `UPDATE {s}.gap SET route = $1 WHERE route = $2`, `UPDATE {s}.mark SET route = $1 WHERE route = $2`,
 	`UPDATE {s}.cursor SET route = $1, token = gen_random_uuid() WHERE route = $2`,
 }

@@ -20,16 +20,16 @@ const (
 	durableSQL = `SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`
 
 	giveLeaseUpSQL = `UPDATE {s}.cursor SET lease_until = '-infinity', token = gen_random_uuid() WHERE route = $1 AND shard = $2 AND token = $3`
-	// unmarkSQL deletes the mark of a lease. If somebody has deleted the cursor's row, the
-	// mark stays. It shows later that there was a lease.
-	unmarkSQL = `DELETE FROM {s}.mark WHERE route = $1 AND shard = $2 AND token = $3
+	// unmarkSQL invalidates the mark of a lease. Its row stays, to show that the route is not new.
+	// If somebody has deleted the cursor's row, the token stays too, for whyLost.
+	unmarkSQL = `UPDATE {s}.mark SET token = gen_random_uuid() WHERE route = $1 AND shard = $2 AND token = $3
 		AND EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2)`
 )
 
 // sharedClose does both for many leases.
 var sharedClose = &shared{ends: true, sql: `WITH ended AS (UPDATE {s}.cursor SET lease_until = '-infinity', token = gen_random_uuid()
 			WHERE ctid = ANY (ARRAY(SELECT ctid FROM {s}.cursor AS c WHERE ` + namedSQL + ` AND ` + ownSQL + ` FOR NO KEY UPDATE SKIP LOCKED)) RETURNING route),
-		unmarked AS (DELETE FROM {s}.mark AS c WHERE c.route = ANY (ARRAY(SELECT route FROM ended)) AND c.shard = {shard} AND ` + ownSQL + `)
+		unmarked AS (UPDATE {s}.mark AS c SET token = gen_random_uuid() WHERE c.route = ANY (ARRAY(SELECT route FROM ended)) AND c.shard = {shard} AND ` + ownSQL + `)
 	SELECT route FROM ended`}
 
 // Cursor is the lease on one shard of one route, with the state that was loaded under it. The

@@ -11,7 +11,11 @@ import (
 )
 
 const (
-	markedSQL = `SELECT ARRAY(SELECT route FROM {s}.mark WHERE route = ANY ($1::text[]) AND shard = $2)`
+	// markedSQL lists the routes that had a cursor before. A crash empties only the table of marks.
+	markedSQL = `SELECT ARRAY(SELECT route FROM unnest($1::text[]) AS c (route) WHERE coalesce(
+		(SELECT true FROM {s}.mark WHERE route = c.route AND shard = $2),
+		(SELECT true FROM {s}.gap WHERE route = c.route AND shard = $2 ORDER BY id LIMIT 1),
+		(SELECT true FROM {s}.parked WHERE route = c.route AND shard = $2 ORDER BY seq LIMIT 1)))`
 
 	// resumeDeletedSQL can set seen to its own snapshot, because everything settled was read
 	// before.
@@ -48,10 +52,9 @@ func (c *Cursor) fencedError(ctx context.Context) (err error) {
 		"(to start a route from the beginning, use 'postrider route remove'): %w", c.claim.Shard, c.claim.Route, c.schema.Table("cursor"), c.lastState.pos, relay.ErrFenced)
 }
 
-// resumeDeleted is for a cursor whose earlier row was deleted while a relay had the lease. The mark
-// of that lease shows this. If the lease was in this process, earlier is where it stood, and the
-// cursor goes on there. If it was in another process, resumeDeleted returns an error for
-// relay.StartNow.
+// resumeDeleted is for a cursor whose earlier row was deleted; see markedSQL. If this process had
+// the lease then, earlier is where it stood, and the cursor goes on there. Otherwise resumeDeleted
+// returns an error for relay.StartNow.
 func (c *Cursor) resumeDeleted(ctx context.Context, tx pgx.Tx, earlier *Stood) error {
 	switch {
 	case earlier != nil:
@@ -61,6 +64,7 @@ func (c *Cursor) resumeDeleted(ctx context.Context, tx pgx.Tx, earlier *Stood) e
 	case c.claim.Start != relay.StartNow:
 		return nil // the route begins at the beginning, which loses nothing
 	}
-	return fmt.Errorf("its row in %s was deleted while a relay had the lease, so start: now could skip unsent messages. "+
-		"If that relay is still running, it continues by itself. If not, set start: beginning to send all stored messages", c.schema.Table("cursor"))
+	return fmt.Errorf("its row in %s was deleted, so start: now could skip unsent messages. "+
+		"If a running relay had the lease, it continues by itself. If not, set start: beginning to send all stored messages, "+
+		"or run 'postrider route remove --force' while this relay runs to skip them", c.schema.Table("cursor"))
 }

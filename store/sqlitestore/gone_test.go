@@ -92,3 +92,27 @@ func TestALeaseOfADeletedCursorStaysFenced(t *testing.T) {
 		t.Errorf("settle: %v", err)
 	}
 }
+
+func TestAnotherProcessSkipsNothingAfterADeletedCursor(t *testing.T) {
+	s, path, now, lease := startingNow(t)
+	fail := func(d relay.Delivery) {
+		t.Helper()
+		if err := errors.Join(lease.Settle(t.Context(), []relay.Outcome{{Delivery: d, State: outbox.StateFailed}}), lease.Close(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+	}
+	fail(receive(t, lease, "not read")[0])
+	exec1(t, s.DB(), `DELETE FROM postrider_cursor`)
+	enqueue(t, s.DB(), "later")
+	lease, err := open(t, path, sqlitestore.Options{}).Acquire(t.Context(), now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fail(receive(t, lease, "sent", "in hand", "not read", "later")[3])
+
+	// Earlier versions do not record the start, but the parked message shows that the route has run.
+	exec1(t, s.DB(), `DELETE FROM postrider_cursor; DELETE FROM postrider_receipt`)
+	if _, err := s.Acquire(t.Context(), now); err == nil || !strings.Contains(err.Error(), "start: beginning") {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}

@@ -100,7 +100,7 @@ func (a *Admin) removeRoute(ctx context.Context, route string, force bool, entry
 	return removed, a.db.inTx(ctx, func(tx *transaction) error {
 		_, err1 := tx.ExecContext(ctx, removeCursorSQL, route)
 		_, err2 := tx.ExecContext(ctx, removeRouteSQL, route)
-		return errors.Join(err1, err2)
+		return errors.Join(err1, err2, unmarkStart(ctx, tx, route))
 	})
 }
 

@@ -116,7 +116,7 @@ func (s *Store) Continue(ctx context.Context, route, from string) (moved bool, e
 			}
 		}
 		moved = true
-		return nil
+		return unmarkStart(ctx, tx, from)
 	})
 	if err != nil {
 		return false, s.dialect.errorf("route %s continues %s: %w", route, from, err)

@@ -226,6 +226,9 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 	if err == nil {
 		err = tx.QueryRowContext(ctx, acquiredSQL, l.claim.Route, l.claim.Shard).Scan(&l.token, &l.deaths, &l.lastState.started, &l.lastState.topicsFrom, &l.takenAt)
 	}
+	if err == nil {
+		err = l.markStart(ctx, tx)
+	}
 	if err != nil {
 		return fmt.Errorf("take the cursor: %w", err)
 	}
