@@ -27,8 +27,6 @@ const (
 	MaxSuspects = 500_000
 	// firstPause is the time before the second look. Each further pause is twice as long.
 	firstPause = 250 * time.Millisecond
-	// skipped is the state of a message that the route passed before it took the topic.
-	skipped outbox.State = "skipped"
 )
 
 // Inbox says which of the messages a consumer has handled.
@@ -161,7 +159,7 @@ func (r *Run) scan(ctx context.Context, shard int, after, last int64, each func(
 
 // covers reports whether a message of the route is compared.
 func (c *Check) covers(m *admin.Item) bool {
-	return m.State != skipped && c.Takes(m.Topic) && (c.Since.IsZero() || !inboxrecord.Due(m.CreatedAt, m.NotBefore).Before(c.Since))
+	return m.State != admin.Skipped && c.Takes(m.Topic) && (c.Since.IsZero() || !inboxrecord.Due(m.CreatedAt, m.NotBefore).Before(c.Since))
 }
 
 // firstLook counts the messages of a page, and keeps the suspects.
