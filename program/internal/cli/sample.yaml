@@ -20,7 +20,7 @@ source: auto                 # auto, wal (write-ahead log) or poll
 #wal: {slot: postrider_shop, publication: postrider, max_retained: 1GiB}
 
 retention:                   # how long messages are kept, or keep: for ever
-  sent: 24h
+  #sent: 24h                 # if unset: 24h, or longer if another route has that
   failed: keep
 
 limits:
