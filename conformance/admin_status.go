@@ -3,9 +3,13 @@ package conformance
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -46,6 +50,32 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 			}
 			r.enqueue(messages("k", "a", "b")...)
 			near(r, "the oldest message", r.status().Stored.Oldest)
+		}},
+		{name: "unrouted messages among many newer ones", run: func(r *storeRig[Tx]) {
+			keeper, ok := wrap.As[contract.CoverageKeeper](r.h.Store)
+			if !ok {
+				return
+			}
+			r.enqueue(outbox.Message{Topic: "typo"}, message("", "first"), outbox.Message{Topic: "typo"})
+			r.enqueue(messages("", numbered(20)...)...)
+			lease := r.acquire(topics("orders"))
+			r.settle(lease, sent(r.take(lease, 21)...)...)
+			reports := func(want string) {
+				r.tb.Helper()
+				s, err := r.admin().Status(r.ctx, admin.StatusOptions{LookBack: 5})
+				r.ok("status", err)
+				if got := s.Findings(time.Hour); len(got) != min(len(want), 1) || want != "" && !strings.Contains(got[0].Text, want) {
+					r.tb.Fatalf("findings %+v, want %q", got, want)
+				}
+			}
+			reports("only the newest messages have been checked")
+			_, err := coverage.Survey(r.ctx, keeper.Coverage().(coverage.Tables), 0)
+			r.ok("survey", err)
+			reports("topic typo: 2 messages")
+			r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Places: []admin.Place{{Seq: 3}}}})
+			reports("topic typo: 1 message")
+			r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "typo", States: []outbox.State{admin.NoRoute}}})
+			reports("")
 		}},
 		{name: "lag, counts and the last error", run: func(r *storeRig[Tx]) {
 			r.enqueue(message("k", "1"), message("k", "2"), message("k", "3"), message("", "4"), message("", "5"), message("", "6"), message("", "7"))

@@ -34,7 +34,7 @@ func CheckPlans(t *testing.T, db *sql.DB) {
 		"retry":        {actions[admin.Retry].change, "postrider_parked_seq (route=? AND shard=? AND seq=?)", false},
 		"release":      {actions[admin.Release].change, "postrider_parked_seq (route=? AND shard=? AND seq=?)", false},
 		"discard":      {actions[admin.Discard].change, "postrider_parked_seq (route=? AND shard=? AND seq=?)", false},
-		"replay":       {actions[admin.Replay].change, "SEARCH postrider_log_0 USING INTEGER PRIMARY KEY (rowid=?)", false},
+		"replay":       {replaySQL, "SEARCH postrider_log_0 USING INTEGER PRIMARY KEY (rowid=?)", false},
 		"heard":        {operatorSettledSQL, "postrider_parked_seq (route=? AND shard=? AND seq=?)", false},
 		"settle":       {settleCursorSQL, "SEARCH postrider_cursor USING PRIMARY KEY (route=? AND shard=?)", false},
 		"record":       {`SELECT 1 FROM postrider_inbox WHERE consumer = ? AND id = ?`, "USING PRIMARY KEY (consumer=? AND id=?)", false},

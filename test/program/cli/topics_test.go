@@ -65,7 +65,7 @@ func TestTopicsAddedToARoute(t *testing.T) {
 		}
 		s.awaitListed(n, "--state", "sent")
 		stop(p)
-		replay := "postrider replay --route %s --state unknown --topic mail --"
+		replay := "postrider replay --route %s --state unrouted --topic mail --"
 		s.fails(0, []string{"status"}, "no route takes topic mail", fmt.Sprintf(replay, "NAME"))
 		file := write(t, t.TempDir(), "p.yaml", `{routes: [{name: shop, topics: [orders, mail], to: "sqs://`+s.queue+`"}]}`)
 		if r := diagnose(t, db, "--config", file).want(t, "topics", "warning", "no route takes topic mail"); len(r.Mend) != 2 || !strings.HasPrefix(r.Mend[1], fmt.Sprintf(replay, "shop")) {
@@ -81,12 +81,12 @@ func TestTopicsAddedToARoute(t *testing.T) {
 		if command == nil {
 			t.Fatalf("no command in %s", line)
 		}
-		s.awaitListed(n, "--topic", "mail", "--state", "unknown")
-		const why = "the route read past it before the route took new topics, so it is not known whether it was sent"
-		if list := s.run("list", "--topic", "mail"); !strings.HasSuffix(list, "\nunknown: "+why+"\n") {
+		s.awaitListed(n, "--topic", "mail", "--route", "shop", "--state", "unrouted")
+		const why = "nobody sends it, because no route takes its topic, or the route began to take the topic after it"
+		if list := s.run("list", "--topic", "mail"); !strings.HasSuffix(list, "\nno route: "+why+"\n") {
 			t.Errorf("list: %s", list)
 		}
-		if show := s.run("show", s.list("--topic", "mail").Messages[0].ID); !strings.Contains(show, "unknown ("+why+")") {
+		if show := s.run("show", s.list("--topic", "mail").Messages[0].ID); !strings.Contains(show, "unrouted ("+why+")") {
 			t.Errorf("show: %s", show)
 		}
 		s.purge()

@@ -1,0 +1,228 @@
+// Package deployment runs relay processes with changing configurations against one database and one
+// webhook receiver. It uses only SQL and the command line, so it also works with released binaries.
+package deployment
+
+import (
+	"database/sql"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/mysqlurl"
+	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/mysqlstore"
+	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/store/sqlitestore"
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+// Deployment is one outbox with two shards.
+type Deployment struct {
+	T      *testing.T
+	Binary string // for the next command
+	URL    string // for the next command
+	SQL    *sql.DB
+	Tables string // the prefix of the tables' names
+
+	writer   *outbox.Writer[*sql.Tx]
+	receiver string
+	keyFile  string
+
+	mu       sync.Mutex
+	enqueued []outbox.Message
+	arrived  map[string][]int // by route: indexes of enqueued, with repeats
+}
+
+// Each runs a test on an empty database of each kind.
+func Each(t *testing.T, test func(*Deployment)) {
+	testsize.Slow(t)
+	t.Parallel()
+	t.Run("postgres", func(t *testing.T) { t.Parallel(); test(New(t, pgtest.Database(t))) })
+	t.Run("sqlite", func(t *testing.T) { t.Parallel(); test(New(t, "sqlite:"+filepath.Join(t.TempDir(), "outbox.db"))) })
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) { test(New(t, mysqltest.URL(mysqltest.Database(t, f)))) })
+}
+
+// New returns a deployment without tables.
+func New(t *testing.T, url string) *Deployment {
+	d := &Deployment{T: t, Binary: programs.Postrider, URL: url, Tables: "postrider_", arrived: map[string][]int{}}
+	var err error
+	if path, ok := strings.CutPrefix(url, "sqlite:"); ok {
+		d.writer = outbox.NewWriter(sqlitestore.SQL{})
+		d.SQL, err = sql.Open("sqlite", path+"?_pragma=busy_timeout(60000)&_txlock=immediate")
+	} else if mysqlurl.Is(url) {
+		config, err := mysqlurl.Parse(url)
+		d.must(err)
+		d.writer, d.SQL = outbox.NewWriter(mysqlstore.SQL{}), mysqltest.Open(t, config)
+	} else {
+		d.writer, d.Tables = outbox.NewWriter(pgstore.SQL{}), "postrider."
+		d.SQL, err = sql.Open("pgx", url)
+	}
+	d.must(err)
+	server := httptest.NewServer(http.HandlerFunc(d.receive))
+	t.Cleanup(func() { server.Close(); _ = d.SQL.Close() })
+	d.receiver, d.keyFile = server.URL, d.file("whsec_"+base64.StdEncoding.EncodeToString([]byte(uuid.NewString())))
+	return d
+}
+
+func (d *Deployment) must(err error) {
+	d.T.Helper()
+	if err != nil {
+		d.T.Fatal(err)
+	}
+}
+
+func (d *Deployment) file(text string) string {
+	path := filepath.Join(d.T.TempDir(), "file")
+	d.must(os.WriteFile(path, []byte(text), 0o600))
+	return path
+}
+
+func (d *Deployment) receive(_ http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	if n, err := strconv.Atoi(string(body)); err == nil { // otherwise it is a check of the destination
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.arrived[r.URL.Path[1:]] = append(d.arrived[r.URL.Path[1:]], n)
+	}
+}
+
+// Config returns the flag for a configuration file. Each route is written as "name: topic, topic".
+func (d *Deployment) Config(routes ...string) string {
+	text := "routes:\n"
+	for _, route := range routes {
+		name, topics, _ := strings.Cut(route, ":")
+		text += fmt.Sprintf("- {name: %s, topics: [%s], to: '%s/%[1]s#secret_file=%[4]s&allow=127.0.0.1'}\n", name, topics, d.receiver, d.keyFile)
+	}
+	return "--config=" + d.file(text)
+}
+
+// Run runs a command, and checks its exit code and that its output has some texts.
+func (d *Deployment) Run(want int, command string, texts ...string) string {
+	d.T.Helper()
+	code, out, log := programs.Run(d.T, programs.Environment(d.T), d.Binary, append(strings.Fields(command), "--db", d.URL)...)
+	if code != want || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out+log, text) }) {
+		d.T.Fatalf("%s: exit code %d, want %d and %q\n%s%s", command, code, want, texts, out, log)
+	}
+	return out
+}
+
+// Start starts a relay, and waits until it has joined the others.
+func (d *Deployment) Start(flags string) *programs.Process {
+	before := d.Status().Relays
+	p := programs.Start(d.T, programs.Environment(d.T), d.Binary, append(strings.Fields("relay --http off "+flags), "--db", d.URL)...)
+	d.Await("the relay has joined", func() bool {
+		s := d.Status()
+		return !slices.ContainsFunc(s.Routes, func(r admin.RouteStatus) bool { return len(r.Shards) < s.Shards }) &&
+			slices.ContainsFunc(s.Relays, func(r admin.RelayStatus) bool {
+				return !slices.ContainsFunc(before, func(old admin.RelayStatus) bool { return old.Owner == r.Owner })
+			})
+	})
+	return p
+}
+
+// Await waits for a condition.
+func (d *Deployment) Await(what string, holds func() bool) {
+	d.T.Helper()
+	programs.Eventually(d.T, what, nil, func() error { return programs.Unless(holds(), "not yet") })
+}
+
+// Status returns the output of status.
+func (d *Deployment) Status() (s admin.Status) {
+	d.must(json.Unmarshal([]byte(d.Run(0, "status --json")), &s))
+	return s
+}
+
+// Count returns how many messages list finds.
+func (d *Deployment) Count(filter string) int {
+	var page admin.Page
+	d.must(json.Unmarshal([]byte(d.Run(0, "list --json --limit 10000 "+filter)), &page))
+	return len(page.Messages)
+}
+
+// Enqueue commits n messages with each topic, in turns, on ten keys. It is safe for concurrent use.
+func (d *Deployment) Enqueue(n int, like outbox.Message, topics ...string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	first := len(d.enqueued)
+	for i := range n * len(topics) {
+		like.Topic, like.Key, like.Payload = topics[i%len(topics)], strconv.Itoa(i/len(topics)%10), []byte(strconv.Itoa(len(d.enqueued)))
+		d.enqueued = append(d.enqueued, like)
+	}
+	ctx := d.T.Context()
+	if err := sqltx.InTx(ctx, d.SQL, func(tx *sql.Tx) error { return d.writer.Enqueue(ctx, tx, d.enqueued[first:]...) }); err != nil {
+		d.T.Error(err)
+	}
+}
+
+// Arrived returns how many requests the route has sent.
+func (d *Deployment) Arrived(route string) int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.arrived[route])
+}
+
+// AwaitInOrder waits until the route has sent all messages of these topics, and checks the order of their keys.
+func (d *Deployment) AwaitInOrder(route string, topics ...string) {
+	d.T.Helper()
+	programs.Eventually(d.T, "all messages arrive", nil, func() error {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		missing, last := map[int]bool{}, map[string]int{}
+		for i, m := range d.enqueued {
+			if slices.Contains(topics, m.Topic) {
+				missing[i] = true
+			}
+		}
+		for _, i := range d.arrived[route] {
+			if key := d.enqueued[i].Key; missing[i] {
+				if delete(missing, i); i < last[key] {
+					d.T.Fatalf("message %d of key %s came after %d", i, key, last[key])
+				}
+				last[key] = i
+			}
+		}
+		return programs.Unless(len(missing) == 0, "%d are missing", len(missing))
+	})
+}
+
+// Exec runs a statement. An @ stands for Tables.
+func (d *Deployment) Exec(statement string) {
+	d.T.Helper()
+	_, err := d.SQL.ExecContext(d.T.Context(), strings.ReplaceAll(statement, "@", d.Tables))
+	d.must(err)
+}
+
+// Age moves a time column of all stored messages two days back.
+func (d *Deployment) Age(column string) {
+	d.Status() // on MySQL, this moves new messages to the message tables
+	twoDays := "172800000000"
+	if d.Tables == "postrider." {
+		twoDays = "interval '2 days'"
+	}
+	for shard := range 2 {
+		d.Exec(fmt.Sprintf("UPDATE @log_%d SET %s = %[2]s - %s", shard, column, twoDays))
+	}
+}
+
+// Stored returns the number of messages in the message tables.
+func (d *Deployment) Stored() (n int) {
+	d.must(d.SQL.QueryRowContext(d.T.Context(), fmt.Sprintf("SELECT (SELECT count(*) FROM %slog_0) + (SELECT count(*) FROM %[1]slog_1)", d.Tables)).Scan(&n))
+	return n
+}

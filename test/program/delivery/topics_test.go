@@ -1,0 +1,143 @@
+package delivery
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/test/internal/deployment"
+)
+
+func TestAddingATopic(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		old := d.Start("--retention-sent 0s " + d.Config("notify: mail"))
+		next := d.Start("--retention-sent 0s " + d.Config("notify: mail, sms"))
+		d.Enqueue(n, plain, "sms", "mail")
+		d.AwaitInOrder("notify", "mail", "sms") // also while the old relay runs
+		d.Run(0, "status --check", "its relays take different topics")
+		old.Stop()
+		d.Await("all is deleted", func() bool { return d.Stored() == 0 })
+		d.Run(0, "status --check", "No problems")
+		next.Stop()
+	})
+}
+
+// The single run gets no shard, and is gone before the messages come. Only the database can tell the holder.
+func TestTheHolderLearnsOfATopicBeforeItsMessages(t *testing.T) {
+	test := func(d *deployment.Deployment, flags string, ready func()) {
+		old := d.Start(flags + " --lease 10m " + d.Config("notify: mail"))
+		ready()
+		d.Run(0, once+d.Config("notify: mail, sms"))
+		d.Enqueue(n, plain, "sms", "mail")
+		d.Await("they wait", func() bool { return d.Count("--topic mail --state blocked,sent") == n })
+		old.Stop()
+		next := d.Start(d.Config("notify: mail, sms"))
+		d.AwaitInOrder("notify", "mail", "sms")
+		next.Stop()
+	}
+	each(t, func(d *deployment.Deployment) { test(d, "", func() {}) })
+	t.Run("stream", func(t *testing.T) {
+		testsize.Slow(t)
+		d := deployment.New(t, pgtest.Server(t, "wal_level=logical").URL("postgres"))
+		d.Run(0, "migrate up --shards 2")
+		test(d, "--source wal", func() {
+			d.Await("the relay streams", func() bool { s := d.Status().Slots; return len(s) > 0 && s[0].Active })
+			for range 20 {
+				d.Enqueue(10, plain, "other")
+				time.Sleep(100 * time.Millisecond) // the test also holds for leases that have not joined the stream
+			}
+		})
+	})
+}
+
+func TestRemovingATopic(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		const flags = "--lease 2s --retention-sent 0s --retention-failed 0s "
+		wide := flags + d.Config("notify: mail, sms", "audit: sms")
+		d.Run(0, once+wide)
+		d.Enqueue(n, plain, "sms", "mail")
+		narrow := d.Start(flags + d.Config("notify: mail", "audit: sms"))
+		d.AwaitInOrder("notify", "mail") // after the grace period
+		d.Await("they are reported", func() bool { return d.Count("--route notify --state failed,unrouted") == n })
+		narrow.Stop()
+		d.Run(0, once+flags+d.Config("notify: mail", "audit: sms"))
+		expect(d, "kept", d.Count("--route notify --state failed,unrouted"), n)
+
+		next := d.Start(wide)
+		if d.Count("--state failed") > 0 {
+			follow(d, "retry --route notify")
+			d.Await("they are sent", func() bool { return d.Count("--state retrying") == 0 })
+		}
+		if d.Count("--state unrouted") > 0 { // a slow relay had not read them within the grace period
+			follow(d, "replay --route notify --state unrouted --topic sms")
+		}
+		d.AwaitInOrder("notify", "sms")
+		next.Stop()
+	})
+}
+
+func TestStatesSurviveANewTopic(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		d.Enqueue(n, plain, "mail", "sms")
+		d.Run(0, once+d.Config("notify: mail", "audit: sms"))
+		wide := once + d.Config("notify: mail, sms", "audit: sms")
+		d.Run(0, wide)
+		for _, state := range []string{"sent", "skipped"} {
+			expect(d, state, d.Count("--route notify --state "+state), n)
+			if inView := 0; d.Tables == "postrider." {
+				err := d.SQL.QueryRow("SELECT count(*) FROM postrider.messages WHERE route = 'notify' AND state = $1", state).Scan(&inView)
+				expect(d, fmt.Sprint(state, " in the view; ", err), inView, n)
+			}
+		}
+		d.Run(0, "status --check")
+		d.Run(0, "replay --route notify --since 1h --yes")
+		d.Run(0, "replay --route notify --state unknown --topic sms --yes") // as v0.3.0 advises
+		d.Run(0, wide)
+		expect(d, "requests", d.Arrived("notify"), 3*n)
+		expect(d, "sms sent", d.Count("--route notify --topic sms --state sent"), n)
+	})
+}
+
+// A relay of v0.3.0 takes a shard over, and writes only the columns that it knows.
+func TestAnOlderRelaySkipsAnOwedTopic(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		run := once + "--retention-sent 0s " + d.Config("notify: mail, sms", "audit: sms")
+		d.Enqueue(n, plain, "sms")
+		d.Run(0, once+d.Config("notify: mail, sms", "audit: sms"))
+		d.Enqueue(n, plain, "sms")
+		d.Status()
+		narrow := map[bool]string{true: `{mail}`, false: `["mail"]`}[d.Tables == "postrider."]
+		for shard := range 2 {
+			d.Exec(fmt.Sprintf("UPDATE @cursor SET topics = '%s', pos = (SELECT max(seq) FROM @log_%d) WHERE route = 'notify' AND shard = %[2]d", narrow, shard))
+		}
+		if d.Tables == "postrider." {
+			d.Exec("UPDATE @cursor SET seen = pg_current_xact_id()")
+		}
+		d.Run(0, run)
+		expect(d, "stored", d.Stored(), n)
+		follow(d, "replay --route notify --state unrouted --topic sms")
+		d.Run(0, run)
+		d.AwaitInOrder("notify", "sms")
+		d.Run(0, "status --check")
+	})
+}
+
+func TestUnknownMessagesOfAnOlderRelay(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		run := once + d.Config("notify: mail")
+		d.Enqueue(n, plain, "mail")
+		d.Run(0, run)
+		d.Exec("UPDATE @cursor SET coverage = NULL, topics_from = pos")
+		d.Run(0, run)
+		d.Run(0, "status --check", "list --route notify --state unknown")
+		expect(d, "unknown", d.Count("--state unknown"), n)
+		d.Age("created_at")
+		d.Run(0, run)
+		if expect(d, "stored", d.Stored(), 0); strings.Contains(d.Run(0, "status"), "--state unknown") {
+			d.T.Error("the note stays")
+		}
+	})
+}
