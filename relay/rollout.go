@@ -27,40 +27,35 @@ func (r *route) follow(c *coverage.Cursor, readAfter time.Time) {
 	}
 }
 
-// quotaOf returns the owner's number of shards, after relays have passed theirs on to others that take all
-// their topics and more. The sum stays the same, also with older relays, which pass nothing on.
+// quotaOf returns the owner's number of shards. During a rollout, the relays of one subscription get those
+// of the others. That is the oldest, because its relays are about to stop, unless another includes its
+// topics. The sum stays the same, also beside older versions, which keep their shards.
 func (r *route) quotaOf(owner string, quotas map[string]int) int {
 	r.mu.Lock()
 	rivals := r.rivals
 	r.mu.Unlock()
-	if len(rivals) < 2 {
-		return quotas[owner]
-	}
-	takes := map[string][]string{}
+	var chosen, patterns []string
+	shards, subscribed, kinds := 0, false, 0
 	for _, s := range rivals {
-		for relay := range s.Relays {
-			if _, serves := quotas[relay]; serves {
-				takes[relay] = s.Topics
+		var serving []string
+		for _, relay := range slices.Sorted(maps.Keys(s.Relays)) {
+			if quota, serves := quotas[relay]; serves {
+				serving, shards, subscribed = append(serving, relay), shards+quota, subscribed || relay == owner
+			}
+		}
+		if serving != nil {
+			if kinds++; topics.Covers(s.Topics, patterns) {
+				chosen, patterns = serving, s.Topics
 			}
 		}
 	}
-	var best []string
-	shards, all := 0, slices.Sorted(maps.Keys(takes))
-	for _, relay := range all {
-		takesMore := func(other string) bool {
-			return topics.Covers(takes[other], takes[relay]) && !topics.Covers(takes[relay], takes[other])
-		}
-		if shards += quotas[relay]; !slices.ContainsFunc(all, takesMore) {
-			best = append(best, relay)
-		}
-	}
-	switch rank := slices.Index(best, owner); {
-	case takes[owner] == nil || len(best) == len(all):
+	switch rank := slices.Index(chosen, owner); {
+	case !subscribed || kinds < 2:
 		return quotas[owner]
 	case rank < 0:
 		return 0
 	default:
-		return (shards + len(best) - 1 - rank) / len(best)
+		return (shards + len(chosen) - 1 - rank) / len(chosen)
 	}
 }
 

@@ -32,14 +32,19 @@ func atVersion(t *testing.T, version, shards int) *pgxpool.Pool {
 	return pool
 }
 
-// The lock would stop a migration that reads the table, and a rewrite would give it another file.
+// The trigger would stop a migration that reads the table, and a rewrite would give it another file. The
+// lock lets a migration do no more than name the table in a view.
 func TestNoMigrationReadsOrRewritesAMessageTable(t *testing.T) {
 	pool := atVersion(t, 1, 1)
 	exec(t, pool, `SELECT postrider.enqueue('t', 'p')`)
+	exec(t, pool, `CREATE FUNCTION unread() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			ASSERT pg_stat_get_xact_tuples_returned('postrider.log_0'::regclass) + pg_stat_get_xact_tuples_returned('postrider.log_0_pkey'::regclass) = 0, 'the table was read';
+			RETURN NULL; END $$;
+		CREATE CONSTRAINT TRIGGER unread AFTER INSERT OR UPDATE ON postrider.meta INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION unread()`)
 	const filesSQL = `SELECT array_agg(relfilenode ORDER BY relname)::text FROM pg_class WHERE relname LIKE 'log\_0%'`
 	var before, after string
 	err := pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
-		_, locked := tx.Exec(t.Context(), `LOCK TABLE postrider.log_0`)
+		_, locked := tx.Exec(t.Context(), `LOCK TABLE postrider.log_0 IN EXCLUSIVE MODE`)
 		read := tx.QueryRow(t.Context(), filesSQL).Scan(&before)
 		_, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Timeout: 10 * time.Second})
 		return errors.Join(locked, read, err, tx.QueryRow(t.Context(), filesSQL).Scan(&after))

@@ -53,6 +53,18 @@ func TestTheHolderLearnsOfATopicBeforeItsMessages(t *testing.T) {
 	})
 }
 
+func TestSwappingATopic(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		old, next := d.Start(d.Config("notify: sms")), d.Start(d.Config("notify: push"))
+		d.Enqueue(n, plain, "sms")
+		d.Enqueue(n, plain, "push")
+		d.AwaitInOrder("notify", "sms")
+		old.Stop()
+		d.AwaitInOrder("notify", "sms", "push")
+		next.Stop()
+	})
+}
+
 func TestRemovingATopic(t *testing.T) {
 	each(t, func(d *deployment.Deployment) {
 		const flags = "--lease 2s --retention-sent 0s --retention-failed 0s "
