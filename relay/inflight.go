@@ -83,13 +83,15 @@ func (it *item) ended() {
 }
 
 // identity tells the messages of a shard apart. Ids alone may repeat, since SQL writers
-// choose them. Numbers alone may repeat after the database was restored.
+// choose them. Numbers alone may repeat after the database was restored. A replay has the number
+// and the id of its original.
 type identity struct {
-	seq int64
-	id  uuid.UUID
+	seq    int64
+	id     uuid.UUID
+	replay int64
 }
 
-func identityOf(d *Delivery) identity { return identity{d.Seq, d.Message.ID} }
+func identityOf(d *Delivery) identity { return identity{d.Seq, d.Message.ID, d.Message.Replay} }
 
 // page is what one Receive returned.
 type page struct {
