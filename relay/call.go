@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"slices"
 	"time"
 
 	"github.com/postrider/postrider/outbox"
@@ -36,6 +35,7 @@ type call struct {
 	late     bool      // it has run out of time
 	cut      bool      // it got less time than usual
 
+	credit    int  // so many of its messages need not wait for Route.Rate
 	round     int  // of the destination's pace when the call began
 	withdrawn bool // the relay cancelled it because of its lease, a handover, a stop or a discard
 	lapsed    bool // it was because of its lease. The route's mutex guards it
@@ -80,7 +80,7 @@ func (r *route) takeCall(now time.Time) *call {
 
 // newCall begins a call with messages that were taken out of an outlet.
 func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
-	c := &call{batch: b, outlet: o, began: now}
+	c := &call{batch: b, outlet: o, began: now, credit: r.rateCredit.take(len(b.items), now)}
 	r.calls += r.weight(len(o.to.calls))
 	r.publishing += len(b.items)
 	if b.probe {
@@ -133,27 +133,6 @@ func (d *destination) withdraw(c *call, err error) {
 		why = saysLapsed
 	}
 	w.parkFor(it, c.outlet, why, time.Millisecond) // the next owner of the shard need not wait
-}
-
-// waitForRate waits until Route.Rate allows the call. It returns false if the messages may no
-// longer be published.
-func (r *route) waitForRate(c *call) bool {
-	if r.limiter == nil || c.probe {
-		return true
-	}
-	w, d := c.outlet.w, c.outlet.to
-	begun := time.Now()
-	err := r.limiter.WaitN(w.ctx, len(c.items))
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := time.Now()
-	r.figures.rateWait.Add(int64(now.Sub(begun)))
-	if err != nil || d.isAway() || !w.mayPublish(now) || slices.ContainsFunc(c.items, w.discarded) {
-		return false
-	}
-	w.stamp(c)
-	d.stamp(c)
-	return true
 }
 
 // publishTime returns how long a Publish call that begins now may take if the lease is not

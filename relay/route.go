@@ -69,6 +69,7 @@ type route struct {
 	stopped      time.Time                 // when the route stopped reading, because too much is parked; zero: it reads
 	unloaded     time.Time                 // when unloadSlow last parked messages
 	clock        storeClock
+	rateCredit   rateCredit
 	sentSeen     uint64 // figures.sent at the last call of facts
 	rejected     int    // messages that have spent their first attempt since one got through
 }
