@@ -216,6 +216,17 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			r.standings("route a discarded", "route b discarded", "route c sent", "route later discarded")
 			r.hearsNothing(lease)
 		}},
+		{name: "a retried message is not overdue since before it existed", run: func(r *storeRig[Tx]) {
+			m := idOf(message("k", "a"), 7)
+			r.enqueue(m)
+			lease := r.acquire()
+			a := r.expect(lease, "a")[0]
+			r.settle(lease, failed(a))
+			r.acts(admin.Request{Action: admin.Retry, Filter: on(m.ID)}, "a")
+			if due := r.routeStatus("route").OldestDue; !due.IsZero() && due.Before(a.Message.CreatedAt) {
+				r.tb.Fatalf("due since %v", due)
+			}
+		}},
 		{name: "what was sent is sent again", run: func(r *storeRig[Tx]) {
 			m := idOf(message("k", "a"), 7)
 			r.enqueue(m, message("k", "b"), message("", "c"))

@@ -117,7 +117,7 @@ func (c *cursor) countParked(r *admin.RouteStatus, counts map[outbox.State]*admi
 	for _, n := range slices.Sorted(maps.Keys(c.parked)) {
 		p := c.parked[n]
 		last[p.state] = p
-		if !p.inFlight && !p.due.IsZero() && !p.due.After(now) && p.state != outbox.StateBlocked && !p.operatorSettled() {
+		if !p.inFlight && p.due.After(atOnce) && !p.due.After(now) && p.state != outbox.StateBlocked && !p.operatorSettled() {
 			setIfOlder(&r.OldestDue, asStored(p.due))
 		}
 		if here[p.state] == upTo {
