@@ -16,6 +16,7 @@ func Source[Tx any](t *testing.T, factory Factory[Tx]) {
 		{"key order", keyOrderTests[Tx]()},
 		{"operate", operateTests[Tx]()},
 		{"due", dueTests[Tx]()},
+		{"scheduled", scheduledTests[Tx]()},
 		{"bytes", byteTests[Tx]()},
 		{"pages", pageTests[Tx]()},
 	} {

@@ -5,7 +5,7 @@ import "time"
 // storeClock is a lower bound for the store's clock. No message was created later than the
 // store's present time. With this bound the relay notices that a message in flight has
 // expired. It does not trust the time on this machine's clock, but only how much time
-// passes on it.
+// passes on it. It is used only for leases without a contract.Clock.
 //
 // The store's clock may be ahead and be corrected later. So if the store says that a
 // message has not expired, that counts more than the bound.

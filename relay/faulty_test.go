@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/contract/full"
@@ -88,6 +89,8 @@ func (s *faultyStore) Continue(ctx context.Context, route, from string) (bool, e
 }
 
 type recallingLease struct{ faultyLease }
+
+func (l *recallingLease) StoreTime() time.Time { return l.Lease.(contract.Clock).StoreTime() }
 
 func (l *recallingLease) Recall(ctx context.Context, seqs []int64) error {
 	if err := l.store.check(false); err != nil {

@@ -144,7 +144,14 @@ func (w *worker) expire(it *item, now time.Time) bool {
 
 func (w *worker) expired(it *item, now time.Time) bool {
 	at := it.delivery.Message.Expires
-	return !at.IsZero() && w.r.clock.expired(at, now)
+	switch {
+	case at.IsZero():
+		return false
+	case w.can.clock != nil:
+		return !at.After(w.can.clock.StoreTime())
+	default:
+		return w.r.clock.expired(at, now)
+	}
 }
 
 // pull takes up to n ready messages that together have at most the given number of bytes.

@@ -69,6 +69,10 @@ type Source interface {
 	// messages behind it are no longer due. Scheduled messages and messages of PlaceNone
 	// come when they are due, even if other messages of their key are parked.
 	//
+	// A scheduled message comes after the messages of its key that were committed before its
+	// NotBefore, and before those that were enqueued after it. To keep this order, Receive may
+	// hand it out as Scheduled after that time, and may wait until that outcome is settled.
+	//
 	// A Lease hands out a message again in two cases only. Either it was settled as
 	// Retrying, Pending, Blocked or Scheduled, and is due now. Or an operator has changed
 	// it: every lease learns of that within about a second.
@@ -165,7 +169,7 @@ type Outcome struct {
 	//   - Retrying: it is due again after RetryAfter.
 	//   - Failed: it is given up.
 	//   - Blocked: an earlier message of its key is parked, or was in this same call.
-	//   - Scheduled: its NotBefore is in the future.
+	//   - Scheduled: it is parked until its NotBefore.
 	//   - Expired: its Expires has passed.
 	//   - Discarded: only for a delivery that had this state.
 	//   - Pending with a RetryAfter: the message is parked until its destination may be back.

@@ -12,7 +12,7 @@
 //
 //	of a              asked by         interfaces
 //	relay.Store       relay            CoverageKeeper, ReportReader, SetupChecker, SourceChecker
-//	relay.Lease       relay            DiscardFinder, Finisher, Recycler
+//	relay.Lease       relay            Clock, DiscardFinder, Finisher, Recycler
 //	outbox.Publisher  relay, tracing   HandlerPublisher
 //	pgstore.DB        pgstore          BatchingPool, LockLimitingPool
 //	pgstore.DB        poll             ConfiguredPool, ResettablePool

@@ -31,7 +31,8 @@ type singleRunKey struct{}
 // If all calls of Receive on a lease have such a context, the lease hands out a finite number of
 // messages, and never waits for one:
 //   - It hands out all messages that were committed when the lease was taken. It may leave out later ones.
-//   - It leaves out scheduled messages that were not due when the lease was taken.
+//   - It leaves out scheduled messages that were not due when the lease was taken, unless they
+//     precede a message that it hands out.
 //   - It returns no deliveries if nothing else is due now.
 func WithSingleRun(ctx context.Context) context.Context {
 	return context.WithValue(ctx, singleRunKey{}, true)

@@ -1,6 +1,9 @@
 package contract
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // ReportReader is an optional interface of a relay.Store that is a relay.Reporter. Without it no
 // relay yields.
@@ -35,6 +38,14 @@ type DiscardFinder interface {
 	// Discarded returns those of the messages that are discarded, each with its last error. It only
 	// reads, and may run at the same time as the other methods.
 	Discarded(ctx context.Context, seqs []int64) (map[int64]string, error)
+}
+
+// Clock is an optional interface of a relay.Lease. Without it, the relay estimates the store's time from
+// the newest message that it has read, so messages of a backlog expire late in its memory.
+type Clock interface {
+	// StoreTime returns a close lower bound of the store's time. It must not wait. It may run at the same
+	// time as the other methods.
+	StoreTime() time.Time
 }
 
 // Recycler is an optional interface of a relay.Lease that reuses memory. Delivery is relay.Delivery.

@@ -2,6 +2,7 @@ package poll
 
 import (
 	"context"
+	"time"
 
 	"github.com/postrider/postrider/internal/numset"
 )
@@ -19,7 +20,11 @@ func (l *lease) readChecked(ctx context.Context, numbers []int64, in numset.Rang
 	known := l.bounds.confirmed
 	l.mu.Unlock()
 	l.reader.doneSeq, l.reader.tail = known.pos, l.tail
+	sent := time.Now()
 	got, err := l.reader.read(ctx, numbers, in, limit, withXids)
+	if err == nil {
+		l.watch.clock.Observe(l.reader.decoder.serverNow, sent)
+	}
 	switch {
 	case err != nil:
 		return got, err

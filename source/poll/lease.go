@@ -12,6 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/internal/db/stride"
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -54,6 +55,8 @@ type lease struct {
 
 	// Only Receive uses these fields.
 	ready           []relay.Delivery // read, but not handed out yet
+	queue           *schedule.Queue  // orders new and scheduled messages before they are ready
+	parkedNext      bool             // other parked messages get a turn, since scheduled ones had theirs
 	pass            *pass            // a search for many missing numbers; nil if none is running
 	tail            int64            // the highest number that is known to be drawn
 	stride          stride.Stride    // how many rows to read for each message of the route
@@ -88,6 +91,9 @@ type lease struct {
 	gaps           gaps
 	parkedInFlight map[int64]struct{} // numbers of parked messages
 	bounds         bounds
+	// scheduledInFlight are the parked messages that came from the queue. They do not count towards
+	// maxParkedInFlight, because new messages wait for them.
+	scheduledInFlight map[int64]struct{}
 	// seenXid is greater than the id of every transaction whose numbers count as done.
 	//
 	// It rises only after a statement that found messages, or after a poll that found the
@@ -115,6 +121,7 @@ func newLease(s *Store, w *watch, claim relay.Claim, match func(string) bool, c 
 		notices:        make(chan notice, 1),
 		feed:           feed{stream: s.cfg.Stream, wake: make(chan struct{}, 1)},
 	}
+	l.queue, l.scheduledInFlight = l.newQueue(), map[int64]struct{}{}
 	if now := time.Now(); !c.AnyParked {
 		l.nextParked, l.noneDueSoon, l.nextHeal = now.Add(lookForParkedEvery), true, s.pace.nextCheck(now, healEvery)
 	}
@@ -183,9 +190,13 @@ func (l *lease) checkTail(ctx context.Context) error {
 
 // Receive returns the next messages, at most max. It first returns rows that it has read
 // already, and then looks for missing numbers. After that it alternates between parked and
-// new messages. So messages that fail again and again do not delay the others.
+// new messages. So messages that fail again and again do not delay the others. Scheduled
+// messages count as new ones, and the queue gives them their place.
 func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) {
 	l.finite = contract.IsSingleRun(ctx)
+	if l.finite {
+		l.queue.StopAt(l.cursor.TakenAt())
+	}
 	if !l.begun {
 		l.begun = true
 		l.skipFirstPoll(time.Now())
@@ -200,6 +211,12 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 		}
 		var err error
 		switch {
+		case l.parkedNext:
+			if l.parkedNext = false; l.queue.Ready() && l.parkedDue() {
+				err = l.readParked(ctx, max)
+			}
+		case l.queue.Ready():
+			err = l.takeOrdered(ctx, max)
 		case l.pass != nil:
 			err = l.stepPass(ctx)
 		case l.needsFirstPass():
@@ -210,10 +227,8 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 		case !l.finite && l.newMessagesNext && !l.hasStreamed() && time.Since(l.lastPoll) > maxParkedWithoutPoll:
 			err = l.wait(ctx, max)
 		case l.feed.joined && time.Since(l.lastPoll) > maxStreamedWithoutPoll:
-			l.feed.mustPoll = true
-			err = l.wait(ctx, max)
-			l.feed.mustPoll = false
-		case l.parkedDue() && !(l.newMessagesNext && (l.hasUnread() || l.hasStreamed())):
+			err = l.pollNow(ctx, max)
+		case l.parkedDue() && !(l.newMessagesNext && (l.hasUnread() || l.hasStreamed() || l.queue.Due())):
 			err = l.readParked(ctx, max)
 			l.newMessagesNext = len(l.ready) > 0
 		case l.hasStreamed():
@@ -222,6 +237,9 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 		case l.hasUnread():
 			l.newMessagesNext = false
 			err = l.readPage(ctx, max)
+		case l.queue.Due():
+			l.newMessagesNext = false
+			err = l.catchUp(ctx, max)
 		case l.finite:
 			return nil, nil
 		default:
@@ -233,10 +251,18 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 	}
 }
 
+// pollNow waits for the next poll, whatever it finds.
+func (l *lease) pollNow(ctx context.Context, max int) error {
+	l.feed.mustPoll = true
+	defer func() { l.feed.mustPoll = false }()
+	return l.wait(ctx, max)
+}
+
 // wait blocks until a poll concerns the lease, or until the stream has something for it.
 // After a poll it looks for missing numbers.
 func (l *lease) wait(ctx context.Context, max int) error {
 	l.follow()
+	l.wakeForScheduled()
 	result, err := l.watch.waitForPoll(ctx, l)
 	if errors.Is(err, errWoken) {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
@@ -29,6 +30,7 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 	if pos < pgstore.FarNumber && l.tail < pgstore.FarNumber {
 		last = pgstore.FarNumber - 1 // somebody has chosen any greater number by hand
 	}
+	began := l.StoreTime()
 	got, err := l.readChecked(ctx, numbers, numset.Range{First: pos + 1, Last: last}, limit, inline && l.reader.needProof)
 	if err != nil {
 		return err
@@ -47,7 +49,7 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 		}
 		l.afterProbe(got)
 	}
-	next := page{fresh, got.moreRows || cut, snapshot}
+	next := page{fresh, got.moreRows || cut, snapshot, began}
 	if !inline && l.gaps.worthProbing(snapshot, l.tail) {
 		l.startPassLocked(next)
 		return nil
@@ -94,6 +96,7 @@ type page struct {
 	rows     []relay.Delivery
 	moreRows bool // the message table may have more
 	snapshot *snapshot
+	began    time.Time // before the statement, by the server's clock
 }
 
 // advance hands out the rows of the page and moves the position past them. If the page was
@@ -108,6 +111,7 @@ func (l *lease) advance(p page) {
 	if !p.moreRows {
 		missing.Add(end+1, l.tail)
 		end = max(end, l.tail)
+		l.queue.Complete(p.began)
 	}
 	l.pos = end
 	l.gaps.add(missing, p.snapshot)
@@ -155,9 +159,5 @@ func (l *lease) handOut(rows []relay.Delivery) {
 	}
 	l.inFlight.Add(run.First, run.Last)
 	clear(rows[n:])
-	if rows = rows[:n]; len(l.ready) == 0 {
-		l.ready = rows
-	} else {
-		l.ready = append(l.ready, rows...)
-	}
+	l.queue.Add(rows[:n])
 }

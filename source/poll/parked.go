@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/batching"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -63,6 +62,15 @@ func (l *lease) mayBeDue(ctx context.Context) (bool, error) {
 	return due, err
 }
 
+func (l *lease) readDue(ctx context.Context, q pgstore.DueQuery) (pgstore.DuePage, error) {
+	sent := time.Now()
+	page, err := l.cursor.ReadDue(ctx, q)
+	if err == nil {
+		l.watch.clock.Observe(page.Now, sent)
+	}
+	return page, err
+}
+
 // readParked hands out parked messages that are due. It discards what it has read if a settle
 // has changed the parked messages in flight meanwhile:
 //   - The settle may give messages back. The statement may then see the messages behind them
@@ -80,13 +88,13 @@ func (l *lease) readParked(ctx context.Context, max int) error {
 	l.mu.Lock()
 	l.readParkedNow = false
 	version := l.parkedVersion
-	except := make([]int64, 0, len(l.parkedInFlight))
-	for seq := range l.parkedInFlight {
-		except = append(except, seq)
-	}
+	inFlight := len(l.parkedInFlight)
+	except := slices.AppendSeq(slices.Collect(maps.Keys(l.parkedInFlight)), maps.Keys(l.scheduledInFlight))
 	l.mu.Unlock()
-	timed, limit := l.chooseParked(max, len(except))
-	due, next, err := l.cursor.Due(ctx, limit, timed, except)
+	timed, limit := l.chooseParked(max, inFlight)
+	page, err := l.readDue(ctx, pgstore.DueQuery{Limit: limit, Except: except, Timed: timed, SkipScheduled: l.queue.Due()})
+	l.leaveScheduled(&page)
+	due, next := page.Rows, page.Next
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {
@@ -97,10 +105,8 @@ func (l *lease) readParked(ctx context.Context, max int) error {
 		l.readParkedNow = true
 		return nil
 	}
-	bytes := 0
 	for i := range due {
 		l.parkedInFlight[due[i].Seq] = struct{}{}
-		bytes += len(due[i].Message.Payload)
 	}
 	l.ready = append(l.ready, due...)
 	if !timed {
@@ -108,12 +114,12 @@ func (l *lease) readParked(ctx context.Context, max int) error {
 	}
 	l.lastReadTimed, l.noneDueSoon = timed, false
 	switch {
-	case timed && len(except) < maxUnblockedInFlight:
+	case timed && inFlight < maxUnblockedInFlight:
 		l.readParkedNow = true // the next read takes the others
-	case len(due) == limit || bytes >= relay.PageBytes:
+	case page.Full:
 		l.readParkedNow = true
 	case next < 0 || next > lookForParkedEvery:
-		next, l.noneDueSoon = lookForParkedEvery, len(l.parkedInFlight) == 0
+		next, l.noneDueSoon = lookForParkedEvery, len(l.parkedInFlight)+len(l.scheduledInFlight) == 0
 	}
 	l.nextParked = time.Now().Add(next)
 	return nil

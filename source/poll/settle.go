@@ -58,17 +58,14 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	l.mu.Unlock()
 
 	xid, err := l.cursor.Settle(ctx, progress, outcomes)
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if changesParked {
-		l.mu.Lock()
 		l.parkedVersion++
-		l.mu.Unlock()
 	}
 	if err != nil {
 		return err
 	}
-
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	l.deadline = l.cursor.Deadline()
 	l.bounds.latest = bound{progress.Pos, xid, time.Now()}
 	for _, r := range settled {
@@ -81,6 +78,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 		}
 		if o.Delivery.Parked && !o.Kept {
 			delete(l.parkedInFlight, o.Delivery.Seq)
+			delete(l.scheduledInFlight, o.Delivery.Seq)
 		}
 		if o.Delivery.Parked || o.State != outbox.StateSent {
 			l.readParkedNow = true

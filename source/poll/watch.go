@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -34,7 +35,8 @@ type watch struct {
 	inspections      []inspection    // by shard
 	reads            []chan struct{} // by shard; see readsAtOnce
 	serverInspection inspection
-	firstOrigins     []int64 // by shard, from before all inspections; 0 if that poll failed
+	firstOrigins     []int64        // by shard, from before all inspections; 0 if that poll failed
+	clock            schedule.Clock // the server's
 
 	// mu guards the fields of this block.
 	mu          sync.Mutex
@@ -114,7 +116,7 @@ const (
 	shardSQL = `SELECT {shard}, ` + pgstore.TailColumn + `, {origin} FROM {seq}`
 	// The subqueries make the server convert each list once, and keep one plan. The routes let it use the index.
 	marksSQL = ` UNION ALL SELECT -1, count(*), 0 FROM %s WHERE token = ANY ((SELECT $1::text::uuid[])::uuid[]) AND route = ANY ((SELECT $2::text[])::text[])
-		UNION ALL SELECT -2, pg_snapshot_xmax(pg_current_snapshot())::text::bigint, 0`
+		UNION ALL SELECT -2, pg_snapshot_xmax(pg_current_snapshot())::text::bigint, (date_part('epoch', statement_timestamp()) * 1e6)::bigint`
 )
 
 // errWoken means that the stream has handed something over while the lease waited.
@@ -250,6 +252,7 @@ func (w *watch) poll(ctx context.Context) (moved bool, err error) {
 			w.lastResult.marksFound = int(row[1])
 		case -2:
 			w.lastResult.xmax = uint64(row[1])
+			w.clock.Observe(time.UnixMicro(row[2]), w.lastResult.began)
 		default:
 			moved = moved || w.lastResult.tails[shard] != row[1]
 			altered = altered || w.lastResult.origins[shard] != row[2]

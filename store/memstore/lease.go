@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -44,7 +45,8 @@ type cursor struct {
 
 	parked      map[int64]*parked       // by number
 	keys        map[string]*parkedOfKey // by key
-	due         dueQueue
+	due         dueQueue                // without those in scheduled
+	scheduled   dueQueue
 	lastArrival int64 // the last place that a parked message got
 }
 
@@ -72,6 +74,8 @@ type lease struct {
 	pos       int64
 	unsettled numset.Set
 	backlog   numset.Set // the part of unsettled that was not handed out yet
+
+	queue *schedule.Queue // orders new and scheduled messages
 }
 
 // Acquire takes the lease on one shard of one route. The error is relay.ErrHeld if another owner
@@ -112,6 +116,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		closedKeys: make(map[string]int),
 		pos:        c.pos, unsettled: c.unsettled.Clone(), backlog: c.unsettled.Clone(),
 	}
+	l.queue = l.newQueue()
 	for name, ofKey := range c.keys {
 		if ofKey.keyBlockers > 0 {
 			l.closedKeys[name] = ofKey.keyBlockers
@@ -238,9 +243,12 @@ func (l *lease) collect(max int, now time.Time) (out []relay.Delivery, next time
 	l.bytesLeft = relay.PageBytes
 	// Parked messages get at most half of the page while other messages wait.
 	out, next = l.collectParked(out, (max+1)/2, now)
-	out = l.collectLog(out, max, now)
+	out = l.collectOrdered(out, max, now)
 	if len(out) < max && l.bytesLeft > 0 {
 		out, next = l.collectParked(out, max, now)
+	}
+	if wait := l.queue.Wait(); wait >= 0 && (next.IsZero() || wait < next.Sub(now)) {
+		next = now.Add(wait)
 	}
 	return out, next
 }
@@ -250,9 +258,6 @@ func (l *lease) collectParked(out []relay.Delivery, max int, now time.Time) ([]r
 		p, next := l.cursor.nextDue(now)
 		if p == nil {
 			return out, next
-		}
-		if l.finite && p.state == outbox.StateScheduled && p.due.After(l.takenAt) {
-			continue // the next lease hands it out
 		}
 		out = append(out, fromParked(p, l.takenAt, now))
 		l.bytesLeft -= len(p.message.Payload)
@@ -279,7 +284,7 @@ func fromParked(p *parked, leaseTakenAt, now time.Time) relay.Delivery {
 	return d
 }
 
-func (l *lease) collectLog(out []relay.Delivery, max int, now time.Time) []relay.Delivery {
+func (l *lease) collectLog(max int, now time.Time) (out []relay.Delivery) {
 	log := l.store.shards[l.claim.Shard]
 	if l.finite {
 		log = log[:l.lastNumber]

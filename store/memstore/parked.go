@@ -121,7 +121,11 @@ func (c *cursor) setDue(p *parked, due time.Time) {
 	p.due = due
 	p.dueVersion++
 	if !due.IsZero() && !p.inFlight {
-		heap.Push(&c.due, dueEntry{due, p.arrival, p, p.dueVersion})
+		q := &c.due
+		if p.state == outbox.StateScheduled && due.After(atOnce) {
+			q = &c.scheduled
+		}
+		heap.Push(q, dueEntry{due, p.arrival, p, p.dueVersion})
 	}
 }
 
@@ -151,7 +155,7 @@ func (c *cursor) orderKey(key string) {
 // prepareForLease makes every due message available to a new lease. If hold is false, it also lets
 // the keys of failed messages go on.
 func (c *cursor) prepareForLease(hold bool) {
-	c.due = nil
+	c.due, c.scheduled = nil, nil
 	for _, p := range c.parked {
 		p.inFlight = false
 		if !hold && p.state == outbox.StateFailed && p.closesKey {
@@ -169,20 +173,12 @@ func (c *cursor) prepareForLease(hold bool) {
 // nextDue takes the message that has been due for the longest time. If none is due, it returns nil
 // and the time when the next one becomes due. That time is zero if none has a time.
 func (c *cursor) nextDue(now time.Time) (*parked, time.Time) {
-	for len(c.due) > 0 {
-		e := c.due[0]
-		if e.dueVersion != e.parked.dueVersion {
-			heap.Pop(&c.due)
-			continue
-		}
-		if e.at.After(now) {
-			return nil, e.at
-		}
-		heap.Pop(&c.due)
-		e.parked.inFlight = true
-		return e.parked, time.Time{}
+	if at := c.due.first(); at.IsZero() || at.After(now) {
+		return nil, at
 	}
-	return nil, time.Time{}
+	p := heap.Pop(&c.due).(dueEntry).parked
+	p.inFlight = true
+	return p, time.Time{}
 }
 
 func byArrival(a, b *parked) int { return cmp.Compare(a.arrival, b.arrival) }
@@ -196,6 +192,16 @@ type dueEntry struct {
 
 // dueQueue is a heap. It sorts by due time first, and then by arrival.
 type dueQueue []dueEntry
+
+// first returns the earliest due time, or zero. It drops the outdated entries before it.
+func (q *dueQueue) first() time.Time {
+	for ; len(*q) > 0; heap.Pop(q) {
+		if e := (*q)[0]; e.dueVersion == e.parked.dueVersion {
+			return e.at
+		}
+	}
+	return time.Time{}
+}
 
 func (q dueQueue) Len() int { return len(q) }
 func (q dueQueue) Less(i, j int) bool {

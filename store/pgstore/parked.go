@@ -1,18 +1,10 @@
 package pgstore
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgtype"
-
-	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 // firstPromotePage is how many blocked messages of a key become due at a time. The number doubles,
@@ -121,36 +113,13 @@ const (
 			CROSS JOIN LATERAL (SELECT ctid AS place FROM {s}.parked
 				WHERE route = $1 AND shard = $2 AND key = k.key AND state = 'blocked' AND closing.n = 0 ORDER BY arrival LIMIT k.most) AS b))`
 
-	// dueSQL returns the messages that are due. statement_timestamp() does not change within a
-	// statement, so the server can use an index. Each row of the message table is looked up by its
-	// number. Messages that an operator has settled come without their content. gone is null if the
-	// message is not in the message table, but the statement may not see all of that table.
-	//
-	// The page ends with the message that brings it to $5 bytes. To tell the size of a payload that
-	// is stored apart from its row, the server does not read the payload.
-	dueSQL = `SELECT seq, arrival, state, closes, again, replay, attempts, gone, expired, id, topic, key, type, content_type,
-			headers::text, payload, created_at, not_before, expires
-		FROM (SELECT p.seq, p.state, p.closes, p.again, p.replay, p.attempts, CASE WHEN NOT p.content OR coalesce(p.payload, l.payload) IS NOT NULL THEN false WHEN ` + seesAllRowsSQL + ` THEN true END AS gone,
-				coalesce(p.expires <= statement_timestamp(), false) AS expired, p.id, p.topic, p.key, p.type, p.content_type,
-				coalesce(p.headers, l.headers) AS headers, coalesce(p.payload, l.payload) AS payload,
-				least(p.created_at, statement_timestamp()) AS created_at, p.not_before, p.expires, p.due_at, p.arrival,
-				sum(octet_length(coalesce(p.payload, l.payload))) OVER (ORDER BY p.due_at, p.arrival ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes
-			FROM (SELECT seq, state, closes, due_at <= $6 AND changed_at <= $6 AS again, replay, attempts, arrival, due_at, id, topic, key, type, content_type, created_at, not_before, expires,
-					content, CASE WHEN content THEN headers END AS headers, CASE WHEN content THEN payload END AS payload
-				FROM {s}.parked CROSS JOIN LATERAL (SELECT state NOT IN ('failed', 'discarded') AS content) AS c
-				WHERE route = $1 AND shard = $2 AND due_at >= $7::timestamptz AND due_at <= statement_timestamp() AND seq <> ALL ($3::bigint[])
-				ORDER BY due_at, arrival LIMIT $4) AS p
-			LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE p.content AND p.payload IS NULL AND seq = p.seq OFFSET 0) AS l ON true) AS page
-		WHERE coalesce(bytes, 0) < $5
-		ORDER BY due_at, arrival`
-
-	// nextDueSQL returns in how many seconds the next message becomes due.
-	nextDueSQL = `SELECT extract(epoch FROM due_at - statement_timestamp())::float8 FROM {s}.parked
-		WHERE route = $1 AND shard = $2 AND due_at > statement_timestamp() AND due_at < 'infinity' ORDER BY due_at LIMIT 1`
+	// reorderSQL gives the messages $3 new places in their keys, in that order.
+	reorderSQL = `WITH o AS MATERIALIZED (
+			SELECT u.seq, greatest(nextval($4::text::regclass), $5::bigint + u.ord) AS place
+			FROM unnest($3::bigint[]) WITH ORDINALITY AS u (seq, ord) ORDER BY u.ord)
+		UPDATE {s}.parked AS p SET arrival = o.place FROM o WHERE p.route = $1 AND p.shard = $2 AND p.seq = o.seq
+		RETURNING p.arrival`
 )
-
-// finiteDueSQL leaves out the scheduled messages that became due after the lease was taken.
-var finiteDueSQL = strings.Replace(dueSQL, `AND seq <> ALL`, `AND (state <> 'scheduled' OR due_at <= $6) AND seq <> ALL`, 1)
 
 func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges) {
 	queue := func(sql string, args ...any) *pgx.QueuedQuery {
@@ -170,14 +139,18 @@ func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges) {
 				return err
 			})
 	}
+	noteArrivals := func(rows pgx.Rows) error {
+		var arrival int64
+		_, err := pgx.ForEachRow(rows, []any{&arrival}, func() error { c.noteArrival(arrival); return nil })
+		return err
+	}
 	if r := &p.fromParked; r.seqs != nil {
 		lastArrival := c.lastState.lastArrival + int64(len(p.fromLog.seqs))
-		queue(parkAgainSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, sequence, lastArrival, r.classes).
-			Query(func(rows pgx.Rows) error {
-				var arrival int64
-				_, err := pgx.ForEachRow(rows, []any{&arrival}, func() error { c.noteArrival(arrival); return nil })
-				return err
-			})
+		queue(parkAgainSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, sequence, lastArrival, r.classes).Query(noteArrivals)
+	}
+	if p.fromLog.seqs != nil && p.scheduledBlocked { // two statements have numbered them separately
+		lastArrival := c.lastState.lastArrival + int64(len(p.fromLog.seqs)+len(p.fromParked.seqs))
+		queue(reorderSQL, p.newlyBlocked, sequence, lastArrival).Query(noteArrivals)
 	}
 	if p.sent != nil {
 		queue(unparkSQL, p.sent)
@@ -224,79 +197,6 @@ func (s Schema) queueDemote(batch *pgx.Batch, route string, shard int, keys []st
 
 func (s Schema) queuePromote(batch *pgx.Batch, route string, shard int, keys []string, pages []int64) {
 	batch.Queue(s.sql(promoteSQL), route, shard, keys, pages)
-}
-
-// Due returns parked messages that are due. It returns up to max of them, and no more once they
-// have relay.PageBytes bytes. Messages of one key come in their order. The numbers in except are
-// left out. If timed is true, only messages that waited for a time are returned.
-//
-// next is how long it takes until another message becomes due, by the server's clock. It is negative
-// if none is scheduled.
-func (c *Cursor) Due(ctx context.Context, max int, timed bool, except []int64) (due []relay.Delivery, next time.Duration, err error) {
-	from := pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
-	if timed {
-		from = pgtype.Timestamptz{Time: time.Unix(0, 0), Valid: true}
-	}
-	if except == nil {
-		except = []int64{}
-	}
-	var batch pgx.Batch
-	statement := dueSQL
-	if contract.IsSingleRun(ctx) {
-		statement = finiteDueSQL
-	}
-	batch.Queue(c.schema.LogSQL(statement, c.claim.Shard), c.claim.Route, c.claim.Shard, except, max, relay.PageBytes, c.takenAt, from).Query(func(rows pgx.Rows) error {
-		due, err = pgx.CollectRows(rows, scanParked)
-		return err
-	})
-	next = -1
-	batch.Queue(c.schema.sql(nextDueSQL), c.claim.Route, c.claim.Shard).Query(func(rows pgx.Rows) error {
-		var seconds float64
-		_, err := pgx.ForEachRow(rows, []any{&seconds}, func() error {
-			next = time.Duration(min(seconds, 1e6) * float64(time.Second))
-			return nil
-		})
-		return err
-	})
-	err = c.DB().SendBatch(ctx, &batch).Close()
-	if err != nil {
-		return nil, 0, fmt.Errorf("read due messages of shard %d of route %s: %w", c.claim.Shard, c.claim.Route, err)
-	}
-	return due, next, nil
-}
-
-func scanParked(row pgx.CollectableRow) (relay.Delivery, error) {
-	d := relay.Delivery{Parked: true, State: outbox.StatePending}
-	m := &d.Message
-	var state outbox.State
-	var closes, expired bool
-	var gone *bool
-	var n Nullables
-	err := row.Scan(&d.Seq, &d.Arrival, &state, &closes, &d.Again, &m.Replay, &d.Attempts, &gone, &expired, &m.ID, &m.Topic, &m.Key, &m.Type, &m.ContentType,
-		&n.Headers, &m.Payload, &m.CreatedAt, &n.NotBefore, &n.Expires)
-	if err != nil {
-		return d, err
-	}
-	if gone == nil {
-		return d, errHidden
-	}
-	n.Into(m)
-	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
-	switch {
-	case closes:
-		d.Place = relay.PlaceKept
-	case state != outbox.StateScheduled:
-		d.Place = relay.PlaceNone
-	}
-	switch {
-	case state == outbox.StateDiscarded || state == outbox.StateFailed:
-		d.State, d.Released = state, state == outbox.StateFailed
-	case *gone:
-		d.State, d.Error = outbox.StateFailed, goneFromLogText
-	case expired:
-		d.State = outbox.StateExpired
-	}
-	return d, nil
 }
 
 // errorText turns the text of any error into one that PostgreSQL accepts, of limited length.

@@ -196,6 +196,10 @@ type parkedChanges struct {
 	unblockedKeys       map[string]bool // by key: one of its parked messages is not blocked any more
 	// parkedTwice is set if a message from the message table was parked already.
 	parkedTwice bool
+	// newlyBlocked are the blocked messages that take their place in their key now, in order.
+	// scheduledBlocked is set if one of them was scheduled.
+	newlyBlocked     []int64
+	scheduledBlocked bool
 }
 
 // parkedRows are the columns of the rows to write, in order of arrival.
@@ -249,6 +253,9 @@ func parkedChangesOf(outcomes []relay.Outcome, hold bool) *parkedChanges {
 		key := d.Message.Key
 		if key == "" {
 			continue
+		}
+		if o.State == outbox.StateBlocked && d.Place == relay.PlaceNext {
+			p.newlyBlocked, p.scheduledBlocked = append(p.newlyBlocked, d.Seq), p.scheduledBlocked || d.Parked
 		}
 		if !touched[key] {
 			touched[key] = true

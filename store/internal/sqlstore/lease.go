@@ -38,6 +38,7 @@ type lease struct {
 	numbered     bool          // in a single run: lastNumber includes all messages that were committed
 	noneDueAt    time.Time     // when it last saw that no parked message has a due time
 	parkedFirst  bool          // the last collect read the parked messages before the message table
+	ordering
 
 	deaths     int         // how many leases in a row before this one ended in a crash
 	takenAt    int64       // when the lease was taken, by the database's clock
@@ -138,6 +139,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	}
 	l.deadline = before.Add(claim.TTL)
 	coverage.Grant(ctx, l.claim.Topics)
+	l.queue = l.newQueue()
 	return l, nil
 }
 

@@ -20,6 +20,7 @@ func CheckPlans(t *testing.T, db *sql.DB) {
 		"range":        {q.readRange, "SEARCH postrider_log_0 USING INTEGER PRIMARY KEY (rowid>? AND rowid<?)", false},
 		"parked":       {q.readParked, "SEARCH p USING INTEGER PRIMARY KEY (rowid=?)", true},
 		"due":          {dueSQL, "USING INDEX postrider_parked_due (route=? AND shard=? AND due<?)", false},
+		"scheduled":    {scheduledSQL, "USING INDEX postrider_parked_due (route=? AND shard=? AND due>?)", false},
 		"first due":    {firstDueSQL, "postrider_parked_due (route=? AND shard=? AND due>?)", false},
 		"next due":     {nextDueSQL, "postrider_parked_due (route=? AND shard=? AND due>?)", false},
 		"park":         {q.park, "SEARCH postrider_log_0 USING INTEGER PRIMARY KEY (rowid=?)", false},

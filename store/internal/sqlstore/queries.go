@@ -12,8 +12,7 @@ type queries struct {
 }
 
 const (
-	messageColumns = `seq, id, topic, key, type, payload, content_type, headers, not_before, expires, {least}(created_at, {now}),
-	coalesce(not_before > {now}, 0), coalesce(expires <= {now}, 0)`
+	messageColumns = `seq, id, topic, key, type, payload, content_type, headers, not_before, expires, {least}(created_at, {now}), {now}`
 
 	// readNewSQL reads new messages. ?1 is the highest number read so far, ?2 how many rows to
 	// read.
@@ -26,8 +25,7 @@ const (
 	// copy of its message, the message comes from the message table.
 	readParkedSQL = `SELECT p.seq, coalesce(p.id, l.id), coalesce(p.topic, l.topic), p.key, coalesce(p.type, l.type),
 	coalesce(p.payload, l.payload), coalesce(p.content_type, l.content_type), coalesce(p.headers, l.headers),
-	coalesce(p.not_before, l.not_before), coalesce(p.expires, l.expires), {least}(coalesce(p.created_at, l.created_at), {now}),
-	coalesce(coalesce(p.not_before, l.not_before) > {now}, 0), coalesce(coalesce(p.expires, l.expires) <= {now}, 0),
+	coalesce(p.not_before, l.not_before), coalesce(p.expires, l.expires), {least}(coalesce(p.created_at, l.created_at), {now}), {now},
 	p.attempts, p.id IS NULL AND l.seq IS NULL, p.state, p.closes, p.replay, coalesce({greatest}(p.due, p.changed_at), {now}), p.arrival
 	FROM {numbers ?1} AS j {then} postrider_parked AS p {index by_arrival} ON p.arrival = j.value
 	LEFT JOIN {log} AS l {index PRIMARY} ON p.id IS NULL AND l.seq = p.seq

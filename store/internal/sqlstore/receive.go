@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -44,6 +45,7 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 		return nil, l.store.dialect.errorf("cannot receive %d messages: ask for one or more", max)
 	}
 	if contract.IsSingleRun(ctx) {
+		l.queue.StopAt(time.UnixMicro(l.takenAt))
 		if err := l.awaitNumbers(ctx); err != nil {
 			return nil, l.receiveError(ctx, err)
 		}
@@ -67,12 +69,16 @@ func (l *lease) Receive(ctx context.Context, max int) ([]relay.Delivery, error) 
 			l.pollInterval = minPollInterval
 			return got.deliveries, nil
 		}
-		if got.collectAgain {
+		if got.collectAgain || !l.queue.Ready() && l.queue.Due() {
 			continue
 		}
 		if contract.IsSingleRun(ctx) {
 			return nil, nil
 		}
+		if wait := min(l.queue.Wait(), maxWait); wait >= 0 && (got.untilDue < 0 || wait < got.untilDue) {
+			got.untilDue = wait
+		}
+		l.parkedFirst = false // the next collect begins with what operators have parked meanwhile
 		if err := l.wait(ctx, before, got.untilDue); err != nil {
 			return nil, l.receiveError(ctx, err)
 		}
@@ -89,21 +95,12 @@ func (l *lease) receiveError(ctx context.Context, err error) error {
 }
 
 // collect takes the messages that are there now. One time the parked messages come first, and the
-// next time those of the message table. So neither makes the other wait for long. If the second one
+// next time the new and scheduled ones. So neither makes the other wait for long. If the second one
 // fails, the messages of the first one are handed out all the same.
 func (l *lease) collect(ctx context.Context, limit int, now LogVersion) (collected, error) {
-	collectLog := func(ctx context.Context, limit int) (collected, error) {
-		if now == l.emptyLog {
-			return collected{untilDue: -1}, nil
-		}
-		got, err := l.collectLog(ctx, limit)
-		if err == nil && (len(got.deliveries) == 0 && !got.collectAgain || l.savesRoundTrips(ctx) && l.hasRead(now.Last)) {
-			l.emptyLog = now
-		}
-		return got, err
-	}
-	first, second := collectLog, l.collectParked
-	l.parkedFirst = !l.parkedFirst
+	first := func(ctx context.Context, limit int) (collected, error) { return l.collectOrdered(ctx, limit, now) }
+	second := l.collectParked
+	l.parkedFirst = !l.parkedFirst || !l.parkedChecked
 	if l.parkedFirst {
 		first, second = second, first
 	}
@@ -223,7 +220,8 @@ func (l *lease) takeBacklog(rows []row, last int64) []row {
 const (
 	// dueSQL lists the messages that are due, in order. ?1 route, ?2 shard. It leaves out the
 	// scheduled messages that became due after ?3. SQLite needs no limit, since it reads row by row.
-	dueSQL = `SELECT arrival, seq FROM postrider_parked {index by_due} WHERE route = ?1 AND shard = ?2 AND due <= {now}
+	dueSQL = `SELECT arrival, seq, CASE state WHEN 'scheduled' THEN due ELSE 0 END, {now}
+	FROM postrider_parked {index by_due} WHERE route = ?1 AND shard = ?2 AND due <= {now}
 	AND (+due <= ?3 OR +state <> 'scheduled') ORDER BY due, arrival{sqlite}{mysql} LIMIT ?4{end}`
 	// firstDueSQL returns in how many microseconds the first message is due. When a query compares
 	// an index with a parameter, SQLite prepares the query again for each value. It does not do so
@@ -233,7 +231,8 @@ const (
 	nextDueSQL = `SELECT min(due) - {now} FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND due > {now}`
 )
 
-// collectParked takes parked messages that are due and that are not in flight on this lease.
+// collectParked takes parked messages that are due and that are not in flight on this lease. It leaves
+// scheduled messages to the queue.
 func (l *lease) collectParked(ctx context.Context, limit int) (collected, error) {
 	l.mu.Lock()
 	settleCount, changingParked := l.settleCount, l.changingParked
@@ -245,7 +244,13 @@ func (l *lease) collectParked(ctx context.Context, limit int) (collected, error)
 	if wait := noneDueFor - time.Since(l.noneDueAt); wait > 0 && l.savesRoundTrips(ctx) {
 		return collected{untilDue: wait}, nil
 	}
-	if wait, err := l.untilDue(ctx, firstDueSQL); err != nil || wait != 0 {
+	wait, err := l.untilDue(ctx, firstDueSQL)
+	if err == nil && !l.parkedChecked {
+		if l.parkedChecked = true; wait >= 0 {
+			l.queue.Expect(schedule.Epoch)
+		}
+	}
+	if err != nil || wait != 0 {
 		if wait < 0 {
 			l.noneDueAt = time.Now()
 		}
@@ -255,7 +260,7 @@ func (l *lease) collectParked(ctx context.Context, limit int) (collected, error)
 	if err != nil {
 		return collected{}, err
 	}
-	if len(arrivals) == 0 { // everything that is due is in flight
+	if len(arrivals) == 0 { // everything that is due is in flight or scheduled
 		wait, err := l.untilDue(ctx, nextDueSQL)
 		return collected{untilDue: wait}, err
 	}
@@ -288,7 +293,8 @@ func (l *lease) untilDue(ctx context.Context, query string) (time.Duration, erro
 	return time.Duration(min(max(micros.Int64, 0), maxWait.Microseconds())) * time.Microsecond, nil
 }
 
-// dueArrivals returns the arrival numbers of the first messages that are due and not in flight.
+// dueArrivals returns the arrival numbers of the first messages that are due and not in flight. It
+// skips scheduled messages, and tells the queue of them. So that learns of those that an operator has added.
 func (l *lease) dueArrivals(ctx context.Context, max int) ([]int64, error) {
 	scheduledUntil := int64(math.MaxInt64)
 	if contract.IsSingleRun(ctx) {
@@ -297,21 +303,32 @@ func (l *lease) dueArrivals(ctx context.Context, max int) ([]int64, error) {
 	l.mu.Lock()
 	limit := max + len(l.inFlight)
 	l.mu.Unlock()
+	if l.queue.Due() {
+		limit += schedule.MaxSkipped
+	}
+	sent := time.Now()
 	rows, err := l.reads.QueryContext(ctx, dueSQL, l.claim.Route, l.claim.Shard, scheduledUntil, limit)
 	if err != nil {
 		return nil, fmt.Errorf("read the messages that are due: %w", err)
 	}
 	defer rows.Close()
 	var arrivals []int64
-	for len(arrivals) < max && rows.Next() {
-		var arrival, seq int64
-		if err := rows.Scan(&arrival, &seq); err != nil {
+	for skipped := 0; len(arrivals) < max && skipped <= schedule.MaxSkipped && rows.Next(); {
+		var arrival, seq, scheduled, now int64
+		if err := rows.Scan(&arrival, &seq, &scheduled, &now); err != nil {
 			return nil, fmt.Errorf("read the messages that are due: %w", err)
 		}
 		l.mu.Lock()
 		inFlight := l.inFlight[seq]
 		l.mu.Unlock()
-		if !inFlight {
+		switch {
+		case inFlight:
+		case scheduled > 0:
+			if skipped++; skipped == 1 {
+				l.clock.Observe(time.UnixMicro(now), sent)
+				l.queue.Expect(time.UnixMicro(scheduled))
+			}
+		default:
 			arrivals = append(arrivals, arrival)
 		}
 	}
@@ -340,16 +357,21 @@ func bytesOf(rows []row) (bytes int) {
 // readMessages adds the rows of a query to all, readable or not. It stops when they have as many
 // bytes as a page. The next collect reads the rest.
 func (l *lease) readMessages(ctx context.Context, all []row, query string, args ...any) ([]row, error) {
+	sent, before := time.Now(), len(all)
 	rows, err := l.reads.QueryContext(ctx, query, args...)
 	if err != nil {
 		return nil, fmt.Errorf("read messages: %w", err)
 	}
 	defer rows.Close()
+	var now int64
 	parked := query == l.queries.readParked
 	for bytes := bytesOf(all); bytes < relay.PageBytes && rows.Next(); {
-		r, err := scanRow(rows, parked)
+		r, err := scanRow(rows, parked, &now)
 		if err != nil {
 			return nil, fmt.Errorf("read messages: %w", err)
+		}
+		if len(all) == before {
+			l.clock.Observe(time.UnixMicro(now), sent)
 		}
 		all = append(all, r)
 		bytes += len(r.Message.Payload)

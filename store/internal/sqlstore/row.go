@@ -56,19 +56,19 @@ func checkDeliverable(m *outbox.Message) error {
 }
 
 // scanRow reads a row. It returns an error only if the row is not the cause, or if the row has no
-// number. Without a number, the message cannot be given up.
-func scanRow(rows *sql.Rows, parked bool) (row, error) {
+// number. Without a number, the message cannot be given up. It stores the database's time in now.
+func scanRow(rows *sql.Rows, parked bool, now *int64) (row, error) {
 	var (
 		d                            = relay.Delivery{State: outbox.StatePending, Parked: parked}
 		m                            = &d.Message
 		id                           []byte
 		topic, kind, content, header sql.NullString
 		notBefore, expires, created  sql.NullInt64
-		early, late, gone, closes    bool
+		gone, closes                 bool
 		state                        outbox.State
 		dueSince                     int64
 	)
-	columns := []any{&d.Seq, &id, &topic, &m.Key, &kind, &m.Payload, &content, &header, &notBefore, &expires, &created, &early, &late}
+	columns := []any{&d.Seq, &id, &topic, &m.Key, &kind, &m.Payload, &content, &header, &notBefore, &expires, &created, now}
 	if parked {
 		columns = append(columns, &d.Attempts, &gone, &state, &closes, &m.Replay, &dueSince, &d.Arrival)
 	}
@@ -90,9 +90,9 @@ func scanRow(rows *sql.Rows, parked bool) (row, error) {
 		return row{Delivery: d}, nil // it may have lost its content
 	case gone:
 		return row{d, errGoneFromLog, dueSince}, nil
-	case late:
+	case expires.Valid && expires.Int64 <= *now:
 		d.State = outbox.StateExpired
-	case early && !parked:
+	case notBefore.Int64 > *now && !parked:
 		d.State = outbox.StateScheduled
 	}
 	var err error

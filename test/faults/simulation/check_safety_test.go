@@ -28,7 +28,7 @@ func (c *checker) attempts(route int, m *message) {
 			broken(ruleOperator, "as a replay that nobody asked for")
 		case !asked && a.from < m.notBefore-clockGrain:
 			broken(ruleEarly, "before its time "+m.notBefore.String())
-		case c.timed && !asked && m.expires > 0 && a.from > m.expires+c.slack():
+		case c.timed && !asked && m.expires > 0 && a.from > m.expires+c.slack()+c.clockLag(m, a):
 			broken(ruleLate, "after its expiry at "+m.expires.String())
 		case c.timed && m.erased != nil && a.from > m.erased.to+c.slack():
 			broken(ruleOperator, "after its erasure")
@@ -40,6 +40,15 @@ func (c *checker) attempts(route int, m *message) {
 			broken(ruleRepeated, "after its last attempt")
 		}
 	}
+}
+
+// clockLag returns how far the relay's estimate of the store's time may be behind. Without contract.Clock,
+// that is the age of the message when it was read.
+func (c *checker) clockLag(m *message, a *attempt) time.Duration {
+	if c.plan.Minimal {
+		return a.readAt - m.tx.from
+	}
+	return 0
 }
 
 // stopped reports whether a pause or a discard must have reached the relay before the attempt.

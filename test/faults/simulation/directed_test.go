@@ -54,6 +54,10 @@ var directedPlans = []directed{
 		{5 * time.Second, shutdown{For: 15 * time.Second}},
 		{10 * time.Second, load{Name: "plain", Topics: onlyA, Count: 10, PerTransaction: 10}},
 	}}},
+	{name: "scheduled-inside-a-backlog", plan: plan{Routes: oneRoute(relay.Route{}, batches, receiver{Retry: 5}), Steps: []step{
+		{Do: load{Name: "m", Topics: onlyA, Count: 120, PerTransaction: 3, Keys: 4, Over: 20 * time.Second, Scheduled: 50, Delay: 3 * time.Second}},
+		{5 * time.Second, shutdown{For: 10 * time.Second}},
+	}}},
 	{name: "rate-wait-ignores-expiry", plan: plan{Routes: oneRoute(relay.Route{Rate: 0.5}, webhook, receiver{}), Steps: []step{
 		{Do: load{Name: "m", Topics: onlyA, Count: 30, PerTransaction: 30, Keyless: 100, Expiring: 100, Lifetime: 10 * time.Second}},
 	}}},

@@ -226,5 +226,6 @@ func (l *lease) Recycle(empty []relay.Delivery) {
 
 func (l *lease) ClosedKeys() map[string]int { return l.inner.ClosedKeys() }
 func (l *lease) Deadline() time.Time        { return l.inner.Deadline() }
+func (l *lease) StoreTime() time.Time       { return l.inner.StoreTime() }
 func (l *lease) Deaths() int                { return l.inner.Deaths() }
 func (l *lease) Survived()                  { l.inner.Survived() }

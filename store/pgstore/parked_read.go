@@ -1,0 +1,205 @@
+package pgstore
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/schedule"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	// isScheduledSQL is true for a message that joins its key at its due time. CASE hides the state from
+	// the planner, which might otherwise use that column's index and sort all scheduled messages.
+	isScheduledSQL = `(CASE WHEN state = 'scheduled' THEN due_at > 'epoch' ELSE false END)`
+
+	// availableSQL selects the rows that are not in flight. The subquery makes the server hash the list.
+	availableSQL = `SELECT * FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq NOT IN (SELECT unnest($3::bigint[]))`
+	dueRowsSQL   = availableSQL + ` AND due_at >= $7::timestamptz AND due_at <= statement_timestamp()`
+	// finiteSQL leaves out the scheduled messages that became due after the lease was taken.
+	finiteSQL        = ` AND (state <> 'scheduled' OR due_at <= $6)`
+	scheduledRowsSQL = availableSQL + ` AND due_at > 'epoch' AND due_at <= $7::timestamptz AND ` + isScheduledSQL
+
+	// dueSQL returns the first of {rows}. statement_timestamp() does not change within a
+	// statement, so the server can use an index. Each row of the message table is looked up by its
+	// number. Messages that an operator has settled come without their content. gone is null if the
+	// message is not in the message table, but the statement may not see all of that table.
+	//
+	// The page ends with the message that brings it to $5 bytes. To tell the size of a payload that
+	// is stored apart from its row, the server does not read the payload.
+	dueSQL = `SELECT seq, arrival, state, closes, again, replay, attempts, gone, expired, id, topic, key, type, content_type,
+			headers::text, payload, created_at, not_before, expires, CASE WHEN ` + isScheduledSQL + ` THEN due_at END
+		FROM (SELECT p.seq, p.state, p.closes, p.again, p.replay, p.attempts, CASE WHEN NOT p.content OR coalesce(p.payload, l.payload) IS NOT NULL THEN false WHEN ` + seesAllRowsSQL + ` THEN true END AS gone,
+				coalesce(p.expires <= statement_timestamp(), false) AS expired, p.id, p.topic, p.key, p.type, p.content_type,
+				coalesce(p.headers, l.headers) AS headers, coalesce(p.payload, l.payload) AS payload,
+				least(p.created_at, statement_timestamp()) AS created_at, p.not_before, p.expires, p.due_at, p.arrival,
+				sum(octet_length(coalesce(p.payload, l.payload))) OVER (ORDER BY p.due_at, p.arrival ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes
+			FROM (SELECT seq, state, closes, due_at <= $6 AND changed_at <= $6 AS again, replay, attempts, arrival, due_at, id, topic, key, type, content_type, created_at, not_before, expires,
+					content, CASE WHEN content THEN headers END AS headers, CASE WHEN content THEN payload END AS payload
+				FROM ({rows}) AS selected CROSS JOIN LATERAL (SELECT state NOT IN ('failed', 'discarded') AS content) AS c
+				ORDER BY due_at, arrival LIMIT $4) AS p
+			LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE p.content AND p.payload IS NULL AND seq = p.seq OFFSET 0) AS l ON true) AS page
+		WHERE coalesce(bytes, 0) < $5
+		ORDER BY due_at, arrival`
+
+	// nextDueSQL returns the server's time, when the next message becomes due, and whether it is a
+	// scheduled one. nextScheduledSQL does the same for the first scheduled message after $3.
+	nextDueSQL       = nextBeginSQL + `due_at > statement_timestamp()` + nextEndSQL
+	nextScheduledSQL = nextBeginSQL + `due_at > $3::timestamptz AND ` + isScheduledSQL + nextEndSQL
+	nextBeginSQL     = `SELECT statement_timestamp(), due_at, coalesce(state = 'scheduled', false) FROM (SELECT) AS one
+		LEFT JOIN (SELECT due_at, state FROM {s}.parked WHERE route = $1 AND shard = $2 AND `
+	nextEndSQL = ` AND due_at < 'infinity' ORDER BY due_at LIMIT 1) AS next ON true`
+)
+
+// DueQuery selects parked messages for Cursor.ReadDue.
+type DueQuery struct {
+	// Limit is the maximum number of messages.
+	Limit int
+	// Except are the numbers to leave out.
+	Except []int64
+	// Timed selects only messages that waited for a time.
+	Timed bool
+	// SkipScheduled leaves out scheduled messages. The search ends after a few thousand of them.
+	SkipScheduled bool
+	// ScheduledUpTo, unless zero, selects only messages that are scheduled up to that time.
+	ScheduledUpTo time.Time
+}
+
+// DuePage is the result of Cursor.ReadDue. Its times are the server's, and zero means none.
+type DuePage struct {
+	// Rows are ordered by due time and arrival.
+	Rows []relay.Delivery
+	// Scheduled has, for each row that is a scheduled message, its due time.
+	Scheduled []time.Time
+	// Full means that the page has reached the limit or relay.PageBytes.
+	Full bool
+	// Now is the time of the read.
+	Now time.Time
+	// Next is how long it takes until another message becomes due. It is negative if none will.
+	Next time.Duration
+	// NextScheduled is the due time of that message if it is a scheduled one. With ScheduledUpTo, it is
+	// a lower bound for all scheduled messages after Rows.
+	NextScheduled time.Time
+}
+
+// TakenAt returns when the lease was taken, by the server's clock.
+func (c *Cursor) TakenAt() time.Time { return c.takenAt }
+
+// Due returns parked messages that are due. It returns up to max of them, and no more once they
+// have relay.PageBytes bytes. Messages of one key come in their order. The numbers in except are
+// left out. If timed is true, only messages that waited for a time are returned.
+//
+// next is how long it takes until another message becomes due, by the server's clock. It is negative
+// if none is scheduled.
+func (c *Cursor) Due(ctx context.Context, max int, timed bool, except []int64) (due []relay.Delivery, next time.Duration, err error) {
+	page, err := c.ReadDue(ctx, DueQuery{Limit: max, Timed: timed, Except: except})
+	return page.Rows, page.Next, err
+}
+
+// rows returns the SQL for {rows} in dueSQL, and the value of $7.
+func (q *DueQuery) rows(singleRun bool) (string, pgtype.Timestamptz) {
+	if !q.ScheduledUpTo.IsZero() {
+		return scheduledRowsSQL, pgtype.Timestamptz{Time: q.ScheduledUpTo, Valid: true}
+	}
+	rows, from := dueRowsSQL, pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
+	if q.Timed {
+		from = pgtype.Timestamptz{Time: schedule.Epoch, Valid: true}
+	}
+	if singleRun {
+		rows += finiteSQL
+	}
+	if q.SkipScheduled {
+		rows = `SELECT * FROM (` + rows + ` ORDER BY due_at, arrival LIMIT $4::bigint + ` + strconv.Itoa(schedule.MaxSkipped) + `) AS due WHERE NOT ` + isScheduledSQL
+	}
+	return rows, from
+}
+
+// ReadDue is like Due, but can tell scheduled messages from the others.
+func (c *Cursor) ReadDue(ctx context.Context, q DueQuery) (DuePage, error) {
+	var (
+		batch         pgx.Batch
+		page          = DuePage{Next: -1}
+		next          pgtype.Timestamptz
+		nextScheduled bool
+	)
+	q.ScheduledUpTo = q.ScheduledUpTo.Truncate(time.Microsecond)
+	selected, bound := q.rows(contract.IsSingleRun(ctx))
+	statement := c.schema.LogSQL(strings.Replace(dueSQL, "{rows}", selected, 1), c.claim.Shard)
+	batch.Queue(statement, c.claim.Route, c.claim.Shard, q.Except, q.Limit, relay.PageBytes, c.takenAt, bound).Query(func(rows pgx.Rows) error {
+		return page.scan(rows, q.Limit)
+	})
+	onlyScheduled := !q.ScheduledUpTo.IsZero()
+	nextSQL, args := nextDueSQL, []any{c.claim.Route, c.claim.Shard}
+	if onlyScheduled {
+		nextSQL, args = nextScheduledSQL, append(args, bound)
+	}
+	batch.Queue(c.schema.sql(nextSQL), args...).QueryRow(func(row pgx.Row) error { return row.Scan(&page.Now, &next, &nextScheduled) })
+	if err := c.DB().SendBatch(ctx, &batch).Close(); err != nil {
+		return DuePage{}, fmt.Errorf("read due messages of shard %d of route %s: %w", c.claim.Shard, c.claim.Route, err)
+	}
+	if next.Valid {
+		page.Next = min(max(next.Time.Sub(page.Now), 0), 1e6*time.Second)
+	}
+	if onlyScheduled && page.Full {
+		page.NextScheduled = page.Scheduled[len(page.Rows)-1]
+	} else if nextScheduled {
+		page.NextScheduled = next.Time
+	}
+	return page, nil
+}
+
+func (p *DuePage) scan(rows pgx.Rows, limit int) error {
+	var scheduled pgtype.Timestamptz
+	for bytes := 0; rows.Next(); {
+		d, err := scanParked(rows, &scheduled)
+		if err != nil {
+			return err
+		}
+		p.Rows, p.Scheduled = append(p.Rows, d), append(p.Scheduled, scheduled.Time)
+		bytes += len(d.Message.Payload)
+		p.Full = len(p.Rows) == limit || bytes >= relay.PageBytes
+	}
+	return rows.Err()
+}
+
+func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz) (relay.Delivery, error) {
+	d := relay.Delivery{Parked: true, State: outbox.StatePending}
+	m := &d.Message
+	var state outbox.State
+	var closes, expired bool
+	var gone *bool
+	var n Nullables
+	err := row.Scan(&d.Seq, &d.Arrival, &state, &closes, &d.Again, &m.Replay, &d.Attempts, &gone, &expired, &m.ID, &m.Topic, &m.Key, &m.Type, &m.ContentType,
+		&n.Headers, &m.Payload, &m.CreatedAt, &n.NotBefore, &n.Expires, scheduled)
+	if err != nil {
+		return d, err
+	}
+	if gone == nil {
+		return d, errHidden
+	}
+	n.Into(m)
+	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
+	switch {
+	case closes:
+		d.Place = relay.PlaceKept
+	case state != outbox.StateScheduled:
+		d.Place = relay.PlaceNone
+	}
+	switch {
+	case state == outbox.StateDiscarded || state == outbox.StateFailed:
+		d.State, d.Released = state, state == outbox.StateFailed
+	case *gone:
+		d.State, d.Error = outbox.StateFailed, goneFromLogText
+	case expired:
+		d.State = outbox.StateExpired
+	}
+	return d, nil
+}
