@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/relay"
 )
 
 // knownBug excludes the violations of one bug that is not fixed yet.
@@ -20,27 +19,6 @@ var knownBugs = []knownBug{
 	// A relay that returns after its route was renamed creates the old route again, and repeats all messages.
 	// The checker cannot tell the two routes apart.
 	{"rename-recreates-old-route", func(c *checker, v violation) bool { return c.past.routes[v.route].recreated && v.rule != ruleError }},
-	// Stores alternate between pages of due and of new messages, whatever their times are.
-	{"scheduled-is-overtaken", func(_ *checker, v violation) bool { return v.rule == ruleOrder && v.message.notBefore > 0 }},
-	// A scheduled message passes unread messages that were committed before its time.
-	{"scheduled-overtakes-backlog", func(_ *checker, v violation) bool { return v.rule == ruleOrder && v.other.notBefore > 0 }},
-	// The expiry is not checked again after the wait for the route's rate.
-	{"rate-wait-ignores-expiry", func(_ *checker, v violation) bool {
-		return v.rule == ruleLate && v.attempt.by.routes[v.route].Settings.Rate > 0
-	}},
-	// The relay estimates the database's time from the newest message that it has read. With a backlog, it is
-	// behind by that message's age.
-	{"backlog-delays-expiry", func(c *checker, v violation) bool {
-		a, m := v.attempt, v.message
-		return v.rule == ruleLate && a.from-m.expires <= a.readAt-m.tx.from+c.slack() && (a.readAt <= m.expires+c.slack() || a.by.faultIn(span{m.expires, a.readAt}))
-	}},
-	// If the response to a Settle is lost, the relay remembers what it has sent. It takes a replay of such a
-	// message for the original, and records it as sent.
-	{"lost-commit-swallows-replay", func(_ *checker, v violation) bool {
-		return v.rule == ruleReplay && slices.ContainsFunc(v.message.on[v.route].attempts, func(a *attempt) bool {
-			return a.answer == accepted && a.by.faultIn(span{a.from, a.to + relay.DefaultLease})
-		})
-	}},
 	// Messages that wait for their key or a slow destination fill the memory, and the relay stops reading.
 	{"hot-key-fills-memory", func(c *checker, v violation) bool {
 		return v.rule == ruleIdle && c.backlog(v.route, v.during.from+longestIdle/2) > c.plan.window()
