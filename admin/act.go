@@ -266,9 +266,11 @@ func (a Action) refuses(item *Item) string {
 	switch {
 	case item.Expires.Equal(erased.Expires):
 		return "it is erased"
+	case item.Route == "" && a != Discard:
+		return "no route has it: add its topic to a route, and then replay it"
 	case !slices.Contains(all, item.State):
 		return fmt.Sprintf("it is %s: %s works only on these states: %s", item.State, a, join(all))
-	case (item.State == NoRoute || item.State == Skipped) && item.Error != "" && (a == Replay || item.Route == ""):
+	case item.Error != "" && (a == Replay || item.Route == ""):
 		return item.Error // the store says why it is out of reach
 	case item.State == outbox.StatePending && item.ChangedAt.IsZero():
 		return fmt.Sprintf("it is pending and not parked, so a relay may be sending it: %s it after a relay has parked it. "+

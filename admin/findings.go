@@ -99,7 +99,7 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 		}
 	}
 	for _, u := range s.Unrouted {
-		add(u.finding(s.At))
+		add(s.unroutedFinding(u))
 	}
 	return append(bad, other...)
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/outbox"
 )
@@ -72,6 +73,10 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 			text += ", " + messages(b, more) + " blocked"
 		}
 		add(KindFailed, true, "%s; the latest error: %s", text, orUnknown(r.LastError))
+		if route := shellword.Quote(r.Name); r.LastError == coverage.DroppedError {
+			all[len(all)-1].Next = "postrider retry --route " + route + "    # after you have added the topic again\n" +
+				"postrider discard --route " + route + " --state failed --cause " + (&Standing{Error: r.LastError}).Cause() + "    # if nobody needs them, or another route has sent them"
+		}
 	}
 	if n, more := r.Count(outbox.StateRetrying); n > 0 {
 		text := messages(n, more) + " refused"

@@ -271,7 +271,7 @@ type Unrouted struct {
 	Newest   time.Time `json:"newest_at"`
 	// AtLeast means that there may be more messages.
 	AtLeast bool `json:"at_least,omitempty"`
-	// Route takes the topic by now, and can replay them. It is empty if there is no such route.
+	// Route takes the topic by now, or owed them when its topic was removed. It is empty if there is no such route.
 	Route string `json:"route,omitempty"`
 }
 

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -29,13 +29,13 @@ type UnroutedReader interface {
 
 // withoutRoute reports whether the filter selects messages with an empty Route.
 func (f *Filter) withoutRoute() bool {
-	return f.Route == "" && !f.onRoutes && slices.Contains(f.States, NoRoute)
+	return f.Route == "" && !f.onRoutes && (slices.Contains(f.States, NoRoute) || f.Only(outbox.StateDiscarded))
 }
 
 // selectUnrouted adapts the filter to what the action can do with unrouted messages.
 func (r *Request) selectUnrouted() error {
 	switch f := &r.Filter; {
-	case r.Action == Discard && len(f.States) == 0 && len(f.IDs)+len(f.Places) > 0:
+	case (r.Action == Discard || r.Action == Retry) && len(f.States) == 0 && len(f.IDs)+len(f.Places) > 0:
 		f.States = append(slices.Clone(States), NoRoute)
 	case r.Action != Replay:
 	case f.withoutRoute():
@@ -105,22 +105,27 @@ func (a *Admin) scanStore(ctx context.Context, s Scan) (Window, error) {
 	return Window{Last: s.After}, nil
 }
 
-// finding returns the problem, with the commands that resolve it.
-func (u Unrouted) finding(now time.Time) Finding {
+// unroutedFinding returns the problem, with the commands that resolve it.
+func (s *Status) unroutedFinding(u Unrouted) Finding {
 	f := Finding{Kind: KindUnrouted, Bad: true, Route: u.Route, Topic: u.Topic}
-	count := messages(u.Messages, false) + ", the newest " + Short(Age(u.Newest, now)) + " ago"
+	count := messages(u.Messages, false) + ", the newest " + Short(Age(u.Newest, s.At)) + " ago"
 	if u.AtLeast {
 		count = "at least " + count
 	}
-	filter := " --state unrouted --topic " + shellword.Quote(u.Topic)
-	if u.Route == "" {
+	topic := shellword.Quote(u.Topic)
+	replay := "postrider replay --route " + shellword.Quote(cmp.Or(u.Route, "NAME")) + " --state unrouted --topic " + topic
+	discard := "postrider discard --state unrouted --topic " + topic + "    # if nobody needs them"
+	switch route := s.Route(u.Route); {
+	case route == nil:
 		f.Text = "no route takes topic " + u.Topic + ": " + count
 		f.Next = "add a route for the topic to the relay's settings, or correct the topic in the application\n" +
-			"postrider replay --route NAME" + filter + "    # afterwards, if the route already existed: sends them"
-	} else {
+			replay + "    # afterwards, if the route already existed: sends them\n" + discard
+	case topics.Match(route.Topics, u.Topic):
 		f.Text = "it takes topic " + u.Topic + ", but has not sent " + count
-		f.Next = "postrider replay --route " + shellword.Quote(u.Route) + filter + "    # sends them in key order"
+		f.Next = replay + "    # sends them in key order\n" + discard
+	default:
+		f.Text = "topic " + u.Topic + " was removed from it before it had sent " + count
+		f.Next = discard + ", or another route has sent them\n" + replay + "    # otherwise, after you have added the topic again"
 	}
-	f.Next += "\npostrider discard" + filter + "    # if nobody needs them"
 	return f
 }

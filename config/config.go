@@ -53,11 +53,11 @@ type Config struct {
 	HTTPSet bool
 	// Retention says when the relay deletes old messages.
 	Retention relay.Retention
-	// RetentionUnset means that retention.sent has only its default, which yields to the settings of other routes.
-	RetentionUnset bool
-	Limits         Limits
-	Log            Log
-	Dashboard      Dashboard
+	// RetentionSet means that the operator has set retention.sent. The default yields to the settings of other routes.
+	RetentionSet bool
+	Limits       Limits
+	Log          Log
+	Dashboard    Dashboard
 	// Routes are the routes in the order of the file. They can only be empty if
 	// Input.Routes is false.
 	Routes []Route

@@ -61,7 +61,7 @@ func TestAdviceNamesTheDefault(t *testing.T) {
 					t.Errorf("%s leads to %v", p, err)
 					continue
 				}
-				got.HTTPSet, got.Warnings = false, nil
+				got.HTTPSet, got.RetentionSet, got.Warnings = false, false, nil
 				if diff := cmp.Diff(want, got, cmp.Exporter(func(reflect.Type) bool { return true })); diff != "" {
 					t.Errorf("%s is not the default in %q (-default +advised):\n%s", p, at.form, diff)
 				}

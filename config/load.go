@@ -66,7 +66,7 @@ func Load(in Input) (*Config, error) {
 	if v, ok := l.pick("http"); ok {
 		c.HTTPSet, c.HTTP = true, l.http(v, DefaultHTTP, ", or off")
 	}
-	c.Retention, c.RetentionUnset = l.retention()
+	c.Retention, c.RetentionSet = l.retention()
 	if v, ok := l.pick("limits.in_flight_bytes"); ok {
 		c.Limits.InFlightBytes = l.bytes(v, c.Limits.InFlightBytes, 1<<20, 1<<40)
 	}

@@ -17,7 +17,7 @@ const maxRetention = 100 * 365 * 24 * time.Hour
 
 // retention reads how long messages are kept. "0s" means until no route needs them. The
 // relay uses the shortest duration for this.
-func (l *loader) retention() (keep relay.Retention, unset bool) {
+func (l *loader) retention() (keep relay.Retention, set bool) {
 	keep = relay.Retention{Sent: relay.DefaultRetentionSent, Failed: relay.Keep}
 	const zero = "0s for no longer than needed"
 	v, set := l.pick("retention.sent")
@@ -29,7 +29,7 @@ func (l *loader) retention() (keep relay.Retention, unset bool) {
 			l.bad(v, "has no effect while retention.sent is keep, because a failed message stays as long as its row in the message table", "give retention.sent a duration, or remove this setting")
 		}
 	}
-	return keep, !set
+	return keep, set
 }
 
 // kept reads how long something is kept. zero explains the value 0s, for messages to the

@@ -52,6 +52,7 @@ var wordings = map[admin.Kind][2]string{
 	admin.KindLog:      {"Somebody has changed Postrider's tables by hand", "Run the statement below."},
 	admin.KindDisk: {"The database's disk is full", "Applications and relays cannot write. No committed message is lost. " +
 		"Make room, but keep the files that end with -wal and -shm. Running relays then continue by themselves."},
+	"dropped":         {"Route NAME has scheduled messages of a removed topic", ""},
 	"unchecked":       {"Older messages are not checked yet", ""},
 	"unrecorded":      {"Route NAME has messages of unknown state", ""},
 	"slot":            {"A replication slot fills the database's disk", ""},
@@ -100,7 +101,7 @@ func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 		p.Advice = "Nobody sends these messages."
 	}
 	if f.Kind == admin.KindUnrouted && f.Route != "" {
-		p.Title, p.Advice = "Messages of topic "+f.Topic+" were never sent", "A route takes the topic, but has passed these messages. Replay or discard them."
+		p.Title, p.Advice = "Route "+f.Route+" has not sent messages of topic "+f.Topic, "Replay or discard them."
 	}
 	if f.CatchingUp {
 		p.Title, p.Advice, p.Steps = "Route "+f.Route+" is catching up", "Nothing, if you can wait that long. Its relays are sending the backlog.", nil

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // PassedCounter is an optional interface of a Lease. It tells which messages the route had
@@ -52,7 +54,7 @@ type passedLog struct {
 
 // warnOfPassed logs a warning if the lease's shard has passed messages of topics that the
 // route takes only now. It does not wait for the count.
-func (r *route) warnOfPassed(ctx context.Context, counter PassedCounter, reads []string) {
+func (r *route) warnOfPassed(ctx context.Context, shard int, counter PassedCounter, reads []string) {
 	if counter == nil {
 		return
 	}
@@ -68,11 +70,29 @@ func (r *route) warnOfPassed(ctx context.Context, counter PassedCounter, reads [
 		counting, cancel := context.WithTimeout(context.WithoutCancel(ctx), acquireTimeout)
 		defer cancel()
 		passed, err := counter.Passed(counting)
+		if err == nil {
+			err = r.recountReturning(counting, shard, &passed)
+		}
 		if p.add(&passed, reads, err) {
 			backoff.Pause(ctx, collectPassed)
 		}
 		p.finish(r)
 	})
+}
+
+// recountReturning corrects the counts of topics that the route had before, whose messages it has partly sent.
+func (r *route) recountReturning(ctx context.Context, shard int, passed *Passed) error {
+	if r.relay.tables == nil || len(passed.Messages) == 0 {
+		return nil
+	}
+	c, err := coverage.ReadCursor(ctx, r.relay.tables, shard, r.Name)
+	passed.Messages = maps.Clone(passed.Messages)
+	for topic := range passed.Messages {
+		if err == nil && c != nil && c.Takes(topic) && c.HasRead(topic) && !topics.Match(passed.Topics, topic) {
+			passed.Messages[topic], err = c.CountSkipped(ctx, r.relay.tables, topic, MostBefore)
+		}
+	}
+	return err
 }
 
 // add adds one shard. It reports whether there is something to log.
@@ -90,7 +110,7 @@ func (p *passedLog) add(passed *Passed, topics []string, err error) bool {
 	}
 	found := passed.More
 	for topic, n := range passed.Messages {
-		if takes(topic) && !took(topic) {
+		if n > 0 && takes(topic) && !took(topic) {
 			if p.messages == nil {
 				p.messages = map[string]int64{}
 			}

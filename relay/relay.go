@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/topics"
 )
@@ -321,7 +322,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		r.log.Debug("lease taken", "shard", shard)
 		r.ended(shard, endOpen)
 		r.relay.held.goesOn(routeShard{r.Name, shard})
-		r.warnOfPassed(ctx, can.passed, request.Reads)
+		r.warnOfPassed(ctx, shard, can.passed, request.Reads)
 		held, done := r.share.hold(ctx, shard)
 		claim.Alive = true
 		w := r.newWorker(held, shard, lease, can, acknowledged)
@@ -384,7 +385,7 @@ func (r *Relay) seesOthers() bool {
 // acquire asks the store for a lease.
 func (r *Relay) acquire(ctx context.Context, claim Claim, request *coverage.Request) (lease Lease, can leaseCapabilities, err error) {
 	if r.tables != nil {
-		ctx = coverage.WithRequest(ctx, request)
+		ctx = contract.WithSubscription(ctx, request)
 	}
 	err = r.backoff.do(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, max(r.config.Lease, acquireTimeout))

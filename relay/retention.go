@@ -41,7 +41,10 @@ func (s *settler) markLate(outcomes []Outcome) {
 	if now.After(s.late.until) {
 		s.late = lateMarks{}
 	}
-	storeNow := now.Add(time.Duration(r.subscriptions.skew.Load()))
+	storeNow := now
+	if clock := s.w.can.clock; clock != nil {
+		storeNow = clock.StoreTime()
+	}
 	onTime := storeNow.Add(-coverage.LateAfter(keep))
 	var late coverage.Set
 	for i := range outcomes {

@@ -23,7 +23,6 @@ type subscriptionWatch struct {
 	wake   chan struct{} // of capacity one: the roster has changed
 
 	retention atomic.Int64 // of sent messages, with the other routes' settings
-	skew      atomic.Int64 // the store's clock minus this process's
 
 	// Only run uses these fields.
 	steadySince time.Time // since when all looks have succeeded; zero: none has
@@ -91,9 +90,6 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 		return false, err
 	}
 	s.retention.Store(int64(r.retentionWith(cursors)))
-	if len(cursors) > 0 {
-		s.skew.Store(int64(time.Until(time.UnixMicro(cursors[0].Now))))
-	}
 	if time.Since(s.lastLook) > 2*r.config.Lease {
 		s.steadySince = time.Now()
 	}
@@ -114,7 +110,7 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 		own[routeShard{c.Route, c.Shard}] = c
 	}
 	for _, c := range cursors {
-		if routes[c.Route] == nil {
+		if routes[c.Route] == nil || c.Unserved {
 			continue
 		}
 		rivals := len(c.Subscriptions()) > 1

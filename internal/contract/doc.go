@@ -31,10 +31,9 @@
 //	value            set by           read by
 //	WithSingleRun    relay, program   leases, largepayload, program
 //	WithStepTimeout  relay            largepayload
+//	WithSubscription relay            stores
 //	WithYield        program          relay
 //	WithNoWait       inbox            inbox stores
 //	WithHandler      inbox            pgstore.Watchful
 //	WithAckWatcher   tracing          consumers
-//
-// One more, coverage.WithRequest, goes from the relay to relay.Store.Acquire.
 package contract

@@ -61,3 +61,16 @@ type OriginFollower interface {
 	// Origin identifies the server and the sequence of the follower's shard. It must not wait.
 	Origin() int64
 }
+
+type subscriptionKey struct{}
+
+// WithSubscription returns the context for a call of relay.Store.Acquire. R is coverage.Request.
+func WithSubscription[R any](ctx context.Context, r *R) context.Context {
+	return context.WithValue(ctx, subscriptionKey{}, r)
+}
+
+// SubscriptionOf returns the value of WithSubscription, or nil.
+func SubscriptionOf[R any](ctx context.Context) *R {
+	r, _ := ctx.Value(subscriptionKey{}).(*R)
+	return r
+}

@@ -30,10 +30,10 @@ func (a *Admin) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error)
 	}
 	c := cmp.Or(a.store.cursors[cursorKey{scan.Route, scan.Shard}], &cursor{})
 	log := a.store.shards[scan.Shard]
-	last := min(cmp.Or(scan.UpTo, math.MaxInt64), int64(len(log)))
-	for n := scan.After + 1; n <= last; n++ {
+	after, last := l.Narrow(&scan.Filter, scan.After, min(cmp.Or(scan.UpTo, math.MaxInt64), int64(len(log))))
+	for n := after + 1; n <= last; n++ {
 		row, p := &log[n-1], c.parked[n]
-		if row.tx.state != txCommitted || p == nil && scan.Filter.ParkedOnly() {
+		if row.tx.state != txCommitted || p == nil && scan.Filter.ParkedOnly() && scan.Route != "" {
 			continue
 		}
 		w.Last, w.Looked = n, w.Looked+1

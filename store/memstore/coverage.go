@@ -124,6 +124,16 @@ func (t coverageTables) Messages(_ context.Context, shard int, in coverage.Range
 	return nil
 }
 
+func (t coverageTables) Scheduled(_ context.Context, shard int, route string, limit int) (groups []coverage.Group, _ error) {
+	defer t.lock()()
+	for _, p := range cmp.Or(t.store.cursors[cursorKey{route, shard}], &cursor{}).parked {
+		if p.state == outbox.StateScheduled && len(groups) < limit {
+			groups = append(groups, coverage.Group{Topic: p.message.Topic, All: 1})
+		}
+	}
+	return groups, nil
+}
+
 func (coverageTables) LockCursors(context.Context, int, []string) error { return nil }
 func (coverageTables) LockShard(context.Context, int) error             { return nil }
 

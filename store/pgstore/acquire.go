@@ -62,6 +62,7 @@ type request struct {
 	claim      relay.Claim
 	earlier    *Stood
 	exists     bool              // the cursor's row
+	unserved   bool              // see coverage.Cursor
 	subscriber *coverage.Request // may be nil
 }
 
@@ -167,7 +168,7 @@ func (t taker) removeHeld(ctx context.Context, db DB, wanted map[string]*request
 	var route, owner, until string
 	_, err = pgx.ForEachRow(rows, []any{&route, &held, &tooLong, &owner, &until}, func() error {
 		r := wanted[route]
-		if r.exists = true; !held {
+		if r.exists, r.unserved = true, owner == ""; !held {
 			return nil
 		}
 		if refused[route] = relay.ErrHeld; tooLong {

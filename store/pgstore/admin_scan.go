@@ -87,7 +87,7 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (admin.Window, error) {
 		if err != nil || from >= to {
 			return err
 		}
-		if s.Filter.ParkedOnly() {
+		if s.Filter.ParkedOnly() && s.Route != "" {
 			return a.scan(ctx, tx, a.schema.LogSQL(scanParkedSQL, s.Shard), s, from, to, &w)
 		}
 		return a.scanStates(ctx, tx, s, from, to, &w)

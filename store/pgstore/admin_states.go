@@ -32,7 +32,7 @@ func (a *Admin) scanStates(ctx context.Context, tx pgx.Tx, s admin.Scan, from, t
 	if l == nil {
 		return err
 	}
-	if to = min(to, l.Last(&s.Filter)); from >= to {
+	if from, to = l.Narrow(&s.Filter, from, to); from >= to {
 		return nil
 	}
 	statement, listed, window, wide := scanLogSQL, []string{}, coverage.Range{from + 1, to}, s
@@ -42,7 +42,7 @@ func (a *Admin) scanStates(ctx context.Context, tx pgx.Tx, s admin.Scan, from, t
 		}
 	}
 	if l.Cursor != nil {
-		listed = l.Cursor.ListedTopics()
+		listed = l.Cursor.ListedTopics(window)
 	} else {
 		statement = scanUnroutedSQL
 		groups, err := reader.Topics(ctx, s.Shard, window, s.Look)

@@ -17,7 +17,7 @@ const (
 	coverageCursorsSQL = `SELECT route, shard, array_remove(topics, NULL), topics_from, started, pos,
 			((unsettled + coalesce((SELECT range_agg(r) FROM {s}.gap AS g, unnest(g.numbers) AS r WHERE g.route = c.route AND g.shard = c.shard), '{}'))
 				* int8multirange(int8range(1, least(pos, 9223372036854775806) + 1)))::text,
-			covered_to, CASE WHEN described_by = owner THEN destination ELSE '' END, lease_until > clock_timestamp(), ` + microsNowSQL + `, coalesce(coverage::text, '')
+			covered_to, CASE WHEN described_by = owner THEN destination ELSE '' END, lease_until > clock_timestamp(), ` + microsNowSQL + `, coalesce(coverage::text, ''), owner = ''
 		FROM {s}.cursor AS c WHERE $1::integer IN (shard, -1)`
 
 	coverageShardSQL = `SELECT coalesce(r.coverage::text, ''), CASE WHEN r.low <= q.tail THEN r.low ELSE 0 END, q.tail, ` + microsNowSQL + `
@@ -25,7 +25,8 @@ const (
 
 	topicGroupsSQL = `SELECT topic::text, min(seq), max(seq), count(*), count(*) FILTER (WHERE expires IS NULL OR expires > statement_timestamp()), max(created_at)
 		FROM (SELECT seq, topic, created_at, expires FROM {log} WHERE seq BETWEEN $1 AND $2 ORDER BY seq LIMIT $3) AS l GROUP BY 1`
-	topicMessagesSQL = `SELECT seq, created_at::timestamptz, coalesce(expires <= statement_timestamp(), false) FROM {log} WHERE seq BETWEEN $1 AND $2 AND topic = $3::text ORDER BY seq`
+	topicMessagesSQL   = `SELECT seq, created_at::timestamptz, coalesce(expires <= statement_timestamp(), false) FROM {log} WHERE seq BETWEEN $1 AND $2 AND topic = $3::text ORDER BY seq`
+	scheduledTopicsSQL = `SELECT topic::text, count(*) FROM (SELECT topic FROM {s}.parked WHERE route = $1 AND state = 'scheduled' AND shard = $2 ORDER BY seq LIMIT $3) AS p GROUP BY 1`
 
 	// lockCoverageSQL updates seen, as each update of a relay must; see seenHereSQL.
 	lockCoverageSQL = `UPDATE {s}.cursor AS c SET seen = ` + seenHereSQL + ` WHERE shard = $1
@@ -74,7 +75,7 @@ func (r coverageReader) Cursors(ctx context.Context, shard int, routes []string)
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (*coverage.Cursor, error) {
 		var c coverage.Cursor
 		var text string
-		if err := row.Scan(&c.Route, &c.Shard, &c.Topics, &c.TopicsFrom, &c.Started, &c.Pos, &text, &c.CoveredTo, &c.To, &c.Held, &c.Now, &c.Stored); err != nil {
+		if err := row.Scan(&c.Route, &c.Shard, &c.Topics, &c.TopicsFrom, &c.Started, &c.Pos, &text, &c.CoveredTo, &c.To, &c.Held, &c.Now, &c.Stored, &c.Unserved); err != nil {
 			return nil, err
 		}
 		unsettled, err := parseMultirange(text)
@@ -114,6 +115,17 @@ func (r coverageReader) Messages(ctx context.Context, shard int, in coverage.Ran
 		return nil
 	})
 	return err
+}
+
+func (r coverageReader) Scheduled(ctx context.Context, shard int, route string, limit int) ([]coverage.Group, error) {
+	rows, err := r.db.Query(ctx, r.schema.sql(scheduledTopicsSQL), route, shard, limit)
+	if err != nil {
+		return nil, err
+	}
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (g coverage.Group, err error) {
+		err = row.Scan(&g.Topic, &g.All)
+		return g, err
+	})
 }
 
 // coverageWriter implements coverage.Writer.

@@ -33,6 +33,7 @@ func (t taker) setTopics(ctx context.Context, tx pgx.Tx, taken map[string]*Curso
 		for _, numbers := range c.Gaps {
 			v.Unsettled = v.Unsettled.Union(coverage.SetOf(numbers))
 		}
+		v.Unserved = wanted[route].unserved
 		changed, err := v.Acquire(wanted[route].subscriber, c.claim.Topics)
 		if err != nil {
 			return &relay.ShardError{Err: err}

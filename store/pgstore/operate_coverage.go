@@ -64,6 +64,9 @@ func (s Schema) retire(ctx context.Context, tx pgx.Tx, route string) error {
 		return err
 	}
 	return coverage.Retire(ctx, s.coverage(tx), route, func(shard int) (numset.Set, error) {
+		if _, err := tx.Exec(ctx, keepUncleanedSQL, s.Name(), shard); err != nil {
+			return numset.Set{}, err
+		}
 		var text string
 		if err := tx.QueryRow(ctx, s.sql(unsentParkedSQL), route, shard).Scan(&text); err != nil {
 			return numset.Set{}, err

@@ -40,10 +40,10 @@ const (
 	//
 	//   - every route has read it (at),
 	//   - it has an outcome on every route (waiting),
-	//   - and no route has to read it once more, for a blocked message or a replay (followers).
+	//   - and its parked rows have ended, and are old, too (followers).
 	//
-	// With $8, a row also stays while it may be sent late, so that it can be verified afterwards: until
-	// its parked rows have ended and are old, too. $9 is the retention of failed ones.
+	// A parked copy does not replace the row: the message must survive the removal of its route, and be
+	// verifiable after it is sent. $8 is the retention of failed messages.
 	//
 	// One snapshot shows all of this. A row that no route needs then is not needed later either,
 	// because no replay begins meanwhile.
@@ -86,9 +86,10 @@ const (
 			WHERE w.numbers && int8range($2, (SELECT seq FROM last), '(]')),
 		followers AS MATERIALIZED (SELECT f.seq FROM cursors AS c CROSS JOIN LATERAL (
 				SELECT seq FROM {s}.parked WHERE route = c.route AND shard = $1 AND seq > $2 AND seq <= (SELECT seq FROM last)
-					AND CASE WHEN state = 'failed' THEN $8::boolean AND (closes OR $9::bigint < 0 OR changed_at > statement_timestamp() - $9 * interval '1 microsecond')
-						WHEN state IN ('expired', 'discarded') THEN $8 AND changed_at > statement_timestamp() - $5 * interval '1 microsecond'
-						ELSE $8 OR payload IS NULL END OFFSET 0) AS f),
+					AND CASE WHEN state = 'failed' THEN closes OR $8::bigint < 0 OR changed_at > statement_timestamp() - $8 * interval '1 microsecond'
+							OR error = '` + coverage.DroppedError + `'
+						WHEN state IN ('expired', 'discarded') THEN changed_at > statement_timestamp() - $5 * interval '1 microsecond'
+						ELSE true END OFFSET 0) AS f),
 		free AS MATERIALIZED (
 			SELECT row, seq FROM page WHERE old AND NOT recently_due AND seq <= (SELECT seq FROM last)
 				AND (expired OR (SELECT ($7::text::jsonb ->> '')::int8multirange) @> seq OR seq IN (SELECT seq FROM by_topic))

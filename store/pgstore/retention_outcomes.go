@@ -38,7 +38,7 @@ func (c *Cleaner) deletePage(ctx context.Context, tx pgx.Tx, shard int, in cover
 	if keep.Failed < 0 {
 		failed = -1
 	}
-	err = tx.QueryRow(ctx, c.schema.cleanSQL(cleanLogSQL, shard), shard, in[0]-1, in[1], limit, keep.Sent.Microseconds(), sweeping, outcomes, keepLate, failed).
+	err = tx.QueryRow(ctx, c.schema.cleanSQL(cleanLogSQL, shard), shard, in[0]-1, in[1], limit, keep.Sent.Microseconds(), sweeping, outcomes, failed).
 		Scan(&p.rows, &p.last, &p.deleted, &p.firstNeeded)
 	if err != nil || p.deleted == 0 || !keepLate {
 		return p, err

@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"time"
 
@@ -47,7 +48,7 @@ func isExempt(conn *pgconn.PgConn) bool {
 
 // findWatched looks through TLS. It returns nil if another wrapper hides the connection.
 func findWatched(conn net.Conn) *watchedConn {
-	if wrapper, ok := conn.(interface{ NetConn() net.Conn }); ok {
+	if wrapper, ok := conn.(*tls.Conn); ok {
 		return findWatched(wrapper.NetConn())
 	}
 	c, _ := conn.(*watchedConn)

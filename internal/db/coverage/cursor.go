@@ -22,6 +22,7 @@ type Cursor struct {
 	CoveredTo    int64 // all numbers up to this one were settled when a relay that knows Stored settled last
 	To           string
 	Held         bool
+	Unserved     bool // adopt has created it, with all topics as a placeholder
 	Now          int64
 	Stored       string // the record as JSON, or empty
 
@@ -126,6 +127,9 @@ func (c *Cursor) read() spans {
 
 // handled returns the messages that have an outcome on the route, or will get one.
 func (c *Cursor) handled() spans {
+	if c.Unserved {
+		return c.read()
+	}
 	return slices.Concat(c.read(), c.record.Unknown, c.record.StartNow, spans{{Topics: c.Wanted(), Numbers: c.open}})
 }
 

@@ -100,21 +100,38 @@ func Discard(ctx context.Context, w Writer, shard int, selected Selection) (chan
 	return changed, err
 }
 
-// Retire keeps the outcomes of a route that is being removed. unsent returns its parked messages without
-// one. The transaction has locked the route's cursors.
+// Retire begins the removal of a route. unsent returns its parked messages without an outcome. These stop
+// counting as read, because they would look sent once their rows are deleted. The shard's
+// record takes over the others. The transaction has locked the route's cursors, and keeps cleaners out.
 func Retire(ctx context.Context, w Writer, route string, unsent func(shard int) (numset.Set, error)) error {
 	cursors, err := ReadCursors(ctx, w, AllShards, []string{route})
-	for i := 0; i < len(cursors) && err == nil; i++ {
-		c := cursors[i]
-		err = changeShard(ctx, w, c.Shard, func(s *Shard) error {
-			list := &s.record.Removed
-			if c.record.Debug {
-				list = &s.record.RemovedDebug
-			}
-			parked, err := unsent(c.Shard)
-			*list, s.record.Survey.To = list.with(c.handled().without(c.open.Union(SetOf(parked)))...), 0
-			return err
-		})
+	if err != nil {
+		return err
 	}
-	return err
+	for _, c := range cursors {
+		numbers, err := unsent(c.Shard)
+		if err != nil {
+			return err
+		}
+		r, parked := &c.record, SetOf(numbers)
+		r.Current, r.Read, r.Unknown = r.Current.Minus(parked), r.Read.without(parked), r.Unknown.without(parked)
+		c.Encode()
+		if err = w.SaveCursor(ctx, c); err == nil {
+			err = changeShard(ctx, w, c.Shard, c.copyOutcomes)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyOutcomes adds the cursor's outcomes to the shard's record.
+func (c *Cursor) copyOutcomes(s *Shard) error {
+	list := &s.record.Removed
+	if c.record.Debug {
+		list = &s.record.RemovedDebug
+	}
+	*list, s.record.Survey.To = list.with(c.handled().without(c.open)...), 0
+	return nil
 }

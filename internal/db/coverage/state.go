@@ -1,6 +1,7 @@
 package coverage
 
 import (
+	"context"
 	"slices"
 
 	"github.com/postrider/postrider/internal/text/topics"
@@ -54,33 +55,48 @@ func (c *Cursor) Takes(topic string) bool {
 	return topics.Match(c.Topics, topic) || slices.ContainsFunc(c.record.Subscriptions, func(s *Subscription) bool { return topics.Match(s.Topics, topic) })
 }
 
-// States returns the states on the route. It lists its present topics, and messages that it owes.
+// States returns the states on the route. It lists its present topics, and messages that it has read or owes.
 func (c *Cursor) States(topic string) States {
 	r := &c.record
 	if c.Takes(topic) {
 		return States{{c.open, Pending}, {c.read().of(topic), Sent}, {r.Unknown.of(topic), Unknown}, {r.StartNow.of(topic), Unlisted}, {Between(0, End), Skipped}}
 	}
-	if owed := r.Owed.of(topic); owed != nil {
-		return States{{owed.Minus(c.handled().of(topic)), Skipped}}
-	}
-	return nil
+	return States{{c.read().of(topic), Sent}, {r.Owed.of(topic).Minus(c.handled().of(topic)), Skipped}}
 }
 
-// ListedTopics returns patterns for all topics that States may list.
-func (c *Cursor) ListedTopics() []string {
+// former returns what the route has read, or owes, of topics that it no longer takes.
+func (c *Cursor) former() (all spans) {
+	for _, s := range slices.Concat(c.record.Read, c.debts()) {
+		if s.Topic != "" && !c.Takes(s.Topic) {
+			s.Topics = []string{"**"} // a topic may not be a valid pattern
+		}
+		if !topics.Covers(c.Topics, s.Topics) {
+			all = append(all, s)
+		}
+	}
+	return all
+}
+
+// Former returns the numbers that may belong to topics which the route no longer takes.
+func (c *Cursor) Former() Set { return c.former().numbers() }
+
+// ListedTopics returns patterns for all topics that States may list in the range.
+func (c *Cursor) ListedTopics(in Range) []string {
 	patterns := topics.Union(c.Topics, c.Wanted())
-	for _, s := range c.debts() {
-		patterns = topics.Union(patterns, s.Topics)
+	for _, s := range c.former() {
+		if s.Numbers.Overlaps(in) {
+			patterns = topics.Union(patterns, s.Topics)
+		}
 	}
 	return patterns
 }
 
 // Plain returns the numbers at which all messages of ListedTopics are Pending or Sent.
 func (c *Cursor) Plain() Set {
-	if !topics.Covers(c.Topics, c.ListedTopics()) {
+	if !topics.Covers(c.Topics, c.Wanted()) {
 		return nil
 	}
-	return c.record.Current
+	return c.record.Current.Minus(c.Former())
 }
 
 // Unrouted returns the numbers at which a message that the route has Skipped needs an operator.
@@ -96,21 +112,41 @@ func (s *Shard) Unrouted(route, topic string) Set {
 
 // States returns the states of the messages that are unrouted, or that no route lists.
 func (s *Shard) States(topic string) States {
-	var listed, startNow, read Set
+	var listed, startNow Set
 	for _, c := range s.Cursors {
-		listed, startNow, read = listed.Union(c.States(topic).Listed()), startNow.Union(c.record.StartNow.of(topic)), read.Union(c.read().of(topic))
+		listed, startNow = listed.Union(c.States(topic).Listed()), startNow.Union(c.record.StartNow.of(topic))
 	}
 	all := Between(0, End)
 	return States{{all.Minus(s.Resolved(topic)), Unrouted}, {listed, Unlisted}, {s.record.Discarded.of(topic), Discarded},
-		{startNow.Minus(read).Minus(s.record.Removed.of(topic)), StartNow}, {all, Sent}}
+		{startNow.Minus(s.record.Removed.of(topic)), StartNow}, {all, Sent}}
 }
 
-// Debtor names a route that could send unrouted messages in the range, or returns "".
-func (s *Shard) Debtor(topic string, in Range) string {
+// Discarded returns the numbers at which unrouted messages may have been discarded.
+func (s *Shard) Discarded() Set { return s.record.Discarded.numbers() }
+
+// Debtor names a route that could send unrouted messages in the range, or else one that owes them, or none.
+func (s *Shard) Debtor(topic string, in Range) (route string) {
 	for _, c := range s.counted {
 		if c.Takes(topic) && s.Unrouted(c.Route, topic).Overlaps(in) {
 			return c.Route
 		}
+		if s.missed(c, topic).Minus(s.record.Discarded.of(topic)).Overlaps(in) {
+			route = c.Route
+		}
 	}
-	return ""
+	return route
 }
+
+// CountSkipped counts the topic's messages that the route has passed over, among its last numbers.
+func (c *Cursor) CountSkipped(ctx context.Context, r Reader, topic string, numbers int64) (n int64, err error) {
+	states := c.States(topic)
+	err = r.Messages(ctx, c.Shard, Range{c.TopicsFrom - numbers + 1, c.TopicsFrom}, topic, func(m Message) {
+		if states.At(m.Seq) == Skipped {
+			n++
+		}
+	})
+	return n, err
+}
+
+// HasRead reports whether the route took the topic at an earlier time.
+func (c *Cursor) HasRead(topic string) bool { return c.record.Read.of(topic) != nil }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
@@ -128,22 +129,15 @@ type Request struct {
 	Reads []string // set by the store: the topics of the lease
 }
 
-type requestKey struct{}
-
-// WithRequest returns the context for a call of relay.Store.Acquire.
-func WithRequest(ctx context.Context, r *Request) context.Context {
-	return context.WithValue(ctx, requestKey{}, r)
-}
-
-// RequestOf returns the value of WithRequest, or nil.
-func RequestOf(ctx context.Context) *Request {
-	r, _ := ctx.Value(requestKey{}).(*Request)
-	return r
-}
+// RequestOf returns the value of contract.WithSubscription, or nil.
+func RequestOf(ctx context.Context) *Request { return contract.SubscriptionOf[Request](ctx) }
 
 // Acquire decodes the cursor and sets the topics of a new lease. Without a request they are the claimed
 // ones. If changed is true, the store saves Stored, Topics and TopicsFrom with the lease.
 func (c *Cursor) Acquire(r *Request, claimed []string) (changed bool, err error) {
+	if c.Unserved && c.Stored == "" {
+		c.Topics = claimed
+	}
 	if err := c.Decode(); err != nil {
 		return false, err
 	}

@@ -27,6 +27,8 @@ type Reader interface {
 	Topics(ctx context.Context, shard int, in Range, limit int) ([]Group, error)
 	// Messages calls each for the topic's messages in the range, in order.
 	Messages(ctx context.Context, shard int, in Range, topic string, each func(Message)) error
+	// Scheduled counts the first limit scheduled messages of a route by topic.
+	Scheduled(ctx context.Context, shard int, route string, limit int) ([]Group, error)
 }
 
 // Writer is a transaction.

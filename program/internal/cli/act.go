@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/postrider/postrider/admin"
@@ -56,7 +57,7 @@ func (r *releaseCommand) Run(p *process, ctx context.Context) error {
 type discardCommand struct{ actFlags }
 
 func (*discardCommand) Help() string {
-	return `Gives up messages that are retrying, blocked, scheduled or failed. With --state, or if you give ids, it also works on expired and unrouted messages, and on pending ones that a relay has parked. The messages that wait for them are sent. Discarded messages stay in the list, and retry sends them after all.
+	return `Gives up messages that are retrying, blocked, scheduled or failed. With --state, or if you give ids, it also works on expired and unrouted messages, and on pending ones that a relay has parked. The messages that wait for them are sent. Discarded messages stay in the list, and retry sends them after all. Unrouted ones need a route and replay instead.
 
 Examples:
 
@@ -159,6 +160,9 @@ func (o *office) act(ctx context.Context, request admin.Request, layout admin.La
 	}
 	if err == nil && !o.json && result.Changed > 0 && request.Action != admin.Discard {
 		err = printLines(o.p.Stdout, o.pauses(ctx, request.Action, changed)...)
+	}
+	if err == nil && !o.json && result.Matched == 0 && !slices.Contains(request.Filter.States, admin.NoRoute) && o.withoutRoute(ctx, request.Filter, admin.NoRoute) {
+		err = printLines(o.p.Stdout, "unrouted messages match, which need --state unrouted; what to do: "+o.config.Command("status"))
 	}
 	switch {
 	case err != nil && result.Changed > 0:

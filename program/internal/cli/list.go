@@ -191,6 +191,13 @@ func (o *office) printNone(ctx context.Context, f *admin.Filter) error {
 	return printLines(o.p.Stdout, append(append([]string{"no messages on any route, but:"}, lines...), "what to do: "+o.config.Command("status"))...)
 }
 
+// withoutRoute reports whether a quick search finds a message in this state on no route. It is only for hints.
+func (o *office) withoutRoute(ctx context.Context, f admin.Filter, state outbox.State) bool {
+	f.States = []outbox.State{state}
+	page, _ := o.List(ctx, admin.Query{Filter: f, Look: 20_000})
+	return slices.ContainsFunc(page.Messages, func(m admin.Item) bool { return m.Route == "" && m.Error == "" })
+}
+
 // printNotFound prints the messages that were named and do not exist.
 func printNotFound(w io.Writer, missing []admin.NotFound) error {
 	for _, m := range missing {

@@ -123,7 +123,7 @@ type routeRemove struct {
 }
 
 func (*routeRemove) Help() string {
-	return `The route does not send messages that still wait. All messages stay stored, and other routes do not change. If a relay serves a route with this name again, the route starts at the oldest stored message.
+	return `The route does not send messages that still wait. They stay stored, and become unrouted unless another route takes them. Only parked messages that "show" reports as not stored are deleted. Other routes do not change. If a relay serves a route with this name again, the route starts at the oldest stored message.
 
 Example:
 

@@ -240,7 +240,7 @@ func TestSettingsPageTellsDefaultsAndRanges(t *testing.T) {
 			want, _ := loadText(r.file(""))
 			got, problems := loadText(r.file(literal[0]))
 			if got != nil {
-				got.HTTPSet = want.HTTPSet
+				got.HTTPSet, got.RetentionSet = want.HTTPSet, want.RetentionSet
 			}
 			if !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: %s is not the program's default %v", r.key(), literal[0], problems)
@@ -322,7 +322,7 @@ func TestSampleFile(t *testing.T) {
 		t.Fatal(problems)
 	}
 	want, _ := loadText("database: postgres://h/d\nroutes:\n- {name: orders, topics: [orders, billing.*], to: sqs://orders}\n- {name: audit, topics: ['**'], to: sns://audit.fifo}")
-	got.HTTPSet = false
+	got.HTTPSet, got.RetentionSet = false, false
 	for i := range got.Routes {
 		got.Routes[i].At = want.Routes[i].At
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/erased"
 	"github.com/postrider/postrider/internal/text/admintext"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -101,6 +102,11 @@ func (o *office) printDetail(ctx context.Context, d *admin.Detail, layout admin.
 		t.row("erased", "yes, so it has no payload and no headers")
 	} else {
 		t.row("expires", stamp(m.Expires))
+	}
+	for _, state := range []outbox.State{admin.NoRoute, outbox.StateDiscarded} {
+		if o.withoutRoute(ctx, admin.Filter{Places: []admin.Place{d.Place}}, state) {
+			t.row("state", string(state))
+		}
 	}
 	if !d.InLog {
 		t.row("stored", "no, so it cannot be replayed")

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/program/internal/verify"
 )
@@ -47,7 +46,7 @@ func verifyVerdicts(c *config.Config, r *verify.Report) (lines []string) {
 	}
 	if r.Unrouted > 0 {
 		say("WRONG: route %s has passed %s without sending", route, texts.Count(r.Unrouted, "message"))
-		say("    %s", texts.Safe(c.Command("replay --route "+shellword.Quote(r.Route)+" --state unrouted")))
+		say("    %s", texts.Safe(c.Command("status    # shows how to send or discard them")))
 	}
 	if r.Replaying > 0 {
 		say("WRONG: route %s has %s waiting, which %s has not handled", route, texts.Count(r.Replaying, "replay"), consumer)
@@ -87,7 +86,7 @@ func verdictLines(c *config.Config, r *verify.Report, inbox string) []string {
 	add(r.Unrouted, "unrouted")
 	add(r.Replaying, "replaying: not sent again yet")
 	add(r.Waiting, "not sent yet: waiting, scheduled or failed")
-	add(r.NotSent-r.Unrouted-r.Replaying-r.Waiting, "not sent: expired or discarded")
+	add(r.NotSent-r.Unrouted-r.Replaying-r.Waiting, "not sent: expired, discarded or skipped")
 	add(r.Unknown, "unknown: erased, deleted meanwhile, older than the inbox remembers (inbox_retention), or from before the route's topics changed")
 	if r.Behind {
 		add(r.Undecided, "undecided: the consumer is still catching up. Run this again later, or raise --max-wait")

@@ -14,6 +14,9 @@ func TestUnroutedMessagesAreAnErrorOnceARouteTakesTheirTopic(t *testing.T) {
 		f := facts{Patient: patient(1, nil)}
 		f.Config.Routes[0].Topics = []string{"mail", "s*"}
 		f.status.is = admin.Status{Routes: []admin.RouteStatus{{Name: "r0", Topics: []string{stored}}}, Unrouted: []admin.Unrouted{{Topic: "sms", Messages: 3}}}
+		if isError {
+			f.status.is.Unrouted[0].Route = "r0"
+		}
 		found := checkRoutes(&f)
 		if !slices.ContainsFunc(found, func(f Finding) bool { return f.Name == "topics" && (f.Level == levelError) == isError }) {
 			t.Errorf("the stored route takes %s: %+v", stored, found)

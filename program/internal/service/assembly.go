@@ -106,7 +106,7 @@ func open(ctx context.Context, c *config.Config, o database.Opening) (database.D
 
 func newRelay(c *config.Config, store relay.Store, routes []relay.Route, logger *slog.Logger) (*relay.Relay, error) {
 	keep := c.Retention
-	if c.RetentionUnset && keep.Sent == relay.DefaultRetentionSent {
+	if !c.RetentionSet && keep.Sent == relay.DefaultRetentionSent {
 		keep.Sent = 0
 	}
 	r, err := relay.New(relay.Config{

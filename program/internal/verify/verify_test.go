@@ -279,13 +279,13 @@ func TestAnInboxThatRemembersLongerAllowsNoReplay(t *testing.T) {
 	})
 }
 
-func TestMessagesFromBeforeAChangeOfTopicsAreUnknown(t *testing.T) {
+func TestOlderMessagesOfANewTopicAreNotSent(t *testing.T) {
 	inWorld(t, 0, func(w *world) {
 		w.send(20, outbox.Message{Topic: "returns"})
 		w.handle(0, w.send(20, order))
 		w.stop()
 		w.start(0, "orders", "returns")
-		w.compare(counts{handled: 20, unknown: 20})
+		w.compare(counts{handled: 20, notSent: 20})
 	})
 }
 

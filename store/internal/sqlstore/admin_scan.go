@@ -80,7 +80,7 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (w admin.Window, err err
 }
 
 func scanWindow(ctx context.Context, tx *transaction, s admin.Scan, l *unrouted.Lister, fits func(*admin.Item) bool, w *admin.Window) error {
-	from, to := s.After, min(cmp.Or(s.UpTo, maxNumber), l.Last(&s.Filter))
+	from, to := l.Narrow(&s.Filter, s.After, cmp.Or(s.UpTo, maxNumber))
 	if s.Filter.Only(outbox.StatePending) && l.Cursor != nil {
 		var returned sql.NullInt64
 		if err := tx.QueryRowContext(ctx, firstPendingSQL, s.Route, s.Shard).Scan(&returned); err != nil {
@@ -141,7 +141,7 @@ func scanRows(ctx context.Context, tx *transaction, s admin.Scan, from, to int64
 		}
 		return items, err
 	}
-	if !s.Filter.ParkedOnly() {
+	if !s.Filter.ParkedOnly() || s.Route == "" {
 		err = sqltx.EachRow(ctx, tx, logSQL(scanLogSQL, s.Shard), []any{s.Route, s.Shard, from, to, s.Look}, each)
 		return items, err
 	}

@@ -21,7 +21,9 @@ const (
 
 	topicGroupsSQL = `SELECT topic, min(seq), max(seq), count(*), count(CASE WHEN expires IS NULL OR expires > {now} THEN 1 END), max(created_at)
 	FROM (SELECT seq, topic, created_at, expires FROM {log} WHERE seq BETWEEN ?1 AND ?2 ORDER BY seq LIMIT ?3) AS l GROUP BY topic`
-	topicMessagesSQL = `SELECT seq, created_at, coalesce(expires <= {now}, 0) FROM {log} WHERE seq BETWEEN ?1 AND ?2 AND topic = ?3 ORDER BY seq`
+	topicMessagesSQL   = `SELECT seq, created_at, coalesce(expires <= {now}, 0) FROM {log} WHERE seq BETWEEN ?1 AND ?2 AND topic = ?3 ORDER BY seq`
+	scheduledTopicsSQL = `SELECT coalesce(topic, ''), count(*)
+	FROM (SELECT topic FROM postrider_parked {index by_state} WHERE route = ? AND state = 'scheduled' AND shard = ? ORDER BY seq LIMIT ?) AS p GROUP BY topic`
 
 	oneCursorSQL    = ` WHERE route = ?1 AND shard = ?2`
 	lockCoverageSQL = `SELECT 1 FROM postrider_cursor` + oneCursorSQL + ` FOR UPDATE`
@@ -94,6 +96,10 @@ func (r coverageReader) Messages(ctx context.Context, shard int, in coverage.Ran
 		}
 		return err
 	})
+}
+
+func (r coverageReader) Scheduled(ctx context.Context, shard int, route string, limit int) ([]coverage.Group, error) {
+	return collect(ctx, r.q, func(scan func(...any) error, g *coverage.Group) error { return scan(&g.Topic, &g.All) }, scheduledTopicsSQL, route, shard, limit)
 }
 
 // coverageWriter implements coverage.Writer.

@@ -16,13 +16,13 @@ const (
 	// the shard.
 	routeWithoutCursorSQL = `SELECT count(*) > 0 FROM postrider_member AS m, {texts m.routes} AS r
 	WHERE m.expires > {now} AND NOT EXISTS (SELECT 1 FROM postrider_cursor AS c WHERE c.route = r.value AND c.shard = ?)`
-	// parkedNeedsSQL lists messages that a route will read from the message table when their turn comes.
-	// With ?4 it also lists those that may be sent late, so that they can be verified afterwards. ?5 is
-	// the retention, and ?6 that of failed messages, which ?7 keeps for ever.
+	// parkedNeedsSQL lists messages whose parked rows have not ended, or are not old. They must survive the
+	// removal of their route, and be verifiable after they are sent. ?5 is the retention, and ?6 that of
+	// failed messages, which ?7 keeps for ever. So does the error ?4.
 	parkedNeedsSQL = `SELECT p.seq FROM postrider_cursor AS c {sqlite}CROSS JOIN postrider_parked AS p ON p.seq > ?2 AND p.seq <= ?3
 	{mysql}STRAIGHT_JOIN {log} AS l ON l.seq > ?2 AND l.seq <= ?3 STRAIGHT_JOIN postrider_parked AS p {index PRIMARY} ON p.seq = l.seq{end}
-	WHERE c.shard = ?1 AND p.route = c.route AND p.shard = ?1 AND CASE WHEN p.state = 'failed' THEN ?4 AND (p.closes OR ?7 OR p.changed_at > {now} - ?6)
-		WHEN p.state IN ('expired', 'discarded') THEN ?4 AND p.changed_at > {now} - ?5 ELSE ?4 OR p.id IS NULL END`
+	WHERE c.shard = ?1 AND p.route = c.route AND p.shard = ?1 AND CASE WHEN p.state = 'failed' THEN p.closes OR p.error = ?4 OR ?7 OR p.changed_at > {now} - ?6
+		WHEN p.state IN ('expired', 'discarded') THEN p.changed_at > {now} - ?5 ELSE 1 END`
 
 	cleanPageSQL = `SELECT seq, topic, created_at <= {now} - ?4, coalesce(not_before > {now} - ?4 AND not_before <= {now}, 0), coalesce(expires <= {now} - ?4, 0)
 	FROM {log} WHERE seq > ?1 AND seq <= ?2 ORDER BY seq LIMIT ?3`
@@ -157,14 +157,13 @@ func readCleanPage(ctx context.Context, q querier, shard int, from, upto int64, 
 	if p.full = len(rows) == cleanPage; p.full {
 		p.lookedUpTo = rows[len(rows)-1].seq
 	}
-	keepLate := keep.Sent >= coverage.MinRetention
 	parked, err := collect(ctx, q, func(scan func(...any) error, r *coverage.Range) error {
 		err := scan(&r[0])
 		r[1] = r[0]
 		return err
-	}, logSQL(parkedNeedsSQL, shard), shard, from, p.lookedUpTo, keepLate, keep.Sent.Microseconds(), keep.Failed.Microseconds(), keep.Failed < 0)
+	}, logSQL(parkedNeedsSQL, shard), shard, from, p.lookedUpTo, coverage.DroppedError, keep.Sent.Microseconds(), keep.Failed.Microseconds(), keep.Failed < 0)
 	needed := s.Open().Union(parked)
-	if tx, deletes := q.(*transaction); err == nil && keepLate && deletes && tx.mysql { // SQLite has one writer
+	if tx, deletes := q.(*transaction); err == nil && keep.Sent >= coverage.MinRetention && deletes && tx.mysql { // SQLite has one writer
 		s, err = coverage.ReadShard(ctx, tx.coverage(), shard)
 	}
 	if err != nil {

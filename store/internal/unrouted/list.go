@@ -53,16 +53,22 @@ func (l *Lister) States(topic string) coverage.States {
 	return states
 }
 
-// Last returns the highest number that a message can have if it fits the filter.
-func (l *Lister) Last(f *admin.Filter) int64 {
+// Narrow returns the part of the numbers above after, up to last, in which messages can fit the filter.
+func (l *Lister) Narrow(f *admin.Filter, after, last int64) (int64, int64) {
+	numbers := coverage.Between(after, last)
 	switch c := l.Cursor; {
+	case c == nil && f.Only(outbox.StateDiscarded):
+		numbers = numbers.Intersect(l.shard.Discarded())
 	case c == nil:
-	case f.Only(admin.Unknown, admin.Skipped, admin.NoRoute) && len(c.Plain()) > 0:
-		return c.Plain()[len(c.Plain())-1][0] - 1
+	case f.Only(admin.Unknown, admin.Skipped, admin.NoRoute):
+		numbers = numbers.Minus(c.Plain())
 	case f.Only(outbox.StateSent, admin.Unknown):
-		return c.Pos
+		numbers = coverage.Between(after, min(last, c.Pos))
 	}
-	return coverage.End
+	if len(numbers) == 0 {
+		return after, after
+	}
+	return numbers[0][0] - 1, numbers[len(numbers)-1][1]
 }
 
 // SetState sets the message's state. It is empty if the message is not listed. SetState may run a query.
@@ -90,9 +96,9 @@ func (l *Lister) SetState(ctx context.Context, m *admin.Item) (err error) {
 		if numbers.Has(m.Seq) && !l.expired(m) {
 			m.State = admin.NoRoute
 		}
-		if !l.Cursor.Takes(m.Topic) {
-			m.Error = "the route no longer takes its topic"
-		}
+	}
+	if m.State != "" && l.Cursor != nil && !l.Cursor.Takes(m.Topic) {
+		m.Error = "the route no longer takes its topic"
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 // and relays already.
 func AddStatus(ctx context.Context, r coverage.Reader, o admin.StatusOptions, s *admin.Status) error {
 	byTopic, unknown, rollouts, complete := map[string]admin.Unrouted{}, map[string]bool{}, map[string]*coverage.Cursor{}, true
+	scheduled := dropped{}
 	for number := range s.Shards {
 		shard, err := coverage.ReadShard(ctx, r, number)
 		if err != nil {
@@ -30,6 +31,9 @@ func AddStatus(ctx context.Context, r coverage.Reader, o admin.StatusOptions, s 
 		complete = complete && all
 		for _, c := range shard.Cursors {
 			describe(s.Route(c.Route), c)
+			if err := scheduled.count(ctx, r, c, o.CountUpTo); err != nil {
+				return err
+			}
 			if len(c.Subscriptions()) > 1 {
 				rollouts[c.Route] = c
 			}
@@ -51,6 +55,7 @@ func AddStatus(ctx context.Context, r coverage.Reader, o admin.StatusOptions, s 
 	}
 	for i := range s.Routes {
 		name := s.Routes[i].Name
+		s.Found = append(s.Found, scheduled.findings(name)...)
 		if unknown[name] {
 			s.Found = append(s.Found, admin.Finding{Kind: "unrecorded", Route: name,
 				Text: "an earlier version changed its topics and did not record which messages it had sent; retention deletes them as before",

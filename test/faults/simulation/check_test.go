@@ -50,7 +50,6 @@ type violation struct {
 	during  span         // the message has waited
 	kind    admin.Kind   // of the finding
 	state   outbox.State // that is listed or miscounted
-	excess  int64        // of the count
 	text    string
 	known   string // the name of the known bug that explains it
 }

@@ -100,7 +100,7 @@ func (c *checker) counts(route int, name string, counts map[outbox.State]int64) 
 			n = status.Pending
 		}
 		if n != counts[state] && state != outbox.StateSent && state != admin.Skipped {
-			c.report(violation{rule: ruleCount, route: route, state: state, excess: n - counts[state]}, "Status counts %d %s messages at %v, but there are %d", n, state, c.seen.to, counts[state])
+			c.report(violation{rule: ruleCount, route: route, state: state}, "Status counts %d %s messages at %v, but there are %d", n, state, c.seen.to, counts[state])
 		}
 	}
 	stranded := counts[outbox.StateFailed] + counts[outbox.StatePending] + counts[outbox.StateRetrying] + counts[outbox.StateBlocked]

@@ -30,6 +30,10 @@ func (t tables) Messages(ctx context.Context, shard int, in coverage.Range, topi
 	return exec(t.p, func() error { return t.inner.Messages(ctx, shard, in, topic, each) })
 }
 
+func (t tables) Scheduled(ctx context.Context, shard int, route string, limit int) ([]coverage.Group, error) {
+	return query(t.p, func() ([]coverage.Group, error) { return t.inner.Scheduled(ctx, shard, route, limit) })
+}
+
 func (t tables) Write(ctx context.Context, fn func(coverage.Writer) error) error {
 	return exec(t.p, func() error { return t.inner.Write(ctx, fn) })
 }

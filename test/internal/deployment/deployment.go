@@ -26,6 +26,7 @@ import (
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
 	"github.com/postrider/postrider/store/pgstore"
@@ -150,10 +151,15 @@ func (d *Deployment) Status() (s admin.Status) {
 }
 
 // Count returns how many messages list finds.
-func (d *Deployment) Count(filter string) int {
-	var page admin.Page
-	d.must(json.Unmarshal([]byte(d.Run(0, "list --json --limit 10000 "+filter)), &page))
-	return len(page.Messages)
+func (d *Deployment) Count(filter string) (n int) {
+	for after := ""; ; {
+		var page admin.Page
+		d.must(json.Unmarshal([]byte(d.Run(0, "list --json --limit 10000 "+filter+after)), &page))
+		if n += len(page.Messages); page.Next == nil {
+			return n
+		}
+		after = " --after " + admintext.After(page.Next)
+	}
 }
 
 // Enqueue commits n messages with each topic, in turns, on ten keys. It is safe for concurrent use.

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -26,7 +27,10 @@ func TestUnroutedMessagesWaitForAnOperator(t *testing.T) {
 		d.Run(1, "status --check", fmt.Sprintf("topic typo: %d messages", n), fmt.Sprintf("has not sent %d messages", n))
 
 		follow(d, "replay --route notify --state unrouted --topic sms")
+		d.Run(1, "discard --topic typo --yes", "need --state unrouted")
 		d.Run(0, "discard --state unrouted --topic typo --key 3 --yes")
+		expect(d, "discarded", d.Count("--state discarded"), n/10)
+		d.Run(1, "retry --state discarded --topic typo --yes", "add its topic to a route")
 		expect(d, "unrouted", d.Count("--state unrouted"), n-n/10)
 		follow(d, "discard --state unrouted --topic typo")
 		d.Run(0, wide)
@@ -55,14 +59,36 @@ func TestUnroutedMessagesKeepTheirTimes(t *testing.T) {
 
 func TestRemovingARouteStrandsOnlyWhatItHasNotSent(t *testing.T) {
 	each(t, func(d *deployment.Deployment) {
-		d.Enqueue(n, plain, "sms")
 		d.Enqueue(3, outbox.Message{NotBefore: time.Now().Add(time.Hour)}, "sms")
+		d.Run(0, once+"--retention-sent 0s "+d.Config("notify: mail", "texts: sms"))
+		d.Enqueue(n, plain, "sms")
 		d.Run(0, once+d.Config("notify: mail", "texts: sms"))
 		d.Enqueue(4, plain, "sms")
 		d.Run(0, "route remove texts --yes")
 		d.Run(0, once+"--retention-sent 0s "+d.Config("notify: mail"))
 		expect(d, "stored", d.Stored(), 7)
 		d.Run(1, "status --check", "topic sms: 7 messages")
+	})
+}
+
+// The removal deletes the parked rows first. Without them, the messages must not look sent to a cleaner.
+func TestAnInterruptedRemovalLosesNothing(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		d.Enqueue(n, outbox.Message{NotBefore: time.Now().Add(time.Hour)}, "sms")
+		d.Run(0, once+d.Config("notify: mail", "texts: sms"))
+		switch {
+		case d.Tables == "postrider.":
+			d.Exec("CREATE TABLE obstacle (route text, shard integer, FOREIGN KEY (route, shard) REFERENCES @cursor); INSERT INTO obstacle VALUES ('texts', 0)")
+		case strings.HasPrefix(d.URL, "sqlite:"):
+			d.Exec("CREATE TRIGGER obstacle BEFORE DELETE ON @cursor BEGIN SELECT RAISE(ABORT, 'obstacle'); END")
+		default:
+			d.Exec("CREATE TRIGGER obstacle BEFORE DELETE ON @cursor FOR EACH ROW SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'obstacle'")
+		}
+		for range 2 {
+			d.Run(1, "route remove texts --yes", "obstacle")
+			d.Run(0, once+"--retention-sent 0s "+d.Config("notify: mail"))
+			expect(d, "stored", d.Stored(), n)
+		}
 	})
 }
 

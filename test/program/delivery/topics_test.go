@@ -2,12 +2,16 @@ package delivery
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
 )
 
@@ -80,6 +84,8 @@ func TestRemovingATopic(t *testing.T) {
 
 		next := d.Start(wide)
 		if d.Count("--state failed") > 0 {
+			advised := regexp.MustCompile(`discard --route notify --state failed --cause \S+`).FindString(d.Run(0, "status"))
+			d.Run(0, advised+" --dry-run", "would change")
 			follow(d, "retry --route notify")
 			d.Await("they are sent", func() bool { return d.Count("--state retrying") == 0 })
 		}
@@ -152,4 +158,48 @@ func TestUnknownMessagesOfAnOlderRelay(t *testing.T) {
 			d.T.Error("the note stays")
 		}
 	})
+}
+
+func TestMovingATopicOffAPausedRoute(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		before := once + "--lease 2s " + d.Config("notify: mail, sms")
+		d.Enqueue(n, plain, "sms")
+		d.Enqueue(3, outbox.Message{NotBefore: time.Now().Add(time.Hour)}, "sms")
+		d.Run(0, before)
+		d.Run(0, "pause notify")
+		d.Enqueue(4, plain, "sms")
+		next := d.Start("--lease 2s " + d.Config("notify: mail", "texts: sms"))
+		d.Await("the grace period ends", func() bool { return d.Count("--route notify --state unrouted") == 4 })
+		d.Run(0, "resume notify")
+		d.Await("the new route has sent all", func() bool { return d.Count("--route texts --state sent") == n+4 })
+		d.Await("the old route reads on", func() bool {
+			s := d.Status()
+			return !slices.ContainsFunc(s.Route("notify").Shards, func(s admin.ShardStatus) bool { return s.Position < s.Tail })
+		})
+		next.Stop()
+		expect(d, "sent", d.Count("--route notify --state sent"), n)
+		d.Run(1, "replay --route notify --key 3 --yes", "no longer takes its topic")
+		d.Run(1, "status --check", "topic sms was removed from it before it had sent 4 messages")
+		follow(d, "discard --state unrouted --topic sms")
+		follow(d, "discard --route notify --state scheduled --topic sms")
+		d.Run(0, "status --check")
+		d.Run(0, before, `which it has skipped" route=notify messages=4 `)
+	})
+}
+
+// Until a relay serves it, the route of an adopted table has all topics.
+func TestAnAdoptedRouteClaimsNoOtherTopics(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	d := deployment.New(t, pgtest.Database(t))
+	d.Run(0, "migrate up --shards 2")
+	d.Enqueue(n, plain, "typo")
+	d.Exec("CREATE TABLE events (id bigserial PRIMARY KEY, topic text NOT NULL, payload jsonb NOT NULL, published_at timestamptz)")
+	d.Run(0, "adopt events --route legacy --yes")
+	d.Run(0, once+"--retention-sent 0s "+d.Config("notify: mail"))
+	d.Run(0, "resume legacy")
+	d.Enqueue(n, plain, "mail", "orders")
+	d.Run(0, once+"--retention-sent 0s "+d.Config("notify: mail", "legacy: orders"))
+	expect(d, "sent without a grace period", d.Arrived("legacy"), n)
+	expect(d, "unrouted", d.Count("--state unrouted"), n)
 }
