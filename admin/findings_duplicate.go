@@ -49,7 +49,7 @@ func duplicate(route, other, to string) Finding {
 	}
 	return Finding{Kind: KindDuplicate, Route: route,
 		Text: "it has the same destination as route " + other + ", " + to + ", so messages of their common topics are sent twice",
-		Next: "unless that is intended, restart the newer route's relays with the older route's --route and --topics, or its settings file\n" + remove}
+		Next: "unless that is intended, restart the newer route's relays with the older route's settings file, or with its --route if it has no file\n" + remove}
 }
 
 // subscriptions indexes the topics of one destination's routes, of which there may be thousands.

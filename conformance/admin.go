@@ -264,12 +264,13 @@ func adminListTests[Tx any]() []storeTest[Tx] {
 			r.standings("one 1 sent", "one 3 sent", "two 3 failed", "two 4 pending")
 			r.close(one)
 			r.close(r.acquire(route("one"), topics("c*"))) // it took these before, too
-			r.standings("one 3 sent", "two 3 failed", "two 4 pending")
-			r.acquire(route("one"), topics("b", "c*"))
 			if r.keepsCoverage() {
-				r.standings("one 2 skipped", "one 3 sent", "two 3 failed", "two 4 pending")
+				r.acquire(route("one"), topics("b", "c*"))
+				r.standings("one 1 sent", "one 2 skipped", "one 3 sent", "two 3 failed", "two 4 pending")
 				return
 			}
+			r.standings("one 3 sent", "two 3 failed", "two 4 pending")
+			r.acquire(route("one"), topics("b", "c*"))
 			r.standings("one 2 unknown", "one 3 unknown", "two 3 failed", "two 4 pending")
 			r.lists(admin.Filter{States: []outbox.State{admin.Unknown}}, "2", "3")
 		}},

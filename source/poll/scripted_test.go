@@ -44,7 +44,7 @@ func TestScripts(t *testing.T) {
 			if !strings.Contains(sql, "SET pos = $4") {
 				return sql
 			}
-			sql = strings.Replace(sql, `ctid = $12::text::tid`, `$12::text IS NOT NULL`, 1) // its place would tell, too
+			sql = strings.Replace(sql, `ctid = $13::text::tid`, `$13::text IS NOT NULL`, 1) // its place would tell, too
 			return strings.Replace(sql, `WHERE route = $1 AND shard = $2 AND token = $3`,
 				`WHERE route = $1 AND shard = $2 AND EXISTS (SELECT FROM "postrider".cursor WHERE route = $1 AND shard = $2 AND token = $3)`, 1)
 		}},

@@ -78,7 +78,7 @@ const (
 		last AS MATERIALIZED (SELECT CASE WHEN $6 AND count(*) < $4 AND (SELECT seq FROM cut) IS NULL THEN (SELECT upto FROM at)
 				ELSE max(seq) FILTER (WHERE old OR $6) END AS seq, count(*) AS rows
 			FROM page WHERE seq < coalesce((SELECT seq FROM cut), 9223372036854775807)),
-		by_topic AS MATERIALIZED (SELECT n AS seq FROM (SELECT ((SELECT $7::text::jsonb) ->> topic::text)::int8multirange AS numbers, array_agg(seq) AS seqs
+		by_topic AS MATERIALIZED (SELECT n AS seq FROM (SELECT ((SELECT $7::jsonb) ->> topic::text)::int8multirange AS numbers, array_agg(seq) AS seqs
 			FROM page GROUP BY topic OFFSET 0) AS t, unnest(seqs) AS n WHERE numbers @> n),
 		waiting AS MATERIALIZED (SELECT range_agg(w.numbers) AS numbers, min(greatest(lower(w.numbers), $2 + 1)) AS first FROM (
 				SELECT unnest(unsettled) FROM cursors UNION ALL
@@ -92,7 +92,7 @@ const (
 						ELSE true END OFFSET 0) AS f),
 		free AS MATERIALIZED (
 			SELECT row, seq FROM page WHERE old AND NOT recently_due AND seq <= (SELECT seq FROM last)
-				AND (expired OR (SELECT ($7::text::jsonb ->> '')::int8multirange) @> seq OR seq IN (SELECT seq FROM by_topic))
+				AND (expired OR (SELECT ($7::jsonb ->> '')::int8multirange) @> seq OR seq IN (SELECT seq FROM by_topic))
 				AND NOT coalesce((SELECT numbers FROM waiting) @> seq, false) AND seq NOT IN (SELECT seq FROM followers)),
 		gone AS (DELETE FROM {log} WHERE ctid = ANY (ARRAY(SELECT row FROM free)) RETURNING 1)
 		SELECT last.rows, coalesce(last.seq, 0), (SELECT count(*) FROM gone), coalesce(least((SELECT first FROM waiting),

@@ -165,7 +165,6 @@ func TestRollingChangesOfARoute(t *testing.T) {
 		for _, step := range []struct{ keys, finding string }{
 			{"", "different destinations"},
 			{`topics: ["**"], on_failure: hold`, "a different on_failure"},
-			{`topics: [orders]`, "take different topics"},
 		} {
 			var next *process
 			if step.keys == "" {
@@ -174,16 +173,18 @@ func TestRollingChangesOfARoute(t *testing.T) {
 				next = s.startRoute(`name: default, to: "` + to + `", ` + step.keys)
 			}
 			s.awaitServed("default", last, next)
-			if step.keys != `topics: [orders]` { // different topics skip messages, which is wrong at once
-				s.fails(0, []string{"status", "--check"}, "note: route default: ", step.finding)
-				s.ageRelays()
-			}
+			s.fails(0, []string{"status", "--check"}, "note: route default: ", step.finding)
+			s.ageRelays()
 			s.fails(1, []string{"status", "--check"}, "WRONG: route default: ", step.finding)
 			last.stop()
 			last = next
 			s.awaitServed("default", last)
 			s.fails(0, []string{"status", "--check"}, "No problems", to)
 		}
+		next := s.startRoute(`name: default, to: "` + to + `", topics: [orders]`)
+		last.stop()
+		last = next
+		s.awaitServed("default", last)
 		s.enqueue(4)
 		s.receive(4)
 		last.stop()

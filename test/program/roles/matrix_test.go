@@ -76,7 +76,7 @@ operator
   audit_id_seq: SELECT
   audit_part: SELECT, INSERT every
   checked_payload: EXECUTE
-  cursor: SELECT, UPDATE (token lease_until), DELETE, LOCK
+  cursor: SELECT, UPDATE (token lease_until coverage), DELETE, LOCK
   fleet: SELECT
   gap: SELECT, DELETE, LOCK
   inbox: SELECT
@@ -89,7 +89,7 @@ operator
   parked: SELECT, INSERT every, UPDATE (state closes due_at attempts error changed_at key expires content_type headers payload error_class history), DELETE, LOCK
   parked_arrival_seq: SELECT, nextval
   receipt: SELECT, DELETE, LOCK
-  retention: SELECT
+  retention: SELECT, INSERT every, UPDATE (coverage)
   route: SELECT, INSERT every, UPDATE every, DELETE, LOCK
   shard_of: EXECUTE
   takes_topic: EXECUTE
