@@ -89,7 +89,8 @@ func setIfOlder(at *time.Time, other time.Time) {
 func (c *cursor) pending(log []row) (count int64, oldest time.Time) {
 	waiting := c.unsettled.Clone()
 	waiting.Add(c.pos+1, int64(len(log)))
-	takes := map[string]bool{}
+	takes, v := map[string]bool{}, c.covered(cursorKey{})
+	_ = v.Decode() // only this package writes the record
 	for n := range waiting.All() {
 		r := &log[n-1]
 		if r.tx.state != txCommitted {
@@ -97,7 +98,7 @@ func (c *cursor) pending(log []row) (count int64, oldest time.Time) {
 		}
 		own, known := takes[r.message.Topic]
 		if !known {
-			own = c.takesTopic(r.message.Topic)
+			own = v.Takes(r.message.Topic)
 			takes[r.message.Topic] = own
 		}
 		if !own {

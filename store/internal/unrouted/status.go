@@ -30,7 +30,9 @@ func AddStatus(ctx context.Context, r coverage.Reader, o admin.StatusOptions, s 
 		}
 		complete = complete && all
 		for _, c := range shard.Cursors {
-			describe(s.Route(c.Route), c)
+			if err := describe(ctx, r, s.Route(c.Route), c); err != nil {
+				return err
+			}
 			if err := scheduled.count(ctx, r, c, o.CountUpTo); err != nil {
 				return err
 			}
@@ -83,24 +85,6 @@ func count(ctx context.Context, r coverage.Reader, o admin.StatusOptions, shard 
 		}
 		byTopic[g.Topic] = u
 	})
-}
-
-// describe adds what a cursor's record knows to its route, which may be nil.
-func describe(route *admin.RouteStatus, c *coverage.Cursor) {
-	if route == nil {
-		return
-	}
-	if keep := c.Retention(); keep < 0 {
-		route.RetentionSent = "keep"
-	} else if keep > 0 && route.RetentionSent == "" {
-		route.RetentionSent = keep.Truncate(time.Millisecond).String()
-	}
-	for i, s := range route.Shards {
-		subscribed := func(sub *coverage.Subscription) bool { return sub.Relays[s.Owner] != 0 }
-		if s.Shard == c.Shard && slices.ContainsFunc(c.Subscriptions(), subscribed) {
-			route.Shards[i].Topics = c.Wanted() // its lease is being taken again, and skips nothing
-		}
-	}
 }
 
 // longestRollout is Kubernetes' default of progressDeadlineSeconds, as for the other settings.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/relay"
 )
 
 // knownBug excludes the violations of one bug that is not fixed yet.
@@ -103,7 +104,9 @@ func (c *checker) staleVerdict(route int) bool {
 				l.topic = m.topic
 			}
 			if a.answer == accepted {
-				accepts[l] = max(accepts[l], a.from)
+				if a.to-a.from < relay.DefaultLease { // a frozen relay abandons a longer call
+					accepts[l] = max(accepts[l], a.from)
+				}
 			} else if a.answer != permanent && a.by.to == forever && a.by.refused == unanswered {
 				refusals[l] = max(refusals[l], a.to)
 			}

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -154,7 +155,12 @@ func (d *Deployment) Status() (s admin.Status) {
 func (d *Deployment) Count(filter string) (n int) {
 	for after := ""; ; {
 		var page admin.Page
-		d.must(json.Unmarshal([]byte(d.Run(0, "list --json --limit 10000 "+filter+after)), &page))
+		// Run keeps only the ends of a long output.
+		list := exec.CommandContext(d.T.Context(), programs.Path(d.Binary), append(strings.Fields("list --json --limit 10000 "+filter+after), "--db", d.URL)...)
+		list.Env, list.Stderr = programs.Environment(d.T), d.T.Output()
+		out, err := list.Output()
+		d.must(err)
+		d.must(json.Unmarshal(out, &page))
 		if n += len(page.Messages); page.Next == nil {
 			return n
 		}

@@ -57,6 +57,19 @@ func TestTheHolderLearnsOfATopicBeforeItsMessages(t *testing.T) {
 	})
 }
 
+func TestANewTopicIsPendingBeforeAnyLeaseReadsIt(t *testing.T) {
+	each(t, func(d *deployment.Deployment) {
+		old := d.Start("--lease 10m " + d.Config("notify: mail"))
+		old.Kill()
+		d.Run(0, once+d.Config("notify: mail, sms"))
+		d.Enqueue(n, plain, "sms")
+		s := d.Status()
+		if r := s.Route("notify"); r.Pending != int64(n) || r.OldestPending.IsZero() {
+			d.T.Errorf("%d messages are pending since %v", r.Pending, r.OldestPending)
+		}
+	})
+}
+
 func TestSwappingATopic(t *testing.T) {
 	each(t, func(d *deployment.Deployment) {
 		old, next := d.Start(d.Config("notify: sms")), d.Start(d.Config("notify: push"))
