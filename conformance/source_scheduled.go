@@ -20,9 +20,7 @@ func scheduledTests[Tx any]() []storeTest[Tx] {
 		return func(r *storeRig[Tx]) {
 			due := r.schedule(delay+time.Duration(n)*time.Millisecond/2, numbered(n)...)
 			if parked {
-				lease := r.acquire()
-				r.settle(lease, as(outbox.StateScheduled, r.take(lease, n)...)...)
-				r.close(lease)
+				r.parkScheduled(r.acquire(), n)
 			}
 			early := slices.Repeat([]string{"early"}, 10)
 			r.enqueue(messages("k", early...)...)
@@ -45,6 +43,18 @@ func scheduledTests[Tx any]() []storeTest[Tx] {
 		{name: "parked before a single run", run: between(10, true, true)},
 		{name: "first read after its time", run: between(10, false, false)},
 		{name: "first read after its time in a single run", run: between(many, false, true)},
+		{name: "due while a batch is being parked", run: func(r *storeRig[Tx]) {
+			due := r.schedule(2*delay, numbered(many)...)
+			lease := r.acquire()
+			if first := r.receive(lease, 1); first[0].State == outbox.StateScheduled {
+				r.sleepUntil(due)
+				r.settle(lease, as(outbox.StateScheduled, first...)...)
+				r.parkScheduled(lease, many-1)
+			}
+			if got := r.sendAll(r.acquire(), many, false); !slices.Equal(got, numbered(many)) {
+				r.tb.Fatalf("the order is %v", got)
+			}
+		}},
 		{name: "due before it is parked", run: func(r *storeRig[Tx]) {
 			lease := r.acquire()
 			due := r.schedule(delay, "s")
@@ -85,6 +95,20 @@ func (r *storeRig[Tx]) schedule(delay time.Duration, names ...string) time.Time 
 	}
 	r.enqueue(all...)
 	return due
+}
+
+// parkScheduled parks up to n scheduled messages, stops at the first that is due, and closes the lease.
+// It settles each page, because once the time has passed the next page waits for that.
+func (r *storeRig[Tx]) parkScheduled(lease relay.Lease, n int) {
+	for n > 0 {
+		page := r.receive(lease, n)
+		n -= len(page)
+		if i := slices.IndexFunc(page, func(d relay.Delivery) bool { return d.State != outbox.StateScheduled }); i >= 0 {
+			page, n = page[:i], 0
+		}
+		r.settle(lease, as(outbox.StateScheduled, page...)...)
+	}
+	r.close(lease)
 }
 
 // sleepUntil returns when the store's clock has passed t, even if it is rounded.
