@@ -110,6 +110,7 @@ type Route struct {
 	// handled; see relay.Route.
 	InboxRetention time.Duration
 	Rate           float64 // maximum messages per second; 0: no limit
+	TotalRate      float64 // the same for all relays together
 	Concurrency    int     // maximum Publish calls at the same time
 	// PublishTimeout is the maximum duration of one call. The default is half of the lease. For a
 	// webhook it is 0, which means no limit: the URL has a timeout of its own.

@@ -86,6 +86,7 @@ routes:
     on_failure: hold
     inbox_retention: 168h
     rate: 12.5
+    total_rate: 20
     continue: default
     publish_timeout: 3s
 `
@@ -117,7 +118,7 @@ func TestEverySettingOfTheFile(t *testing.T) {
 			Concurrency: 8, PublishTimeout: 7500 * time.Millisecond, At: "postrider.yaml:24:5",
 		}, {
 			Name: "audit", Topics: []string{"**"}, To: Destination{"sqs", "audit-{topic}.fifo"},
-			Start: "now", Continue: "default", Order: "none", Encoding: "base64", OnFailure: "hold", Retry: retry, InboxRetention: 168 * time.Hour, Rate: 12.5,
+			Start: "now", Continue: "default", Order: "none", Encoding: "base64", OnFailure: "hold", Retry: retry, InboxRetention: 168 * time.Hour, Rate: 12.5, TotalRate: 20,
 			Concurrency: 8, PublishTimeout: 3 * time.Second, Format: "cloudevents", ContentMode: "structured", SourceURI: "/shop", JSONData: true, DataRef: true,
 			Consumers: []Consumer{{
 				Name: "billing", Inbox: NewSecret("postgres://h/billing"), InboxSchema: "events", InboxRetention: 720 * time.Hour,

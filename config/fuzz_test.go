@@ -75,7 +75,7 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 		}
 		route := map[string]any{
 			"name": r.Name, "topics": topics, "to": plain(r.To.URL()), "start": r.Start, "order": r.Order, "encoding": r.Encoding,
-			"receipts": r.Receipts, "on_failure": r.OnFailure, "inbox_retention": retained(r.InboxRetention), "rate": r.Rate, "concurrency": r.Concurrency, "publish_timeout": r.PublishTimeout.String(),
+			"receipts": r.Receipts, "on_failure": r.OnFailure, "inbox_retention": retained(r.InboxRetention), "rate": r.Rate, "total_rate": r.TotalRate, "concurrency": r.Concurrency, "publish_timeout": r.PublishTimeout.String(),
 			"retry": map[string]any{
 				"max_attempts": r.Retry.MaxAttempts, "initial": r.Retry.Initial.String(), "factor": r.Retry.Factor,
 				"max": r.Retry.Max.String(), "jitter": r.Retry.Jitter,
@@ -244,7 +244,7 @@ func TestRoundTrip(t *testing.T) {
 				Topics: rapid.SliceOfN(rapid.StringMatching(`[a-z0-9$:#{}'"*]{1,2}[a-z0-9.$]{1,9}`), 1, 4).Draw(t, "topics"),
 				To:     to,
 				Start:  pick("start", "beginning", "now"), Order: pick("order", "key", "none"), Encoding: pick("encoding", encodings...),
-				OnFailure: pick("on failure", "release", "hold"), Rate: rapid.Float64Range(0, 1e9).Draw(t, "rate"),
+				OnFailure: pick("on failure", "release", "hold"), Rate: rapid.Float64Range(0, 1e9).Draw(t, "rate"), TotalRate: rapid.Float64Range(0, 1e9).Draw(t, "total rate"),
 				InboxRetention: max(duration("inbox retention", 0, maxRetention), 1),
 				Concurrency:    rapid.IntRange(1, 1024).Draw(t, "concurrency"),
 				PublishTimeout: duration("timeout", 10*time.Millisecond, longestTimeout(c.Lease)),

@@ -125,6 +125,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 		set("on_failure", func(v value) { rt.OnFailure = l.choice(v, rt.OnFailure, "release", "hold") }),
 		set("inbox_retention", func(v value) { rt.InboxRetention = l.kept(v, relay.Keep, "0s if not all consumers have an inbox") }),
 		set("rate", func(v value) { rt.Rate = l.float(v, 0, 0, 1e9) }),
+		set("total_rate", func(v value) { rt.TotalRate = l.float(v, 0, 0, 1e9) }),
 		set("receipts", func(v value) { rt.Receipts = l.bool(v) }),
 		set("concurrency", func(v value) { rt.Concurrency = l.int(v, relay.DefaultConcurrency, 1, 1024) }),
 		set("publish_timeout", func(v value) {

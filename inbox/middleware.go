@@ -114,8 +114,8 @@ func (p RetryPolicy) wait(attempts int) time.Duration {
 
 // Retry returns a Middleware that calls the handler again after an error that may pass
 // soon, such as a lock held by another transaction. Meanwhile the message stays with this
-// consumer. Permanent errors are not tried again, and nothing is tried after the end of the
-// context.
+// consumer. Permanent errors and snoozes are not tried again, and nothing is tried after the
+// end of the context.
 //
 // You do not need Retry for outages: consumers wait for their end by themselves (see
 // Handler).
@@ -125,7 +125,7 @@ func Retry(policy RetryPolicy) Middleware {
 		return func(ctx context.Context, m outbox.Message) error {
 			for attempt := 1; ; attempt++ {
 				err := handle(ctx, m)
-				if err == nil || outbox.ClassOf(err) == outbox.ClassPermanent || attempt >= policy.Attempts {
+				if err == nil || outbox.ClassOf(err) == outbox.ClassPermanent || outbox.SnoozeDelay(err) > 0 || attempt >= policy.Attempts {
 					return err
 				}
 				select {

@@ -36,9 +36,10 @@ type Reserver interface {
 // outbox.Permanent error fails the message at once. After an outbox.Unavailable error, and while
 // the store is unavailable, the route waits and spends no attempt. If another process still runs
 // its handler for a message on PostgreSQL, only that message's key waits, and spends no attempt.
+// The same holds after outbox.Snooze.
 //
 // effect has no time limit, unless you add Timeout. Its context ends if the relay loses its lease,
-// and half a lease after a stop, a pause or a handover of the shard began.
+// and half a lease after a stop, a pause or a handover of the shard began. relay.Config.Drain extends that.
 //
 // With Options.Keep the relay deletes old records, and Keep is the default of Route.InboxRetention.
 // relay.New reports wrong options.
@@ -48,7 +49,15 @@ func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.M
 		inbox:  contract.Inbox{Name: i.name, Store: i.store},
 		log:    cmp.Or(i.options.Logger, slog.Default()),
 	}
-	p.reserver, _ = i.store.(Reserver)
+	if reserver, ok := i.store.(Reserver); ok {
+		p.inbox.Reserve = reserver.Reserve
+	}
+	if limiter, ok := i.store.(contract.PoolLimiter); ok {
+		p.inbox.Pool = func() (pool contract.HandlerPool) {
+			pool.ID, pool.Connections, pool.Handlers = limiter.PoolLimit()
+			return pool
+		}
+	}
 	forgetting, err := i.forgetting()
 	if p.inbox.Err = err; forgetting.Keep > 0 {
 		p.inbox.Keep, p.inbox.Forget, p.inbox.ForgetOnce = forgetting.Keep, forgetting.forget, forgetting.forgetOnce
@@ -70,10 +79,9 @@ func (s impatient[Tx]) Record(ctx context.Context, tx Tx, consumer string, id uu
 
 // publisher runs a handler in place of sending to a broker.
 type publisher struct {
-	handle   Handler
-	inbox    contract.Inbox
-	reserver Reserver // may be nil
-	log      *slog.Logger
+	handle Handler
+	inbox  contract.Inbox
+	log    *slog.Logger
 }
 
 var _ contract.HandlerPublisher = (*publisher)(nil)
@@ -104,8 +112,8 @@ func (p *publisher) publish(ctx context.Context, m outbox.Message) error {
 	if p.inbox.Err != nil {
 		return outbox.Unsent(outbox.Refused(p.inbox.Err))
 	}
-	if p.reserver != nil {
-		release, err := p.reserver.Reserve(ctx)
+	if p.inbox.Reserve != nil && !contract.HasReservation(ctx) {
+		release, err := p.inbox.Reserve(ctx)
 		if err != nil {
 			return outbox.Unsent(outbox.Unavailable(fmt.Errorf("inbox: wait for a connection: %w", err)))
 		}

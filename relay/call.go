@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/outbox"
@@ -34,6 +35,8 @@ type call struct {
 	passes   uint64    // passes of the destination when the call began
 	late     bool      // it has run out of time
 	cut      bool      // it got less time than usual
+
+	connection func() // releases what was reserved for the handler; may be nil
 
 	credit    int  // so many of its messages need not wait for Route.Rate
 	round     int  // of the destination's pace when the call began
@@ -92,6 +95,36 @@ func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
 	return c
 }
 
+// waitToStart waits for the rate limit, and then for the handler's connection. It returns false if the
+// messages may no longer be published.
+func (r *route) waitToStart(c *call) bool {
+	limited := r.limiter != nil && !c.probe
+	if !limited && r.pool.reserve == nil {
+		return true
+	}
+	if limited && !r.waitForRate(c) {
+		return false
+	}
+	r.waitForConnection(c)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	w, d, now := c.outlet.w, c.outlet.to, time.Now()
+	if w.ctx.Err() != nil || d.isAway() && !c.probe || !w.mayPublish(now) || slices.ContainsFunc(c.items, w.discarded) {
+		return false
+	}
+	if slices.ContainsFunc(c.items, func(it *item) bool { return w.expired(it, now) }) {
+		r.rateCredit.add(len(c.items), now)
+		return false
+	}
+	if w.stamp(c); !c.probe {
+		d.stamp(c)
+	}
+	if c.connection != nil {
+		c.began = now
+	}
+	return true
+}
+
 // callEnded notes that the messages of the call are no longer being published.
 func (r *route) callEnded(c *call) {
 	r.calls -= r.weight(len(c.outlet.to.calls) - 1)
@@ -122,7 +155,7 @@ func (d *destination) withdraw(c *call, err error) {
 	if d.isProbe(c) {
 		d.breaker.probeEnded(it)
 	}
-	if w.drop(it) {
+	if w.drop(it) || w.chargeOverrun(c, err) {
 		return
 	}
 	if w.ending && it.mayHaveArrived() {

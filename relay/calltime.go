@@ -38,6 +38,15 @@ func callRulesOf(r *Route, limiter outbox.CallLimiter, lease time.Duration) call
 	return rules
 }
 
+// leaveGrace returns how long running calls may continue after a handover or a pause has begun.
+func (w *worker) leaveGrace() time.Duration {
+	drain := w.r.relay.explicitDrain
+	return max(w.r.rules.grace, drain-recordingTime(drain))
+}
+
+// recordingTime returns the end of a drain that is reserved for recording outcomes.
+func recordingTime(drain time.Duration) time.Duration { return min(drain/2, 5*time.Second) }
+
 // callClock says how long the running calls of one lease may go on. It does no I/O and has no lock.
 type callClock struct {
 	margin   time.Duration // unused time at the end of the lease
@@ -82,6 +91,9 @@ func (w *worker) callContext(c *call, left time.Duration) (ctx context.Context, 
 		}
 	}
 	ctx = contract.WithStepTimeout(r.relay.publishing, r.relay.config.Lease/2)
+	if c.connection != nil {
+		ctx = contract.WithReservation(ctx)
+	}
 	var cancel context.CancelFunc
 	if r.PublishTimeout > 0 {
 		ctx, cancel = context.WithTimeout(ctx, r.PublishTimeout)

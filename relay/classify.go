@@ -30,6 +30,11 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			d.withdraw(c, err)
 			return // the call has no other message
 		}
+		if outbox.SnoozeDelay(err) > 0 {
+			d.answered()
+			w.snooze(it, err)
+			continue
+		}
 		r.figures.noteError(err, now)
 		if outbox.IsFenced(err) {
 			o.unpop([]*item{it}) // the next lease hands it out again

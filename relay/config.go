@@ -72,6 +72,9 @@ type Config struct {
 	// time the relay lets running Publish calls finish, and records their results. The
 	// default is the longest PublishTimeout plus 5 s. For a route without one, see
 	// outbox.CallLimiter.
+	//
+	// If you set it, running handlers and webhook requests get the same time when the relay hands a
+	// shard over, or the route is paused. The shard's other messages wait meanwhile.
 	Drain time.Duration
 	// Logger receives the relay's log. The default is slog.Default().
 	Logger *slog.Logger
@@ -146,6 +149,10 @@ type Route struct {
 	// Rate is the maximum number of messages per second that this relay publishes on the
 	// route. The default is 0: no limit.
 	Rate float64
+	// TotalRate is the maximum number of messages per second that all relays together publish on
+	// the route. Each relay gets the fraction of it that it holds of the shards. If Rate is set
+	// too, both apply. The default is 0: no limit.
+	TotalRate float64
 	// Concurrency is the maximum number of Publish calls that run at the same time. If the
 	// Publisher has several destinations, the limit applies to each of them. All of them
 	// together have at most 256 calls, or eight times Concurrency if that is more. The
@@ -303,6 +310,9 @@ func (r *Route) setDefaults(can publisherCapabilities, lease time.Duration) erro
 	}
 	if r.Rate < 0 || math.IsNaN(r.Rate) {
 		wrong("rate %v is negative", r.Rate)
+	}
+	if r.TotalRate < 0 || math.IsNaN(r.TotalRate) {
+		wrong("total rate %v is negative", r.TotalRate)
 	}
 	if r.Concurrency < 0 {
 		wrong("concurrency %d is negative", r.Concurrency)

@@ -248,7 +248,7 @@ func (d *destination) batchLimit() (most int, bytes int64) {
 		return 1, bytes
 	}
 	if r.limiter != nil {
-		most = min(most, r.limiter.Burst())
+		most = min(most, r.limiter.burst())
 	}
 	free := max(min(r.Concurrency-len(d.calls), r.freeCalls()), 1)
 	ready, _ := d.ready()

@@ -25,7 +25,7 @@ import (
 // The route's mutex guards what messages wait for: their keys, outlets and destinations, and
 // the running calls. Nobody waits for a store, a broker or a channel while holding it.
 //
-// budget, ledger, failedLog, shardFailures, outageLog, destinationErrors, share, and the types of
+// budget, ledger, failedLog, shardFailures, outageLog, destinationErrors, share, rateLimit, and the types of
 // package yield have a mutex of their own. It may be taken while holding the route's, never the other way
 // round. outageLog takes those of destinationErrors and share while it holds its own, and
 // shardFailures takes that of stallLog.
@@ -128,7 +128,7 @@ func (w *worker) decide(it *item, now time.Time) {
 	if d.State == outbox.StatePending {
 		w.r.clock.alive(d.Message.CreatedAt, d.Message.Expires, now)
 	}
-	if d.Retried && w.r.can.reopener != nil {
+	if w.r.can.reopener != nil && w.retriedByOperator(d) {
 		w.r.can.reopener.Reopen(&d.Message)
 	}
 	if d.Parked && d.State == outbox.StatePending {
@@ -162,6 +162,10 @@ func (w *worker) offer(it *item) {
 		w.parkForOthers(it)
 		return
 	}
+	if w.hasOverrun(it.delivery) {
+		w.retry(it, errOverrun)
+		return
+	}
 	if w.trials.dangerous(it.delivery) {
 		w.trials.add(it)
 		signal(w.danger)
@@ -189,15 +193,16 @@ func (r *route) publish(c *call) {
 		msgs[i] = it.delivery.Message
 	}
 	timeout := time.Duration(0)
-	if r.waitForRate(c) {
+	if r.waitToStart(c) {
 		timeout = r.publishTime(c.deadline, time.Now())
 	}
 	if timeout <= 0 {
+		c.releaseConnection()
 		r.putBack(c)
 		return
 	}
 	ctx, end := w.callContext(c, timeout)
-	results := w.await(ctx, msgs, c.run)
+	results := w.await(ctx, c, msgs)
 	end()
 
 	r.mu.Lock()
@@ -381,6 +386,7 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 		close(c)
 	}
 	s.keepReceipts(e.outcomes)
+	w.forgetOverruns(e.outcomes)
 	w.ledger.restore(e)
 	w.settled(&e)
 	return true, nil

@@ -17,9 +17,9 @@ import (
 // The call of an outbox.CallLimiter may run a handler, which may never return. So it gets its own
 // goroutine. The relay abandons a cancelled call once it has no time left under its lease, because
 // the whole shard would otherwise wait for it.
-func (w *worker) await(ctx context.Context, msgs []outbox.Message, run bool) []outbox.Result {
+func (w *worker) await(ctx context.Context, c *call, msgs []outbox.Message) []outbox.Result {
 	r := w.r
-	if run {
+	if c.run {
 		return r.callRun(ctx, w.runs, msgs)
 	}
 	if !r.rules.each {
@@ -29,6 +29,7 @@ func (w *worker) await(ctx context.Context, msgs []outbox.Message, run bool) []o
 	go func() {
 		results := []outbox.Result{{Err: errGoexit}}
 		defer func() { done <- results }()
+		defer c.releaseConnection() // an abandoned handler keeps it until it returns
 		results = r.callPublisher(ctx, w.publisher, msgs)
 	}()
 	select {
@@ -108,7 +109,7 @@ func (w *worker) retry(it *item, err error) {
 	}
 	w.refused(it, Outcome{
 		State: outbox.StateRetrying, Attempts: attempts, Error: describe(err), Class: outbox.ClassOf(err).String(),
-		RetryAfter: w.r.Retry.wait(attempts, rand.Float64()),
+		RetryAfter: w.beforeExpiry(it.delivery, w.r.Retry.wait(attempts, rand.Float64())),
 	}, nil)
 }
 

@@ -1,9 +1,81 @@
 package relay
 
 import (
-	"slices"
+	"cmp"
+	"context"
+	"math"
 	"time"
+
+	"golang.org/x/time/rate"
 )
+
+// rateLimit enforces Route.Rate and this relay's share of Route.TotalRate. It is safe for concurrent use.
+type rateLimit struct {
+	perRelay, perShard float64
+	bucket             *rate.Limiter
+
+	// A reservation keeps the rate at which it was made. So only one call at a time has one, and it
+	// makes a new one when the rate changes. Both channels have a capacity of one.
+	turn, changed chan struct{}
+}
+
+// newRateLimit returns nil if the route has no limit.
+func newRateLimit(r *Route, shards int) *rateLimit {
+	l := &rateLimit{
+		perRelay: cmp.Or(r.Rate, math.Inf(1)), perShard: cmp.Or(r.TotalRate, math.Inf(1)) / float64(shards),
+		turn: make(chan struct{}, 1), changed: make(chan struct{}, 1),
+	}
+	if math.IsInf(min(l.perRelay, l.perShard), 1) {
+		return nil
+	}
+	l.bucket = rate.NewLimiter(l.forShards(1))
+	return l
+}
+
+// forShards returns the limit of a relay that holds so many shards. A burst is a tenth of a second's worth.
+func (l *rateLimit) forShards(held int) (limit rate.Limit, burst int) {
+	perSecond := min(l.perRelay, l.perShard*float64(max(held, 1)))
+	return rate.Limit(perSecond), max(1, int(min(perSecond/10, math.MaxInt32)))
+}
+
+// setShards adapts the limit to the number of shards that the relay holds. l may be nil.
+func (l *rateLimit) setShards(held int) {
+	if l == nil {
+		return
+	}
+	if limit, burst := l.forShards(held); limit != l.bucket.Limit() {
+		l.bucket.SetLimit(limit)
+		l.bucket.SetBurst(burst)
+		signal(l.changed)
+	}
+}
+
+// burst returns the maximum number of messages in a call.
+func (l *rateLimit) burst() int { return l.bucket.Burst() }
+
+// wait waits until n messages may be sent. It returns false if ctx ends, or if n has come to exceed the burst.
+func (l *rateLimit) wait(ctx context.Context, n int) bool {
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+	case <-ctx.Done():
+	}
+	for ctx.Err() == nil {
+		reservation := l.bucket.ReserveN(time.Now(), n)
+		delay := reservation.Delay()
+		if !reservation.OK() || delay == 0 {
+			return reservation.OK()
+		}
+		select {
+		case <-time.After(delay):
+			return true
+		case <-l.changed:
+		case <-ctx.Done():
+		}
+		reservation.Cancel()
+	}
+	return false
+}
 
 // rateCreditLifetime is short, so that a credit allows no burst after a pause.
 const rateCreditLifetime = 100 * time.Millisecond
@@ -30,30 +102,10 @@ func (c *rateCredit) take(messages int, now time.Time) int {
 	return messages
 }
 
-// waitForRate waits until Route.Rate allows the call. It returns false if the messages may no
-// longer be published.
+// waitForRate waits until the rate limit allows the call. It returns false if the call must be put back.
 func (r *route) waitForRate(c *call) bool {
-	if r.limiter == nil || c.probe {
-		return true
-	}
-	w, d := c.outlet.w, c.outlet.to
-	begun := time.Now()
-	err := w.ctx.Err()
-	if n := len(c.items) - c.credit; n > 0 {
-		err = r.limiter.WaitN(w.ctx, n)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := time.Now()
-	r.figures.rateWait.Add(int64(now.Sub(begun)))
-	if err != nil || d.isAway() || !w.mayPublish(now) || slices.ContainsFunc(c.items, w.discarded) {
-		return false
-	}
-	if slices.ContainsFunc(c.items, func(it *item) bool { return w.expired(it, now) }) {
-		r.rateCredit.add(len(c.items), now)
-		return false
-	}
-	w.stamp(c)
-	d.stamp(c)
-	return true
+	n, begun := len(c.items)-c.credit, time.Now()
+	allowed := n <= 0 || r.limiter.wait(c.outlet.w.ctx, n)
+	r.figures.rateWait.Add(int64(time.Since(begun)))
+	return allowed
 }

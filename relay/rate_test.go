@@ -2,6 +2,7 @@ package relay_test
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,58 @@ func TestOverloadedRouteKeepsRateAndExpiry(t *testing.T) {
 			}
 			if sent := len(broker.Messages("orders")); sent < rate*(seconds-2) || sent > rate*(seconds+1) {
 				t.Errorf("sent %d messages in %d s at rate %d", sent, seconds, rate)
+			}
+		})
+	}
+}
+
+func TestTotalRateHoldsWhileRelaysComeAndGo(t *testing.T) {
+	for _, total := range []int{1, 10, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			const seconds = 20
+			store, broker := memstore.New(memstore.Options{Shards: 8}), membroker.New()
+			for i := range 10 * total * seconds {
+				enqueue(t, store, message(fmt.Sprint(i), i))
+			}
+			route := answering(broker, nil)
+			route.TotalRate = float64(total)
+			var stops []func() error
+			for _, relays := range []int{1, 3, 2, 1} {
+				before := len(broker.Messages("orders"))
+				for len(stops) < relays {
+					_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
+					stops = append(stops, stop)
+				}
+				for ; len(stops) > relays; stops = stops[1:] {
+					if err := stops[0](); err != nil {
+						t.Error(err)
+					}
+				}
+				time.Sleep(seconds * time.Second)
+				if sent := len(broker.Messages("orders")) - before; sent < total*(seconds-2)-relays || sent > total*seconds+total/5+relays {
+					t.Errorf("%d relays sent %d messages in %d s at a total rate of %d", relays, sent, seconds, total)
+				}
+			}
+			if err := stops[0](); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+// One key is on one shard, but may use the share of all shards that its relay holds.
+func TestLowerOfBothRatesApplies(t *testing.T) {
+	for _, rates := range [][2]float64{{5, 50}, {50, 5}} {
+		synctest.Test(t, func(t *testing.T) {
+			store, broker := memstore.New(memstore.Options{Shards: 8}), membroker.New()
+			numbers(t, store, 100, "k")
+			route := answering(broker, nil)
+			route.Rate, route.TotalRate = rates[0], rates[1]
+			_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
+			defer stop()
+			time.Sleep(10 * time.Second)
+			if sent := len(broker.Messages("orders")); sent < 48 || sent > 51 {
+				t.Errorf("sent %d messages in 10 s with the rates %v", sent, rates)
 			}
 		})
 	}

@@ -22,6 +22,7 @@ type Relay struct {
 	backoff storeBackoff
 
 	explicitRetention time.Duration      // Retention.Sent without its default
+	explicitDrain     time.Duration      // Config.Drain without its default
 	subscriptions     *subscriptionWatch // set when the routes begin
 
 	can        storeCapabilities // set when the run begins
@@ -60,12 +61,12 @@ func (e *UnsettledError) Error() string {
 // New returns a Relay. It does nothing until Run is called. The error contains all problems
 // of the configuration.
 func New(config Config) (*Relay, error) {
-	store, explicitRetention := resolveStore(config.Store), config.Retention.Sent
+	store, explicitRetention, explicitDrain := resolveStore(config.Store), config.Retention.Sent, config.Drain
 	config, err := config.withDefaults(store)
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{config: config, explicitRetention: explicitRetention, overdue: make(chan struct{}), alone: make(chan struct{}, 1)}
+	r := &Relay{config: config, explicitRetention: explicitRetention, explicitDrain: explicitDrain, overdue: make(chan struct{}), alone: make(chan struct{}, 1)}
 	r.backoff.open()
 	r.failing = stallLog{log: config.Logger, level: slog.LevelWarn, over: "all shards work again", gather: gatherFor}
 	r.held = stallLog{log: config.Logger, level: slog.LevelInfo, over: "another relay's leases are free", gather: 2 * gatherFor, brief: true}
@@ -141,7 +142,7 @@ func (r *Relay) watchStop(ctx context.Context, finished <-chan struct{}, cutPubl
 	case <-finished:
 		return
 	}
-	rest := min(r.drain/2, 5*time.Second)
+	rest := recordingTime(r.drain)
 	for _, step := range []struct {
 		wait time.Duration
 		then func()
@@ -172,6 +173,7 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 	for _, config := range r.config.Routes {
 		r.routes = append(r.routes, newRoute(r, config, shards))
 	}
+	sharePools(r.routes)
 	r.mu.Unlock()
 	var total struct {
 		sync.Mutex

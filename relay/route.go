@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
-
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/yield"
 )
@@ -31,7 +29,8 @@ type route struct {
 	settleAt int  // at this number, outcomes are committed without waiting for more
 	rules    callRules
 	budget   *budget
-	limiter  *rate.Limiter // nil: Route.Rate sets no limit
+	limiter  *rateLimit // nil: there is no limit
+	pool     handlerPool
 	share    *share
 	health   *yield.Health
 	choice   yield.Choice
@@ -70,6 +69,7 @@ type route struct {
 	unloaded     time.Time                 // when unloadSlow last parked messages
 	clock        storeClock
 	rateCredit   rateCredit
+	overruns     map[overrun]bool
 	sentSeen     uint64 // figures.sent at the last call of facts
 	rejected     int    // messages that have spent their first attempt since one got through
 }
@@ -103,9 +103,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 		r.budget.stalled = r.makeRoom
 	}
 	r.failing = shardFailures{route: r.Name, relay: relay, log: r.log, figures: &r.figures}
-	if config.Rate > 0 {
-		r.limiter = rate.NewLimiter(rate.Limit(config.Rate), max(1, int(config.Rate/10)))
-	}
+	r.limiter, r.overruns = newRateLimit(&config, shards), make(map[overrun]bool)
 	return r
 }
 
@@ -114,6 +112,7 @@ func (r *route) enter(w *worker) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.workers = append(r.workers, w)
+	r.limiter.setShards(len(r.workers))
 }
 
 // leave removes the worker's messages from the publishing goroutines. Running Publish calls
@@ -122,6 +121,7 @@ func (r *route) leave(w *worker) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.workers = slices.DeleteFunc(r.workers, func(other *worker) bool { return other == w })
+	r.limiter.setShards(len(r.workers))
 	w.leave()
 }
 

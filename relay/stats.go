@@ -27,7 +27,7 @@ type RouteStats struct {
 
 	Received    uint64 // messages that the store handed out
 	Sent        uint64 // messages that the broker acknowledged
-	Retried     uint64 // refusals after which the relay tries again
+	Retried     uint64 // refusals after which the relay tries again, and snoozes
 	Failed      uint64 // messages that failed
 	Blocked     uint64 // messages parked behind an earlier message of their key
 	Scheduled   uint64 // messages parked until their NotBefore
@@ -43,7 +43,7 @@ type RouteStats struct {
 	InFlightBytes int64
 	// Limits are the route's part of Config.Limits.
 	Limits Limits
-	// RateWait is the total time for which publishing has waited because of Route.Rate.
+	// RateWait is the total time for which publishing has waited because of Route.Rate or TotalRate.
 	RateWait time.Duration
 	// OldestInFlight is when the oldest message without an outcome was received. It is zero
 	// if there is none.

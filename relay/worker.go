@@ -55,6 +55,7 @@ type worker struct {
 	outlets   map[string]*outlet // by name of the destination
 	suspects  map[int64]*suspect // by number: messages that were refused, and will be tried again
 	unloaded  map[int64]struct{} // in a single run: messages that were due, and were parked to make room
+	snoozed   map[int64]struct{} // by number; see retriedByOperator
 	back      map[int64]*string  // by number: parked messages in flight; once discarded, with their last error
 
 	deadline   time.Time // of the lease; zero: the lease must not be used any more
@@ -73,7 +74,7 @@ func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can lease
 		quiet: make(chan struct{}), done: make(chan struct{}), ended: make(chan struct{}),
 		outlets: make(map[string]*outlet), parkedFor: make(map[int64]*outlet), deadline: lease.Deadline(),
 		suspects: make(map[int64]*suspect), back: make(map[int64]*string), cameBack: make(chan struct{}, 1),
-		unloaded: make(map[int64]struct{}), committed: make(chan struct{}, 1),
+		unloaded: make(map[int64]struct{}), snoozed: make(map[int64]struct{}), committed: make(chan struct{}, 1),
 	}
 	w.clock = callClock{margin: leaseMargin(r.relay.config.Lease), leaseEnd: w.deadline}
 	if fencer := r.can.fencer; fencer != nil {
@@ -287,7 +288,7 @@ func (w *worker) callEnded(c *call) {
 func (w *worker) leave() {
 	w.ending = true
 	if !w.r.relay.stopping() { // Config.Drain limits a stop
-		w.clock.leave(time.Now().Add(w.r.rules.grace))
+		w.clock.leave(time.Now().Add(w.leaveGrace()))
 	}
 	for _, o := range w.outlets {
 		o.to.remove(o)

@@ -119,7 +119,9 @@ func (c carrier) Keys() []string   { return propagation.MapCarrier(c).Keys() }
 
 // end ends a span. error.type is the class of the error, because it must have few values.
 func end(span trace.Span, err error) {
-	if err != nil {
+	if outbox.SnoozeDelay(err) > 0 {
+		span.AddEvent("snoozed", trace.WithAttributes(attribute.String("reason", errtext.Of(err))))
+	} else if err != nil {
 		kind := outbox.ClassOf(err).String()
 		if outbox.IsTimeout(err) {
 			kind = "timeout"

@@ -53,6 +53,7 @@
 //
 //	2xx                           sent
 //	410                           permanent, and the URL is stopped: see Publisher.Reopen
+//	postrider-snooze: SECONDS     outbox.Snooze, with any other status
 //	413, 414, 431                 permanent
 //	any other with Retry-After    unavailable; the URL gets no request for that time, at most an hour
 //	429, 503, 521-523, 525-530    unavailable

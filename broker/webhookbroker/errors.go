@@ -45,6 +45,12 @@ func (c *call) classify(path string, response *http.Response, body []byte) error
 		return outbox.Permanent(errGone)
 	}
 	err := c.describe(response, body)
+	if text := response.Header.Get(webhook.HeaderSnooze); text != "" {
+		if seconds, invalid := strconv.ParseFloat(text, 64); invalid == nil && seconds >= 0 && seconds <= maxSnooze.Seconds() {
+			return outbox.Snooze(time.Duration(seconds*float64(time.Second)), err)
+		}
+		err = fmt.Errorf("%w; its header %s is ignored: it must be a number of seconds, up to %.0f", err, webhook.HeaderSnooze, maxSnooze.Seconds())
+	}
 	if wait, ok := retryAfter(response.Header, time.Now()); ok && wait > 0 {
 		c.endpoints.throttle(path, wait, err)
 		return outbox.Unavailable(err)
@@ -78,6 +84,9 @@ func (c *call) classify(path string, response *http.Response, body []byte) error
 	}
 	return outbox.Retryable(err)
 }
+
+// maxSnooze is the limit of outbox.Snooze. A larger number is probably a timestamp.
+const maxSnooze = 10 * 365 * 24 * time.Hour
 
 // describe returns an error with the status and the receiver's own words.
 func (c *call) describe(response *http.Response, body []byte) error {

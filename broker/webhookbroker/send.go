@@ -112,7 +112,7 @@ func (c *call) post(outer context.Context, it item) error {
 	if response.StatusCode != http.StatusSwitchingProtocols {
 		body, _ = io.ReadAll(io.LimitReader(response.Body, mostBody)) // a part is enough
 	}
-	if err = c.classify(it.path, response, body); response.StatusCode == http.StatusTooManyRequests {
+	if err = c.classify(it.path, response, body); response.StatusCode == http.StatusTooManyRequests && outbox.SnoozeDelay(err) == 0 {
 		return contract.Throttled(err)
 	}
 	return err

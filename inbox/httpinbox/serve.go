@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/postrider/postrider/inbox"
@@ -40,6 +41,13 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	err := c.handle(c.ctx, m)
 	if err == nil {
 		w.WriteHeader(http.StatusNoContent)
+		return
+	}
+	if delay := outbox.SnoozeDelay(err); delay > 0 {
+		r.cfg.Logger.InfoContext(c.ctx, "the handler has snoozed a message", "id", m.ID, "topic", m.Topic, "reason", errtext.Of(err))
+		w.Header().Set(webhook.HeaderSnooze, strconv.FormatFloat(delay.Seconds(), 'f', -1, 64))
+		// A relay that does not know the header spends no attempt on this status either.
+		http.Error(w, "the handler has snoozed this message; the receiver's log says why", http.StatusTooManyRequests)
 		return
 	}
 	r.cfg.Logger.ErrorContext(c.ctx, "cannot handle the message of a webhook", "id", m.ID, "topic", m.Topic, "error", errtext.Of(err))

@@ -23,9 +23,36 @@ type Inbox struct {
 	Forget func(ctx context.Context)
 	// ForgetOnce deletes the records that are old now. It is nil if Keep is 0.
 	ForgetOnce func(ctx context.Context)
+	// Reserve is that of inbox.Reserver, or nil. See WithReservation.
+	Reserve func(ctx context.Context) (release func(), err error)
+	// Pool describes what Reserve waits for. It may be nil.
+	Pool func() HandlerPool
 	// Err says why the inbox cannot work.
 	Err error
 }
+
+// HandlerPool describes a connection pool. The zero value is a pool without a limit.
+type HandlerPool struct {
+	ID          any // equal for inboxes that share the pool
+	Connections int // that can write at the same time
+	Handlers    int // that may run at the same time
+}
+
+// PoolLimiter is an optional interface of an inbox.Reserver.
+type PoolLimiter interface {
+	// PoolLimit returns the fields of a HandlerPool.
+	PoolLimit() (pool any, connections, handlers int)
+}
+
+type reservationKey struct{}
+
+// WithReservation returns the context of a Publish call for which the relay has called Inbox.Reserve.
+func WithReservation(ctx context.Context) context.Context {
+	return context.WithValue(ctx, reservationKey{}, true)
+}
+
+// HasReservation reports whether ctx comes from WithReservation.
+func HasReservation(ctx context.Context) bool { return ctx.Value(reservationKey{}) != nil }
 
 // ErrRecordHeld is what a store's Record wraps if it does not wait for another transaction; see WithNoWait.
 var ErrRecordHeld = errors.New("another transaction holds its inbox record")

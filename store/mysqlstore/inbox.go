@@ -36,7 +36,12 @@ const inboxBuckets = 4096
 // Reserve implements inbox.Reserver. If DB.SetMaxOpenConns limits the pool, all handlers together
 // leave a quarter of its connections free, and at least one of two or more.
 func (i Inbox) Reserve(ctx context.Context) (release func(), err error) {
-	return places.TakeOf(ctx, i.DB)
+	return places.Take(ctx, i)
+}
+
+// PoolLimit tells a relay which pool Reserve limits, and how. Applications do not need it.
+func (i Inbox) PoolLimit() (pool any, connections, handlers int) {
+	return places.SQLLimit(i.DB)
 }
 
 // Record notes in tx that the consumer handles the message. It must be the transaction's first

@@ -49,11 +49,15 @@ var (
 // Reserve implements inbox.Reserver. If DB is a *pgxpool.Pool, all handlers together leave a quarter
 // of its connections free, and at least one of two or more. Any other DB has no limit.
 func (i Inbox) Reserve(ctx context.Context) (release func(), err error) {
-	pool, ok := i.DB.(*pgxpool.Pool)
-	if !ok {
-		return func() {}, nil
+	return places.Take(ctx, i)
+}
+
+// PoolLimit tells a relay which pool Reserve limits, and how. Applications do not need it.
+func (i Inbox) PoolLimit() (pool any, connections, handlers int) {
+	if pool, ok := i.DB.(*pgxpool.Pool); ok && pool != nil {
+		return places.Limit(pool, int(pool.Stat().MaxConns()))
 	}
-	return places.Take(ctx, pool, places.Of(int(pool.Stat().MaxConns())))
+	return nil, 0, 0
 }
 
 // InTx runs fn in a transaction of its own. Some errors say nothing about the statements: the

@@ -32,7 +32,12 @@ var (
 // Reserve implements inbox.Reserver; see Inbox.Reserve. The size of the pool is that of
 // DB.SetMaxOpenConns.
 func (i SQLInbox) Reserve(ctx context.Context) (release func(), err error) {
-	return places.TakeOf(ctx, i.DB)
+	return places.Take(ctx, i)
+}
+
+// PoolLimit tells a relay which pool Reserve limits, and how. Applications do not need it.
+func (i SQLInbox) PoolLimit() (pool any, connections, handlers int) {
+	return places.SQLLimit(i.DB)
 }
 
 // InTx runs fn in a transaction of its own; see Inbox.InTx.

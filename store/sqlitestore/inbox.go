@@ -40,7 +40,12 @@ const forgetPage = 500
 // Reserve implements inbox.Reserver. The handlers of one DB run one at a time, because each holds
 // the file's only write lock. So the application and the relay wait for one handler at most.
 func (i Inbox) Reserve(ctx context.Context) (release func(), err error) {
-	return places.Take(ctx, i.DB, 1)
+	return places.Take(ctx, i)
+}
+
+// PoolLimit tells a relay which pool Reserve limits, and how. Applications do not need it.
+func (i Inbox) PoolLimit() (pool any, connections, handlers int) {
+	return places.Limit(i.DB, 1)
 }
 
 // InTx runs fn in a transaction. It commits the transaction if fn returns nil, and otherwise rolls

@@ -92,7 +92,7 @@ func (g *Gate) Enter(v *Visit, done <-chan struct{}) bool {
 }
 
 // Leave reports the handler's error for a message. If spared is true, the message must be
-// handled again after the pause, and this try does not count.
+// handled again after the pause, and this try does not count. A snooze is always spared.
 //
 // If the handler is unavailable, the message is not at fault. There is one exception: the try
 // counts if the error is a time-out (outbox.IsTimeout), the handler was unavailable for this
@@ -112,7 +112,8 @@ func (g *Gate) Leave(v *Visit, err error) (pause time.Duration, spared bool) {
 		g.handled++
 	}
 	if !unavailable {
-		return 0, false
+		pause = outbox.SnoozeDelay(err)
+		return pause, pause > 0
 	}
 	othersPass := v.wasUnavailable && g.handled > v.handledBefore
 	v.wasUnavailable, v.handledBefore = true, g.handled

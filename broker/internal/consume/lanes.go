@@ -41,8 +41,8 @@ const (
 	Done Outcome = iota
 	// Failed means that the message will be tried again.
 	Failed
-	// Spared means that something that the handler needs is unavailable. The message will be
-	// tried again, and this try does not count.
+	// Spared means that something that the handler needs is unavailable, or that it has snoozed
+	// the message. The message will be tried again, and this try does not count.
 	Spared
 )
 

@@ -19,6 +19,9 @@ const (
 	Permanent   = "permanent"
 )
 
+// HeaderSnooze in an error response has the seconds after which the receiver wants this message again.
+const HeaderSnooze = "postrider-snooze"
+
 // carrier puts all headers of a message into one. As headers of their own they could replace
 // Authorization or Host, and a receiver could not tell them from those of proxies.
 var carrier = wire.Carrier{

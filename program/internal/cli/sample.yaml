@@ -60,7 +60,8 @@ routes:
     #dataref: true           # CloudEvents: a large payload's event has no data
     #large_payloads: {to: s3://shop/payloads, above: 128KiB, keep: 720h}
     #large_payloads: {to: s3://shop, region: eu-west-1, encryption: aws:kms, kms_key: KEY_ARN}
-    rate: 0                  # messages a second; 0: no limit
+    rate: 0                  # messages a second for each relay; 0: no limit
+    total_rate: 0            # the same for all relays together
     concurrency: 8           # publish calls at the same time
     #publish_timeout: 7.5s   # half of the lease; none for a webhook
     inbox_retention: keep    # how long consumers remember messages

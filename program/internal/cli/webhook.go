@@ -53,6 +53,8 @@ func (c *webhookTest) Run(p *process, ctx context.Context) error {
 
 func whatARelayDoes(err error) string {
 	switch class := outbox.ClassOf(err); {
+	case outbox.SnoozeDelay(err) > 0:
+		return "a relay would send this message again after that delay, and spend no attempt"
 	case outbox.IsAlarm(err):
 		return "a relay would raise an alarm, and keep all messages for this URL until that is mended"
 	case class == outbox.ClassUnavailable:

@@ -193,7 +193,7 @@ func Routes(ctx context.Context, c *config.Config, out io.Writer, closed func(er
 			Name: r.Name, Topics: r.Topics, Publisher: publisher,
 			To: r.To.String(), Continue: r.Continue, Receipts: r.Receipts,
 			Start: relay.Start(r.Start), Order: relay.Order(r.Order), OnFailure: relay.OnFailure(r.OnFailure),
-			Retry: retry(r.Retry), InboxRetention: r.InboxRetention, Rate: r.Rate, Concurrency: r.Concurrency, PublishTimeout: r.PublishTimeout,
+			Retry: retry(r.Retry), InboxRetention: r.InboxRetention, Rate: r.Rate, TotalRate: r.TotalRate, Concurrency: r.Concurrency, PublishTimeout: r.PublishTimeout,
 		})
 	}
 	if err := errors.Join(wrong...); err != nil {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"database/sql"
 	"sync"
+
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // queue holds the places of one pool. It exists only while a handler has one or waits for one.
@@ -18,23 +20,29 @@ var (
 	queues = map[any]*queue{}
 )
 
-// Of returns how many of a pool's connections handlers may hold. A quarter stays free, and at least
+// Limit implements contract.PoolLimiter. Handlers leave a quarter of the connections free, and at least
 // one. A pool of one connection has to share it.
-func Of(connections int) int { return max(connections-max(connections/4, 1), 1) }
-
-// TakeOf is Take for a pool of database/sql. A pool without a limit always has a place.
-func TakeOf(ctx context.Context, db *sql.DB) (release func(), err error) {
-	if db != nil {
-		if size := db.Stats().MaxOpenConnections; size > 0 {
-			return Take(ctx, db, Of(size))
-		}
-	}
-	return func() {}, nil
+func Limit[Pool any](pool *Pool, size int) (id any, connections, handlers int) {
+	return pool, size, max(size-max(size/4, 1), 1)
 }
 
-// Take waits for one of the n places of a pool, until ctx ends. Callers get them in the order in
-// which they came. Call release once.
-func Take[Pool any](ctx context.Context, pool *Pool, n int) (release func(), err error) {
+// SQLLimit is Limit for a pool of database/sql.
+func SQLLimit(db *sql.DB) (id any, connections, handlers int) {
+	if db != nil {
+		if size := db.Stats().MaxOpenConnections; size > 0 {
+			return Limit(db, size)
+		}
+	}
+	return nil, 0, 0
+}
+
+// Take waits for one of the places of an inbox's pool, until ctx ends. Callers get them in the order in
+// which they came. A pool without a limit always has a place. Call release once.
+func Take(ctx context.Context, inbox contract.PoolLimiter) (release func(), err error) {
+	pool, _, n := inbox.PoolLimit()
+	if n == 0 {
+		return func() {}, nil
+	}
 	mu.Lock()
 	q := queues[pool]
 	if q == nil {

@@ -143,7 +143,7 @@ func (c *checker) excuses(route int, topic string) []span {
 		}
 	}
 	for _, l := range c.past.relays {
-		if l.refused != unanswered || l.once || l.routes[route].Settings.Rate > 0 {
+		if l.refused != unanswered || l.once || l.routes[route].Settings.Rate+l.routes[route].Settings.TotalRate > 0 {
 			all = append(all, l.span)
 		}
 	}

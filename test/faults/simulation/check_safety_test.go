@@ -28,6 +28,8 @@ func (c *checker) attempts(route int, m *message) {
 			broken(ruleOperator, "as a replay that nobody asked for")
 		case !asked && a.from < m.notBefore-clockGrain:
 			broken(ruleEarly, "before its time "+m.notBefore.String())
+		case !asked && i > 0 && c.cutsSnoozeShort(d.attempts[i-1], a):
+			broken(ruleEarly, "before the end of its snooze")
 		case c.timed && !asked && m.expires > 0 && a.from > m.expires+c.slack()+c.clockLag(m, a):
 			broken(ruleLate, "after its expiry at "+m.expires.String())
 		case c.timed && m.erased != nil && a.from > m.erased.to+c.slack():
@@ -40,6 +42,12 @@ func (c *checker) attempts(route int, m *message) {
 			broken(ruleRepeated, "after its last attempt")
 		}
 	}
+}
+
+// cutsSnoozeShort reports whether the later attempt ignores a snooze that was certainly recorded.
+func (c *checker) cutsSnoozeShort(earlier, later *attempt) bool {
+	recorded := len(earlier.by.faults)+len(later.by.faults) == 0 && earlier.by.exitErr == nil
+	return earlier.answer == snoozed && recorded && later.from < earlier.to+c.scale(snoozeDelay)-clockGrain
 }
 
 // clockLag returns how far the relay's estimate of the store's time may be behind. Without contract.Clock,

@@ -142,6 +142,13 @@ var directedPlans = []directed{
 	{name: "long-calls-delay-only-their-keys", plan: plan{Routes: oneRoute(relay.Route{}, handler, receiver{Long: 5}), Steps: []step{
 		{Do: load{Name: "m", Topics: onlyA, Count: 60, Keys: 30, Over: 20 * time.Second}},
 	}}},
+	{name: "snoozes-in-a-rolling-deploy", plan: plan{
+		Shards: 2, Relays: 2, Routes: oneRoute(relay.Route{Retry: relay.RetryPolicy{MaxAttempts: 1}}, handler, receiver{Snooze: 30}),
+		Steps: []step{
+			{Do: load{Name: "m", Topics: onlyA, Count: 40, Keys: 20, Over: 10 * time.Second, Expiring: 20, Lifetime: 8 * time.Second}},
+			{4 * time.Second, deploy{Change: "TotalRate", Overlap: 2 * time.Second}},
+		},
+	}},
 	{name: "retention-and-erasure-in-a-backlog", plan: plan{
 		Retention: relay.Retention{Sent: time.Nanosecond}, Routes: oneRoute(relay.Route{Receipts: true}, webhook, receiver{Latency: time.Second, Retry: 15, Fail: 15}),
 		Steps: []step{

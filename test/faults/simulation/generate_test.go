@@ -66,6 +66,10 @@ func generate(seed int64) plan {
 			p.Steps = append(p.Steps, step{upTo(r, horizon), kind.draw()})
 		}
 	}
+	p.Drain = rarely(r, 6, 35*time.Second)
+	for i := range p.Routes {
+		p.Routes[i].Receiver.Snooze, p.Routes[i].Settings.TotalRate = rarely(r, 3, pick(r, 2, 15)), rarely(r, 10, pick(r, 20.0, 200))
+	}
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
 }

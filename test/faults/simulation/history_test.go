@@ -101,6 +101,7 @@ const (
 	accepted    answer = "accepted"
 	long        answer = "long" // accepted after more than a lease
 	retryable   answer = "500"
+	snoozed     answer = "snooze" // for snoozeDelay
 	permanent   answer = "400"
 	lostAck     answer = "lost ack" // it arrives, but the relay gets a retryable error
 	gateway     answer = "502"
@@ -113,6 +114,8 @@ const (
 	panicked    answer = "panic"
 	crashed     answer = "crash"
 )
+
+const snoozeDelay = 5 * time.Second
 
 // ambiguous reports whether either the message or the destination may be at fault.
 func (a answer) ambiguous() bool { return a == gateway || a == forbidden || a == hang }

@@ -17,6 +17,7 @@ type plan struct {
 	Relays    int
 	Limits    relay.Limits
 	Retention relay.Retention
+	Drain     time.Duration
 	Minimal   bool // the store hides all its optional interfaces
 	Routes    []route
 	Steps     []step
@@ -79,7 +80,7 @@ type receiver struct {
 	Limit     int           // it answers 429 above this many messages a second
 
 	// The percentages of messages whose first attempts meet each fault.
-	Retry, Fail, LostAck, Gateway, Hang, Long, Panic, Crash int
+	Retry, Fail, LostAck, Gateway, Hang, Long, Panic, Crash, Snooze int
 }
 
 // changes has a change for each field of relay.Route.
@@ -97,6 +98,7 @@ var changes = map[string]func(*route){
 	"Retry":          func(r *route) { toggle(&r.Settings.Retry.MaxAttempts, 3) },
 	"InboxRetention": func(r *route) { toggle(&r.Settings.InboxRetention, 10*time.Second) },
 	"Rate":           func(r *route) { toggle(&r.Settings.Rate, 20) },
+	"TotalRate":      func(r *route) { toggle(&r.Settings.TotalRate, 20) },
 	"Concurrency":    func(r *route) { toggle(&r.Settings.Concurrency, 2) },
 	"PublishTimeout": func(r *route) { toggle(&r.Settings.PublishTimeout, 4*time.Second) },
 	"Receipts":       func(r *route) { toggle(&r.Settings.Receipts, true) },

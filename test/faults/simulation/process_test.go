@@ -73,7 +73,7 @@ func (p *process) config(s relay.Store) relay.Config {
 	}
 	c := relay.Config{
 		Store: s, Owner: p.name, Lease: w.scale(relay.DefaultLease), Limits: w.plan.Limits, Logger: w.logger().With("relay", p.name),
-		Retention: relay.Retention{Sent: w.scale(w.plan.Retention.Sent), Failed: w.scale(w.plan.Retention.Failed)},
+		Retention: relay.Retention{Sent: w.scale(w.plan.Retention.Sent), Failed: w.scale(w.plan.Retention.Failed)}, Drain: w.scale(w.plan.Drain),
 	}
 	for i, r := range p.routes {
 		if r.Off {
@@ -82,6 +82,7 @@ func (p *process) config(s relay.Store) relay.Config {
 		s := r.Settings
 		s.Publisher = newPublisher(p, i)
 		s.Rate /= w.scale(time.Second).Seconds()
+		s.TotalRate /= w.scale(time.Second).Seconds()
 		s.PublishTimeout, s.InboxRetention = w.scale(s.PublishTimeout), w.scale(s.InboxRetention)
 		s.Retry.Initial, s.Retry.Max = w.scale(time.Second), w.scale(10*time.Second)
 		c.Routes = append(c.Routes, s)

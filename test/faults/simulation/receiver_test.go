@@ -118,7 +118,11 @@ func (p *publisher) end(requests []request, all answer) (results []outbox.Result
 			}
 		}
 		w.logf("%s sends %s on %s, since %v: %s", p.p.name, r.message, p.Settings.Name, r.from, r.answer)
-		results = append(results, outbox.Result{Err: r.answer.err()})
+		err := r.answer.err()
+		if r.answer == snoozed {
+			err = outbox.Snooze(w.scale(snoozeDelay), err)
+		}
+		results = append(results, outbox.Result{Err: err})
 	}
 	return results
 }
@@ -163,6 +167,7 @@ func (p *publisher) decide(m *message) answer {
 	}{
 		{crashed, r.Crash, 4}, {panicked, r.Panic, 1}, {hang, r.Hang, 2}, {gateway, r.Gateway, 6},
 		{retryable, r.Retry, 4}, {permanent, r.Fail, 3}, {lostAck, r.LostAck, 1}, {long, r.Long, 1},
+		{snoozed, r.Snooze, 4},
 	} {
 		hit, times := random.IntN(100) < f.percent, 1+random.IntN(f.most)
 		if !hit || f.answer == long && !p.Mode.perMessage() {

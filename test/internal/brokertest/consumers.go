@@ -63,6 +63,7 @@ func Consumers(t *testing.T, stream func(t testing.TB, own bool) *Stream) {
 		"dead letters":               deadLetters,
 		"dead letters have no place": deadLettersHaveNoPlace,
 		"a failure holds its key":    FailureHoldsItsKey,
+		"snooze":                     snooze,
 		"prefetch":                   prefetch,
 		"a stop gives back":          stopGivesBack,
 		"the link is cut":            linkCut,
@@ -203,6 +204,25 @@ func FailureHoldsItsKey(t *testing.T, s *Stream) {
 	seen.InOrder(t, msgs)
 	if seen.Times(msgs[0]) != 3 || seen.Times(msgs[12]) != 3 {
 		t.Errorf("tried %d and %d times, want 3", seen.Times(msgs[0]), seen.Times(msgs[12]))
+	}
+}
+
+// A snooze waits for its delay, keeps the order of its key, and uses up no delivery.
+func snooze(t *testing.T, s *Stream) {
+	const delay, snoozes = 200 * time.Millisecond, 3
+	msgs := s.keyed(t, 6, 2)
+	var seen Tally
+	began := time.Now()
+	Consume(t, s.Consumer(Settings{MaxDeliveries: 2}), inbox.Chain(func(_ context.Context, m outbox.Message) error {
+		if seen.Note(m) <= snoozes && m.ID == msgs[0].ID {
+			return outbox.Snooze(delay, nil)
+		}
+		return nil
+	}, inbox.Retry(inbox.RetryPolicy{Initial: time.Hour})))
+	s.allHandled(t)
+	seen.InOrder(t, msgs)
+	if n, took := seen.Times(msgs[0]), time.Since(began); n != snoozes+1 || took < snoozes*delay {
+		t.Errorf("handled %d times in %v", n, took)
 	}
 }
 

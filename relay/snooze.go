@@ -1,0 +1,41 @@
+package relay
+
+import (
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// A snoozed message is stored as a retry with an unchanged number of attempts. So relays of all versions
+// keep its time and its place in its key, and operators can retry or discard it.
+//
+// Everything in this file needs the route's mutex.
+
+// snooze parks a message whose error comes from outbox.Snooze.
+func (w *worker) snooze(it *item, err error) {
+	d := it.delivery
+	if d.Attempts == 0 && w.r.can.reopener != nil {
+		w.snoozed[d.Seq] = struct{}{}
+	}
+	w.refused(it, Outcome{
+		State: outbox.StateRetrying, Attempts: d.Attempts, Error: describe(err),
+		RetryAfter: w.beforeExpiry(d, outbox.SnoozeDelay(err)),
+	}, nil)
+}
+
+// retriedByOperator corrects Delivery.Retried, which stores set for any retry without attempts. Call
+// it once for each delivery.
+func (w *worker) retriedByOperator(d *Delivery) bool {
+	_, snoozed := w.snoozed[d.Seq]
+	delete(w.snoozed, d.Seq)
+	return d.Retried && !snoozed
+}
+
+// beforeExpiry shortens a delay so that the message does not block its key after it has expired.
+func (w *worker) beforeExpiry(d *Delivery, delay time.Duration) time.Duration {
+	if d.Message.Expires.IsZero() || w.can.clock == nil {
+		return delay
+	}
+	const clockResolution = time.Millisecond // SQLite's
+	return min(delay-clockResolution, max(d.Message.Expires.Sub(w.can.clock.StoreTime()), 0)) + clockResolution
+}
