@@ -160,14 +160,21 @@ func (d *destination) trip(err error, certain bool, now time.Time) {
 	}
 	if d.breaker.trip(now, certain, d.wake) {
 		d.r.outages.begin(d.name, err, now)
+		if d.r.relay.once == nil { // a single run reports the outage at its end
+			d.watchVerdict(d.breaker, now)
+		}
 		d.r.noteStuck(d)
 	}
 	d.enqueue()
 }
 
-// available closes the breaker.
+// available logs that the destination is back, and closes the breaker.
 func (d *destination) available(now time.Time) {
 	d.r.outages.end(d.name, now)
+	d.closeBreaker()
+}
+
+func (d *destination) closeBreaker() {
 	d.breaker = &breaker{}
 	d.r.noteStuck(d)
 	for _, o := range d.outlets {

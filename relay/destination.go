@@ -183,16 +183,8 @@ func (d *destination) take(now time.Time) *call {
 		if !o.w.mayCall(now) {
 			continue
 		}
-		if singles {
-			if items := o.pullSingle(now); len(items) > 0 {
-				return d.r.newCall(o, batch{items: items, single: true}, now)
-			}
-		}
-		if items := o.pullRun(now); len(items) > 0 {
-			return d.r.newCall(o, batch{items: items, run: true}, now)
-		}
-		if items := o.pull(most, bytes, now); len(items) > 0 {
-			return d.r.newCall(o, batch{items: items}, now)
+		if b := o.nextBatch(singles, most, bytes, now); len(b.items) > 0 {
+			return d.r.newCall(o, b, now)
 		}
 	}
 	return nil

@@ -15,11 +15,12 @@ type outlet struct {
 
 	// The route's mutex guards what follows.
 
-	ready      queue[*item]
-	bytes      int64              // size of the ready messages
-	single     queue[*item]       // to be published one at a time: suspects, and trials
-	parked     int                // messages parked because the destination is away or slow
-	recallable map[int64]struct{} // numbers of those that the store can make due
+	ready         queue[*item]
+	bytes         int64              // size of the ready messages
+	single        queue[*item]       // to be published one at a time: suspects, and trials
+	singleWasLast bool               // the last call took its message from single
+	parked        int                // messages parked because the destination is away or slow
+	recallable    map[int64]struct{} // numbers of those that the store can make due
 }
 
 // outletFor returns the outlet for the destination of a message.
@@ -95,6 +96,25 @@ func (o *outlet) readySize() (messages int, bytes int64) { return o.ready.len(),
 // time count only with singles.
 func (o *outlet) hasReady(singles bool) bool {
 	return o.ready.len() > 0 || singles && o.single.len() > 0
+}
+
+// nextBatch takes the messages of the next call. Suspects alternate with the ready messages, because they
+// could otherwise take all turns of a route that makes one call at a time.
+func (o *outlet) nextBatch(singles bool, most int, bytes int64, now time.Time) (b batch) {
+	for _, single := range []bool{!o.singleWasLast, o.singleWasLast} {
+		if !single {
+			if b = (batch{items: o.pullRun(now), run: true}); len(b.items) == 0 {
+				b = batch{items: o.pull(most, bytes, now)}
+			}
+		} else if singles {
+			b = batch{items: o.pullSingle(now), single: true}
+		}
+		if len(b.items) > 0 {
+			o.singleWasLast = single
+			break
+		}
+	}
+	return b
 }
 
 // lines counts the waiting messages and those that wait behind them in their keys, up to most.

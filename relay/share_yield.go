@@ -113,11 +113,14 @@ func (r *route) facts() yield.Facts {
 	f := yield.Facts{Sent: sent != r.sentSeen, Troubled: len(r.failing.list()) > 0}
 	r.sentSeen = sent
 	f.Away, f.Stuck = r.awayState()
-	if r.rejected >= downAfter { // a relay that has sent before has more likely met bad messages
-		f.Troubled, f.Stuck = true, f.Stuck || sent == 0
-	}
 	if last := r.figures.lastError.Load(); last != nil {
 		f.Error, f.ErrorAt = last.text, last.at
+	}
+	if quiet := time.Since(f.ErrorAt); quiet > verdictLifetime && (len(r.workers) == 0 && !r.choice.Yielded() || quiet/2 > r.Retry.Max) {
+		r.rejected = 0 // none of those messages will be retried here
+	}
+	if r.rejected >= downAfter { // a relay that has sent before has more likely met bad messages
+		f.Troubled, f.Stuck = true, f.Stuck || sent == 0
 	}
 	return f
 }
@@ -141,7 +144,18 @@ func (r *route) awayState() (some, all bool) {
 	for d := range r.stuck {
 		look(d)
 	}
-	return some, some && certain == len(r.destinations)
+	return some, certain > 0 && certain == r.destinationsWithEvidence()
+}
+
+// destinationsWithEvidence counts the destinations that have shown something about this relay, or
+// still may. The caller holds mu.
+func (r *route) destinationsWithEvidence() (n int) {
+	for _, d := range r.destinations {
+		if d.passes > 0 || d.isAway() || d.hasMessages() {
+			n++
+		}
+	}
+	return n
 }
 
 // forgetOutages closes the breakers that no message could close.

@@ -339,13 +339,16 @@ func TestLeasesStayIfYieldingWouldNotHelp(t *testing.T) {
 		c.fit(a, b)
 		c.still(func() { time.Sleep(time.Minute) })
 	})
-	withCrew(t, "one key fails with each relay: its shard moves away and back once", func(c *crew) {
+	withCrew(t, "one key fails with each relay: its shard moves away and back with backoff", func(c *crew) {
 		c.add("a", wrongToken)
 		c.add("b", wrongToken)
 		numbers(c.t, c.store, 3, "k")
-		time.Sleep(time.Minute)
-		c.still(func() { time.Sleep(15 * time.Minute) })
-		c.has("orders", map[string]int{"a": 3, "b": 3})
+		time.Sleep(10 * time.Minute)
+		before := c.handedOver()
+		time.Sleep(15 * time.Minute)
+		if moves := c.handedOver() - before; moves > 4*6 {
+			c.t.Errorf("%d shards have moved, want 3 in each direction every 5 minutes", moves)
+		}
 	})
 	for name, f := range map[string]lineFault{
 		"a message is refused": refusing(outbox.Ambiguous(errors.New("502")), first),

@@ -33,6 +33,7 @@ type Choice struct {
 	tryAt       time.Time
 	err         string // why it has yielded
 	problem     string
+	blamed      []*Health // whose failures made it yield
 }
 
 // Step decides, and logs a change. mended means that the relay comes back because its check passes again.
@@ -65,6 +66,9 @@ func (c *Choice) Step(own View, peers []Peer, log *slog.Logger) (yielded, mended
 	case !now.Before(c.tryAt):
 		c.comeBack(now, log, "it tries again")
 	}
+	if !c.yielded && now.Sub(c.changed) >= onTrial {
+		c.endBlame()
+	}
 	c.problem = c.describe(own, peers, now)
 	return c.yielded, mended
 }
@@ -86,7 +90,18 @@ func (c *Choice) yield(own View, now time.Time) {
 	}
 	c.yielded, c.changed, c.tryAt = true, now, now.Add(c.wait)
 	c.unreachable, c.err = own.State == Unreachable, own.err
-	own.health.blame()
+	own.health.blame(true)
+	if !slices.Contains(c.blamed, own.health) {
+		c.blamed = append(c.blamed, own.health)
+	}
+}
+
+// endBlame lets present facts decide again. A relay that gets no message would otherwise stay Stuck.
+func (c *Choice) endBlame() {
+	for _, h := range c.blamed {
+		h.blame(false)
+	}
+	c.blamed = nil
 }
 
 func (c *Choice) comeBack(now time.Time, log *slog.Logger, why string) {

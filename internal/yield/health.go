@@ -151,9 +151,9 @@ func (h *Health) ask(needed bool, now time.Time) {
 }
 
 // blame makes the relay count as Stuck until a message gets through, or a check passes that has
-// failed before. A relay that has yielded has no messages that could show its state.
-func (h *Health) blame() {
+// failed before, or Choice ends it. A relay that has yielded has no messages that could show its state.
+func (h *Health) blame(blamed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.blamed = true
+	h.blamed = blamed
 }
