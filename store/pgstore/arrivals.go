@@ -17,24 +17,27 @@ const maxCheckedArrivals = 100_000
 
 const (
 	// keyClosersSQL are the messages that keep their keys closed, each found by an index.
-	keyClosersSQL = `(SELECT key, seq, arrival, not_before FROM {s}.parked WHERE route = $1 AND shard = $2 AND state = 'blocked' AND closes
-		UNION ALL SELECT key, seq, arrival, not_before FROM {s}.parked WHERE route = $1 AND shard = $2 AND state <> 'blocked' AND closes) AS p`
+	keyClosersSQL = `(SELECT key, seq, arrival, not_before, created_at FROM {s}.parked WHERE route = $1 AND shard = $2 AND state = 'blocked' AND closes
+		UNION ALL SELECT key, seq, arrival, not_before, created_at FROM {s}.parked WHERE route = $1 AND shard = $2 AND state <> 'blocked' AND closes) AS p`
 
 	// lastArrivalSQL returns the highest arrival number, and whether all have to be checked.
 	lastArrivalSQL = `SELECT coalesce(max(arrival), 0), count(*) > 1 AND (count(*) <= $3 OR max(arrival) > coalesce(pg_sequence_last_value($4::text::regclass), 0))
 		FROM ` + keyClosersSQL
 
 	// mendArrivalsSQL finds messages that have a lower arrival number than an earlier message of
-	// their key. An older version gives such numbers while the sequence is behind. From the first
-	// such message on, all messages of the key get new ones. A scheduled message gets its arrival
-	// number late, so its seq says nothing about it. Another statement decides later which messages
-	// are due.
+	// their key. An older version gives such numbers while the sequence is behind, and a late commit
+	// looks the same. From the first such message on, all messages of the key get new ones. They are
+	// ordered by seq, except that a scheduled message goes before the first one that was created from
+	// its time on. Another statement decides later which messages are due. The planner expects few rows
+	// from "moves = 1", and so finds them by their index.
 	mendArrivalsSQL = `WITH stands AS MATERIALIZED (
-			SELECT key, seq, not_before IS NULL AND arrival <= max(arrival) FILTER (WHERE not_before IS NULL)
-				OVER (PARTITION BY key ORDER BY seq ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS early
-			FROM ` + keyClosersSQL + `),
-		n AS (SELECT seq, $3::bigint + row_number() OVER (ORDER BY seq) AS arrival
-			FROM stands JOIN (SELECT key, min(seq) AS first FROM stands WHERE early GROUP BY key) AS f USING (key) WHERE seq >= first)
+			SELECT key, seq, not_before IS NULL AND arrival <= max(arrival) FILTER (WHERE not_before IS NULL) OVER earlier AS early,
+				greatest(not_before, created_at, max(created_at) OVER earlier) AS joins
+			FROM ` + keyClosersSQL + `
+			WINDOW earlier AS (PARTITION BY key ORDER BY seq ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)),
+		n AS (SELECT seq, $3::bigint + row_number() OVER (ORDER BY joins, seq) AS arrival
+			FROM (SELECT seq, joins, max(early::int) OVER (PARTITION BY key ORDER BY joins, seq) AS moves
+				FROM stands WHERE EXISTS (SELECT FROM stands WHERE early)) AS ordered WHERE moves = 1)
 		UPDATE {s}.parked AS p SET arrival = n.arrival, due_at = CASE WHEN p.state <> 'blocked' THEN p.due_at END
 		FROM n WHERE p.route = $1 AND p.shard = $2 AND p.seq = n.seq`
 )
