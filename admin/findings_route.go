@@ -80,6 +80,9 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 	}
 	if n, more := r.Count(outbox.StateRetrying); n > 0 {
 		text := messages(n, more) + " refused"
+		if strings.Contains(r.LastError, "snoozed for ") { // see outbox.Snooze
+			text = messages(n, more) + " snoozed or refused"
+		}
 		if !r.Orphaned && !r.Paused {
 			text += ", retried automatically"
 		}

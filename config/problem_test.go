@@ -126,6 +126,7 @@ func TestProblems(t *testing.T) {
 		"hex number":        {"limits: {connections: 0x10}\n", `postrider.yaml:1:23: limits.connections: "0x10" is not a whole number`},
 		"float for int":     {"limits: {connections: 2.5}\n", "postrider.yaml:1:23: limits.connections: "},
 		"not a number":      {route("  rate: .nan\n"), `postrider.yaml:5:9: routes[0].rate: ".nan" is not a number`},
+		"rate with a unit":  {route("  total_rate: 10/s\n"), `postrider.yaml:5:15: routes[0].total_rate: is text, but must be a number; write a plain number such as 10`},
 		"negative rate":     {route("  rate: -1\n"), `postrider.yaml:5:9: routes[0].rate: "-1" is out of range`},
 		"jitter":            {route("  retry: {jitter: 1.2}\n"), "postrider.yaml:5:19: routes[0].retry.jitter: "},
 		"factor":            {route("  retry: {factor: 0.5}\n"), "postrider.yaml:5:19: routes[0].retry.factor: "},

@@ -177,17 +177,21 @@ func (r *reader) int(v value, fallback, low, high int) int {
 }
 
 func (r *reader) float(v value, fallback, low, high float64) float64 {
-	example := strconv.FormatFloat(fallback, 'g', -1, 64)
+	format := func(n float64) string { return strconv.FormatFloat(n, 'f', -1, 64) }
+	example := format(fallback)
+	if fallback == 0 { // that would turn a limit off
+		example = "a plain number such as " + format(min(10, high))
+	}
 	if !r.usable(v, "a number", example, "!!int", "!!float") {
 		return fallback
 	}
 	n, err := strconv.ParseFloat(v.text, 64)
 	switch {
 	case err != nil || math.IsNaN(n) || math.IsInf(n, 0) || strings.ContainsAny(v.text, "xX_pP"):
-		r.bad(v, quote(v.shown)+" is not a number", "write it with digits and a point, such as "+example)
+		r.bad(v, quote(v.shown)+" is not a number", "use only digits and a point: write "+example)
 		return fallback
 	case n < low || n > high:
-		r.bad(v, quote(v.shown)+" is out of range", fmt.Sprintf("use %v to %v", low, high))
+		r.bad(v, quote(v.shown)+" is out of range", "use "+format(low)+" to "+format(high))
 		return fallback
 	}
 	return n

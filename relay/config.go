@@ -312,7 +312,7 @@ func (r *Route) setDefaults(can publisherCapabilities, lease time.Duration) erro
 		wrong("rate %v is negative", r.Rate)
 	}
 	if r.TotalRate < 0 || math.IsNaN(r.TotalRate) {
-		wrong("total rate %v is negative", r.TotalRate)
+		wrong("total rate %v must be a number of at least 0", r.TotalRate)
 	}
 	if r.Concurrency < 0 {
 		wrong("concurrency %d is negative", r.Concurrency)

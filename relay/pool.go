@@ -17,10 +17,11 @@ type handlerPool struct {
 	contract.HandlerPool
 	reserve  func(context.Context) (release func(), err error) // nil: the route needs no reservation
 	routes   []string                                          // of this relay that use the pool
+	share    chan struct{}                                     // has a value for each connection of the route; nil: it may take all
 	warnedAt atomic.Int64                                      // in Unix seconds
 }
 
-// sharePools finds the routes whose handlers use the same pool, and lowers their concurrency so that
+// sharePools finds the routes whose handlers use the same pool, and limits each so that
 // none can take all of its connections.
 func sharePools(routes []*route) {
 	users := map[any][]string{}
@@ -40,7 +41,7 @@ func sharePools(routes []*route) {
 		p := &r.pool
 		if p.routes = users[p.ID]; len(p.routes) > 1 && p.Handlers > 1 {
 			forOthers := min(len(p.routes)-1, max(p.Handlers/4, 1))
-			r.Concurrency = min(r.Concurrency, p.Handlers-forOthers)
+			p.share = make(chan struct{}, p.Handlers-forOthers)
 		}
 	}
 }
@@ -52,9 +53,27 @@ func (r *route) waitForConnection(c *call) {
 		return
 	}
 	defer time.AfterFunc(longPoolWait, r.warnOfFullPool).Stop()
-	if release, err := r.pool.reserve(c.outlet.w.ctx); err == nil {
+	if release, err := r.pool.take(c.outlet.w.ctx); err == nil {
 		c.connection = release
 	}
+}
+
+// take reserves a connection within the route's share.
+func (p *handlerPool) take(ctx context.Context) (func(), error) {
+	if p.share == nil {
+		return p.reserve(ctx)
+	}
+	select {
+	case p.share <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	release, err := p.reserve(ctx)
+	if err != nil {
+		<-p.share
+		return nil, err
+	}
+	return func() { release(); <-p.share }, nil
 }
 
 // releaseConnection ends the call's reservation, if it has one.
@@ -70,6 +89,6 @@ func (r *route) warnOfFullPool() {
 	if now.Sub(time.Unix(last, 0)) < remindEvery || !p.warnedAt.CompareAndSwap(last, now.Unix()) {
 		return
 	}
-	r.log.Warn("messages are waiting because running handlers fill the connection pool; look for a slow handler, or use a larger pool",
+	r.log.Warn("messages are waiting because running handlers fill this route's share of the connection pool; look for a slow handler",
 		"pool_connections", p.Connections, "pool_handlers", p.Handlers, "pool_routes", p.routes)
 }

@@ -102,6 +102,26 @@ func TestLogNamesAFullPool(t *testing.T) {
 	})
 }
 
+func TestLogNamesAFullShareAndAnIgnoredTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		store, pool, finish := memstore.New(memstore.Options{}), newPool(t, 4), make(chan struct{})
+		numbers(t, store, 6, "")
+		hung := pool.route("hung", func(context.Context, outbox.Message) error { <-finish; return nil })
+		hung.PublishTimeout = 2 * time.Second
+		_, stop := start(t, relay.Config{Store: store, Logger: slog.New(slog.NewTextHandler(&log, nil)), Routes: []relay.Route{hung, pool.route("healthy", taking(0))}})
+		time.Sleep(30 * time.Second)
+		close(finish)
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+		synctest.Wait()
+		if text := log.String(); strings.Count(text, `pool_routes="[hung healthy]"`) != 1 || strings.Count(text, "ignores its cancelled context") != 2 {
+			t.Errorf("want one warning about the pool, and one for each running handler:\n%s", text)
+		}
+	})
+}
+
 // The store's writes fail while a handler runs, as after SQLite's busy timeout.
 func TestOverrunSpendsAnAttemptAlthoughTheLeaseIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

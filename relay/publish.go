@@ -37,7 +37,7 @@ func (w *worker) await(ctx context.Context, c *call, msgs []outbox.Message) []ou
 		return results
 	case <-ctx.Done():
 	}
-	for {
+	for warned := false; ; warned = true {
 		select {
 		case results := <-done:
 			return results
@@ -48,6 +48,9 @@ func (w *worker) await(ctx context.Context, c *call, msgs []outbox.Message) []ou
 		if w.timeLeft() <= 0 {
 			r.log.Error("a handler or publisher has not returned after its context ended; the call is abandoned, and the message is sent again", "shard", w.shard, "id", id)
 			return []outbox.Result{{Err: outbox.Unavailable(ctx.Err())}}
+		}
+		if !warned {
+			r.log.Warn("a handler or publisher ignores its cancelled context, and keeps its key and its connection", "shard", w.shard, "id", id)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (c *call) classify(path string, response *http.Response, body []byte) error
 	}
 	err := c.describe(response, body)
 	if text := response.Header.Get(webhook.HeaderSnooze); text != "" {
-		if seconds, invalid := strconv.ParseFloat(text, 64); invalid == nil && seconds >= 0 && seconds <= maxSnooze.Seconds() {
+		if seconds, invalid := strconv.ParseFloat(strings.TrimSuffix(text, "s"), 64); invalid == nil && seconds >= 0 && seconds <= maxSnooze.Seconds() {
 			return outbox.Snooze(time.Duration(seconds*float64(time.Second)), err)
 		}
 		err = fmt.Errorf("%w; its header %s is ignored: it must be a number of seconds, up to %.0f", err, webhook.HeaderSnooze, maxSnooze.Seconds())

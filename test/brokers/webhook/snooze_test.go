@@ -24,6 +24,7 @@ func TestSnoozeLeavesTheURLOpen(t *testing.T) {
 	const delay = 1500 * time.Millisecond
 	for name, s := range map[string]*server{
 		"header":    serve(t, respondWithSnooze(http.StatusTooManyRequests, "1.5", "600")),
+		"unit":      serve(t, respondWithSnooze(http.StatusServiceUnavailable, "1.5s", "")),
 		"httpinbox": receive(t, httpinbox.Config{}, func(context.Context, outbox.Message) error { return outbox.Snooze(delay, nil) }),
 	} {
 		p := open(t, s.to("/"))

@@ -82,7 +82,7 @@ func (c *checker) absent(route int, m *message) {
 	c.replayed(route, m)
 	switch first := m.on[route].first; {
 	case !c.owed(route, m):
-	case !m.on[route].got(accepted, c.seen.to) && !c.mayBeGivenUp(route, m):
+	case !m.on[route].got(accepted, c.seen.to) && (!c.mayBeGivenUp(route, m) || c.seen.listed[listing{"", m.id}].State == admin.NoRoute):
 		c.passedOver(route, m)
 	case c.topicChanged(route, m.topic) && c.plan.Minimal: // such a store lists only the present topics
 	case keep < 0 || m.tx.from+keep > c.seen.to+clockGrain:
