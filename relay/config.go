@@ -137,6 +137,10 @@ type Route struct {
 	Order Order
 	// OnFailure says whether a failed message blocks its key. The default is Release.
 	OnFailure OnFailure
+	// TenantHeader names a message header, in any case. Its values take turns, so that the backlog
+	// of one tenant does not delay the others. Messages without the header are one tenant. The
+	// default is empty: all messages are one tenant.
+	TenantHeader string
 	// Retry says how often and when the relay tries again after the broker refused a
 	// message. Each field has its own default.
 	Retry RetryPolicy

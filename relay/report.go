@@ -32,6 +32,8 @@ type Report struct {
 	// Sending tells other relays how well this one can send, by route. A route is there only while
 	// some relay cannot send on it. Sending is nil in the reports of older versions.
 	Sending map[string]string `json:"sending,omitzero"`
+	// Backlogs has the routes on which a key or a tenant has a large backlog.
+	Backlogs []Backlog `json:"backlogs,omitempty"`
 }
 
 // Trouble is a series of errors from one destination, or from the store about one shard.
