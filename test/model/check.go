@@ -11,9 +11,11 @@ func (m *model) steps(s *state) {
 		if s.relays[i].call.kind != none && !m.plain {
 			m.onServers(s, func(s *state) {
 				m.receiveSteps(s, i)
+				m.reloadSteps(s, i)
 				m.leaseSteps(s, i)
 			})
 			m.publishSteps(s, i)
+			m.deferralSteps(s, i)
 			return
 		}
 	}
@@ -21,6 +23,7 @@ func (m *model) steps(s *state) {
 		m.writersSteps(s)
 		for i := range s.relays[:m.Relays] {
 			m.receiveSteps(s, i)
+			m.reloadSteps(s, i)
 			m.leaseSteps(s, i)
 		}
 		m.timeSteps(s)
@@ -28,6 +31,7 @@ func (m *model) steps(s *state) {
 	})
 	for i := range s.relays[:m.Relays] {
 		m.publishSteps(s, i)
+		m.deferralSteps(s, i)
 	}
 	m.troubleSteps(s)
 }

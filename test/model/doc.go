@@ -29,7 +29,8 @@
 // outcomes, Acquire and its load, Close; the gate per key, with what is parked of
 // each; the parked rows, whether each stands in its key's way, which of them are
 // due, and the operator's retry, release and discard, of which the relay hears
-// later.
+// later. The relay may defer the last messages of a key at any time, and reloads
+// them in order (deferral.go).
 // A relay can be killed, stopped, or overtaken while it still runs, with a
 // publish or a settle under way that happens later or never.
 //

@@ -25,6 +25,7 @@ type Instance struct {
 	Hides      int // times that a policy hides rows of the log from the relays
 	SetsBack   int // times that somebody sets the sequence of parked messages back
 	Strays     int // leases that are taken on the old primary after the copy
+	Deferrals  int // messages that a relay drops from memory, to read them again
 
 	// Failover needs writers with at most 4 rows in all, and does not go with Slow.
 	Failover Failover
@@ -110,11 +111,12 @@ const (
 	setsBack
 	hidings
 	strays
+	deferrals
 	kindsOfTrouble
 )
 
 func (i *Instance) allowed(trouble int) int {
-	return [...]int{i.Rollbacks, i.Crashes, i.Stops, i.RunsOut, i.LostAnswer, i.Retryable, i.Permanent, i.Cuts, i.Retries, i.Releases, i.Discards, i.SetsBack, i.Hides, i.Strays}[trouble]
+	return [...]int{i.Rollbacks, i.Crashes, i.Stops, i.RunsOut, i.LostAnswer, i.Retryable, i.Permanent, i.Cuts, i.Retries, i.Releases, i.Discards, i.SetsBack, i.Hides, i.Strays, i.Deferrals}[trouble]
 }
 
 // Mistake is one rule of the protocol that is left out.
@@ -191,4 +193,6 @@ var Mistakes = []Mistake{
 	ParkedBeforeOrder, PlaceBySequence, HiddenIsDead, HiddenIsLate, CopiedIsDead,
 	SettleWithoutProof, FirstPollUnchecked, PageWithoutProof, LocksWithoutProof, DueWithoutProof,
 	MarkAlone, OriginAlone, ActionByNumber,
+	DeferredFromMiddle, DeferredIsSettled, NewOvertakesDeferred, ClosedBeforeDeferred, ReloadIgnoresClosed,
+	ReloadOvertakes, ReloadingIsAdmitted, ReloadWithoutProof, HiddenIsErased,
 }

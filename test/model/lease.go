@@ -151,6 +151,9 @@ func (m *model) beginSettle(s *state, i int) (useful bool) {
 			}
 		}
 	}
+	if m.is(DeferredIsSettled) {
+		st.unsettled &^= l.allDeferred()
+	}
 	if m.is(HeldForgotten) {
 		st.unsettled = l.gaps()
 	}

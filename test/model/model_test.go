@@ -55,6 +55,12 @@ var instances = []struct {
 	{"an operator and more, release", true, Instance{Writers: []Writer{before(1, 1, 1)}, InlineGaps: everywhere, Retryable: 1, Permanent: 2, Retries: 1, Discards: 1, Crashes: 1}},
 	{"an operator and more, hold", true, Instance{Writers: []Writer{before(1, 1, 1)}, Hold: true, InlineGaps: everywhere, Retryable: 1, Permanent: 2, Retries: 1, Releases: 1, Discards: 1, Crashes: 1}},
 
+	{"deferred, parked and killed", false, Instance{Writers: []Writer{before(1, 1), quick(one(1))}, InlineGaps: everywhere, Deferrals: 2, Retryable: 1, Permanent: 1, Crashes: 1}},
+	{"deferred beside another key", false, Instance{Writers: []Writer{before(1, 2, 1)}, InlineGaps: everywhere, Deferrals: 2, Retryable: 1}},
+	{"deferred and an operator", true, Instance{Writers: []Writer{before(1, 1), one(1)}, InlineGaps: everywhere, Hold: true, Deferrals: 2, Permanent: 1, Retries: 1, Releases: 1, Discards: 1}},
+	{"deferred and taken over", true, Instance{Writers: []Writer{before(1, 1)}, InlineGaps: everywhere, Relays: 2, Deferrals: 2, Retryable: 1, RunsOut: 1, Stops: 1}},
+	{"deferred in a failover", true, Instance{Writers: []Writer{quick(one(1)), quick(after(1))}, InlineGaps: everywhere, Deferrals: 1, Failover: Standby}},
+
 	{"failover", false, Instance{Writers: []Writer{one(1), after(1)}, InlineGaps: everywhere, Failover: Standby, Strays: 1}},
 	{"failover in passes", false, Instance{Writers: []Writer{one(1), after(1)}, PageSize: 1, Quick: true, Failover: Standby}},
 	{"failover to a dump, with rows of gaps", false, Instance{Writers: []Writer{one(1), after(1)}, InlineGaps: everywhere, GapRows: true, Quick: true, Failover: Dump, Stops: 1}},

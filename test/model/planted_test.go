@@ -77,6 +77,16 @@ var planted = []struct {
 	{MarkAlone, Instance{Writers: []Writer{quick(one(0)), quick(after(0))}, InlineGaps: everywhere, Quick: true, Failover: Dump}},
 	{OriginAlone, Instance{Writers: []Writer{quick(one(0)), quick(after(0))}, InlineGaps: everywhere, Quick: true, Failover: Recovery}},
 	{ActionByNumber, Instance{Writers: []Writer{quick(one(0)), quick(after(0))}, InlineGaps: everywhere, Retryable: 1, Discards: 1, Failover: Standby}},
+
+	{DeferredFromMiddle, Instance{Writers: []Writer{before(1, 1)}, InlineGaps: everywhere, Deferrals: 1}},
+	{DeferredIsSettled, Instance{Writers: []Writer{before(1, 1)}, InlineGaps: everywhere, Deferrals: 1}},
+	{NewOvertakesDeferred, Instance{Writers: []Writer{before(1), quick(one(1))}, InlineGaps: everywhere, Deferrals: 1}},
+	{ClosedBeforeDeferred, Instance{Writers: []Writer{before(1, 1), quick(one(1))}, InlineGaps: everywhere, Deferrals: 1, Retryable: 1}},
+	{ReloadIgnoresClosed, Instance{Writers: []Writer{before(1, 1)}, InlineGaps: everywhere, Deferrals: 1, Retryable: 1}},
+	{ReloadOvertakes, Instance{Writers: []Writer{before(1, 1)}, InlineGaps: everywhere, Deferrals: 2}},
+	{ReloadingIsAdmitted, Instance{Writers: []Writer{before(1), quick(one(1))}, InlineGaps: everywhere, Deferrals: 1}},
+	{ReloadWithoutProof, Instance{Writers: []Writer{quick(after(0))}, InlineGaps: everywhere, Deferrals: 1, Failover: Standby}},
+	{HiddenIsErased, Instance{Writers: []Writer{before(0)}, InlineGaps: everywhere, Deferrals: 1, Hides: 1}},
 }
 
 // Every rule of the protocol is needed: without it there is an order of events

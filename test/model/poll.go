@@ -360,7 +360,7 @@ func (m *model) handOut(s *state, i int, rows set, c call) {
 	l := &s.relays[i]
 	rows.each(func(n uint8) {
 		l.held |= only(n)
-		m.place(s, i, entry{seq: n, msg: s.message(n)}, c.stale)
+		m.admit(s, i, entry{seq: n, msg: s.message(n)}, c.stale)
 	})
 }
 

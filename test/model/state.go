@@ -211,11 +211,13 @@ type lease struct {
 	// relay
 	hand     list
 	outcomes list
-	closed   [maxKeys]uint8 // how many parked messages stand in each key's way
-	stale    uint8          // bits of keys with a refusal that is not committed
-	refusals uint8          // bits of keys with a refusal among the outcomes
-	refused  [maxKeys]uint8 // the message of each key that was refused last
-	mine     set            // messages acknowledged under this lease
+	closed   [maxKeys]uint8   // how many parked messages stand in each key's way
+	stale    uint8            // bits of keys with a refusal that is not committed
+	refusals uint8            // bits of keys with a refusal among the outcomes
+	refused  [maxKeys]uint8   // the message of each key that was refused last
+	mine     set              // messages acknowledged under this lease
+	deferred [maxKeys + 1]set // of each key, the held numbers whose messages are not in memory
+	reload   reload
 
 	settle settling
 }

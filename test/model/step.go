@@ -52,6 +52,10 @@ const (
 	actFails
 	actArrivesLate
 
+	actDefer
+	actReload
+	actReloaded
+
 	actCrash
 	actStop
 	actRunsOut
@@ -105,6 +109,10 @@ var texts = [...]string{
 	actRefuses:     "the broker refuses %n of %r, to be tried again",
 	actFails:       "the broker refuses %n of %r for good",
 	actArrivesLate: "%n arrives late, from a relay that is gone",
+
+	actDefer:    "%r defers %n",
+	actReload:   "%r Reload: the statement is executed",
+	actReloaded: "%r Reload returns",
 
 	actCrash:    "%r is killed",
 	actStop:     "%r is told to stop",
@@ -206,6 +214,9 @@ func (m *model) describe(s *state) string {
 			fmt.Fprintf(&b, "%s: pos %d, held %v", name, l.pos, l.held)
 			for _, g := range l.groups[:l.ngroups] {
 				fmt.Fprintf(&b, ", missing %v%s", g.numbers, fenceText(&g))
+			}
+			if deferred := l.allDeferred(); deferred != 0 {
+				fmt.Fprintf(&b, ", deferred %v", deferred)
 			}
 			if l.pass.on {
 				fmt.Fprintf(&b, ", a pass has %v left and page %v waits", l.pass.left, l.pass.rows)
