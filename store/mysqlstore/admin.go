@@ -41,6 +41,7 @@ func (a adminStore) Status(ctx context.Context, o admin.StatusOptions) (admin.St
 	a.number(ctx)
 	s, err := a.Admin.Status(ctx, o)
 	if err == nil {
+		s.Found = append(s.Found, a.engine.snapshotFindings(ctx, s.At)...)
 		s.Found = append(s.Found, a.engine.lockFindings(ctx, s.At)...)
 	}
 	return s, err

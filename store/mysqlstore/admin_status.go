@@ -3,6 +3,7 @@ package mysqlstore
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -23,7 +24,7 @@ const (
 
 	unnumberedSQL = `SELECT topic, count(*), coalesce(timestampdiff(MICROSECOND, min(created_at), utc_timestamp(6)), 0),
 		coalesce(timestampdiff(MICROSECOND, max(created_at), utc_timestamp(6)), 0)
-	FROM (SELECT topic, created_at FROM postrider_outbox ORDER BY arrival LIMIT ?) AS o GROUP BY topic`
+	FROM (%s) AS o GROUP BY topic`
 	mostUnnumbered = 100_000
 )
 
@@ -42,12 +43,12 @@ func (e *engine) AddStatus(ctx context.Context, tx *sql.Tx, s *admin.Status) err
 			Text: "the server is read-only (read_only), so running relays cannot serve it",
 			Next: "after a switchover, use the new primary's URL; otherwise turn that setting off"})
 	}
-	return addUnnumbered(ctx, tx, s)
+	return e.addUnnumbered(ctx, tx, s)
 }
 
 // addUnnumbered counts the messages without a number as pending for the routes that take them, or
 // else as unrouted.
-func addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
+func (e *engine) addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
 	takes := map[*admin.RouteStatus]func(string) bool{}
 	for i := range s.Routes {
 		if match, err := relay.Matcher(s.Routes[i].Topics); err == nil && len(s.Routes[i].Topics) > 0 {
@@ -55,7 +56,8 @@ func addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status) error {
 		}
 	}
 	var counted int64
-	return sqltx.EachRow(ctx, tx, unnumberedSQL, []any{mostUnnumbered}, func(scan func(...any) error) error {
+	query := fmt.Sprintf(unnumberedSQL, e.numberer.window.Load().oldestSQL("topic, created_at", mostUnnumbered))
+	return sqltx.EachRow(ctx, tx, query, nil, func(scan func(...any) error) error {
 		var topic string
 		var n, age, newestAge int64
 		if err := scan(&topic, &n, &age, &newestAge); err != nil {

@@ -16,7 +16,7 @@ const (
 	// overdueSQL returns the rows whose locks could explain overdue work: a description, the route, and
 	// how to select the row.
 	overdueSQL = `SELECT 'the numbering of new messages', '', concat('postrider_counter WHERE shard = ', shard) FROM postrider_counter
-		WHERE (SELECT created_at FROM postrider_outbox ORDER BY arrival LIMIT 1) < utc_timestamp(6) - INTERVAL 5 SECOND
+		WHERE (%s) < utc_timestamp(6) - INTERVAL 5 SECOND
 	UNION ALL SELECT 'all new leases', '', 'postrider_meta WHERE name = ''shards''' FROM DUAL
 		WHERE EXISTS (SELECT 1 FROM postrider_cursor WHERE expires < ?)
 	UNION ALL SELECT concat('shard ', shard, ' of route ', route), route,
@@ -47,7 +47,8 @@ func (e *engine) lockFindings(caller context.Context, now time.Time) []admin.Fin
 
 	type suspect struct{ what, route, row string }
 	var suspects []suspect
-	_ = sqltx.EachRow(ctx, e.db, overdueSQL, []any{now.UnixMicro(), now.UnixMicro()}, func(scan func(...any) error) error {
+	query := fmt.Sprintf(overdueSQL, e.numberer.window.Load().oldestSQL("created_at", 1))
+	_ = sqltx.EachRow(ctx, e.db, query, []any{now.UnixMicro(), now.UnixMicro()}, func(scan func(...any) error) error {
 		var s suspect
 		err := scan(&s.what, &s.route, &s.row)
 		suspects = append(suspects, s)

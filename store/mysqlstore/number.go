@@ -13,18 +13,19 @@ import (
 // numberer moves committed messages from postrider_outbox to the message tables, and gives them
 // their numbers. docs/design/mysql.md says why. It is safe for concurrent use, also by several processes.
 type numberer struct {
-	db     *sql.DB // with multiStatements, at READ COMMITTED
-	shards int
+	db      *sql.DB // with multiStatements, at READ COMMITTED
+	shards  int
+	origins *origins
 
 	limit   atomic.Int64            // the most messages in the next batch; 0 means usualBatch
 	trusted atomic.Pointer[[]int64] // the latest counters that gave no reason for doubt
 	busy    atomic.Bool             // the last pass has moved several messages, so more are likely
 	rest    atomic.Int64            // see takeRest
+	window  atomic.Pointer[window]  // nil while reading the whole table is cheap
 }
 
 const (
-	// oldestSQL and newestSQL have no WHERE, so that every plan stops at the first committed row.
-	oldestSQL = `SELECT arrival FROM postrider_outbox ORDER BY arrival LIMIT 1`
+	// newestSQL has no WHERE, so that every plan stops at the first committed row.
 	newestSQL = `SELECT arrival FROM postrider_outbox ORDER BY arrival DESC LIMIT 1`
 
 	// catchUpPause is how long catchUp leaves the work to another numberer.
@@ -63,8 +64,8 @@ func (n *numberer) pass(ctx context.Context) (last []int64, moved int, err error
 	return slices.Clone(seen.last), moved, nil
 }
 
-// takeRest returns how long to pause after the last pass. Behind an old snapshot, each list passes
-// all rows that were moved since. Without a pause, a few messages would occupy a core of the server.
+// takeRest returns how long to pause after the last pass. A list is slow if it passes many
+// uncommitted or deleted rows. Without a pause, a few messages would occupy a core of the server.
 func (n *numberer) takeRest() time.Duration { return time.Duration(n.rest.Swap(0)) }
 
 // peek reads the counters, and whether a message waits for its number. It locks nothing.
@@ -73,18 +74,19 @@ func (n *numberer) peek(ctx context.Context) (seen shardCounters, waiting bool, 
 	seen = newShardCounters(n.shards)
 	trusted := n.trusted.Load()
 	// In this order, a message that another numberer moves meanwhile shows in one of the results.
-	err = readResults(ctx, n.db, oldestSQL+";"+countersSQL, noteRow(&waiting), seen.scanCounter)
+	err = n.readWindow(ctx, n.db, func(w *window) string {
+		return untilDeadline(ctx, w.oldestSQL("arrival", 1)) + ";" + countersSQL
+	}, noteRow(&waiting), seen.scanCounter)
 	if err == nil && !waiting && (trusted == nil || seen.below(*trusted)) {
-		err = readResults(ctx, n.db, usedNumbersSQL(n.shards)+";"+countersSQL, seen.scanUsed, seen.scanCounter)
+		err = readResults(ctx, n.db, numbersAboveCountersSQL(n.shards)+";"+countersSQL, seen.scanUsed, seen.scanCounter)
 	}
 	return seen, waiting, err
 }
 
 // catchUp returns when every message that was committed before the call has a number.
 func (n *numberer) catchUp(ctx context.Context) error {
-	var oldest, newest int64
-	err := n.db.QueryRowContext(ctx, newestSQL).Scan(&newest)
-	for oldest = newest; err == nil && oldest <= newest; err = n.db.QueryRowContext(ctx, oldestSQL).Scan(&oldest) {
+	newest, err := n.newestArrival(ctx)
+	for oldest := newest; err == nil && oldest <= newest; oldest, err = n.oldestArrival(ctx) {
 		_, moved, err := n.pass(ctx)
 		if err != nil {
 			return err
@@ -97,4 +99,24 @@ func (n *numberer) catchUp(ctx context.Context) error {
 		return fmt.Errorf("look for messages without a number: %w", err)
 	}
 	return nil
+}
+
+// oldestArrival returns sql.ErrNoRows if no message waits.
+func (n *numberer) oldestArrival(ctx context.Context) (int64, error) {
+	var oldest sql.NullInt64
+	err := n.readWindow(ctx, n.db, func(w *window) string { return w.oldestSQL("arrival", 1) }, scanInto(&oldest))
+	if err == nil && !oldest.Valid {
+		err = sql.ErrNoRows
+	}
+	return oldest.Int64, err
+}
+
+// newestArrival returns an arrival that no waiting message exceeds, or sql.ErrNoRows.
+func (n *numberer) newestArrival(ctx context.Context) (newest int64, err error) {
+	if n.window.Load() != nil { // a descending scan would not stop at its edge
+		table, err := n.describeOutbox(ctx)
+		return table.nextArrival, err
+	}
+	err = n.db.QueryRowContext(ctx, newestSQL).Scan(&newest)
+	return newest, err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -28,24 +29,22 @@ const (
 	numberingLockSQL = `SELECT shard FROM postrider_counter WHERE shard = 0 FOR UPDATE SKIP LOCKED`
 	restoreLockSQL   = `INSERT IGNORE INTO postrider_counter (shard, last_seq) VALUES (0, 0)`
 
-	// batchSQL must be one statement, from the start of the table. Then it shows no message without
-	// those that were committed before that message was enqueued.
-	batchSQL = `SELECT arrival, message_key, LENGTH(payload) + LENGTH(headers) FROM postrider_outbox FORCE INDEX (PRIMARY) ORDER BY arrival LIMIT `
+	batchColumns = `arrival, message_key, LENGTH(payload) + LENGTH(headers)`
 
 	// listedSQL touches only the listed rows. With IN or a range, the server may scan their
 	// neighbours, and then waits for a producer's open transaction.
 	listedSQL = ` FROM JSON_TABLE('[%s]', '$[*]' COLUMNS (n FOR ORDINALITY, arrival BIGINT PATH '$')) AS j
-	STRAIGHT_JOIN postrider_outbox AS o FORCE INDEX (PRIMARY) ON o.arrival = j.arrival;`
+	STRAIGHT_JOIN postrider_outbox AS o FORCE INDEX (PRIMARY) ON o.arrival = j.arrival`
 
 	// copyListedSQL has IGNORE, so that a date such as 0000-00-00 becomes NULL instead of an error.
 	// IGNORE also skips a row whose number is taken, so the caller must check the count.
 	copyListedSQL = `INSERT IGNORE INTO postrider_log_%d (seq, id, topic, "key", type, payload, content_type, headers, not_before, expires, created_at)
 	SELECT %d + j.n, id, topic, message_key, type, payload, content_type, headers,
 	TIMESTAMPDIFF(MICROSECOND, ` + epochSQL + `, not_before), TIMESTAMPDIFF(MICROSECOND, ` + epochSQL + `, expires),
-	COALESCE(TIMESTAMPDIFF(MICROSECOND, ` + epochSQL + `, created_at), UNIX_TIMESTAMP() * 1000000)` + listedSQL
+	COALESCE(TIMESTAMPDIFF(MICROSECOND, ` + epochSQL + `, created_at), UNIX_TIMESTAMP() * 1000000)` + listedSQL + `;`
 	epochSQL = `DATE'1970-01-01'`
 
-	deleteListedSQL = `DELETE o` + listedSQL
+	deleteListedSQL = `DELETE o` + listedSQL + `;`
 )
 
 // numberBatch moves one batch in one transaction, and repairs the counters. It returns them as they are afterwards.
@@ -63,8 +62,14 @@ func (n *numberer) numberBatch(ctx context.Context, lockSQL string) (seen shardC
 	seen = newShardCounters(n.shards)
 	batch := arrivalBatch{byShard: make([][]int64, n.shards)}
 	began := time.Now()
-	err = readResults(ctx, tx, lockSQL+";"+usedNumbersSQL(n.shards)+";"+countersSQL+";"+batchSQL+strconv.FormatInt(limit, 10),
-		noteRow(&locked), seen.scanUsed, seen.scanCounter, batch.scan)
+	// The list comes before the lock, because it can be slow and outlive a client that has given up.
+	before := newShardCounters(n.shards)
+	err = n.readWindow(ctx, tx, func(w *window) string {
+		return strings.Join([]string{countersSQL, untilDeadline(ctx, w.oldestSQL(batchColumns, limit)), lockSQL, numbersAboveCountersSQL(n.shards), countersSQL}, ";")
+	}, before.scanCounter, batch.scan, noteRow(&locked), seen.scanUsed, seen.scanCounter)
+	if err == nil && seen.damaged() {
+		err = readResults(ctx, tx, usedNumbersSQL(n.shards), seen.scanUsed)
+	}
 	if err != nil {
 		return seen, 0, err
 	}
@@ -72,7 +77,8 @@ func (n *numberer) numberBatch(ctx context.Context, lockSQL string) (seen shardC
 	if took := time.Since(began); took > slowList && !(locked && backlog) {
 		n.rest.Store(int64(min(took, time.Second)))
 	}
-	if !locked {
+	// If a counter has changed, another numberer has moved rows of the list. A restored counter is 0.
+	if !locked || !slices.EqualFunc(before.stored, seen.stored, func(a, b int64) bool { return max(a, 0) == max(b, 0) }) {
 		next = min(batch.nextLimit(), usualBatch)
 		return seen, 0, nil
 	}
@@ -90,7 +96,7 @@ type arrivalBatch struct {
 	bytes   int64
 }
 
-// scan takes a row of batchSQL, unless the batch is full.
+// scan takes a row of batchColumns, unless the batch is full.
 func (b *arrivalBatch) scan(rows *sql.Rows) error {
 	if b.bytes >= batchBytes {
 		return nil

@@ -26,6 +26,18 @@ func usedNumbersSQL(shards int) string {
 	return query.String()
 }
 
+// numbersAboveCountersSQL is like usedNumbersSQL, but only shows whether a counter is too low. Unlike
+// MAX, it does not read the deleted rows that an old snapshot keeps.
+func numbersAboveCountersSQL(shards int) string {
+	var query strings.Builder
+	query.WriteString(`SELECT shard, pos FROM postrider_cursor`)
+	for shard := range shards {
+		fmt.Fprintf(&query, ` UNION ALL (SELECT shard, seq FROM postrider_counter STRAIGHT_JOIN postrider_log_%d FORCE INDEX (PRIMARY) ON seq > last_seq
+			WHERE shard = %[1]d AND LENGTH(topic) >= 0 ORDER BY seq LIMIT 1)`, shard) // the column outside the key rules out a full scan
+	}
+	return query.String()
+}
+
 // shardCounters has two numbers for each shard. They differ after a partial restore or an edit by hand.
 // No route would read a message that got a used number, so numbering goes on after last.
 type shardCounters struct {

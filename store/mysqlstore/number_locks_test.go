@@ -132,6 +132,12 @@ func TestNumberingBySeveralRelaysKeepsTheOrder(t *testing.T) {
 				return err
 			})
 		}
+		numbering.Go(func() (err error) {
+			for err == nil && !produced.Load() {
+				err = r.survey(r.ctx)
+			}
+			return err
+		})
 		committed := make([][]string, producers)
 		for p := range producers {
 			producing.Go(func() (err error) {

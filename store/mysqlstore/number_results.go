@@ -40,3 +40,8 @@ func noteRow(found *bool) rowReader {
 		return nil
 	}
 }
+
+// scanInto scans a result of at most one row.
+func scanInto(values ...any) rowReader {
+	return func(rows *sql.Rows) error { return rows.Scan(values...) }
+}

@@ -90,7 +90,7 @@ func TestNumberingSparesTheServer(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *numberRig) {
 		var requests int
 		r.numberer = r.openWatched(func(request string) {
-			if requests++; strings.Contains(request, batchSQL) {
+			if requests++; strings.Contains(request, batchColumns) {
 				time.Sleep(2 * slowList) // as behind an old snapshot
 			}
 		}).numberer

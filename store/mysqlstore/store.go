@@ -47,7 +47,7 @@ func Open(ctx context.Context, config *mysql.Config) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("mysqlstore: open: %w", err), e.db.Close())
 	}
-	e.watch = newWatch(&numberer{db: e.db, shards: shards}, &c.generation)
+	e.watch = newWatch(&numberer{db: e.db, shards: shards, origins: &c.origins}, &c.generation)
 	return &Store{sqlstore.NewStore(e, shards, e.db, e.db), e}, nil
 }
 

@@ -50,11 +50,14 @@ func newWatch(n *numberer, generation *atomic.Int64) *watch {
 }
 
 func (w *watch) run(ctx context.Context) {
+	surveys, took := surveyor{numberer: w.numberer}, passTimeout
 	for pause := time.Duration(0); backoff.Pause(ctx, max(pause, w.numberer.takeRest())); {
+		surveys.step(ctx, took)
 		began, generation := time.Now(), w.generation.Load()
 		bounded, cancel := context.WithTimeout(ctx, passTimeout)
 		last, moved, err := w.numberer.pass(bounded)
 		cancel()
+		took = time.Since(began)
 		switch grown := w.note(generation, last, err); {
 		case err != nil:
 			pause = failurePause
@@ -63,8 +66,8 @@ func (w *watch) run(ctx context.Context) {
 		case grown:
 			pause = minPause
 		default:
-			// Behind an old snapshot, a pass that finds nothing is slow. It must not occupy the server.
-			pause = max(min(pause*3/2, maxPause), minPause, min(2*time.Since(began), time.Second))
+			// Even a pass that finds nothing can be slow. It must not occupy the server.
+			pause = max(min(pause*3/2, maxPause), minPause, min(2*took, time.Second))
 		}
 	}
 }

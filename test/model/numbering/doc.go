@@ -7,7 +7,8 @@
 // Three producers enqueue one message each. They commit, roll back or stay open. Message 2 has
 // the key of message 1, and is enqueued after that transaction has ended.
 //
-// A numberer locks the counter, lists a batch, and commits the move. It may fail or freeze in between.
+// A numberer lists a batch, locks the counter, and commits the move. It may fail or freeze in between.
+// A survey finds arrivals that later lists may skip.
 // A relay loads the position, publishes and settles. Somebody may set the counter back.
 //
 // At any moment a copy of the database is taken, without its open transactions. The old server goes

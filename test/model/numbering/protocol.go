@@ -8,6 +8,7 @@ const messages = 3
 type instance struct {
 	messages, numberers, relays    int
 	freeze, crash, failover, reset bool
+	surveys                        bool
 	mistake                        mistake
 }
 
@@ -15,18 +16,22 @@ type instance struct {
 type mistake string
 
 const (
-	dirtyRead         mistake = "the list has uncommitted rows"
-	lowWaterMark      mistake = "the list begins after the last moved row"
-	twoSnapshots      mistake = "the list is read by two statements"
-	deleteRange       mistake = "a range is deleted instead of the list"
-	scanWaits         mistake = "the move waits for uncommitted rows"
-	noLock            mistake = "the counter is not locked"
-	counterBeforeLock mistake = "the counter is read before the lock"
-	trustCounter      mistake = "the counter is not compared with the numbers in use"
-	noTimeout         mistake = "the server keeps the transaction of a frozen numberer"
-	readAnywhere      mistake = "a read does not prove its origin"
-	settleAnywhere    mistake = "a settle does not prove its origin"
-	noStartTime       mistake = "the origin lacks the server's start time"
+	dirtyRead          mistake = "the list has uncommitted rows"
+	lowWaterMark       mistake = "the list begins after the last moved row"
+	twoSnapshots       mistake = "the list is read by two statements"
+	deleteRange        mistake = "a range is deleted instead of the list"
+	scanWaits          mistake = "the move waits for uncommitted rows"
+	noLock             mistake = "the counter is not locked"
+	counterBeforeLock  mistake = "the counter is read only before the lock"
+	trustCounter       mistake = "the counter is not compared with the numbers in use"
+	noTimeout          mistake = "the server keeps the transaction of a frozen numberer"
+	readAnywhere       mistake = "a read does not prove its origin"
+	settleAnywhere     mistake = "a settle does not prove its origin"
+	noStartTime        mistake = "the origin lacks the server's start time"
+	surveyDuringInsert mistake = "a survey does not wait for running INSERTs"
+	noDirtySurvey      mistake = "a survey reads only committed rows"
+	onlyDirtySurvey    mistake = "a survey takes uncommitted deletions for final"
+	windowAnywhere     mistake = "a window is used on another origin"
 )
 
 // The promises, as they are reported when broken.
@@ -43,6 +48,7 @@ type fate uint8
 
 const (
 	absent  fate = iota
+	drawn        // has an arrival, and no row yet
 	open         // inserted, not committed
 	waiting      // committed, in postrider_outbox
 	moved        // deleted from postrider_outbox
@@ -72,6 +78,7 @@ type numberer struct {
 	locked, frozen bool
 	on             uint8 // the server of its transaction
 	last           uint8 // the counter as it has read it
+	before         uint8 // the counter before the list
 	batch          list
 	scanned        uint8 // how many arrivals the list has passed
 }
@@ -86,6 +93,7 @@ type state struct {
 	survivor            uint8 // 1 once the copy is taken
 	numberers           [2]numberer
 	relays              [2]relay
+	window, survey      window
 	enqueued, published [messages + 1]bool
 }
 
@@ -131,6 +139,7 @@ func (in instance) appendSteps(steps []step, from state) []step {
 			each("producer", in.messages, actor.produce)
 			each("numberer", in.numberers, actor.number)
 			each("relay", in.relays, actor.relay)
+			each("surveyor", 1, actor.surveyStep)
 			each("fault", 1, actor.fail)
 		}
 	}
@@ -140,12 +149,17 @@ func (in instance) appendSteps(steps []step, from state) []step {
 func (a actor) produce(db server) {
 	m := a.which + 1
 	switch {
+	case db.fates[m] == drawn:
+		a.may("writes its row", func(_ *step, db *server) { db.fates[m] = open })
 	case db.fates[m] == open:
 		a.may("commits", func(_ *step, db *server) { db.fates[m] = waiting })
 		a.may("rolls back", func(_ *step, db *server) { db.fates[m] = absent })
-	case !a.enqueued[m] && (m != 2 || a.enqueued[1] && db.fates[1] != open):
+	case !a.enqueued[m] && (m != 2 || a.enqueued[1] && db.fates[1] != open && db.fates[1] != drawn):
 		a.may("inserts", func(s *step, db *server) {
 			s.enqueued[m], db.fates[m] = true, open
+			if a.surveys {
+				db.fates[m] = drawn
+			}
 			db.arrivals.add(m)
 		})
 	}
@@ -156,9 +170,15 @@ func (a actor) number(db server) {
 	n := a.state.numberers[a.which]
 	rollBack := func(s *step, _ *server) { s.numberers[s.which] = numberer{} }
 	switch {
-	case !n.locked:
-		a.lock(db)
+	case n.batch == (list{}):
+		a.list(db, numberer{on: a.on, before: db.counter})
 	case n.on != a.on:
+	case !n.locked:
+		a.does("rolls back", rollBack)
+		a.lock(db, n)
+		if a.mistake == twoSnapshots {
+			a.list(db, n)
+		}
 	case n.frozen:
 		a.may("wakes", func(s *step, _ *server) { s.numberers[s.which].frozen = false })
 		if a.mistake != noTimeout {
@@ -169,26 +189,28 @@ func (a actor) number(db server) {
 		if a.freeze {
 			a.may("freezes", func(s *step, _ *server) { s.numberers[s.which].frozen = true })
 		}
-		if n.batch == (list{}) || a.mistake == twoSnapshots {
-			a.list(db, n)
-		}
-		if n.batch != (list{}) && (a.mistake != scanWaits || !slices.Contains(db.fates[:], open)) {
+		if a.mistake != scanWaits || !slices.Contains(db.fates[:], open) {
 			a.does("moves the batch and commits", a.move)
 		}
 	}
 }
 
-func (a actor) lock(db server) {
-	last := max(db.counter, uint8(len(db.log.items())))
+// lock leads on only if the list is still current. A counter that was set back hides a change,
+// and then the count of moved rows shows it.
+func (a actor) lock(db server, n numberer) {
+	n.locked, n.last = true, max(db.counter, uint8(len(db.log.items())))
+	current := db.counter == n.before
+	if a.reset {
+		current = current && !slices.ContainsFunc(n.batch.items(), func(m uint8) bool { return db.fates[m] == moved })
+	}
 	switch a.mistake {
 	case trustCounter:
-		last = db.counter
+		n.last = db.counter
 	case counterBeforeLock:
-		a.does("reads the counter", func(s *step, _ *server) { s.numberers[s.which].last = db.counter })
-		last = a.state.numberers[a.which].last
+		n.last, current = n.before, true
 	}
-	if other := a.state.numberers[1-a.which]; !other.locked || other.on != a.on || a.mistake == noLock {
-		a.does("locks", func(s *step, _ *server) { s.numberers[s.which] = numberer{locked: true, on: s.on, last: last} })
+	if other := a.state.numberers[1-a.which]; current && (!other.locked || other.on != a.on || a.mistake == noLock) {
+		a.does("locks", func(s *step, _ *server) { s.numberers[s.which] = n })
 	}
 }
 
@@ -197,7 +219,7 @@ func (a actor) list(db server, n numberer) {
 	arrivals := db.arrivals.items()
 	for at := n.scanned; int(at) < len(arrivals); at++ {
 		m := arrivals[at]
-		if a.mistake == lowWaterMark && slices.ContainsFunc(arrivals[at:], func(m uint8) bool { return db.fates[m] == moved }) {
+		if a.skips(at) || a.mistake == lowWaterMark && slices.ContainsFunc(arrivals[at:], func(m uint8) bool { return db.fates[m] == moved }) {
 			continue
 		}
 		if db.fates[m] == waiting || db.fates[m] == open && a.mistake == dirtyRead {
@@ -263,7 +285,7 @@ func (a actor) fail(db server) {
 	if a.survivor == 0 && (a.crash || a.failover) {
 		a.may("takes the copy", func(s *step, _ *server) {
 			for m, f := range db.fates {
-				if f == open {
+				if f == open || f == drawn {
 					db.fates[m] = absent
 				}
 			}
