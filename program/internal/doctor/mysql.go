@@ -148,5 +148,5 @@ func checkMySQLTransactions(f *facts) []Finding {
 	if age <= f.MaxTransaction {
 		return fine(text)
 	}
-	return warning(text+". Messages do not wait for it, but InnoDB keeps the deleted rows that it can see, and those slow relays down", end)
+	return warning(text+". Messages do not wait for it, but InnoDB keeps the deleted rows that it can see, and those slow down commands and the start of a relay", end)
 }
