@@ -18,6 +18,7 @@ func Source[Tx any](t *testing.T, factory Factory[Tx]) {
 		{"due", dueTests[Tx]()},
 		{"scheduled", scheduledTests[Tx]()},
 		{"bytes", byteTests[Tx]()},
+		{"fair", fairTests[Tx]()},
 		{"pages", pageTests[Tx]()},
 	} {
 		t.Run(group.name, func(t *testing.T) { runStoreTests(t, factory, group.tests) })

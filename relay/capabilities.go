@@ -52,6 +52,7 @@ type leaseCapabilities struct {
 	passed   PassedCounter
 	receipts ReceiptKeeper
 	discards contract.DiscardFinder
+	parked   contract.ParkedLimiter
 	clock    contract.Clock
 	finisher contract.Finisher
 	recycler contract.Recycler[Delivery]
@@ -63,6 +64,7 @@ func resolveLease(l Lease) (can leaseCapabilities) {
 	can.passed, _ = wrap.As[PassedCounter](l)
 	can.receipts, _ = wrap.As[ReceiptKeeper](l)
 	can.discards, _ = wrap.As[contract.DiscardFinder](l)
+	can.parked, _ = wrap.As[contract.ParkedLimiter](l)
 	can.clock, _ = wrap.As[contract.Clock](l)
 	can.finisher, _ = wrap.As[contract.Finisher](l)
 	can.recycler, _ = wrap.As[contract.Recycler[Delivery]](l)

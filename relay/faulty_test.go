@@ -125,6 +125,10 @@ func (l *faultyLease) Finish(ctx context.Context) (contract.NextDue, error) {
 	return l.Lease.(contract.Finisher).Finish(ctx)
 }
 
+func (l *faultyLease) LimitParked(messages, calls int) {
+	l.Lease.(contract.ParkedLimiter).LimitParked(messages, calls)
+}
+
 func (l *faultyLease) Deaths() int { return l.Lease.(relay.DeathCounter).Deaths() }
 
 func (l *faultyLease) Survived() { l.Lease.(relay.DeathCounter).Survived() }

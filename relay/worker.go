@@ -77,6 +77,9 @@ func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can lease
 		unloaded: make(map[int64]struct{}), snoozed: make(map[int64]struct{}), committed: make(chan struct{}, 1),
 	}
 	w.clock = callClock{margin: leaseMargin(r.relay.config.Lease), leaseEnd: w.deadline}
+	if can.parked != nil {
+		can.parked.LimitParked(r.page, r.Concurrency)
+	}
 	if fencer := r.can.fencer; fencer != nil {
 		if p, end := fencer.Fence(r.Name, shard); p != nil {
 			w.publisher, w.unfence = p, end

@@ -40,6 +40,14 @@ type DiscardFinder interface {
 	Discarded(ctx context.Context, seqs []int64) (map[int64]string, error)
 }
 
+// ParkedLimiter is an optional interface of a relay.Lease. Without it, parked messages that are due can
+// fill the relay's memory.
+type ParkedLimiter interface {
+	// LimitParked keeps about so many parked messages in flight at most, apart from scheduled ones. It
+	// allows more if that is too few for the route's concurrent calls. Call it before the first Receive.
+	LimitParked(messages, calls int)
+}
+
 // Clock is an optional interface of a relay.Lease. Without it, the relay estimates the store's time from
 // the newest message that it has read, so messages of a backlog expire late in its memory.
 type Clock interface {

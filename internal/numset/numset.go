@@ -60,6 +60,13 @@ func (s *Set) Remove(first, last int64) {
 		}
 		j++
 	}
+	// Move the shorter side, or emptying a set from its front would take quadratic time.
+	if fewer := j - i - len(rest); fewer >= 0 && i < len(s.ranges)-j {
+		copy(s.ranges[i+fewer:], rest)
+		copy(s.ranges[fewer:], s.ranges[:i])
+		s.ranges = s.ranges[fewer:]
+		return
+	}
 	s.ranges = slices.Replace(s.ranges, i, j, rest...)
 }
 

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/proof/planted"
 	"github.com/postrider/postrider/relay"
@@ -311,7 +312,7 @@ func (l *lease) takeStreamed(ctx context.Context) error {
 			l.handOut(rows)
 		}
 		if planted.Is(planted.ConfirmedEarly) {
-			l.inFlight = numset.Set{}
+			l.inFlight = inflight.Numbers{}
 		}
 		if !numbers.Empty() {
 			f.addPart(b, numbers)

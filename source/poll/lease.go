@@ -6,12 +6,13 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/internal/db/stride"
-	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -21,13 +22,8 @@ const (
 	// lookForParkedEvery is the longest time that a lease takes to notice an operator's change
 	// to a parked message.
 	lookForParkedEvery = time.Second
-	// maxParkedInFlight is the maximum number of parked messages in flight.
-	//
-	// maxUnblockedInFlight is a lower limit. Once so many are in flight, the lease takes only
-	// parked messages that waited for a time, such as a retry. It takes none that were blocked
-	// and are due at once because their key is free now.
-	maxParkedInFlight    = 1000
-	maxUnblockedInFlight = 750
+	// defaultParkedLimit applies without LimitParked. Each read sends the numbers in flight to the server.
+	defaultParkedLimit = 2000
 	// maxParkedWithoutPoll is how long a lease may read parked messages without polling for new
 	// ones. It matters when parked messages are due all the time.
 	maxParkedWithoutPoll = 50 * time.Millisecond
@@ -52,19 +48,20 @@ type lease struct {
 	logTable string
 	takenAt  time.Time
 	adopted  *adopted.Table // the table whose status column Settle writes, or nil
+	hold     bool           // see relay.Claim
+
+	fragments atomic.Int64 // see Fragments
 
 	// Only Receive uses these fields.
 	ready           []relay.Delivery // read, but not handed out yet
 	queue           *schedule.Queue  // orders new and scheduled messages before they are ready
-	parkedNext      bool             // other parked messages get a turn, since scheduled ones had theirs
+	parkedNext      bool             // other parked messages get a turn, after scheduled ones or a step of a pass
 	pass            *pass            // a search for many missing numbers; nil if none is running
 	tail            int64            // the highest number that is known to be drawn
 	stride          stride.Stride    // how many rows to read for each message of the route
 	nextParked      time.Time        // when to read parked messages again
 	newMessagesNext bool             // since parked ones had their turn
 	lastPoll        time.Time        // when the latest poll began that looked for new numbers
-	moreUnblocked   bool             // more messages were due at once than the last read could take
-	lastReadTimed   bool             // the last read took only parked messages that had waited for a time
 	noneDueSoon     bool             // nothing is parked that comes due before nextParked
 	nextInspection  time.Time        // see checkLog
 	// restoredSeq is a number whose row came with a restored dump. So the id of its transaction
@@ -84,16 +81,13 @@ type lease struct {
 	pollsBefore int64       // watch.polls when the lease began to wait
 
 	// mu guards the fields below.
-	mu             sync.Mutex
-	deadline       time.Time
-	pos            int64      // the reading position: every number up to it was read or is in gaps
-	inFlight       numset.Set // numbers in the message table
-	gaps           gaps
-	parkedInFlight map[int64]struct{} // numbers of parked messages
-	bounds         bounds
-	// scheduledInFlight are the parked messages that came from the queue. They do not count towards
-	// maxParkedInFlight, because new messages wait for them.
-	scheduledInFlight map[int64]struct{}
+	mu       sync.Mutex
+	deadline time.Time
+	pos      int64            // the reading position: every number up to it was read or is in gaps
+	inFlight inflight.Numbers // numbers in the message table
+	gaps     gaps
+	parked   inflight.Parked
+	bounds   bounds
 	// seenXid is greater than the id of every transaction whose numbers count as done.
 	//
 	// It rises only after a statement that found messages, or after a poll that found the
@@ -112,16 +106,17 @@ type lease struct {
 func newLease(s *Store, w *watch, claim relay.Claim, match func(string) bool, c *pgstore.Cursor) *lease {
 	l := &lease{
 		store: s, watch: w, match: cachingMatch(match), cursor: c,
-		reader:         newReader(s.cfg.Pool, s.cfg.Schema, claim.Route, claim.Shard, c.Token()),
-		logTable:       s.cfg.Schema.Log(claim.Shard),
-		takenAt:        time.Now(),
-		pos:            c.Pos,
-		deadline:       c.Deadline(),
-		parkedInFlight: map[int64]struct{}{},
-		notices:        make(chan notice, 1),
-		feed:           feed{stream: s.cfg.Stream, wake: make(chan struct{}, 1)},
+		reader:   newReader(s.cfg.Pool, s.cfg.Schema, claim.Route, claim.Shard, c.Token()),
+		logTable: s.cfg.Schema.Log(claim.Shard),
+		takenAt:  time.Now(),
+		pos:      c.Pos,
+		deadline: c.Deadline(),
+		hold:     claim.Hold,
+		notices:  make(chan notice, 1),
+		feed:     feed{stream: s.cfg.Stream, wake: make(chan struct{}, 1)},
 	}
-	l.queue, l.scheduledInFlight = l.newQueue(), map[int64]struct{}{}
+	l.queue = l.newQueue()
+	l.parked.Limit(defaultParkedLimit, 1)
 	if now := time.Now(); !c.AnyParked {
 		l.nextParked, l.noneDueSoon, l.nextHeal = now.Add(lookForParkedEvery), true, s.pace.nextCheck(now, healEvery)
 	}

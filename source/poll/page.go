@@ -131,33 +131,29 @@ func cachingMatch(match func(topic string) bool) func(topic string) bool {
 	}
 }
 
-// handOut queues the rows whose topics the route takes. All other rows count as done.
+// handOut queues the rows whose topics the route takes, and skips the others.
 func (l *lease) handOut(rows []relay.Delivery) {
 	n := 0
-	var run numset.Range // consecutive numbers that are in flight
-	for i := range rows {
-		if !l.match(rows[i].Message.Topic) {
-			continue
-		}
-		if n != i {
-			rows[n] = rows[i]
-		}
-		seq := rows[n].Seq
-		rows[n].Again = seq <= l.cursor.Pos
-		if n > 0 && seq == run.Last+1 {
-			run.Last = seq
-		} else {
-			if n > 0 {
-				l.inFlight.Add(run.First, run.Last)
+	for i := 0; i < len(rows); {
+		first := rows[i].Seq
+		next := first // the end of a run of consecutive numbers
+		for ; i < len(rows) && rows[i].Seq == next && l.match(rows[i].Message.Topic); i++ {
+			if n != i {
+				rows[n] = rows[i]
 			}
-			run = numset.Range{First: seq, Last: seq}
+			rows[n].Again = next <= l.cursor.Pos
+			n++
+			next++
 		}
-		n++
+		if next > first {
+			l.inFlight.Add(first, next-1)
+		} else {
+			l.inFlight.Skip(first)
+			i++
+		}
 	}
-	if n == 0 {
-		return
+	if n > 0 {
+		clear(rows[n:])
+		l.queue.Add(rows[:n])
 	}
-	l.inFlight.Add(run.First, run.Last)
-	clear(rows[n:])
-	l.queue.Add(rows[:n])
 }

@@ -19,21 +19,7 @@ func (l *lease) parkedDue() bool {
 
 func (l *lease) parkedDueAt(now time.Time) bool {
 	watched := l.noneDueSoon && now.Before(l.watchedUntil)
-	return len(l.parkedInFlight) < maxParkedInFlight && l.parkedVersion%2 == 0 && (l.readParkedNow || !watched && !now.Before(l.nextParked))
-}
-
-// chooseParked decides which parked messages are read next: only those that waited for a time
-// (timed), or any that are due. limit is the maximum number to read.
-//
-// Messages that were blocked are due at once when their key is free, and are read first. There
-// may be many of them. If more are due than fit, every second read is timed. Timed messages
-// also have some room that the others cannot take.
-func (l *lease) chooseParked(max, inFlight int) (timed bool, limit int) {
-	timed = l.moreUnblocked && !l.lastReadTimed || inFlight >= maxUnblockedInFlight
-	if timed {
-		return true, min(max, maxParkedInFlight-inFlight)
-	}
-	return false, min(max, maxUnblockedInFlight-inFlight)
+	return l.parkedVersion%2 == 0 && (l.readParkedNow || !watched && !now.Before(l.nextParked)) && l.parked.HasRoom()
 }
 
 // mayBeDue spares the read of a lease that expects no parked message. If the watch is late, as on a slow
@@ -88,11 +74,14 @@ func (l *lease) readParked(ctx context.Context, max int) error {
 	l.mu.Lock()
 	l.readParkedNow = false
 	version := l.parkedVersion
-	inFlight := len(l.parkedInFlight)
-	except := slices.AppendSeq(slices.Collect(maps.Keys(l.parkedInFlight)), maps.Keys(l.scheduledInFlight))
+	q := pgstore.DueQuery{Limit: min(max, l.parked.Window()), Except: slices.Collect(l.parked.All()), First: l.parked.Order()[0]}
+	for band := range q.Room {
+		q.Room[band] = l.parked.Room(band)
+	}
 	l.mu.Unlock()
-	timed, limit := l.chooseParked(max, inFlight)
-	page, err := l.readDue(ctx, pgstore.DueQuery{Limit: limit, Except: except, Timed: timed, SkipScheduled: l.queue.Due()})
+	q.SkipScheduled = l.queue.Due()
+	page, err := l.readDue(ctx, q)
+	read := len(page.Rows)
 	l.leaveScheduled(&page)
 	due, next := page.Rows, page.Next
 	l.mu.Lock()
@@ -106,20 +95,18 @@ func (l *lease) readParked(ctx context.Context, max int) error {
 		return nil
 	}
 	for i := range due {
-		l.parkedInFlight[due[i].Seq] = struct{}{}
+		l.parked.Add(due[i].Seq, due[i].Message.Key, page.Bands[i])
 	}
 	l.ready = append(l.ready, due...)
-	if !timed {
-		l.moreUnblocked = len(due) == limit
+	if len(due) > 0 {
+		l.parked.Served(page.Bands[0])
 	}
-	l.lastReadTimed, l.noneDueSoon = timed, false
+	l.noneDueSoon = false
 	switch {
-	case timed && inFlight < maxUnblockedInFlight:
-		l.readParkedNow = true // the next read takes the others
-	case page.Full:
+	case page.Full, len(due) < read: // scheduled messages may have taken the room of others
 		l.readParkedNow = true
 	case next < 0 || next > lookForParkedEvery:
-		next, l.noneDueSoon = lookForParkedEvery, len(l.parkedInFlight)+len(l.scheduledInFlight) == 0
+		next, l.noneDueSoon = lookForParkedEvery, l.parked.Len() == 0
 	}
 	l.nextParked = time.Now().Add(next)
 	return nil

@@ -59,6 +59,7 @@ func (l *lease) stepPass(ctx context.Context) error {
 		remaining = rangesAbove(p.remaining, got.rows[len(got.rows)-1].Seq)
 	}
 	p.remaining = remaining
+	l.parkedNext = len(remaining) > 0 // a long pass must not delay retries
 	// Some rows committed after the first statement. Such a row may follow another one that
 	// also committed since then, and whose number the pass has already looked for. So it
 	// waits for the next pass.

@@ -2,10 +2,10 @@ package poll
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -24,7 +24,7 @@ func (l *lease) newQueue() *schedule.Queue {
 		Claim: func(seq int64) {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			l.scheduledInFlight[seq] = struct{}{}
+			l.parked.Add(seq, "", inflight.Uncounted)
 			l.parkedNext = true
 		},
 	})
@@ -78,7 +78,7 @@ func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (s
 	}
 	defer l.reader.leavePlace()
 	l.mu.Lock()
-	except := slices.Collect(maps.Keys(l.scheduledInFlight))
+	except := slices.Collect(l.parked.All())
 	l.mu.Unlock()
 	got, err := l.readDue(ctx, pgstore.DueQuery{Limit: limit, Except: except, ScheduledUpTo: upTo})
 	page := schedule.Page{Rows: make([]schedule.Row, len(got.Rows)), Next: got.NextScheduled, Now: got.Now}
@@ -95,6 +95,7 @@ func (l *lease) leaveScheduled(page *pgstore.DuePage) {
 	others := page.Rows[:0]
 	for i, due := range page.Scheduled {
 		if l.queue.Expect(due); due.IsZero() {
+			page.Bands[len(others)] = page.Bands[i]
 			others = append(others, page.Rows[i])
 		}
 	}

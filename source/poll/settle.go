@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -31,11 +32,10 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	}
 	l.mu.Lock()
 	l.gaps.stopGrowing()
-	settled := settledRanges(outcomes)
-	progress := pgstore.Progress{Pos: l.pos, Seen: l.seenXid, Unsettled: l.inFlight.Clone(), Gaps: map[int64]numset.Set{}, Checked: l.bounds.confirmed.pos, CheckedXid: l.bounds.confirmed.xid}
-	for _, r := range settled {
-		progress.Unsettled.Remove(r.First, r.Last)
-	}
+	settled := inflight.Settled(outcomes)
+	progress := pgstore.Progress{Pos: l.pos, Seen: l.seenXid, Unsettled: l.inFlight.Without(settled), Gaps: map[int64]numset.Set{}, Checked: l.bounds.confirmed.pos, CheckedXid: l.bounds.confirmed.xid}
+	progress.Promote = l.parked.Promote(outcomes, l.hold)
+	l.fragments.Store(int64(len(progress.Unsettled.Ranges())))
 	for _, id := range l.gaps.rowsToDelete {
 		progress.Gaps[id] = numset.Set{}
 	}
@@ -48,7 +48,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	for i := range outcomes {
 		o := &outcomes[i]
 		if o.Kept {
-			l.parkedInFlight[o.Delivery.Seq] = struct{}{} // in flight, though due after this commit
+			l.parked.Add(o.Delivery.Seq, "", inflight.Uncounted) // in flight, though due after this commit
 		}
 		changesParked = changesParked || o.Kept || o.Delivery.Parked && o.State == outbox.StateBlocked
 	}
@@ -68,19 +68,10 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	}
 	l.deadline = l.cursor.Deadline()
 	l.bounds.latest = bound{progress.Pos, xid, time.Now()}
-	for _, r := range settled {
-		l.inFlight.Remove(r.First, r.Last)
-	}
+	l.inFlight.Remove(settled)
+	l.parked.Settle(outcomes)
 	for i := range outcomes {
-		o := &outcomes[i]
-		if o.Returned() {
-			continue
-		}
-		if o.Delivery.Parked && !o.Kept {
-			delete(l.parkedInFlight, o.Delivery.Seq)
-			delete(l.scheduledInFlight, o.Delivery.Seq)
-		}
-		if o.Delivery.Parked || o.State != outbox.StateSent {
+		if o := &outcomes[i]; o.Delivery.Parked || o.Parks() {
 			l.readParkedNow = true
 			l.wakeUp()
 		}
@@ -110,24 +101,4 @@ func (l *lease) saveGroup(g *group, p *pgstore.Progress) {
 		p.Gaps[g.id] = g.numbers.Clone()
 		g.mayHaveRow = true // even if the group ends before the settle returns
 	}
-}
-
-// settledRanges returns the numbers in the message table that have an outcome now.
-func settledRanges(outcomes []relay.Outcome) []numset.Range {
-	numbers := make([]int64, 0, len(outcomes))
-	for i := range outcomes {
-		if o := &outcomes[i]; !o.Delivery.Parked && !o.Returned() {
-			numbers = append(numbers, o.Delivery.Seq)
-		}
-	}
-	slices.Sort(numbers)
-	var ranges []numset.Range
-	for _, n := range numbers {
-		if last := len(ranges) - 1; last >= 0 && ranges[last].Last+1 >= n {
-			ranges[last].Last = n
-		} else {
-			ranges = append(ranges, numset.Range{First: n, Last: n})
-		}
-	}
-	return ranges
 }

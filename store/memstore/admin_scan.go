@@ -79,7 +79,7 @@ func (p *parked) standing() admin.Standing {
 	}
 	switch {
 	case p.operatorSettled(): // it is due only to tell the relay what an operator did
-	case p.due.Equal(atOnce):
+	case p.dueAtOnce():
 		s.DueAt = s.ChangedAt
 	default:
 		s.DueAt = asStored(p.due)

@@ -74,7 +74,7 @@ func (s *Store) chooseTopics(ctx context.Context, c *cursor, claim relay.Claim) 
 	c.topics, c.topicsFrom, c.coverage, c.outdated = v.Topics, v.TopicsFrom, v.Stored, false
 	for _, p := range c.parked {
 		if p.state == outbox.StatePending && p.err == coverage.WaitsError {
-			c.setDue(p, atOnce)
+			c.recall(p)
 		}
 	}
 	coverage.Grant(ctx, c.topics)

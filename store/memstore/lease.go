@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/outbox"
@@ -43,9 +45,9 @@ type cursor struct {
 	pos       int64
 	unsettled numset.Set
 
-	parked      map[int64]*parked       // by number
-	keys        map[string]*parkedOfKey // by key
-	due         dueQueue                // without those in scheduled
+	parked      map[int64]*parked        // by number
+	keys        map[string]*parkedOfKey  // by key
+	due         [inflight.Bands]dueQueue // without those in scheduled
 	scheduled   dueQueue
 	lastArrival int64 // the last place that a parked message got
 }
@@ -72,8 +74,11 @@ type lease struct {
 
 	// The lease reads ahead of what is settled. These three are its own position.
 	pos       int64
-	unsettled numset.Set
-	backlog   numset.Set // the part of unsettled that was not handed out yet
+	unsettled inflight.Numbers
+	backlog   numset.Set // also unsettled, but not read yet
+
+	parked    inflight.Parked
+	fragments atomic.Int64 // see Fragments
 
 	queue *schedule.Queue // orders new and scheduled messages
 }
@@ -114,7 +119,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		store: s, cursor: c, claim: claim, takesTopic: c.takesTopic, token: c.token, deadline: now.Add(claim.TTL),
 		takenAt: now, readBefore: c.pos, lastNumber: int64(len(s.shards[claim.Shard])), deaths: c.deaths, passed: passed,
 		closedKeys: make(map[string]int),
-		pos:        c.pos, unsettled: c.unsettled.Clone(), backlog: c.unsettled.Clone(),
+		pos:        c.pos, backlog: c.unsettled.Clone(),
 	}
 	l.queue = l.newQueue()
 	for name, ofKey := range c.keys {
@@ -253,16 +258,24 @@ func (l *lease) collect(max int, now time.Time) (out []relay.Delivery, next time
 	return out, next
 }
 
-func (l *lease) collectParked(out []relay.Delivery, max int, now time.Time) ([]relay.Delivery, time.Time) {
-	for len(out) < max && l.bytesLeft > 0 {
-		p, next := l.cursor.nextDue(now)
-		if p == nil {
-			return out, next
+func (l *lease) collectParked(out []relay.Delivery, max int, now time.Time) (_ []relay.Delivery, next time.Time) {
+	before := len(out)
+	for _, band := range l.parked.Order() {
+		for len(out) < max && l.bytesLeft > 0 && l.parked.Room(band) > 0 {
+			p, at := l.cursor.nextDue(band, now)
+			if p == nil {
+				next = cmp.Or(at, next) // only one band has future times
+				break
+			}
+			if len(out) == before {
+				l.parked.Served(band)
+			}
+			l.parked.Add(p.seq, p.message.Key, band)
+			out = append(out, fromParked(p, l.takenAt, now))
+			l.bytesLeft -= len(p.message.Payload)
 		}
-		out = append(out, fromParked(p, l.takenAt, now))
-		l.bytesLeft -= len(p.message.Payload)
 	}
-	return out, time.Time{}
+	return out, next
 }
 
 func fromParked(p *parked, leaseTakenAt, now time.Time) relay.Delivery {
@@ -291,28 +304,26 @@ func (l *lease) collectLog(max int, now time.Time) (out []relay.Delivery) {
 	}
 	// Late messages come before all newer ones.
 	if !l.backlog.Empty() {
-		var seen, gone []int64
+		var seen []int64
 		for seq := range l.backlog.All() {
 			r := &log[seq-1]
 			if r.tx.state == txOpen {
 				continue
 			}
 			if r.tx.state == txRolledBack || !l.takesTopic(r.message.Topic) {
-				gone = append(gone, seq)
+				l.unsettled.Skip(seq)
+				seen = append(seen, seq)
 				continue
 			}
 			if len(out) == max || l.bytesLeft <= 0 {
 				break
 			}
+			l.unsettled.Add(seq, seq)
 			d := fromLog(r, seq, now)
 			d.Again = seq <= l.readBefore
 			out = append(out, d)
 			l.bytesLeft -= len(r.message.Payload)
 			seen = append(seen, seq)
-		}
-		for _, seq := range gone {
-			l.backlog.Remove(seq, seq)
-			l.unsettled.Remove(seq, seq)
 		}
 		for _, seq := range seen {
 			l.backlog.Remove(seq, seq)
@@ -323,8 +334,8 @@ func (l *lease) collectLog(max int, now time.Time) (out []relay.Delivery) {
 		switch {
 		case r.tx.state == txOpen:
 			l.backlog.Add(seq, seq)
-			l.unsettled.Add(seq, seq)
 		case r.tx.state == txRolledBack || !l.takesTopic(r.message.Topic):
+			l.unsettled.Skip(seq)
 		default:
 			l.unsettled.Add(seq, seq)
 			out = append(out, fromLog(r, seq, now))

@@ -43,7 +43,7 @@ func (s *Store) operate(ctx context.Context, op admin.Operation) (changed []int6
 		}
 	}
 	for key := range touched {
-		c.orderKey(key)
+		c.orderKey(key, nil)
 	}
 	s.wake()
 	return changed, nil
@@ -67,7 +67,7 @@ func (c *cursor) applyAction(p *parked, action admin.Action) bool {
 			state = p.state
 		}
 		p.attempts, p.message.Expires = 0, time.Time{}
-		c.setState(p, state, p.closesKey, atOnce)
+		c.setState(p, state, p.closesKey, retriedDue)
 	default:
 		return false
 	}
@@ -94,7 +94,7 @@ func (s *Store) replay(ctx context.Context, c *cursor, op admin.Operation) ([]in
 		p := &parked{message: s.shards[op.Shard][seq-1].message, seq: seq}
 		s.replayCount++
 		p.message.Replay, p.message.Expires = s.replayCount, time.Time{}
-		c.setState(p, outbox.StatePending, false, atOnce)
+		c.setState(p, outbox.StatePending, false, replayedDue)
 	}
 	for _, seq := range first {
 		p := &parked{message: s.shards[op.Shard][seq-1].message, seq: seq}

@@ -6,14 +6,27 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/outbox"
 )
 
 // atOnce is the due time of a message that does not wait for a time.
 var atOnce = time.Unix(0, 0)
 
-// promotePage is how many blocked messages of a key become due at a time.
-const promotePage = 100
+// retriedDue and replayedDue also mean at once. They select the band.
+var retriedDue, replayedDue = time.Unix(-1, 0), time.Unix(-2, 0)
+
+func bandOf(due time.Time) inflight.Band {
+	switch {
+	case due.After(atOnce):
+		return inflight.Timed
+	case due.Equal(retriedDue):
+		return inflight.Retried
+	case due.Equal(replayedDue):
+		return inflight.Replayed
+	}
+	return inflight.Unblocked
+}
 
 // parked is a message that was set aside. It is not handed out in the order of the numbers any
 // more.
@@ -37,6 +50,8 @@ type parked struct {
 func (p *parked) operatorSettled() bool {
 	return (p.state == outbox.StateFailed || p.state == outbox.StateDiscarded) && !p.due.IsZero()
 }
+
+func (p *parked) dueAtOnce() bool { return !p.due.IsZero() && !p.due.After(atOnce) }
 
 // blocksParked reports whether the blocked messages of its key wait for this one.
 func (p *parked) blocksParked() bool {
@@ -121,7 +136,7 @@ func (c *cursor) setDue(p *parked, due time.Time) {
 	p.due = due
 	p.dueVersion++
 	if !due.IsZero() && !p.inFlight {
-		q := &c.due
+		q := &c.due[bandOf(due)]
 		if p.state == outbox.StateScheduled && due.After(atOnce) {
 			q = &c.scheduled
 		}
@@ -131,21 +146,21 @@ func (c *cursor) setDue(p *parked, due time.Time) {
 
 // orderKey decides which blocked messages of the key are due. None is due while another message is
 // in their way. Otherwise the earliest ones are due.
-func (c *cursor) orderKey(key string) {
+func (c *cursor) orderKey(key string, pages inflight.Pages) {
 	l := c.keys[key]
 	if l == nil {
 		return
 	}
 	if l.parkedBlockers > 0 {
 		// The messages that had become due are among the first.
-		for _, p := range l.blocked[:min(len(l.blocked), 2*promotePage)] {
+		for _, p := range l.blocked[:min(len(l.blocked), inflight.DemotePage)] {
 			if !p.due.IsZero() {
 				c.setDue(p, time.Time{})
 			}
 		}
 		return
 	}
-	for _, p := range l.blocked[:min(len(l.blocked), promotePage)] {
+	for _, p := range l.blocked[:min(len(l.blocked), pages.Of(key))] {
 		if p.due.IsZero() {
 			c.setDue(p, atOnce)
 		}
@@ -155,7 +170,7 @@ func (c *cursor) orderKey(key string) {
 // prepareForLease makes every due message available to a new lease. If hold is false, it also lets
 // the keys of failed messages go on.
 func (c *cursor) prepareForLease(hold bool) {
-	c.due, c.scheduled = nil, nil
+	c.due, c.scheduled = [inflight.Bands]dueQueue{}, nil
 	for _, p := range c.parked {
 		p.inFlight = false
 		if !hold && p.state == outbox.StateFailed && p.closesKey {
@@ -166,17 +181,17 @@ func (c *cursor) prepareForLease(hold bool) {
 		}
 	}
 	for key := range c.keys {
-		c.orderKey(key)
+		c.orderKey(key, nil)
 	}
 }
 
-// nextDue takes the message that has been due for the longest time. If none is due, it returns nil
+// nextDue takes the band's message that has been due for the longest time. If none is due, it returns nil
 // and the time when the next one becomes due. That time is zero if none has a time.
-func (c *cursor) nextDue(now time.Time) (*parked, time.Time) {
-	if at := c.due.first(); at.IsZero() || at.After(now) {
+func (c *cursor) nextDue(band inflight.Band, now time.Time) (*parked, time.Time) {
+	if at := c.due[band].first(); at.IsZero() || at.After(now) {
 		return nil, at
 	}
-	p := heap.Pop(&c.due).(dueEntry).parked
+	p := heap.Pop(&c.due[band]).(dueEntry).parked
 	p.inFlight = true
 	return p, time.Time{}
 }
@@ -250,7 +265,11 @@ func (s *Store) Parked(route string) []Parked {
 		}
 		slices.SortFunc(rows, byArrival)
 		for _, p := range rows {
-			out = append(out, Parked{p.message, shard, p.seq, p.state, p.attempts, p.err, p.due, p.closesKey && !p.operatorSettled()})
+			due := p.due
+			if p.dueAtOnce() {
+				due = atOnce
+			}
+			out = append(out, Parked{p.message, shard, p.seq, p.state, p.attempts, p.err, due, p.closesKey && !p.operatorSettled()})
 		}
 	}
 	return out

@@ -2,7 +2,6 @@ package memstore
 
 import (
 	"context"
-	"time"
 
 	"github.com/postrider/postrider/outbox"
 )
@@ -19,12 +18,19 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 	if err := l.usable(); err != nil {
 		return err
 	}
-	now := time.Now()
 	for _, seq := range seqs {
 		if p := l.cursor.parked[seq]; p != nil && p.state == outbox.StatePending && !p.inFlight {
-			l.cursor.setDue(p, now)
+			l.cursor.recall(p)
 		}
 	}
 	s.wake()
 	return nil
+}
+
+func (c *cursor) recall(p *parked) {
+	if p.message.Replay != 0 {
+		c.setDue(p, replayedDue)
+	} else {
+		c.setDue(p, atOnce)
+	}
 }

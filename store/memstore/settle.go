@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -30,22 +31,12 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	c, now := l.cursor, time.Now()
 	touched := make(map[string]bool)
 	parked := false
-	run := numberRange{first: 1} // numbers in a row that leave the unsettled set together
+	pages := l.parked.Promote(outcomes, l.claim.Hold)
 	for i := range outcomes {
-		o := &outcomes[i]
-		if o.Returned() {
+		o, d := &outcomes[i], &outcomes[i].Delivery
+		parked = parked || d.Parked
+		if o.Returned() || !d.Parked && o.State == outbox.StateSent {
 			continue
-		}
-		d := &o.Delivery
-		if !d.Parked {
-			if d.Seq != run.last+1 {
-				l.unsettled.Remove(run.first, run.last)
-				run.first = d.Seq
-			}
-			run.last = d.Seq
-			if o.State == outbox.StateSent {
-				continue
-			}
 		}
 		l.applyOutcome(o, now)
 		parked = true
@@ -53,11 +44,16 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 			touched[d.Message.Key] = true
 		}
 	}
-	l.unsettled.Remove(run.first, run.last)
+	l.unsettled.Remove(inflight.Settled(outcomes))
+	l.parked.Settle(outcomes)
 	for key := range touched {
-		c.orderKey(key)
+		c.orderKey(key, pages)
 	}
-	c.pos, c.unsettled = l.pos, l.unsettled.Clone()
+	c.pos, c.unsettled = l.pos, l.unsettled.Without(nil)
+	l.fragments.Store(int64(len(c.unsettled.Ranges())))
+	for _, r := range l.backlog.Ranges() {
+		c.unsettled.Add(r.First, r.Last)
+	}
 	c.expires = now.Add(l.claim.TTL)
 	if l.survived {
 		c.deaths = 0
@@ -68,8 +64,6 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	}
 	return nil
 }
-
-type numberRange struct{ first, last int64 }
 
 // checkOutcome returns an error if the lease cannot record the outcome.
 func (l *lease) checkOutcome(o *relay.Outcome) error {
@@ -91,7 +85,7 @@ func (l *lease) checkOutcome(o *relay.Outcome) error {
 		}
 		return nil
 	}
-	if d.Seq > l.pos || !l.unsettled.Has(d.Seq) || l.backlog.Has(d.Seq) {
+	if !l.unsettled.Has(d.Seq) {
 		return fmt.Errorf("memstore: message %d is not in flight: it was not received, or is already settled", d.Seq)
 	}
 	return nil

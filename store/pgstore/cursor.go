@@ -36,23 +36,22 @@ var sharedClose = &shared{ends: true, sql: `WITH ended AS (UPDATE {s}.cursor SET
 // sources that read the message table use it (source/poll). Only one goroutine at a time may call
 // Settle and Close. If Deadline is called at the same time as these, the caller needs a lock.
 type Cursor struct {
-	pool         DB // statements here prove nothing; see the method DB
-	schema       Schema
-	claim        relay.Claim
-	token        uuid.UUID
-	ctid         string
-	deadline     time.Time
-	takenAt      time.Time        // when the lease was taken, by the server's clock
-	deaths       int              // how many leases in a row before this one ended in a crash
-	survived     bool             // the next Settle resets the count of crashes to 0
-	lastState    Stood            // the state that was recorded last
-	fresh        bool             // it is the first lease of the route on this shard
-	rowDeleted   bool             // somebody has deleted the cursor's row
-	promotePages map[string]int64 // by key, how many blocked messages may be due at a time
-	gapStarts    map[int64]int64  // by id, the first number of each saved gap
-	coverage     coverage.Cursor  // only while the lease is being taken
-	passed       passed
-	repaired     error // says what the takeover has repaired
+	pool       DB // statements here prove nothing; see the method DB
+	schema     Schema
+	claim      relay.Claim
+	token      uuid.UUID
+	ctid       string
+	deadline   time.Time
+	takenAt    time.Time       // when the lease was taken, by the server's clock
+	deaths     int             // how many leases in a row before this one ended in a crash
+	survived   bool            // the next Settle resets the count of crashes to 0
+	lastState  Stood           // the state that was recorded last
+	fresh      bool            // it is the first lease of the route on this shard
+	rowDeleted bool            // somebody has deleted the cursor's row
+	gapStarts  map[int64]int64 // by id, the first number of each saved gap
+	coverage   coverage.Cursor // only while the lease is being taken
+	passed     passed
+	repaired   error // says what the takeover has repaired
 
 	// Pos is the reading position when the lease was taken. Every number up to it has an
 	// outcome, or is in Unsettled or Gaps.

@@ -16,7 +16,7 @@ const (
 			FROM jsonb_to_record($1::jsonb -> c.route) AS w (topics text[], topics_from bigint))
 		WHERE ` + namedSQL + ` RETURNING route, ctid::text`
 
-	recallWaitingSQL = `UPDATE {s}.parked SET due_at = '-infinity', changed_at = clock_timestamp()
+	recallWaitingSQL = `UPDATE {s}.parked SET due_at = ` + recalledSQL + `, changed_at = clock_timestamp()
 		WHERE state = 'pending' AND route = $1 AND shard = $2 AND error = $3`
 )
 

@@ -9,10 +9,10 @@ import (
 	"github.com/postrider/postrider/admin"
 )
 
-// overdueSQL reads one row of each shard's index parked_due. It skips rows that are due at once
-// (-infinity). They have no due time, so they cannot be late.
+// overdueSQL reads one row of each shard's index parked_due. It skips rows that are due at once.
+// They have no due time, so they cannot be late.
 const overdueSQL = `SELECT c.route, min(first.due_at) FROM {s}.cursor AS c
-	CROSS JOIN LATERAL (SELECT due_at FROM {s}.parked AS p WHERE p.route = c.route AND p.shard = c.shard AND p.due_at IS NOT NULL AND p.due_at > '-infinity'
+	CROSS JOIN LATERAL (SELECT due_at FROM {s}.parked AS p WHERE p.route = c.route AND p.shard = c.shard AND p.due_at IS NOT NULL AND p.due_at > ` + byOperatorSQL + `
 		ORDER BY p.due_at, p.arrival LIMIT 1) AS first
 	WHERE first.due_at <= clock_timestamp() GROUP BY c.route`
 

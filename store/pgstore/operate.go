@@ -26,7 +26,7 @@ const (
 	// there. If its key has gone on without it, the message goes out late.
 	retrySQL = `UPDATE {s}.parked SET
 			state = CASE WHEN state IN ('scheduled', 'pending') THEN state ELSE 'retrying' END,
-			due_at = '-infinity', attempts = 0, expires = NULL, changed_at = clock_timestamp()
+			due_at = ` + byOperatorSQL + `, attempts = 0, expires = NULL, changed_at = clock_timestamp()
 		WHERE route = $1 AND shard = $2 AND seq = ANY ($3::bigint[]) AND state <> 'blocked'
 		RETURNING seq, key`
 

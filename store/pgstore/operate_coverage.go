@@ -16,8 +16,9 @@ const (
 		AND NOT EXISTS (SELECT FROM {s}.parked AS p WHERE p.route = $1 AND p.shard = $2 AND p.seq = l.seq OFFSET 0)`
 
 	// replaySQL parks messages that were sent. The number in replay tells this replay from all others.
-	replaySQL = `INSERT INTO {s}.parked (route, shard, seq, state, due_at, replay, key, id, topic, created_at, not_before, type, content_type)
-		SELECT $1, $2, seq, 'pending', '-infinity', nextval($4::text::regclass), key, id, topic, created_at, not_before, type, content_type
+	replaySQL = `INSERT INTO {s}.parked (route, shard, seq, state, due_at, replay, arrival, key, id, topic, created_at, not_before, type, content_type)
+		SELECT $1, $2, seq, 'pending', ` + byOperatorSQL + `, nextval($4::text::regclass), nextval($4::text::regclass)` + replayOffsetSQL + `,
+			key, id, topic, created_at, not_before, type, content_type
 		FROM (SELECT * FROM {log} WHERE seq = ANY ($3::bigint[]) ORDER BY seq OFFSET 0) AS l RETURNING seq`
 
 	// sendFirstSQL parks messages that were never sent. As scheduled messages, they join their key's order.

@@ -5,16 +5,9 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/inflight"
 )
-
-// firstPromotePage is how many blocked messages of a key become due at a time. The number doubles,
-// up to maxPromotePage, whenever some of them were settled and none was refused. There is a limit
-// because one refused message makes all others that are due wait again. That writes each of them
-// twice.
-const firstPromotePage, maxPromotePage = 16, 512
-
-// maxRememberedKeys is the largest number of keys for which a cursor remembers that number.
-const maxRememberedKeys = 10_000
 
 // maxErrorText is how many bytes of an error are stored with a message.
 const maxErrorText = 4096
@@ -31,6 +24,10 @@ const (
 	attemptSQL = `CASE WHEN o.class = '' THEN '[]'::jsonb
 		ELSE jsonb_build_array(jsonb_build_object('number', o.attempts, 'at', clock_timestamp(), 'class', o.class, 'error', left(o.error, 400))) END`
 
+	// copiesSQL is true if the outcome o copies the headers and the payload. A message that only waits for
+	// its turn needs no copy, because retention keeps it in the message table.
+	copiesSQL = `(o.state <> 'blocked' AND (o.state <> 'pending' OR o.class <> ''))`
+
 	// parkFromLogSQL parks messages from the message table. Somebody may have deleted a message
 	// there while it was in flight. Then the message fails, and its row has what the relay knows of
 	// it. If the statement may not see all of the message table, the state is null. The table
@@ -44,7 +41,7 @@ const (
 				WHEN o.state = 'blocked' AND NOT o.closes THEN '-infinity' END,
 			o.attempts, CASE WHEN l.seq IS NULL THEN $10 ELSE o.error END, o.key, o.id, o.topic,
 			coalesce(l.created_at, clock_timestamp()), l.not_before, l.expires, coalesce(l.type, ''), coalesce(l.content_type, ''),
-			CASE WHEN o.state <> 'blocked' THEN l.headers END, CASE WHEN o.state <> 'blocked' THEN l.payload END,
+			CASE WHEN ` + copiesSQL + ` THEN l.headers END, CASE WHEN ` + copiesSQL + ` THEN l.payload END,
 			greatest(nextval($14::text::regclass), $15::bigint + o.ord), o.class, ` + attemptSQL + `
 		FROM unnest($3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[], $11::text[], $12::text[]::uuid[], $13::text[], $16::text[])
 			WITH ORDINALITY AS o (seq, state, closes, delay, attempts, error, heard, key, id, topic, class, ord)
@@ -69,7 +66,7 @@ const (
 			ORDER BY u.ord)
 		UPDATE {s}.parked AS p SET
 			state = CASE WHEN o.heard OR p.state = 'discarded' THEN p.state
-				WHEN o.state = 'blocked' OR coalesce(p.payload, l.payload) IS NOT NULL OR ` + seesAllRowsSQL + ` THEN o.state END,
+				WHEN NOT ` + copiesSQL + ` OR coalesce(p.payload, l.payload) IS NOT NULL OR ` + seesAllRowsSQL + ` THEN o.state END,
 			closes = o.closes,
 			due_at = CASE
 				WHEN o.heard THEN CASE WHEN p.state NOT IN ('failed', 'discarded') THEN p.due_at END
@@ -85,7 +82,7 @@ const (
 			changed_at = CASE WHEN o.heard THEN p.changed_at ELSE clock_timestamp() END,
 			headers = CASE WHEN p.payload IS NULL THEN l.headers ELSE p.headers END,
 			payload = coalesce(p.payload, l.payload)
-		FROM o LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE seq = o.seq AND o.state <> 'blocked' OFFSET 0) AS l ON true
+		FROM o LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE seq = o.seq AND ` + copiesSQL + ` OFFSET 0) AS l ON true
 		WHERE p.route = $1 AND p.shard = $2 AND p.seq = o.seq
 		RETURNING p.arrival`
 
@@ -121,7 +118,7 @@ const (
 		RETURNING p.arrival`
 )
 
-func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges) {
+func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges, pages inflight.Pages) {
 	queue := func(sql string, args ...any) *pgx.QueuedQuery {
 		return batch.Queue(c.schema.LogSQL(sql, c.claim.Shard), append([]any{c.claim.Route, c.claim.Shard}, args...)...)
 	}
@@ -159,44 +156,26 @@ func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges) {
 		c.schema.queueDemote(batch, c.claim.Route, c.claim.Shard, p.refusedKeys)
 	}
 	if p.touchedKeys != nil {
-		c.schema.queuePromote(batch, c.claim.Route, c.claim.Shard, p.touchedKeys, c.nextPromotePages(p))
+		c.schema.queuePromote(batch, c.claim.Route, c.claim.Shard, p.touchedKeys, pages)
 	}
-}
-
-// nextPromotePages returns, for each key in p.touchedKeys, how many blocked messages may be due.
-func (c *Cursor) nextPromotePages(p *parkedChanges) []int64 {
-	if c.promotePages == nil || len(c.promotePages) > maxRememberedKeys {
-		c.promotePages = map[string]int64{}
-	}
-	for _, key := range p.refusedKeys {
-		delete(c.promotePages, key)
-	}
-	pages := make([]int64, len(p.touchedKeys))
-	for i, key := range p.touchedKeys {
-		pages[i] = max(c.promotePages[key], firstPromotePage)
-		if p.unblockedKeys[key] {
-			c.promotePages[key] = min(2*pages[i], maxPromotePage)
-		}
-	}
-	return pages
 }
 
 // queueKeyOrder decides for each key which of its blocked messages are due.
 func (s Schema) queueKeyOrder(batch *pgx.Batch, route string, shard int, keys []string) {
-	pages := make([]int64, len(keys))
-	for i := range pages {
-		pages[i] = firstPromotePage
-	}
 	s.queueDemote(batch, route, shard, keys)
-	s.queuePromote(batch, route, shard, keys, pages)
+	s.queuePromote(batch, route, shard, keys, nil)
 }
 
 func (s Schema) queueDemote(batch *pgx.Batch, route string, shard int, keys []string) {
-	batch.Queue(s.sql(demoteSQL), route, shard, keys, 2*maxPromotePage)
+	batch.Queue(s.sql(demoteSQL), route, shard, keys, inflight.DemotePage)
 }
 
-func (s Schema) queuePromote(batch *pgx.Batch, route string, shard int, keys []string, pages []int64) {
-	batch.Queue(s.sql(promoteSQL), route, shard, keys, pages)
+func (s Schema) queuePromote(batch *pgx.Batch, route string, shard int, keys []string, pages inflight.Pages) {
+	limits := make([]int64, len(keys))
+	for i, key := range keys {
+		limits[i] = int64(pages.Of(key))
+	}
+	batch.Queue(s.sql(promoteSQL), route, shard, keys, limits)
 }
 
 // errorText turns the text of any error into one that PostgreSQL accepts, of limited length.

@@ -3,7 +3,6 @@ package pgstore
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -11,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/schedule"
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -23,10 +22,10 @@ const (
 
 	// availableSQL selects the rows that are not in flight. The subquery makes the server hash the list.
 	availableSQL = `SELECT * FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq NOT IN (SELECT unnest($3::bigint[]))`
-	dueRowsSQL   = availableSQL + ` AND due_at >= $7::timestamptz AND due_at <= statement_timestamp()`
 	// finiteSQL leaves out the scheduled messages that became due after the lease was taken.
 	finiteSQL        = ` AND (state <> 'scheduled' OR due_at <= $6)`
-	scheduledRowsSQL = availableSQL + ` AND due_at > 'epoch' AND due_at <= $7::timestamptz AND ` + isScheduledSQL
+	scheduledRowsSQL = `SELECT *, 0 AS turn FROM (` + availableSQL + ` AND due_at > 'epoch' AND due_at <= $7::timestamptz AND ` + isScheduledSQL + `
+		ORDER BY due_at, arrival LIMIT $4) AS scheduled`
 
 	// dueSQL returns the first of {rows}. statement_timestamp() does not change within a
 	// statement, so the server can use an index. Each row of the message table is looked up by its
@@ -36,19 +35,19 @@ const (
 	// The page ends with the message that brings it to $5 bytes. To tell the size of a payload that
 	// is stored apart from its row, the server does not read the payload.
 	dueSQL = `SELECT seq, arrival, state, closes, again, replay, attempts, gone, expired, id, topic, key, type, content_type,
-			headers::text, payload, created_at, not_before, expires, CASE WHEN ` + isScheduledSQL + ` THEN due_at END
+			headers::text, payload, created_at, not_before, expires, CASE WHEN ` + isScheduledSQL + ` THEN due_at END, turn
 		FROM (SELECT p.seq, p.state, p.closes, p.again, p.replay, p.attempts, CASE WHEN NOT p.content OR coalesce(p.payload, l.payload) IS NOT NULL THEN false WHEN ` + seesAllRowsSQL + ` THEN true END AS gone,
 				coalesce(p.expires <= statement_timestamp(), false) AS expired, p.id, p.topic, p.key, p.type, p.content_type,
 				coalesce(p.headers, l.headers) AS headers, coalesce(p.payload, l.payload) AS payload,
-				least(p.created_at, statement_timestamp()) AS created_at, p.not_before, p.expires, p.due_at, p.arrival,
-				sum(octet_length(coalesce(p.payload, l.payload))) OVER (ORDER BY p.due_at, p.arrival ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes
-			FROM (SELECT seq, state, closes, due_at <= $6 AND changed_at <= $6 AS again, replay, attempts, arrival, due_at, id, topic, key, type, content_type, created_at, not_before, expires,
+				least(p.created_at, statement_timestamp()) AS created_at, p.not_before, p.expires, p.turn, p.due_at, p.arrival,
+				sum(octet_length(coalesce(p.payload, l.payload))) OVER (ORDER BY p.turn, p.due_at, p.arrival ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes
+			FROM (SELECT seq, state, closes, due_at <= $6 AND changed_at <= $6 AS again, replay, attempts, turn, arrival, due_at, id, topic, key, type, content_type, created_at, not_before, expires,
 					content, CASE WHEN content THEN headers END AS headers, CASE WHEN content THEN payload END AS payload
 				FROM ({rows}) AS selected CROSS JOIN LATERAL (SELECT state NOT IN ('failed', 'discarded') AS content) AS c
-				ORDER BY due_at, arrival LIMIT $4) AS p
+				ORDER BY turn, due_at, arrival LIMIT $4) AS p
 			LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE p.content AND p.payload IS NULL AND seq = p.seq OFFSET 0) AS l ON true) AS page
 		WHERE coalesce(bytes, 0) < $5
-		ORDER BY due_at, arrival`
+		ORDER BY turn, due_at, arrival`
 
 	// nextDueSQL returns the server's time, when the next message becomes due, and whether it is a
 	// scheduled one. nextScheduledSQL does the same for the first scheduled message after $3.
@@ -65,8 +64,10 @@ type DueQuery struct {
 	Limit int
 	// Except are the numbers to leave out.
 	Except []int64
-	// Timed selects only messages that waited for a time.
-	Timed bool
+	// Room is the maximum number of messages from each band: retried by an operator, unblocked, replayed,
+	// and timed. First is the index of the band that comes first.
+	Room  [inflight.Bands]int
+	First int
 	// SkipScheduled leaves out scheduled messages. The search ends after a few thousand of them.
 	SkipScheduled bool
 	// ScheduledUpTo, unless zero, selects only messages that are scheduled up to that time.
@@ -75,8 +76,10 @@ type DueQuery struct {
 
 // DuePage is the result of Cursor.ReadDue. Its times are the server's, and zero means none.
 type DuePage struct {
-	// Rows are ordered by due time and arrival.
+	// Rows are ordered by band, due time and arrival.
 	Rows []relay.Delivery
+	// Bands has, for each row, its index in DueQuery.Room.
+	Bands []int
 	// Scheduled has, for each row that is a scheduled message, its due time.
 	Scheduled []time.Time
 	// Full means that the page has reached the limit or relay.PageBytes.
@@ -100,26 +103,26 @@ func (c *Cursor) TakenAt() time.Time { return c.takenAt }
 // next is how long it takes until another message becomes due, by the server's clock. It is negative
 // if none is scheduled.
 func (c *Cursor) Due(ctx context.Context, max int, timed bool, except []int64) (due []relay.Delivery, next time.Duration, err error) {
-	page, err := c.ReadDue(ctx, DueQuery{Limit: max, Timed: timed, Except: except})
+	q := DueQuery{Limit: max, Except: except}
+	for band := range q.Room {
+		if !timed || band == inflight.Timed {
+			q.Room[band] = max
+		}
+	}
+	page, err := c.ReadDue(ctx, q)
 	return page.Rows, page.Next, err
 }
 
-// rows returns the SQL for {rows} in dueSQL, and the value of $7.
-func (q *DueQuery) rows(singleRun bool) (string, pgtype.Timestamptz) {
+// rows returns the SQL for {rows} in dueSQL, and the arguments from $7 on.
+func (q *DueQuery) rows(singleRun bool) (string, []any) {
 	if !q.ScheduledUpTo.IsZero() {
-		return scheduledRowsSQL, pgtype.Timestamptz{Time: q.ScheduledUpTo, Valid: true}
+		return scheduledRowsSQL, []any{q.ScheduledUpTo}
 	}
-	rows, from := dueRowsSQL, pgtype.Timestamptz{InfinityModifier: pgtype.NegativeInfinity, Valid: true}
-	if q.Timed {
-		from = pgtype.Timestamptz{Time: schedule.Epoch, Valid: true}
+	args := []any{q.First}
+	for _, room := range q.Room {
+		args = append(args, min(room, q.Limit))
 	}
-	if singleRun {
-		rows += finiteSQL
-	}
-	if q.SkipScheduled {
-		rows = `SELECT * FROM (` + rows + ` ORDER BY due_at, arrival LIMIT $4::bigint + ` + strconv.Itoa(schedule.MaxSkipped) + `) AS due WHERE NOT ` + isScheduledSQL
-	}
-	return rows, from
+	return bandRowsSQL(singleRun, q.SkipScheduled), args
 }
 
 // ReadDue is like Due, but can tell scheduled messages from the others.
@@ -131,15 +134,15 @@ func (c *Cursor) ReadDue(ctx context.Context, q DueQuery) (DuePage, error) {
 		nextScheduled bool
 	)
 	q.ScheduledUpTo = q.ScheduledUpTo.Truncate(time.Microsecond)
-	selected, bound := q.rows(contract.IsSingleRun(ctx))
+	selected, bounds := q.rows(contract.IsSingleRun(ctx))
 	statement := c.schema.LogSQL(strings.Replace(dueSQL, "{rows}", selected, 1), c.claim.Shard)
-	batch.Queue(statement, c.claim.Route, c.claim.Shard, q.Except, q.Limit, relay.PageBytes, c.takenAt, bound).Query(func(rows pgx.Rows) error {
-		return page.scan(rows, q.Limit)
+	batch.Queue(statement, append([]any{c.claim.Route, c.claim.Shard, q.Except, q.Limit, relay.PageBytes, c.takenAt}, bounds...)...).Query(func(rows pgx.Rows) error {
+		return page.scan(rows, &q)
 	})
 	onlyScheduled := !q.ScheduledUpTo.IsZero()
 	nextSQL, args := nextDueSQL, []any{c.claim.Route, c.claim.Shard}
 	if onlyScheduled {
-		nextSQL, args = nextScheduledSQL, append(args, bound)
+		nextSQL, args = nextScheduledSQL, append(args, q.ScheduledUpTo)
 	}
 	batch.Queue(c.schema.sql(nextSQL), args...).QueryRow(func(row pgx.Row) error { return row.Scan(&page.Now, &next, &nextScheduled) })
 	if err := c.DB().SendBatch(ctx, &batch).Close(); err != nil {
@@ -156,21 +159,23 @@ func (c *Cursor) ReadDue(ctx context.Context, q DueQuery) (DuePage, error) {
 	return page, nil
 }
 
-func (p *DuePage) scan(rows pgx.Rows, limit int) error {
+func (p *DuePage) scan(rows pgx.Rows, q *DueQuery) error {
+	var turn int
 	var scheduled pgtype.Timestamptz
 	for bytes := 0; rows.Next(); {
-		d, err := scanParked(rows, &scheduled)
+		d, err := scanParked(rows, &scheduled, &turn)
 		if err != nil {
 			return err
 		}
 		p.Rows, p.Scheduled = append(p.Rows, d), append(p.Scheduled, scheduled.Time)
+		p.Bands = append(p.Bands, (q.First+turn)%inflight.Bands)
 		bytes += len(d.Message.Payload)
-		p.Full = len(p.Rows) == limit || bytes >= relay.PageBytes
+		p.Full = len(p.Rows) == q.Limit || bytes >= relay.PageBytes
 	}
 	return rows.Err()
 }
 
-func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz) (relay.Delivery, error) {
+func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz, turn *int) (relay.Delivery, error) {
 	d := relay.Delivery{Parked: true, State: outbox.StatePending}
 	m := &d.Message
 	var state outbox.State
@@ -178,7 +183,7 @@ func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz) (relay.Delivery, err
 	var gone *bool
 	var n Nullables
 	err := row.Scan(&d.Seq, &d.Arrival, &state, &closes, &d.Again, &m.Replay, &d.Attempts, &gone, &expired, &m.ID, &m.Topic, &m.Key, &m.Type, &m.ContentType,
-		&n.Headers, &m.Payload, &m.CreatedAt, &n.NotBefore, &n.Expires, scheduled)
+		&n.Headers, &m.Payload, &m.CreatedAt, &n.NotBefore, &n.Expires, scheduled, turn)
 	if err != nil {
 		return d, err
 	}
@@ -186,6 +191,9 @@ func scanParked(row pgx.Row, scheduled *pgtype.Timestamptz) (relay.Delivery, err
 		return d, errHidden
 	}
 	n.Into(m)
+	if d.Arrival < 0 && m.Replay != 0 {
+		d.Arrival += replayOffset
+	}
 	d.Retried = state == outbox.StateRetrying && d.Attempts == 0
 	switch {
 	case closes:

@@ -77,6 +77,8 @@ type Progress struct {
 	// is 0, nothing new is known. It is not simply the snapshot of this transaction. The sequence
 	// may have gone back, and then new messages have old numbers.
 	Seen uint64
+	// Promote says, by key, how many blocked messages are due once nothing closes it. The default is 16.
+	Promote map[string]int
 }
 
 // Settle writes the progress and the outcomes in one transaction, and extends the lease. xid is the
@@ -174,7 +176,7 @@ func (c *Cursor) sendSettle(ctx context.Context, statement string, args []any, p
 		}
 	}
 	if changes != nil {
-		c.queueParkedChanges(&batch, changes)
+		c.queueParkedChanges(&batch, changes, p.Promote)
 	}
 	err := c.pool.SendBatch(ctx, &batch).Close()
 	if sqlState(err) == divisionByZero {
@@ -189,11 +191,10 @@ func (c *Cursor) sendSettle(ctx context.Context, statement string, args []any, p
 
 // parkedChanges is what some outcomes change among the parked messages.
 type parkedChanges struct {
-	fromLog, fromParked parkedRows      // messages to park, and parked messages to change
-	sent                []int64         // numbers of sent messages, which leave the table
-	touchedKeys         []string        // their order may change
-	refusedKeys         []string        // touchedKeys that have one more message in their way
-	unblockedKeys       map[string]bool // by key: one of its parked messages is not blocked any more
+	fromLog, fromParked parkedRows // messages to park, and parked messages to change
+	sent                []int64    // numbers of sent messages, which leave the table
+	touchedKeys         []string   // their order may change
+	refusedKeys         []string   // touchedKeys that have one more message in their way
 	// parkedTwice is set if a message from the message table was parked already.
 	parkedTwice bool
 	// newlyBlocked are the blocked messages that take their place in their key now, in order.
@@ -235,7 +236,7 @@ func (r *parkedRows) add(o *relay.Outcome, hold bool) {
 // parkedChangesOf returns what the outcomes change among the parked messages. It returns nil if all
 // messages came from the message table and were sent.
 func parkedChangesOf(outcomes []relay.Outcome, hold bool) *parkedChanges {
-	p := parkedChanges{unblockedKeys: map[string]bool{}}
+	var p parkedChanges
 	touched, refused := map[string]bool{}, map[string]bool{}
 	for i := range outcomes {
 		o := &outcomes[i]
@@ -261,12 +262,9 @@ func parkedChangesOf(outcomes []relay.Outcome, hold bool) *parkedChanges {
 			touched[key] = true
 			p.touchedKeys = append(p.touchedKeys, key)
 		}
-		switch blocked := o.State == outbox.StateBlocked; {
-		case o.Closes(hold) && !blocked && !refused[key]:
+		if o.Closes(hold) && o.State != outbox.StateBlocked && !refused[key] {
 			refused[key] = true
 			p.refusedKeys = append(p.refusedKeys, key)
-		case d.Parked && !blocked:
-			p.unblockedKeys[key] = true
 		}
 	}
 	if p.sent == nil && p.fromLog.seqs == nil && p.fromParked.seqs == nil {

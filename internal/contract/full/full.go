@@ -43,6 +43,7 @@ type CommonLease interface {
 	relay.DeathCounter     // a message that crashes the relay does not do so for ever
 	relay.PassedCounter    // the relay reports messages that a route had passed before it got their topic
 	contract.DiscardFinder // a discard stops a message that already waits in the relay's memory
+	contract.ParkedLimiter // parked messages leave room for new ones
 	contract.Clock         // a message that waits in the relay's memory expires on time
 	contract.Finisher      // relay.Relay.RunOnce
 }

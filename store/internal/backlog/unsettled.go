@@ -25,7 +25,7 @@ type stratum struct {
 	oldest, oldestAny time.Time // of the route's topics, and of all
 }
 
-// CountUnsettled is for stores whose routes read past open transactions. There, an unsettled number
+// CountUnsettled counts the messages among the unsettled numbers. Such a number
 // may have no committed message, or one of another topic. unsettled has these numbers by the index of
 // their route. Before the call, Pending counts each as a message. CountUnsettled corrects Pending and
 // OldestPending. Call it before Count. After an error the routes are unchanged.

@@ -3,9 +3,13 @@ package sqlstore
 import (
 	"context"
 	"encoding/json"
+	"math"
+	"slices"
+	"time"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/store/internal/backlog"
 )
 
@@ -17,9 +21,41 @@ const windowTopicsSQL = `{sqlite}WITH w AS MATERIALIZED (SELECT value ->> 0 AS r
 	FROM JSON_TABLE({utf8 ?}, '$[*]' COLUMNS (route INT PATH '$[0]', NESTED PATH '$[1][*]' COLUMNS (seq BIGINT PATH '$'))) AS w
 	STRAIGHT_JOIN {log} AS l {index PRIMARY} ON l.seq = w.seq{end} GROUP BY 1, 2`
 
+// noteUnsettled remembers a shard's unsettled numbers for countBacklog, unless the route takes all topics.
+func (r *statusReader) noteUnsettled(route string, s admin.ShardStatus, numbers numset.Set) {
+	if slices.Contains(s.Topics, "**") {
+		return
+	}
+	if r.unsettled == nil {
+		r.unsettled = map[string][]backlog.Window{}
+	}
+	numbers = numbers.UpTo(min(s.Position, maxNumber)) // others can only have been written by hand
+	numbers.Remove(math.MinInt64, 0)
+	for _, n := range numbers.Ranges() {
+		r.unsettled[route] = append(r.unsettled[route], backlog.Window{Shard: s.Shard, First: n.First, Last: n.Last})
+	}
+}
+
 // countBacklog makes Pending of the routes count only their own messages.
-func countBacklog(ctx context.Context, tx *transaction, routes []admin.RouteStatus) error {
-	return backlog.Count(routes, func(windows []backlog.Window, found func(int, int, string, int64)) error {
+func (r *statusReader) countBacklog(routes []admin.RouteStatus) error {
+	unsettled := map[int][]backlog.Window{}
+	for i := range routes {
+		if windows := r.unsettled[routes[i].Name]; windows != nil {
+			unsettled[i] = windows
+		}
+	}
+	read := windowReader(r.ctx, r.tx)
+	err := backlog.CountUnsettled(routes, unsettled, func(windows []backlog.Window, found func(int, int, string, int64, time.Time)) error {
+		return read(windows, func(shard, route int, topic string, n int64) { found(shard, route, topic, n, time.Time{}) })
+	})
+	if err != nil {
+		return err
+	}
+	return backlog.Count(routes, read)
+}
+
+func windowReader(ctx context.Context, tx *transaction) backlog.Reader {
+	return func(windows []backlog.Window, found func(int, int, string, int64)) error {
 		byShard := map[int][][]any{}
 		for _, w := range windows {
 			window := []any{w.Route, w.First, w.Last}
@@ -51,5 +87,5 @@ func countBacklog(ctx context.Context, tx *transaction, routes []admin.RouteStat
 			}
 		}
 		return nil
-	})
+	}
 }

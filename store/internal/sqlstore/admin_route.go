@@ -126,7 +126,7 @@ func (a *Admin) keepRelaysAway(ctx context.Context, tx *transaction, route strin
 		}
 	}
 	routes := []admin.RouteStatus{*r.route(route)}
-	if err := countBacklog(ctx, tx, routes); err != nil {
+	if err := r.countBacklog(routes); err != nil {
 		return 0, err
 	}
 	// On MySQL, this adds the committed messages that have no number yet.

@@ -168,6 +168,9 @@ func scanItem(scan func(...any) error) (item admin.Item, err error) {
 			return item, err
 		}
 	}
+	if due.Valid && due.Int64 <= 0 { // at once
+		due = changed
+	}
 	item.Topic, item.Key, item.Type, item.CreatedAt = topic.String, key.String, typ.String, fromMicros(created)
 	item.NotBefore, item.Expires, item.DueAt, item.ChangedAt = fromMicros(notBefore), fromMicros(expires), fromMicros(due), fromMicros(changed)
 	if item.State = outbox.State(state.String); item.State == outbox.StateFailed || item.State == outbox.StateDiscarded {

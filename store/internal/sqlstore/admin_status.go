@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/backlog"
 	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
@@ -83,6 +84,8 @@ type statusReader struct {
 	each    *batch
 	options admin.StatusOptions
 	status  admin.Status
+
+	unsettled map[string][]backlog.Window // by route: numbers that may belong to other topics
 }
 
 func (r *statusReader) read() []error {
@@ -124,7 +127,7 @@ func (r *statusReader) read() []error {
 		errs = append(errs, r.parked(&r.status.Routes[i]))
 	}
 	errs = append(errs, unrouted.AddStatus(r.ctx, r.tx.coverage(), r.options, &r.status))
-	return append(errs, countBacklog(r.ctx, r.tx, r.status.Routes), r.admin.database.AddStatus(r.ctx, r.tx.tx, &r.status))
+	return append(errs, r.countBacklog(r.status.Routes), r.admin.database.AddStatus(r.ctx, r.tx.tx, &r.status))
 }
 
 func (r *statusReader) route(name string) *admin.RouteStatus {
@@ -175,6 +178,7 @@ func (r *statusReader) cursor(c *cursorStatus) error {
 		s.LeaseUntil = time.UnixMicro(c.expires).UTC()
 	}
 	route.Add(s)
+	r.noteUnsettled(name, s, set)
 	if r.options.RoutesOnly || s.Tail == s.Position && set.Empty() {
 		return nil
 	}

@@ -11,11 +11,12 @@ import (
 
 // Finish implements contract.Finisher.
 func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
-	var micros sql.NullInt64
-	if err := l.reads.QueryRowContext(ctx, firstDueSQL, l.claim.Route, l.claim.Shard).Scan(&micros); err != nil {
+	var due sql.NullInt64
+	var now int64
+	if err := l.reads.QueryRowContext(ctx, firstDueSQL, l.claim.Route, l.claim.Shard).Scan(&due, &now); err != nil {
 		return contract.NextDue{}, l.store.dialect.errorf("read when the next parked message is due: %w", err)
 	}
-	return contract.NextDue{Any: micros.Valid, In: time.Duration(min(max(micros.Int64, 0), math.MaxInt64/1000)) * time.Microsecond}, nil
+	return contract.NextDue{Any: due.Valid, In: time.Duration(min(max(due.Int64, now)-now, math.MaxInt64/1000)) * time.Microsecond}, nil
 }
 
 // awaitNumbers makes a single run include the messages that had no number when it took the lease.

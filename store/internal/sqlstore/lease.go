@@ -9,11 +9,13 @@ import (
 	"math"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/db/stride"
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
 )
@@ -50,16 +52,17 @@ type lease struct {
 	repaired   error       // says what repairNumbers has done
 	passed     passed
 
+	fragments atomic.Int64 // see Fragments
+
 	mu       sync.Mutex
 	deadline time.Time
 	// pos is the highest number that the lease has read.
 	pos int64
-	// unsettled are the numbers up to pos without an outcome. backlog are those of them that this
-	// lease still has to read.
-	unsettled, backlog numset.Set
-	// inFlight are the parked messages that this lease has handed out. They stay here until they
-	// are settled, also if they are returned.
-	inFlight map[int64]bool
+	// unsettled and backlog are the numbers up to pos without an outcome. This lease has read the former,
+	// and still has to read the latter.
+	unsettled inflight.Numbers
+	backlog   numset.Set
+	parked    inflight.Parked
 	// settleCount is how many settles have ended. It shows whether one ended during a read.
 	settleCount int
 	settled     chan struct{} // of capacity one: outcomes were settled, which may have made parked messages due
@@ -110,7 +113,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	if err != nil {
 		return nil, s.dialect.errorf("acquire: %w", err)
 	}
-	l := &lease{store: s, origin: origin, claim: claim, subscriber: coverage.RequestOf(ctx), queries: queriesOf(claim.Shard), inFlight: map[int64]bool{}, settled: make(chan struct{}, 1), pollInterval: minPollInterval, pageRows: pageSize}
+	l := &lease{store: s, origin: origin, claim: claim, subscriber: coverage.RequestOf(ctx), queries: queriesOf(claim.Shard), settled: make(chan struct{}, 1), pollInterval: minPollInterval, pageRows: pageSize}
 	l.reads = reader{s.dialect, func(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
 		return s.engine.Query(ctx, origin, text, args...)
 	}}
@@ -212,14 +215,14 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 	if c.pos > last {
 		return l.repairNumbers(ctx, tx, last, c.pos)
 	}
-	if l.unsettled, err = decodeNumbers(c.unsettled); err != nil {
+	if l.backlog, err = decodeNumbers(c.unsettled); err != nil {
 		return fmt.Errorf("the cursor of route %q, shard %d, is damaged: %w", l.claim.Route, l.claim.Shard, err)
 	}
 	// The cursor can have no numbers that it has not passed, unless somebody has written them by
 	// hand. Those are read as new messages.
-	l.unsettled.Remove(math.MinInt64, 0)
-	l.unsettled.Remove(c.pos+1, math.MaxInt64)
-	l.pos, l.readBefore, l.lastNumber, l.backlog = c.pos, c.pos, last, l.unsettled.Clone()
+	l.backlog.Remove(math.MinInt64, 0)
+	l.backlog.Remove(c.pos+1, math.MaxInt64)
+	l.pos, l.readBefore, l.lastNumber = c.pos, c.pos, last
 	covered, err := l.chooseTopics(ctx, tx)
 	if err != nil {
 		return err
@@ -234,10 +237,10 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 	if err != nil {
 		return fmt.Errorf("take the cursor: %w", err)
 	}
-	l.lastState.pos, l.lastState.unsettled, l.lastState.leaseTakenAt = c.pos, encodeNumbers(l.unsettled), l.takenAt
+	l.lastState.pos, l.lastState.unsettled, l.lastState.leaseTakenAt = c.pos, encodeNumbers(l.backlog), l.takenAt
 	l.lastState.origin = l.origin
 	if c.exists && c.topics != jsonList(l.claim.Topics) {
-		l.passed = passed{c.topics, l.lastState.started, c.pos, l.unsettled.Clone()}
+		l.passed = passed{c.topics, l.lastState.started, c.pos, l.backlog.Clone()}
 	}
 	l.closedKeys, err = loadClosedKeys(ctx, tx, &l.claim)
 	return err

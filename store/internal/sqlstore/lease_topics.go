@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	recallWaitingSQL = `UPDATE postrider_parked {index by_state} SET due = 0, changed_at = {now} WHERE route = ? AND shard = ? AND state = 'pending' AND error = ?`
+	recallWaitingSQL = `UPDATE postrider_parked {index by_state} SET due = ` + recalledDueSQL + `, changed_at = {now} WHERE route = ? AND shard = ? AND state = 'pending' AND error = ?`
 	outdatedSQL      = `SELECT outdated FROM postrider_cursor WHERE route = ? AND shard = ? AND token = ?`
 )
 

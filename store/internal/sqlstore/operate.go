@@ -26,7 +26,7 @@ var actions = map[admin.Action]struct{ find, change string }{
 	// without it, the message goes out late.
 	admin.Retry: {parkedKeySQL + ` AND state <> 'blocked'` + notErasedSQL,
 		`UPDATE postrider_parked SET state = CASE WHEN state IN ('scheduled', 'pending') THEN state ELSE 'retrying' END,
-		due = 0, attempts = 0, expires = NULL, changed_at = {now}` + oneParkedSQL},
+		due = ` + retriedDueSQL + `, attempts = 0, expires = NULL, changed_at = {now}` + oneParkedSQL},
 	admin.Release: {parkedKeySQL + ` AND state = 'failed' AND closes AND due IS NULL`,
 		`UPDATE postrider_parked SET due = 0, changed_at = {now}` + oneParkedSQL},
 	admin.Discard: {parkedKeySQL + ` AND state <> 'discarded'`,
@@ -73,7 +73,7 @@ func operate(ctx context.Context, tx *transaction, op admin.Operation) (changed 
 		}
 		changed, touched = append(changed, seq), append(touched, keys[i].String)
 	}
-	if err := orderKeys(ctx, each, op.Route, op.Shard, touched); err != nil {
+	if err := orderKeys(ctx, each, op.Route, op.Shard, touched, nil); err != nil {
 		return nil, err
 	}
 	return changed, nil

@@ -22,7 +22,7 @@ const (
 	parkCopySQL = `INSERT INTO postrider_parked (route, shard, seq, key, attempts, error, changed_at,
 		id, topic, type, payload, content_type, headers, not_before, created_at, state, due, replay, expires)
 	SELECT ?1, ?2, seq, key, 0, '', {now}, id, topic, type, payload, content_type, headers, not_before, created_at, `
-	replaySQL = parkCopySQL + `'pending', 0, (SELECT value FROM postrider_meta WHERE name = 'replays'), NULL FROM {log} WHERE seq = ?3`
+	replaySQL = parkCopySQL + `'pending', ` + replayedDueSQL + `, (SELECT value FROM postrider_meta WHERE name = 'replays'), NULL FROM {log} WHERE seq = ?3`
 	// sendFirstSQL parks a message that was never sent. As a scheduled message, it joins its key's order.
 	sendFirstSQL = parkCopySQL + `'scheduled', {greatest}({now}, coalesce(not_before, 0)), 0, expires FROM {log} WHERE seq = ?3`
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -13,9 +14,6 @@ import (
 // pending, or one that failed under hold. The blocked messages of the key, its followers, have no
 // due time then. When the key opens, the earliest followers get one, a page at a time. This is
 // called promotion.
-
-// promotePage is how many followers of one key become due at a time.
-const promotePage = 500
 
 const (
 	// keyClosedSQL tells whether a key is closed. A message that an operator has settled (failed or
@@ -44,7 +42,7 @@ const (
 
 // orderKeys promotes the followers of the open keys, and takes the due time from those of the closed
 // ones. The empty key is always open, because it orders nothing. orderKeys flushes the batch.
-func orderKeys(ctx context.Context, each *batch, route string, shard int, keys []string) error {
+func orderKeys(ctx context.Context, each *batch, route string, shard int, keys []string, pages inflight.Pages) error {
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
 	closed := make([]bool, len(keys))
@@ -58,9 +56,9 @@ func orderKeys(ctx context.Context, each *batch, route string, shard int, keys [
 	}
 	for i, key := range keys {
 		if closed[i] { // the promoted followers are the first ones, or almost
-			each.exec(ctx, setDueSQL, route, shard, key, 2*promotePage, nil)
+			each.exec(ctx, setDueSQL, route, shard, key, inflight.DemotePage, nil)
 		} else {
-			each.exec(ctx, setDueSQL, route, shard, key, promotePage, 0)
+			each.exec(ctx, setDueSQL, route, shard, key, pages.Of(key), 0)
 		}
 	}
 	return each.flush(ctx)
@@ -76,7 +74,7 @@ func loadClosedKeys(ctx context.Context, tx *transaction, claim *relay.Claim) (c
 	}
 	keys, err := collect(ctx, tx, scanValue[string], blockedKeysSQL, claim.Route, claim.Shard)
 	if err == nil {
-		err = orderKeys(ctx, tx.batch(), claim.Route, claim.Shard, keys)
+		err = orderKeys(ctx, tx.batch(), claim.Route, claim.Shard, keys, nil)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("order the keys with blocked messages: %w", err)

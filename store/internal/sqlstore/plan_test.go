@@ -19,7 +19,7 @@ func CheckPlans(t *testing.T, db *sql.DB) {
 		"new":          {q.readNew, "SEARCH postrider_log_0 USING INTEGER PRIMARY KEY (rowid>?)", false},
 		"range":        {q.readRange, "SEARCH postrider_log_0 USING INTEGER PRIMARY KEY (rowid>? AND rowid<?)", false},
 		"parked":       {q.readParked, "SEARCH p USING INTEGER PRIMARY KEY (rowid=?)", true},
-		"due":          {dueSQL, "USING INDEX postrider_parked_due (route=? AND shard=? AND due<?)", false},
+		"due":          {dueSQL, "USING INDEX postrider_parked_due (route=? AND shard=? AND due>? AND due<?)", false},
 		"scheduled":    {scheduledSQL, "USING INDEX postrider_parked_due (route=? AND shard=? AND due>?)", false},
 		"first due":    {firstDueSQL, "postrider_parked_due (route=? AND shard=? AND due>?)", false},
 		"next due":     {nextDueSQL, "postrider_parked_due (route=? AND shard=? AND due>?)", false},

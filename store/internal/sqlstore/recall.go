@@ -10,7 +10,7 @@ const (
 	// lockLeaseSQL finds the cursor's row only if it has the lease's token. It changes nothing.
 	lockLeaseSQL = `UPDATE postrider_cursor SET token = token WHERE route = ? AND shard = ? AND token = ?`
 	// recallSQL makes pending messages due at once. ?3 has their numbers.
-	recallSQL = `UPDATE postrider_parked {index PRIMARY} SET due = {now}, changed_at = {now}
+	recallSQL = `UPDATE postrider_parked {index PRIMARY} SET due = ` + recalledDueSQL + `, changed_at = {now}
 	WHERE route = ?1 AND shard = ?2 AND state = 'pending' AND seq {in ?3}`
 )
 
@@ -37,5 +37,6 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 	if err != nil {
 		return l.store.dialect.errorf("make pending messages of shard %d of route %q due: %w", l.claim.Shard, l.claim.Route, err)
 	}
+	l.wake()
 	return nil
 }

@@ -2,14 +2,11 @@ package sqlstore
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
-	"math"
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/numset"
-	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -135,12 +132,13 @@ func (l *lease) hasRead(last int64) bool {
 // collectLog reads messages from the message table. Messages that were unsettled when the lease was
 // taken come first, and then new ones.
 func (l *lease) collectLog(ctx context.Context, limit int) (collected, error) {
+	limit = min(limit, l.pageRows)
 	l.mu.Lock()
-	backlog, pos := l.backlog.Clone(), l.pos
+	backlog, pos := l.backlog.Ranges(), l.pos
+	backlog = slices.Clone(backlog[:min(len(backlog), limit)])
 	l.mu.Unlock()
 
-	limit = min(limit, l.pageRows)
-	if backlog.Empty() {
+	if len(backlog) == 0 {
 		if contract.IsSingleRun(ctx) && pos >= l.lastNumber {
 			return collected{untilDue: -1}, nil
 		}
@@ -158,8 +156,8 @@ func (l *lease) collectLog(ctx context.Context, limit int) (collected, error) {
 		rows []row
 		err  error
 	)
-	last := pos
-	for _, r := range backlog.Ranges() {
+	last := backlog[len(backlog)-1].Last
+	for _, r := range backlog {
 		if rows, err = l.readMessages(ctx, rows, l.queries.readRange, r.First, r.Last, limit-len(rows)); err != nil {
 			return collected{}, err
 		}
@@ -186,156 +184,30 @@ func (l *lease) takeNew(rows []row, most int) []row {
 			if ds = append(ds, d); len(ds) == most {
 				break
 			}
+		} else {
+			l.unsettled.Skip(d.Seq)
 		}
 	}
 	l.stride.Saw(passed, len(ds), pageSize)
 	return ds
 }
 
-// takeBacklog removes the numbers up to last from backlog. If a row is missing, or its topic does
-// not match any more, its number is also removed from unsettled.
+// takeBacklog removes the numbers up to last from backlog. It returns the rows whose topic matches.
 func (l *lease) takeBacklog(rows []row, last int64) []row {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var wanted numset.Set
 	ds := rows[:0]
 	for _, d := range rows {
 		if l.takesTopic(d.Message.Topic) {
 			d.Again = d.Seq <= l.readBefore
-			wanted.Add(d.Seq, d.Seq)
+			l.unsettled.Add(d.Seq, d.Seq)
 			ds = append(ds, d)
+		} else {
+			l.unsettled.Skip(d.Seq)
 		}
 	}
-	read := l.backlog.UpTo(last)
-	for _, r := range read.Ranges() {
-		l.backlog.Remove(r.First, r.Last)
-		l.unsettled.Remove(r.First, r.Last)
-	}
-	for _, r := range wanted.Ranges() {
-		l.unsettled.Add(r.First, r.Last)
-	}
+	l.backlog.Remove(0, last)
 	return ds
-}
-
-const (
-	// dueSQL lists the messages that are due, in order. ?1 route, ?2 shard. It leaves out the
-	// scheduled messages that became due after ?3. SQLite needs no limit, since it reads row by row.
-	dueSQL = `SELECT arrival, seq, CASE state WHEN 'scheduled' THEN due ELSE 0 END, {now}
-	FROM postrider_parked {index by_due} WHERE route = ?1 AND shard = ?2 AND due <= {now}
-	AND (+due <= ?3 OR +state <> 'scheduled') ORDER BY due, arrival{sqlite}{mysql} LIMIT ?4{end}`
-	// firstDueSQL returns in how many microseconds the first message is due. When a query compares
-	// an index with a parameter, SQLite prepares the query again for each value. It does not do so
-	// for an expression. The + makes one.
-	firstDueSQL = `SELECT min(due) - {now} FROM postrider_parked WHERE route = +?1 AND shard = +?2 AND due IS NOT NULL`
-	// nextDueSQL does the same for messages that are not due yet.
-	nextDueSQL = `SELECT min(due) - {now} FROM postrider_parked WHERE route = ?1 AND shard = ?2 AND due > {now}`
-)
-
-// collectParked takes parked messages that are due and that are not in flight on this lease. It leaves
-// scheduled messages to the queue.
-func (l *lease) collectParked(ctx context.Context, limit int) (collected, error) {
-	l.mu.Lock()
-	settleCount, changingParked := l.settleCount, l.changingParked
-	l.mu.Unlock()
-	if changingParked {
-		return collected{untilDue: minPollInterval}, nil
-	}
-
-	if wait := noneDueFor - time.Since(l.noneDueAt); wait > 0 && l.savesRoundTrips(ctx) {
-		return collected{untilDue: wait}, nil
-	}
-	wait, err := l.untilDue(ctx, firstDueSQL)
-	if err == nil && !l.parkedChecked {
-		if l.parkedChecked = true; wait >= 0 {
-			l.queue.Expect(schedule.Epoch)
-		}
-	}
-	if err != nil || wait != 0 {
-		if wait < 0 {
-			l.noneDueAt = time.Now()
-		}
-		return collected{untilDue: wait}, err // most of the time, nothing is due
-	}
-	arrivals, err := l.dueArrivals(ctx, min(limit, l.pageRows))
-	if err != nil {
-		return collected{}, err
-	}
-	if len(arrivals) == 0 { // everything that is due is in flight or scheduled
-		wait, err := l.untilDue(ctx, nextDueSQL)
-		return collected{untilDue: wait}, err
-	}
-	rows, err := l.readMessages(ctx, nil, l.queries.readParked, jsonList(arrivals))
-	if err != nil {
-		return collected{}, err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.settleCount != settleCount || l.changingParked {
-		return collected{collectAgain: true, untilDue: -1}, nil // the settle may have changed what was read
-	}
-	for i := range rows {
-		l.inFlight[rows[i].Seq] = true
-		rows[i].Again = rows[i].dueSince <= l.takenAt
-	}
-	ds := readable(rows)
-	return collected{deliveries: ds, collectAgain: len(ds) == 0, untilDue: -1}, nil
-}
-
-// untilDue returns how long it takes until a parked message is due. It is negative if none will be.
-func (l *lease) untilDue(ctx context.Context, query string) (time.Duration, error) {
-	var micros sql.NullInt64
-	if err := l.reads.QueryRowContext(ctx, query, l.claim.Route, l.claim.Shard).Scan(&micros); err != nil {
-		return 0, fmt.Errorf("read when the next parked message is due: %w", err)
-	}
-	if !micros.Valid {
-		return -1, nil
-	}
-	return time.Duration(min(max(micros.Int64, 0), maxWait.Microseconds())) * time.Microsecond, nil
-}
-
-// dueArrivals returns the arrival numbers of the first messages that are due and not in flight. It
-// skips scheduled messages, and tells the queue of them. So that learns of those that an operator has added.
-func (l *lease) dueArrivals(ctx context.Context, max int) ([]int64, error) {
-	scheduledUntil := int64(math.MaxInt64)
-	if contract.IsSingleRun(ctx) {
-		scheduledUntil = l.takenAt
-	}
-	l.mu.Lock()
-	limit := max + len(l.inFlight)
-	l.mu.Unlock()
-	if l.queue.Due() {
-		limit += schedule.MaxSkipped
-	}
-	sent := time.Now()
-	rows, err := l.reads.QueryContext(ctx, dueSQL, l.claim.Route, l.claim.Shard, scheduledUntil, limit)
-	if err != nil {
-		return nil, fmt.Errorf("read the messages that are due: %w", err)
-	}
-	defer rows.Close()
-	var arrivals []int64
-	for skipped := 0; len(arrivals) < max && skipped <= schedule.MaxSkipped && rows.Next(); {
-		var arrival, seq, scheduled, now int64
-		if err := rows.Scan(&arrival, &seq, &scheduled, &now); err != nil {
-			return nil, fmt.Errorf("read the messages that are due: %w", err)
-		}
-		l.mu.Lock()
-		inFlight := l.inFlight[seq]
-		l.mu.Unlock()
-		switch {
-		case inFlight:
-		case scheduled > 0:
-			if skipped++; skipped == 1 {
-				l.clock.Observe(time.UnixMicro(now), sent)
-				l.queue.Expect(time.UnixMicro(scheduled))
-			}
-		default:
-			arrivals = append(arrivals, arrival)
-		}
-	}
-	if err := rows.Err(); err != nil {
-		return nil, fmt.Errorf("read the messages that are due: %w", err)
-	}
-	return arrivals, nil
 }
 
 // pageFull reports whether the deliveries have as many bytes as a page may.

@@ -29,7 +29,7 @@ const (
 	WHERE postrider_parked.arrival = taken.arrival`
 	takenSQL = `(
 		SELECT p.arrival, row_number() OVER (ORDER BY p.seq) AS n FROM postrider_parked AS p JOIN {log} AS l USING (seq)
-		WHERE p.shard = ?1 AND NOT coalesce(p.id = l.id, p.state = 'blocked' AND p.key = l.key AND l.created_at <= p.changed_at)
+		WHERE p.shard = ?1 AND NOT coalesce(p.id = l.id, p.state IN ('blocked', 'pending') AND p.key = l.key AND l.created_at <= p.changed_at)
 	) AS taken`
 
 	setLastNumberSQL = `{sqlite}DELETE FROM sqlite_sequence WHERE name = '{log}'; INSERT INTO sqlite_sequence VALUES ('{log}', ?1)

@@ -48,7 +48,7 @@ func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
 	return all, nil
 }
 
-// overdueSQL leaves out messages that are due at once (0). They have no due time, so they cannot be
+// overdueSQL leaves out messages that are due at once. They have no due time, so they cannot be
 // late.
 const overdueSQL = `SELECT route, min(due) FROM (
 	SELECT c.route, (SELECT due FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = c.shard AND due > 0 ORDER BY due LIMIT 1) AS due FROM postrider_cursor AS c

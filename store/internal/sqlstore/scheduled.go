@@ -3,10 +3,11 @@ package sqlstore
 import (
 	"context"
 	"fmt"
-	"maps"
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/schedule"
 )
 
@@ -40,7 +41,7 @@ func (l *lease) newQueue() *schedule.Queue {
 		Claim: func(seq int64) {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			l.inFlight[seq] = true
+			l.parked.Add(seq, "", inflight.Uncounted)
 		},
 	})
 }
@@ -141,7 +142,7 @@ func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (s
 // listScheduled returns the page of readScheduled with only the numbers and times of its rows.
 func (l *lease) listScheduled(ctx context.Context, upTo time.Time, limit int) (page schedule.Page, err error) {
 	l.mu.Lock()
-	inFlight := maps.Clone(l.inFlight) // the query may not see a settle that ends while it runs
+	inFlight := slices.Sorted(l.parked.All()) // the query may not see a settle that ends while it runs
 	l.mu.Unlock()
 	sent := time.Now()
 	rows, err := l.reads.QueryContext(ctx, scheduledSQL, l.claim.Route, l.claim.Shard, limit+len(inFlight)+1)
@@ -159,8 +160,9 @@ func (l *lease) listScheduled(ctx context.Context, upTo time.Time, limit int) (p
 			page.Now = time.UnixMicro(now)
 			l.clock.Observe(page.Now, sent)
 		}
+		_, handedOut := slices.BinarySearch(inFlight, r.Seq)
 		switch r.Due = time.UnixMicro(due); {
-		case inFlight[r.Seq]:
+		case handedOut:
 		case len(page.Rows) == limit || r.Due.After(upTo):
 			page.Next = r.Due
 		default:

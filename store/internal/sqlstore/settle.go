@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/erased"
 	"github.com/postrider/postrider/internal/db/sqltx"
+	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -25,6 +26,9 @@ const (
 	// of the message.
 	parkBlockedSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at)
 	VALUES (?1, ?2, ?3, ?4, 'blocked', ?7, CASE WHEN NOT ?7 THEN 0 END, ?5, ?6, {now})`
+	// parkPendingSQL does the same for a pending message. It has the first eight parameters of parkAgainSQL.
+	parkPendingSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at)
+	VALUES (?1, ?2, ?3, ?9, ?4, ?8, {now} + ?5, ?6, ?7, {now})`
 	// parkDeletedSQL is for a message that somebody has deleted from the message table while it was
 	// in flight. The message fails, and its row has what the relay knows of it.
 	parkDeletedSQL = `INSERT INTO postrider_parked (route, shard, seq, key, state, closes, due, attempts, error, changed_at, id, topic, type, created_at)
@@ -92,20 +96,10 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	l.deadline = before.Add(l.claim.TTL)
 	l.settleCount++
 	if len(outcomes) > 0 {
-		select {
-		case l.settled <- struct{}{}:
-		default:
-		}
+		l.wake()
 	}
-	for _, o := range outcomes {
-		switch {
-		case o.Returned(), o.Delivery.Parked && o.Kept:
-		case o.Delivery.Parked:
-			delete(l.inFlight, o.Delivery.Seq)
-		default:
-			l.unsettled.Remove(o.Delivery.Seq, o.Delivery.Seq)
-		}
-	}
+	l.unsettled.Remove(inflight.Settled(outcomes))
+	l.parked.Settle(outcomes)
 	return nil
 }
 
@@ -117,7 +111,7 @@ func (l *lease) announceSettle(outcomes []relay.Outcome) {
 	defer l.mu.Unlock()
 	for _, o := range outcomes {
 		if o.Kept {
-			l.inFlight[o.Delivery.Seq] = true
+			l.parked.Add(o.Delivery.Seq, "", inflight.Uncounted)
 		}
 		l.changingParked = l.changingParked || o.Kept || o.Delivery.Parked && o.State == outbox.StateBlocked
 	}
@@ -143,13 +137,13 @@ func checkOutcomes(outcomes []relay.Outcome) error {
 // records. twice is true if a message from the message table was parked already.
 func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []relay.Outcome, at *cursorState) (twice bool, err error) {
 	l.mu.Lock()
-	pos, unsettled := l.pos, l.unsettled.Clone()
-	l.mu.Unlock()
-	for _, o := range outcomes {
-		if !o.Delivery.Parked && !o.Returned() {
-			unsettled.Remove(o.Delivery.Seq, o.Delivery.Seq)
-		}
+	pos, unsettled := l.pos, l.unsettled.Without(inflight.Settled(outcomes))
+	l.fragments.Store(int64(len(unsettled.Ranges())))
+	for _, r := range l.backlog.Ranges() {
+		unsettled.Add(r.First, r.Last)
 	}
+	pages := l.parked.Promote(outcomes, l.claim.Hold)
+	l.mu.Unlock()
 	at.pos, at.unsettled = pos, encodeNumbers(unsettled)
 	moved, err := sqltx.Affected(tx.ExecContext(ctx, settleCursorSQL, pos, coverage.SettledTo(pos, unsettled), at.unsettled, leaseMicros(l.claim.TTL), l.survived, l.claim.Route, l.claim.Shard, l.token, l.lastState.pos))
 	if err != nil {
@@ -180,7 +174,7 @@ func (l *lease) recordOutcomes(ctx context.Context, tx *transaction, outcomes []
 		twice = twice || *where[i] == inParked && !o.Delivery.Parked
 		keys = append(keys, o.Delivery.Message.Key)
 	}
-	return twice, orderKeys(ctx, each, l.claim.Route, l.claim.Shard, keys)
+	return twice, orderKeys(ctx, each, l.claim.Route, l.claim.Shard, keys, pages)
 }
 
 // recordOutcome records an outcome that changes a parked row. where is the result of whereIsSQL.
@@ -191,6 +185,9 @@ func (l *lease) recordOutcome(ctx context.Context, each *batch, o *relay.Outcome
 	}
 	closes := o.Closes(l.claim.Hold)
 	outcome := []any{o.State, o.RetryAfter.Microseconds(), o.Attempts, strings.ToValidUTF8(o.Error, "\uFFFD"), closes, o.Class}
+	// A message that only waits for its turn needs no copy, because retention keeps it in the message table.
+	// But an operator's retry can clear an expiry only in a copy.
+	noCopy := o.State == outbox.StatePending && o.Class == "" && m.Expires.IsZero()
 	switch {
 	case o.State == outbox.StateSent:
 		exec(unparkSQL)
@@ -201,9 +198,13 @@ func (l *lease) recordOutcome(ctx context.Context, each *batch, o *relay.Outcome
 		exec(parkAgainSQL, outcome...)
 	case where == inParked:
 		exec(parkAgainSQL, outcome...)
-		exec(l.queries.fillCopy)
+		if !noCopy {
+			exec(l.queries.fillCopy)
+		}
 	case o.State == outbox.StateBlocked:
 		exec(parkBlockedSQL, m.Key, o.Attempts, o.Error, closes)
+	case where == inLog && noCopy:
+		exec(parkPendingSQL, append(outcome[:5], m.Key)...)
 	case where == inLog:
 		exec(l.queries.park, outcome...)
 		if m.ContentType == erased.ContentType {

@@ -50,6 +50,14 @@ func (l *lease) wait(ctx context.Context, before LogVersion, due time.Duration) 
 	}
 }
 
+// wake ends a wait, because parked messages may have become due.
+func (l *lease) wake() {
+	select {
+	case l.settled <- struct{}{}:
+	default:
+	}
+}
+
 // waitUntil returns true as soon as something was enqueued or settled.
 func (l *lease) waitUntil(ctx context.Context, before LogVersion, end time.Time) (bool, error) {
 	over := time.NewTimer(time.Until(end))

@@ -218,6 +218,8 @@ func (l *lease) KeepReceipts(ctx context.Context, route string, shard int, recei
 	return l.store.KeepReceipts(ctx, route, shard, receipts)
 }
 
+func (l *lease) LimitParked(messages, calls int) { l.inner.LimitParked(messages, calls) }
+
 func (l *lease) Recycle(empty []relay.Delivery) {
 	if recycler, ok := l.inner.(contract.Recycler[relay.Delivery]); ok {
 		recycler.Recycle(empty)

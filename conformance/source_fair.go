@@ -1,0 +1,154 @@
+package conformance
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// parkedLimit is small, so that a few hundred messages are a backlog.
+const parkedLimit = 64
+
+type fragmentCounter interface{ Fragments() int }
+
+// fairTests test that a backlog of one kind of message does not delay the others, or make settles costly.
+func fairTests[Tx any]() []storeTest[Tx] {
+	return []storeTest[Tx]{
+		{name: "a replay delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Replay, outbox.StateSent) }},
+		{name: "a bulk retry delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Retry, outbox.StateFailed) }},
+		{name: "hot keys leave room for another key", run: (*storeRig[Tx]).passHotKeys},
+		{name: "other topics do not fragment the cursor", run: (*storeRig[Tx]).interleaveTopics},
+	}
+}
+
+// acquireLimited skips the test for stores outside this module.
+func (r *storeRig[Tx]) acquireLimited(edit ...func(*relay.Claim)) relay.Lease {
+	r.tb.Helper()
+	lease := r.acquire(edit...)
+	limiter, ok := wrap.As[contract.ParkedLimiter](lease)
+	if !ok {
+		r.tb.Skip("the store does not limit parked messages")
+	}
+	limiter.LimitParked(parkedLimit, 1)
+	return lease
+}
+
+// overtakes receives until the named message comes. It adds the others to held, and settles none.
+func (r *storeRig[Tx]) overtakes(lease relay.Lease, name string, held *[]relay.Delivery) relay.Delivery {
+	r.tb.Helper()
+	for len(*held) <= parkedLimit {
+		page := r.receive(lease, 10)
+		if i := slices.Index(names(page), name); i >= 0 {
+			*held = slices.Concat(*held, page[:i], page[i+1:])
+			return page[i]
+		}
+		*held = append(*held, page...)
+	}
+	r.tb.Fatalf("%d parked messages are in flight before %s, want at most %d", len(*held), name, parkedLimit)
+	return relay.Delivery{}
+}
+
+func (r *storeRig[Tx]) passBulkAction(action admin.Action, from outbox.State) {
+	all := numbered(3 * parkedLimit)
+	r.enqueue(messages("k", all...)...)
+	lease := r.acquireLimited()
+	bulk := r.take(lease, len(all))
+	r.settle(lease, as(from, bulk...)...)
+	op := admin.Operation{Action: action, Route: "route"}
+	for _, d := range bulk {
+		op.Seqs = append(op.Seqs, d.Seq)
+	}
+	r.operate(op)
+	held := r.take(lease, parkedLimit/2)
+	next := func(name string) relay.Delivery { r.tb.Helper(); return r.overtakes(lease, name, &held) }
+
+	r.enqueue(message("k", "head"))
+	head := next("head")
+	r.enqueue(message("k", "follower"))
+	r.settle(lease, retrying(head, time.Millisecond), blocked(next("follower"))[0])
+	r.settle(lease, pending(next("head"), time.Hour))
+	recaller, _ := wrap.As[relay.Recaller](lease)
+	r.ok("recall", recaller.Recall(r.ctx, []int64{head.Seq}))
+	if action == admin.Replay {
+		r.settle(lease, retrying(next("head"), time.Hour))
+		r.operate(admin.Operation{Action: admin.Retry, Route: "route", Seqs: []int64{head.Seq}})
+	}
+	r.settle(lease, sent(next("head"))...)
+	r.settle(lease, sent(next("follower"))...)
+
+	m := message("k", "scheduled")
+	m.NotBefore = r.now().Add(100 * time.Millisecond)
+	r.enqueue(m)
+	if d := next("scheduled"); d.State == outbox.StateScheduled {
+		r.settle(lease, as(d.State, d)...)
+		r.settle(lease, sent(next("scheduled"))...)
+	}
+	if r.h.Admin != nil && !r.routeStatus("route").OldestDue.IsZero() {
+		r.tb.Fatalf("messages that are due at once count as overdue")
+	}
+
+	r.settle(lease, sent(held...)...)
+	for len(held) < len(all) {
+		page := r.receive(lease, len(all))
+		r.settle(lease, sent(page...)...)
+		held = append(held, page...)
+	}
+	if !slices.Equal(names(held), all) {
+		r.tb.Fatalf("received %v, want %v", names(held), all)
+	}
+}
+
+func (r *storeRig[Tx]) passHotKeys() {
+	const keys, each = 4, 100
+	lease := r.acquireLimited()
+	var heads []relay.Outcome
+	for k := range keys {
+		r.enqueue(messages(fmt.Sprint("hot", k), numbered(each)...)...)
+		got := r.take(lease, each)
+		heads = append(append(heads, retrying(got[0], 0)), blocked(got[1:]...)...)
+	}
+	r.enqueue(messages("quiet", "head", "follower")...)
+	quiet := r.take(lease, 2)
+	r.settle(lease, append(heads, retrying(quiet[0], 0), blocked(quiet[1])[0])...)
+	due := r.take(lease, keys+1)
+	r.settle(lease, sent(due[:keys]...)...)
+	for range 3 { // the pages grow
+		r.settle(lease, sent(r.receive(lease, parkedLimit)...)...)
+	}
+	r.settle(lease, sent(due[keys])...)
+	r.overtakes(lease, "follower", new([]relay.Delivery))
+}
+
+func (r *storeRig[Tx]) interleaveTopics() {
+	const n = 200
+	var all []outbox.Message
+	for _, m := range messages("k", numbered(n)...) {
+		all = append(all, m, outbox.Message{Topic: "other"})
+	}
+	r.enqueue(all...)
+	want := numbered(n)
+	for range 2 { // the second lease takes over
+		lease := r.acquireLimited(topics("orders"))
+		got := r.expect(lease, want...)
+		r.settle(lease, sent(got[0], got[n/2])...)
+		want = slices.Delete(want, n/2, n/2+1)[1:]
+		if counter, ok := wrap.As[fragmentCounter](lease); ok && (counter.Fragments() < 2 || counter.Fragments() > 12) {
+			r.tb.Fatalf("the cursor has %d ranges, want 2 to 12", counter.Fragments())
+		}
+		if r.h.Admin != nil {
+			listed := r.list(admin.Filter{States: []outbox.State{outbox.StatePending}}, n)
+			if counted := r.routeStatus("route").Pending; counted != int64(len(want)) || len(listed) != len(want) {
+				r.tb.Fatalf("%d messages are pending and %d are listed, want %d", counted, len(listed), len(want))
+			}
+		}
+	}
+	lease := r.acquire(topics("orders"))
+	r.settle(lease, sent(r.expect(lease, want...)...)...)
+	r.quiet(r.acquire(topics("orders")))
+}

@@ -1,0 +1,99 @@
+package poll_test
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/source/poll"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+func (w *world) wantAtMost(most int, query string) {
+	w.tb.Helper()
+	var n int
+	if err := w.pool.QueryRow(w.tb.Context(), query).Scan(&n); err != nil || n > most {
+		w.tb.Fatalf("%s: %d (%v), want at most %d", query, n, err, most)
+	}
+}
+
+func TestAnInterleavedBacklogKeepsTheCursorSmall(t *testing.T) {
+	w := newWorld(t)
+	n := testsize.Pick(3000, 500_000)
+	w.exec(`INSERT INTO postrider.log_0 (id, topic, payload) SELECT gen_random_uuid(), 't' || i % 2, '' FROM generate_series(1, $1::int) AS i`, 2*n)
+	store, err := poll.New(poll.Config{Pool: w.pool})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 2 { // the second lease takes over
+		lease, err := store.Acquire(t.Context(), relay.Claim{Route: "route", Owner: "a", TTL: time.Hour, Topics: []string{"t0"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		for range n / 1000 {
+			w.receiveSome(lease, 1000)
+			w.settle(lease)
+			w.wantAtMost(12, `SELECT count(*) FROM postrider.cursor, unnest(unsettled)`)
+		}
+		t.Logf("read %d messages in %v; the heap has %d MiB", n, time.Since(began), heapMiB())
+		if err := lease.Close(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestReadsDoNotScanAReplay(t *testing.T) {
+	w := newWorld(t)
+	n := testsize.Pick(5000, 100_000)
+	w.exec(`INSERT INTO postrider.log_0 (id, topic, payload) SELECT gen_random_uuid(), 't', '' FROM generate_series(1, $1::int)`, n)
+	w.acquire()
+	w.exec(`UPDATE postrider.cursor SET pos = $1, seen = pg_current_xact_id()`, n)
+	op := admin.Operation{Action: admin.Replay, Route: "route"}
+	for i := range n {
+		op.Seqs = append(op.Seqs, int64(i+1))
+	}
+	if _, err := pgstore.NewAdmin(w.pool, "").Change(t.Context(), op, &admin.Entry{Action: "replay"}); err != nil {
+		t.Fatal(err)
+	}
+	var read atomic.Value
+	w.rewrite = func(sql string) string {
+		if strings.Contains(sql, "AS band") {
+			read.Store(sql)
+		}
+		return sql
+	}
+	w.receiveSome(w.acquire(), 1)
+	for _, statistics := range []string{"none", "fresh"} {
+		var plans []struct {
+			Plan struct {
+				Hit  int `json:"Shared Hit Blocks"`
+				Read int `json:"Shared Read Blocks"`
+			}
+		}
+		err := w.pool.QueryRow(t.Context(), `EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) `+read.Load().(string),
+			"route", 0, []int64{1}, 500, relay.PageBytes, time.Now(), 0, 125, 500, 1, 250).Scan(&plans)
+		if err != nil || plans[0].Plan.Hit+plans[0].Plan.Read > 40 {
+			t.Errorf("statistics %s: the read touches %+v blocks (%v), want at most 40", statistics, plans, err)
+		}
+		t.Log(plans)
+		w.exec(`ANALYZE postrider.parked`)
+	}
+}
+
+func TestAnUntriedMessageIsParkedWithoutACopy(t *testing.T) {
+	w := newWorld(t)
+	w.enqueue(w.pool, "k", "x")
+	lease := w.acquire()
+	for range 2 {
+		w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StatePending, RetryAfter: time.Millisecond})
+		w.wantAtMost(0, `SELECT count(payload) FROM postrider.parked`)
+	}
+	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateFailed})
+	w.wantAtMost(0, `SELECT count(*) - count(payload) FROM postrider.parked`)
+}
