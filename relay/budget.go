@@ -20,15 +20,15 @@ const stallTick = 50 * time.Millisecond
 type budget struct {
 	maxMessages int
 	maxBytes    int64
+	slotBytes   int64
 	pageBytes   int64  // the most that is reserved for one page
 	stalled     func() // called again and again while there is no room; may be nil
 
 	mu       sync.Mutex
-	messages int           // in flight or reserved
-	bytes    int64         // in flight
-	reserved int64         // bytes
-	extra    int           // messages that are allowed beyond maxMessages
-	shut     bool          // the route must not receive anything for now
+	messages int   // in flight or reserved
+	bytes    int64 // in flight
+	reserved int64 // bytes
+	gate     readGate
 	waiting  int           // number of callers that wait in reserve
 	told     time.Time     // when stalled was called last
 	freed    chan struct{} // closed and replaced when room becomes free while callers wait
@@ -46,7 +46,7 @@ func newBudget(messages int, bytes int64, shards int) *budget {
 	bytes = max(bytes, 1)
 	return &budget{
 		maxMessages: messages, maxBytes: bytes, pageBytes: max(bytes/int64(2*max(shards, 1)), 1),
-		freed: make(chan struct{}),
+		slotBytes: max(bytes/int64(messages), 1), freed: make(chan struct{}),
 	}
 }
 
@@ -77,9 +77,6 @@ func (b *budget) reserve(ctx context.Context, want int, size int64) room {
 			b.stalled()
 		}
 		b.wait(ctx, freed)
-		b.mu.Lock()
-		b.waiting--
-		b.mu.Unlock()
 		if ctx.Err() != nil {
 			return room{}
 		}
@@ -88,10 +85,14 @@ func (b *budget) reserve(ctx context.Context, want int, size int64) room {
 
 // fit returns the room that is free for up to want messages. The caller holds mu.
 func (b *budget) fit(want int, size int64) room {
-	if b.shut {
+	if b.gate.shut {
 		return room{}
 	}
-	n := min(int64(b.maxMessages+b.extra-b.messages), (b.maxBytes-b.bytes-b.reserved)/size, int64(want))
+	messages, bytes := b.maxMessages, b.maxBytes
+	if b.gate.spare {
+		messages, bytes = messages-messages/8, bytes-bytes/8
+	}
+	n := min(int64(messages-b.messages), (bytes-b.bytes-b.reserved)/size, int64(want))
 	if n < 1 && b.bytes == 0 && b.messages < b.maxMessages {
 		n = 1 // a message larger than the limit must get through, too
 	}
@@ -99,7 +100,7 @@ func (b *budget) fit(want int, size int64) room {
 	return room{int(n), min(n*size, b.pageBytes)}
 }
 
-// wait returns when room becomes free, when ctx ends, or after stallTick.
+// wait returns when room becomes free, when ctx ends, or after stallTick. The caller has raised waiting.
 func (b *budget) wait(ctx context.Context, freed <-chan struct{}) {
 	var tick <-chan time.Time
 	if b.stalled != nil {
@@ -112,6 +113,9 @@ func (b *budget) wait(ctx context.Context, freed <-chan struct{}) {
 	case <-tick:
 	case <-ctx.Done():
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.waiting--
 }
 
 // received replaces a reservation by what has really come in.
@@ -137,22 +141,46 @@ func (b *budget) release(messages int, bytes int64) {
 	}
 }
 
-// lend allows that many messages beyond the limit, until the next call.
-func (b *budget) allowExtra(messages int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if messages > b.extra {
-		defer b.wake()
-	}
-	b.extra = messages
+// readGate restricts reserve.
+type readGate struct {
+	shut  bool // the route must not receive anything for now
+	spare bool // an eighth of the room is left for tryReserve
 }
 
-// shutDown says whether the route must stop receiving for now.
-func (b *budget) shutDown(shut bool) {
+func (b *budget) setGate(g readGate) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.shut = shut
+	b.gate = g
 	b.wake()
+}
+
+// tryReserve adds one message to a reservation if there is room, or with force.
+func (b *budget) tryReserve(r *room, size int64, force bool) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !force && (b.messages >= b.maxMessages || b.bytes+b.reserved+size > b.maxBytes) {
+		return false
+	}
+	b.messages, b.reserved = b.messages+1, b.reserved+size
+	r.messages, r.bytes = r.messages+1, r.bytes+size
+	return true
+}
+
+// awaitRelease waits like reserve, but only once.
+func (b *budget) awaitRelease(ctx context.Context) {
+	b.mu.Lock()
+	freed := b.freed
+	b.waiting++
+	b.mu.Unlock()
+	b.wait(ctx, freed)
+}
+
+// slots returns how many average parts of the room so many bytes take, at least one.
+func (b *budget) slots(bytes int64) int {
+	if bytes <= b.slotBytes {
+		return 1
+	}
+	return int((bytes-1)/b.slotBytes) + 1
 }
 
 // wake makes waiting callers of reserve look again. The caller holds mu.

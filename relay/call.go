@@ -5,14 +5,17 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/health"
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // batch contains the messages of one Publish call. It never changes.
 type batch struct {
-	items  []*item
-	single bool // the message is published alone
-	probe  bool // the message probes whether the destination is back
-	run    bool // the messages are a run of one key
+	items []*item
+	flow  schedule.Flow // whose turn it is
+	probe *health.Probe // not nil: the message probes whether the destination is back
+	scout bool          // see openings
+	run   bool          // the messages are a run of one key
 }
 
 // heads returns the messages that were taken out of the outlet.
@@ -28,11 +31,10 @@ func (b *batch) heads() []*item {
 type call struct {
 	batch
 	outlet   *outlet
-	breaker  *breaker // the destination's when the messages were taken
 	began    time.Time
 	deadline time.Time // end of the lease
 	number   uint64    // among the calls of the route, from 1
-	passes   uint64    // passes of the destination when the call began
+	answers  uint64    // clear answers of the destination when the call began
 	late     bool      // it has run out of time
 	cut      bool      // it got less time than usual
 
@@ -68,11 +70,11 @@ func (r *route) nextCall() *call {
 // takeCall returns the next call, or nil if nothing may be published now. The destinations
 // take turns.
 func (r *route) takeCall(now time.Time) *call {
-	if r.calls >= r.maxCalls() {
+	if r.awaitsRate || r.calls >= r.maxCalls() {
 		return nil
 	}
-	for range r.runnable.len() {
-		d := r.runnable.pop()
+	for range r.runnable.Len() {
+		d := r.runnable.Pop()
 		if c := d.take(now); c != nil {
 			d.enqueue()
 			return c
@@ -86,8 +88,10 @@ func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
 	c := &call{batch: b, outlet: o, began: now, credit: r.rateCredit.take(len(b.items), now)}
 	r.calls += r.weight(len(o.to.calls))
 	r.publishing += len(b.items)
-	if b.probe {
+	if b.probe != nil {
 		r.probing++
+	} else if r.limiter != nil {
+		r.awaitsRate = true
 	}
 	c.round = o.to.pace.began(now)
 	o.w.callBegan(c)
@@ -98,7 +102,7 @@ func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
 // waitToStart waits for the rate limit, and then for the handler's connection. It returns false if the
 // messages may no longer be published.
 func (r *route) waitToStart(c *call) bool {
-	limited := r.limiter != nil && !c.probe
+	limited := r.limiter != nil && c.probe == nil
 	if !limited && r.pool.reserve == nil {
 		return true
 	}
@@ -109,14 +113,14 @@ func (r *route) waitToStart(c *call) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w, d, now := c.outlet.w, c.outlet.to, time.Now()
-	if w.ctx.Err() != nil || d.isAway() && !c.probe || !w.mayPublish(now) || slices.ContainsFunc(c.items, w.discarded) {
+	if w.ctx.Err() != nil || d.isAway() && c.probe == nil || !w.mayPublish(now) || slices.ContainsFunc(c.items, w.discarded) {
 		return false
 	}
 	if slices.ContainsFunc(c.items, func(it *item) bool { return w.expired(it, now) }) {
 		r.rateCredit.add(len(c.items), now)
 		return false
 	}
-	if w.stamp(c); !c.probe {
+	if w.stamp(c); c.probe == nil {
 		d.stamp(c)
 	}
 	if c.connection != nil {
@@ -129,7 +133,7 @@ func (r *route) waitToStart(c *call) bool {
 func (r *route) callEnded(c *call) {
 	r.calls -= r.weight(len(c.outlet.to.calls) - 1)
 	r.publishing -= len(c.items)
-	if c.probe {
+	if c.probe != nil {
 		r.probing--
 	}
 	c.outlet.to.callEnded(c)
@@ -152,9 +156,7 @@ func (d *destination) withdraw(c *call, err error) {
 	if !outbox.IsUnsent(err) && it.noAnswer() {
 		d.r.figures.duplicatesPossible.Add(1)
 	}
-	if d.isProbe(c) {
-		d.breaker.probeEnded(it)
-	}
+	d.health.ProbeCancelled(c.probe)
 	if w.drop(it) || w.chargeOverrun(c, err) {
 		return
 	}
@@ -165,7 +167,7 @@ func (d *destination) withdraw(c *call, err error) {
 	if c.lapsed {
 		why = saysLapsed
 	}
-	w.parkFor(it, c.outlet, why, time.Millisecond) // the next owner of the shard need not wait
+	w.parkFor(it, &c.outlet.refused, why, time.Millisecond) // the next owner of the shard need not wait
 }
 
 // publishTime returns how long a Publish call that begins now may take if the lease is not
@@ -213,4 +215,4 @@ func (r *route) freeMessages() int { return r.budget.maxMessages - r.publishing 
 func (r *route) mayProbe() bool { return r.probing < r.maxCalls()/4 }
 
 // addRunnable gives a destination its turn when the others have had theirs.
-func (r *route) addRunnable(d *destination) { r.runnable.push(d) }
+func (r *route) addRunnable(d *destination) { r.runnable.Push(d) }

@@ -40,7 +40,7 @@ func callRulesOf(r *Route, limiter outbox.CallLimiter, lease time.Duration) call
 
 // leaveGrace returns how long running calls may continue after a handover or a pause has begun.
 func (w *worker) leaveGrace() time.Duration {
-	drain := w.r.relay.explicitDrain
+	drain := w.r.relay.explicit.drain
 	return max(w.r.rules.grace, drain-recordingTime(drain))
 }
 

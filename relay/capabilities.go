@@ -55,6 +55,7 @@ type leaseCapabilities struct {
 	parked   contract.ParkedLimiter
 	clock    contract.Clock
 	finisher contract.Finisher
+	reloader contract.Reloader[Delivery]
 	recycler contract.Recycler[Delivery]
 }
 
@@ -66,6 +67,7 @@ func resolveLease(l Lease) (can leaseCapabilities) {
 	can.discards, _ = wrap.As[contract.DiscardFinder](l)
 	can.parked, _ = wrap.As[contract.ParkedLimiter](l)
 	can.clock, _ = wrap.As[contract.Clock](l)
+	can.reloader, _ = l.(contract.Reloader[Delivery]) // deliberately without Unwrap
 	can.finisher, _ = wrap.As[contract.Finisher](l)
 	can.recycler, _ = wrap.As[contract.Recycler[Delivery]](l)
 	return can

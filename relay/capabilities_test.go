@@ -36,8 +36,8 @@ func matchContract[Base, Full any](t *testing.T, capabilities any) {
 	for field, value := range reflect.ValueOf(capabilities).Fields() {
 		if !whole.Implements(field.Type) {
 			t.Errorf("%v lacks %v", whole, field.Type)
-		} else if value.IsNil() {
-			t.Errorf("%T.%s is not resolved behind a wrapper", capabilities, field.Name)
+		} else if hidden := field.Name == "reloader"; value.IsNil() != hidden {
+			t.Errorf("%T.%s is resolved behind a wrapper: %t", capabilities, field.Name, hidden)
 		}
 		for method := range field.Type.Methods() {
 			delete(unused, method.Name)

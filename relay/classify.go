@@ -4,8 +4,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/proof/planted"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/health"
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // Everything in this file needs the route's mutex.
@@ -13,7 +17,7 @@ import (
 // classify decides what each result means for its message, and for the destination.
 func (d *destination) classify(c *call, results []outbox.Result, now time.Time) {
 	r, o, w := d.r, c.outlet, c.outlet.w
-	probe := d.isProbe(c)
+	probe := d.health.IsCurrent(c.probe)
 	var unavailable []int
 	first := 0
 	if c.run {
@@ -31,7 +35,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			return // the call has no other message
 		}
 		if outbox.SnoozeDelay(err) > 0 {
-			d.answered()
+			d.health.Answered()
 			w.snooze(it, err)
 			continue
 		}
@@ -44,7 +48,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 		r.errors.add(d.name, err, now)
 		switch outbox.ClassOf(err) {
 		case outbox.ClassPermanent:
-			d.answered()
+			d.health.Answered()
 			w.fail(it, err)
 		case outbox.ClassUnavailable:
 			r.figures.unavailable.Add(1)
@@ -53,64 +57,58 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			if it.delivery.Attempts == 0 {
 				r.rejected++
 			}
-			d.answered()
+			d.health.Answered()
 			w.retry(it, err)
 		}
 	}
 	seen := d.judge(c, unavailable, results, now)
-	if !seen[causeDestination] && !probe && !c.cut && !c.run {
-		d.adapt(len(c.items), seen[causeSilence])
+	if !seen[health.CauseDestination] && !probe && !c.cut && !c.run {
+		d.adapt(len(c.items), seen[health.CauseSilence])
+	}
+	if c.flow.Class == schedule.Doubted && c.probe == nil {
+		d.triedDoubted(c, len(unavailable) > 0)
 	}
 	switch {
-	case len(unavailable) == 0 && (probe || d.breaker.inDoubt() && d.passes != c.passes):
-		d.available(now)
+	case len(unavailable) == 0 && (probe || d.health.InDoubt() && d.health.Answers() != c.answers):
+		d.recovered(c, now)
 	case probe:
-		d.breaker.probeFailed(c.items[0], seen, now, d.wake)
+		d.health.ProbeFailed(c.probe, seen, now)
+		d.wakeForProbe(now)
 	}
-}
-
-// answered notes a clear answer about a message.
-func (d *destination) answered() {
-	d.passes++
-	d.evidence.answered()
 }
 
 // passed notes that a message of the call got through.
 func (d *destination) passed(c *call, it *item, now time.Time) {
 	s := c.outlet.w.suspects[it.delivery.Seq]
-	d.answered()
 	d.r.rejected = 0
-	d.evidence.passed(s, c.number, now)
-	if s != nil && s.unprepared && !d.isAway() {
+	d.health.Passed(s, c.number, now)
+	if s.WasUnprepared() && !d.isAway() {
 		d.r.errors.end(d.name) // its alarm is over
 	}
 }
 
-// causes says which causes the errors of a call had.
-type causes [causeUnprepared + 1]bool
-
 // causeOf says what an error of outbox.ClassUnavailable means.
-func (c *call) causeOf(err error) cause {
+func (c *call) causeOf(err error) health.Cause {
 	switch {
 	case outbox.IsAmbiguous(err) && outbox.IsUnsent(err):
-		return causeUnprepared
+		return health.CauseUnprepared
 	case c.timedOut(err) && !c.cut:
-		return causeSilence
+		return health.CauseSilence
 	case outbox.IsAmbiguous(err) && !c.timedOut(err):
-		return causeAmbiguous
+		return health.CauseAmbiguous
 	}
-	return causeDestination
+	return health.CauseDestination
 }
 
 func (c *call) timedOut(err error) bool { return c.late || outbox.IsTimeout(err) }
 
 // judge deals with the messages of a call whose errors have outbox.ClassUnavailable.
-func (d *destination) judge(c *call, unavailable []int, results []outbox.Result, now time.Time) (seen causes) {
+func (d *destination) judge(c *call, unavailable []int, results []outbox.Result, now time.Time) (seen health.Causes) {
 	if len(unavailable) == 0 {
 		return seen
 	}
 	o, w := c.outlet, c.outlet.w
-	f := refusal{at: now, calls: d.r.callsBegun, alone: len(c.items) == 1, heard: d.passes != c.passes, busy: d.busy(c), down: d.isAway()}
+	f := health.Refusal{At: now, Calls: d.r.callsBegun, Alone: len(c.items) == 1, Heard: d.health.Answers() != c.answers, Busy: d.busy(c), Down: d.isAway()}
 	var again []*item
 	var down error
 	keys := map[string]bool{} // a key repeats in a call if the route keeps no order
@@ -120,72 +118,83 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 		if c.timedOut(err) && sent && it.noAnswer() {
 			d.r.figures.duplicatesPossible.Add(1)
 		}
-		if f.cause = c.causeOf(err); f.cause == causeUnprepared && keys[key] {
+		if f.Cause = c.causeOf(err); f.Cause == health.CauseUnprepared && keys[key] {
 			again = append(again, it) // it has the error of the message before it
 			continue
 		}
-		keys[key], seen[f.cause] = key != "", true
+		keys[key], seen[f.Cause] = key != "", true
+		f.Doubted, f.Denied = it.doubted, contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
 		r := d.rule(w, it, f, sent)
-		if r.down {
+		if r.Down {
 			down = err
 		}
 		switch {
-		case r.step == stepAttempt:
+		case r.Step == health.StepAttempt:
 			w.retry(it, outbox.Retryable(err))
-		case r.step == stepPark:
-			w.parkSuspect(it, o, err, r.wait)
-		case r.step == stepLater:
+		case r.Step == health.StepPark:
+			w.parkSuspect(it, o, err, r.Wait)
+		case r.Step == health.StepLater:
 			o.pushLater(it)
-		case f.cause == causeAmbiguous, f.cause == causeSilence && sent && (f.alone || !f.down):
+		case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseSilence && sent && (f.Alone || !f.Down):
 			o.pushSingle(it)
-		case c.probe:
+		case c.probe != nil:
 			o.push(it) // at the end: the next probe is another message
 		default:
 			again = append(again, it)
 		}
 	}
 	o.unpop(again)
-	if down != nil && (!c.probe || d.isProbe(c) || seen[causeDestination]) {
-		d.trip(down, seen[causeDestination], now)
+	if down != nil && (c.probe == nil || d.health.IsCurrent(c.probe) || seen[health.CauseDestination]) {
+		d.trip(down, seen[health.CauseDestination], now)
 	}
 	return seen
 }
 
 // rule asks the evidence about a refusal. An error that a whole call has makes no suspect. One that
 // came before the message was sent never counts against it.
-func (d *destination) rule(w *worker, it *item, f refusal, sent bool) ruling {
+func (d *destination) rule(w *worker, it *item, f health.Refusal, sent bool) health.Ruling {
 	s := w.suspects[it.delivery.Seq]
 	switch {
-	case f.cause == causeAmbiguous, f.cause == causeUnprepared, f.alone && sent:
-	case s != nil && s.parked, f.alone && (f.cause == causeDestination || !f.heard): // an operator may want to discard it
-		f.cause = causeDestination
+	case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseUnprepared, f.Alone && sent:
+	case s.WasParked(), f.Alone && (f.Cause == health.CauseDestination || !f.Heard): // an operator may want to discard it
+		f.Cause = health.CauseDestination
 	default:
-		return ruling{down: f.cause == causeDestination || !f.heard}
+		return health.Ruling{Down: f.Cause == health.CauseDestination || !f.Heard}
 	}
 	if s == nil {
-		m := it.delivery
-		s = &suspect{inherited: d.r.relay.once != nil && m.Parked && m.Again && m.Place != PlaceNext && !m.Retried}
+		s = w.newSuspect(it.delivery)
 		w.suspects[it.delivery.Seq] = s
 	}
-	return d.evidence.refused(s, f)
+	return d.health.Refused(s, f)
+}
+
+// newSuspect returns the record for a message that this lease has not seen refused.
+func (w *worker) newSuspect(d *Delivery) *health.Suspect {
+	if !d.Parked || !d.Again && d.Place != PlaceKept || d.Place == PlaceNext || d.Retried {
+		return &health.Suspect{}
+	}
+	due := d.Message.CreatedAt
+	if d.Message.NotBefore.After(due) {
+		due = d.Message.NotBefore
+	}
+	return health.Inherit(due, d.Again && w.r.relay.once != nil)
 }
 
 // busy reports whether messages that are no suspects wait, or are in another call than c.
 func (d *destination) busy(c *call) bool {
 	for _, b := range d.calls {
-		if b != &c.batch && !b.single {
+		if b != c && b.flow != suspects {
 			return true
 		}
 	}
-	ready, _ := d.ready()
-	return ready > 0
+	return d.ready() > 0
 }
 
 // parkSuspect parks a message as pending. An operator can now discard or retry it. The more suspects
 // there are, the longer each one waits.
 func (w *worker) parkSuspect(it *item, o *outlet, err error, wait time.Duration) {
 	wait = max(wait, min(time.Duration(len(w.suspects))*time.Second/backPerSecond, waitAtMost))
-	w.parkFor(it, o, describe(err), jittered(wait))
+	w.parkFor(it, &o.refused, describe(err), backoff.Jittered(wait))
 }
 
 // forgetSuspect forgets the refusals of a message that will not come again.
@@ -195,12 +204,8 @@ func (w *worker) forgetSuspect(o *Outcome) {
 		return
 	}
 	delete(w.suspects, d.Seq)
-	if o.State != outbox.StateDiscarded {
-		return
-	}
-	// The message may have been the only sign of an outage.
-	m := d.Message // a pointer into o would move every outcome to the heap
-	if to := w.outletFor(&m).to; to.isAway() && !to.inFlight() {
-		to.available(time.Now())
+	if o.State == outbox.StateDiscarded {
+		m := d.Message // a pointer into o would move every outcome to the heap
+		w.outletFor(&m).to.expireVerdict(0)
 	}
 }

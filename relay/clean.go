@@ -113,7 +113,7 @@ func (j *janitor) run(ctx context.Context) {
 	}
 	every = min(max(every/100, cleanAtLeast), cleanAtMost)
 	failures := 0
-	for backoff.Pause(ctx, jittered(every)) {
+	for backoff.Pause(ctx, backoff.Jittered(every)) {
 		for more := true; more; {
 			if j.relay.backoff.away() { // the calls for leases find out whether the store is back
 				break
@@ -136,7 +136,7 @@ func (j *janitor) clean(ctx context.Context) (Cleaned, error) {
 	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
 	defer cancel()
 	keep := j.keep
-	if r := j.relay; r.explicitRetention == 0 && r.tables != nil {
+	if r := j.relay; r.explicit.retention == 0 && r.tables != nil {
 		cursors, err := coverage.ReadCursors(ctx, r.tables, coverage.AllShards, nil)
 		if err != nil {
 			return Cleaned{}, err

@@ -89,25 +89,22 @@ type Config struct {
 	Retention Retention
 }
 
-// Limits bound the messages in flight, and the messages that are parked because their
-// destination is away or slow. Each route gets an equal part, and no route can take the
-// part of another.
+// Limits bound the messages in flight, and those that are set aside for fairness. Each route
+// gets an equal part, and no route can take the part of another.
 type Limits struct {
-	// InFlightMessages is the maximum number of messages in flight, over all routes. A
-	// route with several destinations may exceed its part while calls to a slow destination
-	// run and other messages of the same keys wait for them. It may then have up to four
-	// times its part, within InFlightBytes. The default is DefaultInFlightMessages, 10,000.
+	// InFlightMessages is the maximum number of messages in flight, over all routes. The
+	// default is DefaultInFlightMessages, 10,000.
 	InFlightMessages int
 	// InFlightBytes is the maximum size of the messages in flight, over all routes. All
 	// parts of a message count: payload, headers, key, topic and types. If messages
 	// suddenly become larger, each shard can exceed the limit by one page. A page has about
 	// PageBytes. The default is DefaultInFlightBytes, 64 MiB.
 	InFlightBytes int64
-	// ParkedPending is the maximum number of messages, over all routes, that are parked
-	// because one of several destinations is away or slow. Messages that wait behind them
-	// in their keys count too. A route that reaches its part stops reading until the
-	// destination is back. This also delays the route's other destinations. Stats and the
-	// log show it. The default is DefaultParkedPending, 100,000.
+	// ParkedPending is the maximum number of messages, over all routes, that are set aside
+	// because their key, tenant or destination is slow or unavailable. A route that reaches
+	// its part stops reading, which delays all its newer messages. Stats and the log show it.
+	// By default DefaultParkedPending, 100,000, may be parked in the store, and 100 times
+	// InFlightMessages may be deferred: the relay keeps only their numbers.
 	ParkedPending int
 }
 
@@ -179,7 +176,7 @@ type Route struct {
 // Initial * Factor^(n-1), but at most Max. Jitter changes each wait by a random part.
 type RetryPolicy struct {
 	// MaxAttempts is the number of attempts after which a message fails. The default is
-	// DefaultMaxAttempts, 10.
+	// DefaultMaxAttempts, 10. With the default, a webhook's 401 or 403 costs no attempt for a day.
 	MaxAttempts int
 	// Initial is the wait after the first attempt. The default is DefaultRetryInitial, 1 s.
 	Initial time.Duration
@@ -203,6 +200,21 @@ func (p RetryPolicy) wait(attempt int, chance float64) time.Duration {
 		d *= 1 + p.Jitter*(2*chance-1)
 	}
 	return time.Duration(d)
+}
+
+// explicitSettings names the settings that the user has chosen, where their default is more than a number.
+type explicitSettings struct {
+	retention, drain time.Duration // Retention.Sent and Drain, or 0
+	parkedPending    bool
+	maxAttempts      map[string]bool // by route
+}
+
+func (c Config) explicitSettings() explicitSettings {
+	e := explicitSettings{retention: c.Retention.Sent, drain: c.Drain, parkedPending: c.Limits.ParkedPending != 0, maxAttempts: map[string]bool{}}
+	for _, r := range c.Routes {
+		e.maxAttempts[r.Name] = r.Retry.MaxAttempts != 0
+	}
+	return e
 }
 
 // withDefaults returns the configuration with all defaults filled in. The error contains

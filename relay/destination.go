@@ -1,8 +1,12 @@
 package relay
 
 import (
+	"log/slog"
 	"slices"
 	"time"
+
+	"github.com/postrider/postrider/relay/internal/health"
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 const (
@@ -15,30 +19,30 @@ const (
 )
 
 // destination is one of the places to which a route sends messages. Each has its own calls,
-// breaker and evidence. So a destination that is away or slow does not disturb the others.
+// turns and health. So a destination that is away or slow does not disturb the others.
 type destination struct {
 	r    *route
 	name string // empty: all messages of the route go there
 
 	// The route's mutex guards what follows.
 
-	outlets []*outlet // one for each worker that has, or had, messages for it; the first is the next
+	outlets []*outlet // one for each worker that has, or had, messages for it
 	queued  bool      // it is in the route's runnable queue
 
-	calls []*batch  // of the running Publish calls
+	calls []*call   // the running Publish calls
 	used  time.Time // when it last got a message
 
 	pace   pace
 	wakeAt time.Time // when the timer for the pace fires
 
-	batch    int // maximum messages per call; 0: the usual number
-	breaker  *breaker
-	evidence evidence
-	passes   uint64 // how often the broker has answered about a single message
-	slow     bool   // it is slow, and takes more room than the other destinations can spare
+	batch       int // maximum messages per call; 0: the usual number
+	runRefusals int // how often in a row it has refused the shortest run
 
-	runRefusals int  // how often in a row it has refused the shortest run
-	unreached   bool // a stop has ended a call before it could send anything
+	turns        schedule.Turns[*outlet, *item]
+	scoutRefused bool // see triedDoubted
+
+	health  health.Destination
+	watched bool // watchVerdict is scheduled
 }
 
 // destination returns the destination with this name, and creates it if necessary.
@@ -48,7 +52,7 @@ func (r *route) destination(name string) *destination {
 		if len(r.destinations) >= r.sweepAt {
 			r.sweep()
 		}
-		d = &destination{r: r, name: name, used: time.Now(), breaker: &breaker{}}
+		d = &destination{r: r, name: name, used: time.Now()}
 		r.destinations[name] = d
 	}
 	return d
@@ -65,7 +69,6 @@ func (r *route) sweep() {
 			}
 			r.errors.end(d.name)
 			delete(r.stuck, d)
-			delete(r.recallable, d)
 			delete(r.destinations, d.name)
 			d.forgotten()
 		}
@@ -81,6 +84,7 @@ func (d *destination) add(o *outlet) { d.outlets = append(d.outlets, o) }
 
 // remove takes the messages of an outlet away.
 func (d *destination) remove(o *outlet) {
+	o.queue.Withdraw()
 	d.outlets = slices.DeleteFunc(d.outlets, func(other *outlet) bool { return other == o })
 }
 
@@ -94,8 +98,11 @@ func (d *destination) forgotten() {
 // inFlight reports whether messages for this destination are in flight.
 func (d *destination) inFlight() bool { return len(d.calls)+d.waiting() > 0 }
 
+// hasMessages reports whether messages are in flight or parked for the destination.
+func (d *destination) hasMessages() bool { return d.inFlight() || d.parked() > 0 }
+
 // isAway reports whether the destination is away, or may be.
-func (d *destination) isAway() bool { return d.breaker.open() }
+func (d *destination) isAway() bool { return d.health.Verdict() != health.Up }
 
 // needsMessage reports whether a message should be published now: the destination works, as
 // far as is known, or nothing else is in flight that shows whether it is back.
@@ -115,11 +122,10 @@ func (d *destination) mayRun() bool {
 	switch {
 	case len(d.calls) >= d.callLimit():
 		return false
-	case d.breaker.open():
-		return d.breaker.wanted(time.Now())
+	case d.isAway():
+		return d.health.WantsProbe(time.Now())
 	default:
-		singles := d.maySingle()
-		return slices.ContainsFunc(d.outlets, func(o *outlet) bool { return o.hasReady(singles) })
+		return d.hasReady()
 	}
 }
 
@@ -133,34 +139,30 @@ func (d *destination) callLimit() int {
 	return min(d.r.Concurrency, max(1, d.r.freeCalls()/4))
 }
 
-// maySingle reports whether another call may publish a message alone. At most half of all
-// calls do, because such a message may hang.
-func (d *destination) maySingle() bool {
-	n := 0
-	for _, b := range d.calls {
-		if b.single {
-			n++
-		}
-	}
-	return n < max(1, d.r.Concurrency/2)
+// underused reports whether the destination works, and no message waits for a call that it could get.
+func (d *destination) underused() bool {
+	return !d.isAway() && d.ready() == 0 && len(d.calls) < d.callLimit()
 }
 
 // waiting counts the messages that wait for the destination in all outlets.
-func (d *destination) waiting() (n int) {
-	for _, o := range d.outlets {
-		n += o.waiting()
+func (d *destination) waiting() int { return d.ready() + d.turns.Len(schedule.Suspect) }
+
+// ready counts those of them that may be published together.
+func (d *destination) ready() (n int) {
+	for class := range schedule.Suspect {
+		n += d.turns.Len(class)
 	}
 	return n
 }
 
-// ready returns the number and the size of the messages that may be published together.
-func (d *destination) ready() (messages int, bytes int64) {
-	for _, o := range d.outlets {
-		n, size := o.readySize()
-		messages += n
-		bytes += size
+// runningWith returns the length of the running run that a message begins, or 1.
+func (d *destination) runningWith(head *item) int {
+	for _, c := range d.calls {
+		if c.run && c.items[0] == head {
+			return len(c.items)
+		}
 	}
-	return messages, bytes
+	return 1
 }
 
 // take returns the next call, or nil if nothing may be published now. The route calls it when
@@ -170,63 +172,45 @@ func (d *destination) take(now time.Time) *call {
 	if len(d.calls) >= d.callLimit() {
 		return nil // when a call ends, the destination gets its next turn
 	}
-	if d.breaker.open() {
+	if d.isAway() {
 		return d.takeProbe(now)
 	}
 	most, bytes := d.batchLimit()
 	if most == 0 || d.paced(now) {
 		return nil
 	}
-	singles := d.maySingle()
-	for range d.outlets {
-		o := d.nextOutlet()
-		if !o.w.mayCall(now) {
-			continue
-		}
-		if b := o.nextBatch(singles, most, bytes, now); len(b.items) > 0 {
-			return d.r.newCall(o, b, now)
-		}
-	}
-	return nil
-}
-
-// nextOutlet returns the outlet whose turn it is, and puts it at the end.
-func (d *destination) nextOutlet() *outlet {
-	o := d.outlets[0]
-	copy(d.outlets, d.outlets[1:])
-	d.outlets[len(d.outlets)-1] = o
-	return o
+	return d.takeTurn(most, bytes, now)
 }
 
 // callBegan notes that messages are being published.
 func (d *destination) callBegan(c *call, now time.Time) {
-	d.calls = append(d.calls, &c.batch)
+	d.calls = append(d.calls, c)
+	d.turns.CallBegan(c.flow, len(c.items))
 	d.r.callsBegun++
 	d.used, c.number = now, d.r.callsBegun
 	d.stamp(c)
 }
 
 // stamp notes in a call what the destination was like when it began.
-func (d *destination) stamp(c *call) { c.breaker, c.passes = d.breaker, d.passes }
-
-// isProbe reports whether the call probes the present outage. If its breaker was replaced, the
-// destination is back already.
-func (d *destination) isProbe(c *call) bool { return c.probe && c.breaker == d.breaker }
+func (d *destination) stamp(c *call) { c.answers = d.health.Answers() }
 
 // putBack puts back the messages of a call that was not made.
 func (d *destination) putBack(c *call) {
 	c.outlet.putBack(&c.batch)
-	if d.isProbe(c) {
-		d.breaker.probeEnded(c.items[0])
-	}
+	d.health.ProbeCancelled(c.probe)
 }
 
 func (d *destination) callEnded(c *call) {
-	d.calls = slices.DeleteFunc(d.calls, func(other *batch) bool { return other == &c.batch })
-	if d.slow {
-		d.r.unloadSlow(d, time.Now())
-	}
+	d.calls = slices.DeleteFunc(d.calls, func(other *call) bool { return other == c })
+	d.turns.CallEnded(c.flow)
 	d.enqueue()
+}
+
+func (d *destination) logger() *slog.Logger {
+	if d.name == "" {
+		return d.r.log
+	}
+	return d.r.log.With("destination", describeName(d.name))
 }
 
 // batchLimit returns the maximum number of messages and bytes for the next call. The ready
@@ -243,7 +227,7 @@ func (d *destination) batchLimit() (most int, bytes int64) {
 		most = min(most, r.limiter.burst())
 	}
 	free := max(min(r.Concurrency-len(d.calls), r.freeCalls()), 1)
-	ready, _ := d.ready()
+	ready := d.ready()
 	publishing := 0
 	for _, b := range d.calls {
 		publishing += len(b.items)

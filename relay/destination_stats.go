@@ -21,7 +21,7 @@ type DestinationStats struct {
 	// Error is the last error that means that the destination is away. Passwords in URLs
 	// are removed.
 	Error string
-	// Parked is the number of messages that are parked because of this destination.
+	// Parked is the number of messages that are set aside because of this destination.
 	// Messages that are blocked behind them count too. The relay counts only what it has
 	// seen since it took the shard.
 	Parked int
@@ -38,11 +38,12 @@ func (r *route) destinationStats(out *RouteStats) {
 	out.ReadingStopped = r.stopped
 	// Messages that cannot be prepared raise an alarm although their destination works.
 	out.Alarm = slices.ContainsFunc(r.errors.list(time.Now()), func(row errorRow) bool { return row.alarm })
+	deferred := r.deferredByDestination()
 	for _, d := range r.destinations {
-		if !d.stuck() {
+		if !d.isAway() && (d.name == "" || !d.stuck() && deferred[d.name] == 0) {
 			continue
 		}
-		s := DestinationStats{Name: describeName(d.name), Parked: d.parked()}
+		s := DestinationStats{Name: describeName(d.name), Parked: d.parked() + deferred[d.name]}
 		if row := r.errors.row(d.name); !row.away.IsZero() {
 			s.Since, s.Alarm, s.Error = row.away, row.alarm, describe(row.err)
 			out.DestinationsAway++
@@ -65,4 +66,18 @@ func (r *route) destinationStats(out *RouteStats) {
 	if len(out.Destinations) > mostListed {
 		out.Destinations = slices.Clip(out.Destinations[:mostListed])
 	}
+}
+
+// deferredByDestination counts the deferred messages of a hot key for the destination of its head.
+func (r *route) deferredByDestination() map[string]int {
+	counts := map[string]int{}
+	for _, w := range r.workers {
+		for owner, l := range w.deferred.Lists() {
+			if head := w.order.heads[owner.Key]; head != nil && head.delivery != &noDelivery {
+				owner.Destination = r.destinationOf(&head.delivery.Message)
+			}
+			counts[owner.Destination] += l.Len()
+		}
+	}
+	return counts
 }

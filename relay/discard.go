@@ -55,8 +55,8 @@ func (w *worker) dropDiscarded(found map[int64]string) {
 		}
 	}
 	for _, o := range w.outlets {
-		if slices.ContainsFunc(o.ready.all(), w.discarded) || slices.ContainsFunc(o.single.all(), w.discarded) {
-			o.removeWaiting(func(it *item) bool { return !w.drop(it) })
+		for _, it := range o.remove(w.discarded, o.queue.Lines()...) {
+			w.drop(it)
 		}
 	}
 	w.kick()

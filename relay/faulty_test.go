@@ -99,6 +99,15 @@ func (l *recallingLease) Recall(ctx context.Context, seqs []int64) error {
 	return l.Lease.(relay.Recaller).Recall(ctx, seqs)
 }
 
+func (l *recallingLease) Fragments() int { return l.Lease.(full.CommonLease).Fragments() }
+
+func (l *recallingLease) Reload(ctx context.Context, seqs []int64) ([]relay.Delivery, error) {
+	if err := l.store.check(false); err != nil {
+		return nil, err
+	}
+	return l.Lease.(full.CommonLease).Reload(ctx, seqs)
+}
+
 type faultyLease struct {
 	relay.Lease
 	store *faultyStore

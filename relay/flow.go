@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // This file shows the way of a message through the relay, from top to bottom:
@@ -17,7 +18,8 @@ import (
 //	receiveLoop  the store hands messages out, as far as there is room
 //	admit        the order of the keys decides which of them may be published
 //	offer        they wait in an outlet: one shard's messages for one destination
-//	publishLoop  a goroutine takes a batch of one outlet, or a run of one key, and publishes it
+//	             (if the room is full, evict sets those aside that exceed their share)
+//	publishLoop  flows take turns. A goroutine takes a batch of one outlet, or a run of one key, and publishes it
 //	classify     each result decides about its message: sent, tried again, or failed
 //	record       the outcome goes into the ledger
 //	settleLoop   the ledger is committed, and lets followers go on
@@ -89,11 +91,10 @@ func (w *worker) receiveLoop() error {
 			return nil
 		}
 		w.r.mu.Lock()
-		bytes := w.admit(deliveries, time.Now())
+		bytes := w.admit(deliveries, room, time.Now())
 		w.kick()
 		w.r.mu.Unlock()
 		w.r.failed.report(w.r.log)
-		b.received(room, len(deliveries), bytes)
 		size = bytes/int64(len(deliveries)) + 1
 		if len(deliveries) >= want {
 			want = min(pageGrowth*want, w.r.page)
@@ -102,24 +103,50 @@ func (w *worker) receiveLoop() error {
 }
 
 // admit takes in what one Receive returned, and returns its size in bytes.
-func (w *worker) admit(deliveries []Delivery, now time.Time) (bytes int64) {
+func (w *worker) admit(deliveries []Delivery, reserved room, now time.Time) (bytes int64) {
+	items, bytes := w.newItems(deliveries, now)
+	w.r.budget.received(reserved, len(items), bytes)
+	w.r.figures.received.Add(uint64(len(items)))
+	for i := range items {
+		if !w.deferBehind(&items[i]) {
+			w.decide(&items[i], now)
+		}
+	}
+	w.releaseUnloaded()
+	return bytes
+}
+
+// newItems counts a page of messages as in flight.
+func (w *worker) newItems(deliveries []Delivery, now time.Time) (items []item, bytes int64) {
 	p := newPage(w.can.recycler, deliveries, now)
 	var newest time.Time
-	items := make([]item, len(deliveries))
+	items = make([]item, len(deliveries))
 	for i := range deliveries {
 		items[i] = newItem(&deliveries[i], p, w.r.keyed)
 		bytes += items[i].size
 		if created := deliveries[i].Message.CreatedAt; created.After(newest) {
 			newest = created
 		}
+		if deliveries[i].Parked {
+			w.noteParked(&items[i])
+		}
 	}
 	w.r.clock.see(newest, now)
-	w.r.figures.received.Add(uint64(len(deliveries)))
 	w.inFlight.add(p, len(items), bytes)
-	for i := range items {
-		w.decide(&items[i], now)
+	return items, bytes
+}
+
+// noteParked notes that a parked message is in flight again.
+func (w *worker) noteParked(it *item) {
+	d := it.delivery
+	if s := w.recallSets[d.Seq]; s != nil {
+		it.recalled = s.cameBack(d.Seq)
+		it.doubted, it.retry = s.flow.Class == schedule.Doubted, s.flow.Class == schedule.Retry
 	}
-	return bytes
+	if d.State == outbox.StatePending {
+		w.back[d.Seq] = nil
+		signal(w.cameBack)
+	}
 }
 
 // decide says what happens to a message that has come in.
@@ -131,10 +158,8 @@ func (w *worker) decide(it *item, now time.Time) {
 	if w.r.can.reopener != nil && w.retriedByOperator(d) {
 		w.r.can.reopener.Reopen(&d.Message)
 	}
-	if d.Parked && d.State == outbox.StatePending {
-		w.back[d.Seq] = nil
-		signal(w.cameBack)
-	}
+	w.admitted++
+	it.admitted = w.admitted
 	w.order.enter(it)
 	switch {
 	case w.ledger.takeAcknowledged(d):
@@ -166,15 +191,23 @@ func (w *worker) offer(it *item) {
 		w.retry(it, errOverrun)
 		return
 	}
-	if w.trials.dangerous(it.delivery) {
+	if w.trials.dangerous(it.delivery) && w.needsTrial(it) {
 		w.trials.add(it)
 		signal(w.danger)
 		return
 	}
-	if o := w.outletFor(&it.delivery.Message); w.suspects[it.delivery.Seq] != nil {
+	w.enqueue(it)
+}
+
+// enqueue lets a message wait for a call.
+func (w *worker) enqueue(it *item) {
+	switch o, f := w.outletFor(&it.delivery.Message), w.r.flowOf(it); {
+	case w.suspects[it.delivery.Seq] != nil:
 		o.pushSingle(it)
-	} else {
-		o.push(it)
+	case o.parksOnArrival(it, f):
+		o.parkOverShare(it, f, time.Now())
+	default:
+		o.pushTo(f, it)
 	}
 }
 
@@ -229,14 +262,21 @@ func (w *worker) recordSent(it *item, brokerID string) {
 
 // follow lets the next message of a key go on.
 func (w *worker) follow(head *item) {
-	if next := w.order.next(head); next != nil {
+	_, overflows := w.overflowing[head.key]
+	delete(w.overflowing, head.key)
+	switch next := w.order.next(head); {
+	case next == nil:
+	case overflows && next.delivery.Place == PlaceNext:
+		w.parkOverflow(next)
+	default:
+		next.followed = true
 		w.offer(next)
 	}
 }
 
 // refused ends a message that was not sent: it is tried again, parked, failed or expired.
-// cause is the outlet for the destination that it waits for, if it does.
-func (w *worker) refused(it *item, o Outcome, cause *outlet) {
+// cause counts it, and may be nil.
+func (w *worker) refused(it *item, o Outcome, cause *parkedCount) {
 	closes := w.record(it, o, cause)
 	switch {
 	case !w.order.leads(it):
@@ -247,13 +287,14 @@ func (w *worker) refused(it *item, o Outcome, cause *outlet) {
 	}
 }
 
-func (w *worker) blockFollowers(head *item, cause *outlet) {
+func (w *worker) blockFollowers(head *item, cause *parkedCount) {
+	delete(w.overflowing, head.key)
 	for _, f := range w.order.split(head) {
 		w.block(f, cause)
 	}
 }
 
-func (w *worker) block(it *item, cause *outlet) {
+func (w *worker) block(it *item, cause *parkedCount) {
 	w.record(it, Outcome{State: outbox.StateBlocked, Attempts: it.delivery.Attempts}, cause)
 }
 
@@ -269,13 +310,11 @@ func (w *worker) recordGiven(it *item) {
 
 // record puts an outcome into the ledger. It reports whether the message blocks its key
 // from now on.
-func (w *worker) record(it *item, o Outcome, cause *outlet) (closes bool) {
+func (w *worker) record(it *item, o Outcome, cause *parkedCount) (closes bool) {
 	o.Delivery = *it.delivery
 	closes = w.order.record(it, &o)
 	w.r.figures.count(&o)
-	if w.r.can.resolver != nil {
-		w.noteParkedFor(it.key, &o, cause)
-	}
+	w.noteParkedFor(it.key, &o, cause)
 	w.forgetSuspect(&o)
 	delete(w.back, o.Delivery.Seq)
 	delete(w.unloaded, o.Delivery.Seq)
@@ -338,6 +377,9 @@ func (s *settler) settleLoop() error {
 
 // collect waits a moment for more outcomes. It returns false if no more will come.
 func (s *settler) collect(moment *time.Timer) bool {
+	if pause := s.w.settlePause(); pause > 0 {
+		backoff.Pause(s.w.ctx, pause)
+	}
 	for waited := time.Duration(0); waited < s.w.r.settleWithin; {
 		wait := settleSoon
 		if waited > 0 {

@@ -18,9 +18,16 @@ type item struct {
 
 	// The route's mutex guards what follows.
 
-	turn       turn // belongs to keyOrder
-	unanswered bool // a publish ended without an answer, so the message may have arrived
-	detached   bool // delivery is not in the page
+	admitted   uint64 // its place in the order in which the worker has admitted messages
+	turn       turn   // belongs to keyOrder
+	unanswered bool   // a publish ended without an answer, so the message may have arrived
+	doubted    bool   // it has the class schedule.Doubted
+	retry      bool   // it had the class schedule.Retry before it was parked as pending
+	recalled   bool   // its flow has asked for it
+	overShare  bool   // it was reloaded only to be parked
+	leading    bool   // it is among the first dangerous messages of its flow
+	followed   bool   // it has waited for another message of its key
+	detached   bool   // delivery is not in the page
 }
 
 // noDelivery is the delivery of all items that have ended or moved. It never changes.

@@ -139,6 +139,14 @@ func (l *ledger) takeAcknowledged(d *Delivery) bool {
 	return ok
 }
 
+// hasAcknowledged reports whether takeAcknowledged would return true.
+func (l *ledger) hasAcknowledged(d *Delivery) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, ok := l.acknowledged[identityOf(d)]
+	return ok
+}
+
 // forgetAcknowledged forgets what the broker acknowledged under earlier leases, and returns how
 // many messages that were.
 func (l *ledger) forgetAcknowledged() int {

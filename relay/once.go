@@ -206,7 +206,7 @@ func (r *route) outage() error {
 	defer r.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(r.destinations)) {
 		// A short run can end before the first attempt to connect has timed out.
-		if d := r.destinations[name]; d.isAway() || d.unreached && d.passes == 0 {
+		if d := r.destinations[name]; d.isAway() || d.health.NeverReached() {
 			err := cmp.Or(r.errors.row(name).err, errors.New("no answer"))
 			return fmt.Errorf("route %q: the destination is unavailable: %s", r.Name, describe(err))
 		}
@@ -248,7 +248,7 @@ func (w *worker) idle() bool {
 	}
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	return w.inFlight.messages == 0 && len(w.unloaded) == 0
+	return w.inFlight.messages == 0 && w.deferred.Len() == 0 && len(w.unloaded) == 0
 }
 
 // awaitCommit waits until outcomes are committed, or until parked messages may have become due.

@@ -21,9 +21,9 @@ type keyOrder struct {
 
 // closedKey is a key with parked messages in its way.
 type closedKey struct {
-	parked int       // how many
-	again  returning // those of them that come again
-	cause  *outlet   // for the destination that they wait for, if it is away or slow
+	parked int          // how many
+	again  returning    // those of them that come again
+	cause  *parkedCount // counts them, if they wait for a destination or for their turn
 }
 
 // turn is the part of an item that belongs to keyOrder.
@@ -182,18 +182,66 @@ func (o *keyOrder) split(head *item) (followers []*item) {
 	return followers
 }
 
+// cutAfter removes and returns the followers behind last, which is the head or one of its followers.
+func (o *keyOrder) cutAfter(head, last *item) (cut []*item) {
+	for f := last.turn.next; f != nil; f = f.turn.next {
+		cut = append(cut, f)
+	}
+	last.turn.next, head.turn.last = nil, nil
+	if last != head {
+		head.turn.last = last
+	}
+	head.turn.behind -= int32(len(cut))
+	return cut
+}
+
+// remove forgets a message that is not parked, and its followers. It appends them to items.
+func (o *keyOrder) remove(head *item, items []*item) []*item {
+	delete(o.heads, head.key)
+	return append(append(items, head), o.cutAfter(head, head)...)
+}
+
+func (o *keyOrder) isClosed(key string) bool { return o.closed[key] != nil }
+
+// length counts the messages of a key that are in flight or parked in its way.
+func (o *keyOrder) length(key string) (n int) {
+	if head := o.heads[key]; head != nil {
+		n = head.lineLength()
+	}
+	if c := o.closed[key]; c != nil {
+		n = max(n, c.parked)
+	}
+	return n
+}
+
+// keysWith returns the keys that have at least this length.
+func (o *keyOrder) keysWith(length int) map[string]struct{} {
+	keys := map[string]struct{}{}
+	for key, head := range o.heads {
+		if head.lineLength() >= length {
+			keys[key] = struct{}{}
+		}
+	}
+	for key, c := range o.closed {
+		if c.parked >= length {
+			keys[key] = struct{}{}
+		}
+	}
+	return keys
+}
+
 // leads reports whether others of its key wait for the item.
 func (o *keyOrder) leads(it *item) bool { return it.turn.head }
 
-// blame notes for which destination a closed key waits.
-func (o *keyOrder) blame(key string, cause *outlet) {
+// blame notes why a closed key waits.
+func (o *keyOrder) blame(key string, cause *parkedCount) {
 	if c := o.closed[key]; c != nil {
 		c.cause = cause
 	}
 }
 
-// cause is the outlet for the destination that a closed key waits for, or nil.
-func (o *keyOrder) cause(key string) *outlet {
+// cause returns what blame has noted, or nil.
+func (o *keyOrder) cause(key string) *parkedCount {
 	if c := o.closed[key]; c != nil {
 		return c.cause
 	}

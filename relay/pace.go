@@ -104,7 +104,7 @@ func (d *destination) adaptPace(c *call, results []outbox.Result, now time.Time)
 		return
 	}
 	switch err := results[0].Err; {
-	case contract.IsThrottled(err) && !c.probe:
+	case contract.IsThrottled(err) && c.probe == nil:
 		d.pace.refused(c.round, now)
 	case err == nil:
 		d.pace.accepted(now)

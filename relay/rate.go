@@ -9,21 +9,20 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// rateLimit enforces Route.Rate and this relay's share of Route.TotalRate. It is safe for concurrent use.
+// rateLimit enforces Route.Rate and this relay's share of Route.TotalRate. Only one call at a time may wait.
 type rateLimit struct {
 	perRelay, perShard float64
 	bucket             *rate.Limiter
 
-	// A reservation keeps the rate at which it was made. So only one call at a time has one, and it
-	// makes a new one when the rate changes. Both channels have a capacity of one.
-	turn, changed chan struct{}
+	// A reservation keeps the rate at which it was made, so wait makes a new one when the rate changes.
+	changed chan struct{} // of capacity one
 }
 
 // newRateLimit returns nil if the route has no limit.
 func newRateLimit(r *Route, shards int) *rateLimit {
 	l := &rateLimit{
 		perRelay: cmp.Or(r.Rate, math.Inf(1)), perShard: cmp.Or(r.TotalRate, math.Inf(1)) / float64(shards),
-		turn: make(chan struct{}, 1), changed: make(chan struct{}, 1),
+		changed: make(chan struct{}, 1),
 	}
 	if math.IsInf(min(l.perRelay, l.perShard), 1) {
 		return nil
@@ -55,11 +54,6 @@ func (l *rateLimit) burst() int { return l.bucket.Burst() }
 
 // wait waits until n messages may be sent. It returns false if ctx ends, or if n has come to exceed the burst.
 func (l *rateLimit) wait(ctx context.Context, n int) bool {
-	select {
-	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
-	case <-ctx.Done():
-	}
 	for ctx.Err() == nil {
 		reservation := l.bucket.ReserveN(time.Now(), n)
 		delay := reservation.Delay()
@@ -103,9 +97,14 @@ func (c *rateCredit) take(messages int, now time.Time) int {
 }
 
 // waitForRate waits until the rate limit allows the call. It returns false if the call must be put back.
+// The next call is chosen only afterwards, so that a backlog cannot book the rate ahead of other flows.
 func (r *route) waitForRate(c *call) bool {
 	n, begun := len(c.items)-c.credit, time.Now()
 	allowed := n <= 0 || r.limiter.wait(c.outlet.w.ctx, n)
 	r.figures.rateWait.Add(int64(time.Since(begun)))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.awaitsRate = false
+	r.wakePublisher()
 	return allowed
 }

@@ -21,9 +21,8 @@ type Relay struct {
 	config  Config
 	backoff storeBackoff
 
-	explicitRetention time.Duration      // Retention.Sent without its default
-	explicitDrain     time.Duration      // Config.Drain without its default
-	subscriptions     *subscriptionWatch // set when the routes begin
+	explicit      explicitSettings
+	subscriptions *subscriptionWatch // set when the routes begin
 
 	can        storeCapabilities // set when the run begins
 	tables     coverage.Tables   // of can; nil: the store has none
@@ -61,12 +60,12 @@ func (e *UnsettledError) Error() string {
 // New returns a Relay. It does nothing until Run is called. The error contains all problems
 // of the configuration.
 func New(config Config) (*Relay, error) {
-	store, explicitRetention, explicitDrain := resolveStore(config.Store), config.Retention.Sent, config.Drain
+	store, explicit := resolveStore(config.Store), config.explicitSettings()
 	config, err := config.withDefaults(store)
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{config: config, explicitRetention: explicitRetention, explicitDrain: explicitDrain, overdue: make(chan struct{}), alone: make(chan struct{}, 1)}
+	r := &Relay{config: config, explicit: explicit, overdue: make(chan struct{}), alone: make(chan struct{}, 1)}
 	r.backoff.open()
 	r.failing = stallLog{log: config.Logger, level: slog.LevelWarn, over: "all shards work again", gather: gatherFor}
 	r.held = stallLog{log: config.Logger, level: slog.LevelInfo, over: "another relay's leases are free", gather: 2 * gatherFor, brief: true}

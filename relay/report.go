@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -108,6 +109,9 @@ type reporter struct {
 	next  time.Time // no report is made before this time
 	fails int       // failed reports in a row
 	noted bool      // the log has a warning about them
+
+	backlogs  []Backlog
+	countedAt time.Time
 }
 
 func newReporter(r *Relay) *reporter {
@@ -127,12 +131,16 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	for i := range troubles {
 		troubles[i].Error = clean.Cut(troubles[i].Error, mostReportedError)
 	}
-	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now), Sending: sending}
+	if now.Sub(p.countedAt) >= reportEvery {
+		p.backlogs, p.countedAt = backlogs(p.relay.running()), now
+	}
+	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now), Sending: sending, Backlogs: p.backlogs}
 	switch age := now.Sub(p.said.At); {
 	case !slices.EqualFunc(troubles, p.said.Troubles, sameTrouble), !maps.Equal(sending, p.said.Sending):
 		p.next = now.Add(reportEvery)
 	case len(troubles) == 0 && p.relay.backoff.away(): // traffic is not worth another connect
 		return
+	case !reflect.DeepEqual(report.Backlogs, p.said.Backlogs):
 	case slices.Equal(report.Traffic, p.said.Traffic) && (age < repeatEvery || len(troubles)+len(sending) == 0 && age < repeatQuiet):
 		return
 	}

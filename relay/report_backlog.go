@@ -1,5 +1,13 @@
 package relay
 
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/postrider/postrider/relay/internal/schedule"
+)
+
 // Backlog names the keys and tenants of a route that have the most unsent messages. It counts what one
 // relay has read of its shards, so the numbers are lower bounds.
 type Backlog struct {
@@ -17,4 +25,91 @@ type BacklogEntry struct {
 	// Name is empty for the messages without the tenant header.
 	Name     string `json:"name"`
 	Messages int    `json:"messages"`
+}
+
+const (
+	// minBacklog is the number of messages from which a key or tenant is reported.
+	minBacklog        = 100
+	maxBacklogEntries = 5
+)
+
+// backlogs returns the backlogs of the routes that have one.
+func backlogs(routes []*route) (all []Backlog) {
+	for _, r := range routes {
+		if b := r.backlog(); (b.LimitReached || len(b.Keys)+len(b.Tenants) > 0) && len(all) < mostTraffic {
+			all = append(all, b)
+		}
+	}
+	return all
+}
+
+func (r *route) backlog() Backlog {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	keys, tenants := map[string]int{}, map[string]int{}
+	for _, w := range r.workers {
+		if w.countKeys(keys); r.TenantHeader != "" {
+			w.countTenants(tenants)
+		}
+	}
+	return Backlog{Route: r.Name, Keys: largest(keys), Tenants: largest(tenants), LimitReached: !r.stopped.IsZero() && len(r.workers) > 0}
+}
+
+// backlogOf counts the messages of a key, except those that are deferred with their flow.
+func (w *worker) backlogOf(key string) int {
+	return w.order.length(key) + w.deferred.Lists()[schedule.Owner{Key: key}].Len()
+}
+
+func (w *worker) countKeys(into map[string]int) {
+	for key := range w.order.keysWith(minBacklog) {
+		into[key] = w.backlogOf(key)
+	}
+	for owner := range w.deferred.Lists() {
+		if owner.Key != "" {
+			into[owner.Key] = w.backlogOf(owner.Key)
+		}
+	}
+}
+
+// countTenants counts the messages of a key for the tenant of its first one.
+func (w *worker) countTenants(into map[string]int) {
+	count := func(heads []*item) {
+		for _, it := range heads {
+			n := it.lineLength()
+			if w.order.heads[it.key] == it {
+				n = w.backlogOf(it.key)
+			}
+			into[w.r.tenantOf(&it.delivery.Message)] += n
+		}
+	}
+	for _, o := range w.outlets {
+		for _, l := range o.queue.Lines() {
+			count(l.Items())
+		}
+		for _, c := range o.to.calls {
+			if c.outlet == o {
+				count(c.heads())
+			}
+		}
+		for f, set := range o.recalls {
+			if f != allFlows && f != suspects {
+				into[f.Tenant] += len(set.seqs)
+			}
+		}
+	}
+	for owner, l := range w.deferred.Lists() {
+		if owner.Key == "" {
+			into[owner.Tenant] += l.Len()
+		}
+	}
+}
+
+func largest(counts map[string]int) (top []BacklogEntry) {
+	for name, n := range counts {
+		if n >= minBacklog {
+			top = append(top, BacklogEntry{Name: strings.ReplaceAll(name, "\x00", "\uFFFD"), Messages: n}) // jsonb has no NUL
+		}
+	}
+	slices.SortFunc(top, func(a, b BacklogEntry) int { return cmp.Or(b.Messages-a.Messages, cmp.Compare(a.Name, b.Name)) })
+	return top[:min(len(top), maxBacklogEntries)]
 }

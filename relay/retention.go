@@ -12,7 +12,7 @@ import (
 // relays of another route have set.
 func (r *Relay) retentionWith(cursors []*coverage.Cursor) time.Duration {
 	keep := r.config.Retention.Sent
-	if r.explicitRetention != 0 {
+	if r.explicit.retention != 0 {
 		return keep
 	}
 	for _, c := range cursors {

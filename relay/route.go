@@ -8,6 +8,8 @@ import (
 
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/yield"
+	"github.com/postrider/postrider/relay/internal/health"
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 const (
@@ -57,21 +59,25 @@ type route struct {
 	rivals     []*coverage.Subscription // the topics of all its relays
 
 	destinations map[string]*destination
-	sweepAt      int                       // the number of destinations at which sweep runs
-	runnable     queue[*destination]       // destinations with something to publish
-	calls        int                       // running Publish calls, by their weight
-	callsBegun   uint64                    // since the route began
-	publishing   int                       // messages in running calls
-	probing      int                       // running calls that are probes
-	stuck        map[*destination]struct{} // destinations that are away or slow
-	recallable   map[*destination]struct{} // destinations with parked messages that can be recalled
-	stopped      time.Time                 // when the route stopped reading, because too much is parked; zero: it reads
-	unloaded     time.Time                 // when unloadSlow last parked messages
+	sweepAt      int                         // the number of destinations at which sweep runs
+	runnable     schedule.FIFO[*destination] // destinations with something to publish
+	calls        int                         // running Publish calls, by their weight
+	callsBegun   uint64                      // since the route began
+	publishing   int                         // messages in running calls
+	probing      int                         // running calls that are probes
+	stuck        map[*destination]struct{}   // destinations that are away or slow
+	recallable   map[*outlet]struct{}        // outlets with parked messages that can be recalled
+	stopped      time.Time                   // when the route stopped reading, because too much is evicted; zero: it reads
+	gate         readGate                    // as the budget has it
+	evictable    int                         // how many more messages may be deferred or parked
+	parkable     int                         // how many more may be parked
+	nextEviction time.Time
+	awaitsRate   bool // a call waits for the rate limit
 	clock        storeClock
 	rateCredit   rateCredit
 	overruns     map[overrun]bool
 	sentSeen     uint64 // figures.sent at the last call of facts
-	rejected     int    // messages that have spent their first attempt since one got through
+	rejected     health.Rejections
 }
 
 func newRoute(relay *Relay, config Route, shards int) *route {
@@ -98,10 +104,8 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	r.errors = destinationErrors{to: r.To, byName: make(map[string]errorRow)}
 	r.outages = outageLog{log: r.log, errors: &r.errors, share: r.share}
 	r.destinations, r.sweepAt, r.stuck = make(map[string]*destination), mostKnown, make(map[*destination]struct{})
-	r.recallable = make(map[*destination]struct{})
-	if r.can.resolver != nil {
-		r.budget.stalled = r.makeRoom
-	}
+	r.recallable = make(map[*outlet]struct{})
+	r.budget.stalled = r.makeRoom
 	r.failing = shardFailures{route: r.Name, relay: relay, log: r.log, figures: &r.figures}
 	r.limiter, r.overruns = newRateLimit(&config, shards), make(map[overrun]bool)
 	return r
@@ -123,6 +127,7 @@ func (r *route) leave(w *worker) {
 	r.workers = slices.DeleteFunc(r.workers, func(other *worker) bool { return other == w })
 	r.limiter.setShards(len(r.workers))
 	w.leave()
+	r.review(time.Now())
 }
 
 // close ends the publishing goroutines.
@@ -138,7 +143,12 @@ func (r *route) close() {
 func (r *route) kick(w *worker) {
 	now := time.Now()
 	w.resume(now)
-	r.review(now)
+	if r.review(now); r.crowdedByOutages(w) {
+		r.parkUnavailable(now)
+	}
+	if w.deferred.Len() > 0 {
+		signal(w.mayReload)
+	}
 	r.wakePublisher()
 }
 
@@ -146,7 +156,7 @@ func (r *route) kick(w *worker) {
 // another one for the batch after it. The caller holds mu.
 func (r *route) wakePublisher() {
 	switch {
-	case r.runnable.len() == 0 || r.closed || r.calls >= r.maxCalls():
+	case r.runnable.Len() == 0 || r.closed || r.awaitsRate || r.calls >= r.maxCalls():
 	case r.idle > 0:
 		r.work.Signal()
 	case r.publishers < r.maxPublishers():

@@ -78,22 +78,19 @@ func (o *outlet) runLength(head *item, ready int, now time.Time) int {
 // mayJoinRun reports whether offer and pull would put the message into a batch of this outlet.
 func (o *outlet) mayJoinRun(it *item, now time.Time) bool {
 	w, d := o.w, it.delivery
-	return w.suspects[d.Seq] == nil && !w.lacks(d) && !w.trials.needed(d) && !w.discarded(it) && !w.expired(it, now) &&
+	return w.suspects[d.Seq] == nil && !w.lacks(d) && !w.trials.holds(d) && !w.discarded(it) && !w.expired(it, now) &&
 		w.r.destinationOf(&d.Message) == o.to.name
 }
 
-// pullRun takes the run that the first ready message begins, if it does.
-func (o *outlet) pullRun(now time.Time) []*item {
-	if o.ready.len() == 0 {
-		return nil
-	}
-	it := o.ready.all()[0]
-	items := make([]*item, o.runLength(it, o.ready.len(), now))
+// pullRun takes the run that the first message of a line begins, if it does.
+func (o *outlet) pullRun(l *line, now time.Time) []*item {
+	it := l.Items()[0]
+	items := make([]*item, o.runLength(it, o.queue.Len(l.Flow().Class), now))
 	for i := range items {
 		items[i], it = it, it.turn.next
 	}
 	if len(items) > 0 {
-		o.popReady()
+		o.take(l, 0)
 	}
 	return items
 }

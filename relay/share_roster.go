@@ -67,7 +67,7 @@ func (l *rosterWatch) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		l.look(ctx)
 		reports.report(ctx, l.sending)
-		backoff.Pause(ctx, jittered(every))
+		backoff.Pause(ctx, backoff.Jittered(every))
 	}
 	if l.sharer != nil {
 		l.leave()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/health"
 )
 
 // A relay that cannot send on a route takes the route out of its entry on the roster. All relays then
@@ -94,7 +95,7 @@ func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
 		own := r.health.Observe(r.facts(), peers[r.Name])
 		yielded, mended := r.choice.Step(own, peers[r.Name], r.log)
 		if mended {
-			r.forgetOutages()
+			r.checkPassed()
 		}
 		if !yielded {
 			l.self.Routes = append(l.self.Routes, r.Name)
@@ -116,10 +117,10 @@ func (r *route) facts() yield.Facts {
 	if last := r.figures.lastError.Load(); last != nil {
 		f.Error, f.ErrorAt = last.text, last.at
 	}
-	if quiet := time.Since(f.ErrorAt); quiet > verdictLifetime && (len(r.workers) == 0 && !r.choice.Yielded() || quiet/2 > r.Retry.Max) {
+	if quiet := time.Since(f.ErrorAt); quiet > health.VerdictLifetime && (len(r.workers) == 0 && !r.choice.Yielded() || quiet/2 > r.Retry.Max) {
 		r.rejected = 0 // none of those messages will be retried here
 	}
-	if r.rejected >= downAfter { // a relay that has sent before has more likely met bad messages
+	if r.rejected.Many() { // a relay that has sent before has more likely met bad messages
 		f.Troubled, f.Stuck = true, f.Stuck || sent == 0
 	}
 	return f
@@ -129,20 +130,13 @@ func (r *route) facts() yield.Facts {
 // no outage: it would hold for another relay, too. The caller holds mu.
 func (r *route) awayState() (some, all bool) {
 	certain := 0
-	look := func(d *destination) {
-		if d == nil || !d.isAway() || r.errors.row(d.name).throttled {
-			return
+	for _, d := range r.destinations {
+		switch d.health.Verdict() {
+		case health.Down:
+			some, certain = true, certain+1
+		case health.Uncertain:
+			some = true
 		}
-		some = true
-		// With few keys, downAfter is never reached. A wrong secret shows from the first message on.
-		neverWorked := d.passes == 0 && (d.evidence.inARow > 1 || r.errors.row(d.name).alarm)
-		if !d.breaker.inDoubt() || d.evidence.inARow >= downAfter || neverWorked {
-			certain++
-		}
-	}
-	look(r.destinations[""])
-	for d := range r.stuck {
-		look(d)
 	}
 	return some, certain > 0 && certain == r.destinationsWithEvidence()
 }
@@ -151,21 +145,18 @@ func (r *route) awayState() (some, all bool) {
 // still may. The caller holds mu.
 func (r *route) destinationsWithEvidence() (n int) {
 	for _, d := range r.destinations {
-		if d.passes > 0 || d.isAway() || d.hasMessages() {
+		if d.health.Answers() > 0 || d.isAway() || d.hasMessages() {
 			n++
 		}
 	}
 	return n
 }
 
-// forgetOutages closes the breakers that no message could close.
-func (r *route) forgetOutages() {
+// checkPassed tells the destinations that the publisher's check works again.
+func (r *route) checkPassed() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, d := range r.destinations {
-		if d.isAway() && !d.inFlight() {
-			d.evidence.answered()
-			d.available(time.Now())
-		}
+		d.expireVerdict(0)
 	}
 }

@@ -23,7 +23,7 @@ const (
 
 // pauseAfter returns the wait after the given number of failures in a row.
 func pauseAfter(failures int) time.Duration {
-	return jittered(min(retryInitial<<min(failures-1, 10), retryMax))
+	return backoff.Jittered(min(retryInitial<<min(failures-1, 10), retryMax))
 }
 
 // storeBackoff protects a store that is away from too many requests. While the store fails,

@@ -41,7 +41,7 @@ func newSubscriptionWatch(r *Relay, shards int) *subscriptionWatch {
 func (r *route) subscriber() coverage.Subscriber {
 	c := &r.relay.config
 	sends := func(other Route) bool { return other.To != coverage.Stdout }
-	return coverage.Subscriber{Owner: c.Owner, Topics: r.Topics, Lease: c.Lease, Retention: r.relay.explicitRetention,
+	return coverage.Subscriber{Owner: c.Owner, Topics: r.Topics, Lease: c.Lease, Retention: r.relay.explicit.retention,
 		Debug: !sends(r.Route) && (slices.Contains(r.Topics, "**") || !slices.ContainsFunc(c.Routes, sends))}
 }
 

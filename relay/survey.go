@@ -10,7 +10,7 @@ import (
 
 // surveyLoop keeps the store's index of unrouted messages up to date until ctx ends.
 func (r *Relay) surveyLoop(ctx context.Context) {
-	for r.tables != nil && backoff.Pause(ctx, jittered(r.config.Lease)) {
+	for r.tables != nil && backoff.Pause(ctx, backoff.Jittered(r.config.Lease)) {
 		r.survey(ctx)
 	}
 }

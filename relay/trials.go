@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // A message can crash the process that publishes it, for example because it needs too
@@ -16,7 +17,7 @@ import (
 //   - After the second crash the relay publishes the messages that may have been in flight
 //     one at a time, in a trial each. It records the attempt first. The message that
 //     crashes the process fails once its attempts are spent. The others get through, and
-//     spend no attempt on the trial.
+//     spend no attempt on the trial. trial_budget.go keeps a backlog from going one at a time.
 
 const (
 	// trialsAfter is the number of crashes in a row after which there are trials.
@@ -46,9 +47,10 @@ type trials struct {
 
 	// The route's mutex guards what follows.
 
-	waiting queue[*item]   // dangerous messages whose turn it is in their key
-	blocked map[int64]bool // numbers of dangerous messages that were blocked, and come again
-	current *trial         // nil: there is none
+	waiting schedule.FIFO[*item] // dangerous messages whose turn it is in their key
+	blocked map[int64]bool       // numbers of dangerous messages that were blocked, and come again
+	current *trial               // nil: there is none
+	budget  trialBudget
 }
 
 // trial is the publishing of one message alone. It never changes.
@@ -59,7 +61,7 @@ type trial struct {
 }
 
 func newTrials(crashes int) *trials {
-	return &trials{crashes: crashes, blocked: make(map[int64]bool)}
+	return &trials{crashes: crashes, blocked: make(map[int64]bool), budget: newTrialBudget(crashes)}
 }
 
 // needed reports whether a process that crashed may have been publishing the message.
@@ -77,7 +79,7 @@ func (t *trials) dangerous(d *Delivery) bool {
 }
 
 // add lets a dangerous message wait for its trial.
-func (t *trials) add(it *item) { t.waiting.push(it) }
+func (t *trials) add(it *item) { t.waiting.Push(it) }
 
 // begin starts the trial of an item.
 func (t *trials) begin(it *item) *trial {
@@ -104,11 +106,11 @@ func (t *trials) end(it *item) (over chan struct{}) {
 	return over
 }
 
-func (t *trials) noneWaits() bool { return t.waiting.len() == 0 }
+func (t *trials) noneWaits() bool { return t.waiting.Len() == 0 }
 
 // left reports whether there are dangerous messages.
 func (t *trials) left() bool {
-	return t.waiting.len()+len(t.blocked) > 0 || t.current != nil
+	return t.waiting.Len()+len(t.blocked) > 0 || t.current != nil
 }
 
 // running is the message that is published alone, or nil.
@@ -136,12 +138,12 @@ func (t *trials) abandoned() *item {
 // that is away has a message only if nothing else is in flight for it, so that somebody
 // finds out whether it is back.
 func (t *trials) next(destinationOf func(*item) *destination) *item {
-	for range t.waiting.len() {
-		it := t.waiting.pop()
+	for range t.waiting.Len() {
+		it := t.waiting.Pop()
 		if destinationOf(it).needsMessage() {
 			return it
 		}
-		t.waiting.push(it)
+		t.waiting.Push(it)
 	}
 	return nil
 }
@@ -229,6 +231,8 @@ func (w *worker) tryNext() bool {
 	case <-w.ctx.Done():
 		return false
 	}
+	began := time.Now()
+	defer func() { w.spendOnTrials(time.Since(began)) }()
 	w.r.mu.Lock()
 	t, more := w.beginTrial(time.Now())
 	w.r.mu.Unlock()

@@ -42,7 +42,7 @@ func TestDangerousMessagesAreLeft(t *testing.T) {
 	if !trials.left() {
 		t.Error("one waits")
 	}
-	trials.next(func(*item) *destination { return &destination{breaker: &breaker{}} })
+	trials.next(func(*item) *destination { return &destination{} })
 	trial := trials.begin(it)
 	if !trials.left() {
 		t.Error("one is tried")

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -9,6 +10,8 @@ import (
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/health"
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // worker works on one lease. It receives messages, the route publishes them, and the
@@ -39,6 +42,7 @@ type worker struct {
 	danger    chan struct{} // of capacity one: there are dangerous messages
 	cameBack  chan struct{} // of capacity one: parked messages are in flight
 	committed chan struct{} // of capacity one: outcomes were committed
+	mayReload chan struct{} // of capacity one: there may be room for deferred messages
 	recalled  chan []int64  // of capacity one: parked messages that the store must make due
 
 	quiet chan struct{} // closed when the worker ends and nothing is being published
@@ -47,16 +51,28 @@ type worker struct {
 
 	// The route's mutex guards what follows.
 
-	order     keyOrder
-	clock     callClock
-	trials    *trials // nil: the lease before this one did not end in a crash
-	inFlight  inFlight
-	parkedFor map[int64]*outlet  // by number of the message: the destination that it is parked for
-	outlets   map[string]*outlet // by name of the destination
-	suspects  map[int64]*suspect // by number: messages that were refused, and will be tried again
-	unloaded  map[int64]struct{} // in a single run: messages that were due, and were parked to make room
-	snoozed   map[int64]struct{} // by number; see retriedByOperator
-	back      map[int64]*string  // by number: parked messages in flight; once discarded, with their last error
+	order      keyOrder
+	clock      callClock
+	trials     *trials // nil: the lease before this one did not end in a crash
+	inFlight   inFlight
+	parkedFor  map[int64]*parkedCount    // by number of the message: why it is parked
+	recallSets map[int64]*recallSet      // by number
+	outlets    map[string]*outlet        // by name of the destination
+	suspects   map[int64]*health.Suspect // by number: messages that were refused, and will be tried again
+	unloaded   map[int64]struct{}        // in a single run: messages that were due, and were parked to make room
+	snoozed    map[int64]struct{}        // by number; see retriedByOperator
+	back       map[int64]*string         // by number: parked messages in flight; once discarded, with their last error
+
+	admitted       uint64 // messages so far
+	deferred       schedule.Backlog
+	pinned         map[int64]*item // by number: messages in deferred that cannot be reloaded, and stay in memory
+	pinnedSlots    int
+	unreleased     room                // see unload
+	overflowing    map[string]struct{} // hot keys whose followers are to be parked
+	fragments      int                 // ranges of unsettled numbers, while messages are deferred
+	nextDefragment time.Time
+	parkedFlows    int       // sets in the recalls of all outlets
+	nextEviction   time.Time // see evictParked
 
 	deadline   time.Time // of the lease; zero: the lease must not be used any more
 	publishing int       // messages
@@ -72,9 +88,10 @@ func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can lease
 		r: r, shard: shard, lease: lease, can: can, began: now, publisher: r.Publisher,
 		ledger: newLedger(r.settleAt, acknowledged), danger: make(chan struct{}, 1), recalled: make(chan []int64, 1),
 		quiet: make(chan struct{}), done: make(chan struct{}), ended: make(chan struct{}),
-		outlets: make(map[string]*outlet), parkedFor: make(map[int64]*outlet), deadline: lease.Deadline(),
-		suspects: make(map[int64]*suspect), back: make(map[int64]*string), cameBack: make(chan struct{}, 1),
+		outlets: make(map[string]*outlet), parkedFor: make(map[int64]*parkedCount), deadline: lease.Deadline(),
+		suspects: make(map[int64]*health.Suspect), back: make(map[int64]*string), cameBack: make(chan struct{}, 1),
 		unloaded: make(map[int64]struct{}), snoozed: make(map[int64]struct{}), committed: make(chan struct{}, 1),
+		recallSets: make(map[int64]*recallSet), pinned: make(map[int64]*item), overflowing: make(map[string]struct{}), mayReload: make(chan struct{}, 1),
 	}
 	w.clock = callClock{margin: leaseMargin(r.relay.config.Lease), leaseEnd: w.deadline}
 	if can.parked != nil {
@@ -109,8 +126,7 @@ func (w *worker) run() error {
 	received, settled := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(received)
-		defer w.cancel()
-		receiving = w.receiveLoop()
+		receiving = w.read()
 	}()
 	go func() {
 		defer close(settled)
@@ -151,6 +167,19 @@ func (w *worker) run() error {
 	}
 	w.giveUp(err)
 	return err
+}
+
+// read receives new messages and reloads deferred ones, until the worker ends or one of the two fails.
+func (w *worker) read() error {
+	reloaded := make(chan error)
+	go func() {
+		err := w.reloadLoop()
+		w.cancel()
+		reloaded <- err
+	}()
+	err := w.receiveLoop()
+	w.cancel()
+	return cmp.Or(err, <-reloaded)
 }
 
 // breakLease notes that the lease must not be used any more.
@@ -194,7 +223,10 @@ func (w *worker) settled(e *entries) {
 	for _, head := range e.heads {
 		w.follow(head)
 	}
-	w.r.callBack()
+	now := time.Now()
+	w.noteFragments(now)
+	w.evictParked(now)
+	w.r.callBack(now)
 	w.kick()
 	signal(w.committed)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -35,6 +36,9 @@ func TestTheMeasuredUnwrap(t *testing.T) {
 	w, ok := lease.(interface{ Unwrap() relay.Lease })
 	if !ok {
 		t.Fatalf("a measured lease is %T", lease)
+	}
+	if _, ok := lease.(contract.Reloader[relay.Delivery]); !ok {
+		t.Error("a measured lease cannot reload")
 	}
 	if _, ok := w.Unwrap().(relay.DeathCounter); !ok {
 		t.Errorf("it unwraps to %T", w.Unwrap())

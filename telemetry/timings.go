@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -127,7 +128,17 @@ func (s *store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	if err != nil {
 		return nil, err
 	}
-	return &lease{l, s.timings.settle.WithLabelValues(claim.Route)}, nil
+	measured := &lease{l, s.timings.settle.WithLabelValues(claim.Route)}
+	if reloader, ok := l.(contract.Reloader[relay.Delivery]); ok {
+		return reloadingLease{measured, reloader}, nil
+	}
+	return measured, nil
+}
+
+// reloadingLease passes on the one interface that the relay does not find through Unwrap.
+type reloadingLease struct {
+	*lease
+	contract.Reloader[relay.Delivery]
 }
 
 type lease struct {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/transport/answer"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
@@ -67,7 +68,7 @@ func (c *call) classify(path string, response *http.Response, body []byte) error
 	case http.StatusProxyAuthRequired:
 		return outbox.Refused(err)
 	case http.StatusUnauthorized, http.StatusForbidden:
-		return outbox.Ambiguous(outbox.Refused(err))
+		return outbox.Ambiguous(outbox.Refused(contract.Denied(err)))
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
 		// Proxies also answer so during a deployment. So unlike a missing queue, this is never permanent.
 		if !c.path.real.Derived() {

@@ -63,6 +63,18 @@ type Recycler[Delivery any] interface {
 	Recycle(empty []Delivery)
 }
 
+// Reloader is an optional interface of a relay.Lease. With it, the relay sets a backlog aside without
+// parking it. It is not found through Unwrap, because a wrapper may change messages in Receive. Delivery is
+// relay.Delivery.
+type Reloader[Delivery any] interface {
+	// Reload reads messages again that Receive has handed out from the message table, and that have no
+	// outcome. seqs ascend, and so does the result. It may end early, after at least one message. Deleted
+	// messages are left out. One call may run at the same time as the other methods. Errors are as for Receive.
+	Reload(ctx context.Context, seqs []int64) ([]Delivery, error)
+	// Fragments returns how many ranges of unsettled numbers the last Settle has written. It must not wait.
+	Fragments() int
+}
+
 // OriginFollower is an optional interface of a source.Follower. A stream feeds it only if both read
 // from the same server.
 type OriginFollower interface {

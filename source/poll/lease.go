@@ -45,6 +45,7 @@ type lease struct {
 	match    func(string) bool
 	cursor   *pgstore.Cursor
 	reader   *reader
+	reloader *reader // only Reload uses it
 	logTable string
 	takenAt  time.Time
 	adopted  *adopted.Table // the table whose status column Settle writes, or nil

@@ -46,4 +46,6 @@ type CommonLease interface {
 	contract.ParkedLimiter // parked messages leave room for new ones
 	contract.Clock         // a message that waits in the relay's memory expires on time
 	contract.Finisher      // relay.Relay.RunOnce
+
+	contract.Reloader[relay.Delivery] // a backlog is set aside without writes
 }

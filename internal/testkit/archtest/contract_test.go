@@ -34,7 +34,7 @@ func TestNoHiddenContracts(t *testing.T) {
 		for _, path := range slices.DeleteFunc(files, func(path string) bool { return strings.HasSuffix(path, "_test.go") }) {
 			name := p.Path + "/" + filepath.Base(path)
 			permitted := map[string]bool{
-				lookup:       !within(p.Path, "relay") || name == "relay/capabilities.go",
+				lookup:       p.Path != "relay" || name == "relay/capabilities.go",
 				anonymous:    name == "internal/wrap/wrap.go", // Unwrap
 				contextValue: p.Path == "internal/contract" || slices.Contains(ownContextValues, name),
 			}

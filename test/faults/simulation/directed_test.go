@@ -149,6 +149,16 @@ var directedPlans = []directed{
 			{4 * time.Second, deploy{Change: "TotalRate", Overlap: 2 * time.Second}},
 		},
 	}},
+	{name: "deferred-tenant-in-a-rolling-deploy", plan: plan{
+		Shards: 2, Relays: 2, Limits: relay.Limits{InFlightMessages: 60}, Retention: relay.Retention{Sent: time.Nanosecond},
+		Routes: oneRoute(relay.Route{TenantHeader: tenantHeader, Concurrency: 2}, webhook, receiver{Latency: 300 * time.Millisecond, Retry: 2}),
+		Steps: []step{
+			{Do: load{Name: "import", Topics: onlyA, Count: 250, PerTransaction: 250, Keys: 100, Hot: 20, Tenants: 1}},
+			{Do: load{Name: "quiet", Topics: onlyA, Count: 30, Keys: 300, Over: 15 * time.Second, Tenants: 5, Scheduled: 30, Delay: time.Second}},
+			{6 * time.Second, erase{Key: "k1"}},
+			{10 * time.Second, deploy{Change: "Receipts", Overlap: 2 * time.Second}},
+		},
+	}},
 	{name: "retention-and-erasure-in-a-backlog", plan: plan{
 		Retention: relay.Retention{Sent: time.Nanosecond}, Routes: oneRoute(relay.Route{Receipts: true}, webhook, receiver{Latency: time.Second, Retry: 15, Fail: 15}),
 		Steps: []step{

@@ -70,6 +70,15 @@ func generate(seed int64) plan {
 	for i := range p.Routes {
 		p.Routes[i].Receiver.Snooze, p.Routes[i].Settings.TotalRate = rarely(r, 3, pick(r, 2, 15)), rarely(r, 10, pick(r, 20.0, 200))
 	}
+	for i := range p.Routes {
+		p.Routes[i].Settings.TenantHeader = rarely(r, 2, tenantHeader)
+	}
+	for i, s := range p.Steps {
+		if l, ok := s.Do.(load); ok {
+			l.Tenants = pick(r, 0, 1, 1, 3, 1000)
+			p.Steps[i].Do = l
+		}
+	}
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
 }

@@ -21,6 +21,7 @@ type load struct {
 	Keys    int // k0, k1, …
 	Hot     int // percent of the messages that have k0
 	Keyless int // percent
+	Tenants int // of this load alone; they share the keys
 
 	PerTransaction int
 	Open           time.Duration // a tenth of the transactions, and the first, stay open this long while others commit
@@ -78,6 +79,9 @@ func (l load) message(w *world, tx *transaction, i int, random *rand.Rand) outbo
 	if chance(l.Expiring) {
 		m.expires = max(tx.from, m.notBefore) + max(w.scale(l.Lifetime), time.Millisecond)
 		out.Expires = w.epoch.Add(m.expires)
+	}
+	if l.Tenants > 0 {
+		out.Headers = map[string]string{tenantHeader: fmt.Sprint(l.Name, random.IntN(l.Tenants))}
 	}
 	w.locked(func() { w.messages, w.byID[m.id] = append(w.messages, m), m })
 	return out

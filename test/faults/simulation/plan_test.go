@@ -95,6 +95,7 @@ var changes = map[string]func(*route){
 	"Start":          func(r *route) { toggle(&r.Settings.Start, relay.StartNow) },
 	"Order":          func(r *route) { toggle(&r.Settings.Order, relay.OrderNone) },
 	"OnFailure":      func(r *route) { toggle(&r.Settings.OnFailure, relay.Hold) },
+	"TenantHeader":   func(r *route) { toggle(&r.Settings.TenantHeader, tenantHeader) },
 	"Retry":          func(r *route) { toggle(&r.Settings.Retry.MaxAttempts, 3) },
 	"InboxRetention": func(r *route) { toggle(&r.Settings.InboxRetention, 10*time.Second) },
 	"Rate":           func(r *route) { toggle(&r.Settings.Rate, 20) },
@@ -104,7 +105,7 @@ var changes = map[string]func(*route){
 	"Receipts":       func(r *route) { toggle(&r.Settings.Receipts, true) },
 }
 
-const newTopic = "new"
+const newTopic, tenantHeader = "new", "tenant"
 
 // toggle sets a field that has its default to value, and any other to its default.
 func toggle[T comparable](field *T, value T) {

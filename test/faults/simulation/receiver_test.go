@@ -215,7 +215,7 @@ func (a answer) err() error {
 	case gateway:
 		return outbox.Ambiguous(err)
 	case forbidden:
-		return outbox.Ambiguous(outbox.Refused(err))
+		return outbox.Ambiguous(outbox.Refused(contract.Denied(err)))
 	case hang:
 		return outbox.TimedOut(err)
 	case unavailable:

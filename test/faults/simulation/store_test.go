@@ -199,6 +199,13 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 	return l.failed(exec(l.store.p, func() error { return l.inner.Recall(ctx, seqs) }))
 }
 
+func (l *lease) Reload(ctx context.Context, seqs []int64) ([]relay.Delivery, error) {
+	page, err := query(l.store.p, func() ([]relay.Delivery, error) { return l.inner.Reload(ctx, seqs) })
+	return page, l.failed(err)
+}
+
+func (l *lease) Fragments() int { return l.inner.Fragments() }
+
 func (l *lease) Passed(ctx context.Context) (relay.Passed, error) {
 	return query(l.store.p, func() (relay.Passed, error) { return l.inner.Passed(ctx) })
 }

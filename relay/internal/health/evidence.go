@@ -1,6 +1,9 @@
-package relay
+package health
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Some errors can mean the message or the destination. Other messages decide:
 //
@@ -24,8 +27,8 @@ const (
 	strikesPerFluke = 3
 	// flukesHalve is the time after which half of the flukes are forgotten.
 	flukesHalve = time.Hour
-	// strikesApart is the minimum time between a strike and the refusal before it.
-	strikesApart = 500 * time.Millisecond
+	// StrikesApart is the minimum time between a strike and the refusal before it.
+	StrikesApart = 500 * time.Millisecond
 	// A parked suspect waits for suspectWait. If others get through, each further wait is twice
 	// as long, up to suspectWaitMax.
 	suspectWait    = time.Second
@@ -34,35 +37,46 @@ const (
 	// time, so that an operator can discard it. A short outage causes no writes.
 	parkAmbiguousAfter = 3 * time.Second
 	parkAnyAfter       = time.Minute
+	// deniedGrace is how long a key waits for somebody to fix a credential or a permission.
+	deniedGrace = 24 * time.Hour
 )
 
-// cause is what an error of outbox.ClassUnavailable says.
-type cause int8
+// Cause is what an error of outbox.ClassUnavailable says.
+type Cause int8
 
 const (
-	causeDestination cause = iota // the destination says that it is unavailable
-	causeAmbiguous                // an answer that can mean the message or the destination
-	causeSilence                  // no answer in time, which can also mean both
-	causeUnprepared               // the message could not be prepared, so the destination did not see it
+	CauseDestination Cause = iota // the destination says that it is unavailable
+	CauseAmbiguous                // an answer that can mean the message or the destination
+	CauseSilence                  // no answer in time, which can also mean both
+	CauseUnprepared               // the message could not be prepared, so the destination did not see it
 )
 
-// refusal is one try of a message that ended with such an error.
-type refusal struct {
-	cause cause
-	at    time.Time
-	calls uint64 // how many calls the route had begun by then
-	alone bool   // its call had no other message
-	heard bool   // the destination gave a clear answer about another message during the call
-	busy  bool   // messages that are no suspects wait, or are being published
-	down  bool   // the destination already counts as down
+// Causes says which causes the errors of a call had.
+type Causes [CauseUnprepared + 1]bool
+
+// Refusal is one try of a message that ended with such an error.
+type Refusal struct {
+	Cause Cause
+	At    time.Time
+	Calls uint64 // how many calls the route had begun by then
+	Alone bool   // its call had no other message
+	Heard bool   // the destination gave a clear answer about another message during the call
+	Busy  bool   // messages that are no suspects wait, or are being published
+	Down  bool   // the destination already counts as down
+
+	// Denied marks a 401 or 403 that costs no attempt during deniedGrace.
+	Denied bool
+	// Doubted marks a message that waited behind a burst of refusals; see Destination.Selective.
+	Doubted bool
 }
 
-// suspect is what is known of a message that was refused. The zero value is a message that was not.
-type suspect struct {
+// Suspect is what is known of a message that was refused. The zero value is a message that was not.
+type Suspect struct {
 	first, last time.Time // of its refusals
-	calls       uint64    // refusal.calls of the last one
+	since       time.Time // when its refusals began, as far as is known
+	calls       uint64    // Refusal.Calls of the last one
 	ambiguous   bool      // one of them could mean the message
-	unprepared  bool      // the last one had causeUnprepared
+	unprepared  bool      // the last one had CauseUnprepared
 	passedOver  bool      // another message got through between two of them
 	inherited   bool      // an earlier single run has parked it, and it has had no strike in this one
 	parked      bool      // it was parked because of them
@@ -71,21 +85,33 @@ type suspect struct {
 	spent       int // strikes that have cost an attempt
 }
 
-// step is what happens next to a message that was refused.
-type step int8
+// Inherit returns the Suspect for a message that was parked before. Earlier refusals of it or its key are not
+// stored, so they count from the time when it became due.
+func Inherit(due time.Time, singleRun bool) *Suspect {
+	return &Suspect{since: due, inherited: singleRun}
+}
+
+// WasParked reports whether the message was parked because of its refusals. s may be nil.
+func (s *Suspect) WasParked() bool { return s != nil && s.parked }
+
+// WasUnprepared reports whether its last refusal had CauseUnprepared. s may be nil.
+func (s *Suspect) WasUnprepared() bool { return s != nil && s.unprepared }
+
+// Step is what happens next to a message that was refused.
+type Step int8
 
 const (
-	stepAgain   step = iota // it stays in flight, and is published again
-	stepLater               // the same, after strikesApart
-	stepPark                // it is parked as pending, and spends no attempt
-	stepAttempt             // it spends an attempt
+	StepAgain   Step = iota // it stays in flight, and is published again
+	StepLater               // the same, after StrikesApart
+	StepPark                // it is parked as pending, and spends no attempt
+	StepAttempt             // it spends an attempt
 )
 
-// ruling is the result of a refusal.
-type ruling struct {
-	step step
-	wait time.Duration // for stepPark
-	down bool          // the destination counts as down from now on
+// Ruling is the result of a refusal.
+type Ruling struct {
+	Step Step
+	Wait time.Duration // for StepPark
+	Down bool          // the destination counts as down from now on
 }
 
 // evidence decides for one destination who is at fault. It does no I/O and has no lock.
@@ -100,7 +126,7 @@ type evidence struct {
 func (e *evidence) answered() { e.inARow = 0 }
 
 // passed notes that a message got through, in the call with this number. s may be nil.
-func (e *evidence) passed(s *suspect, call uint64, now time.Time) {
+func (e *evidence) passed(s *Suspect, call uint64, now time.Time) {
 	e.witness = max(e.witness, call)
 	if s != nil && s.ambiguous && s.strikes+1 >= e.flakiness(now) {
 		e.flukes, e.flukesAt = s.strikes+1, now
@@ -113,45 +139,48 @@ func (e *evidence) flakiness(now time.Time) int {
 }
 
 // refused notes a refusal in s, and decides what follows.
-func (e *evidence) refused(s *suspect, f refusal) ruling {
+func (e *evidence) refused(s *Suspect, f Refusal) Ruling {
 	first := s.first.IsZero()
 	// A call that began before the last refusal shows nothing: the destination may have gone down
 	// in between.
 	witnessed := !first && (e.witness > s.calls || s.inherited && e.witness > 0)
-	ambiguous := f.cause == causeAmbiguous || f.cause == causeSilence
-	strike := ambiguous && witnessed && f.alone && f.at.Sub(s.last) >= strikesApart
+	ambiguous := f.Cause == CauseAmbiguous || f.Cause == CauseSilence
+	strike := ambiguous && witnessed && f.Alone && f.At.Sub(s.last) >= StrikesApart
 	if first {
-		s.first = f.at
+		s.first, s.since = f.At, cmp.Or(s.since, f.At)
 	}
-	if first && ambiguous {
+	if f.Denied && f.At.Sub(s.since) < deniedGrace {
+		strike, s.inherited = false, false
+	}
+	if first && ambiguous && !f.Doubted {
 		e.inARow++
 	}
-	s.last, s.calls, s.unprepared = f.at, f.calls, f.cause == causeUnprepared
+	s.last, s.calls, s.unprepared = f.At, f.Calls, f.Cause == CauseUnprepared
 	s.ambiguous, s.passedOver = s.ambiguous || ambiguous, s.passedOver || witnessed
-	if strike && e.strike(s, f.at) {
-		return ruling{step: stepAttempt}
+	if strike && e.strike(s, f.At) {
+		return Ruling{Step: StepAttempt}
 	}
 
-	r := ruling{down: f.cause == causeDestination}
-	if ambiguous && !f.heard && !s.passedOver {
-		r.down = f.cause == causeSilence || e.inARow >= downAfter || !first && !f.busy
+	r := Ruling{Down: f.Cause == CauseDestination}
+	if ambiguous && !f.Heard && !s.passedOver && !f.Doubted {
+		r.Down = f.Cause == CauseSilence || e.inARow >= downAfter || !first && !f.Busy
 	}
-	if s.inherited && ambiguous && !r.down && !f.down && (first || f.busy || witnessed) {
-		return ruling{step: stepLater} // if it were parked, the run would end without a strike
+	if s.inherited && ambiguous && !r.Down && !f.Down && (first || f.Busy || witnessed) {
+		return Ruling{Step: StepLater} // if it were parked, the run would end without a strike
 	}
 	patience := parkAnyAfter
-	if f.cause == causeAmbiguous {
+	if f.Cause == CauseAmbiguous {
 		patience = parkAmbiguousAfter
 	}
-	aside := ambiguous && !first && (s.passedOver || !r.down && !f.down)
-	if aside || s.unprepared || s.parked || f.at.Sub(s.first) >= patience {
-		r.step, r.wait = stepPark, s.park()
+	aside := ambiguous && !first && (s.passedOver || !r.Down && !f.Down)
+	if aside || s.unprepared || s.parked || f.At.Sub(s.first) >= patience {
+		r.Step, r.Wait = StepPark, s.park()
 	}
 	return r
 }
 
 // strike adds a strike. It reports whether the message spends an attempt.
-func (e *evidence) strike(s *suspect, now time.Time) bool {
+func (e *evidence) strike(s *Suspect, now time.Time) bool {
 	s.strikes++
 	needed := firstStrikes
 	if s.spent > 0 || s.inherited {
@@ -166,7 +195,7 @@ func (e *evidence) strike(s *suspect, now time.Time) bool {
 }
 
 // park returns how long the message stays parked.
-func (s *suspect) park() time.Duration {
+func (s *Suspect) park() time.Duration {
 	s.parked = true
 	wait := min(suspectWait<<s.waits, suspectWaitMax)
 	if wait < suspectWaitMax && (s.passedOver || s.unprepared) {

@@ -1,4 +1,4 @@
-package relay
+package health
 
 import (
 	"fmt"
@@ -36,7 +36,7 @@ func TestEvidence(t *testing.T) {
 		{"not prepared spends nothing", "u + 1s u + 1s u + 1s u 1s u", "1s 2s 4s 8s 16s"},
 	} {
 		var e evidence
-		var s suspect
+		var s Suspect
 		var got []string
 		now, calls := time.Now(), uint64(1)
 		for word := range strings.FieldsSeq(c.story) {
@@ -51,12 +51,12 @@ func TestEvidence(t *testing.T) {
 			case "<":
 				e.passed(nil, 1, now)
 			case "f":
-				e.passed(&suspect{ambiguous: true}, calls, now)
+				e.passed(&Suspect{ambiguous: true}, calls, now)
 			default:
 				has := func(letter string) bool { return strings.Contains(word[1:], letter) }
-				got = append(got, describeRuling(e.refused(&s, refusal{
-					cause: map[byte]cause{'?': causeAmbiguous, 't': causeSilence, '!': causeDestination, 'u': causeUnprepared}[word[0]],
-					at:    now, calls: calls, alone: !has("c"), heard: has("h"), busy: has("b"), down: has("d"),
+				got = append(got, describeRuling(e.refused(&s, Refusal{
+					Cause: map[byte]Cause{'?': CauseAmbiguous, 't': CauseSilence, '!': CauseDestination, 'u': CauseUnprepared}[word[0]],
+					At:    now, Calls: calls, Alone: !has("c"), Heard: has("h"), Busy: has("b"), Down: has("d"),
 				})))
 			}
 		}
@@ -66,15 +66,15 @@ func TestEvidence(t *testing.T) {
 	}
 }
 
-func describeRuling(r ruling) string {
+func describeRuling(r Ruling) string {
 	switch {
-	case r.step == stepAttempt:
+	case r.Step == StepAttempt:
 		return "attempt"
-	case r.step == stepPark && r.down:
-		return fmt.Sprint("down+", r.wait)
-	case r.step == stepPark:
-		return r.wait.String()
-	case r.down:
+	case r.Step == StepPark && r.Down:
+		return fmt.Sprint("down+", r.Wait)
+	case r.Step == StepPark:
+		return r.Wait.String()
+	case r.Down:
 		return "down"
 	}
 	return "again"
@@ -84,7 +84,7 @@ func TestManyRefusalsInARowMeanAnOutage(t *testing.T) {
 	var e evidence
 	for range 2 {
 		for i := 1; i <= downAfter; i++ {
-			if r := e.refused(&suspect{}, refusal{cause: causeAmbiguous, at: time.Now(), busy: true}); r.down != (i == downAfter) {
+			if r := e.refused(&Suspect{}, Refusal{Cause: CauseAmbiguous, At: time.Now(), Busy: true}); r.Down != (i == downAfter) {
 				t.Errorf("refusal %d: %+v", i, r)
 			}
 		}

@@ -1,0 +1,139 @@
+// Package health decides whether a destination can be sent to, and whether an error is the fault of a
+// message or of its destination. Events go in, and a verdict and a wake-up time come out. It reads no
+// clock, starts no goroutine and has no lock.
+package health
+
+import "time"
+
+const (
+	// VerdictLifetime is how long an outage is reported without a message to probe with. It exceeds
+	// suspectWaitMax with its jitter, so a parked suspect comes back in time.
+	VerdictLifetime = 40 * time.Second
+	// selectiveLifetime is how long one accepted message shows that refusals are no outage.
+	selectiveLifetime = time.Minute
+	// maxDistrust is how many doubted messages in a row must get through to end the doubt.
+	maxDistrust = 4
+)
+
+// Verdict says whether a destination can be sent to.
+type Verdict int8
+
+// With any verdict but Up, the circuit breaker is open.
+const (
+	Up        Verdict = iota // it works, as far as is known
+	Throttled                // it limits the rate, which would hold for another relay, too
+	Uncertain                // no message gets through, but the messages may be the cause
+	Down                     // this relay cannot send to it
+)
+
+// Destination is the health of one destination. The zero value is one that works.
+type Destination struct {
+	breaker   breaker
+	evidence  evidence
+	outages   uint64 // how many have ended
+	answers   uint64
+	passedAt  time.Time
+	idleSince time.Time // zero: it has messages
+	distrust  int       // see Selective
+	unreached bool
+}
+
+// Verdict returns the present verdict.
+func (d *Destination) Verdict() Verdict {
+	b := &d.breaker
+	// With few keys, downAfter is never reached. A wrong secret shows from the first message on.
+	neverWorked := d.answers == 0 && (d.evidence.inARow > 1 || b.Alarm)
+	switch {
+	case !b.open:
+		return Up
+	case b.Throttled:
+		return Throttled
+	case b.Certain || d.evidence.inARow >= downAfter || neverWorked:
+		return Down
+	}
+	return Uncertain
+}
+
+// Answers counts the clear answers about single messages.
+func (d *Destination) Answers() uint64 { return d.answers }
+
+// Answered records a clear answer: a message was accepted, or rejected for its own fault.
+func (d *Destination) Answered() {
+	d.answers++
+	d.evidence.answered()
+}
+
+// Passed records that a message got through, in the call with this number. s may be nil.
+func (d *Destination) Passed(s *Suspect, call uint64, now time.Time) {
+	d.Answered()
+	d.passedAt = now
+	d.evidence.passed(s, call, now)
+}
+
+// Refused records a refusal in s, and decides what happens to the message.
+func (d *Destination) Refused(s *Suspect, f Refusal) Ruling {
+	f.Doubted = f.Doubted && d.Selective() && f.At.Sub(d.passedAt) < selectiveLifetime
+	return d.evidence.refused(s, f)
+}
+
+// Selective reports whether the destination seems to refuse a burst of messages and accept others. The
+// messages that waited when this showed are doubted: they get only some of the calls, and their refusals
+// do not open the breaker.
+func (d *Destination) Selective() bool { return d.distrust > 0 }
+
+// TriedDoubted records the result of a call with the oldest doubted messages. After a real outage, the
+// first one ends the doubt.
+func (d *Destination) TriedDoubted(refused bool) {
+	switch {
+	case !d.Selective():
+	case refused:
+		d.distrust = min(d.distrust+1, maxDistrust)
+	default:
+		d.distrust--
+	}
+}
+
+// Recovered closes the breaker after a clear answer. wasSuspect says that the destination has refused that
+// message before. If not, the refused messages may have been the cause, and the result is Selective.
+func (d *Destination) Recovered(wasSuspect bool) {
+	if d.InDoubt() && !wasSuspect {
+		d.distrust = max(d.distrust, 1)
+	} else {
+		d.distrust = 0
+	}
+	d.close()
+}
+
+// HasMessages records that messages are left which can show whether an outage is over.
+func (d *Destination) HasMessages() { d.idleSince = time.Time{} }
+
+// NoMessagesLeft records that there is nothing to probe with. Once that has lasted for grace, the verdict
+// expires. If the outage goes on, the next message opens the breaker again.
+func (d *Destination) NoMessagesLeft(now time.Time, grace time.Duration) (expired bool) {
+	if d.idleSince.IsZero() {
+		d.idleSince = now
+	}
+	if !d.breaker.open || now.Sub(d.idleSince) < grace {
+		return false
+	}
+	d.evidence.answered()
+	d.close()
+	return true
+}
+
+func (d *Destination) close() {
+	d.breaker = breaker{}
+	d.outages++
+}
+
+// Interrupted records that a stop has ended a call. unsent says that it had sent nothing.
+func (d *Destination) Interrupted(unsent bool) { d.unreached = unsent }
+
+// NeverReached reports whether the relay stopped before its first attempt to connect had ended.
+func (d *Destination) NeverReached() bool { return d.unreached && d.answers == 0 }
+
+// Rejections counts the messages of a route that have spent their first attempt since one got through.
+type Rejections int
+
+// Many reports whether the relay is a more likely cause than the messages.
+func (r Rejections) Many() bool { return r >= downAfter }

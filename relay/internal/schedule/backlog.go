@@ -1,0 +1,208 @@
+package schedule
+
+import (
+	"hash/maphash"
+	"iter"
+	"math"
+	"slices"
+)
+
+// Owner names whose share of the memory is used up: a key, or else a flow to a destination.
+type Owner struct {
+	Key         string
+	Destination string
+	Flow
+}
+
+// Ref refers to a message in the store.
+type Ref struct {
+	Seq  int64
+	Key  string // empty: it has no order
+	Size int64
+}
+
+// Backlog has the numbers of a shard's deferred messages, in one List for each Owner. All deferred
+// messages of a key are in the same List, in their order. The zero value is empty.
+//
+// Keys are stored as hashes. A collision only orders two keys as if they were one.
+type Backlog struct {
+	lists    map[Owner]*List
+	byID     map[uint32]*List
+	lastID   uint32
+	keys     map[uint64]keyState
+	messages int
+	runs     int
+}
+
+type keyState struct{ list, runs uint32 }
+
+// List is the part of a Backlog that belongs to one Owner. It ends with its last message.
+type List struct {
+	Owner Owner
+	// Parking is for the caller: the messages are to be parked instead.
+	Parking bool
+
+	id       uint32
+	runs     FIFO[run]
+	messages int
+}
+
+// run stands for messages of one key with consecutive numbers and similar sizes.
+type run struct {
+	first       int64
+	key         uint64 // 0: none
+	count, size int32  // size is the largest
+}
+
+var keySeed = maphash.MakeSeed()
+
+func hashOf(key string) uint64 {
+	if key == "" {
+		return 0
+	}
+	return maphash.String(keySeed, key) | 1
+}
+
+// Len returns the number of messages.
+func (b *Backlog) Len() int { return b.messages }
+
+// Entries returns a measure of the memory in use. An entry takes about 60 bytes.
+func (b *Backlog) Entries() int { return b.runs }
+
+// Lists returns the lists by owner. Do not change the map.
+func (b *Backlog) Lists() map[Owner]*List { return b.lists }
+
+// ListOf returns the list with the messages of a key, or nil.
+func (b *Backlog) ListOf(key string) *List { return b.byID[b.keys[hashOf(key)].list] }
+
+// Append adds a message to the end of a list. That must be ListOf its key, if there is one.
+func (b *Backlog) Append(l *List, m Ref) { b.add(l, &l.runs, m) }
+
+func (b *Backlog) add(l *List, to *FIFO[run], m Ref) {
+	l.messages++
+	b.messages++
+	next := run{first: m.Seq, key: hashOf(m.Key), count: 1, size: int32(min(m.Size, math.MaxInt32))}
+	if n := to.Len(); n > 0 && to.all()[n-1].extend(next) {
+		return
+	}
+	to.Push(next)
+	if b.runs++; next.key != 0 {
+		b.keys[next.key] = keyState{l.id, b.keys[next.key].runs + 1}
+	}
+}
+
+func (r *run) extend(next run) bool {
+	const maxCount, sizeTolerance = 1 << 10, 1 << 10
+	if r.key != next.key || r.first+int64(r.count) != next.first || r.count == maxCount || r.size/sizeTolerance != next.size/sizeTolerance {
+		return false
+	}
+	r.count, r.size = r.count+1, max(r.size, next.size)
+	return true
+}
+
+// Prepend adds messages that precede all deferred ones of their keys to the front of an owner's list.
+// Messages of these keys in other lists move behind them.
+func (b *Backlog) Prepend(o Owner, messages []Ref) {
+	if len(messages) == 0 {
+		return
+	}
+	l := b.open(o)
+	var front FIFO[run]
+	others := map[*List]bool{}
+	for _, m := range messages {
+		if other := b.ListOf(m.Key); other != nil && other != l {
+			others[other] = true
+		}
+		b.add(l, &front, m)
+	}
+	for other := range others {
+		other.runs.truncate(len(slices.DeleteFunc(other.runs.all(), func(r run) bool {
+			moves := b.keys[r.key].list == l.id
+			if moves {
+				front.Push(r)
+				l.messages, other.messages = l.messages+int(r.count), other.messages-int(r.count)
+			}
+			return moves
+		})))
+		b.closeEmpty(other)
+	}
+	l.runs.pushFront(front.all()...)
+}
+
+func (b *Backlog) open(o Owner) *List {
+	if b.lists == nil {
+		b.lists, b.byID, b.keys = map[Owner]*List{}, map[uint32]*List{}, map[uint64]keyState{}
+	}
+	if b.lists[o] == nil {
+		for b.lastID++; b.lastID == 0 || b.byID[b.lastID] != nil; {
+			b.lastID++
+		}
+		l := &List{Owner: o, id: b.lastID}
+		b.lists[o], b.byID[l.id] = l, l
+	}
+	return b.lists[o]
+}
+
+func (b *Backlog) closeEmpty(l *List) {
+	if l.messages == 0 {
+		delete(b.lists, l.Owner)
+		delete(b.byID, l.id)
+	}
+	if b.messages == 0 {
+		*b = Backlog{} // maps do not shrink
+	}
+}
+
+// Pop removes the first message of a list.
+func (b *Backlog) Pop(l *List) {
+	l.messages--
+	b.messages--
+	if r := &l.runs.all()[0]; r.count > 1 {
+		r.first, r.count = r.first+1, r.count-1
+		return
+	}
+	key := l.runs.Pop().key
+	if s := b.keys[key]; s.runs > 1 {
+		b.keys[key] = keyState{s.list, s.runs - 1}
+	} else {
+		delete(b.keys, key)
+	}
+	b.runs--
+	b.closeEmpty(l)
+}
+
+// Len returns the number of messages. l may be nil.
+func (l *List) Len() int {
+	if l == nil {
+		return 0
+	}
+	return l.messages
+}
+
+// First returns the number of the first message.
+func (l *List) First() int64 { return l.runs.all()[0].first }
+
+// All yields the number of each message, in order, and an upper bound of its size.
+func (l *List) All() iter.Seq2[int64, int64] {
+	return func(yield func(seq, size int64) bool) {
+		for _, r := range l.runs.all() {
+			for i := range int64(r.count) {
+				if !yield(r.first+i, int64(r.size)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Ranges counts the ranges of consecutive numbers.
+func (l *List) Ranges() (n int) {
+	next := int64(0)
+	for _, r := range l.runs.all() {
+		if r.first != next {
+			n++
+		}
+		next = r.first + int64(r.count)
+	}
+	return n
+}

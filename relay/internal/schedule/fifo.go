@@ -1,0 +1,45 @@
+package schedule
+
+// FIFO is a first-in, first-out queue. Values can also be put back at the front.
+type FIFO[T any] struct {
+	values []T
+	head   int
+}
+
+// Len returns the number of values.
+func (q *FIFO[T]) Len() int { return len(q.values) - q.head }
+
+// Push appends a value.
+func (q *FIFO[T]) Push(v T) { q.values = append(q.values, v) }
+
+// Pop removes the first value.
+func (q *FIFO[T]) Pop() T {
+	v := q.values[q.head]
+	clear(q.values[q.head : q.head+1])
+	q.head++
+	if q.head == len(q.values) {
+		q.values, q.head = q.values[:0], 0
+	} else if q.head >= 64 && q.head*2 >= len(q.values) {
+		n := copy(q.values, q.values[q.head:])
+		clear(q.values[n:])
+		q.values, q.head = q.values[:n], 0
+	}
+	return v
+}
+
+// pushFront puts values at the front, in their order.
+func (q *FIFO[T]) pushFront(values ...T) {
+	if q.head < len(values) {
+		rest := q.all()
+		q.head = len(values) + len(rest)/8
+		q.values = append(make([]T, q.head, q.head+len(rest)), rest...)
+	}
+	q.head -= len(values)
+	copy(q.values[q.head:], values)
+}
+
+// all returns the values in order. The slice is valid until the next change.
+func (q *FIFO[T]) all() []T { return q.values[q.head:] }
+
+// truncate keeps the first n values.
+func (q *FIFO[T]) truncate(n int) { q.values = q.values[:q.head+n] }

@@ -1,0 +1,152 @@
+package relay
+
+import (
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/schedule"
+)
+
+// This file chooses the messages of the next call to a destination that works. Everything in it needs
+// the route's mutex.
+
+// maxTenantBytes is how much of a header's value tells tenants apart.
+const maxTenantBytes = 256
+
+// flowOf returns the flow of a message that is no suspect.
+func (r *route) flowOf(it *item) schedule.Flow {
+	d, class := it.delivery, schedule.Live
+	switch {
+	case it.doubted:
+		class = schedule.Doubted
+	case d.Message.Replay != 0:
+		return schedule.Flow{Class: schedule.Replay}
+	case d.Attempts > 0 || d.Retried || it.retry:
+		class = schedule.Retry
+	}
+	return schedule.Flow{Tenant: r.tenantOf(&d.Message), Class: class}
+}
+
+func (r *route) tenantOf(m *outbox.Message) string {
+	if r.TenantHeader == "" {
+		return ""
+	}
+	tenant, exact := m.Headers[r.TenantHeader]
+	if !exact {
+		for name, value := range m.Headers {
+			if strings.EqualFold(name, r.TenantHeader) {
+				tenant = max(tenant, value)
+			}
+		}
+	}
+	if len(tenant) > maxTenantBytes {
+		return strings.Clone(tenant[:maxTenantBytes])
+	}
+	return tenant
+}
+
+// openings says what the next call to a destination may carry.
+type openings struct {
+	class [schedule.Classes]bool
+	scout bool // the newest doubted message
+}
+
+// openings gives messages that are likely to be refused at most half of all calls, because they may hang.
+// One more call, the scout, works through the doubted messages from their end, where good ones are most likely.
+func (d *destination) openings() openings {
+	risky, scout := 0, d.health.Selective() && !d.scoutRefused
+	for _, b := range d.calls {
+		if b.scout {
+			scout = false
+		} else if b.flow == suspects || b.flow.Class == schedule.Doubted && d.health.Selective() {
+			risky++
+		}
+	}
+	mayRisk := risky < max(1, d.r.Concurrency/2)
+	return openings{scout: scout, class: [...]bool{
+		schedule.Live: true, schedule.Retry: true, schedule.Replay: true,
+		schedule.Doubted: mayRisk || scout || !d.health.Selective(), schedule.Suspect: mayRisk,
+	}}
+}
+
+// hasReady reports whether a waiting message may get the next call.
+func (d *destination) hasReady() bool {
+	if d.turns.Len(schedule.Live) > 0 {
+		return true
+	}
+	for class, open := range d.openings().class {
+		if open && d.turns.Len(schedule.Class(class)) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// takeTurn returns the next call, or nil. most and bytes limit a batch.
+func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
+	open := d.openings()
+	for {
+		l := d.turns.Next(func(l *line) bool { return open.class[l.Flow().Class] && l.Shard().w.mayCall(now) })
+		if l == nil {
+			return nil
+		}
+		o, b := l.Shard(), batch{flow: l.Flow()}
+		switch {
+		case b.flow == suspects:
+			b.items = o.pullAt(l, 0, now)
+		case b.flow.Class == schedule.Doubted && open.scout:
+			l = d.newestLine(l, now)
+			o, b.scout = l.Shard(), true
+			b.items = o.pullAt(l, len(l.Items())-1, now)
+		default:
+			b.items = o.pullRun(l, now)
+			if b.run = len(b.items) > 0; !b.run {
+				b.items = o.pull(l, most, bytes, now)
+			}
+		}
+		if len(b.items) > 0 {
+			return d.r.newCall(o, b, now)
+		}
+	}
+}
+
+// newestLine returns the line of l's flow that ends with the newest message.
+func (d *destination) newestLine(l *line, now time.Time) *line {
+	last := func(l *line) *item { return l.Items()[len(l.Items())-1] }
+	for _, o := range d.outlets {
+		if other := o.queue.Line(l.Flow()); other != nil && o.w.mayCall(now) && last(l).olderThan(last(other)) {
+			l = other
+		}
+	}
+	return l
+}
+
+func (it *item) olderThan(other *item) bool {
+	return it.delivery.Message.CreatedAt.Before(other.delivery.Message.CreatedAt)
+}
+
+// doubt moves the waiting messages into the class schedule.Doubted, so that later ones pass them. The last
+// messages of each line are spared.
+func (d *destination) doubt(spared int) {
+	for _, o := range d.outlets {
+		for _, l := range o.queue.Lines() {
+			if class := l.Flow().Class; class == schedule.Doubted || class == schedule.Suspect {
+				continue
+			}
+			left := len(l.Items())
+			for _, it := range o.remove(func(*item) bool { left--; return left >= spared }, l) {
+				it.doubted = true
+				o.push(it)
+			}
+		}
+	}
+}
+
+// triedDoubted records the result of a call with doubted messages. After a refusal, the scout waits for a
+// result from the other end.
+func (d *destination) triedDoubted(c *call, refused bool) {
+	if d.scoutRefused = c.scout && refused; !c.scout {
+		d.health.TriedDoubted(refused)
+	}
+}

@@ -1,0 +1,88 @@
+package relay
+
+import (
+	"time"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/health"
+)
+
+// This file connects the health of a destination with timers, the log and the waiting messages. The
+// caller holds the route's mutex, except for the functions that timers run.
+
+// verdictTick is how often a destination with an open breaker is checked for messages.
+const verdictTick = 5 * time.Second
+
+// trip opens the breaker. Without certain, the cause may be one of the messages.
+func (d *destination) trip(err error, certain bool, now time.Time) {
+	if d.r.relay.publishing.Err() != nil {
+		d.health.Interrupted(outbox.IsUnsent(err))
+		return
+	}
+	if d.health.Trip(health.Outage{Certain: certain, Throttled: contract.IsThrottled(err), Alarm: outbox.IsAlarm(err)}, now) {
+		d.r.outages.begin(d.name, err, now)
+		d.wakeForProbe(now)
+		if d.r.relay.once == nil && !d.watched { // a single run reports the outage at its end
+			d.watched = true
+			time.AfterFunc(verdictTick, d.watchVerdict)
+		}
+		d.r.noteStuck(d)
+	}
+	d.enqueue()
+}
+
+// recovered closes the breaker after a clear answer in the call.
+func (d *destination) recovered(c *call, now time.Time) {
+	if d.health.Recovered(c.flow == suspects); d.health.Selective() {
+		d.scoutRefused = false
+		d.doubt(0)
+	}
+	d.r.outages.end(d.name, now)
+	d.resume()
+}
+
+// watchVerdict runs while the breaker is open. Only a message can close it. If the last one has expired or
+// moved to another relay, the outage would be reported forever, and no relay would yield to this one.
+func (d *destination) watchVerdict() {
+	r := d.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if d.watched = !r.closed && d.isAway() && r.destinations[d.name] == d; !d.watched {
+		return
+	}
+	if d.hasMessages() || time.Since(d.used) <= verdictTick || r.choice.Yielded() {
+		d.health.HasMessages()
+	} else {
+		d.expireVerdict(health.VerdictLifetime - verdictTick)
+	}
+	time.AfterFunc(verdictTick, d.watchVerdict)
+}
+
+// expireVerdict ends an outage that has had no message to probe with for the given time.
+func (d *destination) expireVerdict(grace time.Duration) {
+	if !d.inFlight() && d.health.NoMessagesLeft(time.Now(), grace) {
+		d.logger().Info("no messages are left for the unavailable destination; the next one will show whether it is back")
+		d.r.errors.end(d.name)
+		d.resume()
+	}
+}
+
+// resume publishes what has waited for the breaker.
+func (d *destination) resume() {
+	d.r.noteStuck(d)
+	d.enqueue()
+	for _, o := range d.outlets {
+		o.w.kick()
+	}
+}
+
+func (d *destination) wakeForProbe(now time.Time) { time.AfterFunc(d.health.WakeAt().Sub(now), d.wake) }
+
+// wake makes the destination runnable when a wait is over.
+func (d *destination) wake() {
+	d.r.mu.Lock()
+	defer d.r.mu.Unlock()
+	d.enqueue()
+	d.r.wakePublisher()
+}
