@@ -55,9 +55,11 @@ type Config struct {
 	Retention relay.Retention
 	// RetentionSet means that the operator has set retention.sent. The default yields to the settings of other routes.
 	RetentionSet bool
-	Limits       Limits
-	Log          Log
-	Dashboard    Dashboard
+	// ParkedPendingSet means that the operator has set limits.parked_pending. It then also limits deferred messages.
+	ParkedPendingSet bool
+	Limits           Limits
+	Log              Log
+	Dashboard        Dashboard
 	// Routes are the routes in the order of the file. They can only be empty if
 	// Input.Routes is false.
 	Routes []Route
@@ -72,7 +74,7 @@ type Config struct {
 type Limits struct {
 	InFlightBytes    ByteSize // bytes of the messages in flight
 	InFlightMessages int      // number of messages in flight
-	ParkedPending    int      // messages parked because their destination is away or slow
+	ParkedPending    int      // messages set aside so that others can pass
 	Connections      int      // connections to the database
 
 	// ServerConnections is a fleet's budget for each PostgreSQL server. With 0 it follows the server's
@@ -106,6 +108,12 @@ type Route struct {
 	Encoding  string // "raw" or "base64"
 	OnFailure string // "release" or "hold"
 	Retry     Retry
+	// MaxAttemptsSet means that the operator has set retry.max_attempts. Attempts then count at once after HTTP 401 or 403.
+	MaxAttemptsSet bool
+	// TenantHeader names the message header whose values take turns. It may be empty.
+	TenantHeader string
+	// FairQueue makes the tenant the message group on a standard SQS queue or SNS topic.
+	FairQueue bool
 	// InboxRetention is how long the route's consumers remember which messages they have
 	// handled; see relay.Route.
 	InboxRetention time.Duration

@@ -87,6 +87,8 @@ routes:
     inbox_retention: 168h
     rate: 12.5
     total_rate: 20
+    tenant_header: tenant
+    fair_queue: false
     continue: default
     publish_timeout: 3s
 `
@@ -108,17 +110,17 @@ func TestEverySettingOfTheFile(t *testing.T) {
 		},
 		File: DefaultFile, Database: c.Database, Schema: "postrider", Source: "wal", Lease: 15 * time.Second,
 		WAL:  WAL{Slot: "shop_1", Publication: "the shop's", MaxRetained: 512 << 20},
-		HTTP: "127.0.0.1:8080", HTTPSet: true, RetentionSet: true,
+		HTTP: "127.0.0.1:8080", HTTPSet: true, RetentionSet: true, ParkedPendingSet: true,
 		Retention: relay.Retention{Sent: 1, Failed: 720 * time.Hour},
 		Limits:    Limits{InFlightBytes: 64 << 20, InFlightMessages: 10000, ParkedPending: 200000, Connections: 8},
 		Log:       Log{Format: "json", Level: "debug"},
 		Routes: []Route{{
 			Name: "orders", Topics: []string{"orders", "billing.*"}, To: Destination{"sqs", "orders"},
-			Start: "beginning", Order: "key", Encoding: "raw", OnFailure: "release", Retry: retry, InboxRetention: relay.Keep,
+			Start: "beginning", Order: "key", Encoding: "raw", OnFailure: "release", Retry: retry, MaxAttemptsSet: true, InboxRetention: relay.Keep,
 			Concurrency: 8, PublishTimeout: 7500 * time.Millisecond, At: "postrider.yaml:24:5",
 		}, {
 			Name: "audit", Topics: []string{"**"}, To: Destination{"sqs", "audit-{topic}.fifo"},
-			Start: "now", Continue: "default", Order: "none", Encoding: "base64", OnFailure: "hold", Retry: retry, InboxRetention: 168 * time.Hour, Rate: 12.5, TotalRate: 20,
+			Start: "now", Continue: "default", Order: "none", Encoding: "base64", OnFailure: "hold", Retry: retry, InboxRetention: 168 * time.Hour, Rate: 12.5, TotalRate: 20, TenantHeader: "tenant",
 			Concurrency: 8, PublishTimeout: 3 * time.Second, Format: "cloudevents", ContentMode: "structured", SourceURI: "/shop", JSONData: true, DataRef: true,
 			Consumers: []Consumer{{
 				Name: "billing", Inbox: NewSecret("postgres://h/billing"), InboxSchema: "events", InboxRetention: 720 * time.Hour,

@@ -61,7 +61,10 @@ func TestAdviceNamesTheDefault(t *testing.T) {
 					t.Errorf("%s leads to %v", p, err)
 					continue
 				}
-				got.HTTPSet, got.RetentionSet, got.Warnings = false, false, nil
+				got.HTTPSet, got.RetentionSet, got.ParkedPendingSet, got.Warnings = false, false, false, nil
+				for i := range got.Routes {
+					got.Routes[i].MaxAttemptsSet = false
+				}
 				if diff := cmp.Diff(want, got, cmp.Exporter(func(reflect.Type) bool { return true })); diff != "" {
 					t.Errorf("%s is not the default in %q (-default +advised):\n%s", p, at.form, diff)
 				}

@@ -32,6 +32,9 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 		},
 		"log_format": c.Log.Format, "log_level": c.Log.Level,
 	}
+	if !c.ParkedPendingSet {
+		delete(top["limits"].(map[string]any), "parked_pending")
+	}
 	if c.Database.Kind != SQLite && c.Database.Kind != MySQL {
 		wal := map[string]any{"max_retained": c.WAL.MaxRetained.String()}
 		for key, name := range map[string]string{"slot": c.WAL.Slot, "publication": c.WAL.Publication} {
@@ -74,7 +77,7 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 			topics = append(topics, plain(topic))
 		}
 		route := map[string]any{
-			"name": r.Name, "topics": topics, "to": plain(r.To.URL()), "start": r.Start, "order": r.Order, "encoding": r.Encoding,
+			"name": r.Name, "topics": topics, "to": plain(r.To.URL()), "start": r.Start, "order": r.Order, "encoding": r.Encoding, "fair_queue": r.FairQueue,
 			"receipts": r.Receipts, "on_failure": r.OnFailure, "inbox_retention": retained(r.InboxRetention), "rate": r.Rate, "total_rate": r.TotalRate, "concurrency": r.Concurrency, "publish_timeout": r.PublishTimeout.String(),
 			"retry": map[string]any{
 				"max_attempts": r.Retry.MaxAttempts, "initial": r.Retry.Initial.String(), "factor": r.Retry.Factor,
@@ -106,13 +109,16 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 			consumers = append(consumers, keys)
 			route["consumers"] = consumers
 		}
+		if !r.MaxAttemptsSet {
+			delete(route["retry"].(map[string]any), "max_attempts")
+		}
 		if r.PublishTimeout == 0 {
 			delete(route, "publish_timeout")
 		}
 		if r.Continue != "" {
 			route["continue"] = r.Continue
 		}
-		for key, value := range map[string]string{"format": r.Format, "content_mode": r.ContentMode, "source_uri": r.SourceURI} {
+		for key, value := range map[string]string{"format": r.Format, "content_mode": r.ContentMode, "source_uri": r.SourceURI, "tenant_header": r.TenantHeader} {
 			if value != "" {
 				route[key] = plain(value)
 			}
@@ -198,7 +204,7 @@ func TestRoundTrip(t *testing.T) {
 			Database:  Database{Kind: SQLite, Path: rapid.StringMatching(`[a-z $%:'"{}\[\]#&*!|>@,-]{0,12}[a-z]`).Draw(t, "path")},
 			Schema:    "postrider", Source: pick("source", "auto", "poll"), WAL: WAL{MaxRetained: DefaultMaxRetained}, Lease: duration("lease", MinLease, MaxLease),
 			Retention: relay.Retention{Sent: duration("sent", relay.Keep, maxRetention), Failed: duration("failed", relay.Keep, maxRetention)},
-			HTTP:      pick("http", "", "127.0.0.1:0", ":9000", "[::1]:80"), HTTPSet: true, RetentionSet: true,
+			HTTP:      pick("http", "", "127.0.0.1:0", ":9000", "[::1]:80"), HTTPSet: true, RetentionSet: true, ParkedPendingSet: true,
 			Limits: Limits{
 				InFlightBytes:    ByteSize(rapid.Int64Range(1<<20, 1<<40).Draw(t, "bytes")),
 				InFlightMessages: rapid.IntRange(1, 1_000_000).Draw(t, "messages"),
@@ -248,6 +254,7 @@ func TestRoundTrip(t *testing.T) {
 				InboxRetention: max(duration("inbox retention", 0, maxRetention), 1),
 				Concurrency:    rapid.IntRange(1, 1024).Draw(t, "concurrency"),
 				PublishTimeout: duration("timeout", 10*time.Millisecond, longestTimeout(c.Lease)),
+				MaxAttemptsSet: true, TenantHeader: pick("tenant header", "", "tenant"),
 				Retry: Retry{
 					MaxAttempts: rapid.IntRange(1, 1_000_000).Draw(t, "attempts"), Initial: first,
 					Factor: rapid.Float64Range(1, 100).Draw(t, "factor"), Max: duration("max", first, 7*24*time.Hour), Jitter: rapid.Float64Range(0, 1).Draw(t, "jitter"),

@@ -74,7 +74,7 @@ func Load(in Input) (*Config, error) {
 		c.Limits.InFlightMessages = l.int(v, c.Limits.InFlightMessages, 1, 1_000_000)
 	}
 	if v, ok := l.pick("limits.parked_pending"); ok {
-		c.Limits.ParkedPending = l.int(v, relay.DefaultParkedPending, 1, 100_000_000)
+		c.ParkedPendingSet, c.Limits.ParkedPending = true, l.int(v, relay.DefaultParkedPending, 1, 100_000_000)
 	}
 	if v, ok := l.pick("limits.connections"); ok {
 		c.Limits.Connections = l.int(v, c.Limits.Connections, 2, 1000)

@@ -86,7 +86,9 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 	topics := false
 	consumers := func() {} // they take a default from the route, so they are read last
 	retry := []field{
-		set("max_attempts", func(v value) { rt.Retry.MaxAttempts = l.int(v, relay.DefaultMaxAttempts, 1, 1_000_000) }),
+		set("max_attempts", func(v value) {
+			rt.MaxAttemptsSet, rt.Retry.MaxAttempts = true, l.int(v, relay.DefaultMaxAttempts, 1, 1_000_000)
+		}),
 		set("initial", func(v value) {
 			rt.Retry.Initial = l.duration(v, relay.DefaultRetryInitial, time.Millisecond, 24*time.Hour)
 		}),
@@ -109,6 +111,8 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 			l.continued = append(l.continued, v)
 		}),
 		set("order", func(v value) { rt.Order = l.choice(v, rt.Order, "key", "none") }),
+		set("tenant_header", func(v value) { rt.TenantHeader = l.tenantHeader(v) }),
+		set("fair_queue", func(v value) { rt.FairQueue = l.bool(v) }),
 		set("encoding", func(v value) { rt.Encoding = l.choice(v, rt.Encoding, "raw", "base64") }),
 		set("format", func(v value) {
 			if l.choice(v, "plain", "plain", cloudEvents) == cloudEvents {
@@ -156,6 +160,7 @@ func (l *loader) route(n *yaml.Node, setting string, c *Config, leaseAt value) R
 	}
 	consumers()
 	l.completeFormat(seen, &rt, c.Schema)
+	l.checkFairQueue(seen, &rt)
 	l.checkRoute(seen["to"], &rt)
 	if v, ok := seen["encoding"]; ok && rt.Encoding != "raw" && rt.To.Scheme != "" && !rt.To.takesOnlyText() {
 		l.bad(v, "is only for brokers that accept nothing but text", "remove it: "+rt.To.Scheme+" accepts all bytes")

@@ -65,6 +65,10 @@ type PublisherConfig struct {
 	// DefaultMaxBytes. A larger message is sent alone, and fails permanently if the topic does
 	// not accept it.
 	MaxBytes int
+	// TenantHeader names a message header, in any case. On a standard topic its value becomes the
+	// message group, for SQS fair queues. A value that AWS would refuse is replaced by its SHA-256.
+	// Messages without the header share one group. FIFO topics ignore it. The default is no group.
+	TenantHeader string
 }
 
 // Publisher sends messages to SNS. It implements outbox.Publisher.
@@ -85,7 +89,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	} else {
 		t.region = cfg.Client.Options().Region
 	}
-	s := awsmsg.Sender{Package: "snsbroker", Service: "SNS", Kind: "topic", Broker: t}
+	s := awsmsg.Sender{Package: "snsbroker", Service: "SNS", Kind: "topic", TenantHeader: cfg.TenantHeader, Broker: t}
 	s.Template, errs[1] = awsmsg.NewTemplate(s.Kind, cfg.Topic, checkTopic)
 	if errs[1] == nil && cfg.STS == nil && !isARN(cfg.Topic) {
 		errs[2] = fmt.Errorf("topic %q is a name: give its ARN, or a client of STS that finds the account", cfg.Topic)
@@ -141,7 +145,10 @@ func (t *topics) Send(ctx context.Context, topic string, entries []awsmsg.Entry)
 			entry.MessageAttributes[name] = attributeValue(a)
 		}
 		if e.GroupID != "" {
-			entry.MessageGroupId, entry.MessageDeduplicationId = aws.String(e.GroupID), aws.String(e.DeduplicationID)
+			entry.MessageGroupId = aws.String(e.GroupID)
+		}
+		if e.DeduplicationID != "" {
+			entry.MessageDeduplicationId = aws.String(e.DeduplicationID)
 		}
 	}
 	out, err := t.client.PublishBatch(ctx, in, optionsFor(topic))

@@ -210,3 +210,20 @@ func TestCutting(t *testing.T) {
 		}
 	}
 }
+
+func TestTenantAsMessageGroup(t *testing.T) {
+	f := &fake{answer: well}
+	p, err := snsbroker.NewPublisher(snsbroker.PublisherConfig{Client: sns.NewFromConfig(f.config()), STS: sts.NewFromConfig(f.config()), Topic: "orders", TenantHeader: "tenant"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	msgs := messages(t, 1)
+	msgs[0].Headers = map[string]string{"Tenant": "acme"}
+	if err := p.Publish(t.Context(), msgs)[0].Err; err != nil {
+		t.Fatal(err)
+	}
+	const entry = "PublishBatchRequestEntries.member.1."
+	if form := f.forms[len(f.forms)-1]; form.Get(entry+"MessageGroupId") != "acme" || form.Has(entry+"MessageDeduplicationId") {
+		t.Errorf("the request is %v", form)
+	}
+}

@@ -31,6 +31,10 @@ type PublisherConfig struct {
 	// MaxBytes replaces MaxMessageBytes and MaxBatchBytes for endpoints or regions with lower
 	// limits. By default those constants apply.
 	MaxBytes int
+	// TenantHeader names a message header, in any case. On a standard queue its value becomes the
+	// message group, for SQS fair queues. A value that AWS would refuse is replaced by its SHA-256.
+	// Messages without the header share one group. FIFO queues ignore it. The default is no group.
+	TenantHeader string
 }
 
 // Publisher sends messages to SQS. It implements outbox.Publisher.
@@ -48,7 +52,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	if cfg.Client == nil {
 		errs[0] = errors.New("no client is given")
 	}
-	s := awsmsg.Sender{Package: "sqsbroker", Service: "SQS", Kind: "queue", Broker: newQueues(inRegionOf(cfg.Queue, cfg.Client))}
+	s := awsmsg.Sender{Package: "sqsbroker", Service: "SQS", Kind: "queue", TenantHeader: cfg.TenantHeader, Broker: newQueues(inRegionOf(cfg.Queue, cfg.Client))}
 	s.Template, errs[1] = awsmsg.NewTemplate(s.Kind, cfg.Queue, checkQueue)
 	s.Encoding, errs[2] = awsmsg.CheckEncoding(cfg.Encoding)
 	s.Concurrency, errs[3] = awsmsg.CheckConcurrency(cfg.Concurrency)
@@ -95,7 +99,10 @@ func (q *queues) Send(ctx context.Context, url string, entries []awsmsg.Entry) (
 			in.Entries[i].MessageAttributes[name] = attributeValue(a)
 		}
 		if e.GroupID != "" {
-			in.Entries[i].MessageGroupId, in.Entries[i].MessageDeduplicationId = aws.String(e.GroupID), aws.String(e.DeduplicationID)
+			in.Entries[i].MessageGroupId = aws.String(e.GroupID)
+		}
+		if e.DeduplicationID != "" {
+			in.Entries[i].MessageDeduplicationId = aws.String(e.DeduplicationID)
 		}
 	}
 	out, err := q.client.SendMessageBatch(ctx, in, callOptions)

@@ -58,7 +58,9 @@ func (m *mover) move(ctx context.Context, in *types.Message, letter *inbox.DeadL
 	// A message of a standard queue may have a group, too. SQS shares such a queue fairly
 	// between groups, and promises no order
 	// (https://docs.aws.amazon.com/AWSSimpleQueueService/latest/SQSDeveloperGuide/sqs-fair-queues.html).
-	if group, ok := in.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)]; ok {
+	// Such a group is a tenant, so it must not replace the key on a FIFO queue.
+	byKey := out.MessageGroupId != nil && !strings.HasSuffix(m.url, ".fifo") && letter.Message.Key != ""
+	if group, ok := in.Attributes[string(types.MessageSystemAttributeNameMessageGroupId)]; ok && !byKey {
 		out.MessageGroupId = aws.String(group)
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -39,7 +39,7 @@ func (q *fairQueue) Do(r *http.Request) (*http.Response, error) {
 	case "AmazonSQS.ReceiveMessage":
 		var messages []string
 		for ; q.letters > 0; q.letters-- {
-			messages = append(messages, fmt.Sprintf(`{"MessageId":"m%d","ReceiptHandle":"r%[1]d","Body":"%[1]d","Attributes":{"MessageGroupId":"tenant-1"}}`, q.letters))
+			messages = append(messages, fmt.Sprintf(`{"MessageId":"m%d","ReceiptHandle":"r%[1]d","Body":"%[1]d","MessageAttributes":{"postrider-key":{"DataType":"String","StringValue":"k"}},"Attributes":{"MessageGroupId":"tenant-1"}}`, q.letters))
 		}
 		answer = `{"Messages":[` + strings.Join(messages, ",") + `]}`
 	case "AmazonSQS.SendMessage":
@@ -71,6 +71,10 @@ func TestRedriveOfAFairQueue(t *testing.T) {
 	}
 	if got := strings.Join(q.groups, " "); got != "tenant-1 tenant-1 tenant-1" {
 		t.Errorf("the groups are %q", got)
+	}
+	q.letters, q.groups = 1, nil
+	if _, err := d.Redrive(t.Context(), inbox.Redrive{To: "orders.fifo"}); err != nil || strings.Join(q.groups, " ") != "k" {
+		t.Errorf("on a FIFO queue the groups are %q, want the key (%v)", q.groups, err)
 	}
 }
 

@@ -41,7 +41,7 @@ type Encoder interface {
 type Entry struct {
 	Encoded
 	Message *outbox.Message
-	// GroupID and DeduplicationID are set only for FIFO destinations.
+	// GroupID and DeduplicationID are set for FIFO destinations. A fair queue has only GroupID.
 	GroupID, DeduplicationID string
 }
 
@@ -71,7 +71,7 @@ type Failed struct {
 	Err *EntryError
 }
 
-// Sender publishes messages. All fields are required.
+// Sender publishes messages. All fields but TenantHeader are required.
 type Sender struct {
 	// Package, Service and Kind are for error texts, such as "sqsbroker", "SQS" and "queue".
 	Package, Service, Kind string
@@ -84,6 +84,8 @@ type Sender struct {
 	// in one request. A message above RequestBytes is sent alone. If AWS refuses it, it is too
 	// large.
 	MessageBytes, RequestBytes int
+	// TenantHeader names the header that becomes the message group on standard destinations.
+	TenantHeader string
 }
 
 // Publish implements outbox.Publisher. Each message has its own result, so one refused message
@@ -204,6 +206,8 @@ func (c *call) newItem(i int, fifo bool) (item, error) {
 	it := item{index: i, entry: Entry{Encoded: e, Message: m}}
 	if fifo {
 		it.entry.GroupID, it.entry.DeduplicationID = GroupID(m), wire.DeduplicationID(m)
+	} else if c.TenantHeader != "" {
+		it.entry.GroupID = asGroupID(tenantOf(m, c.TenantHeader))
 	}
 	return it, nil
 }

@@ -74,10 +74,15 @@ func GroupID(m *outbox.Message) string {
 	if m.Key == "" {
 		return m.ID.String()
 	}
-	fits := len(m.Key) <= maxGroupID && !strings.ContainsFunc(m.Key, func(r rune) bool { return r <= ' ' || r > '~' })
+	return asGroupID(m.Key)
+}
+
+// asGroupID returns the text if AWS accepts it as a message group, and otherwise its hash.
+func asGroupID(text string) string {
+	fits := text != "" && len(text) <= maxGroupID && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 	if fits {
-		return m.Key
+		return text
 	}
-	sum := sha256.Sum256([]byte(m.Key))
+	sum := sha256.Sum256([]byte(text))
 	return hex.EncodeToString(sum[:])
 }

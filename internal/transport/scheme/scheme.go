@@ -30,6 +30,9 @@ type Facts struct {
 
 	// TextOnly means that other payloads need an encoding.
 	TextOnly bool
+	// FIFOSuffix ends the names of the destinations that keep order, if the broker also has standard
+	// ones, which do not.
+	FIFOSuffix string
 	// LimitsCalls means that the publisher is an outbox.CallLimiter.
 	LimitsCalls bool
 	// AWS is the name of the service in the variables of AWS's SDK. It is empty for other brokers.
@@ -49,7 +52,7 @@ type Names struct {
 // All has a row for each broker. Each row needs one in program/internal/publishers/openers.go.
 var All = []Facts{
 	{
-		Schemes: []string{"sqs"}, Form: "sqs://QUEUE", Example: "sqs://orders", TextOnly: true, AWS: "sqs",
+		Schemes: []string{"sqs"}, Form: "sqs://QUEUE", Example: "sqs://orders", TextOnly: true, AWS: "sqs", FIFOSuffix: ".fifo",
 		// https://docs.aws.amazon.com/AWSSimpleQueueService/latest/SQSDeveloperGuide/quotas-queues.html
 		Names: &Names{
 			Kind: "queue", Service: "SQS", Most: 80,
@@ -58,7 +61,7 @@ var All = []Facts{
 		},
 	},
 	{
-		Schemes: []string{"sns"}, Form: "sns://TOPIC", Example: "sns://orders", TextOnly: true, AWS: "sns",
+		Schemes: []string{"sns"}, Form: "sns://TOPIC", Example: "sns://orders", TextOnly: true, AWS: "sns", FIFOSuffix: ".fifo",
 		// https://docs.aws.amazon.com/sns/latest/api/API_CreateTopic.html
 		Names: &Names{Kind: "topic", Service: "SNS", Most: 256, ARN: regexp.MustCompile(`^arn:[a-z-]+:sns:[a-z0-9-]+:[0-9]{12}:`)},
 	},
@@ -101,6 +104,14 @@ func Find(scheme string) (_ Facts, found bool) {
 		}
 	}
 	return Facts{}, false
+}
+
+// Unordered reports whether a destination is certainly a standard queue or topic. A placeholder at its
+// end could still name a FIFO one.
+func Unordered(destination string) bool {
+	prefix, name, _ := strings.Cut(destination, "://")
+	f, _ := Find(prefix)
+	return f.FIFOSuffix != "" && !strings.HasSuffix(name, f.FIFOSuffix) && !strings.HasSuffix(name, "}")
 }
 
 // Where returns the schemes of the rows that meet a condition.

@@ -125,7 +125,7 @@ type relayFlags struct {
 
 	LimitsInFlightBytes    *string `placeholder:"SIZE" help:"Maximum size of the messages in memory (64MiB)."`
 	LimitsInFlightMessages *string `placeholder:"N" help:"Maximum number of messages in memory (10000)."`
-	LimitsParkedPending    *string `placeholder:"N" help:"Maximum number of messages that a route with several destinations may park for those that are away (100000)."`
+	LimitsParkedPending    *string `placeholder:"N" help:"Maximum number of messages that the relay sets aside so that others can pass (100000 parked, and about 1000000 deferred)."`
 	LimitsConnections      *string `placeholder:"N" help:"Maximum number of connections to the database (8)."`
 
 	LimitsServerConnections *string `placeholder:"N" help:"Maximum number of connections that all relays of a fleet together have on one server, or 0 for at most half of its max_connections (0)."`

@@ -26,7 +26,7 @@ retention:                   # how long messages are kept, or keep: for ever
 limits:
   in_flight_bytes: 64MiB     # messages in memory
   in_flight_messages: 10000
-  parked_pending: 100000     # parked while a destination is away
+  #parked_pending: 100000    # set aside; if unset, also 1,000,000 deferred
   connections: 8             # to PostgreSQL or MySQL
   server_connections: 0      # of a fleet on each server; 0: up to half
 
@@ -52,6 +52,8 @@ routes:
     #continue: default       # continue from that route's position
     order: key               # key or none
     on_failure: release      # release or hold later messages of the key
+    #tenant_header: tenant   # the values of this header take turns
+    fair_queue: false        # standard SQS, SNS: the tenant is the group
     encoding: raw            # on AWS: raw, or base64 if not text
     format: plain            # plain or cloudevents
     #content_mode: binary    # CloudEvents: binary or structured
@@ -70,7 +72,7 @@ routes:
     #consumers: [{name: mail, inbox_file: url.txt, topics: [orders]}]
     #consumers: [{name: tax, inbox_file: url.txt, inbox_schema: tax, inbox_retention: 720h}]
     retry:
-      max_attempts: 10
+      #max_attempts: 10      # if unset, 401 and 403 count only after a day
       initial: 1s            # the first wait
       factor: 2              # each wait is twice as long as the last
       max: 5m                # the longest wait

@@ -241,6 +241,7 @@ func TestSettingsPageTellsDefaultsAndRanges(t *testing.T) {
 			got, problems := loadText(r.file(literal[0]))
 			if got != nil {
 				got.HTTPSet, got.RetentionSet = want.HTTPSet, want.RetentionSet
+				got.ParkedPendingSet, got.Routes[0].MaxAttemptsSet = false, false
 			}
 			if !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: %s is not the program's default %v", r.key(), literal[0], problems)

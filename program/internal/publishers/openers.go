@@ -46,7 +46,7 @@ var openers = []Opener{
 	{
 		Scheme: "sqs",
 		Open: func(p *Set, r *config.Route) (outbox.Publisher, func() error, error) {
-			publisher, err := sqsbroker.NewPublisher(sqsbroker.PublisherConfig{Client: p.sqs, Queue: r.To.Name, Encoding: sqsbroker.Encoding(r.Encoding)})
+			publisher, err := sqsbroker.NewPublisher(sqsbroker.PublisherConfig{Client: p.sqs, Queue: r.To.Name, Encoding: sqsbroker.Encoding(r.Encoding), TenantHeader: groupHeader(r)})
 			return publisher, nil, err
 		},
 		DeadLetters: func(p *Set, d config.Destination) (inbox.DeadLetters, func() error, error) {
@@ -66,7 +66,7 @@ var openers = []Opener{
 	{
 		Scheme: "sns",
 		Open: func(p *Set, r *config.Route) (outbox.Publisher, func() error, error) {
-			publisher, err := snsbroker.NewPublisher(snsbroker.PublisherConfig{Client: p.sns, STS: p.sts, Topic: r.To.Name, Encoding: snsbroker.Encoding(r.Encoding)})
+			publisher, err := snsbroker.NewPublisher(snsbroker.PublisherConfig{Client: p.sns, STS: p.sts, Topic: r.To.Name, Encoding: snsbroker.Encoding(r.Encoding), TenantHeader: groupHeader(r)})
 			return publisher, nil, err
 		},
 	},
@@ -123,6 +123,14 @@ var OpenWebhook = webhookbroker.OpenPublisher
 // Quiet silences the brokers' clients in the whole process. go-redis writes to standard error what
 // its errors already say.
 func Quiet() { logging.Disable() }
+
+// groupHeader returns the header that becomes the message group of a fair queue, if any.
+func groupHeader(r *config.Route) string {
+	if r.FairQueue {
+		return r.TenantHeader
+	}
+	return ""
+}
 
 // byURL is the Open of a broker whose URL has all settings.
 func byURL[P outbox.Publisher](open func(url string) (P, func() error, error)) func(*Set, *config.Route) (outbox.Publisher, func() error, error) {

@@ -191,9 +191,9 @@ func Routes(ctx context.Context, c *config.Config, out io.Writer, closed func(er
 		}
 		made = append(made, relay.Route{
 			Name: r.Name, Topics: r.Topics, Publisher: publisher,
-			To: r.To.String(), Continue: r.Continue, Receipts: r.Receipts,
+			To: r.To.String(), Continue: r.Continue, Receipts: r.Receipts, TenantHeader: r.TenantHeader,
 			Start: relay.Start(r.Start), Order: relay.Order(r.Order), OnFailure: relay.OnFailure(r.OnFailure),
-			Retry: retry(r.Retry), InboxRetention: r.InboxRetention, Rate: r.Rate, TotalRate: r.TotalRate, Concurrency: r.Concurrency, PublishTimeout: r.PublishTimeout,
+			Retry: retry(r), InboxRetention: r.InboxRetention, Rate: r.Rate, TotalRate: r.TotalRate, Concurrency: r.Concurrency, PublishTimeout: r.PublishTimeout,
 		})
 	}
 	if err := errors.Join(wrong...); err != nil {
@@ -216,8 +216,12 @@ func Routes(ctx context.Context, c *config.Config, out io.Writer, closed func(er
 
 // retry converts the retry settings. In the settings, a jitter of 0 means none. For the
 // relay, 0 means the default, and a negative value means none.
-func retry(r config.Retry) relay.RetryPolicy {
+func retry(route *config.Route) relay.RetryPolicy {
+	r := route.Retry
 	p := relay.RetryPolicy{MaxAttempts: r.MaxAttempts, Initial: r.Initial, Factor: r.Factor, Max: r.Max, Jitter: r.Jitter}
+	if !route.MaxAttemptsSet && p.MaxAttempts == relay.DefaultMaxAttempts {
+		p.MaxAttempts = 0 // the relay treats an explicit value differently
+	}
 	if p.Jitter == 0 {
 		p.Jitter = -1
 	}

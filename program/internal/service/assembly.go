@@ -109,9 +109,13 @@ func newRelay(c *config.Config, store relay.Store, routes []relay.Route, logger 
 	if !c.RetentionSet && keep.Sent == relay.DefaultRetentionSent {
 		keep.Sent = 0
 	}
+	parked := c.Limits.ParkedPending
+	if !c.ParkedPendingSet && parked == relay.DefaultParkedPending {
+		parked = 0 // an explicit value also limits deferred messages
+	}
 	r, err := relay.New(relay.Config{
 		Store: store, Routes: routes, Lease: c.Lease, Retention: keep, Logger: logger, Command: c.Command,
-		Limits: relay.Limits{InFlightMessages: c.Limits.InFlightMessages, InFlightBytes: int64(c.Limits.InFlightBytes), ParkedPending: c.Limits.ParkedPending},
+		Limits: relay.Limits{InFlightMessages: c.Limits.InFlightMessages, InFlightBytes: int64(c.Limits.InFlightBytes), ParkedPending: parked},
 	})
 	if err != nil {
 		return nil, advice.Usage(err, "")
