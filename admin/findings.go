@@ -26,6 +26,7 @@ const (
 	KindRetrying Kind = "retrying" // messages were refused, and a relay tries again
 
 	KindDuplicate Kind = "duplicate" // two routes send a topic to the same destination
+	KindFairness  Kind = "fairness"  // a relay cannot set more of a backlog aside
 )
 
 // Finding is a fact about a store that an operator should know.
@@ -84,7 +85,7 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 	if s.Unknown != nil {
 		add(Finding{Kind: KindUnknown, Bad: true, Text: fmt.Sprintf("the database was too slow to read some figures: %s", join(s.Unknown))})
 	}
-	for _, f := range slices.Concat(s.Found, s.duplicates()) {
+	for _, f := range slices.Concat(s.Found, s.duplicates(), s.fairnessLimits()) {
 		add(f)
 	}
 	for i := range s.Routes {

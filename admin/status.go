@@ -54,6 +54,8 @@ type Status struct {
 	// RelaySeen is when the last relay stopped, or began to count as gone. It is zero if that is
 	// not known.
 	RelaySeen time.Time `json:"-"`
+	// Backlogs has the routes on which these relays report a large backlog of a key or tenant, by name.
+	Backlogs []Backlog `json:"backlogs,omitempty"`
 	// Unrouted lists the topics of messages in the state NoRoute.
 	Unrouted []Unrouted `json:"unrouted"`
 	Stored   Stored     `json:"stored"`

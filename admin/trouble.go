@@ -69,6 +69,7 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 			Route string `json:"route"`
 			Traffic
 		} `json:"traffic"`
+		Backlogs []Backlog `json:"backlogs"`
 	}
 	if json.Unmarshal(report, &r) != nil {
 		return
@@ -85,5 +86,8 @@ func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 		if route := s.Route(t.Route); route != nil {
 			route.Traffic = append(route.Traffic, t.Traffic)
 		}
+	}
+	for _, b := range r.Backlogs {
+		s.addBacklog(b)
 	}
 }

@@ -72,11 +72,18 @@ func (s hidingStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, e
 	return w, err
 }
 
-// Status hides the answers on all routes, because it does not say which message they are about.
+// Status hides answers and tenants on all routes, because it does not say which messages they are about.
 func (s hidingStore) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
 	status, err := s.limitedStore.Status(ctx, o)
 	if len(s.routes) == 0 {
 		return status, err
+	}
+	for _, b := range status.Backlogs {
+		for i := range b.Tenants {
+			if b.Tenants[i].Name != "" { // it is the value of a header
+				b.Tenants[i].Name = "(hidden)"
+			}
+		}
 	}
 	for i := range status.Routes {
 		r := &status.Routes[i]

@@ -263,6 +263,7 @@ components:
         problems: {type: array, items: {$ref: "#/components/schemas/Problem"}}
         routes: {type: array, items: {$ref: "#/components/schemas/Route"}}
         relays: {type: array, items: {$ref: "#/components/schemas/Relay"}}
+        backlogs: {type: array, items: {$ref: "#/components/schemas/Backlog"}}
         unrouted: {type: array, items: {$ref: "#/components/schemas/Unrouted"}}
         stored: {$ref: "#/components/schemas/Stored"}
         slots: {type: array, items: {$ref: "#/components/schemas/Slot"}}
@@ -351,6 +352,21 @@ components:
         since: {type: string, format: date-time}
         last_at: {type: string, format: date-time}
         count: {type: integer, format: int64}
+    Backlog:
+      type: object
+      required: [route]
+      properties:
+        route: {type: string}
+        keys: {type: array, items: {$ref: "#/components/schemas/BacklogEntry"}}
+        tenants: {type: array, items: {$ref: "#/components/schemas/BacklogEntry"}}
+        limit_reached: {type: boolean, description: "Newer messages wait behind the backlog"}
+        suggest_order_none: {type: boolean, description: "The keys are sent in order to a destination that keeps no order"}
+    BacklogEntry:
+      type: object
+      required: [name, messages]
+      properties:
+        name: {type: string, description: "Empty for the messages without the tenant header"}
+        messages: {type: integer, format: int64, description: "A lower bound"}
     Traffic:
       type: object
       required: [relay, sent, rate, at]

@@ -43,6 +43,7 @@ var wordings = map[admin.Kind][2]string{
 		"If the reason for the pause is over, resume the route. Its messages wait until then."},
 	admin.KindDuplicate: {"Route NAME shares its destination with another route",
 		"Consumers without an inbox handle these messages twice."},
+	admin.KindFairness: {"A backlog delays other messages of route NAME", "No message is lost. The others pass again when the backlog has shrunk."},
 	admin.KindFailed: {"Messages have failed on route NAME",
 		"They are not tried again by themselves. Fix the cause and retry them, or discard them."},
 	admin.KindRetrying: {"The broker refuses messages of route NAME",

@@ -85,6 +85,8 @@ func (r *route) Word() string {
 		return "catching up"
 	case obstacle != nil:
 		return obstacles[obstacle.Kind]
+	case len(r.Problems) == 1 && r.Problems[0].Kind == admin.KindFairness:
+		return "at its limit"
 	case r.Problems != nil:
 		return "has errors"
 	}

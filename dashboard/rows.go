@@ -3,8 +3,10 @@ package dashboard
 import (
 	"net/url"
 	"slices"
+	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/admintext"
 )
 
 // row is a message in a list. On has its state on each route that the list has it for.
@@ -26,6 +28,9 @@ func (l messageList) Rows() (rows []row) {
 	}
 	return rows
 }
+
+// Due returns when a scheduled message is due. It is zero for other messages.
+func (v *view) Due(m admin.Item) time.Time { return admintext.Due(&m, v.d.now()) }
 
 // ForChosen returns the actions that work on some message of a list. The form names the messages.
 func (v *view) ForChosen(l messageList) buttons {

@@ -24,7 +24,7 @@ type Problem struct {
 // depths orders the kinds from cause to effect. Other kinds are about the database, and come first.
 var depths = map[admin.Kind]int{
 	admin.KindOrphaned: 1, admin.KindPaused: 2, admin.KindStopped: 2, admin.KindAway: 2,
-	admin.KindMixed: 3, admin.KindFailed: 4, admin.KindRetrying: 4, admin.KindStuck: 5, admin.KindUnrouted: 6,
+	admin.KindMixed: 3, admin.KindFailed: 4, admin.KindRetrying: 4, admin.KindStuck: 5, admin.KindFairness: 5, admin.KindUnrouted: 6,
 }
 
 // Problems turns the findings of a Status into what people read: causes before their effects, and

@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -22,6 +24,8 @@ type keysCommand struct {
 func (*keysCommand) Help() string {
 	return `Lists the keys whose messages wait for an earlier one, the HEAD. The key that has waited longest comes first. To let a key go on, give its HEAD to retry, release or discard.
 
+The keys and tenants with the largest backlog follow, as the running relays report them.
+
 Examples:
 
   postrider keys
@@ -34,19 +38,26 @@ func (k *keysCommand) Run(p *process, ctx context.Context) error {
 	}
 	return inOffice(p, ctx, &k.adminFlags, false, func(ctx context.Context, o *office) error {
 		all, err := o.BlockedKeys(ctx, admin.KeyQuery{Route: k.Route, Key: k.Key, Limit: k.Limit})
-		switch {
-		case err != nil:
-			return err
-		case o.json:
-			return printJSON(p.Stdout, all)
-		case all.Total == 0:
-			return printLines(p.Stdout, "no blocked keys")
-		}
-		layout, err := o.Layout(ctx)
 		if err != nil {
 			return err
 		}
-		return o.printKeys(all, k.Wide, layout.Now)
+		status, err := o.Status(ctx, admin.StatusOptions{RoutesOnly: true})
+		if err != nil {
+			return err
+		}
+		backlogs := admintext.Backlogs(&status, k.Route, k.Key, k.Limit)
+		switch {
+		case o.json:
+			return printJSON(p.Stdout, struct {
+				admin.BlockedKeys
+				Backlogs []admin.Backlog `json:"backlogs,omitempty"`
+			}{all, backlogs})
+		case all.Total == 0:
+			err = printLines(p.Stdout, "no blocked keys")
+		default:
+			err = o.printKeys(all, k.Wide, status.At)
+		}
+		return cmp.Or(err, o.printBacklogs(backlogs, k.Wide))
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/text/admintext"
@@ -214,6 +215,15 @@ func messageCells(m *admin.Item, layout admin.Layout, wide bool) []string {
 	state := admintext.State(m.State)
 	if m.Holds {
 		state += " (holds its key)"
+	}
+	switch due := admintext.Due(m, layout.Now); {
+	case due.IsZero():
+	case wide:
+		state += " (due " + due.UTC().Format(time.RFC3339) + ")"
+	case due.After(layout.Now):
+		state += " (due in " + admin.Short(due.Sub(layout.Now)) + ")"
+	default:
+		state += " (due " + ago(due, layout.Now, admin.Short) + " ago)"
 	}
 	return []string{
 		m.Place.String(), texts.Safe(m.Route), texts.Safe(state), ago(m.CreatedAt, layout.Now, admin.Short), cell(m.Topic, 40, wide), cell(m.Key, 40, wide), cell(m.Type, 30, wide),

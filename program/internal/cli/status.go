@@ -27,7 +27,7 @@ type statusCommand struct {
 }
 
 func (*statusCommand) Help() string {
-	return `First lists the problems, causes before their effects, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The main causes of failures and the blocked keys follow.
+	return `First lists the problems, causes before their effects, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The keys and tenants with the largest backlog, the main causes of failures and the blocked keys follow.
 
 PENDING counts the messages of the route's topics. ~ marks an estimate, and + means at least. If relays work on a backlog, status looks again after 2 seconds, and tells the trend and the time left.
 
@@ -79,7 +79,8 @@ func (s *statusCommand) Run(p *process, ctx context.Context) error {
 				causes
 			}{o.config.Database.String(), status, problems, why})
 		} else {
-			err = cmp.Or(o.printStatus(&status, admintext.Problems(&status, findings, *cmp.Or(why.Failures, &admin.Groups{}))), o.printCauses(why, status.At))
+			err = cmp.Or(o.printStatus(&status, admintext.Problems(&status, findings, *cmp.Or(why.Failures, &admin.Groups{}))),
+				o.printBacklogs(admintext.Backlogs(&status, "", "", statusLines), false), o.printCauses(why, status.At))
 		}
 		if err == nil && bad && s.Check {
 			return &advice.AlreadySaid{Err: errors.New("something is wrong")}

@@ -1,0 +1,78 @@
+package admin
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/transport/scheme"
+)
+
+// Backlog names the keys and tenants of a route that have the most unsent messages. Each relay reports
+// the largest ones among the messages that it has read, so the numbers are lower bounds.
+type Backlog struct {
+	Route string `json:"route"`
+	// Keys and Tenants have the largest first.
+	Keys    []BacklogEntry `json:"keys,omitempty"`
+	Tenants []BacklogEntry `json:"tenants,omitempty"`
+	// LimitReached means that a relay cannot set more messages aside, so newer ones wait behind the backlog.
+	LimitReached bool `json:"limit_reached,omitempty"`
+	// SuggestOrderNone means that the Keys are sent in order to a destination that keeps no order.
+	SuggestOrderNone bool `json:"suggest_order_none,omitempty"`
+}
+
+// BacklogEntry is the backlog of one key or tenant.
+type BacklogEntry struct {
+	// Name is empty for the messages without the tenant header.
+	Name     string `json:"name"`
+	Messages int64  `json:"messages"`
+}
+
+// addBacklog merges one relay's report into s.Backlogs.
+func (s *Status) addBacklog(reported Backlog) {
+	route := s.Route(reported.Route)
+	if route == nil {
+		return
+	}
+	i, found := slices.BinarySearchFunc(s.Backlogs, route.Name, func(b Backlog, name string) int { return cmp.Compare(b.Route, name) })
+	if !found {
+		s.Backlogs = slices.Insert(s.Backlogs, i, Backlog{Route: route.Name})
+	}
+	b := &s.Backlogs[i]
+	// A key is on one shard. If two relays report it, they have counted the same messages around a handover.
+	b.Keys = mergeEntries(b.Keys, reported.Keys, func(x, y int64) int64 { return max(x, y) })
+	b.Tenants = mergeEntries(b.Tenants, reported.Tenants, func(x, y int64) int64 { return x + y })
+	b.LimitReached = b.LimitReached || reported.LimitReached
+	to := route.Destinations
+	if len(to) == 0 && len(route.Traffic) > 0 { // not every store records them
+		to = []string{route.Traffic[0].To}
+	}
+	b.SuggestOrderNone = len(b.Keys) > 0 && len(to) == 1 && scheme.Unordered(to[0])
+}
+
+func mergeEntries(all, more []BacklogEntry, combine func(x, y int64) int64) []BacklogEntry {
+	for _, e := range more {
+		if i := slices.IndexFunc(all, func(known BacklogEntry) bool { return known.Name == e.Name }); i >= 0 {
+			all[i].Messages = combine(all[i].Messages, e.Messages)
+		} else {
+			all = append(all, e)
+		}
+	}
+	slices.SortFunc(all, func(a, b BacklogEntry) int {
+		return cmp.Or(cmp.Compare(b.Messages, a.Messages), cmp.Compare(a.Name, b.Name))
+	})
+	return all
+}
+
+// fairnessLimits returns a finding for each route at its limit. None is Bad: late messages have their own.
+func (s *Status) fairnessLimits() (all []Finding) {
+	for _, b := range s.Backlogs {
+		if b.LimitReached {
+			all = append(all, Finding{Kind: KindFairness, Route: b.Route,
+				Text: "fairness has reached its limit: a relay cannot set more messages aside, so newer ones wait behind the backlog",
+				Next: "raise limits.parked_pending above the size of the backlog, or discard messages that nobody needs\n" +
+					"postrider keys --route " + shellword.Quote(b.Route) + "    # shows the largest backlogs"})
+		}
+	}
+	return all
+}
