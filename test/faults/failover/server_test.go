@@ -76,6 +76,13 @@ func (s *server) enqueue(n int) {
 	s.exec(fmt.Sprintf(`SELECT count(postrider.enqueue('orders', '{}', 'key ' || i %% 20)) FROM generate_series(1, %d) AS i`, n))
 }
 
+// enqueueSkewed commits n messages. The first quarter has one key, and one tenant has nine in ten.
+func (s *server) enqueueSkewed(n int) {
+	s.t.Helper()
+	s.exec(fmt.Sprintf(`SELECT count(postrider.enqueue('orders', '{}', 'key ' || CASE WHEN i <= %d THEN 0 ELSE i %% 23 END,
+		headers => json_build_object('tenant', CASE WHEN i %% 10 = 0 THEN 'small' ELSE 'large' END))) FROM generate_series(1, %d) AS i`, n/4, n))
+}
+
 type message struct {
 	ID, Key string
 	Created time.Time
@@ -144,10 +151,15 @@ func relay(t *testing.T, to *receiver, flags ...string) *programs.Process {
 	return programs.Start(t, programs.Environment(t), programs.Postrider, append([]string{"relay", "--http", "off", "--to", to.to}, flags...)...)
 }
 
-// crowdedRelay starts a relay with five more routes. They read all messages, and take none.
-func crowdedRelay(t *testing.T, to *receiver, flags ...string) *programs.Process {
-	text := fmt.Sprintf("routes:\n- {name: default, topics: ['**'], to: %q}\n", to.to)
-	for n := range 5 {
+// fairRelay starts a relay with tenants, and with so little memory that it defers a backlog. If it is
+// crowded, it has five more routes. They read all messages, and take none.
+func fairRelay(t *testing.T, to *receiver, crowded bool, flags ...string) *programs.Process {
+	routes := 1
+	if crowded {
+		routes += 5
+	}
+	text := fmt.Sprintf("limits: {in_flight_messages: %d}\nroutes:\n- {name: default, topics: ['**'], tenant_header: tenant, to: %q}\n", 200*routes, to.to)
+	for n := range routes - 1 {
 		text += fmt.Sprintf("- {name: other-%d, topics: [other], to: 'stdout:'}\n", n)
 	}
 	file := filepath.Join(t.TempDir(), "postrider.yaml")

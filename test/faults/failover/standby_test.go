@@ -116,13 +116,9 @@ func (r round) run(t *testing.T, random *rand.Rand) result {
 	t.Logf("%+v", r)
 	p := newPair(t, r, random)
 	var relays []*programs.Process
-	startOne := relay
-	if r.Crowded {
-		startOne = crowdedRelay
-	}
 	start := func() {
 		for range r.Relays {
-			relays = append(relays, startOne(t, p.to, p.flags...))
+			relays = append(relays, fairRelay(t, p.to, r.Crowded, p.flags...))
 		}
 	}
 	start()
@@ -138,7 +134,7 @@ func (r round) run(t *testing.T, random *rand.Rand) result {
 	if r.Lagging {
 		p.lag()
 	}
-	p.old.enqueue(1 + random.IntN(2000))
+	p.old.enqueueSkewed(400 + random.IntN(1200))
 	if r.Stopped {
 		for _, running := range relays {
 			running.End(syscall.SIGTERM)
@@ -157,7 +153,7 @@ func (r round) run(t *testing.T, random *rand.Rand) result {
 	p.next.exec(`SELECT pg_promote()`)
 	promoted := time.Now()
 	stopNext := p.next.load(random, r.Busy)
-	p.next.enqueue(1 + random.IntN(400))
+	p.next.enqueueSkewed(1 + random.IntN(400))
 	p.lead()
 	if r.End == killedLate {
 		<-time.After(3 * time.Second)

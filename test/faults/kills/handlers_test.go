@@ -28,7 +28,7 @@ var handlerTopics = map[string]string{"billing": "orders", "shipping": "orders",
 
 // handlers returns the settings of their relay. effect inserts an id, a key and a number.
 func handlers[Tx any](store inbox.Store[Tx], inserter outbox.Inserter[Tx], effect func(context.Context, Tx, ...any) error) relay.Config {
-	config := relay.Config{Lease: time.Second}
+	config := relay.Config{Lease: time.Second, Limits: relay.Limits{InFlightMessages: window * len(handlerTopics)}}
 	for name, topic := range handlerTopics {
 		handler := inbox.New(store, name, inbox.Options{}).Publisher(func(ctx context.Context, tx Tx, m outbox.Message) error {
 			n, err := strconv.Atoi(string(m.Payload))
@@ -38,9 +38,9 @@ func handlers[Tx any](store inbox.Store[Tx], inserter outbox.Inserter[Tx], effec
 			if err != nil || name != "billing" {
 				return err
 			}
-			return outbox.NewWriter(inserter).Enqueue(ctx, tx, outbox.Message{Topic: "invoices", Key: m.Key, Payload: m.Payload})
+			return outbox.NewWriter(inserter).Enqueue(ctx, tx, outbox.Message{Topic: "invoices", Key: m.Key, Payload: m.Payload, Headers: m.Headers})
 		})
-		config.Routes = append(config.Routes, relay.Route{Name: name, Topics: []string{topic}, Publisher: handler})
+		config.Routes = append(config.Routes, relay.Route{Name: name, Topics: []string{topic}, Publisher: handler, TenantHeader: "tenant"})
 	}
 	return config
 }

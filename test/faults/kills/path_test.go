@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"sync"
@@ -95,7 +96,12 @@ func newPath(t *testing.T, broker string) *path {
 
 func (p *path) relay() *programs.Process {
 	p.t.Helper()
-	return programs.Start(p.t, programs.Environment(p.t, p.at.Env...), programs.Postrider, "relay", "--db", p.url, "--to", p.at.ToTopic, "--lease", "1s", "--http", "off")
+	file := filepath.Join(p.t.TempDir(), "postrider.yaml")
+	text := fmt.Sprintf("limits: {in_flight_messages: %d}\nroutes: [{name: default, topics: ['**'], tenant_header: tenant, to: %q}]", window, p.at.ToTopic)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		p.t.Fatal(err)
+	}
+	return programs.Start(p.t, programs.Environment(p.t, p.at.Env...), programs.Postrider, "relay", "--db", p.url, "--config", file, "--lease", "1s", "--http", "off")
 }
 
 func (p *path) consumer() *programs.Process {
@@ -138,6 +144,10 @@ const (
 // ahead is how many messages are on their way: the load is as high as the machine
 // can bear, and no higher.
 var ahead = int64(testsize.PickOf(100, 300, 300))
+
+// window is how many messages a route may have in memory. The backlog after a kill exceeds it, so the
+// relay defers a part.
+var window = int(ahead) / 2
 
 // odd commits a message that the broker refuses for its size, and one that the consumer cannot
 // handle. It returns the second one's id, or an empty text if the test does without them.
@@ -210,6 +220,7 @@ func (p *path) write(seed int64) (written func() (messages, refused int)) {
 func (p *path) writer(ctx context.Context, number int, random *rand.Rand) (map[string]int, error) {
 	last := map[string]int{}
 	work := context.WithoutCancel(ctx)
+	headers := map[string]string{"tenant": strconv.Itoa(number / (writers - 1))} // all writers but the last are one tenant
 	for {
 		err := programs.Wait(ctx, programs.Patience, &p.progress, func() error {
 			return programs.Unless(p.committed.Load()-p.had.Load() < ahead, "nothing has had an effect")
@@ -225,7 +236,7 @@ func (p *path) writer(ctx context.Context, number int, random *rand.Rand) (map[s
 		for i := range msgs {
 			key := fmt.Sprintf("%d/%d", number, random.IntN(keys))
 			next[key]++
-			msgs[i] = outbox.Message{Topic: "orders", Key: key, Payload: []byte(strconv.Itoa(next[key]))}
+			msgs[i] = outbox.Message{Topic: "orders", Key: key, Payload: []byte(strconv.Itoa(next[key])), Headers: headers}
 		}
 		committed, refused := int64(len(msgs)), int64(0)
 		if random.IntN(3) == 0 {

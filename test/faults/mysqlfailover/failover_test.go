@@ -17,6 +17,10 @@ import (
 
 const shards, burst = 2, 100
 
+// window is the memory of a route. It holds what the blocked route must read on the old server, but not
+// the backlog on the next one, so the relay defers a part of that.
+const window = 5 * burst
+
 // scene has relays behind a TCP proxy, with two routes. The destination of one is blocked while the
 // server changes, so the relays still hold the old server's messages afterwards.
 type scene struct {
@@ -44,6 +48,7 @@ func newScene(t *testing.T, old database, relays int, lease time.Duration) *scen
 	for i := range relays {
 		s.relays = append(s.relays, start(t, relay.Config{
 			Store: open(t, login), Owner: fmt.Sprint(i), Lease: lease, Retention: relay.Retention{Sent: time.Nanosecond},
+			Limits: relay.Limits{InFlightMessages: 2 * window},
 			Routes: []relay.Route{s.healthy.route("healthy"), s.blocked.route("blocked")},
 		}))
 	}
@@ -85,7 +90,7 @@ func (s *scene) reuseNumbers(server *mysqltest.OwnServer, written int) database 
 	if numbered := next.number(`SELECT sum(last_seq) FROM postrider_counter`); numbered > written-burst {
 		s.Fatalf("the server has kept %d of %d numbers", numbered, written)
 	}
-	next.write(3 * burst)
+	next.write(window + 2*burst)
 	return next
 }
 

@@ -73,10 +73,18 @@ func (d database) number(query string, args ...any) (n int) {
 	return n
 }
 
-// serial gives each message a payload that no server has seen. Its key is that number modulo keys.
+// serial gives each message a payload that no server has seen.
 var serial atomic.Int64
 
 const keys = 16
+
+// keyOf returns the key of a serial number. Key 0 has more than half of the messages.
+func keyOf(n int) int {
+	if n/keys%2 == 0 {
+		return 0
+	}
+	return n % keys
+}
 
 // write commits n messages.
 func (d database) write(n int) {
@@ -88,7 +96,9 @@ func (d database) write(n int) {
 	for i := range n {
 		id := serial.Add(1)
 		rows[i] = fmt.Sprint(id)
-		msgs[i] = outbox.Message{Topic: "t", Key: fmt.Sprint(id % keys), Payload: []byte(rows[i])}
+		key := keyOf(int(id))
+		headers := map[string]string{"tenant": fmt.Sprint(key / (keys - 2))} // the second tenant has two keys
+		msgs[i] = outbox.Message{Topic: "t", Key: fmt.Sprint(key), Headers: headers, Payload: []byte(rows[i])}
 	}
 	_, err = tx.Exec(`INSERT INTO written VALUES (` + strings.Join(rows, "), (") + `)`)
 	must(d.t, err)
@@ -150,16 +160,16 @@ func (d *destination) count(written []int) (missing, overtaken int) {
 			missing++
 			continue
 		}
-		if place.(int64) < last[n%keys] {
+		if place.(int64) < last[keyOf(n)] {
 			overtaken++
 		}
-		last[n%keys] = place.(int64)
+		last[keyOf(n)] = place.(int64)
 	}
 	return missing, overtaken
 }
 
 func (d *destination) route(name string) relay.Route {
-	return relay.Route{Name: name, Topics: []string{"**"}, Publisher: d, OnFailure: relay.Hold, Receipts: true}
+	return relay.Route{Name: name, Topics: []string{"**"}, Publisher: d, OnFailure: relay.Hold, Receipts: true, TenantHeader: "tenant"}
 }
 
 // running is a relay that ends with the test, or after stop.
