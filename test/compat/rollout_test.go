@@ -2,6 +2,7 @@ package compat
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -18,8 +19,11 @@ import (
 )
 
 // previousBinary builds the last release from the repository's history. That takes minutes, so below the
-// full size this version stands in for it.
+// full size this version stands in for it. POSTRIDER_TEST_PREVIOUS can give the absolute path of a built one.
 func previousBinary(t *testing.T) string {
+	if path := os.Getenv("POSTRIDER_TEST_PREVIOUS"); path != "" {
+		return path
+	}
 	if !testsize.Full() {
 		return programs.Postrider
 	}

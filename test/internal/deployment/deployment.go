@@ -42,14 +42,18 @@ type Deployment struct {
 	URL    string // for the next command
 	SQL    *sql.DB
 	Tables string // the prefix of the tables' names
+	// RouteSettings is added to each route of the next Config, such as ", order: none".
+	RouteSettings string
 
-	writer   *outbox.Writer[*sql.Tx]
-	receiver string
-	keyFile  string
+	writer     *outbox.Writer[*sql.Tx]
+	receiver   string
+	keyFile    string
+	parameters string // added to the receiver's URL
 
 	mu       sync.Mutex
 	enqueued []outbox.Message
-	arrived  map[string][]int // by route: indexes of enqueued, with repeats
+	arrived  map[string][]int                  // by route: indexes of enqueued, with repeats
+	answer   func(outbox.Message) (status int) // nil accepts everything
 }
 
 // Each runs a test on an empty database of each kind.
@@ -96,13 +100,31 @@ func (d *Deployment) file(text string) string {
 	return path
 }
 
-func (d *Deployment) receive(_ http.ResponseWriter, r *http.Request) {
+func (d *Deployment) receive(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
-	if n, err := strconv.Atoi(string(body)); err == nil { // otherwise it is a check of the destination
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.arrived[r.URL.Path[1:]] = append(d.arrived[r.URL.Path[1:]], n)
+	n, err := strconv.Atoi(string(body))
+	if err != nil { // it is a check of the destination
+		return
 	}
+	d.mu.Lock()
+	answer, enqueued := d.answer, d.enqueued
+	d.mu.Unlock()
+	if answer != nil {
+		if status := answer(enqueued[n]); status != http.StatusOK {
+			w.WriteHeader(status)
+			return
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.arrived[r.URL.Path[1:]] = append(d.arrived[r.URL.Path[1:]], n)
+}
+
+// Answer sets how the receiver answers. A message has arrived when answer returns 200.
+func (d *Deployment) Answer(answer func(outbox.Message) (status int)) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.answer = answer
 }
 
 // Config returns the flag for a configuration file. Each route is written as "name: topic, topic".
@@ -110,7 +132,7 @@ func (d *Deployment) Config(routes ...string) string {
 	text := "routes:\n"
 	for _, route := range routes {
 		name, topics, _ := strings.Cut(route, ":")
-		text += fmt.Sprintf("- {name: %s, topics: [%s], to: '%s/%[1]s#secret_file=%[4]s&allow=127.0.0.1'}\n", name, topics, d.receiver, d.keyFile)
+		text += fmt.Sprintf("- {name: %s, topics: [%s], to: '%s/%[1]s#secret_file=%[4]s&allow=127.0.0.1%s'%s}\n", name, topics, d.receiver, d.keyFile, d.parameters, d.RouteSettings)
 	}
 	return "--config=" + d.file(text)
 }
@@ -170,12 +192,21 @@ func (d *Deployment) Count(filter string) (n int) {
 
 // Enqueue commits n messages with each topic, in turns, on ten keys. It is safe for concurrent use.
 func (d *Deployment) Enqueue(n int, like outbox.Message, topics ...string) {
+	msgs := slices.Repeat([]outbox.Message{like}, n*len(topics))
+	for i := range msgs {
+		msgs[i].Topic, msgs[i].Key = topics[i%len(topics)], strconv.Itoa(i/len(topics)%10)
+	}
+	d.Commit(msgs)
+}
+
+// Commit enqueues messages in one transaction, with payloads of its own. It is safe for concurrent use.
+func (d *Deployment) Commit(msgs []outbox.Message) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	first := len(d.enqueued)
-	for i := range n * len(topics) {
-		like.Topic, like.Key, like.Payload = topics[i%len(topics)], strconv.Itoa(i/len(topics)%10), []byte(strconv.Itoa(len(d.enqueued)))
-		d.enqueued = append(d.enqueued, like)
+	for _, m := range msgs {
+		m.Payload = []byte(strconv.Itoa(len(d.enqueued)))
+		d.enqueued = append(d.enqueued, m)
 	}
 	ctx := d.T.Context()
 	if err := sqltx.InTx(ctx, d.SQL, func(tx *sql.Tx) error { return d.writer.Enqueue(ctx, tx, d.enqueued[first:]...) }); err != nil {

@@ -1,0 +1,71 @@
+package compat
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/postrider/postrider/internal/db/shardkey"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/test/internal/deployment"
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+// interleaved returns pairs of a noisy and a quiet message for each of two shards. The noisy tenant has
+// only four keys, which leaves calls for the quiet one.
+func interleaved(pairs int) (msgs []outbox.Message) {
+	for shard := range 2 {
+		noisy, quiet := deployment.Messages(deployment.Noisy, pairs, 2), deployment.Messages(deployment.Quiet, pairs, pairs)
+		for i := range pairs {
+			for _, m := range []outbox.Message{noisy[i], quiet[i]} {
+				for shardkey.Shard(m.Key, 2) != shard {
+					m.Key = fmt.Sprint(m.Key, ".", shard)
+				}
+				msgs = append(msgs, m)
+			}
+		}
+	}
+	return msgs
+}
+
+// This version sets a backlog aside and sends what follows it. Then the last release takes over, and
+// deletes at once whatever it regards as sent.
+func TestTakeoverInTheMiddleOfABacklog(t *testing.T) {
+	previous := previousBinary(t)
+	t.Parallel()
+	const noisy, quiet = deployment.Noisy, deployment.Quiet
+	for name, c := range map[string]struct {
+		msgs    []outbox.Message
+		backlog int
+		end     func(*programs.Process)
+	}{
+		"contiguous": {slices.Concat(deployment.Messages(noisy, 300, 1), deployment.Messages(noisy, 400, 100), deployment.Messages(quiet, 20, 10)), 700, (*programs.Process).Kill},
+		// The backlog has too many ranges for the cursor, so a part of it is parked.
+		"interleaved": {interleaved(650), 1300, (*programs.Process).Stop},
+	} {
+		t.Run(name, func(t *testing.T) {
+			deployment.Each(t, func(d *deployment.Deployment) {
+				d.Run(0, "migrate up --shards 2")
+				neighbour := d.SlowNeighbour()
+				d.Commit(c.msgs)
+				d.RouteSettings = ", tenant_header: tenant"
+				relay := d.Start("--retention-sent 0s --lease 5s --limits-in-flight-messages 100 " + d.Config("hook: noisy, quiet"))
+				d.AwaitQuiet("hook", neighbour, c.backlog)
+				d.Await("the quiet messages are settled", func() bool { return d.Count("--topic quiet --state pending") == 0 })
+				c.end(relay)
+
+				d.Commit(c.msgs[:20]) // these must not overtake the backlog of their keys
+				d.Binary, d.RouteSettings = previous, ""
+				flags := "--retention-sent 0s " + d.Config("hook: noisy, quiet")
+				relay = d.Start(flags)
+				neighbour.Release()
+				d.AwaitInOrder("hook", noisy, quiet)
+				relay.Stop()
+				d.Run(0, "relay --once "+flags)
+				if n := d.Stored(); n != 0 {
+					d.T.Errorf("%d messages are still stored", n)
+				}
+			})
+		})
+	}
+}
