@@ -195,7 +195,7 @@ func TestFigures(t *testing.T) {
 }
 
 func TestWrongArguments(t *testing.T) {
-	for _, args := range [][]string{{"nonsense"}, {"drain", "--n", "0"}, {"--depths", "1,x"}, {"drain", "--rounds", "2", "slow"}, {"--set", "fsync"}, {"drain", "--contenders", "nobody"}} {
+	for _, args := range [][]string{{"nonsense"}, {"drain", "--n", "0"}, {"--depths", "1,x"}, {"drain", "--rounds", "2", "slow"}, {"--set", "fsync"}, {"--cases", "nothing"}, {"drain", "--contenders", "nobody"}} {
 		if _, err := parse(args); err == nil {
 			t.Errorf("%v is taken", args)
 		}

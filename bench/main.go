@@ -13,6 +13,8 @@
 //
 // Section receivers has a relay in front of webhooks that answer late, or refuse some messages.
 //
+// Section fairness measures quiet traffic beside a hot key, a large tenant, a replay and refused messages.
+//
 // Section mysql starts MySQL and MariaDB, and measures producers, a backlog and latency on each.
 //
 // On PostgreSQL each contender runs as a process of its own, so that its memory and processor
@@ -95,6 +97,8 @@ type options struct {
 	verify      bool          // that all messages come, and in order
 	contenders  []string      // ids; empty: those of the section
 	before      string        // another build of this program
+	release     string        // another build of postrider
+	cases       []string      // of section fairness; empty: all
 	profiles    string        // a folder
 	settings    map[string]string
 }
@@ -125,6 +129,16 @@ func parse(args []string) (options, error) {
 	flags.BoolVar(&o.verify, "verify", false, "fail when not all messages come, or one overtakes another of its key where the contender promises an order")
 	flags.DurationVar(&o.limit, "limit", 5*time.Second, "after which a slow contender's run is cut off")
 	flags.StringVar(&o.before, "before", "", "an earlier build of this `program`; its relay runs in the same rounds")
+	flags.StringVar(&o.release, "release", "", "an earlier build of the `program` postrider, for section fairness")
+	flags.Func("cases", "only these `names` of section fairness, with commas between: "+strings.Join(neighbourNames(), ", "), func(text string) error {
+		o.cases = strings.Split(text, ",")
+		for _, name := range o.cases {
+			if !slices.Contains(neighbourNames(), name) {
+				return fmt.Errorf("no case is called %q; there are %s", name, strings.Join(neighbourNames(), ", "))
+			}
+		}
+		return nil
+	})
 	flags.StringVar(&o.profiles, "profiles", "", "a `folder` for a profile of each run")
 	contenders := flags.String("contenders", "", "only these contenders, by `ids` with commas between; without a value it lists the ids")
 	flags.Func("set", "a `name=value` of the server's settings; may be repeated", func(text string) error {
@@ -205,6 +219,7 @@ var sections = []section{
 	{"receivers", (*bench).receiversSection},
 	{"kafka", (*bench).kafkaSection},
 	{"busykey", (*bench).busyKeySection},
+	{"fairness", (*bench).fairnessSection},
 	{"mysql", (*bench).mysqlSection},
 }
 

@@ -115,7 +115,7 @@ func runJob(ctx context.Context, in *bufio.Scanner, stdout io.Writer) error {
 	close(finished)
 	telling.Wait()
 
-	out := outcome{Tally: sink.Tally(), CPU: processorTime() - time.Duration(before.Load()), Peak: resident("VmHWM:"), Resident: resident("VmRSS:")}
+	out := outcome{Tally: sink.Tally(), CPU: processorTime() - time.Duration(before.Load()), Peak: resident(os.Getpid(), "VmHWM:"), Resident: resident(os.Getpid(), "VmRSS:")}
 	if err != nil {
 		return err
 	}
@@ -167,10 +167,10 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// resident is a line of /proc/self/status in bytes: VmRSS is what this process has
+// resident is a line of /proc/PID/status in bytes: VmRSS is what the process has
 // resident, VmHWM the most that it had. 0 where the system does not tell.
-func resident(name string) int64 {
-	text, err := os.ReadFile("/proc/self/status")
+func resident(pid int, name string) int64 {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		return 0
 	}

@@ -43,6 +43,9 @@ type Options struct {
 	Connections int
 	// Routes of this project's relay. If it is set, the sink counts routes that have sent.
 	Routes int
+	// Webhook is a URL. If it is set, River posts each job there, Calls at a time.
+	Webhook string
+	Calls   int
 	// Times: note when each message comes.
 	Times bool
 	// Verify: report a message that overtakes an earlier one of its key, where

@@ -170,7 +170,7 @@ func handleInRelay(ctx context.Context, db *pgxpool.Pool, sink *Sink) error {
 // gets a random one, like those of the other contenders.
 func handleInRiver(ctx context.Context, db *pgxpool.Pool, sink *Sink) error {
 	turns := make(chan struct{}, HandlerTransactions)
-	run, err := workRiver(db, river.WorkFunc(func(ctx context.Context, job *river.Job[orderCreated]) error {
+	run, err := workRiver(db, riverWorkers, river.WorkFunc(func(ctx context.Context, job *river.Job[orderCreated]) error {
 		turns <- struct{}{}
 		defer func() { <-turns }()
 		return invoiceOnce(ctx, db, sink, uuid.New(), job.Args.OrderID, digits(job.Args.N))

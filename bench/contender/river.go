@@ -2,8 +2,11 @@ package contender
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -87,15 +90,34 @@ func (River) Open(ctx context.Context, o Options, sink *Sink) (func(context.Cont
 	if err != nil {
 		return nil, err
 	}
-	return workRiver(db, &riverWorker{sink: sink})
+	if o.Webhook != "" {
+		return workRiver(db, o.Calls, postJobs(o))
+	}
+	return workRiver(db, riverWorkers, &riverWorker{sink: sink})
+}
+
+// postJobs returns a worker that sends the number of each job to the webhook.
+func postJobs(o Options) river.Worker[orderCreated] {
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: o.Calls}}
+	return river.WorkFunc(func(_ context.Context, job *river.Job[orderCreated]) error {
+		response, err := client.Post(o.Webhook, "application/json", strings.NewReader(`{"n":"`+job.Args.N+`"}`))
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			return fmt.Errorf("the answer is %s", response.Status)
+		}
+		return nil
+	})
 }
 
 // workRiver returns what gives jobs to the worker until its context ends.
-func workRiver(db *pgxpool.Pool, worker river.Worker[orderCreated]) (func(context.Context) error, error) {
+func workRiver(db *pgxpool.Pool, maxWorkers int, worker river.Worker[orderCreated]) (func(context.Context) error, error) {
 	workers := river.NewWorkers()
 	river.AddWorker(workers, worker)
 	client, err := river.NewClient(riverpgxv5.New(db), &river.Config{
-		Queues:  map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: riverWorkers}},
+		Queues:  map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: maxWorkers}},
 		Workers: workers, FetchCooldown: riverFetchPause, FetchPollInterval: riverPollPause, Logger: riverLogger(),
 	})
 	if err != nil {
