@@ -138,6 +138,9 @@ func (f *Found) has(item *Item) bool {
 // Act does the action on all messages that fit. It uses transactions of at most
 // MaxOperation messages. Each transaction also records what it did.
 //
+// After discarding pending messages that a relay may have in memory, Act waits until that relay
+// has dropped them. This takes at most the length of its lease.
+//
 // After an error, the Result shows what was done before. The error is ErrNotFound if the
 // request names messages and none of them exists, ErrNoRoute if the store does not know the
 // route, and ErrTooWide or ErrWrongState for a request that is not allowed.
@@ -169,12 +172,17 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	}
 	entry := &Entry{By: r.By, Action: string(r.Action), Route: asked.Route, Filter: &asked, Note: r.Note}
 	var failed error
+	revoked := revocations{}
 	missing, err := a.walk(ctx, r.Filter, nil, func() int { return MaxOperation }, func(route string, shard int, w Window) bool {
 		if asked.Cause != "" && asked.CauseText == "" && len(w.Items) > 0 {
 			asked.CauseText = causeText(w.Items[0].Error)
 			result.CauseText = asked.CauseText
 		}
+		before := result.Changed
 		failed = a.change(ctx, &r, &result, entry, &layout, route, shard, w.Items)
+		if r.Action == Discard && result.Changed > before && slices.ContainsFunc(w.Items, pendingUnparked) {
+			revoked[foundIn{route, shard}] = time.Time{}
+		}
 		if result.AuditID = entry.ID; failed == nil && r.Progress != nil {
 			failed = r.Progress(result)
 		}
@@ -183,6 +191,9 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	result.NotFound = missing
 	if failed != nil {
 		err = failed
+	}
+	if err == nil {
+		err = revoked.await(ctx, a.store)
 	}
 	return result, err
 }
@@ -272,9 +283,8 @@ func (a Action) refuses(item *Item) string {
 		return fmt.Sprintf("it is %s: %s works only on these states: %s", item.State, a, join(all))
 	case item.Error != "" && (a == Replay || item.Route == ""):
 		return item.Error // the store says why it is out of reach
-	case item.State == outbox.StatePending && item.ChangedAt.IsZero():
-		return fmt.Sprintf("it is pending and not parked, so a relay may be sending it: %s it after a relay has parked it. "+
-			"A relay parks a message that it has tried in vain for a minute. If a handler hangs, pause the route: that cancels the call and parks its message", a)
+	case a == Retry && pendingUnparked(*item):
+		return "it is pending and not parked, so a relay will send it without a retry"
 	}
 	return ""
 }

@@ -35,9 +35,8 @@ const (
 	// Release lets a key continue after a failed message, on a route with on_failure: hold.
 	// The message stays failed.
 	Release Action = "release"
-	// Discard gives up a retrying, blocked, scheduled, failed or expired message. It also
-	// gives up a pending message that is parked or being replayed. Later messages of the
-	// key continue. An unrouted message is discarded by an Operation with an empty Route.
+	// Discard gives up a pending, retrying, blocked, scheduled, failed or expired message. Later
+	// messages of the key continue. An unrouted message is discarded by an Operation with an empty Route.
 	Discard Action = "discard"
 	// Replay sends again a message that counts as done and is still in its message table. It keeps
 	// no order with other messages of its key and does not block them. A skipped or unrouted message
@@ -71,6 +70,9 @@ type Operation struct {
 // Operate leaves a message unchanged, and does not return it, if the Action does not accept
 // its state. A message that the relay is publishing at the moment may still be sent. In
 // that case its state becomes sent, whatever the Action was.
+//
+// Discarding a pending message that is not parked differs: it revokes the lease, which the relay
+// notices at its next settle. The message stays discarded even if it was sent until then.
 type Operate[Tx any] func(ctx context.Context, tx Tx, op Operation) (changed []int64, err error)
 
 // Store is what Admin needs from a store.

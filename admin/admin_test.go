@@ -168,8 +168,8 @@ func (s *stands) Change(_ context.Context, op admin.Operation, _ *admin.Entry) (
 }
 
 // A dry run promises no more than the action can do: a pending message that only
-// stands in the log cannot be given up.
-func TestDiscardLeavesWhatOnlyTheLogHas(t *testing.T) {
+// stands in the log cannot be retried.
+func TestRetryLeavesWhatOnlyTheLogHas(t *testing.T) {
 	item := func(seq int64, changed time.Time) admin.Item {
 		return admin.Item{Ref: admin.Ref{Route: "r", Place: admin.Place{Seq: seq}}, Standing: admin.Standing{State: outbox.StatePending, ChangedAt: changed}}
 	}
@@ -177,7 +177,7 @@ func TestDiscardLeavesWhatOnlyTheLogHas(t *testing.T) {
 		store := &stands{items: []admin.Item{item(1, time.Time{}), item(2, time.Date(2026, 11, 30, 3, 0, 0, 0, time.UTC))}}
 		left := map[int64]string{}
 		result, err := admin.New(store).Act(t.Context(), admin.Request{
-			Action: admin.Discard, Filter: admin.Filter{Route: "r", States: []outbox.State{outbox.StatePending}}, DryRun: dry,
+			Action: admin.Retry, Filter: admin.Filter{Route: "r", States: []outbox.State{outbox.StatePending}}, DryRun: dry,
 			Each: func(m admin.Touched) { left[m.Seq] = m.Left },
 		})
 		if err != nil || result.Matched != 1 {

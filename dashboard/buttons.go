@@ -34,10 +34,10 @@ func (v *view) ForGroup(g admin.Group) buttons {
 }
 
 func (v *view) ForMessage(route string, at admin.Place, s admin.Standing) buttons {
-	if s.State == outbox.StatePending && s.ChangedAt.IsZero() { // a relay may be sending it
-		return buttons{}
-	}
 	b := v.buttons(link("actions", "route", route, "message", at, "state", s.State), "", s.State)
+	if s.State == outbox.StatePending && s.ChangedAt.IsZero() { // it is not parked, so it needs no retry
+		b.Actions = slices.DeleteFunc(b.Actions, func(a admin.Action) bool { return a == admin.Retry })
+	}
 	if s.Holds && v.User.Operator {
 		b.Actions = slices.Insert(b.Actions, 1, admin.Release)
 	}

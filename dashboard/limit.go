@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -101,4 +103,8 @@ func (s limitedStore) Contents(ctx context.Context, items []admin.Item, most int
 
 func (s limitedStore) ScanUnrouted(ctx context.Context, scan admin.Scan) (admin.Window, error) {
 	return optional(ctx, s, func(r admin.UnroutedReader) (admin.Window, error) { return r.ScanUnrouted(ctx, scan) })
+}
+
+func (s limitedStore) RevokedUntil(ctx context.Context, route string, shard int) (time.Time, error) {
+	return optional(ctx, s, func(r contract.RevocationReader) (time.Time, error) { return r.RevokedUntil(ctx, route, shard) })
 }

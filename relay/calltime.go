@@ -91,6 +91,7 @@ func (w *worker) callContext(c *call, left time.Duration) (ctx context.Context, 
 		}
 	}
 	ctx = contract.WithStepTimeout(r.relay.publishing, r.relay.config.Lease/2)
+	ctx = contract.WithStepCounter(ctx, &w.succession.steps)
 	if c.connection != nil {
 		ctx = contract.WithReservation(ctx)
 	}
@@ -123,9 +124,9 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 			return
 		}
 		w.r.mu.Lock()
-		now := time.Now()
-		left, lapsed := w.clock.left(now), w.clock.lapsed(now)
-		discarded := w.r.rules.endless && w.discarded(it)
+		now, current := time.Now(), w.current()
+		left, lapsed := current.clock.left(now), current.clock.lapsed(now)
+		discarded := w.r.rules.endless && w.discarded(it) || current.succession.inherited[c].cancel
 		c.lapsed = lapsed
 		w.r.mu.Unlock()
 		if left <= 0 || discarded {
@@ -148,5 +149,5 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 func (w *worker) timeLeft() time.Duration {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	return w.clock.left(time.Now())
+	return w.current().clock.left(time.Now())
 }

@@ -57,7 +57,7 @@ func (w *worker) deferBehind(it *item) bool {
 		return false
 	}
 	l, deferrable := w.deferred.ListOf(it.key), w.deferrable(it)
-	if l == nil && deferrable {
+	if l == nil && deferrable && !w.hasInheritedCall(it) {
 		l = w.deferred.Lists()[schedule.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)}]
 	}
 	if l == nil {

@@ -12,36 +12,45 @@ import (
 
 // An operator can discard a parked message after the store has handed it out. The message may then
 // wait in flight for long: for a probe, a place, a rate, or an earlier message of its key. Receive
-// does not hand out a message that is in flight, so the worker asks.
+// does not hand out a message that is in flight, so the worker asks. Discarding a message that is not
+// parked revokes the lease instead; see succession.go.
 
 // discardsEvery is how often a worker asks, while parked messages are in flight.
 const discardsEvery = 500 * time.Millisecond
 
 // discardLoop looks for discarded messages until the worker ends.
 func (w *worker) discardLoop() {
-	finder := w.can.discards
-	for finder != nil {
+	for w.can.discards != nil {
 		select {
 		case <-w.cameBack:
+			backoff.Pause(w.ctx, discardsEvery)
 		case <-w.ctx.Done():
+		}
+		w.r.mu.Lock()
+		inherited, parked := w.inheritedSeqs(), slices.Collect(maps.Keys(w.back))
+		w.r.mu.Unlock()
+		if w.ctx.Err() != nil {
+			if w.usable() { // a stop must not report discarded messages as unsettled
+				w.findDiscarded(w.r.relay.recording, inherited)
+			}
 			return
 		}
-		backoff.Pause(w.ctx, discardsEvery)
-		w.r.mu.Lock()
-		seqs := slices.Collect(maps.Keys(w.back))
-		w.r.mu.Unlock()
-		if len(seqs) == 0 || w.ctx.Err() != nil {
-			continue
-		}
-		signal(w.cameBack) // they may still be in flight next time
-		ctx, cancel := context.WithTimeout(w.ctx, w.r.relay.config.Lease/3)
-		found, err := finder.Discarded(ctx, seqs)
-		cancel()
-		if err != nil { // Receive or Settle reports a store that fails
-			w.r.log.Debug("cannot look for discarded messages", "shard", w.shard, "error", describe(err))
-		} else if len(found) > 0 {
-			w.dropDiscarded(found)
-		}
+		w.findDiscarded(w.ctx, append(inherited, parked...))
+	}
+}
+
+// findDiscarded drops those of the messages that are discarded.
+func (w *worker) findDiscarded(ctx context.Context, seqs []int64) {
+	if len(seqs) == 0 {
+		return
+	}
+	signal(w.cameBack) // they may still be in flight next time
+	ctx, cancel := context.WithTimeout(ctx, w.r.relay.config.Lease/3)
+	defer cancel()
+	if found, err := w.can.discards.Discarded(ctx, seqs); err != nil { // Receive or Settle reports a store that fails
+		w.r.log.Debug("cannot look for discarded messages", "shard", w.shard, "error", describe(err))
+	} else if len(found) > 0 {
+		w.dropDiscarded(found)
 	}
 }
 
@@ -49,6 +58,7 @@ func (w *worker) discardLoop() {
 func (w *worker) dropDiscarded(found map[int64]string) {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
+	w.dropInherited(found)
 	for seq, lastError := range found {
 		if _, ok := w.back[seq]; ok {
 			w.back[seq] = &lastError

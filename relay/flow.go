@@ -183,6 +183,9 @@ func (w *worker) decide(it *item, now time.Time) {
 
 // offer lets a message be published whose turn it is in its key.
 func (w *worker) offer(it *item) {
+	if w.applyInherited(it) {
+		return
+	}
 	if w.lacks(it.delivery) {
 		w.parkForOthers(it)
 		return

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -147,6 +148,31 @@ func (l *ledger) hasAcknowledged(d *Delivery) bool {
 	return ok
 }
 
+// acknowledge notes that the broker acknowledged the message under an earlier lease.
+func (l *ledger) acknowledge(d *Delivery) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.acknowledged == nil {
+		l.acknowledged = make(map[identity]struct{})
+	}
+	l.acknowledged[identityOf(d)] = struct{}{}
+}
+
+func (l *ledger) acknowledgedSeqs() (seqs []int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for m := range l.acknowledged {
+		seqs = append(seqs, m.seq)
+	}
+	return seqs
+}
+
+func (l *ledger) dropAcknowledged(drop func(seq int64) bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.acknowledged, func(m identity, _ struct{}) bool { return drop(m.seq) })
+}
+
 // forgetAcknowledged forgets what the broker acknowledged under earlier leases, and returns how
 // many messages that were.
 func (l *ledger) forgetAcknowledged() int {
@@ -162,7 +188,7 @@ func (l *ledger) forgetAcknowledged() int {
 func (l *ledger) allAcknowledged() map[identity]struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all := l.acknowledged
+	all := maps.Clone(l.acknowledged) // calls that are still running may change it
 	for i := range l.outcomes {
 		if l.outcomes[i].State != outbox.StateSent {
 			continue

@@ -289,6 +289,8 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 	}
 	failures := 0
 	var acknowledged map[identity]struct{}
+	var revoked *worker // its successor is not there yet
+	var unanswered, publishing int
 	asking, stopAsking := context.WithCancel(ctx)
 	defer stopAsking()
 	idle := func() {
@@ -308,6 +310,8 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			r.figures.duplicatesPossible.Add(uint64(len(acknowledged)))
 			acknowledged = nil
 			r.share.refused(shard, r.relay.nextTry())
+			revoked.endWithoutSuccessor(publishing)
+			revoked = nil
 			if r.ended(shard, endBusy) {
 				stopAsking()
 			}
@@ -330,12 +334,18 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		if w.reads, w.readsMore = request.Reads, !topics.Covers(r.Topics, request.Reads); w.readsMore {
 			signal(r.relay.subscriptions.wake)
 		}
-		err = w.run()
+		w.inherit(revoked)
+		revoked, err = nil, w.run()
 		done()
 		r.share.free(shard)
-		var unanswered, publishing int
 		acknowledged, unanswered, publishing = w.mayBeRepeated()
 		unsettled = len(acknowledged) + unanswered + publishing
+		if isRevoked(err) {
+			r.log.Debug("lease revoked by a discard or an erasure", "shard", shard)
+			revoked = w
+			w.awaitSteps(ctx)
+			continue
+		}
 		r.figures.duplicatesPossible.Add(uint64(publishing))
 		if err == nil {
 			if w.served && r.ended(shard, endServed) {
@@ -360,6 +370,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		backoff.Pause(ctx, pauseAfter(failures))
 	}
 	r.figures.duplicatesPossible.Add(uint64(len(acknowledged)))
+	revoked.endWithoutSuccessor(publishing)
 	return unsettled
 }
 

@@ -13,7 +13,7 @@ var ErrHeld = errors.New("another relay holds this shard of the route")
 
 // ErrFenced means that another relay has taken the lease, perhaps after it expired. The
 // call changed nothing, and no later call on this Lease will change anything.
-var ErrFenced = errors.New("the lease was lost: another relay took this shard of the route, or messages in it were erased")
+var ErrFenced = errors.New("the lease was lost: another relay took this shard of the route, or messages in it were erased or discarded")
 
 // ShardError is an error about one shard of a route, from a store that works. An operator
 // must fix the cause. The relay logs each ShardError. It logs other errors once for all

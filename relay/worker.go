@@ -35,6 +35,8 @@ type worker struct {
 	reads     []string // the topics of the lease; nil: the store does not tell
 	readsMore bool     // they include some that this relay lacks
 
+	succession succession
+
 	served bool // a single run has found that nothing more is due. Read it after run
 
 	ledger    *ledger
@@ -93,6 +95,7 @@ func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can lease
 		unloaded: make(map[int64]struct{}), snoozed: make(map[int64]struct{}), committed: make(chan struct{}, 1),
 		recallSets: make(map[int64]*recallSet), pinned: make(map[int64]*item), overflowing: make(map[string]struct{}), mayReload: make(chan struct{}, 1),
 	}
+	w.succession.revoked, w.succession.own = make(chan struct{}, 1), map[*call]runningCall{}
 	w.clock = callClock{margin: leaseMargin(r.relay.config.Lease), leaseEnd: w.deadline}
 	if can.parked != nil {
 		can.parked.LimitParked(r.page, r.Concurrency)
@@ -126,12 +129,12 @@ func (w *worker) run() error {
 	received, settled := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(received)
-		receiving = w.read()
+		receiving = w.checkRevoked(w.read())
 	}()
 	go func() {
 		defer close(settled)
 		defer w.cancel()
-		settling = w.settler.settleLoop()
+		settling = w.checkRevoked(w.settler.settleLoop())
 	}()
 	var helpers sync.WaitGroup
 	helpers.Go(w.discardLoop)
@@ -149,6 +152,7 @@ func (w *worker) run() error {
 		if w.unfence != nil {
 			defer w.unfence()
 		}
+	case <-w.succession.revoked:
 	case <-w.r.relay.overdue: // a publisher that does not return must not hold up the stop
 	}
 	w.abandonTrial()
@@ -306,6 +310,7 @@ func (w *worker) resume(now time.Time) {
 func (w *worker) callBegan(c *call) {
 	w.publishing += len(c.items)
 	w.stamp(c)
+	w.trackCall(c)
 }
 
 // stamp notes in a call until when the lease lasts.
@@ -316,6 +321,7 @@ func (w *worker) forget(d *destination) { delete(w.outlets, d.name) }
 
 func (w *worker) callEnded(c *call) {
 	w.publishing -= len(c.items)
+	w.untrackCall(c)
 	w.checkQuiet()
 }
 

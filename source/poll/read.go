@@ -215,7 +215,7 @@ func (r *reader) whyNoSnapshot(ctx context.Context, db pgstore.Querier) error {
 		return fmt.Errorf("read the message table of shard %d: %w", r.shard, err)
 	case standby:
 		return pgstore.ErrStandby
-	case !ours:
+	case !ours && (outdated == nil || !*outdated): // an outdated lease may be revoked, which its next settle tells
 		return relay.ErrFenced
 	case outdated == nil:
 		return errWentBack

@@ -34,6 +34,7 @@ type cursor struct {
 	topics   []string // of the last claim
 	coverage string   // see coverage.Cursor
 	outdated bool     // the lease must read no further
+	revoked  bool     // an operator has fenced the lease
 
 	inboxRetention time.Duration // of the last claim
 
@@ -105,6 +106,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		return nil, relay.ErrHeld
 	}
 	c.token++
+	c.revoked = false
 	if c.owner != "" && !(claim.Alive && c.owner == claim.Owner) { // the lease before was not closed
 		c.deaths++
 	}
@@ -184,7 +186,7 @@ func (l *lease) Close(context.Context) error {
 	s := l.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !l.closed && l.cursor.token == l.token {
+	if !l.closed && l.cursor.token == l.token && !l.cursor.revoked {
 		l.cursor.owner, l.cursor.deaths = "", 0
 	}
 	l.closed = true
@@ -198,6 +200,8 @@ func (l *lease) usable() error {
 		return relay.ErrFenced
 	case l.closed:
 		return errClosed
+	case l.cursor.revoked:
+		return fmt.Errorf("%w: %w", relay.ErrFenced, contract.ErrRevoked)
 	default:
 		return nil
 	}

@@ -36,6 +36,11 @@ func (s *Store) operate(ctx context.Context, op admin.Operation) (changed []int6
 	case op.Action.Takes() == nil:
 		return nil, fmt.Errorf("memstore: unknown action %q", op.Action)
 	}
+	if op.Action == admin.Discard {
+		if changed, err = s.discardPending(ctx, c, op); err != nil {
+			return nil, err
+		}
+	}
 	touched := make(map[string]bool)
 	for _, seq := range op.Seqs {
 		if p := c.parked[seq]; p != nil && c.applyAction(p, op.Action) {
@@ -46,6 +51,7 @@ func (s *Store) operate(ctx context.Context, op admin.Operation) (changed []int6
 		c.orderKey(key, nil)
 	}
 	s.wake()
+	slices.Sort(changed)
 	return changed, nil
 }
 

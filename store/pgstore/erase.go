@@ -48,9 +48,8 @@ const (
 	eraseAuditSQL = emptyAuditSQL + `id IN (SELECT audit_id FROM {s}.audit_part WHERE shard = $2 AND last_seq >= ($3::bigint[])[1] AND seqs && $3::bigint[])`
 	eraseKeySQL   = emptyAuditSQL + `$2::text <> '' AND (filter ->> 'key' = $2 OR starts_with($2, filter ->> 'key_prefix'))`
 
-	// fenceErasedSQL leaves a lease alone if its route has settled all of the messages, and has parked
-	// none. lease_until stays, so no other relay takes the shard while the old one may still publish.
-	fenceErasedSQL = `UPDATE {s}.cursor AS c SET token = gen_random_uuid() WHERE shard = $1 AND EXISTS (
+	// fenceErasedSQL leaves a lease alone if its route has settled all of the messages, and has parked none.
+	fenceErasedSQL = `UPDATE {s}.cursor AS c SET ` + revokeSQL + ` WHERE shard = $1 AND EXISTS (
 			SELECT FROM unnest($2::bigint[]) AS o (seq) WHERE o.seq > c.pos OR c.unsettled @> o.seq
 				OR EXISTS (SELECT FROM {s}.gap AS g WHERE g.route = c.route AND g.shard = $1 AND g.numbers @> o.seq)
 				OR EXISTS (SELECT FROM {s}.parked AS p WHERE p.route = c.route AND p.shard = $1 AND p.seq = o.seq))

@@ -63,7 +63,7 @@ func (c *Cursor) blockedKeys(ctx context.Context, after string) ([]string, error
 
 // orderKeys decides again which blocked messages of the keys are due.
 func (c *Cursor) orderKeys(ctx context.Context, keys []string) error {
-	return pgtx.Run(ctx, c.DB(), pgtx.Write, c.claim.TTL, func(tx pgx.Tx) error {
+	err := pgtx.Run(ctx, c.DB(), pgtx.Write, c.claim.TTL, func(tx pgx.Tx) error {
 		var held bool
 		err := tx.QueryRow(ctx, c.schema.sql(lockLeaseSQL), c.claim.Route, c.claim.Shard, c.token).Scan(&held)
 		if errors.Is(err, pgx.ErrNoRows) {
@@ -76,4 +76,8 @@ func (c *Cursor) orderKeys(ctx context.Context, keys []string) error {
 		c.schema.queueKeyOrder(&batch, c.claim.Route, c.claim.Shard, keys)
 		return tx.SendBatch(ctx, &batch).Close()
 	})
+	if errors.Is(err, relay.ErrFenced) {
+		_, err = c.whyLost(ctx)
+	}
+	return err
 }

@@ -25,10 +25,10 @@ const (
 	// proveHistorySQL divides by zero if the proof fails. The server then skips the rest of the batch.
 	proveHistorySQL = `SELECT 1 / coalesce(` + sameHistorySQL + `$4, false)::integer`
 
-	// whyLostSQL tells whether the cursor's row has the token, and whether somebody has deleted that
-	// row. The removal of a route would have deleted the mark, too.
+	// whyLostSQL tells whether the cursor's row has the token, whether somebody has deleted that
+	// row, and whether the lease is revoked. The removal of a route would have deleted the mark, too.
 	whyLostSQL = `SELECT EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $3),
-		NOT EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2) AND EXISTS (SELECT FROM {s}.mark WHERE route = $1 AND shard = $2 AND token = $3)`
+		NOT EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2) AND EXISTS (SELECT FROM {s}.mark WHERE route = $1 AND shard = $2 AND token = $3), ` + isRevokedSQL
 )
 
 var errOtherHistory = errors.New("the database failed over or restarted, or the sequence was altered, or the database lost this relay's mark: the relay reads its state again")
@@ -41,10 +41,13 @@ func (c *Cursor) DB() DB { return leaseDB{c} }
 // whyLost returns the reason why a statement did not find the lease. The error wraps
 // relay.ErrFenced if another relay has the lease.
 func (c *Cursor) whyLost(ctx context.Context) (rowDeleted bool, err error) {
-	var ours bool
-	err = c.pool.QueryRow(ctx, c.schema.sql(whyLostSQL), c.claim.Route, c.claim.Shard, c.token).Scan(&ours, &rowDeleted)
+	var ours, revoked bool
+	err = c.pool.QueryRow(ctx, c.schema.sql(whyLostSQL), c.claim.Route, c.claim.Shard, c.token).Scan(&ours, &rowDeleted, &revoked)
 	if err == nil && ours {
 		return false, errOtherHistory
+	}
+	if revoked {
+		return false, errRevoked
 	}
 	return rowDeleted, relay.ErrFenced
 }

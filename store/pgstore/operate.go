@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -81,6 +82,16 @@ func (s Schema) Operate(ctx context.Context, tx pgx.Tx, op admin.Operation) (cha
 	if unparked {
 		return s.operateUnparked(ctx, tx, op)
 	}
+	changed, err = s.operateParked(ctx, tx, statement, op)
+	if err != nil || op.Action != admin.Discard || len(changed) == len(op.Seqs) {
+		return changed, err
+	}
+	pending, err := s.discardPending(ctx, tx, op)
+	return slices.Sorted(slices.Values(append(changed, pending...))), err
+}
+
+// operateParked runs a statement of operateSQL, and reorders the keys that it has touched.
+func (s Schema) operateParked(ctx context.Context, tx pgx.Tx, statement string, op admin.Operation) (changed []int64, err error) {
 	rows, err := tx.Query(ctx, s.LogSQL(statement, op.Shard), op.Route, op.Shard, op.Seqs)
 	if err != nil {
 		return nil, err

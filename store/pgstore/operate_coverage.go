@@ -36,11 +36,8 @@ func (s Schema) operateUnparked(ctx context.Context, tx pgx.Tx, op admin.Operati
 	if _, err := tx.Exec(ctx, keepUncleanedSQL, s.Name(), op.Shard); err != nil {
 		return nil, err
 	}
-	var seq int64
-	var topic string
-	selected := coverage.Selection{}
-	rows, _ := tx.Query(ctx, s.LogSQL(unparkedTopicsSQL, op.Shard), op.Route, op.Shard, op.Seqs) // the rows have the error
-	if _, err := pgx.ForEachRow(rows, []any{&seq, &topic}, func() error { selected[seq] = topic; return nil }); err != nil {
+	selected, err := s.selectTopics(ctx, tx, unparkedTopicsSQL, op)
+	if err != nil {
 		return nil, err
 	}
 	if op.Action == admin.Discard {
@@ -55,6 +52,16 @@ func (s Schema) operateUnparked(ctx context.Context, tx pgx.Tx, op admin.Operati
 	}
 	slices.Sort(changed)
 	return changed, err
+}
+
+// selectTopics runs unparkedTopicsSQL, or a narrower statement.
+func (s Schema) selectTopics(ctx context.Context, tx pgx.Tx, statement string, op admin.Operation) (coverage.Selection, error) {
+	var seq int64
+	var topic string
+	selected := coverage.Selection{}
+	rows, _ := tx.Query(ctx, s.LogSQL(statement, op.Shard), op.Route, op.Shard, op.Seqs) // the rows have the error
+	_, err := pgx.ForEachRow(rows, []any{&seq, &topic}, func() error { selected[seq] = topic; return nil })
+	return selected, err
 }
 
 // retire keeps the outcomes of a route whose cursors are locked. A role with the privileges of an earlier

@@ -3,8 +3,6 @@ package pgstore
 import (
 	"context"
 	"fmt"
-
-	"github.com/postrider/postrider/relay"
 )
 
 // recallSQL makes pending messages due at once. It locks the cursor's row, which a takeover
@@ -28,7 +26,7 @@ func (c *Cursor) Recall(ctx context.Context, seqs []int64) error {
 		return fmt.Errorf("make pending messages of shard %d of route %s due: %w", c.claim.Shard, c.claim.Route, err)
 	}
 	if held == 0 {
-		return relay.ErrFenced
+		_, err = c.whyLost(ctx)
 	}
-	return nil
+	return err
 }

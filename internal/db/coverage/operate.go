@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // Selection has the topics of the messages that an operator has selected, by number.
@@ -98,6 +99,55 @@ func Discard(ctx context.Context, w Writer, shard int, selected Selection) (chan
 	})
 	slices.Sort(changed)
 	return changed, err
+}
+
+// Progress is a cursor's position, and its unsettled numbers including gaps.
+type Progress struct {
+	Pos       int64
+	Unsettled numset.Set
+}
+
+// DiscardPending returns those of the messages that are pending on the route, and the progress in which
+// they are settled. Relays read all rows above the position, so it moves past the last of them, and the
+// other unread numbers up to there become unsettled.
+//
+// The transaction has locked the cursor. It must park the messages, save the progress and revoke the lease.
+func DiscardPending(ctx context.Context, w Writer, shard int, route string, selected Selection) (pending []int64, p Progress, err error) {
+	if len(selected) == 0 {
+		return nil, p, nil
+	}
+	c, err := ReadCursor(ctx, w, shard, route)
+	if c == nil {
+		return nil, p, err
+	}
+	newTopic := false
+	for topic, seqs := range selected.byTopic() {
+		states := c.States(topic)
+		seqs = slices.DeleteFunc(seqs, func(seq int64) bool { return states.At(seq) != Pending })
+		pending = append(pending, seqs...)
+		if len(seqs) > 0 && !topics.Match(c.Topics, topic) { // no lease has this topic yet, so they would count as skipped
+			c.record.Read, newTopic = c.record.Read.with(span{Topic: topic, Numbers: setOfSorted(seqs)}), true
+		}
+	}
+	if len(pending) == 0 {
+		return nil, p, nil
+	}
+	slices.Sort(pending)
+	p.Pos = max(c.Pos, pending[len(pending)-1])
+	for _, r := range c.open.Intersect(Between(0, p.Pos)).Minus(setOfSorted(pending)) {
+		p.Unsettled.Add(r[0], r[1])
+	}
+	if newTopic && c.Encode() {
+		err = w.SaveCursor(ctx, c)
+	}
+	return pending, p, err
+}
+
+func setOfSorted(seqs []int64) (s Set) {
+	for _, seq := range seqs {
+		s = s.extend(Range{seq, seq}, 1)
+	}
+	return s
 }
 
 // Retire begins the removal of a route. unsent returns its parked messages without an outcome. These stop

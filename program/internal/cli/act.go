@@ -57,12 +57,13 @@ func (r *releaseCommand) Run(p *process, ctx context.Context) error {
 type discardCommand struct{ actFlags }
 
 func (*discardCommand) Help() string {
-	return `Gives up messages that are retrying, blocked, scheduled or failed. With --state, or if you give ids, it also works on expired and unrouted messages, and on pending ones that a relay has parked. The messages that wait for them are sent. Discarded messages stay in the list, and retry sends them after all. Unrouted ones need a route and replay instead.
+	return `Gives up messages that are retrying, blocked, scheduled or failed. With --state, or if you give ids, it also works on pending, expired and unrouted messages. A message that is being sent may still arrive. The messages that wait for them are sent. Discarded messages stay in the list, and retry sends them after all. Unrouted ones need a route and replay instead.
 
 Examples:
 
   postrider discard 2/4711 --note 'the customer is gone'
   postrider discard --route orders --key 4711 --dry-run
+  postrider discard --key 4711 --state pending,retrying,blocked,scheduled
   postrider discard --state unrouted --topic odrers`
 }
 

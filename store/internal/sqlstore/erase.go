@@ -46,8 +46,6 @@ const (
 
 	erasedCursorsSQL = `SELECT route, token, pos, unsettled, EXISTS (SELECT 1 FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = ?1 AND p.seq {in ?2})
 	FROM postrider_cursor AS c WHERE shard = ?1`
-	// fenceSQL leaves expires, so no other relay takes the shard while the old one may still publish.
-	fenceSQL  = `UPDATE postrider_cursor SET token = token + 1 WHERE route = ? AND shard = ?`
 	leasesSQL = `SELECT concat(route, '/', shard, '/', token) FROM postrider_cursor WHERE expires > {now}`
 
 	// hideErrorsSQL fires a trigger on SQLite. On MySQL, the next report goes through hideErased.
@@ -175,7 +173,7 @@ func fenceErased(ctx context.Context, tx *transaction, p erasure.Page) (tokens [
 	}
 	each := tx.batch()
 	for _, route := range routes {
-		each.exec(ctx, fenceSQL, route, p.Shard)
+		each.exec(ctx, revokeSQL, route, p.Shard)
 	}
 	return tokens, each.flush(ctx)
 }

@@ -38,7 +38,7 @@ func (l *lease) fencedError(ctx context.Context, q querier) error {
 		removed, err = l.removedSince(ctx, q, l.takenAt)
 	}
 	if l.rowDeleted = err == nil && missing && !removed; !l.rowDeleted {
-		return relay.ErrFenced // Close asks again
+		return l.whyFenced(ctx, q) // Close asks again
 	}
 	return fmt.Errorf("its row in postrider_cursor was deleted; the relay creates a new one and continues from %d (to start a route from the beginning, use 'postrider route remove'): %w",
 		l.lastState.pos, relay.ErrFenced)

@@ -45,7 +45,7 @@ func (l *lease) mayPassOver(ctx context.Context, rows []row) error {
 	var outdated bool
 	switch err := l.reads.QueryRowContext(ctx, outdatedSQL, l.claim.Route, l.claim.Shard, l.token).Scan(&outdated); {
 	case errors.Is(err, sql.ErrNoRows):
-		return relay.ErrFenced
+		return l.whyFenced(ctx, l.reads)
 	case outdated:
 		return coverage.ErrOutdated
 	default:

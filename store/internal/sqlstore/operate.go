@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"slices"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/erased"
@@ -76,5 +77,9 @@ func operate(ctx context.Context, tx *transaction, op admin.Operation) (changed 
 	if err := orderKeys(ctx, each, op.Route, op.Shard, touched, nil); err != nil {
 		return nil, err
 	}
-	return changed, nil
+	if op.Action != admin.Discard || len(changed) == len(op.Seqs) {
+		return changed, nil
+	}
+	pending, err := discardPending(ctx, tx, op)
+	return slices.Sorted(slices.Values(append(changed, pending...))), err
 }

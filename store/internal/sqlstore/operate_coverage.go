@@ -34,17 +34,7 @@ func operateUnparked(ctx context.Context, tx *transaction, op admin.Operation) (
 	if err := tx.lock(ctx, lockCursorSQL, op.Route, op.Shard); err != nil {
 		return nil, err
 	}
-	selected := coverage.Selection{}
-	err := sqltx.EachRow(ctx, tx, logSQL(unparkedTopicsSQL, op.Shard), []any{op.Route, op.Shard, numbers(op.Seqs)}, func(scan func(...any) error) error {
-		var seq int64
-		var id []byte
-		var topic string
-		err := scan(&seq, &id, &topic)
-		if i, _ := slices.BinarySearch(op.Seqs, seq); i >= len(op.IDs) || slices.Equal(op.IDs[i][:], id) { // see sameMessageSQL
-			selected[seq] = topic
-		}
-		return err
-	})
+	selected, err := selectUnparked(ctx, tx, op)
 	if err != nil {
 		return nil, err
 	}
@@ -65,6 +55,22 @@ func operateUnparked(ctx context.Context, tx *transaction, op admin.Operation) (
 		}
 	}
 	return slices.Sorted(slices.Values(append(again, first...))), each.flush(ctx)
+}
+
+// selectUnparked returns those messages of the operation that exist, and are neither parked nor erased.
+func selectUnparked(ctx context.Context, tx *transaction, op admin.Operation) (coverage.Selection, error) {
+	selected := coverage.Selection{}
+	err := sqltx.EachRow(ctx, tx, logSQL(unparkedTopicsSQL, op.Shard), []any{op.Route, op.Shard, numbers(op.Seqs)}, func(scan func(...any) error) error {
+		var seq int64
+		var id []byte
+		var topic string
+		err := scan(&seq, &id, &topic)
+		if i, _ := slices.BinarySearch(op.Seqs, seq); i >= len(op.IDs) || slices.Equal(op.IDs[i][:], id) { // see sameMessageSQL
+			selected[seq] = topic
+		}
+		return err
+	})
+	return selected, err
 }
 
 // retire keeps the outcomes of a route whose cursors are locked.

@@ -2,8 +2,6 @@ package sqlstore
 
 import (
 	"context"
-
-	"github.com/postrider/postrider/relay"
 )
 
 const (
@@ -26,7 +24,7 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 			if err != nil {
 				return err
 			}
-			return relay.ErrFenced
+			return l.whyFenced(ctx, tx)
 		}
 		_, err = tx.ExecContext(ctx, recallSQL, l.claim.Route, l.claim.Shard, numbers(seqs))
 		return err

@@ -11,7 +11,8 @@ ALTER TABLE {{.Schema}}.mark ADD COLUMN outdated boolean NOT NULL DEFAULT false;
 -- Outcomes that belong to no present route, and where unrouted messages may be.
 ALTER TABLE {{.Schema}}.retention ADD COLUMN coverage jsonb;
 
--- Removing a route and replaying now write these columns. Roles that may remove routes get that privilege.
+-- Removing a route and replaying now write these columns, and discarding a pending message moves the
+-- position. Roles that may remove routes get these privileges.
 DO $coverage$
 DECLARE
 	role pg_catalog.text;
@@ -20,7 +21,7 @@ BEGIN
 		SELECT DISTINCT a.grantee::pg_catalog.regrole::pg_catalog.text FROM pg_catalog.pg_class AS c, pg_catalog.aclexplode(c.relacl) AS a
 		WHERE c.oid = '{{.SchemaLiteral}}.cursor'::pg_catalog.regclass AND a.privilege_type = 'DELETE' AND a.grantee NOT IN (0, c.relowner)
 	LOOP
-		EXECUTE pg_catalog.format('GRANT UPDATE (coverage) ON %1$s.cursor TO %2$s; GRANT INSERT, UPDATE (coverage) ON %1$s.retention TO %2$s', '{{.SchemaLiteral}}', role);
+		EXECUTE pg_catalog.format('GRANT UPDATE (pos, unsettled, seen, coverage) ON %1$s.cursor TO %2$s; GRANT INSERT, UPDATE (coverage) ON %1$s.retention TO %2$s', '{{.SchemaLiteral}}', role);
 	END LOOP;
 END
 $coverage$;

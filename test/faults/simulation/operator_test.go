@@ -37,6 +37,7 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 			}
 		})
 		if from := w.now(); err == nil && len(filter.Places) > 0 {
+			var awaited []*action // they have taken effect only when Act returns
 			_, err = w.admin.Act(w.ctx, admin.Request{Action: kind, Filter: filter, Each: func(t admin.Touched) {
 				if !t.Changed {
 					return
@@ -46,10 +47,19 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 					if !m.on[route].did(kind, always) {
 						w.acted = w.now()
 					}
-					m.on[route].actions = append(m.on[route].actions, &action{span{from, w.now()}, kind})
+					done := &action{span{from, w.now()}, kind}
+					if t.State == outbox.StatePending && t.ChangedAt.IsZero() {
+						awaited = append(awaited, done)
+					}
+					m.on[route].actions = append(m.on[route].actions, done)
 					w.logf("operator: %s %s on %s, which was %s", kind, m, t.Route, t.State)
 				})
 			}})
+			w.locked(func() {
+				for _, a := range awaited {
+					a.to = w.now()
+				}
+			})
 		}
 		w.operated(string(kind), err)
 	})

@@ -3,6 +3,7 @@
 package deployment
 
 import (
+	"cmp"
 	"database/sql"
 	"encoding/base64"
 	"encoding/json"
@@ -54,6 +55,7 @@ type Deployment struct {
 	enqueued []outbox.Message
 	arrived  map[string][]int                  // by route: indexes of enqueued, with repeats
 	answer   func(outbox.Message) (status int) // nil accepts everything
+	held     chan struct{}                     // if not nil, answers wait until it is closed
 }
 
 // Each runs a test on an empty database of each kind.
@@ -116,8 +118,15 @@ func (d *Deployment) receive(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	d.arrived[r.URL.Path[1:]] = append(d.arrived[r.URL.Path[1:]], n)
+	held := d.held
+	d.mu.Unlock()
+	if held != nil {
+		select {
+		case <-held:
+		case <-r.Context().Done():
+		}
+	}
 }
 
 // Answer sets how the receiver answers. A message has arrived when answer returns 200.
@@ -127,12 +136,21 @@ func (d *Deployment) Answer(answer func(outbox.Message) (status int)) {
 	d.answer = answer
 }
 
+// Hold keeps the receiver from answering until release is called.
+func (d *Deployment) Hold() (release func()) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	held := make(chan struct{})
+	d.held = held
+	return func() { close(held) }
+}
+
 // Config returns the flag for a configuration file. Each route is written as "name: topic, topic".
 func (d *Deployment) Config(routes ...string) string {
 	text := "routes:\n"
 	for _, route := range routes {
 		name, topics, _ := strings.Cut(route, ":")
-		text += fmt.Sprintf("- {name: %s, topics: [%s], to: '%s/%[1]s#secret_file=%[4]s&allow=127.0.0.1%s'%s}\n", name, topics, d.receiver, d.keyFile, d.parameters, d.RouteSettings)
+		text += fmt.Sprintf("- {name: %s, topics: [%s], to: '%s/%[1]s#secret_file=%[4]s&timeout=2m&allow=127.0.0.1%s'%s}\n", name, topics, d.receiver, d.keyFile, d.parameters, d.RouteSettings)
 	}
 	return "--config=" + d.file(text)
 }
@@ -190,11 +208,12 @@ func (d *Deployment) Count(filter string) (n int) {
 	}
 }
 
-// Enqueue commits n messages with each topic, in turns, on ten keys. It is safe for concurrent use.
+// Enqueue commits n messages with each topic, in turns, on ten keys unless like has one.
+// It is safe for concurrent use.
 func (d *Deployment) Enqueue(n int, like outbox.Message, topics ...string) {
 	msgs := slices.Repeat([]outbox.Message{like}, n*len(topics))
 	for i := range msgs {
-		msgs[i].Topic, msgs[i].Key = topics[i%len(topics)], strconv.Itoa(i/len(topics)%10)
+		msgs[i].Topic, msgs[i].Key = topics[i%len(topics)], cmp.Or(like.Key, strconv.Itoa(i/len(topics)%10))
 	}
 	d.Commit(msgs)
 }

@@ -76,7 +76,7 @@ operator
   audit_id_seq: SELECT
   audit_part: SELECT, INSERT every
   checked_payload: EXECUTE
-  cursor: SELECT, UPDATE (token lease_until coverage), DELETE, LOCK
+  cursor: SELECT, UPDATE (pos unsettled token lease_until seen coverage), DELETE, LOCK
   fleet: SELECT
   gap: SELECT, DELETE, LOCK
   inbox: SELECT

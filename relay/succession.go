@@ -1,0 +1,217 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/outbox"
+)
+
+// To discard or erase a message that a relay may have in memory, an operator revokes the lease. The relay
+// drops what it has read, and takes a new lease at once. No other relay can take the shard in between. So
+// the new worker, the successor, inherits the running calls and the outcomes that were not committed.
+// When it receives their messages again, it records these outcomes instead of publishing.
+
+// succession is what a worker passes on, or has inherited. The route's mutex guards it, except for
+// revoked and steps.
+type succession struct {
+	revoked chan struct{} // of capacity one: the worker ends without waiting for its calls
+	steps   atomic.Int32  // see contract.WithStepCounter
+
+	successor   *worker
+	isSuccessor bool
+	own         map[*call]runningCall // only if each message has its own call
+	inherited   map[*call]runningCall
+	refusals    map[attempt]Outcome // inherited retries and failures
+	waiting     []*item             // for inherited calls
+}
+
+// runningCall describes a call with one message.
+type runningCall struct {
+	seq    int64
+	key    string
+	cancel bool
+}
+
+// attempt identifies a delivery whose state has not changed between two leases.
+type attempt struct {
+	message identity
+	spent   int
+	retried bool
+}
+
+func attemptOf(d *Delivery) attempt { return attempt{identityOf(d), d.Attempts, d.Retried} }
+
+func isRevoked(err error) bool { return errors.Is(err, contract.ErrRevoked) }
+
+// checkRevoked returns the lease's error. Only calls that may outlast a lease are passed on.
+func (w *worker) checkRevoked(err error) error {
+	if isRevoked(err) && w.r.rules.each && w.unfence == nil {
+		signal(w.succession.revoked)
+	}
+	return err
+}
+
+// awaitSteps waits for running uploads, because an erasure deletes objects as soon as the lease is replaced.
+func (w *worker) awaitSteps(ctx context.Context) {
+	for w.succession.steps.Load() > 0 && w.timeLeft() > 0 && ctx.Err() == nil {
+		backoff.Pause(ctx, settleLater)
+	}
+}
+
+// inherit makes w the successor of a revoked worker, which may be nil. Call it before run.
+func (w *worker) inherit(revoked *worker) {
+	if revoked == nil {
+		return
+	}
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	s, old := &w.succession, &revoked.succession
+	s.isSuccessor, s.inherited, s.refusals = true, map[*call]runningCall{}, old.refusals
+	lapsed := revoked.clock.lapsed(time.Now()) // another relay may have had the shard
+	for _, calls := range []map[*call]runningCall{old.own, old.inherited} {
+		for c, running := range calls {
+			running.cancel = running.cancel || lapsed
+			s.inherited[c] = running
+		}
+	}
+	w.ledger.acknowledged = revoked.ledger.allAcknowledged()
+	w.publishing += len(s.inherited)
+	old.successor, old.isSuccessor, old.refusals = w, false, nil
+	if w.inheritOutcomes(revoked); lapsed {
+		clear(s.refusals)
+	}
+}
+
+// endWithoutSuccessor waits for the calls of a revoked worker, which may be nil, and counts them as
+// possible duplicates.
+func (w *worker) endWithoutSuccessor(calls int) {
+	if w == nil {
+		return
+	}
+	w.r.figures.duplicatesPossible.Add(uint64(calls))
+	select {
+	case <-w.quiet:
+	case <-w.r.relay.overdue:
+	}
+}
+
+// The following methods need the route's mutex.
+
+// current returns the worker whose lease now covers the calls of w.
+func (w *worker) current() *worker {
+	for w.succession.successor != nil {
+		w = w.succession.successor
+	}
+	return w
+}
+
+// inheritOutcomes takes the results of calls from an earlier worker's ledger.
+func (w *worker) inheritOutcomes(earlier *worker) {
+	s := &w.succession
+	for _, o := range earlier.ledger.take().outcomes {
+		switch {
+		case o.State == outbox.StateSent:
+			w.ledger.acknowledge(&o.Delivery)
+		case o.Kept || o.Delivery.State != outbox.StatePending:
+		case o.State == outbox.StateRetrying || o.State == outbox.StateFailed:
+			if s.refusals == nil {
+				s.refusals = map[attempt]Outcome{}
+			}
+			at := attemptOf(&o.Delivery)
+			o.Delivery = Delivery{} // frees the payload
+			s.refusals[at] = o
+		}
+	}
+	signal(w.cameBack)
+}
+
+// trackCall notes a call that a successor could inherit.
+func (w *worker) trackCall(c *call) {
+	if w.r.rules.each {
+		w.succession.own[c] = runningCall{seq: c.items[0].delivery.Seq, key: c.items[0].key}
+	}
+}
+
+// untrackCall passes the result of a call to the worker that has inherited it, if any.
+func (w *worker) untrackCall(c *call) {
+	delete(w.succession.own, c)
+	heir := w.current()
+	s := &heir.succession
+	if _, ok := s.inherited[c]; !ok {
+		return
+	}
+	if heir.ending && c.withdrawn && !s.inherited[c].cancel {
+		heir.cutOff++
+	}
+	delete(s.inherited, c)
+	heir.inheritOutcomes(w)
+	waiting := s.waiting
+	s.waiting = nil
+	for _, it := range waiting {
+		heir.offer(it)
+	}
+	heir.publishing--
+	heir.checkQuiet()
+	heir.kick()
+}
+
+// applyInherited returns true if the message must not be published now. Either it has got its inherited
+// outcome, or it waits for an inherited call with the same message or key.
+func (w *worker) applyInherited(it *item) bool {
+	s, d := &w.succession, it.delivery
+	if !s.isSuccessor {
+		return false
+	}
+	if w.hasInheritedCall(it) {
+		s.waiting = append(s.waiting, it)
+		return true
+	}
+	if w.ledger.takeAcknowledged(d) {
+		w.record(it, Outcome{State: outbox.StateSent, Attempts: d.Attempts + 1}, nil)
+		w.follow(it)
+		return true
+	}
+	o, refused := s.refusals[attemptOf(d)]
+	if refused {
+		delete(s.refusals, attemptOf(d))
+		w.refused(it, o, nil)
+	}
+	return refused
+}
+
+// hasInheritedCall reports whether an inherited call has the same message or key.
+func (w *worker) hasInheritedCall(it *item) bool {
+	for _, running := range w.succession.inherited {
+		if running.seq == it.delivery.Seq || it.key != "" && running.key == it.key {
+			return true
+		}
+	}
+	return false
+}
+
+// inheritedSeqs returns the numbers of the inherited calls and acknowledgements.
+func (w *worker) inheritedSeqs() []int64 {
+	if !w.succession.isSuccessor {
+		return nil
+	}
+	seqs := w.ledger.acknowledgedSeqs()
+	for _, running := range w.succession.inherited {
+		seqs = append(seqs, running.seq)
+	}
+	return seqs
+}
+
+// dropInherited cancels the calls of discarded messages, and forgets their acknowledgements.
+func (w *worker) dropInherited(discarded map[int64]string) {
+	isDiscarded := func(seq int64) bool { _, ok := discarded[seq]; return ok }
+	for c, running := range w.succession.inherited {
+		running.cancel = running.cancel || isDiscarded(running.seq)
+		w.succession.inherited[c] = running
+	}
+	w.ledger.dropAcknowledged(isDiscarded)
+}
