@@ -336,6 +336,9 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		}
 		w.inherit(revoked)
 		revoked, err = nil, w.run()
+		if held.Err() != nil {
+			w, err = r.drainRevoked(w, claim, err)
+		}
 		done()
 		r.share.free(shard)
 		acknowledged, unanswered, publishing = w.mayBeRepeated()

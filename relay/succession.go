@@ -24,6 +24,7 @@ type succession struct {
 
 	successor   *worker
 	isSuccessor bool
+	draining    bool                  // it starts no call; see drainRevoked
 	own         map[*call]runningCall // only if each message has its own call
 	inherited   map[*call]runningCall
 	refusals    map[attempt]Outcome // inherited retries and failures
@@ -161,7 +162,7 @@ func (w *worker) untrackCall(c *call) {
 }
 
 // applyInherited returns true if the message must not be published now. Either it has got its inherited
-// outcome, or it waits for an inherited call with the same message or key.
+// outcome, or it waits for an inherited call with the same message or key, or the worker is draining.
 func (w *worker) applyInherited(it *item) bool {
 	s, d := &w.succession, it.delivery
 	if !s.isSuccessor {
@@ -181,7 +182,7 @@ func (w *worker) applyInherited(it *item) bool {
 		delete(s.refusals, attemptOf(d))
 		w.refused(it, o, nil)
 	}
-	return refused
+	return refused || s.draining
 }
 
 // hasInheritedCall reports whether an inherited call has the same message or key.

@@ -109,6 +109,23 @@ func TestStopWaitsForInheritedCalls(t *testing.T) {
 	})
 }
 
+func TestDiscardDuringAStopLeavesHandlersRunning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New(memstore.Options{Shards: 1})
+		h := &handlerLog{handle: func(ctx context.Context, _ *outbox.Message) error { return workFor(ctx, 40*time.Second) }}
+		numbers(t, store, 4, "k")
+		time.AfterFunc(2*time.Second, func() { discardSeq(t, store, 2); discardSeq(t, store, 3) })
+		for _, want := range [][]string{{"1 true"}, {"1 true", "4 true"}} {
+			_, stop := start(t, relay.Config{Store: store, Drain: time.Minute, Routes: []relay.Route{orders(h)}})
+			time.Sleep(time.Second)
+			if err := stop(); err != nil {
+				t.Error(err)
+			}
+			h.want(t, want...)
+		}
+	})
+}
+
 func TestRevokedLeaseIsReplacedAfterUploads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const upload = 4 * time.Second

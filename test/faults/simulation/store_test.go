@@ -148,9 +148,10 @@ type lease struct {
 	route int
 }
 
-// failed records an error that ends the lease. An erasure or an overloaded machine can cause one, too.
+// failed records an error that ends the lease. An overloaded machine can cause one, too. A revocation
+// is no excuse for a repeat.
 func (l *lease) failed(err error) error {
-	if p := l.store.p; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, coverage.ErrOutdated) {
+	if p := l.store.p; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, coverage.ErrOutdated) && !errors.Is(err, contract.ErrRevoked) {
 		p.w.locked(func() {
 			if !p.dead {
 				p.fault(0)
