@@ -15,8 +15,6 @@ import (
 // parkedLimit is small, so that a few hundred messages are a backlog.
 const parkedLimit = 64
 
-type fragmentCounter interface{ Fragments() int }
-
 // fairTests test that a backlog of one kind of message does not delay the others, or make settles costly.
 func fairTests[Tx any]() []storeTest[Tx] {
 	return []storeTest[Tx]{
@@ -138,7 +136,7 @@ func (r *storeRig[Tx]) interleaveTopics() {
 		got := r.expect(lease, want...)
 		r.settle(lease, sent(got[0], got[n/2])...)
 		want = slices.Delete(want, n/2, n/2+1)[1:]
-		if counter, ok := wrap.As[fragmentCounter](lease); ok && (counter.Fragments() < 2 || counter.Fragments() > 12) {
+		if counter, ok := wrap.As[contract.Reloader[relay.Delivery]](lease); ok && (counter.Fragments() < 2 || counter.Fragments() > 12) {
 			r.tb.Fatalf("the cursor has %d ranges, want 2 to 12", counter.Fragments())
 		}
 		if r.h.Admin != nil {

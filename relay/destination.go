@@ -239,7 +239,7 @@ func (d *destination) batchLimit() (most int, bytes int64) {
 	if d.name != "" {
 		bytes /= 16
 		room := r.freeMessages()/2 - publishing
-		if room < smallestBatch && len(d.calls) > 0 {
+		if room < min(smallestBatch, r.sharedRoom()) && len(d.calls) > 0 {
 			return 0, 0
 		}
 		part = min(part, max(room, smallestBatch))

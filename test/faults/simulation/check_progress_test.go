@@ -94,10 +94,23 @@ func (c *checker) idle(route int, keys map[string][]*message) {
 		if excuses[m.topic] == nil {
 			excuses[m.topic] = c.excuses(route, m.topic)
 		}
-		if gap := longestGap(wait, excuses[m.topic], c.busy(route, a.by, wait)); gap.to-gap.from > longestIdle {
+		if gap := longestGap(wait, excuses[m.topic], c.busy(route, a.by, wait)); gap.to-gap.from > longestIdle && !c.atLimit(route, gap) {
 			c.report(violation{rule: ruleIdle, route: route, message: m, during: gap}, "waits from %v to %v, while %s has a free call", gap.from, gap.to, a.by.name)
 		}
 	}
+}
+
+// atLimit reports whether a route's backlog exceeded what the plan lets a relay set aside. That takes an
+// explicit limit, or a store that can neither reload messages nor limit the parked ones.
+func (c *checker) atLimit(route int, during span) bool {
+	backlog, at := 0, during.from+longestIdle/2
+	for _, m := range c.past.messages {
+		if tried := m.on[route].attempts; m.joins().to <= at && len(tried) > 0 && tried[len(tried)-1].to >= at {
+			backlog++
+		}
+	}
+	limit := c.plan.Limits.ParkedPending
+	return limit > 0 && backlog >= limit/len(c.plan.Routes) || c.plan.Minimal && backlog > c.plan.window()
 }
 
 // busy returns when the relay that had a waiting message had no free call. If the sender has taken a
