@@ -199,6 +199,40 @@ func adminActTests[Tx any]() []storeTest[Tx] {
 			}
 			r.acts(admin.Request{Action: admin.Release, Filter: on(m.ID)})
 		}},
+		{name: "discarding pending messages revokes the lease and skips no others", run: func(r *storeRig[Tx]) {
+			if _, ok := r.h.Admin.(contract.RevocationReader); !ok {
+				return // other stores may leave such messages unchanged
+			}
+			r.enqueue(messages("k", "a", "b", "c")...)
+			lease := r.acquire()
+			got := r.expect(lease, "a", "b", "c")
+			r.settle(lease, sent(got[0])...)
+			late := r.begin()
+			if r.enqueueIn(late, message("", "late")); !r.h.ConcurrentWriters {
+				r.commit(late)
+			}
+			unread := idOf(message("k", "unread"), 7)
+			r.enqueue(unread)
+			places, err := r.h.Admin.Find(r.ctx, unread.ID)
+			r.ok("find", err)
+			seqs := []int64{got[0].Seq, got[1].Seq, places[0].Seq, 1 << 40}
+			if changed := r.operate(admin.Operation{Action: admin.Discard, Route: "route", Seqs: seqs}); !slices.Equal(changed, seqs[1:3]) {
+				r.tb.Fatalf("discarded %v, want %v", changed, seqs[1:3])
+			}
+			err = lease.Settle(r.ctx, nil)
+			if !errors.Is(err, relay.ErrFenced) || !errors.Is(err, contract.ErrRevoked) {
+				r.tb.Fatalf("a settle after the discard: %v", err)
+			}
+			if lease = r.acquire(); r.h.ConcurrentWriters {
+				r.settle(lease, sent(r.expect(lease, "c")...)...)
+				r.commit(late)
+				r.settle(lease, sent(r.expect(lease, "late")...)...)
+			} else {
+				r.settle(lease, sent(r.expect(lease, "c", "late")...)...)
+			}
+			r.acts(admin.Request{Action: admin.Retry, Filter: admin.Filter{Route: "route", States: []outbox.State{outbox.StateDiscarded}}}, "b", "unread")
+			r.expect(lease, "b", "unread")
+		}},
 		{name: "what is discarded lets its followers go", run: func(r *storeRig[Tx]) {
 			m := idOf(message("k", "a"), 7)
 			later := message("", "later")

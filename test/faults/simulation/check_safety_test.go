@@ -79,7 +79,9 @@ func (d *delivery) final(earlier, later *attempt) bool {
 	if earlier.replay != later.replay || earlier.by.faultIn(since) || earlier.by.exitErr != nil || later.by != earlier.by && later.by.faultIn(span{earlier.from, later.to}) {
 		return false
 	}
-	return earlier.answer == accepted || earlier.answer == permanent && !d.did(admin.Retry, span{earlier.from, later.from})
+	// A message that arrives during its discard may stay discarded, so a retry sends it again.
+	retried := d.did(admin.Retry, span{earlier.from, later.from})
+	return earlier.answer == accepted && !(retried && d.did(admin.Discard, always)) || earlier.answer == permanent && !retried
 }
 
 // exhausted reports whether the earlier attempts have certainly used up max_attempts. A refused run costs none.

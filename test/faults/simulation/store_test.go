@@ -148,10 +148,10 @@ type lease struct {
 	route int
 }
 
-// failed records an error that ends the lease. An overloaded machine can cause one, too. A revocation
-// is no excuse for a repeat.
+// failed records an error that ends the lease. An overloaded machine can cause one, too. Without overload,
+// a revocation is no excuse for a repeat.
 func (l *lease) failed(err error) error {
-	if p := l.store.p; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, coverage.ErrOutdated) && !errors.Is(err, contract.ErrRevoked) {
+	if p := l.store.p; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, coverage.ErrOutdated) && !(p.w.timed && errors.Is(err, contract.ErrRevoked)) {
 		p.w.locked(func() {
 			if !p.dead {
 				p.fault(0)
