@@ -11,23 +11,25 @@ import (
 	"github.com/postrider/postrider/test/internal/deployment"
 )
 
-// An operator with the released grants discards pending messages, first without a relay and then under
-// a released one.
+func TestDiscardPendingWithReleasedGrants(t *testing.T) {
+	t.Parallel()
+	as := releasedRoles(t, third, released(t, third, "postgres"))
+	succeed(t, as("owner"), "migrate", "up")
+	column(t, connect(t, as("owner")), `SELECT postrider.enqueue(topic => 'orders', key => 'unread', payload => 'x')::text`)
+	succeed(t, as("operator"), "discard", "--key", "unread", "--state", "pending", "--yes")
+}
+
+// An operator discards pending messages, first without a relay and then under a released one.
 func TestDiscardPendingMessages(t *testing.T) {
 	previous := previousBinary(t)
 	deployment.Each(t, func(d *deployment.Deployment) {
 		d.Binary = previous
 		d.Run(0, "migrate up --shards 2")
-		db := d.URL
-		as := func(string) string { return db }
-		if !strings.HasPrefix(db, "sqlite:") {
-			as = releasedRoles(d.T, third, db)
-		}
-		succeed(d.T, as("owner"), "migrate", "up")
+		succeed(d.T, d.URL, "migrate", "up")
 		operate := func(command string, want int) {
 			d.T.Helper()
 			began := time.Now()
-			if out := succeed(d.T, as("operator"), strings.Fields(command+" --yes")...); !strings.Contains(out, fmt.Sprintf(" %d messages", want)) {
+			if out := succeed(d.T, d.URL, strings.Fields(command+" --yes")...); !strings.Contains(out, fmt.Sprintf(" %d messages", want)) {
 				d.T.Fatalf("%s: want %d messages: %s", command, want, out)
 			}
 			d.T.Logf("%s: %d messages in %v", command, want, time.Since(began))
