@@ -17,19 +17,16 @@ import (
 
 const shards, burst = 2, 100
 
-// window is the memory of a route. It holds what the blocked route must read on the old server, but not
-// the backlog on the next one, so the relay defers a part of that.
-const window = 5 * burst
-
 // scene has relays behind a TCP proxy, with two routes. The destination of one is blocked while the
-// server changes, so the relays still hold the old server's messages afterwards.
+// server changes, so the relays still hold the old server's messages afterwards. Another relay has a
+// slow route and little memory, so it holds only the numbers of deferred messages.
 type scene struct {
 	*testing.T
-	old              database
-	gate             *dbgate.Gate
-	queue            sync.RWMutex // new connections wait while it is locked
-	relays           []*running
-	healthy, blocked destination
+	old                    database
+	gate                   *dbgate.Gate
+	queue                  sync.RWMutex // new connections wait while it is locked
+	relays                 []*running
+	healthy, blocked, slow destination
 }
 
 // newScene returns when the relays have divided the shards, and have sent messages.
@@ -48,10 +45,14 @@ func newScene(t *testing.T, old database, relays int, lease time.Duration) *scen
 	for i := range relays {
 		s.relays = append(s.relays, start(t, relay.Config{
 			Store: open(t, login), Owner: fmt.Sprint(i), Lease: lease, Retention: relay.Retention{Sent: time.Nanosecond},
-			Limits: relay.Limits{InFlightMessages: 2 * window},
 			Routes: []relay.Route{s.healthy.route("healthy"), s.blocked.route("blocked")},
 		}))
 	}
+	start(t, relay.Config{
+		Store: open(t, login), Owner: "small", Lease: lease, Retention: relay.Retention{Sent: time.Nanosecond},
+		Routes: []relay.Route{s.slow.route("slow")}, Limits: relay.Limits{InFlightMessages: burst / 3},
+	})
+	await(t, "the slow route begins", func() bool { return old.number(`SELECT count(*) FROM postrider_cursor WHERE route = 'slow'`) == shards })
 	for _, r := range s.relays {
 		await(t, "the relays divide the shards", func() bool {
 			routes := r.Stats().Routes
@@ -65,9 +66,11 @@ func newScene(t *testing.T, old database, relays int, lease time.Duration) *scen
 	return s
 }
 
-// writeInVain lets both routes read messages that the next server will lack. It returns how many
+// writeInVain lets all routes read messages that the next server will lack. It returns how many
 // the old server has in all.
 func (s *scene) writeInVain() int {
+	s.old.arrived(&s.slow)
+	s.slow.slow.Store(true)
 	s.old.write(burst)
 	s.old.arrived(&s.healthy)
 	written := s.old.number(`SELECT count(*) FROM written`)
@@ -79,6 +82,7 @@ func (s *scene) writeInVain() int {
 		}
 		return read >= written && unsettled == 0
 	})
+	await(s.T, "the slow route reads past its hot key", func() bool { return s.slow.hasOtherKeys(s.old.written()) })
 	return written
 }
 
@@ -90,7 +94,7 @@ func (s *scene) reuseNumbers(server *mysqltest.OwnServer, written int) database 
 	if numbered := next.number(`SELECT sum(last_seq) FROM postrider_counter`); numbered > written-burst {
 		s.Fatalf("the server has kept %d of %d numbers", numbered, written)
 	}
-	next.write(window + 2*burst)
+	next.write(3 * burst)
 	return next
 }
 
@@ -99,8 +103,10 @@ func (s *scene) check(next database) {
 	next.arrived(&s.healthy)
 	s.Logf("the healthy destination had everything after %v", time.Since(began).Round(time.Millisecond))
 	s.blocked.blocked.Store(false)
+	s.slow.slow.Store(false)
 	next.write(burst)
 	next.arrived(&s.blocked)
+	next.arrived(&s.slow)
 	next.arrived(&s.healthy)
 }
 

@@ -10,13 +10,16 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -106,9 +109,8 @@ func (d database) write(n int) {
 	must(d.t, tx.Commit())
 }
 
-// arrived waits until the destination has every message that exists in this database, and checks
-// the order of their first arrivals.
-func (d database) arrived(at *destination) {
+// written returns the serial numbers of the messages in this database.
+func (d database) written() []int {
 	d.t.Helper()
 	rows, err := d.db.QueryContext(d.t.Context(), `SELECT n FROM written ORDER BY n`)
 	must(d.t, err)
@@ -120,6 +122,14 @@ func (d database) arrived(at *destination) {
 		written = append(written, n)
 	}
 	must(d.t, rows.Err())
+	return written
+}
+
+// arrived waits until the destination has every message that exists in this database, and checks
+// the order of their first arrivals.
+func (d database) arrived(at *destination) {
+	d.t.Helper()
+	written := d.written()
 	var missing, overtaken int
 	programs.Eventually(d.t, "every message arrives", nil, func() error {
 		missing, overtaken = at.count(written)
@@ -133,11 +143,12 @@ func (d database) arrived(at *destination) {
 // destination notes when each payload first arrives. It refuses the payload "refuse" for good.
 type destination struct {
 	blocked atomic.Bool
+	slow    atomic.Bool // delays the hot key
 	taken   atomic.Int64
 	places  sync.Map // by payload
 }
 
-func (d *destination) Publish(_ context.Context, msgs []outbox.Message) []outbox.Result {
+func (d *destination) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	results, blocked := make([]outbox.Result, len(msgs)), d.blocked.Load()
 	for i, m := range msgs {
 		switch payload := string(m.Payload); {
@@ -146,6 +157,9 @@ func (d *destination) Publish(_ context.Context, msgs []outbox.Message) []outbox
 		case payload == "refuse":
 			results[i].Err = outbox.Permanent(errors.New("refused on purpose"))
 		default:
+			if m.Key == "0" && d.slow.Load() {
+				backoff.Pause(ctx, 100*time.Millisecond)
+			}
 			d.places.LoadOrStore(payload, d.taken.Add(1))
 		}
 	}
@@ -166,6 +180,12 @@ func (d *destination) count(written []int) (missing, overtaken int) {
 		last[keyOf(n)] = place.(int64)
 	}
 	return missing, overtaken
+}
+
+// hasOtherKeys reports whether all messages have arrived but those of the hot key.
+func (d *destination) hasOtherKeys(written []int) bool {
+	missing, _ := d.count(slices.DeleteFunc(written, func(n int) bool { return keyOf(n) == 0 }))
+	return missing == 0
 }
 
 func (d *destination) route(name string) relay.Route {
