@@ -101,7 +101,8 @@ func (c *checker) cleanStops() {
 	for _, m := range c.past.messages {
 		for _, d := range m.on {
 			for _, a := range d.attempts {
-				timedOut[a.by] = timedOut[a.by] || a.answer == hang
+				timedOut[a.by] = timedOut[a.by] || a.answer == hang ||
+					c.plan.Minimal && len(d.actions) > 0 // such a store cannot tell that the message was discarded
 			}
 		}
 	}
