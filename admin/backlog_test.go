@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -22,6 +23,18 @@ func TestBacklogsOfRelaysAreMerged(t *testing.T) {
 		}}
 		if diff := cmp.Diff(want, s.Backlogs); diff != "" {
 			t.Errorf("%s: %s", to, diff)
+		}
+	}
+}
+
+func TestDeniedKeysAreAFinding(t *testing.T) {
+	now := time.Now()
+	for age, bad := range map[time.Duration]bool{time.Second: false, time.Hour: true} {
+		s := admin.Status{At: now, Routes: []admin.RouteStatus{{
+			Name: "r", Pending: 1, OldestPending: now.Add(-age), Troubles: []admin.Trouble{{Class: "retryable", Alarm: true, Error: "403"}},
+		}}}
+		if all := s.Findings(time.Minute); len(all) != 1 || all[0].Bad != bad || !strings.Contains(all[0].Text, "their keys wait: 403") {
+			t.Errorf("after %v: %+v", age, all)
 		}
 	}
 }

@@ -34,6 +34,7 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 	waits, aside := r.waits(now)
 	stopped := r.stopped(now, maxAge, waits)
 	late := Age(r.OldestPending, now) > maxAge
+	denied := slices.IndexFunc(r.Troubles, func(t Trouble) bool { return t.Alarm && !t.Stops() })
 	overdue := Age(r.OldestDue, now)
 	switch {
 	case r.Paused:
@@ -54,6 +55,10 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		if late && !slices.ContainsFunc(stopped, func(f Finding) bool { return f.Bad }) {
 			add(KindStuck, true, "%s", waits)
 		}
+	case denied >= 0 && r.Pending > 0:
+		add(KindStuck, late || overdue > maxAge, "its destination denies some messages, and their keys wait: %s; %s", r.Troubles[denied].Error, waits+aside)
+		all[0].Next = "fix the credential or permission at the receiver, or discard these messages; after a day they spend attempts\n" +
+			"postrider list --route " + shellword.Quote(r.Name) + " --state pending --wide    # the denied messages have an error"
 	case late && r.Trend.Left() > 0:
 		all = append(all, Finding{Kind: KindStuck, Bad: true, CatchingUp: true, Since: r.since(KindStuck),
 			Text: waits + "; it is catching up, and will be done in about " + Short(r.Trend.Left()), Next: "wait: its relays are sending the backlog"})
@@ -82,6 +87,8 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		text := messages(n, more) + " refused"
 		if strings.Contains(r.LastError, "snoozed for ") { // see outbox.Snooze
 			text = messages(n, more) + " snoozed or refused"
+		} else if r.LastError == "" && Age(r.oldest(outbox.StateRetrying), now) > maxAge {
+			text = messages(n, more) + " retried by an operator or refused"
 		}
 		if !r.Orphaned && !r.Paused {
 			text += ", retried automatically"

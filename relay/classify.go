@@ -74,6 +74,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 	case probe:
 		d.health.ProbeFailed(c.probe, seen, now)
 		d.wakeForProbe(now)
+		d.reloadNewest()
 	}
 }
 
@@ -124,6 +125,9 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 		}
 		keys[key], seen[f.Cause] = key != "", true
 		f.Doubted, f.Denied = it.doubted, contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
+		if f.Denied {
+			d.r.errors.noteDenied(d.name, err, now)
+		}
 		r := d.rule(w, it, f, sent)
 		if r.Down {
 			down = err

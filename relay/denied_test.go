@@ -30,6 +30,9 @@ func TestDeniedKeyWaits(t *testing.T) {
 					n.burst(1, isQuiet)
 					time.Sleep(time.Second)
 				}
+				if troubles := n.report().Troubles; seconds > 10 && !c.fails && (len(troubles) != 1 || !troubles[0].Alarm || n.stats().Alarm) {
+					n.Errorf("only the report should have an alarm: %+v", troubles)
+				}
 				_ = n.stop()
 				time.Sleep(c.stopped)
 			}

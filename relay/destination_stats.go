@@ -35,7 +35,11 @@ func (r *route) destinationStats(out *RouteStats) {
 	if out.Paused || len(r.workers) == 0 {
 		return
 	}
-	out.ReadingStopped = r.stopped
+	for d := range r.stuck { // a backlog that flows is no reason to fail a readiness check
+		if d.name != "" && (d.isAway() || r.TenantHeader == "" && len(r.destinations) > 1) {
+			out.ReadingStopped = r.stopped
+		}
+	}
 	// Messages that cannot be prepared raise an alarm although their destination works.
 	out.Alarm = slices.ContainsFunc(r.errors.list(time.Now()), func(row errorRow) bool { return row.alarm })
 	deferred := r.deferredByDestination()

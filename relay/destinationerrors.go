@@ -32,6 +32,9 @@ type errorRow struct {
 	away        time.Time // when the destination went away; zero: it is there
 	alarm       bool      // an operator must act
 	throttled   bool      // it went away with the answer "too many requests"
+
+	denied   error // the last 401 or 403 for which a key waits
+	deniedAt time.Time
 }
 
 // onlyThrottled reports whether the destination has been away only briefly, because of its rate limit.
@@ -58,6 +61,15 @@ func (e *destinationErrors) add(name string, err error, now time.Time) {
 	row.alarm = row.alarm || unavailable && outbox.IsAlarm(err)
 	row.last = now
 	row.count++
+	e.byName[name] = row
+}
+
+// noteDenied notes that a key waits because of an error that add has noted.
+func (e *destinationErrors) noteDenied(name string, err error, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	row := e.byName[name]
+	row.denied, row.deniedAt = err, now
 	e.byName[name] = row
 }
 

@@ -174,7 +174,7 @@ func (r *route) evictFlows(slow, now time.Time) {
 func (d *destination) mayEvict(class schedule.Class) bool {
 	switch {
 	case d.isAway():
-		return d.name == "" && d.health.InDoubt() && class == schedule.Doubted
+		return d.name == "" && d.health.InDoubt() && (class == schedule.Doubted || class == schedule.Suspect)
 	case class == schedule.Replay: // the store limits them
 		return false
 	}
@@ -185,7 +185,7 @@ func (d *destination) mayEvict(class schedule.Class) bool {
 func (o *outlet) evictLine(l *line, share int, now time.Time) {
 	w, r := o.w, o.w.r
 	owner := schedule.Owner{Destination: o.to.name, Flow: l.Flow()}
-	mayDefer := w.mayDefer(owner) && owner.Flow != suspects
+	mayDefer := w.mayDefer(owner)
 	defers := func(it *item) bool { return mayDefer && w.deferrable(it) }
 	allowed, parkable := r.evictable, r.parkable
 	evicted := o.remove(func(it *item) bool {

@@ -90,7 +90,7 @@ func (w *worker) noteFragments(now time.Time) {
 		if owner.Key != "" {
 			cost = 0 // blocked messages take no memory
 		}
-		if cost <= parkable && 2*l.Ranges()*len(lists) >= w.fragments {
+		if cost <= parkable && owner.Flow != suspects && 2*l.Ranges()*len(lists) >= w.fragments {
 			l.Parking, parkable = true, parkable-cost
 		}
 	}

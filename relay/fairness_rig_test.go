@@ -2,6 +2,7 @@ package relay_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"sync"
@@ -65,6 +66,18 @@ func (n *neighbourhood) start() {
 }
 
 func (n *neighbourhood) stats() relay.RouteStats { return n.relay.Stats().Routes[0] }
+
+// report returns the report of the running relay.
+func (n *neighbourhood) report() (report relay.Report) {
+	texts, err := n.store.Reports(n.Context())
+	for _, text := range texts {
+		err = json.Unmarshal(text, &report)
+	}
+	if err != nil || len(texts) != 1 {
+		n.Fatalf("%s: %v", texts, err)
+	}
+	return report
+}
 
 // burst enqueues messages in one transaction. Each has its own key, unless a change sets one.
 func (n *neighbourhood) burst(count int, changes ...func(*outbox.Message)) {

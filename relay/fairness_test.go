@@ -3,6 +3,7 @@ package relay_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -89,14 +90,18 @@ func TestBacklogAtFullSpeedIsNotParked(t *testing.T) {
 
 func TestExplicitParkedPendingBinds(t *testing.T) {
 	withNeighbour(t, "hot key", func(n *neighbourhood) {
-		n.config.Limits.ParkedPending = 500
+		var logged lines
+		n.config.Limits.ParkedPending, n.config.Logger = 500, slog.New(slog.NewTextHandler(&logged, nil))
 		n.burst(2000, ofKey("hot"))
 		n.start()
 		time.Sleep(2 * time.Second)
-		if s := n.stats(); s.ReadingStopped.IsZero() || s.Received-s.Sent > 500+400 {
+		if s := n.stats(); len(logged.with("stops reading")) != 1 || s.Received-s.Sent > 500+400 {
 			n.Errorf("the route should have stopped reading: %+v", s)
 		}
-		if n.wantAllAfter(2000 * receiverTime); !n.stats().ReadingStopped.IsZero() {
+		if !n.stats().ReadingStopped.IsZero() {
+			n.Error("a backlog that flows must not fail the readiness check")
+		}
+		if n.wantAllAfter(2000 * receiverTime); len(logged.with("reads again")) != 1 {
 			n.Error("the limit is still reported")
 		}
 	})
@@ -112,6 +117,24 @@ func TestRefusedBurstDelaysNoOther(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			for range 5 {
 				n.wantQuietWithin(3 * receiverTime)
+			}
+		})
+	}
+	for _, keyless := range []bool{false, true} {
+		withNeighbour(t, fmt.Sprint("the good ones are deferred too, keyless: ", keyless), func(n *neighbourhood) {
+			key := func(m *outbox.Message) {
+				if keyless {
+					m.Key = ""
+				}
+			}
+			n.noisy, n.config.Limits.InFlightMessages = refuse, 100
+			n.burst(2000, key)
+			time.Sleep(time.Second)
+			n.burst(70, key, isQuiet)
+			n.start()
+			time.Sleep(40 * time.Second)
+			if s := n.stats(); s.Sent != 70 {
+				n.Errorf("%+v", s)
 			}
 		})
 	}

@@ -104,6 +104,7 @@ func (w *worker) receiveLoop() error {
 
 // admit takes in what one Receive returned, and returns its size in bytes.
 func (w *worker) admit(deliveries []Delivery, reserved room, now time.Time) (bytes int64) {
+	w.r.checkTenantHeader(deliveries)
 	items, bytes := w.newItems(deliveries, now)
 	w.r.budget.received(reserved, len(items), bytes)
 	w.r.figures.received.Add(uint64(len(items)))

@@ -61,6 +61,14 @@ func (l *ledger) add(o *Outcome, size int64) {
 	}
 }
 
+// addInherited notes the outcome of a message that is not in flight under this lease.
+func (l *ledger) addInherited(o *Outcome) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.outcomes = append(l.outcomes, *o)
+	signal(l.wake)
+}
+
 // goOnAfter lets the followers of a message go on once its outcome is committed.
 func (l *ledger) goOnAfter(head *item) {
 	l.mu.Lock()

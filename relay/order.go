@@ -211,15 +211,20 @@ func (o *keyOrder) length(key string) (n int) {
 	if c := o.closed[key]; c != nil {
 		n = max(n, c.parked)
 	}
+	if head := o.free[key]; head != nil {
+		n += head.lineLength()
+	}
 	return n
 }
 
 // keysWith returns the keys that have at least this length.
 func (o *keyOrder) keysWith(length int) map[string]struct{} {
 	keys := map[string]struct{}{}
-	for key, head := range o.heads {
-		if head.lineLength() >= length {
-			keys[key] = struct{}{}
+	for _, heads := range []map[string]*item{o.heads, o.free} {
+		for key, head := range heads {
+			if head.lineLength() >= length {
+				keys[key] = struct{}{}
+			}
 		}
 	}
 	for key, c := range o.closed {

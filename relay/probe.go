@@ -44,7 +44,7 @@ func (d *destination) pickers(kind health.ProbeKind) []picker {
 	}
 	switch {
 	case kind == health.ProbeFresh:
-		return []picker{pickNewest(func(it *item) bool { return d.health.IsFresh(it.page.at) })}
+		return []picker{pickNewest(func(it *item) bool { return !it.doubted && d.health.IsFresh(it.page.at) })}
 	case kind == health.ProbeCheck && even:
 		return []picker{pickNewest(func(*item) bool { return true })}
 	case kind == health.ProbeCheck:

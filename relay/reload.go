@@ -84,6 +84,10 @@ func (w *worker) planReload(now time.Time) reload {
 			slots = max(slots, min(spare, r.page))
 			plan.denied = plan.denied || slots <= 0
 		}
+		if l.Owner.Class == schedule.Doubted && w.wantsNewest {
+			w.deferred.PromoteNewest(l, 4*r.budget.maxMessages) // the latest evictions are at the front
+			slots = max(slots, 1)
+		}
 		for seq, size := range l.All() {
 			if slots <= 0 || len(plan.seqs) >= r.page || plan.room.bytes >= PageBytes {
 				break
@@ -101,7 +105,7 @@ func (w *worker) planReload(now time.Time) reload {
 			slots, spare = slots-r.budget.slots(size), spare-r.budget.slots(size)
 		}
 	}
-	if plan.denied {
+	if w.wantsNewest = w.wantsNewest && len(plan.lists) == 0; plan.denied {
 		r.evict(now)
 	}
 	return plan

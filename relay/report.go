@@ -91,6 +91,8 @@ func (r *route) troubles(now time.Time) (all []Trouble) {
 		t := Trouble{Route: r.Name, Destination: row.label, Class: outbox.ClassOf(row.err).String(), Alarm: row.alarm, Error: describe(row.err), Since: row.since, Last: row.last, Count: row.count}
 		if !row.away.IsZero() {
 			t.Since = row.away
+		} else if !row.alarm && now.Sub(row.deniedAt) <= rowEnds {
+			t.Alarm, t.Error = true, describe(row.denied)
 		}
 		all = append(all, t)
 	}

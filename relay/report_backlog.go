@@ -98,7 +98,7 @@ func (w *worker) countTenants(into map[string]int) {
 		}
 	}
 	for owner, l := range w.deferred.Lists() {
-		if owner.Key == "" {
+		if owner.Key == "" && owner.Flow != suspects {
 			into[owner.Tenant] += l.Len()
 		}
 	}

@@ -72,6 +72,7 @@ type route struct {
 	evictable    int                         // how many more messages may be deferred or parked
 	parkable     int                         // how many more may be parked
 	nextEviction time.Time
+	tenantChecks int  // see checkTenantHeader
 	awaitsRate   bool // a call waits for the rate limit
 	clock        storeClock
 	rateCredit   rateCredit

@@ -98,7 +98,7 @@ type RouteStats struct {
 	// slow, or because it was refused without spending an attempt.
 	Pending uint64
 	// ReadingStopped is when the route stopped reading because too many messages were
-	// set aside; see Limits.ParkedPending. It is zero if the route reads.
+	// parked for destinations that are away. It is zero if the route reads.
 	ReadingStopped time.Time
 	// LastError is the last error of a Publish call or a lease, without passwords. It is
 	// empty if there was none.

@@ -28,6 +28,7 @@ type succession struct {
 	own         map[*call]runningCall // only if each message has its own call
 	inherited   map[*call]runningCall
 	refusals    map[attempt]Outcome // inherited retries and failures
+	sent        map[int64]Outcome   // by number: inherited acknowledgements of messages that were not parked
 	waiting     []*item             // for inherited calls
 }
 
@@ -81,6 +82,12 @@ func (w *worker) inherit(revoked *worker) {
 		}
 	}
 	w.ledger.acknowledged = revoked.ledger.allAcknowledged()
+	s.sent = map[int64]Outcome{}
+	for seq, o := range old.sent {
+		if w.ledger.hasAcknowledged(&o.Delivery) {
+			s.sent[seq] = o
+		}
+	}
 	w.publishing += len(s.inherited)
 	old.successor, old.isSuccessor, old.refusals = w, false, nil
 	if w.inheritOutcomes(revoked); lapsed {
@@ -117,7 +124,10 @@ func (w *worker) inheritOutcomes(earlier *worker) {
 	for _, o := range earlier.ledger.take().outcomes {
 		switch {
 		case o.State == outbox.StateSent:
-			w.ledger.acknowledge(&o.Delivery)
+			if w.ledger.acknowledge(&o.Delivery); !o.Delivery.Parked {
+				o.Delivery.Message.Payload = nil
+				s.sent[o.Delivery.Seq] = o
+			}
 		case o.Kept || o.Delivery.State != outbox.StatePending:
 		case o.State == outbox.StateRetrying || o.State == outbox.StateFailed:
 			if s.refusals == nil {
@@ -207,12 +217,18 @@ func (w *worker) inheritedSeqs() []int64 {
 	return seqs
 }
 
-// dropInherited cancels the calls of discarded messages, and forgets their acknowledgements.
+// dropInherited cancels the calls of discarded messages. Those that have arrived all the same become sent.
 func (w *worker) dropInherited(discarded map[int64]string) {
 	isDiscarded := func(seq int64) bool { _, ok := discarded[seq]; return ok }
 	for c, running := range w.succession.inherited {
 		running.cancel = running.cancel || isDiscarded(running.seq)
 		w.succession.inherited[c] = running
+	}
+	for seq, o := range w.succession.sent {
+		if d := &o.Delivery; isDiscarded(seq) && !w.ending && w.ledger.takeAcknowledged(d) {
+			d.Parked, d.Streamed, d.Place = true, false, PlaceNone // as the operator has left it
+			w.ledger.addInherited(&o)
+		}
 	}
 	w.ledger.dropAcknowledged(isDiscarded)
 }

@@ -146,3 +146,19 @@ func TestRevokedLeaseIsReplacedAfterUploads(t *testing.T) {
 		}
 	})
 }
+
+func TestMessageThatArrivesDuringItsDiscardIsSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New(memstore.Options{Shards: 1})
+		h := &handlerLog{handle: func(ctx context.Context, _ *outbox.Message) error { return workFor(ctx, 1100*time.Millisecond) }}
+		numbers(t, store, 1, "k")
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{orders(h)}})
+		time.Sleep(time.Second)
+		discardSeq(t, store, 1)
+		time.Sleep(2 * time.Second)
+		h.want(t, "1 true")
+		if err := stop(); err != nil || len(store.Parked("orders")) > 0 {
+			t.Errorf("%v; parked: %s", err, parkedAs(store))
+		}
+	})
+}

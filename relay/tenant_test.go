@@ -2,14 +2,13 @@ package relay_test
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
+	"log/slog"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 )
 
 func ofTenant(name string) func(*outbox.Message) {
@@ -110,27 +109,19 @@ func TestTenantsTakeTurns(t *testing.T) {
 
 func TestReportNamesTheLargestBacklogs(t *testing.T) {
 	withTenants(t, "keys and tenants", func(n *neighbourhood) {
-		backlogs := func() []relay.Backlog {
-			texts, err := n.store.Reports(n.Context())
-			var report relay.Report
-			if err != nil || json.Unmarshal(texts["relay"], &report) != nil {
-				n.Fatalf("%s: %v", texts, err)
-			}
-			return report.Backlogs
-		}
 		release := make(chan struct{})
-		n.config.Owner, n.noisy = "relay", func(context.Context, outbox.Message) error { <-release; return nil }
+		n.noisy = func(context.Context, outbox.Message) error { <-release; return nil }
 		n.burst(500, ofTenant("b"), ofKey("hot"))
 		n.burst(900, ofTenant("a"))
 		n.burst(10, ofTenant("small"))
 		n.start()
 		time.Sleep(10 * time.Second)
-		if got := fmt.Sprint(backlogs()); got != "[{orders [{hot 500}] [{a 900} {b 500}] false}]" {
+		if got := fmt.Sprint(n.report().Backlogs); got != "[{orders [{hot 500}] [{a 900} {b 500}] false}]" {
 			n.Error(got)
 		}
 		close(release)
-		if n.wantAllAfter(20 * time.Second); len(backlogs()) > 0 {
-			n.Errorf("still reported: %v", backlogs())
+		if n.wantAllAfter(20 * time.Second); len(n.report().Backlogs) > 0 {
+			n.Errorf("still reported: %v", n.report().Backlogs)
 		}
 	})
 }
@@ -168,4 +159,18 @@ func TestPoisonBehindADeferredBacklogIsFound(t *testing.T) {
 			n.Errorf("failed: %v", failed)
 		}
 	})
+}
+
+func TestMisspelledTenantHeaderIsLogged(t *testing.T) {
+	for header, want := range map[string]int{"tenant": 0, "tennant": 1} {
+		withNeighbour(t, header, func(n *neighbourhood) {
+			var logged lines
+			n.route.TenantHeader, n.config.Logger = header, slog.New(slog.NewTextHandler(&logged, nil))
+			n.burst(300, ofTenant("a"))
+			n.start()
+			if n.wantAllAfter(time.Second); len(logged.with("tenant header")) != want {
+				n.Errorf("want %d warnings", want)
+			}
+		})
+	}
 }

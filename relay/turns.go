@@ -1,18 +1,13 @@
 package relay
 
 import (
-	"strings"
 	"time"
 
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // This file chooses the messages of the next call to a destination that works. Everything in it needs
 // the route's mutex.
-
-// maxTenantBytes is how much of a header's value tells tenants apart.
-const maxTenantBytes = 256
 
 // flowOf returns the flow of a message that is no suspect.
 func (r *route) flowOf(it *item) schedule.Flow {
@@ -26,24 +21,6 @@ func (r *route) flowOf(it *item) schedule.Flow {
 		class = schedule.Retry
 	}
 	return schedule.Flow{Tenant: r.tenantOf(&d.Message), Class: class}
-}
-
-func (r *route) tenantOf(m *outbox.Message) string {
-	if r.TenantHeader == "" {
-		return ""
-	}
-	tenant, exact := m.Headers[r.TenantHeader]
-	if !exact {
-		for name, value := range m.Headers {
-			if strings.EqualFold(name, r.TenantHeader) {
-				tenant = max(tenant, value)
-			}
-		}
-	}
-	if len(tenant) > maxTenantBytes {
-		return strings.Clone(tenant[:maxTenantBytes])
-	}
-	return tenant
 }
 
 // openings says what the next call to a destination may carry.
@@ -148,5 +125,18 @@ func (d *destination) doubt(spared int) {
 func (d *destination) triedDoubted(c *call, refused bool) {
 	if d.scoutRefused = c.scout && refused; !c.scout {
 		d.health.TriedDoubted(refused)
+	}
+	if !refused && d.health.Selective() {
+		d.reloadNewest()
+	}
+}
+
+// reloadNewest has each shard reload its newest doubted message, so that probes and the scout also reach
+// the deferred ones.
+func (d *destination) reloadNewest() {
+	for _, o := range d.outlets {
+		if o.w.wantsNewest = o.w.deferred.Len() > 0; o.w.wantsNewest {
+			signal(o.w.mayReload)
+		}
 	}
 }

@@ -37,6 +37,7 @@ func (d *destination) recovered(c *call, now time.Time) {
 	if d.health.Recovered(c.flow == suspects); d.health.Selective() {
 		d.scoutRefused = false
 		d.doubt(0)
+		d.reloadNewest()
 	}
 	d.r.outages.end(d.name, now)
 	d.resume()

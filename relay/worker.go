@@ -73,6 +73,7 @@ type worker struct {
 	overflowing    map[string]struct{} // hot keys whose followers are to be parked
 	fragments      int                 // ranges of unsettled numbers, while messages are deferred
 	nextDefragment time.Time
+	wantsNewest    bool      // see reloadNewest
 	parkedFlows    int       // sets in the recalls of all outlets
 	nextEviction   time.Time // see evictParked
 

@@ -80,7 +80,7 @@ func (l *lease) checkOutcome(o *relay.Outcome) error {
 		return fmt.Errorf("memstore: message %d: %q is not an outcome", d.Seq, o.State)
 	}
 	if d.Parked {
-		if p := l.cursor.parked[d.Seq]; p == nil || !p.inFlight {
+		if p := l.cursor.parked[d.Seq]; p == nil || !p.inFlight && o.State != outbox.StateSent { // it may have arrived during its discard
 			return fmt.Errorf("memstore: parked message %d is not in flight", d.Seq)
 		}
 		return nil

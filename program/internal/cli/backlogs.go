@@ -33,6 +33,11 @@ func (o *office) printBacklogs(all []admin.Backlog, wide bool) error {
 		}
 		if b.SuggestOrderNone {
 			hints = append(hints, "route "+route+`: its destination keeps no order; set "order: none" to send a key's messages in parallel`)
+		} else if len(b.Keys) > 0 {
+			hints = append(hints, "route "+route+": the messages of a key are sent in order; finer keys are faster")
+		}
+		if len(b.Tenants) == 1 && b.Tenants[0].Name == "" {
+			hints = append(hints, "route "+route+": these messages lack the tenant header; check the spelling of tenant_header")
 		}
 	}
 	return cmp.Or(t.flush(), printLines(o.p.Stdout, hints...))

@@ -74,7 +74,7 @@ func (o *office) printKeys(all admin.BlockedKeys, wide bool, now time.Time) erro
 	if err := t.flush(); err != nil {
 		return err
 	}
-	lines := []string{"to let a key go on, give its HEAD and --route to retry, release or discard"}
+	lines := []string{"to let a key go on, give its HEAD and --route to retry, release or discard; only a failed one can be released"}
 	if all.Total > int64(len(all.Keys)) {
 		lines = append(lines, fmt.Sprintf("%d keys are blocked: %s", all.Total, o.config.Command(fmt.Sprint("keys --limit ", min(all.Total, admin.MaxLimit)))))
 	}

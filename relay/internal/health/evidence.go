@@ -76,6 +76,7 @@ type Suspect struct {
 	since       time.Time // when its refusals began, as far as is known
 	calls       uint64    // Refusal.Calls of the last one
 	ambiguous   bool      // one of them could mean the message
+	doubted     bool      // one of them was Doubted
 	unprepared  bool      // the last one had CauseUnprepared
 	passedOver  bool      // another message got through between two of them
 	inherited   bool      // an earlier single run has parked it, and it has had no strike in this one

@@ -153,6 +153,29 @@ func (b *Backlog) closeEmpty(l *List) {
 	}
 }
 
+// PromoteNewest moves the message with the highest number among the first entries of a list to its front.
+// If earlier messages of its key are deferred, the first of those moves instead.
+func (b *Backlog) PromoteNewest(l *List, entries int) {
+	runs, at := l.runs.all(), 0
+	for i, r := range runs[:min(entries, len(runs))] {
+		if r.first > runs[at].first {
+			at = i
+		}
+	}
+	newest := runs[at]
+	if newest.key != 0 {
+		at = slices.IndexFunc(runs, func(r run) bool { return r.key == newest.key })
+	} else if newest.count > 1 {
+		runs[at].count--
+		l.runs.pushFront(run{first: newest.first + int64(newest.count) - 1, count: 1, size: newest.size})
+		b.runs++
+		return
+	}
+	moved := runs[at]
+	copy(runs[1:], runs[:at])
+	runs[0] = moved
+}
+
 // Pop removes the first message of a list.
 func (b *Backlog) Pop(l *List) {
 	l.messages--

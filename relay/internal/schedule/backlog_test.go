@@ -37,6 +37,7 @@ func TestBacklogKeepsTheOrderOfKeys(t *testing.T) {
 			inMemory[key] = inMemory[key][:kept]
 		default:
 			if l != nil {
+				b.PromoteNewest(l, random.IntN(8))
 				reload(l)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -38,6 +39,9 @@ func TestAnswersThatCanMeanTheMessage(t *testing.T) {
 			err := results[0].Err
 			if err == nil || outbox.ClassOf(err) != outbox.ClassUnavailable || outbox.IsAmbiguous(err) != ambiguous || outbox.IsUnsent(err) {
 				t.Errorf("%d: want unavailable, ambiguous %t: %v", status, ambiguous, err)
+			}
+			if contract.IsDenied(err) != (status == 401 || status == 403) {
+				t.Errorf("%d: denied is %t", status, contract.IsDenied(err))
 			}
 			if next := results[1].Err; (next == nil) != ambiguous {
 				t.Errorf("the message after %d: %v", status, next)

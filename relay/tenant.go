@@ -1,0 +1,42 @@
+package relay
+
+import (
+	"strings"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// maxTenantBytes is how much of a header's value tells tenants apart.
+const maxTenantBytes = 256
+
+func (r *route) tenantOf(m *outbox.Message) string {
+	if r.TenantHeader == "" {
+		return ""
+	}
+	tenant, exact := m.Headers[r.TenantHeader]
+	if !exact {
+		for name, value := range m.Headers {
+			if strings.EqualFold(name, r.TenantHeader) {
+				tenant = max(tenant, value)
+			}
+		}
+	}
+	if len(tenant) > maxTenantBytes {
+		return strings.Clone(tenant[:maxTenantBytes])
+	}
+	return tenant
+}
+
+// tenantSample is how many messages a route checks for the tenant header after its start.
+const tenantSample = 100
+
+// checkTenantHeader warns once if the first messages all lack the header. The caller holds mu.
+func (r *route) checkTenantHeader(deliveries []Delivery) {
+	for i := 0; r.TenantHeader != "" && r.tenantChecks < tenantSample && i < len(deliveries); i++ {
+		if r.tenantOf(&deliveries[i].Message) != "" {
+			r.tenantChecks = tenantSample
+		} else if r.tenantChecks++; r.tenantChecks == tenantSample {
+			r.log.Warn("no message so far has the tenant header, so all are one tenant; check its spelling", "tenant_header", r.TenantHeader, "messages", tenantSample)
+		}
+	}
+}
