@@ -54,7 +54,9 @@ func (l *ledger) add(o *Outcome, size int64) {
 	}
 	l.ended++
 	l.bytes += size
-	l.hurry = l.hurry || o.Delivery.Parked || o.State != outbox.StateSent
+	// Only room waits for the commit of a replay, and a large window has enough of it.
+	patient := o.Delivery.Message.Replay != 0 && l.many >= largestPage
+	l.hurry = l.hurry || o.Delivery.Parked && !patient || o.State != outbox.StateSent
 	signal(l.wake)
 	if len(l.outcomes) >= l.many {
 		signal(l.now)

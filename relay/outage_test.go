@@ -166,7 +166,7 @@ func TestBrokerAway(t *testing.T) {
 				if s.InFlight > 500 {
 					t.Errorf("%d messages in hand, at most 500 are allowed", s.InFlight)
 				}
-				if got := calls.Load() - before; got > 8+15 {
+				if got := calls.Load() - before; got > 8+3*8 { // at most one probe of each kind hangs at a time
 					t.Errorf("%d calls in a minute", got)
 				} else {
 					t.Logf("%d calls in a minute", got)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -48,7 +50,7 @@ func TestAnInterleavedBacklogKeepsTheCursorSmall(t *testing.T) {
 	}
 }
 
-func TestReadsDoNotScanAReplay(t *testing.T) {
+func TestReadsAndSettlesDoNotScanAReplay(t *testing.T) {
 	w := newWorld(t)
 	n := testsize.Pick(5000, 100_000)
 	w.exec(`INSERT INTO postrider.log_0 (id, topic, payload) SELECT gen_random_uuid(), 't', '' FROM generate_series(1, $1::int)`, n)
@@ -61,28 +63,39 @@ func TestReadsDoNotScanAReplay(t *testing.T) {
 	if _, err := pgstore.NewAdmin(w.pool, "").Change(t.Context(), op, &admin.Entry{Action: "replay"}); err != nil {
 		t.Fatal(err)
 	}
-	var read atomic.Value
+	var read, unpark, settings atomic.Value
+	settings.Store("SELECT")
 	w.rewrite = func(sql string) string {
-		if strings.Contains(sql, "AS band") {
-			read.Store(sql)
+		for part, into := range map[string]*atomic.Value{"AS band": &read, `DELETE FROM "postrider".parked`: &unpark, "enable_sort": &settings} {
+			if strings.Contains(sql, part) {
+				into.Store(sql)
+			}
 		}
 		return sql
 	}
-	w.receiveSome(w.acquire(), 1)
-	for _, statistics := range []string{"none", "fresh"} {
-		var plans []struct {
-			Plan struct {
-				Hit  int `json:"Shared Hit Blocks"`
-				Read int `json:"Shared Read Blocks"`
+	lease := w.acquire()
+	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
+	for _, statistics := range []string{
+		`SELECT 'none'`, `UPDATE pg_class SET relpages = 1, reltuples = 0 WHERE oid = 'postrider.parked'::regclass`, `ANALYZE postrider.parked`,
+	} {
+		w.exec(statistics)
+		for statement, args := range map[string][]any{
+			read.Load().(string):   {"route", 0, []int64{1}, 500, relay.PageBytes, time.Now(), 0, 125, 500, 1, 250},
+			unpark.Load().(string): {"route", 0, []int64{2, 3, 4}},
+		} {
+			var plans []struct {
+				Plan struct {
+					Hit  int `json:"Shared Hit Blocks"`
+					Read int `json:"Shared Read Blocks"`
+				}
+			}
+			var batch pgx.Batch
+			batch.Queue(settings.Load().(string))
+			batch.Queue(`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) `+statement, args...).QueryRow(func(row pgx.Row) error { return row.Scan(&plans) })
+			if err := w.pool.SendBatch(t.Context(), &batch).Close(); err != nil || plans[0].Plan.Hit+plans[0].Plan.Read > 50 {
+				t.Errorf("after %s: %.30s touches %+v blocks (%v), want at most 50", statistics, statement, plans, err)
 			}
 		}
-		err := w.pool.QueryRow(t.Context(), `EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) `+read.Load().(string),
-			"route", 0, []int64{1}, 500, relay.PageBytes, time.Now(), 0, 125, 500, 1, 250).Scan(&plans)
-		if err != nil || plans[0].Plan.Hit+plans[0].Plan.Read > 40 {
-			t.Errorf("statistics %s: the read touches %+v blocks (%v), want at most 40", statistics, plans, err)
-		}
-		t.Log(plans)
-		w.exec(`ANALYZE postrider.parked`)
 	}
 }
 

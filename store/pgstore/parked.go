@@ -20,6 +20,15 @@ var errHidden = errors.New("cannot read a parked message: this role may not see 
 const goneFromLogText = "the message was deleted from the message table before it could be sent"
 
 const (
+	// The table parked is usually almost empty, and its statistics still say so when a replay or an outage has
+	// filled it. The planner would then scan a whole shard in each statement. parkedPlansSQL rules that out for
+	// the rest of its transaction. jit is off because a sort that remains now looks expensive.
+	parkedPlansSQL = byIndexSQL + `, set_config('enable_sort', 'off', true)`
+	// rowOfSQL looks up the row of the number u.seq, and numberedSQL selects the rows of the numbers $3. The
+	// planner may use "seq = ANY" only as a filter. The rows do not move while the cursor's row is locked.
+	rowOfSQL    = `(SELECT ctid FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq = u.seq)`
+	numberedSQL = `ctid = ANY (ARRAY(SELECT ` + rowOfSQL + ` FROM unnest($3::bigint[]) AS u (seq)))`
+
 	// attemptSQL is what the outcome o adds to a message's history: one attempt, or none.
 	attemptSQL = `CASE WHEN o.class = '' THEN '[]'::jsonb
 		ELSE jsonb_build_array(jsonb_build_object('number', o.attempts, 'at', clock_timestamp(), 'class', o.class, 'error', left(o.error, 400))) END`
@@ -60,7 +69,7 @@ const (
 	//
 	// The state is null in the same case as in parkFromLogSQL. The history keeps 20 attempts.
 	parkAgainSQL = `WITH o AS MATERIALIZED (
-			SELECT u.*, CASE WHEN u.state = 'blocked' THEN greatest(nextval($10::text::regclass), $11::bigint + u.ord) END AS place
+			SELECT u.*, ` + rowOfSQL + ` AS row_id, CASE WHEN u.state = 'blocked' THEN greatest(nextval($10::text::regclass), $11::bigint + u.ord) END AS place
 			FROM unnest($3::bigint[], $4::text[], $5::boolean[], $6::bigint[], $7::integer[], $8::text[], $9::boolean[], $12::text[])
 				WITH ORDINALITY AS u (seq, state, closes, delay, attempts, error, heard, class, ord)
 			ORDER BY u.ord)
@@ -83,10 +92,10 @@ const (
 			headers = CASE WHEN p.payload IS NULL THEN l.headers ELSE p.headers END,
 			payload = coalesce(p.payload, l.payload)
 		FROM o LEFT JOIN LATERAL (SELECT headers, payload FROM {log} WHERE seq = o.seq AND ` + copiesSQL + ` OFFSET 0) AS l ON true
-		WHERE p.route = $1 AND p.shard = $2 AND p.seq = o.seq
+		WHERE p.ctid = o.row_id
 		RETURNING p.arrival`
 
-	unparkSQL = `DELETE FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq = ANY ($3::bigint[])`
+	unparkSQL = `DELETE FROM {s}.parked WHERE ` + numberedSQL
 
 	// keyClosedSQL returns 1 if a message that is not blocked itself keeps the key closed, otherwise
 	// 0.
@@ -112,9 +121,9 @@ const (
 
 	// reorderSQL gives the messages $3 new places in their keys, in that order.
 	reorderSQL = `WITH o AS MATERIALIZED (
-			SELECT u.seq, greatest(nextval($4::text::regclass), $5::bigint + u.ord) AS place
+			SELECT ` + rowOfSQL + ` AS row_id, greatest(nextval($4::text::regclass), $5::bigint + u.ord) AS place
 			FROM unnest($3::bigint[]) WITH ORDINALITY AS u (seq, ord) ORDER BY u.ord)
-		UPDATE {s}.parked AS p SET arrival = o.place FROM o WHERE p.route = $1 AND p.shard = $2 AND p.seq = o.seq
+		UPDATE {s}.parked AS p SET arrival = o.place FROM o WHERE p.ctid = o.row_id
 		RETURNING p.arrival`
 )
 
@@ -122,6 +131,7 @@ func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges, pages in
 	queue := func(sql string, args ...any) *pgx.QueuedQuery {
 		return batch.Queue(c.schema.LogSQL(sql, c.claim.Shard), append([]any{c.claim.Route, c.claim.Shard}, args...)...)
 	}
+	batch.Queue(parkedPlansSQL)
 	sequence := c.schema.Table("parked_arrival_seq")
 	if r := &p.fromLog; r.seqs != nil {
 		queue(parkFromLogSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, goneFromLogText, r.keys, r.ids, r.topics, sequence, c.lastState.lastArrival, r.classes).

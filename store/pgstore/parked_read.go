@@ -136,6 +136,7 @@ func (c *Cursor) ReadDue(ctx context.Context, q DueQuery) (DuePage, error) {
 	q.ScheduledUpTo = q.ScheduledUpTo.Truncate(time.Microsecond)
 	selected, bounds := q.rows(contract.IsSingleRun(ctx))
 	statement := c.schema.LogSQL(strings.Replace(dueSQL, "{rows}", selected, 1), c.claim.Shard)
+	batch.Queue(parkedPlansSQL)
 	batch.Queue(statement, append([]any{c.claim.Route, c.claim.Shard, q.Except, q.Limit, relay.PageBytes, c.takenAt}, bounds...)...).Query(func(rows pgx.Rows) error {
 		return page.scan(rows, &q)
 	})

@@ -3,16 +3,17 @@ package pgstore
 import (
 	"context"
 	"fmt"
+
+	"github.com/jackc/pgx/v5"
 )
 
-// recallSQL makes pending messages due at once. It locks the cursor's row, which a takeover
-// updates. So a relay that was replaced changes nothing.
-const recallSQL = `WITH held AS MATERIALIZED (
-		SELECT 1 FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $3 FOR UPDATE),
-	due AS (
-		UPDATE {s}.parked SET due_at = ` + recalledSQL + `, changed_at = clock_timestamp()
-		WHERE route = $1 AND shard = $2 AND seq = ANY ($4::bigint[]) AND state = 'pending' AND EXISTS (SELECT FROM held))
-	SELECT count(*) FROM held`
+const (
+	// holdLeaseSQL locks the cursor's row, which a takeover updates. So a relay that was replaced changes nothing.
+	holdLeaseSQL = `SELECT count(*) FROM (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $3 FOR UPDATE) AS held`
+	// recallSQL makes pending messages due at once. The concatenation hides the index of the state from the planner.
+	recallSQL = `UPDATE {s}.parked SET due_at = ` + recalledSQL + `, changed_at = clock_timestamp() WHERE ` + numberedSQL + `
+		AND state || '' = 'pending' AND EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $4)`
+)
 
 // Recall makes the messages with these numbers due at once, if they are parked as pending. The
 // error is relay.ErrFenced if another relay has taken over. Then nothing has changed. See
@@ -20,7 +21,11 @@ const recallSQL = `WITH held AS MATERIALIZED (
 func (c *Cursor) Recall(ctx context.Context, seqs []int64) error {
 	var held int
 	err := c.locking(ctx, func() error {
-		return c.DB().QueryRow(ctx, c.schema.sql(recallSQL), c.claim.Route, c.claim.Shard, c.token, seqs).Scan(&held)
+		var batch pgx.Batch
+		batch.Queue(c.schema.sql(holdLeaseSQL), c.claim.Route, c.claim.Shard, c.token).QueryRow(func(row pgx.Row) error { return row.Scan(&held) })
+		batch.Queue(parkedPlansSQL)
+		batch.Queue(c.schema.sql(recallSQL), c.claim.Route, c.claim.Shard, seqs, c.token)
+		return c.DB().SendBatch(ctx, &batch).Close()
 	})
 	if err != nil {
 		return fmt.Errorf("make pending messages of shard %d of route %s due: %w", c.claim.Shard, c.claim.Route, err)
