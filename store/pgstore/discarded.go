@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// discardedSQL finds each row by its key. OFFSET 0 keeps that plan, whatever the statistics say.
+// discardedSQL finds each row by its key. ORDER BY and OFFSET 0 keep that plan, whatever the statistics say.
 const discardedSQL = `SELECT coalesce(json_object_agg(n, p.error), '{}') FROM unnest($3::bigint[]) AS n,
-	LATERAL (SELECT state, error FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq = n OFFSET 0) AS p
+	LATERAL (SELECT state, error FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq BETWEEN n AND n ORDER BY seq OFFSET 0) AS p
 	WHERE p.state = 'discarded'`
 
 // Discarded returns those of the messages that are discarded, each with its last error. A relay

@@ -25,8 +25,9 @@ const (
 	// the rest of its transaction. jit is off because a sort that remains now looks expensive.
 	parkedPlansSQL = byIndexSQL + `, set_config('enable_sort', 'off', true)`
 	// rowOfSQL looks up the row of the number u.seq, and numberedSQL selects the rows of the numbers $3. The
-	// planner may use "seq = ANY" only as a filter. The rows do not move while the cursor's row is locked.
-	rowOfSQL    = `(SELECT ctid FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq = u.seq)`
+	// planner may use "seq = ANY" only as a filter, and ORDER BY leaves it only the primary key.
+	// The rows do not move while the cursor's row is locked.
+	rowOfSQL    = `(SELECT ctid FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq BETWEEN u.seq AND u.seq ORDER BY seq)`
 	numberedSQL = `ctid = ANY (ARRAY(SELECT ` + rowOfSQL + ` FROM unnest($3::bigint[]) AS u (seq)))`
 
 	// attemptSQL is what the outcome o adds to a message's history: one attempt, or none.
