@@ -105,8 +105,10 @@ func (w *worker) planReload(now time.Time) reload {
 			slots, spare = slots-r.budget.slots(size), spare-r.budget.slots(size)
 		}
 	}
-	if w.wantsNewest = w.wantsNewest && len(plan.lists) == 0; plan.denied {
-		r.evict(now)
+	if len(plan.lists) > 0 {
+		w.wantsNewest = false
+	} else if plan.denied {
+		r.evict(now) // only before a pause, or reloads and evictions could undo each other in a busy loop
 	}
 	return plan
 }
