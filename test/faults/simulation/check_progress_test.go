@@ -170,7 +170,18 @@ func (c *checker) excuses(route int, topic string) []span {
 	for i := range all {
 		all[i].to += recovery
 	}
-	return all
+	var longer []span
+	for _, m := range c.past.messages {
+		for _, a := range m.on[route].attempts {
+			switch {
+			case a.answer == crashed && c.faults(a.to) > 3: // the search for the cause doubles with each crash
+				longer = append(longer, span{a.to, a.to + 3*recovery})
+			case a.answer == hang && slices.ContainsFunc(all, a.overlaps): // a probe keeps the breaker open
+				longer = append(longer, span{a.from, a.to + longestIdle})
+			}
+		}
+	}
+	return append(all, longer...)
 }
 
 // longestGap returns the longest part of a span that no other covers.
