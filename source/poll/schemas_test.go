@@ -21,7 +21,7 @@ func TestTwoSchemasInOneProcessShareNothing(t *testing.T) {
 		o.await("everything is tried", func() bool { return o.missing("route") == 0 })
 	}
 	lower.await("it is recorded", func() bool { return lower.count(`SELECT count(*) FROM {s}.messages WHERE state = 'sent'`) == 70 })
-	lower.exec(`UPDATE {s}.cursor SET token = gen_random_uuid()`) // the other one keeps its leases
+	lower.exec(`WITH m AS (UPDATE {s}.mark SET token = gen_random_uuid()) UPDATE {s}.cursor SET token = gen_random_uuid()`) // the other one keeps its leases
 	lower.enqueue(10, "t")
 	lower.await("it goes on with new leases", func() bool { return lower.missing("route") == 0 })
 	if err := stopA(); err != nil {

@@ -62,7 +62,7 @@ func TestGarbageInACursor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	exec(t, pool, `UPDATE postrider.cursor SET token = gen_random_uuid()`)
+	exec(t, pool, `WITH m AS (UPDATE postrider.mark SET token = gen_random_uuid()) UPDATE postrider.cursor SET token = gen_random_uuid()`)
 	if _, err := first.Settle(t.Context(), pgstore.Progress{}, nil); err != relay.ErrFenced {
 		t.Errorf("a settle after the token was changed: %v", err)
 	}
