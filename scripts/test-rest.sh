@@ -18,10 +18,11 @@ echo "== tests ($SECONDS s)"
 go build -o bin/test/ ./internal/testkit/pgtest/with ./internal/testkit/testqueue ./internal/testkit/testreport || exit 1
 run="$go_test -timeout 30m"
 
-# The race detector makes code four to ten times slower. These packages run without it: most of them
-# only start the programs below, which have it. With cgo, the libraries of examples/stacks take long
-# to compile.
-without_race='/examples/stacks|/test/([a-z]+/)?(adopt|browser|cli|deploy|docs|e2e|failover|fleet|frozen|model|mysql|mysqlfailover|node|pooler|prove|python|restore|services|traces|verify|years)$'
+# The race detector makes code four to ten times slower. These suites and the programs that they start
+# run without it, except in `make soak`. The product's own tests, the simulation, the kills and the
+# brokers keep it.
+without_race='/examples/stacks|/bench|/test/(clients|compat|docs|model)|/test/faults/(e2e|failover|frozen|mysqlfailover|pooler|restore|years)$'
+without_race+='|/test/program/(adopt|browser|cli|commands|delivery|deploy|fleet|mysql|orders|prove|roles|services|traces|verify)$'
 packages=$(largest_first work) || exit 1
 raced=$(grep -vE "$without_race" <<<"$packages")
 plain=$(grep -E "$without_race" <<<"$packages")
@@ -30,9 +31,12 @@ plain=$(grep -E "$without_race" <<<"$packages")
 RACE="-gcflags=all=-dwarf=false $RACE"
 
 # Many packages run these programs. See test/internal/programs.
-CGO_ENABLED=1 go build -buildvcs=false $RACE -ldflags="-w -X main.version=v9.8.7-test -X main.commit=abc123" -o bin/test/programs/ ./cmd/postrider ./examples/orders || exit 1
-go build -buildvcs=false -ldflags=-w -o bin/test/programs/nats-server ./test/internal/natsserver/program || exit 1
-export POSTRIDER_TEST_PROGRAMS=$PWD/bin/test/programs
+programs=$PWD/bin/test/programs
+ldflags='-w -X main.version=v9.8.7-test -X main.commit=abc123'
+CGO_ENABLED=1 go build -buildvcs=false $RACE -ldflags="$ldflags" -o "$programs/raced/" ./cmd/postrider ./examples/orders || exit 1
+go build -buildvcs=false -ldflags="$ldflags" -o "$programs/plain/" ./cmd/postrider ./examples/orders || exit 1
+go build -buildvcs=false -ldflags=-w -o "$programs/plain/nats-server" ./test/internal/natsserver/program || exit 1
+ln -f "$programs/plain/nats-server" "$programs/raced/" || exit 1
 
 temporary_files_in_memory
 
@@ -44,9 +48,9 @@ queued="'$PWD/bin/test/testqueue' '$PWD/bin/test/queue' 600ms env CGO_ENABLED=0"
 set -m # a process group for each half, so that all of it ends with this script
 first= second=
 trap 'kill -- ${first:+-$first} ${second:+-$second} 2>/dev/null' EXIT
-CGO_ENABLED=1 bin/test/with -- $run -p "$(($(nproc) + 1))" -exec "$queued" $RACE $raced >bin/test/raced &
+POSTRIDER_TEST_PROGRAMS=$programs/raced CGO_ENABLED=1 bin/test/with -- $run -p "$(($(nproc) + 1))" -exec "$queued" $RACE $raced >bin/test/raced &
 first=$!
-bin/test/with -- $run -p "$(($(nproc) + 2))" -exec "$queued" $plain >bin/test/plain &
+POSTRIDER_TEST_PROGRAMS=$programs/plain bin/test/with -- $run -p "$(($(nproc) + 2))" -exec "$queued" $plain >bin/test/plain &
 second=$!
 bin/test/testreport -skips test/skips.txt ${failed[@]+"${failed[@]}"} bin/test/{raced,plain}
 code=$?
