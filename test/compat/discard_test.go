@@ -64,7 +64,10 @@ func TestDiscardPendingMessages(t *testing.T) {
 		d.Enqueue(2, outbox.Message{Key: "hot"}, "mail")
 		d.AwaitInOrder("notify", "mail")
 		wantRequests(35)
-		relay.Stop()
+		// If the call returned before the released relay noticed the discard, it counts that message as unrecorded.
+		if code := relay.Terminate(); code != 0 && code != 4 {
+			d.T.Errorf("the relay exited with code %d", code)
+		}
 	})
 }
 

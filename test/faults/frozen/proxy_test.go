@@ -126,6 +126,9 @@ func (p *proxy) requests(server, client net.Conn, idle *atomic.Bool) error {
 		switch fields := bytes.SplitN(m[head+4:], []byte{0}, 3); m[0] {
 		case 'P':
 			prepared[string(fields[0])] = string(fields[1])
+			// A lease renewal moves the cursor row, and a settle by ctid then locks nothing. Without that
+			// condition, a frozen settle always holds its lock. Both texts have the same length.
+			m = bytes.Replace(m, []byte("AND ctid = $13::text::tid"), []byte("AND $13::text IS NOT NULL"), 1)
 		case 'B':
 			text = prepared[string(fields[1])]
 		case 'Q':

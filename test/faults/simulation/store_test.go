@@ -50,16 +50,21 @@ func (s *store) Shards(ctx context.Context) (int, error) {
 func (s *store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	return query(s.p, func() (relay.Lease, error) {
 		inner, err := s.inner.Acquire(ctx, claim)
+		w := s.p.w
+		if err == nil || ctx.Err() != nil { // a cancelled request may have created the route
+			w.locked(func() {
+				r := w.routes[s.routeIndex(claim.Route)]
+				r.recreated, r.leasedAt[claim.Route] = r.recreated || r.renamed[claim.Route], w.now()
+			})
+		}
 		if err != nil {
 			return nil, err
 		}
-		w := s.p.w
 		l := &lease{store: s, inner: inner.(full.CommonLease), route: s.routeIndex(claim.Route)}
 		w.logf("%s takes shard %d of %s", s.p.name, claim.Shard, claim.Route)
 		w.locked(func() {
 			w.openLeases[l], s.p.acquired = true, append(s.p.acquired, w.now())
 			r := w.routes[l.route]
-			r.recreated, r.leasedAt[claim.Route] = r.recreated || r.renamed[claim.Route], w.now()
 			if r.shards[claim.Shard] = true; len(r.shards) == w.plan.Shards {
 				r.began = min(r.began, w.now())
 			}
