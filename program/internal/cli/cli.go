@@ -16,35 +16,42 @@ import (
 // cli is the command line. Settings are plain text here. The package config reads them
 // together with the variables and the file, and reports all problems at once.
 type cli struct {
-	Init       initCommand       `cmd:"" help:"Write a short settings file to start with."`
-	Relay      relayCommand      `cmd:"" help:"Send messages after their transactions commit, until you stop it."`
-	Migrate    migrateCommand    `cmd:"" help:"Create, update and check Postrider's tables."`
-	Send       sendCommand       `cmd:"" help:"Enqueue messages from flags, a file or JSON lines."`
-	Adopt      adoptCommand      `cmd:"" help:"Take over the outbox table that you already have, without changing the application."`
-	Status     statusCommand     `cmd:"" help:"Show what is wrong, and the state of each route."`
-	Dashboard  dashboardCommand  `cmd:"" help:"Serve web pages that show what is wrong, and let you act."`
-	Doctor     doctorCommand     `cmd:"" help:"Check the server, the role, the settings and the destinations, and show how to fix problems."`
-	List       listCommand       `cmd:"" help:"List messages by route, state, topic, key, time and error, or group failures by cause."`
-	Tail       tailCommand       `cmd:"" help:"Show new messages as they are enqueued."`
-	Keys       keysCommand       `cmd:"" help:"List the keys whose messages wait for an earlier one."`
-	Show       showCommand       `cmd:"" help:"Show everything about one message."`
-	Verify     verifyCommand     `cmd:"" help:"Find messages that were sent, but that a consumer has never handled."`
-	Retry      retryCommand      `cmd:"" help:"Send failed messages again."`
-	Release    releaseCommand    `cmd:"" help:"Send the messages that a failed message of their key blocks."`
-	Discard    discardCommand    `cmd:"" help:"Give up messages that wait or have failed."`
-	Replay     replayCommand     `cmd:"" help:"Send messages again that were already sent."`
-	Erase      eraseCommand      `cmd:"" help:"Remove the payloads and headers of messages for good."`
-	Pause      pauseCommand      `cmd:"" help:"Pause a route until you resume it."`
-	Resume     resumeCommand     `cmd:"" help:"Resume a paused route."`
-	Route      routeCommand      `cmd:"" help:"List routes, or remove one."`
-	Audit      auditCommand      `cmd:"" help:"List what operators did."`
-	DLQ        dlqCommand        `cmd:"" name:"dlq" help:"List a broker's dead letters, or move them back to their queues."`
-	Webhook    webhookCommand    `cmd:"" help:"Send one signed message to a webhook."`
-	Prove      proveCommand      `cmd:"" help:"Test Postrider's promises under faults, on your own servers or without any."`
-	Health     healthCommand     `cmd:"" help:"Ask the relay on this machine whether it can send messages."`
-	Help       helpCommand       `cmd:"" help:"Show the help of a command."`
-	Version    versionCommand    `cmd:"" help:"Print the version."`
-	Completion completionCommand `cmd:"" help:"Print a script that lets your shell complete commands and flags."`
+	Init    initCommand    `cmd:"" group:"setup" help:"Create a starter configuration file."`
+	Migrate migrateCommand `cmd:"" group:"setup" help:"Create, upgrade and check Postrider's tables."`
+	Adopt   adoptCommand   `cmd:"" group:"setup" help:"Take over an existing outbox table without application changes."`
+
+	Relay     relayCommand     `cmd:"" group:"run" help:"Deliver committed messages to their destinations."`
+	Send      sendCommand      `cmd:"" group:"run" help:"Enqueue messages from flags, a file or JSON lines."`
+	Dashboard dashboardCommand `cmd:"" group:"run" help:"Serve the web dashboard and its JSON API."`
+
+	Status statusCommand `cmd:"" group:"diagnose" help:"Show current problems and the state of each route."`
+	Doctor doctorCommand `cmd:"" group:"diagnose" help:"Check the database, privileges, configuration and destinations."`
+	Health healthCommand `cmd:"" group:"diagnose" help:"Check whether the local relay is ready."`
+	Verify verifyCommand `cmd:"" group:"diagnose" help:"Find sent messages that a consumer has not handled."`
+
+	List  listCommand  `cmd:"" group:"inspect" help:"Search messages, or group failures by cause."`
+	Show  showCommand  `cmd:"" group:"inspect" help:"Show one message and its state on each route."`
+	Tail  tailCommand  `cmd:"" group:"inspect" help:"Follow new messages as they are enqueued."`
+	Keys  keysCommand  `cmd:"" group:"inspect" help:"List blocked keys and the largest backlogs."`
+	Audit auditCommand `cmd:"" group:"inspect" help:"Show the audit log of operator actions."`
+
+	Retry   retryCommand   `cmd:"" group:"change" help:"Send failed messages again."`
+	Release releaseCommand `cmd:"" group:"change" help:"Unblock the messages behind a failed message."`
+	Discard discardCommand `cmd:"" group:"change" help:"Cancel unsent or failed messages."`
+	Replay  replayCommand  `cmd:"" group:"change" help:"Resend messages that were already sent."`
+	Erase   eraseCommand   `cmd:"" group:"change" help:"Permanently remove payloads and headers."`
+	DLQ     dlqCommand     `cmd:"" name:"dlq" group:"change" help:"List or redrive a broker's dead letters."`
+
+	Pause  pauseCommand  `cmd:"" group:"routes" help:"Pause delivery on a route."`
+	Resume resumeCommand `cmd:"" group:"routes" help:"Resume a paused route."`
+	Route  routeCommand  `cmd:"" group:"routes" help:"List or remove routes."`
+
+	Webhook webhookCommand `cmd:"" group:"test" help:"Test a webhook receiver."`
+	Prove   proveCommand   `cmd:"" group:"test" help:"Test the delivery guarantees with fault injection."`
+
+	Help       helpCommand       `cmd:"" group:"other" help:"Show help for a command."`
+	Version    versionCommand    `cmd:"" group:"other" help:"Print the version."`
+	Completion completionCommand `cmd:"" group:"other" help:"Print a shell completion script."`
 
 	ProveRelay proveRelay      `cmd:"" hidden:""`
 	Complete   completeCommand `cmd:"" hidden:""`
@@ -52,13 +59,13 @@ type cli struct {
 
 // commonFlags are the settings of every command that uses a database.
 type commonFlags struct {
-	Config          string  `short:"c" placeholder:"FILE" help:"YAML file with the settings (./postrider.yaml, if it exists)."`
-	DB              *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH. Give the password in PGPASSWORD, ~/.pgpass or MYSQL_PWD instead, or add login=rds-iam, azure-entra or command to its parameters."`
-	DBFile          *string `name:"db-file" aliases:"database-file" placeholder:"FILE" help:"File with the database's URL."`
-	DatabasesFolder *string `placeholder:"FOLDER" help:"Folder with one file for each database of a fleet. --db NAME chooses one of them."`
-	Schema          *string `placeholder:"NAME" help:"PostgreSQL schema of the tables (postrider)."`
-	LogFormat       *string `placeholder:"FORMAT" help:"text or json (text)."`
-	LogLevel        *string `placeholder:"LEVEL" help:"debug, info, warn or error (info)."`
+	Config          string  `short:"c" placeholder:"FILE" group:"connection" help:"Configuration file (default: ./postrider.yaml, if it exists)."`
+	DB              *string `name:"db" aliases:"database" placeholder:"URL" group:"connection" help:"postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH. Keep the password in PGPASSWORD, ~/.pgpass or MYSQL_PWD, or add the parameter login=rds-iam, azure-entra or command."`
+	DBFile          *string `name:"db-file" aliases:"database-file" placeholder:"FILE" group:"connection" help:"Read the database URL from a file."`
+	DatabasesFolder *string `placeholder:"DIR" group:"connection" help:"Directory with one URL file per database of a fleet. --db NAME selects one."`
+	Schema          *string `placeholder:"NAME" group:"connection" help:"PostgreSQL schema of the tables (default: postrider)."`
+	LogFormat       *string `placeholder:"FORMAT" group:"logging" help:"text or json (default: text)."`
+	LogLevel        *string `placeholder:"LEVEL" group:"logging" help:"debug, info, warn or error (default: info)."`
 }
 
 func (f *commonFlags) settings() map[string]string {
@@ -94,8 +101,8 @@ func (s *switchFlag) Decode(ctx *kong.DecodeContext) error {
 // directFlags name the same database a second time, without a pooler. Some work cannot go
 // through a pooler.
 type directFlags struct {
-	DirectDatabase     *string `placeholder:"URL" help:"URL of the same PostgreSQL database without the pooler. Streaming and migrations use it."`
-	DirectDatabaseFile *string `placeholder:"FILE" help:"File with the URL of --direct-database."`
+	DirectDatabase     *string `placeholder:"URL" group:"connection" help:"PostgreSQL URL that bypasses the connection pooler, for streaming and migrations."`
+	DirectDatabaseFile *string `placeholder:"FILE" group:"connection" help:"Read the --direct-database URL from a file."`
 }
 
 func (f *directFlags) settings(m map[string]string) {
@@ -104,34 +111,34 @@ func (f *directFlags) settings(m map[string]string) {
 }
 
 type relayFlags struct {
-	To     *string `placeholder:"DESTINATION" help:"Destination for all topics, such as ${destinations}; {topic}, {key} and {type} are replaced with those of the message. With stdout: the relay prints the messages. For several routes use a settings file."`
-	Route  *string `placeholder:"NAME" help:"Name of the route for --to (default). The route's position belongs to this name: keep the name if you write a settings file later."`
-	Source *string `placeholder:"SOURCE" help:"How to find new messages: auto, wal (stream PostgreSQL's write-ahead log) or poll (auto: stream if possible, otherwise poll)."`
-	Lease  *string `placeholder:"DURATION" help:"How long after a relay's crash another one takes over (15s)."`
-	HTTP   *string `name:"http" placeholder:"ADDRESS" help:"Where to serve /healthz, /readyz, /metrics and /dashboard/, or off (127.0.0.1:8080)."`
+	To     *string `placeholder:"DESTINATION" help:"Destination for all topics, such as ${destinations}. {topic}, {key} and {type} expand per message. stdout: prints the messages. For multiple routes, use a configuration file."`
+	Route  *string `placeholder:"NAME" help:"Name of the --to route. Progress is stored under this name, so keep it when you move to a configuration file (default: default)."`
+	Source *string `placeholder:"SOURCE" help:"How to find new messages: wal streams PostgreSQL's write-ahead log, poll queries the tables, auto streams if possible (default: auto)."`
+	Lease  *string `placeholder:"DURATION" help:"Time until another relay takes over after a crash (default: 15s)."`
+	HTTP   *string `name:"http" placeholder:"ADDRESS" help:"Listen address for /healthz, /readyz, /metrics and /dashboard/, or off (default: 127.0.0.1:8080)."`
 
 	ChangeRoute bool `help:"Start even if stdout: takes over a route that sends elsewhere, or if --to adds topics to a stored route or ends its on_failure: hold."`
 
-	HomeDatabase      *string `placeholder:"NAME" help:"Which database of a fleet holds the roster of its relays."`
-	RelaysPerDatabase *string `placeholder:"N" help:"How many relays of a fleet work on each database (1)."`
+	HomeDatabase      *string `placeholder:"NAME" group:"fleet" help:"Database that stores the fleet's membership."`
+	RelaysPerDatabase *string `placeholder:"N" group:"fleet" help:"Number of relays that serve each database (default: 1)."`
 
 	directFlags
-	WALSlot        *string `name:"wal-slot" placeholder:"NAME" help:"Replication slot (postrider_ and the database's name)."`
-	WALPublication *string `name:"wal-publication" placeholder:"NAME" help:"Publication of the tables (the schema's name)."`
-	WALMaxRetained *string `name:"wal-max-retained" placeholder:"SIZE" help:"How much write-ahead log the server may keep for the slot. Above this the relay drops the slot (1GiB)."`
+	WALSlot        *string `name:"wal-slot" placeholder:"NAME" group:"wal" help:"Replication slot (default: postrider_DATABASE)."`
+	WALPublication *string `name:"wal-publication" placeholder:"NAME" group:"wal" help:"Publication of the tables (default: the schema name)."`
+	WALMaxRetained *string `name:"wal-max-retained" placeholder:"SIZE" group:"wal" help:"Drop the slot when it retains more WAL than this (default: 1GiB)."`
 
-	RetentionSent   *string `placeholder:"DURATION" help:"How long to keep sent messages: a time such as 24h, 0s for no longer than needed, or keep for ever (24h)."`
-	RetentionFailed *string `placeholder:"DURATION" help:"How long to keep failed messages, or keep for ever (keep)."`
+	RetentionSent   *string `placeholder:"DURATION" group:"limits" help:"How long to keep sent messages: a duration, 0s for no longer than needed, or keep for no limit (default: 24h)."`
+	RetentionFailed *string `placeholder:"DURATION" group:"limits" help:"How long to keep failed messages: a duration, or keep for no limit (default: keep)."`
 
-	LimitsInFlightBytes    *string `placeholder:"SIZE" help:"Maximum size of the messages in memory (64MiB)."`
-	LimitsInFlightMessages *string `placeholder:"N" help:"Maximum number of messages in memory (10000)."`
-	LimitsParkedPending    *string `placeholder:"N" help:"Maximum number of messages that the relay sets aside so that others can pass (100000 parked, and about 1000000 deferred)."`
-	LimitsConnections      *string `placeholder:"N" help:"Maximum number of connections to the database (8)."`
+	LimitsInFlightBytes    *string `placeholder:"SIZE" group:"limits" help:"Maximum size of the messages in memory (default: 64MiB)."`
+	LimitsInFlightMessages *string `placeholder:"N" group:"limits" help:"Maximum number of messages in memory (default: 10000)."`
+	LimitsParkedPending    *string `placeholder:"N" group:"limits" help:"Maximum number of messages set aside so that others can pass (default: 100000 parked, plus about 1000000 deferred)."`
+	LimitsConnections      *string `placeholder:"N" group:"limits" help:"Maximum number of database connections (default: 8)."`
 
-	LimitsServerConnections *string `placeholder:"N" help:"Maximum number of connections that all relays of a fleet together have on one server, or 0 for at most half of its max_connections (0)."`
+	LimitsServerConnections *string `placeholder:"N" group:"fleet" help:"Maximum number of connections per server for the whole fleet; 0 means up to half of max_connections (default: 0)."`
 
-	DashboardInRelay switchFlag     `help:"Serve the dashboard. Add =false to switch it off (true)."`
-	Dashboard        dashboardFlags `embed:"" prefix:"dashboard-"`
+	DashboardInRelay switchFlag     `group:"dashboard" help:"Serve the dashboard; =false disables it (default: true)."`
+	Dashboard        dashboardFlags `embed:"" prefix:"dashboard-" group:"dashboard"`
 }
 
 func (f *relayFlags) settings(m map[string]string) {
@@ -166,24 +173,6 @@ func load(p *process, common *commonFlags, more interface{ settings(map[string]s
 	return config.Load(need)
 }
 
-const about = `Sends the messages that applications enqueue in their own database transactions.
-
-For a first trial, run "postrider init". It prints the next commands.
-
-First create the tables, then run as many relays as you like:
-
-  postrider migrate up --db postgres://shop@db.example/shop
-  postrider relay --db postgres://shop@db.example/shop --to sqs://orders --route orders
-
-If something is wrong:
-
-  postrider status
-  postrider doctor
-
-You can give a setting as a flag, as a variable or in the settings file: --log-level, POSTRIDER_LOG_LEVEL or log_level. A flag wins over a variable, and a variable over the file. Only --config, --to and --route are not allowed in the file.
-
-Exit codes: 0 success, 1 a problem or failure, 2 wrong command line or settings, 3 cannot connect to the database, 4 stopped, and some messages may be sent again.`
-
 func options(p *process, exit func(int)) []kong.Option {
 	return []kong.Option{
 		kong.Name("postrider"),
@@ -192,7 +181,9 @@ func options(p *process, exit func(int)) []kong.Option {
 		kong.Exit(exit),
 		kong.NamedMapper("filled", kong.MapperFunc(decodeFilled)),
 		kong.Vars{"destinations": scheme.Examples()},
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true, WrapUpperBound: 100}),
+		kong.ExplicitGroups(helpGroups),
+		kong.Help(printHelp),
 	}
 }
 

@@ -13,7 +13,7 @@ type completionCommand struct {
 }
 
 func (*completionCommand) Help() string {
-	return `Add one of these lines to your shell's start file:
+	return `Add one of these lines to your shell's startup file:
 
   source <(postrider completion bash)    # ~/.bashrc
   source <(postrider completion zsh)     # ~/.zshrc, after compinit

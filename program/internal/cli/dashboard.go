@@ -13,14 +13,14 @@ import (
 // dashboardFlags are the settings of the dashboard. For a relay they begin with --dashboard-. A
 // token has no flag, because other users can read a command line.
 type dashboardFlags struct {
-	ReadOnly        switchFlag `help:"Let nobody change anything in the dashboard."`
-	MaxAge          *string    `placeholder:"DURATION" help:"Show a problem if a message has waited for longer than this (1m)."`
-	HidePayloads    *string    `placeholder:"ROUTES" help:"Hide the payloads of these routes, separated by commas, or * for all."`
-	TokenFile       *string    `placeholder:"FILE" help:"File with the token of operators."`
-	ViewerTokenFile *string    `placeholder:"FILE" help:"File with the token of people who may only look."`
-	UserHeader      *string    `placeholder:"HEADER" help:"Header in which your proxy sends the user's name."`
-	Proxies         *string    `placeholder:"ADDRESSES" help:"Addresses or networks from which that header is believed."`
-	Operators       *string    `placeholder:"NAMES" help:"Names in that header that may act, or * for all."`
+	ReadOnly        switchFlag `help:"Disable all actions in the dashboard."`
+	MaxAge          *string    `placeholder:"DURATION" help:"Report a problem when a message has waited longer than this (default: 1m)."`
+	HidePayloads    *string    `placeholder:"ROUTES" help:"Hide the payloads of these comma-separated routes, or * for all."`
+	TokenFile       *string    `placeholder:"FILE" help:"File with the operator token."`
+	ViewerTokenFile *string    `placeholder:"FILE" help:"File with the read-only token."`
+	UserHeader      *string    `placeholder:"HEADER" help:"Header in which your authenticating proxy sends the user name."`
+	Proxies         *string    `placeholder:"ADDRESSES" help:"Addresses or networks that are trusted to set the user header."`
+	Operators       *string    `placeholder:"NAMES" help:"User names that may run actions, or * for all."`
 }
 
 func (f *dashboardFlags) settings(m map[string]string) {
@@ -36,7 +36,7 @@ func (f *dashboardFlags) settings(m map[string]string) {
 
 type dashboardCommand struct {
 	commonFlags
-	HTTP *string `name:"http" placeholder:"ADDRESS" help:"Where to serve the dashboard (127.0.0.1:8090)."`
+	HTTP *string `name:"http" placeholder:"ADDRESS" help:"Listen address (default: 127.0.0.1:8090)."`
 	dashboardFlags
 }
 
@@ -46,11 +46,11 @@ func (d *dashboardCommand) settings(m map[string]string) {
 }
 
 func (*dashboardCommand) Help() string {
-	return `Serves web pages that show what is wrong and let you act, and a JSON API under api/v1. It needs only the database. Each relay serves the same under /dashboard/.
+	return `The dashboard needs only the database. Its API is under api/v1. Each relay also serves both under /dashboard/.
 
-With the settings of a fleet, the first page lists all databases, and links to the dashboard of each.
+For a fleet, the first page lists all databases.
 
-For an address that other machines can reach, give a token (--token-file or POSTRIDER_DASHBOARD_TOKEN), or name a proxy that logs users in (--user-header and --proxies).
+A non-loopback address requires authentication: a token (--token-file or POSTRIDER_DASHBOARD_TOKEN) or an authenticating proxy (--user-header and --proxies).
 
 Examples:
 

@@ -23,8 +23,8 @@ import (
 )
 
 type dlqCommand struct {
-	List    dlqList    `cmd:"" help:"List dead letters. For a short time other programs cannot receive them."`
-	Redrive dlqRedrive `cmd:"" help:"Move dead letters back to the queue or stream where they came from."`
+	List    dlqList    `cmd:"" help:"List a broker's dead letters."`
+	Redrive dlqRedrive `cmd:"" help:"Move dead letters back to their source queue or stream."`
 }
 
 // dlqFlags are the flags of all dlq commands.
@@ -39,7 +39,7 @@ type dlqList struct {
 }
 
 func (*dlqList) Help() string {
-	return `Dead letters are messages that a consumer could not handle. The broker keeps them, and counts each listing as a delivery.
+	return `Dead letters are messages that a consumer could not handle. Listing hides them briefly from other clients, and the broker counts it as a delivery.
 
 Examples:
 

@@ -17,16 +17,16 @@ import (
 type doctorCommand struct {
 	adminFlags
 	relayFlags
-	MaxTransaction time.Duration `default:"10m" placeholder:"DURATION" help:"Warn about transactions that are open for longer than this (10m)."`
+	MaxTransaction time.Duration `default:"10m" placeholder:"DURATION" help:"Warn about transactions that are open longer than this (default: 10m)."`
 	TestUpload     bool          `help:"For each route with large_payloads, upload a small object to S3 and delete it."`
 }
 
 func (*doctorCommand) Help() string {
-	return `Checks the server, the role, the tables, the settings, the routes and the connections to their destinations. For each problem it prints the SQL, the setting or the command that fixes it. It publishes nothing, and changes nothing unless you give --test-upload. Run it with the relay's settings: it takes the same flags, variables and file.
+	return `Prints the SQL, setting or command that fixes each problem. It publishes nothing, and changes nothing without --test-upload. Run it with the relay's flags, environment and configuration file.
 
-With the settings of a fleet it prints one line for each database, and checks the connection budget of each server. --db NAME shows all checks of one database.
+For a fleet, it prints one line per database and checks each server's connection budget. --db NAME shows all checks of one database.
 
-Exit codes: 0 no errors, 1 errors, 2 wrong command line or settings, 3 cannot connect to the database.
+Exit codes: 0 no errors, 1 errors, 2 invalid command line or configuration, 3 cannot connect to the database.
 
 Examples:
 

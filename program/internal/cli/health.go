@@ -13,13 +13,15 @@ import (
 )
 
 type healthCommand struct {
-	Config  string        `short:"c" placeholder:"FILE" help:"The relay's YAML file (./postrider.yaml, if it exists)."`
-	HTTP    *string       `name:"http" placeholder:"ADDRESS" help:"Where the relay serves /readyz (127.0.0.1:8080)."`
-	Timeout time.Duration `default:"5s" help:"How long to wait for the answer."`
+	Config  string        `short:"c" placeholder:"FILE" help:"The relay's configuration file (default: ./postrider.yaml, if it exists)."`
+	HTTP    *string       `name:"http" placeholder:"ADDRESS" help:"Address at which the relay serves /readyz (default: 127.0.0.1:8080)."`
+	Timeout time.Duration `default:"5s" help:"Request timeout."`
 }
 
 func (*healthCommand) Help() string {
-	return `Asks the relay on this machine whether it can send messages. Exit code 0 means yes. 1 means no, and the command prints the reasons. Use it as the health check of a container or service.`
+	return `Queries /readyz, and prints the reasons if the relay cannot send. Use it as the health check of a container or service.
+
+Exit codes: 0 ready, 1 not ready.`
 }
 
 func (h *healthCommand) Run(p *process, ctx context.Context) error {

@@ -27,7 +27,7 @@ type initCommand struct {
 }
 
 func (*initCommand) Help() string {
-	return `Writes a settings file with one route, and prints the next commands. It does not connect to anything, and never overwrites a file. If a URL has a password, the file names an environment variable instead of the URL.
+	return `Writes a configuration file with one route, and prints the next steps. It makes no connection and never overwrites a file. A URL with a password is replaced by an environment variable.
 
 Examples:
 

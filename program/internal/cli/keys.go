@@ -22,9 +22,9 @@ type keysCommand struct {
 }
 
 func (*keysCommand) Help() string {
-	return `Lists the keys whose messages wait for an earlier one, the HEAD. The key that has waited longest comes first. To let a key go on, give its HEAD to retry, release or discard.
+	return `A key is blocked while its messages wait for an earlier one, the HEAD. The longest wait is listed first. To unblock a key, pass its HEAD to retry, release or discard.
 
-The keys and tenants with the largest backlog follow, as the running relays report them.
+Hot keys and tenants follow, as reported by the running relays.
 
 Examples:
 

@@ -21,9 +21,9 @@ import (
 )
 
 type migrateCommand struct {
-	Up     migrateUp     `cmd:"" help:"Create the tables, or update them. It is safe to run it again, and from several machines at once."`
-	Status migrateStatus `cmd:"" help:"Show the tables' version and missing migrations."`
-	Print  migratePrint  `cmd:"" help:"Print the SQL that creates the tables or their roles, so that you can run it yourself."`
+	Up     migrateUp     `cmd:"" help:"Create or upgrade the tables."`
+	Status migrateStatus `cmd:"" help:"Show the schema version and pending migrations."`
+	Print  migratePrint  `cmd:"" help:"Print the SQL for the tables or roles."`
 }
 
 type migrateUp struct {

@@ -18,7 +18,7 @@ import (
 )
 
 func (*proveCommand) Help() string {
-	return `Producers commit and roll back. Two real relays are killed, frozen and cut off. A consumer notes what arrives. Then a checker looks for messages that were lost, invented or out of order. That takes one to two minutes.
+	return `Producers commit and roll back while two real relays are killed, frozen and disconnected. A checker then looks for lost, phantom and reordered messages. A run takes one to two minutes.
 
 Examples:
 
@@ -26,13 +26,13 @@ Examples:
   postrider prove --db postgres://shop@db.example/shop --to kafka://kafka.example --report proof.html
   postrider prove --check proof.html
 
-Without --db the run starts a temporary PostgreSQL server if its programs are installed, and includes a failover. Otherwise it uses SQLite.
+Without --db, it starts a temporary PostgreSQL server and includes a failover. If PostgreSQL is not installed, it uses SQLite.
 
-The run creates a schema (on MySQL a database) and a destination named postrider_prove_…, and deletes them at its end. It ignores the settings file and POSTRIDER_ variables. The faults hit only its own relays, unless you give a command for restarts.
+It creates a schema (on MySQL, a database) and a destination named postrider_prove_…, and deletes them afterwards. It ignores the configuration file and POSTRIDER_ variables. Faults affect only its own relays, unless you pass a restart command.
 
 Faults: ` + strings.Join(prove.FaultNames(), ", ") + `.
 
-Exit codes: 0 passed, 1 a promise was broken, 2 wrong flags, 3 the run could not finish or clean up.`
+Exit codes: 0 passed, 1 a guarantee was violated, 2 invalid flags, 3 the run could not finish or clean up.`
 }
 
 func (c *proveCommand) Run(p *process, ctx context.Context) (err error) {

@@ -19,25 +19,25 @@ import (
 )
 
 type proveCommand struct {
-	DB     *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name, mysql://user@host:3306/name, or sqlite:PATH for a new folder beside that file. Give the password in PGPASSWORD, ~/.pgpass, MYSQL_PWD or --db-file. The word postgres starts a temporary server, which can fail over. The word sqlite takes a temporary file (postgres if its programs are installed, unless sqlite has all of --faults)."`
-	DBFile *string `name:"db-file" aliases:"database-file" placeholder:"FILE" help:"File with the database's URL."`
-	To     *string `placeholder:"BROKER" help:"kafka://host, nats://host, amqp://host/vhost, redis://host/0 or sqs: (a built-in stand-in). The URL takes a relay's parameters."`
+	DB     *string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name, mysql://user@host:3306/name, or sqlite:PATH for a new directory next to that file. Keep the password in PGPASSWORD, ~/.pgpass, MYSQL_PWD or --db-file. Plain postgres starts a temporary server that can fail over; plain sqlite uses a temporary file (default: postgres if installed, unless sqlite supports all of --faults)."`
+	DBFile *string `name:"db-file" aliases:"database-file" placeholder:"FILE" help:"Read the database URL from a file."`
+	To     *string `placeholder:"BROKER" help:"kafka://host, nats://host, amqp://host/vhost, redis://host/0 or sqs:, with the same URL parameters as a relay (default: a built-in fake broker)."`
 
-	Report  string  `placeholder:"FILE.html" help:"Save a page that draws the run and explains the verdict. It contains the history."`
+	Report  string  `placeholder:"FILE.html" help:"Write an HTML report with the timeline, verdict and history."`
 	JSON    bool    `help:"Print the verdict as JSON."`
 	History string  `placeholder:"FILE" help:"Save all events as JSON lines."`
-	Check   *string `placeholder:"FILE" help:"Make no run, but check this history or report."`
+	Check   *string `placeholder:"FILE" help:"Check a saved history or report instead of running a test."`
 
-	Seed     *uint64  `placeholder:"N" help:"Repeat the faults and transactions of an earlier run (random)."`
-	Faults   []string `placeholder:"NAME" help:"The faults of one round (each that is possible)."`
-	Rounds   *int     `placeholder:"N" help:"How often each fault happens (2; 1 for all faults on a temporary server)."`
-	Huge     int      `default:"5000" placeholder:"N" help:"The number of messages in a huge transaction, up to 100000 (5000)."`
-	Source   string   `default:"auto" placeholder:"SOURCE" help:"poll, wal (fail if relays cannot stream) or auto (auto)."`
-	Lease    string   `default:"1500ms" placeholder:"DURATION" help:"The relays' lease. Most faults last a little longer. Raise it for distant servers (1500ms)."`
-	Patience string   `default:"1m" placeholder:"DURATION" help:"How long to wait at the end while messages are missing and none arrives (1m)."`
+	Seed     *uint64  `placeholder:"N" help:"Reproduce the faults and transactions of an earlier run (default: random)."`
+	Faults   []string `placeholder:"NAME" help:"Faults to inject in each round (default: all that are possible)."`
+	Rounds   *int     `placeholder:"N" help:"Number of rounds (default: 2, or 1 for all faults on a temporary server)."`
+	Huge     int      `default:"5000" placeholder:"N" help:"Number of messages in a huge transaction, up to 100000 (default: 5000)."`
+	Source   string   `default:"auto" placeholder:"SOURCE" help:"poll, wal (fail if relays cannot stream) or auto (default: auto)."`
+	Lease    string   `default:"1500ms" placeholder:"DURATION" help:"Lease duration. Most faults last slightly longer. Raise it for remote servers (default: 1500ms)."`
+	Patience string   `default:"1m" placeholder:"DURATION" help:"How long to wait for missing messages at the end, once none arrive (default: 1m)."`
 
 	RestartDB     string `name:"restart-db" placeholder:"COMMAND" help:"Shell command that crashes or restarts your database. It runs once in each round."`
-	RestartBroker string `placeholder:"COMMAND" help:"The same for your broker."`
+	RestartBroker string `placeholder:"COMMAND" help:"Shell command that crashes or restarts your broker."`
 }
 
 const mostRounds, mostHuge = 1000, 100_000

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
-	"strings"
 	"syscall"
 
 	"github.com/postrider/postrider/config"
@@ -37,19 +36,17 @@ func (*relayCommand) Help() string {
   postrider relay --config /etc/postrider.yaml
   postrider relay --config /etc/postrider.yaml --once --json
 
-A file with every setting:
-
-  ` + strings.ReplaceAll(strings.TrimSpace(sample), "\n", "\n  ") + `
-
-A route's position belongs to its name. To rename a route, set "continue: OLDNAME" in the new one.
+Progress is stored under the route name. To rename a route, set "continue: OLDNAME" in the new one.
 
 sqs://QUEUE and sns://TOPIC take a name or an ARN. Names of FIFO queues and topics end with ".fifo".
 
 The AWS SDK finds credentials, region and endpoint in its usual places: AWS_REGION, AWS_PROFILE, AWS_ENDPOINT_URL, instance roles and so on.
 
-After SIGTERM or ctrl-C the relay records what it has sent, and stops. A second signal ends it at once.
+SIGTERM or Ctrl-C starts a graceful shutdown: the relay records what it has sent, then exits. A second signal exits immediately.
 
-With --once the relay prints what it has sent, whether more is due, and when the next message is due. Runs may overlap. Exit code 1 means that a message failed in this run, or that a destination was unavailable until the end.`
+With --once the relay prints what it has sent, whether more is due, and when the next message is due. Runs may overlap.
+
+Exit code 1 with --once means that a message failed in this run, or that a destination was unavailable until the end.`
 }
 
 func (r *relayCommand) Run(p *process, ctx context.Context) error {

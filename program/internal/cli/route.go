@@ -21,9 +21,9 @@ type pauseCommand struct {
 }
 
 func (*pauseCommand) Help() string {
-	return `Pauses a route until you resume it, even if relays restart. Its relays finish what they are sending, and stop within a second. Messages wait, and none is lost.
+	return `The pause lasts until you resume the route, even if relays restart. Relays finish their current calls and stop within a second. No message is lost.
 
-With the settings of a fleet it pauses the route in all databases. --db NAME chooses one.
+For a fleet, it pauses the route in all databases. --db NAME selects one.
 
 Example:
 
@@ -68,8 +68,8 @@ func (o *office) told(err error, changed bool, route, done, already string) erro
 }
 
 type routeCommand struct {
-	List   routeList   `cmd:"" help:"List the routes in the database, with their destinations and relays."`
-	Remove routeRemove `cmd:"" help:"Delete a route's position and its parked messages."`
+	List   routeList   `cmd:"" help:"List routes with their destinations and relays."`
+	Remove routeRemove `cmd:"" help:"Delete a route's position and parked messages."`
 }
 
 type routeList struct{ adminFlags }
@@ -123,7 +123,7 @@ type routeRemove struct {
 }
 
 func (*routeRemove) Help() string {
-	return `The route does not send messages that still wait. They stay stored, and become unrouted unless another route takes them. Only parked messages that "show" reports as not stored are deleted. Other routes do not change. If a relay serves a route with this name again, the route starts at the oldest stored message.
+	return `Pending messages are not sent. They stay stored, and become unrouted unless another route matches them. Only parked messages that "show" reports as not stored are deleted. Other routes do not change. If a relay serves a route with this name again, the route starts at the oldest stored message.
 
 Example:
 

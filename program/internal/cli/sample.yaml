@@ -5,21 +5,21 @@ database: ${DATABASE_URL}    # postgres://user@host/name, mysql://… or sqlite:
 #direct_database: ${DIRECT}  # the same database without its pooler
 #direct_database_file: direct.txt
 schema: postrider            # PostgreSQL schema of the tables
-lease: 15s                   # after a crash another relay takes over
+lease: 15s                   # takeover time after a crash
 http: 127.0.0.1:8080         # health, metrics and dashboard, or off
 log_format: text             # text or json
 log_level: info              # debug, info, warn or error
 
 #databases: {shop: "${DATABASE_URL}"} # a fleet, instead of database
-#databases_folder: urls      # or one file with a URL for each
-#home_database: shop         # holds the roster of the relays
+#databases_folder: urls      # or a directory of URL files
+#home_database: shop         # stores the fleet's membership
 #relays_per_database: 1
 
 source: auto                 # auto, wal (write-ahead log) or poll
-# For PostgreSQL only. max_retained is what the server may keep for the slot.
+# For PostgreSQL only. max_retained limits the WAL that the slot retains.
 #wal: {slot: postrider_shop, publication: postrider, max_retained: 1GiB}
 
-retention:                   # how long messages are kept, or keep: for ever
+retention:                   # a duration, or keep (forever)
   #sent: 24h                 # if unset: 24h, or longer if another route has that
   failed: keep
 
@@ -28,31 +28,31 @@ limits:
   in_flight_messages: 10000
   #parked_pending: 100000    # set aside; if unset, also 1,000,000 deferred
   connections: 8             # to PostgreSQL or MySQL
-  server_connections: 0      # of a fleet on each server; 0: up to half
+  server_connections: 0      # per server, for a fleet; 0: up to half
 
 dashboard:
-  http: 127.0.0.1:8090       # of "postrider dashboard"
+  http: 127.0.0.1:8090       # for "postrider dashboard"
   in_relay: true             # relays serve it under /dashboard/
   read_only: false
   max_age: 1m                # a longer wait is a problem
   #hide_payloads: [orders]   # routes, or "*"
-  #token: ${TOKEN}           # of operators
+  #token: ${TOKEN}           # for operators
   #token_file: token.txt
   #viewer_token: ${VIEWER}
   #viewer_token_file: viewer.txt
-  #user_header: X-User       # set by a proxy that logs users in
+  #user_header: X-User       # set by an authenticating proxy
   #proxies: [10.0.0.7]
   #operators: [anna]         # the other users are viewers
 
 routes:
-  - name: orders             # never change it: the position belongs to it
+  - name: orders             # keep it: progress is stored under this name
     topics: [orders, "billing.*"]
     to: sqs://orders
-    start: beginning         # of a new route: beginning or now
+    start: beginning         # for a new route: beginning or now
     #continue: default       # continue from that route's position
     order: key               # key or none
     on_failure: release      # release or hold later messages of the key
-    #tenant_header: tenant   # the values of this header take turns
+    #tenant_header: tenant   # fair scheduling by this header
     fair_queue: false        # standard SQS, SNS: the tenant is the group
     encoding: raw            # on AWS: raw, or base64 if not text
     format: plain            # plain or cloudevents
@@ -62,19 +62,19 @@ routes:
     #dataref: true           # CloudEvents: a large payload's event has no data
     #large_payloads: {to: s3://shop/payloads, above: 128KiB, keep: 720h}
     #large_payloads: {to: s3://shop, region: eu-west-1, encryption: aws:kms, kms_key: KEY_ARN}
-    rate: 0                  # messages a second for each relay; 0: no limit
+    rate: 0                  # messages per second per relay; 0: no limit
     total_rate: 0            # the same for all relays together
-    concurrency: 8           # publish calls at the same time
+    concurrency: 8           # concurrent publish calls
     #publish_timeout: 7.5s   # half of the lease; none for a webhook
     inbox_retention: keep    # how long consumers remember messages
-    receipts: false          # store where messages are at the broker
+    receipts: false          # store the broker's message id or offset
     #consumers: [{name: billing, inbox: "sqlite:billing.db", since: 2026-11-30}]
     #consumers: [{name: mail, inbox_file: url.txt, topics: [orders]}]
     #consumers: [{name: tax, inbox_file: url.txt, inbox_schema: tax, inbox_retention: 720h}]
     retry:
       #max_attempts: 10      # if unset, 401 and 403 count only after a day
-      initial: 1s            # the first wait
-      factor: 2              # each wait is twice as long as the last
-      max: 5m                # the longest wait
+      initial: 1s            # first backoff delay
+      factor: 2              # backoff multiplier
+      max: 5m                # maximum delay
       jitter: 0.2            # up to 20 % longer or shorter, at random
   - {name: audit, topics: ["**"], to: sns://audit.fifo}

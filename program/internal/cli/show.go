@@ -22,12 +22,12 @@ import (
 
 type showCommand struct {
 	adminFlags
-	Message string `arg:"" help:"The message's id, or its place (SHARD/NUMBER, such as 2/4711)."`
+	Message string `arg:"" help:"Message id, or message reference (SHARD/NUMBER, such as 2/4711)."`
 	Payload bool   `help:"Print only the payload, byte for byte. On a terminal, unprintable characters are escaped."`
 }
 
 func (*showCommand) Help() string {
-	return `Shows everything about a message, and its state on each route that takes it. A message is found at once by its place, but an id can take longer, because ids have no index.
+	return `Lookup by reference is immediate. Lookup by id can take longer, because ids are not indexed.
 
 Examples:
 

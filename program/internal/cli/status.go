@@ -27,11 +27,11 @@ type statusCommand struct {
 }
 
 func (*statusCommand) Help() string {
-	return `First lists the problems, causes before their effects, each with the command that helps. Then it shows each route: how many messages wait and for how long, how many have failed, and which relays serve it. The keys and tenants with the largest backlog, the main causes of failures and the blocked keys follow.
+	return `Lists problems first, causes before effects, each with a suggested command. Then it shows each route's backlog, failures and relays, followed by hot keys and tenants, the main causes of failures, and blocked keys.
 
 PENDING counts the messages of the route's topics. ~ marks an estimate, and + means at least. If relays work on a backlog, status looks again after 2 seconds, and tells the trend and the time left.
 
-With the settings of a fleet it prints one line for each database. --db NAME shows all about one.
+For a fleet, it prints one line per database. --db NAME shows the details of one.
 
 Examples:
 

@@ -11,19 +11,21 @@ import (
 )
 
 type webhookCommand struct {
-	Test webhookTest `cmd:"" help:"Send one signed message, and show what a relay would make of the answer."`
+	Test webhookTest `cmd:"" help:"Send a signed test message and explain the response."`
 }
 
 type webhookTest struct {
-	URL     string `arg:"" help:"The destination, as a route has it: https://host/path#secret_file=FILE."`
-	Topic   string `default:"postrider.test" help:"Topic of the message (${default})."`
-	Key     string `default:"test" help:"Key of the message (${default})."`
-	Type    string `default:"postrider.test" help:"Type of the message (${default})."`
-	Payload string `default:"{\"type\":\"postrider.test\",\"data\":{}}" placeholder:"JSON" help:"Body of the request."`
+	URL     string `arg:"" help:"Destination, as in a route: https://host/path#secret_file=FILE."`
+	Topic   string `default:"postrider.test" help:"Message topic (default: ${default})."`
+	Key     string `default:"test" help:"Message key (default: ${default})."`
+	Type    string `default:"postrider.test" help:"Message type (default: ${default})."`
+	Payload string `default:"{\"type\":\"postrider.test\",\"data\":{}}" placeholder:"JSON" help:"Request body."`
 }
 
 func (*webhookTest) Help() string {
-	return `Sends one message as a relay does, without a database. Exit code 0 means that the receiver has accepted it.
+	return `Sends one message as a relay would, without a database.
+
+Exit code 0 means that the receiver accepted the message.
 
 Example:
 
