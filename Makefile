@@ -12,7 +12,7 @@ RUN ?=#            of which tests: a regular expression
 DURATION ?=#       of the random load and faults in `make soak`: such as 2h; half an hour unless it is set
 ARGS ?=#           for `make demo`
 BENCH_ARGS ?=#     for `make bench`: sections, then flags; -h lists them
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION ?=#        for `make build`: overrides the version in program/internal/version
 
 MODULES := . examples/orders examples/stacks test bench
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -101,7 +101,7 @@ compat: ## That programs written against a released Go API still compile
 .PHONY: soak
 soak: tools ## The tests at full size, for hours; takes PACKAGES and RUN; DURATION=2h of random load and faults
 	@mkdir -p .artifacts
-	@echo "POSTRIDER_TEST_SIZE=full POSTRIDER_TEST_DURATION=$(DURATION) $(TEST) -count=1 -timeout 8h $(PACKAGES)   # $$(date -u +%FT%TZ), commit $(VERSION)" | tee .artifacts/soak.txt
+	@echo "POSTRIDER_TEST_SIZE=full POSTRIDER_TEST_DURATION=$(DURATION) $(TEST) -count=1 -timeout 8h $(PACKAGES)   # $$(date -u +%FT%TZ), commit $$(git describe --always --dirty)" | tee .artifacts/soak.txt
 	POSTRIDER_TEST_SIZE=full POSTRIDER_TEST_DURATION=$(DURATION) $(WITH) $(TEST) -count=1 -timeout 8h -json $(PACKAGES) | $(REPORT) -v | tee -a .artifacts/soak.txt
 
 .PHONY: bench

@@ -5,7 +5,7 @@
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
-ARG VERSION=devel
+ARG VERSION
 RUN CGO_ENABLED=0 go build -buildvcs=false -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /out/ ./cmd/postrider ./examples/orders \
 	&& mkdir /data
 

@@ -4,6 +4,7 @@ package version
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"strings"
@@ -13,6 +14,17 @@ import (
 var Linked struct{ Version, Commit, Date string }
 
 const module = "github.com/postrider/postrider"
+
+// source is the version of this source tree. Builds without a tag report it.
+const source = "v0.4.0"
+
+// tagOf returns a module version, unless the go command made it up: https://go.dev/ref/mod#pseudo-versions.
+func tagOf(version string) string {
+	if regexp.MustCompile(`^\(devel\)$|\d{14}-[0-9a-f]{12}`).MatchString(version) {
+		return ""
+	}
+	return version
+}
 
 // Describe returns the version and what is known about the build.
 func Describe() string {
@@ -33,11 +45,11 @@ func Build() (v, c, d string) {
 	v, c, d = Linked.Version, Linked.Commit, Linked.Date
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
-		return cmp.Or(v, "devel"), c, d
+		return cmp.Or(v, source), c, d
 	}
 	for _, dependency := range info.Deps {
 		if dependency.Path == module { // the other records describe the program that embeds us
-			return cmp.Or(v, strings.Trim(dependency.Version, "()"), "devel"), c, d
+			return cmp.Or(v, strings.TrimPrefix(dependency.Version, "(devel)"), source), c, d
 		}
 	}
 	modified := false
@@ -55,9 +67,5 @@ func Build() (v, c, d string) {
 	if modified {
 		revision += "+changes"
 	}
-	main := info.Main.Version
-	if main == "(devel)" {
-		main = ""
-	}
-	return cmp.Or(v, main, "devel"), cmp.Or(c, revision), cmp.Or(d, time)
+	return cmp.Or(v, tagOf(info.Main.Version), source), cmp.Or(c, revision), cmp.Or(d, time)
 }

@@ -70,7 +70,7 @@ func onAPIServer(t *testing.T) {
 	must(t, err)
 	plain, err := os.ReadFile(plainManifest)
 	must(t, err)
-	for _, text := range []string{released, string(plain), strings.ReplaceAll(string(plain), ":devel", ":2")} {
+	for _, text := range []string{released, string(plain), strings.ReplaceAll(string(plain), "/postrider:", "/postrider:next-")} {
 		s.must(text, "apply", "--filename=-")
 	}
 	s.admitPods("deployments")
