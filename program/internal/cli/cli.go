@@ -54,6 +54,7 @@ type cli struct {
 	Completion completionCommand `cmd:"" group:"other" help:"Print a shell completion script."`
 
 	ProveRelay proveRelay      `cmd:"" hidden:""`
+	Worker     workerCommand   `cmd:"" hidden:""`
 	Complete   completeCommand `cmd:"" hidden:""`
 }
 

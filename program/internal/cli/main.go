@@ -70,7 +70,7 @@ func run(p *process, args []string) int {
 		command, _ := commandOf(parser, args)
 		return report(p, advice.Usage(errors.New(config.Redact(err.Error())), "postrider "+command+"--help lists the commands and flags"))
 	}
-	if command := ctx.Command(); command != "relay" && command != "tail" { // the other commands end at once, or handle signals themselves
+	if command := ctx.Command(); command != "relay" && command != "tail" && command != "worker" { // the other commands end at once, or handle signals themselves
 		p.restoreSignals()
 	}
 	ctx.BindTo(context.Background(), (*context.Context)(nil))

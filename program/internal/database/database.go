@@ -13,6 +13,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/doctor"
 	"github.com/postrider/postrider/program/internal/fleet"
@@ -64,6 +65,11 @@ type Database interface {
 	Inspect(ctx context.Context, shard int) ([]admin.LogProblem, error)
 	// Start starts the store's work in the background. Call stop after the relay has ended.
 	Start(ctx context.Context) (stop func(), err error)
+	// Inbox returns the inbox in this database.
+	Inbox() inbox.Forgetter
+	// ExpireLeases fences an owner's leases and makes them expire now. Unlike after Lease.Close, the
+	// next owner counts a crash.
+	ExpireLeases(ctx context.Context, route, owner string) error
 }
 
 // ErrInDoubt means that a transaction may have committed, although there was an error.

@@ -189,12 +189,7 @@ func Routes(ctx context.Context, c *config.Config, out io.Writer, closed func(er
 			wrong = append(wrong, fmt.Errorf("%s: route %s: %w", r.At, r.Name, err))
 			continue
 		}
-		made = append(made, relay.Route{
-			Name: r.Name, Topics: r.Topics, Publisher: publisher,
-			To: r.To.String(), Continue: r.Continue, Receipts: r.Receipts, TenantHeader: r.TenantHeader,
-			Start: relay.Start(r.Start), Order: relay.Order(r.Order), OnFailure: relay.OnFailure(r.OnFailure),
-			Retry: retry(r), InboxRetention: r.InboxRetention, Rate: r.Rate, TotalRate: r.TotalRate, Concurrency: r.Concurrency, PublishTimeout: r.PublishTimeout,
-		})
+		made = append(made, Route(r, publisher))
 	}
 	if err := errors.Join(wrong...); err != nil {
 		return nil, nil, advice.Usage(errors.Join(err, known.Close()), "")
@@ -212,6 +207,16 @@ func Routes(ctx context.Context, c *config.Config, out io.Writer, closed func(er
 		stop()
 		return known.Close()
 	}, nil
+}
+
+// Route converts a configured route.
+func Route(r *config.Route, publisher outbox.Publisher) relay.Route {
+	return relay.Route{
+		Name: r.Name, Topics: r.Topics, Publisher: publisher,
+		To: r.To.String(), Continue: r.Continue, Receipts: r.Receipts, TenantHeader: r.TenantHeader,
+		Start: relay.Start(r.Start), Order: relay.Order(r.Order), OnFailure: relay.OnFailure(r.OnFailure),
+		Retry: retry(r), InboxRetention: r.InboxRetention, Rate: r.Rate, TotalRate: r.TotalRate, Concurrency: r.Concurrency, PublishTimeout: r.PublishTimeout,
+	}
 }
 
 // retry converts the retry settings. In the settings, a jitter of 0 means none. For the

@@ -45,6 +45,9 @@ func (s *shared) assemble(ctx context.Context, c *config.Config, name string, o 
 	defer endGuard()
 
 	routes, metrics := slices.Clone(s.routes), prometheus.Registerer(s.registry)
+	if s.handler.Open != nil {
+		routes = append(routes, s.handler.route(c, db, store))
+	}
 	if name == "" {
 		s.traces.add(routes)
 	} else {
@@ -61,7 +64,7 @@ func (s *shared) assemble(ctx context.Context, c *config.Config, name string, o 
 			routes[i].Publisher = timings.Publisher(r.Name, r.Publisher)
 		}
 	}
-	rl, err := newRelay(c, store, routes, logger)
+	rl, err := s.newRelay(c, store, routes, logger)
 	if err != nil {
 		return err
 	}
@@ -104,7 +107,7 @@ func open(ctx context.Context, c *config.Config, o database.Opening) (database.D
 	return databases.OpenMigrated(ctx, c, o)
 }
 
-func newRelay(c *config.Config, store relay.Store, routes []relay.Route, logger *slog.Logger) (*relay.Relay, error) {
+func (s *shared) newRelay(c *config.Config, store relay.Store, routes []relay.Route, logger *slog.Logger) (*relay.Relay, error) {
 	keep := c.Retention
 	if !c.RetentionSet && keep.Sent == relay.DefaultRetentionSent {
 		keep.Sent = 0
@@ -115,6 +118,7 @@ func newRelay(c *config.Config, store relay.Store, routes []relay.Route, logger 
 	}
 	r, err := relay.New(relay.Config{
 		Store: store, Routes: routes, Lease: c.Lease, Retention: keep, Logger: logger, Command: c.Command,
+		Owner: s.handler.Owner, Drain: s.handler.Drain,
 		Limits: relay.Limits{InFlightMessages: c.Limits.InFlightMessages, InFlightBytes: int64(c.Limits.InFlightBytes), ParkedPending: parked},
 	})
 	if err != nil {

@@ -48,6 +48,7 @@ type Options struct {
 type shared struct {
 	Options
 	routes    []relay.Route // all databases share their publishers
+	handler   Handler       // set by RunHandler, instead of routes
 	guard     guard
 	traces    *traces
 	listener  net.Listener // nil: there is no HTTP

@@ -1,0 +1,117 @@
+package worker
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/program/internal/version"
+)
+
+// The keys of the configuration file that apply to a worker.
+var (
+	routeKeys   = []string{"concurrency", "continue", "inbox_retention", "on_failure", "order", "rate", "retry", "start", "tenant_header", "total_rate"}
+	settingKeys = []string{"dashboard", "direct_database", "http", "lease", "limits", "log_level", "retention", "schema", "source", "wal"}
+)
+
+// config validates the options. It presents them to config.Load as a file, so both have the same rules.
+func (s start) config(environ []string) (*config.Config, error) {
+	if err := s.check(); err != nil {
+		return nil, err
+	}
+	route := map[string]any{"name": s.Name, "topics": s.Topics, "to": "stdout:"} // the destination is replaced below
+	file := map[string]any{"http": "off", "source": config.SourcePoll, "log_level": "warn", "routes": []any{route}}
+	if err := errors.Join(merge(route, s.Route, routeKeys), merge(file, s.Settings, settingKeys)); err != nil {
+		return nil, err
+	}
+	flags := map[string]string{"database": s.DatabaseURL} // suggested commands repeat the flags
+	if schema, ok := file["schema"].(string); ok {
+		delete(file, "schema")
+		if schema != config.DefaultSchema {
+			flags["schema"] = schema
+		}
+	}
+	text, err := json.Marshal(file)
+	if err != nil {
+		return nil, err
+	}
+	literal := bytes.ReplaceAll(text, []byte("$"), []byte("$$"))
+	c, err := config.Load(config.Input{
+		Flags: flags, Environ: slices.DeleteFunc(slices.Clone(environ), isSetting), Database: true, Routes: true,
+		ReadFile: func(name string) ([]byte, error) {
+			if name != config.DefaultFile {
+				return clean.ReadFile(name)
+			}
+			return literal, nil
+		},
+	})
+	if invalid, ok := errors.AsType[*config.Error](err); ok {
+		nameOptions(invalid.Problems)
+	}
+	if err != nil {
+		return nil, err
+	}
+	nameOptions(c.Warnings)
+	r := &c.Routes[0]
+	if r.InboxRetention == time.Nanosecond { // how config represents 0s
+		return nil, errors.New("inbox_retention: with 0s the inbox could not detect duplicates; use a duration such as 720h, or keep")
+	}
+	c.File, r.To, r.PublishTimeout = "", config.Destination{Scheme: "handler", Name: r.Name}, 0
+	return c, nil
+}
+
+func (s start) check() error {
+	switch {
+	case s.Type != "start":
+		return errors.New(`the first line must have the type "start"; see docs/design/worker.md`)
+	case s.Protocol != protocolVersion:
+		return fmt.Errorf("the package uses worker protocol %d, but postrider %s uses %d; install the same version of both", s.Protocol, version.Describe(), protocolVersion)
+	case s.Timeout < 0 || s.Drain < 0:
+		return errors.New("timeout and drain must not be negative")
+	case s.Name != clean.Trim(s.Name): // config would trim it, but the parent's inbox records would not
+		return fmt.Errorf("name: %q has surrounding whitespace; remove it", s.Name)
+	}
+	return nil
+}
+
+// merge copies the options that are not null.
+func merge(into, options map[string]any, allowed []string) error {
+	dropNulls(options)
+	for _, key := range slices.Sorted(maps.Keys(options)) {
+		if !slices.Contains(allowed, key) {
+			return fmt.Errorf("unknown option %q; use one of: %s", key, strings.Join(allowed, ", "))
+		}
+		into[key] = options[key]
+	}
+	return nil
+}
+
+func dropNulls(options map[string]any) {
+	maps.DeleteFunc(options, func(_ string, value any) bool {
+		section, isSection := value.(map[string]any)
+		dropNulls(section)
+		return value == nil || isSection && len(section) == 0
+	})
+}
+
+// isSetting reports whether a variable configures a standalone relay. The login command applies
+// only if the database URL asks for it.
+func isSetting(variable string) bool {
+	return strings.HasPrefix(variable, "POSTRIDER_") && !strings.HasPrefix(variable, login.CommandVariable+"=")
+}
+
+// nameOptions replaces flags and file positions, which the user never wrote, with option names.
+func nameOptions(problems []config.Problem) {
+	names := strings.NewReplacer("--db", "database URL", "--", "", "routes[0].", "")
+	for i, p := range problems {
+		problems[i] = config.Problem{Setting: names.Replace(p.Source + p.Setting), What: p.What, Mend: p.Mend}
+	}
+}

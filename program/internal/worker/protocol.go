@@ -1,0 +1,79 @@
+package worker
+
+import (
+	"math"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// protocolVersion changes only when an existing parent could no longer use this binary.
+const protocolVersion = 1
+
+// start is the parent's first line.
+type start struct {
+	Type        string         `json:"type"`
+	Protocol    int            `json:"protocol"`
+	DatabaseURL string         `json:"database_url"`
+	Name        string         `json:"name"`
+	Topics      []string       `json:"topics"`
+	Route       map[string]any `json:"route"`
+	Settings    map[string]any `json:"settings"`
+	Timeout     millis         `json:"timeout_ms"`
+	Drain       millis         `json:"drain_ms"`
+	Owner       string         `json:"owner"`
+}
+
+// input is any later line from the parent.
+type input struct {
+	Type    string `json:"type"`
+	Call    int64  `json:"call"`
+	Outcome string `json:"outcome"`
+	Error   string `json:"error"`
+	Delay   millis `json:"delay_ms"`
+}
+
+// output is any line to the parent, except a log record.
+type output struct {
+	Type      string   `json:"type"`
+	Protocol  int      `json:"protocol,omitempty"`
+	Version   string   `json:"version,omitempty"`
+	Owner     string   `json:"owner,omitempty"`
+	Call      int64    `json:"call,omitempty"`
+	Message   *message `json:"message,omitempty"`
+	Error     string   `json:"error,omitempty"`
+	Retryable *bool    `json:"retryable,omitempty"`
+}
+
+// message has the fields that a consumer would get from a broker.
+type message struct {
+	ID          uuid.UUID         `json:"id"`
+	Topic       string            `json:"topic"`
+	Key         string            `json:"key"`
+	Type        string            `json:"type"`
+	ContentType string            `json:"content_type"`
+	Headers     map[string]string `json:"headers"`
+	Payload     []byte            `json:"payload"`
+	Replay      int64             `json:"replay"`
+}
+
+// messageOf converts m so that no field is encoded as null.
+func messageOf(m outbox.Message) *message {
+	if m.Headers == nil {
+		m.Headers = map[string]string{}
+	}
+	if m.Payload == nil {
+		m.Payload = []byte{}
+	}
+	return &message{m.ID, m.Topic, m.Key, m.Type, m.ContentType, m.Headers, m.Payload, m.Replay}
+}
+
+// millis is a duration in milliseconds.
+type millis float64
+
+// duration saturates instead of overflowing.
+func (m millis) duration() time.Duration {
+	return time.Duration(min(max(float64(m), 0)*float64(time.Millisecond), math.MaxInt64/4))
+}

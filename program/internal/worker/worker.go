@@ -1,0 +1,181 @@
+// Package worker is the relay that the Node.js and Python packages run as a child process. Its one
+// route delivers to a handler in the parent. docs/design/worker.md describes the protocol.
+package worker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/owner"
+	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/program/internal/service"
+	"github.com/postrider/postrider/program/internal/texts"
+	"github.com/postrider/postrider/program/internal/version"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	// pingsPerLease is also the number of unanswered pings after which the parent counts as blocked.
+	// Unlike a clock, a count ignores the time in which both processes were suspended.
+	pingsPerLease = 4
+	// lastSettle lets the relay save the results that a dead parent had already reported.
+	lastSettle = 300 * time.Millisecond
+	// abandonTimeout limits the attempt to expire the leases. Otherwise they run out by themselves.
+	abandonTimeout = 3 * time.Second
+)
+
+var errUnresponsive = errors.New("the worker process does not respond")
+
+// Process is what a worker uses of its process.
+type Process struct {
+	Stdin   io.Reader
+	Stdout  io.Writer
+	Environ []string
+	// Configured is called once, with the validated configuration.
+	Configured func(*config.Config)
+}
+
+// Run serves the parent until it asks to stop or dies. The parent has been sent the returned error.
+// The process must exit afterwards: if the parent has died, the relay is deliberately left running,
+// because a graceful stop would hide the crash from poison message detection.
+func Run(ctx context.Context, process Process) error {
+	p := connect(ctx, process.Stdin, process.Stdout)
+	defer p.close()
+	p.send(output{Type: "hello", Protocol: protocolVersion, Version: version.Describe()})
+	err := serve(p, process)
+	if err == nil {
+		return nil
+	}
+	text, retryable := texts.OneText(err), true
+	if failure, ok := errors.AsType[*advice.Failure](err); ok {
+		if retryable = failure.Code != advice.ExitUsage; failure.Next != "" {
+			text += "; " + failure.Next
+		}
+	}
+	p.send(output{Type: "fatal", Error: text, Retryable: &retryable})
+	return &advice.AlreadySaid{Err: err}
+}
+
+// worker runs a relay for as long as the parent responds.
+type worker struct {
+	parent *parent
+	start  start
+	config *config.Config
+	log    *slog.Logger
+	ready  sync.Once
+}
+
+func serve(p *parent, process Process) (err error) {
+	w := &worker{parent: p}
+	select {
+	case w.start = <-p.started:
+	case <-p.alive.Done():
+		return context.Cause(p.alive)
+	}
+	if w.start.Type == "stop" {
+		return nil
+	}
+	if w.config, err = w.start.config(process.Environ); err != nil {
+		return advice.Usage(err, "")
+	}
+	process.Configured(w.config)
+	w.start.Owner = cmp.Or(w.start.Owner, owner.New())
+	w.log = newLogger(p, w.config.Log.Level)
+	service.Warn(w.log, w.config.Warnings)
+	for {
+		if err := w.supervise(w.startRelay()); !errors.Is(err, errUnresponsive) {
+			return err
+		}
+		select {
+		case <-p.heard:
+		case <-p.alive.Done():
+			return context.Cause(p.alive)
+		}
+	}
+}
+
+// running is one run of the relay.
+type running struct {
+	opened chan opened // has a value once the relay may take leases
+	ended  chan error
+	stop   func() // does not wait for handlers
+}
+
+type opened struct {
+	db    database.Database
+	store relay.Store
+}
+
+func (w *worker) startRelay() running {
+	ctx, cancel := context.WithCancel(w.parent.stopping)
+	detached := make(chan struct{})
+	r := running{opened: make(chan opened, 1), ended: make(chan error, 1), stop: func() { close(detached); cancel() }}
+	handler := service.Handler{Owner: w.start.Owner}
+	if grace := w.start.Drain.duration(); grace > 0 {
+		handler.Drain = grace + min(grace, 5*time.Second) // relay.Config.Drain includes the time to save outcomes
+	}
+	handler.Open = func(db database.Database, store relay.Store) outbox.Publisher {
+		r.opened <- opened{db, store}
+		w.ready.Do(func() { w.parent.send(output{Type: "ready", Owner: w.start.Owner}) })
+		return &publisher{parent: w.parent, route: &w.config.Routes[0], db: db, log: w.log, timeout: w.start.Timeout.duration(), detached: detached}
+	}
+	go func() { r.ended <- service.RunHandler(ctx, w.config, w.log, handler) }()
+	return r
+}
+
+// supervise returns when the relay has ended, or the parent is dead or blocked.
+func (w *worker) supervise(r running) error {
+	pings := time.NewTicker(w.config.Lease / pingsPerLease)
+	defer pings.Stop()
+	for unanswered := 0; unanswered <= pingsPerLease; unanswered++ {
+		select {
+		case err := <-r.ended:
+			return err
+		case <-w.parent.alive.Done():
+			if w.parent.leftCleanly() {
+				return <-r.ended
+			}
+			time.Sleep(lastSettle)
+			w.abandon(r)
+			return context.Cause(w.parent.alive)
+		case <-pings.C:
+		}
+		select {
+		case <-w.parent.heard:
+			unanswered = 0
+		default:
+		}
+		w.parent.send(output{Type: "ping"})
+	}
+	w.log.Warn("the worker process was blocked or frozen for longer than the lease, so it released its shards; avoid blocking calls or raise the lease", "route", w.start.Name, "lease", w.config.Lease)
+	w.abandon(r)
+	r.stop()
+	<-r.ended // without leases it cannot save outcomes, but the inbox has them
+	return errUnresponsive
+}
+
+// abandon lets other workers take over now, as they would one lease after a crash.
+func (w *worker) abandon(r running) {
+	if len(r.opened) == 0 {
+		return
+	}
+	o := <-r.opened
+	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
+	defer cancel()
+	var err error
+	if members, ok := wrap.As[relay.Sharer](o.store); ok {
+		err = members.Leave(ctx, w.start.Owner)
+	}
+	if err := errors.Join(err, o.db.ExpireLeases(ctx, w.start.Name, w.start.Owner)); err != nil {
+		w.log.Warn("cannot release the shards; other workers take over when the leases expire", "error", err)
+	}
+}
