@@ -35,7 +35,7 @@ func TestDocumentedDoctor(t *testing.T) {
 		t.Fatalf("exit code %d, %v: %s", code, err, screen)
 	}
 	shown := 0
-	for _, block := range blocksOf(t, "../../docs/operate/runbook.md", "text", "Check the setup") {
+	for _, block := range blocksOf(t, "../../docs/operate/status.md", "text", "Check the setup") {
 		for line := range strings.Lines(block) {
 			if line == "…\n" {
 				continue
