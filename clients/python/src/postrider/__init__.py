@@ -1,28 +1,38 @@
-"""The transactional outbox and the inbox of Postrider, for psycopg 3, SQLAlchemy 2 and Django.
+"""The transactional outbox and the inbox of Postrider, for psycopg, SQLAlchemy 2 and Django.
 
 `postrider.aio` has the same functions for async connections, also those of asyncpg.
 """
 
+from ._attempt import cancelled
 from ._decode import from_kafka, from_sqs
 from ._drivers import NoTransactionError, Tx
+from ._errors import PermanentError, Snooze, UnavailableError, WorkerError
 from ._message import Message, Received
 from ._receivers import webhook_view
-from ._sync import enqueue, enqueued, forget, lock_keys, once
+from ._sync import enqueue, enqueued, forget, lock_keys, migrate, once
 from ._webhook import WebhookError, verify_webhook
+from ._work import work
 
 __all__ = [
     "Message",
     "NoTransactionError",
+    "PermanentError",
     "Received",
+    "Snooze",
     "Tx",
+    "UnavailableError",
     "WebhookError",
+    "WorkerError",
+    "cancelled",
     "enqueue",
     "enqueued",
     "forget",
     "from_kafka",
     "from_sqs",
     "lock_keys",
+    "migrate",
     "once",
     "verify_webhook",
     "webhook_view",
+    "work",
 ]

@@ -9,13 +9,19 @@ perhaps nobody commits.
 
 import inspect
 import sys
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 from typing import Any, Protocol
 
+from . import _deadlocks, _session_routing, _uncommitted
+from ._schema import Migration
 from ._sql import Statement
 
 _MYSQL = ("mysql", "mariadb")
+_INTRANS, _INERROR = 2, 3  # libpq's PGTransactionStatusType
+_NO_COMMIT = "a handler must not commit, because its changes must commit together with the inbox record"
+_ROLLED_BACK = "the server has rolled this transaction back, as after a deadlock: roll back, and repeat all of it"
 
 
 class NoTransactionError(RuntimeError):
@@ -40,10 +46,11 @@ AsyncTx = _AsyncCommits | _AsyncpgConnection
 
 
 class Driver:
-    """In an async driver, `is_open` and `run` return awaitables, and `block` is for `async with`."""
+    """In an async driver, `is_open`, `run` and `migrate` return awaitables, and `block` is for `async with`."""
 
     advice: str  # how to begin a transaction
     is_async = False
+    autobegin = False  # whether is_open may let SQLAlchemy begin the transaction
 
     def __init__(self, tx: Any) -> None:
         self.tx = tx
@@ -54,12 +61,49 @@ class Driver:
     def run(self, statement: Statement) -> Any:
         raise NotImplementedError
 
+    def migrate(self, migration: Migration) -> Any:
+        raise NotImplementedError
+
     def block(self) -> Any:
         """Return a context manager for a transaction, or for a savepoint if one is open."""
         return self.tx.transaction()
 
+    def forbid_commit(self) -> AbstractContextManager[None]:
+        """Return a context manager in which commit() raises, unless the driver's `block` already ensures that."""
+        return nullcontext()
+
+    def is_known_intact(self) -> bool:
+        """Whether the driver can tell, without a round trip, that the transaction has neither failed nor ended."""
+        return False
+
+    def needs_commit(self) -> bool:
+        """Whether no `with` block is known to commit the open transaction."""
+        return False
+
     def refusal(self) -> NoTransactionError:
         return NoTransactionError(f"no transaction is open: call this inside {self.advice}")
+
+
+@contextmanager
+def _without_commit(*targets: object) -> Iterator[None]:
+    def refuse() -> None:
+        raise RuntimeError(f"{_NO_COMMIT}: remove commit(), or use a Session's flush()")
+
+    overrides = [(vars(target), vars(target).get("commit")) for target in targets]
+    for attributes, _ in overrides:
+        attributes["commit"] = refuse
+    try:
+        yield
+    finally:
+        for attributes, previous in overrides:
+            del attributes["commit"]
+            if previous:
+                attributes["commit"] = previous
+
+
+def check_database(kind: str) -> None:
+    if kind in ("sqlite", "oracle", "mssql", "microsoft"):
+        raise TypeError(f"this connection is to {kind}: the package needs PostgreSQL, MySQL or MariaDB, also in tests")
 
 
 class Psycopg(Driver):
@@ -72,7 +116,17 @@ class Psycopg(Driver):
         return self.has_begun()
 
     def has_begun(self) -> bool:
-        return self.tx.info.transaction_status.name in ("INTRANS", "INERROR")
+        return self.tx.pgconn.transaction_status in (_INTRANS, _INERROR)
+
+    def forbid_commit(self) -> AbstractContextManager[None]:
+        return _without_commit(self.tx)
+
+    def is_known_intact(self) -> bool:
+        # Outside of a block, the handler could have called rollback() and begun another transaction.
+        return not self.needs_commit() and self.tx.pgconn.transaction_status == _INTRANS
+
+    def needs_commit(self) -> bool:
+        return getattr(self.tx, "_num_transactions", None) == 0
 
     def run(self, statement: Statement) -> Any:
         from psycopg import Cursor, rows
@@ -80,6 +134,12 @@ class Psycopg(Driver):
         # Not the connection's factories. Not prepared, which a pooler may not support.
         with Cursor(self.tx, row_factory=rows.tuple_row) as cursor:
             return cursor.execute(*statement.unprepared(), prepare=False).fetchall()[0][0]
+
+    def migrate(self, migration: Migration) -> Any:
+        statements = migration.for_postgresql(own_transaction=not self.is_open())
+        with self.block():
+            for sql in statements:
+                self.tx.execute(sql, prepare=False)
 
 
 class AsyncPsycopg(Psycopg):
@@ -99,6 +159,70 @@ class AsyncPsycopg(Psycopg):
             await cursor.execute(*statement.unprepared(), prepare=False)
             return (await cursor.fetchall())[0][0]
 
+    async def migrate(self, migration: Migration) -> None:
+        statements = migration.for_postgresql(own_transaction=not await self.is_open())
+        async with self.block():
+            for sql in statements:
+                await self.tx.execute(sql, prepare=False)
+
+
+class Psycopg2(Driver):
+    advice = "`with conn:`"
+
+    def is_open(self) -> bool:
+        if self.tx.closed:
+            return False
+        if self.tx.info.transaction_status in (_INTRANS, _INERROR):
+            return True
+        # `with conn:` defers BEGIN until the first statement. It shows only by refusing to nest.
+        with suppress(self.tx.ProgrammingError), self.tx:
+            return False
+        return True
+
+    def run(self, statement: Statement) -> Any:
+        return self.execute(*statement.unprepared())[0][0]
+
+    def execute(self, sql: str, parameters: object = None) -> Any:
+        with self.tx.cursor(cursor_factory=sys.modules["psycopg2.extensions"].cursor) as cursor:
+            cursor.execute(sql, parameters)
+            return cursor.fetchall() if cursor.description else cursor.rowcount
+
+    def block(self) -> Any:
+        return self.savepoint() if self.is_open() else self.tx
+
+    @contextmanager
+    def savepoint(self) -> Iterator[None]:
+        self.execute("SAVEPOINT postrider")
+        try:
+            yield
+        except BaseException:
+            with suppress(self.tx.Error):  # the transaction is gone or aborted, and the first error says why
+                self.execute("ROLLBACK TO postrider; RELEASE postrider")
+            raise
+        self.execute("RELEASE postrider")
+
+    @contextmanager
+    def forbid_commit(self) -> Iterator[None]:
+        # The methods of this C type cannot be replaced. But COMMIT evaluates a holdable cursor, and this one fails.
+        cursor = f"postrider_{id(self)}"
+        self.execute(f"DECLARE {cursor} CURSOR WITH HOLD FOR SELECT current_setting('{_NO_COMMIT}')")
+        try:
+            yield
+        except self.tx.ProgrammingError as error:
+            if _NO_COMMIT in str(error):
+                raise RuntimeError(f"{_NO_COMMIT}: remove commit()") from error
+            raise
+        self.execute(f"CLOSE {cursor}")
+
+    def needs_commit(self) -> bool:
+        return True
+
+    def migrate(self, migration: Migration) -> None:
+        statements = migration.for_postgresql(own_transaction=not self.is_open())
+        with self.block():
+            for sql in statements:
+                self.execute(sql)
+
 
 class Asyncpg(Driver):
     advice = "`async with conn.transaction():`"
@@ -113,31 +237,60 @@ class Asyncpg(Driver):
     def run(self, statement: Statement) -> Any:
         return self.tx.fetchval(statement.sql("$1"), statement.parameter)
 
+    async def migrate(self, migration: Migration) -> None:
+        own_transaction = not await self.is_open()
+        async with self.block() if own_transaction else nullcontext():
+            for sql in migration.for_postgresql(own_transaction):
+                await self.tx.execute(sql)
+
 
 class SQLAlchemy(Driver):
     advice = "`with session.begin():` or `with engine.begin():`, and not with the isolation level AUTOCOMMIT"
 
+    def __init__(self, tx: Any) -> None:
+        super().__init__(tx)
+        self.sync: Any = getattr(tx, "sync_session", None) or getattr(tx, "sync_connection", tx)
+        self.is_session = is_instance(self.sync, "sqlalchemy.orm", "Session")
+        self.used: Any = None  # the connection of the last statement
+
+    def connection(self) -> Any:
+        self.used = _session_routing.connection_of(self.sync) if self.is_session else self.sync
+        check_database(self.used.dialect.name)
+        return self.used
+
     def is_open(self) -> Any:
-        if not self.tx.in_transaction():
+        if not self.autobegin and not self.sync.in_transaction():
             return False
-        connection = self.tx.connection() if _is(self.tx, "sqlalchemy.orm", "Session") else self.tx
-        if connection.dialect.name in _MYSQL:  # its drivers have no common way to tell
-            return not connection.exec_driver_sql("SELECT @@autocommit").scalar()
+        connection = self.connection()
+        if connection.dialect.name in _MYSQL:
+            if _deadlocks.lost_in_sqlalchemy(connection, partial(self.execute, connection)):
+                raise NoTransactionError(_ROLLED_BACK)
+            return not connection.exec_driver_sql("SELECT @@autocommit").scalar()  # its drivers have no common flag
         return not connection.connection.dbapi_connection.autocommit  # begin() does nothing then
 
     def run(self, statement: Statement) -> Any:
         from sqlalchemy import text
 
-        connection = self.tx
-        if _is(self.tx, "sqlalchemy.orm", "Session"):
-            # Pending changes go first: their row locks give the messages of a key the order of the commits.
-            # A listener of flush events may not flush.
-            if self.tx.autoflush and not getattr(self.tx, "_flushing", False):
-                self.tx.flush()
-            connection = self.tx.connection()
+        # Pending changes go first: their row locks give the messages of a key the order of the commits.
+        # A listener of flush events may not flush.
+        if self.is_session and self.sync.autoflush and not getattr(self.sync, "_flushing", False):
+            self.sync.flush()
+        connection = self.connection()
+        if self.is_session and statement.needs_data:
+            _session_routing.guard_commit(self.sync)
         if connection.dialect.name in _MYSQL:
-            return statement.run_on_mysql(partial(self.execute, connection))
-        return connection.scalar(text(statement.sql(":p")), {"p": statement.parameter})
+            result = statement.run_on_mysql(partial(self.execute, connection))
+        else:
+            result = connection.scalar(text(statement.sql(":p")), {"p": statement.parameter})
+        if self.is_session and statement.topic:
+            _uncommitted.watch(self.sync, statement.topic)
+        return result
+
+    def forbid_commit(self) -> AbstractContextManager[None]:
+        return _without_commit(self.sync, self.used) if self.is_session else _without_commit(self.sync)
+
+    def needs_commit(self) -> bool:
+        return getattr(self.sync, "_trans_context_manager", None) is None
 
     @staticmethod
     def execute(connection: Any, sql: str, parameters: tuple[object, ...]) -> Any:
@@ -147,19 +300,37 @@ class SQLAlchemy(Driver):
     def block(self) -> Any:
         return self.tx.begin_nested() if self.tx.in_transaction() else self.tx.begin()
 
+    def migrate(self, migration: Migration) -> Any:
+        own_transaction = not self.sync.in_transaction()
+        with self.sync.begin() if own_transaction else nullcontext():
+            connection = self.connection()
+            if connection.dialect.name in _MYSQL:
+                migration.run_on_mysql(partial(self.execute, connection))
+            else:
+                for sql in migration.for_postgresql(own_transaction):
+                    connection.exec_driver_sql(sql)
+
 
 class AsyncSQLAlchemy(SQLAlchemy):
     advice = SQLAlchemy.advice.replace("`with", "`async with")
     is_async = True
 
     async def is_open(self) -> Any:
-        return self.tx.in_transaction() and await self.tx.run_sync(lambda tx: SQLAlchemy(tx).is_open())
+        return await self.tx.run_sync(lambda _: SQLAlchemy.is_open(self))
 
     def run(self, statement: Statement) -> Any:
-        return self.tx.run_sync(lambda tx: SQLAlchemy(tx).run(statement))
+        return self.tx.run_sync(lambda _: SQLAlchemy.run(self, statement))
+
+    def migrate(self, migration: Migration) -> Any:
+        return self.tx.run_sync(lambda _: SQLAlchemy.migrate(self, migration))
 
 
 class Django(Driver):
+    def __init__(self, tx: Any) -> None:
+        is_proxy = is_instance(tx, "django.utils.connection", "ConnectionProxy")  # which all threads share
+        super().__init__(sys.modules["django.db"].connections[tx.alias] if is_proxy else tx)
+        check_database(self.tx.vendor)
+
     @property
     def advice(self) -> str:  # type: ignore[override]
         using = "" if self.tx.alias == "default" else f"using={self.tx.alias!r}"
@@ -167,6 +338,8 @@ class Django(Driver):
 
     def is_open(self) -> Any:
         self.tx.validate_no_broken_transaction()
+        if self.tx.vendor in _MYSQL and self.tx.in_atomic_block and _deadlocks.lost_in_django(self.tx, self.execute):
+            raise NoTransactionError(_ROLLED_BACK)
         # Code that has only the transaction of a TestCase would pass its tests, and fail in production.
         return any(not getattr(block, "_from_testcase", False) for block in self.tx.atomic_blocks)
 
@@ -187,10 +360,25 @@ class Django(Driver):
 
         return atomic(using=self.tx.alias)
 
+    def is_known_intact(self) -> bool:
+        return bool(
+            self.tx.vendor == "postgresql" and self.is_open() and self.tx.connection.info.transaction_status == _INTRANS
+        )
+
+    def migrate(self, migration: Migration) -> None:
+        if self.tx.vendor in _MYSQL:
+            migration.run_on_mysql(self.execute)
+            return
+        statements = migration.for_postgresql(own_transaction=self.tx.get_autocommit())
+        with self.block():
+            for sql in statements:
+                self.execute(sql, ())
+
 
 _DRIVERS: list[tuple[str, str, type[Driver]]] = [
     ("psycopg", "Connection", Psycopg),
     ("psycopg", "AsyncConnection", AsyncPsycopg),
+    ("psycopg2.extensions", "connection", Psycopg2),
     ("asyncpg", "Connection", Asyncpg),  # also the connections of a pool
     ("sqlalchemy", "Connection", SQLAlchemy),
     ("sqlalchemy.orm", "Session", SQLAlchemy),
@@ -201,30 +389,40 @@ _DRIVERS: list[tuple[str, str, type[Driver]]] = [
 ]
 
 
-def _is(value: object, module: str, name: str) -> bool:
+def is_instance(value: object, module: str, name: str) -> bool:
     """Like isinstance, but imports nothing. A module that nobody has imported has no instances."""
-    return isinstance(value, getattr(sys.modules.get(module), name, ()))
+    kind = getattr(sys.modules.get(module), name, ())
+    # asyncpg's metaclass ignores __class__, which is how a proxy such as ddtrace's tells its type.
+    return isinstance(value, kind) or issubclass(value.__class__, kind)
 
 
 def driver_of(tx: Any, *, is_async: bool) -> Driver:
-    if _is(tx, "sqlalchemy.orm", "scoped_session") or _is(tx, "sqlalchemy.ext.asyncio", "async_scoped_session"):
+    if is_instance(tx, "sqlalchemy.orm", "scoped_session") or is_instance(
+        tx, "sqlalchemy.ext.asyncio", "async_scoped_session"
+    ):
         tx = tx()
     given = f"{type(tx).__module__}.{type(tx).__name__}"
     for module, name, driver in _DRIVERS:
-        if not _is(tx, module, name):
+        if not is_instance(tx, module, name):
             continue
         if driver.is_async and not is_async:
             raise TypeError(f"{given} is async: await the function of the same name in postrider.aio")
         if is_async and not driver.is_async:
             raise TypeError(f"{given} is not async: call the function of the same name in postrider")
         return driver(tx)
+    if "sqlite" in given.lower():
+        check_database("sqlite")
+    if given.startswith(("tortoise.backends.asyncpg.", "tortoise.backends.psycopg.")):
+        raise TypeError(
+            "with Tortoise, pass conn of `async with in_transaction() as tx, tx.acquire_connection() as conn:`"
+        )
     if any(name in given.lower() for name in (*_MYSQL, "asyncmy")):
         raise TypeError(
             f"{given} is not supported: on MySQL and MariaDB pass a connection of SQLAlchemy or Django, "
             "or use the SQL of docs/reference/mysql-sql.md"
         )
     raise TypeError(
-        f"{given} is not a connection of psycopg 3, asyncpg, SQLAlchemy or Django, nor a Session: "
+        f"{given} is not a connection of psycopg, asyncpg, SQLAlchemy or Django, nor a Session: "
         "pass the one that has your transaction, not a pool, an engine or a cursor"
     )
 

@@ -2,12 +2,16 @@
 
 import json
 import os
+import sys
 import time
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from typing import Any
 from uuid import UUID
+
+from . import _json
 
 Key = str | int | UUID | None
 
@@ -34,7 +38,7 @@ class Message:
 
 @dataclass(frozen=True, kw_only=True)
 class Received(Message):
-    """A message from a broker, a webhook or `enqueued`. A field that the message does not have is empty."""
+    """A message from a worker, a broker, a webhook or `enqueued`. A field that the message does not have is empty."""
 
     payload: bytes
     key: str = ""
@@ -45,33 +49,13 @@ class Received(Message):
         return json.loads(self.payload)
 
 
-def encode_payload(payload: object) -> tuple[bytes, str]:
+def encode_payload(payload: object, encoder: _json.Encoder) -> tuple[bytes, str]:
     """Return the bytes and the default content type."""
     if isinstance(payload, bytes | bytearray | memoryview):
         return bytes(payload), "application/octet-stream"
     if isinstance(payload, str):
         return payload.encode(), "text/plain; charset=utf-8"
-    text = json.dumps(payload, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_refuse)
-    _check_names(payload)  # after dumps, which refuses cycles
-    return text.encode(), "application/json"
-
-
-def _refuse(value: object) -> None:
-    raise TypeError(
-        f"the payload has a {type(value).__name__}, which JSON lacks: convert it, "
-        'or encode the payload yourself and pass that text with content_type="application/json"'
-    )
-
-
-def _check_names(value: object) -> None:
-    """json.dumps turns the keys 1 and "1" into the same name."""
-    if isinstance(value, dict):
-        if not all(isinstance(name, str) for name in value):
-            raise TypeError("the payload has a dict with a key that is not a str, which JSON would change")
-        value = list(value.values())
-    if isinstance(value, list | tuple):
-        for item in value:
-            _check_names(item)
+    return _json.dumps(payload, encoder).encode(), "application/json"
 
 
 def encode_key(key: Key) -> str:
@@ -131,3 +115,20 @@ def trace_headers() -> dict[str, str]:
     TraceContextTextMapPropagator().inject(headers)
     W3CBaggagePropagator().inject(headers)
     return headers
+
+
+@contextmanager
+def continue_trace(headers: Mapping[str, str]) -> Iterator[None]:
+    """Make the producer's span and baggage current, if the application uses OpenTelemetry."""
+    if not headers or "opentelemetry.context" not in sys.modules:
+        yield
+        return
+    from opentelemetry import context
+    from opentelemetry.baggage.propagation import W3CBaggagePropagator
+    from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
+
+    token = context.attach(W3CBaggagePropagator().extract(headers, TraceContextTextMapPropagator().extract(headers)))
+    try:
+        yield
+    finally:
+        context.detach(token)

@@ -7,7 +7,7 @@ base64, so the connection's character set and sql_mode cannot change them.
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from typing import Any
 from uuid import UUID
@@ -19,6 +19,10 @@ Execute = Callable[[str, tuple[object, ...]], Any]
 _KEY_BUCKETS, _INBOX_BUCKETS = 16384, 4096
 _MAX_BYTES = {"topic": 255, "key": 1024, "type": 255, "content_type": 255}
 _DUPLICATE, _DEADLOCK, _NO_SAVEPOINT, _MARIADB_CHECK_FAILED = 1062, 1213, 1305, 4025
+LOCK_TIMEOUT = 1205
+
+# These roll the whole transaction back. 1020 is a conflict under MariaDB's innodb_snapshot_isolation.
+ROLLBACKS = {_DEADLOCK, 1020}
 
 # The server is full or stops, is read-only, or cannot be reached.
 OUTAGES = {1021, 1040, 1053, 1203} | {1290, 1792, 1836} | {1927, 2002, 2003, 2005, 2006, 2013, 4031}
@@ -30,6 +34,11 @@ def code(error: BaseException) -> int | None:
     if any(kind.__name__ == "DatabaseError" for kind in type(error).__mro__):
         return next((n for n in (getattr(error, "errno", None), *error.args) if isinstance(n, int)), None)
     return None
+
+
+def check_schema(schema: str) -> None:
+    if schema != "postrider":
+        raise ValueError("on MySQL the tables are in the connection's database: remove the argument schema")
 
 
 def _base64(text: str) -> str:
@@ -77,6 +86,33 @@ def record(consumer: str, id: UUID, execute: Execute) -> str:
     lock = """/*M! SET STATEMENT max_statement_time = 10 FOR */
         SELECT /*+ MAX_EXECUTION_TIME(10000) */ bucket FROM postrider_inbox_lock WHERE bucket = %s FOR UPDATE"""
     execute(lock, (crc32(consumer.encode() + id.bytes) % _INBOX_BUCKETS,))
+    return _insert_record(consumer, id, execute)
+
+
+def try_record(consumer: str, id: UUID, execute: Execute) -> str:
+    # It locks no bucket, so a frozen handler delays only its own message. MySQL's shortest wait is a second.
+    execute("SET @postrider_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = 1 /*M! - 1 */", ())
+    restore = "SET innodb_lock_wait_timeout = @postrider_wait"
+    try:
+        recorded = _insert_record(consumer, id, execute)
+    except Exception as error:
+        with suppress(Exception):
+            execute(restore, ())
+        if code(error) in (LOCK_TIMEOUT, _DEADLOCK):
+            return "held"
+        raise
+    execute(restore, ())
+    execute("SAVEPOINT postrider_handler", ())
+    return recorded
+
+
+def release_mark(execute: Execute) -> str:
+    """Fail if the transaction of try_record has ended."""
+    execute("RELEASE SAVEPOINT postrider_handler", ())
+    return "false"
+
+
+def _insert_record(consumer: str, id: UUID, execute: Execute) -> str:
     insert = "INSERT INTO postrider_inbox (consumer, id) VALUES (FROM_BASE64(%s), UNHEX(%s))"
     try:
         execute(insert, (_base64(consumer), id.hex))

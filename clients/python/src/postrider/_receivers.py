@@ -2,14 +2,13 @@
 
 import inspect
 import logging
-import traceback
 from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from typing import Any
 
-from . import _mysql
 from ._drivers import call, call_async
 from ._message import Received
+from ._outage import is_outage
 from ._webhook import TOLERANCE, Secrets, WebhookError, parse_secrets, respond, verify
 
 _MAX_BYTES = 16 << 20
@@ -125,24 +124,6 @@ def _failure(error: Exception, headers: Mapping[str, str]) -> _Answer:
     if isinstance(error, WebhookError):
         return error.status, {**_TEXT, "postrider-error": "permanent"} if error.status == 422 else _TEXT, str(error)
     logging.getLogger("postrider").error("cannot handle the webhook %r", headers.get("webhook-id"), exc_info=error)
-    if _is_outage(error):
+    if is_outage(error):
         return 503, _TEXT, "the database is unavailable; the receiver's log says more"
     return 500, _TEXT, "the handler has failed; the receiver's log says why"
-
-
-def _is_outage(error: BaseException | None) -> bool:
-    """Whether the database cannot be reached or takes no writes. Django and SQLAlchemy keep the driver's error."""
-    for _ in range(10):  # causes can form a ring
-        if error is None:
-            break
-        if code := _mysql.code(error):
-            return code in _mysql.OUTAGES
-        if state := getattr(error, "sqlstate", None) or getattr(error, "pgcode", None):
-            return str(state).startswith(("08", "57P", "53100", "53300", "25006"))
-        if type(error).__module__.startswith("psycopg"):
-            return any(kind.__name__ == "OperationalError" for kind in type(error).__mro__)
-        if isinstance(error, OSError):
-            frames = traceback.walk_tb(error.__traceback__)
-            return any(frame.f_globals.get("__name__") == "asyncpg.connect_utils" for frame, _ in frames)
-        error = error.__cause__
-    return False

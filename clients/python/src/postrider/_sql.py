@@ -15,6 +15,7 @@ from typing import Any
 from uuid import UUID
 
 from . import _mysql
+from ._json import Encoder
 from ._message import (
     Key,
     Message,
@@ -40,10 +41,11 @@ class Statement:
     value: object
     mysql: Callable[[_mysql.Execute], str | None]
     only_row: dict[str, Any] | None = None  # if it enqueues one message
+    topic: str = ""  # of the first message that it enqueues
+    needs_data: bool = False  # it must commit together with the application's data
 
     def run_on_mysql(self, execute: _mysql.Execute) -> str | None:
-        if self.schema != "postrider":
-            raise ValueError("on MySQL the tables are in the connection's database: remove the argument schema")
+        _mysql.check_schema(self.schema)
         return self.mysql(execute)
 
     def sql(self, placeholder: str) -> str:
@@ -65,26 +67,30 @@ class Statement:
         return self.sql("%s"), [self.parameter]
 
 
-def enqueue(messages: Message | Iterable[Message], schema: str) -> tuple[Statement, UUID | list[UUID]]:
+def enqueue(
+    messages: Message | Iterable[Message], schema: str, encoder: Encoder
+) -> tuple[Statement, UUID | list[UUID]]:
     """Return the statement and the ids. All messages are encoded before the first is written."""
     trace = trace_headers()
     one = isinstance(messages, Message | dict | str)  # the last two only to be refused by their own name
-    rows = [_row(m, trace) for m in ([messages] if one else messages)]  # type: ignore[union-attr]
+    rows = [_row(m, trace, encoder) for m in ([messages] if one else messages)]  # type: ignore[union-attr]
     ids = [UUID(row["id"]) for row in rows]
     template = """SELECT count({schema}.enqueue(
             topic, decode(payload, 'base64'), key, type, headers::json, content_type, not_before, expires, id))::text
         FROM json_to_recordset({json}) AS m(topic text, payload text, key text, type text, headers text,
             content_type text, not_before timestamptz, expires timestamptz, id uuid)"""
     only_row = rows[0] if len(rows) == 1 else None
-    return Statement(template, schema, rows, partial(_mysql.enqueue, rows), only_row), ids[0] if one else ids
+    topic = rows[0]["topic"] if rows else ""
+    statement = Statement(template, schema, rows, partial(_mysql.enqueue, rows), only_row, topic, bool(rows))
+    return statement, ids[0] if one else ids
 
 
-def _row(m: object, trace: dict[str, str]) -> dict[str, Any]:
+def _row(m: object, trace: dict[str, str], encoder: Encoder) -> dict[str, Any]:
     if not isinstance(m, Message):
         raise TypeError(f"a message is a postrider.Message, not {type(m).__name__}")
     if not check_text("topic", m.topic):
         raise ValueError('topic is empty: name the destination, such as "orders"')
-    payload, content_type = encode_payload(m.payload)
+    payload, content_type = encode_payload(m.payload, encoder)
     row = {
         "id": str(new_id() if m.id is None else UUID(str(m.id))),
         "topic": m.topic,
@@ -118,9 +124,18 @@ def record(consumer: str, message: Message, schema: str) -> Statement:
     return Statement(template, schema, [_consumer(consumer), str(id)], partial(_mysql.record, consumer, id))
 
 
-def is_lost(record: Statement) -> Statement:
+def try_record(consumer: str, message: Received, schema: str) -> Statement:
+    """Like record, but the result is "held" if another worker is handling the message. Go takes the same lock."""
+    template = """SELECT CASE WHEN pg_try_advisory_xact_lock(hashtextextended(p->>2, 0))
+        THEN {schema}.inbox_record(p->>0, (p->>1)::uuid)::text ELSE 'held' END FROM (SELECT {json}) AS given(p)"""
+    id = str(message.id)
+    value = [consumer, id, f"postrider inbox {schema} {consumer} {id}"]
+    return Statement(template, schema, value, partial(_mysql.try_record, consumer, message.id))
+
+
+def is_lost(record: Statement, mysql: Callable[[_mysql.Execute], str] = lambda _: "false") -> Statement:
     """The result is "false" if the record is still there. On MySQL, the release of the savepoint shows that."""
-    return replace(record, mysql=lambda _: "false")
+    return replace(record, mysql=mysql, needs_data=True)
 
 
 def forget(consumer: str, older_than: timedelta, schema: str) -> Statement:

@@ -8,29 +8,36 @@ from uuid import UUID
 
 from . import _mysql, _sql
 from ._drivers import Django, Driver, Tx, call, driver_of
+from ._json import Encoder
 from ._message import Key, Message, Received
+from ._schema import Migration
 
 T = TypeVar("T", bound=Tx)
 M = TypeVar("M", bound=Message)
 
 
-def _open(tx: Tx) -> Driver:
+def _open(tx: Tx, *, autobegin: bool = False) -> Driver:
     driver = driver_of(tx, is_async=False)
+    driver.autobegin = autobegin
     if not driver.is_open():
         raise driver.refusal()
     return driver
 
 
 @overload
-def enqueue(tx: Tx, message: Message, /, *, schema: str = ...) -> UUID: ...
+def enqueue(tx: Tx, message: Message, /, *, schema: str = ..., encoder: Encoder = ...) -> UUID: ...
 @overload
-def enqueue(tx: Tx, messages: Iterable[Message], /, *, schema: str = ...) -> list[UUID]: ...
-def enqueue(tx: Tx, messages: Message | Iterable[Message], /, *, schema: str = "postrider") -> UUID | list[UUID]:
+def enqueue(tx: Tx, messages: Iterable[Message], /, *, schema: str = ..., encoder: Encoder = ...) -> list[UUID]: ...
+def enqueue(
+    tx: Tx, messages: Message | Iterable[Message], /, *, schema: str = "postrider", encoder: Encoder = None
+) -> UUID | list[UUID]:
     """Write a message, or several in their order, and return the id or ids. They are sent if tx commits.
+
+    `encoder` converts values that JSON lacks, like `default` or `cls` of json.dumps.
 
     After NoTransactionError, TypeError or ValueError nothing is written. After an error of the database, roll back.
     """
-    statement, ids = _sql.enqueue(messages, schema)
+    statement, ids = _sql.enqueue(messages, schema, encoder)
     _open(tx).run(statement)
     return ids
 
@@ -40,7 +47,7 @@ def lock_keys(tx: Tx, keys: Key | Iterable[Key], /, *, schema: str = "postrider"
 
     Call it once, with all keys, before you read what the order of the messages depends on.
     """
-    _open(tx).run(_sql.lock_keys(keys, schema))
+    _open(tx, autobegin=True).run(_sql.lock_keys(keys, schema))
 
 
 def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *, schema: str = "postrider") -> bool:
@@ -55,7 +62,8 @@ def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *
     with _mysql.explain_lost_savepoint(), driver.block():
         if driver.run(statement) != "true":
             return False
-        call(handler, tx, message)
+        with driver.forbid_commit():
+            call(handler, tx, message)
         # The record must still be there. This also fails if the handler has hidden an error of the database.
         if not driver.is_open() or driver.run(_sql.is_lost(statement)) != "false":
             raise RuntimeError("the handler has ended the transaction")
@@ -76,6 +84,16 @@ def forget(connection: Tx, consumer: str, older_than: timedelta, /, *, schema: s
         if not deleted:
             return total
         total += deleted
+
+
+def migrate(
+    connection: Tx, /, *, schema: str = "postrider", shards: int | None = None, inbox_only: bool = False
+) -> None:
+    """Create or upgrade Postrider's tables. It is safe to run this repeatedly and concurrently.
+
+    On PostgreSQL it joins an open transaction, or else commits its own. On MySQL it always commits, as DDL does.
+    """
+    driver_of(connection, is_async=False).migrate(Migration(schema, shards, inbox_only))
 
 
 def enqueued(tx: Tx, /, *, schema: str = "postrider") -> list[Received]:

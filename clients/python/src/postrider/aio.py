@@ -10,38 +10,44 @@ from uuid import UUID
 
 from . import _mysql, _sql
 from ._drivers import AsyncTx, Driver, call_async, driver_of
+from ._json import Encoder
 from ._message import Key, Message, Received
 from ._receivers import webhook_app
+from ._schema import Migration
+from ._work_async import work
 
-__all__ = ["AsyncTx", "enqueue", "enqueued", "forget", "lock_keys", "once", "webhook_app"]
+__all__ = ["AsyncTx", "enqueue", "enqueued", "forget", "lock_keys", "migrate", "once", "webhook_app", "work"]
 
 _T = TypeVar("_T", bound=AsyncTx)
 _M = TypeVar("_M", bound=Message)
 
 
-async def _open(tx: AsyncTx) -> Driver:
+async def _open(tx: AsyncTx, *, autobegin: bool = False) -> Driver:
     driver = driver_of(tx, is_async=True)
+    driver.autobegin = autobegin
     if not await driver.is_open():
         raise driver.refusal()
     return driver
 
 
 @overload
-async def enqueue(tx: AsyncTx, message: Message, /, *, schema: str = ...) -> UUID: ...
+async def enqueue(tx: AsyncTx, message: Message, /, *, schema: str = ..., encoder: Encoder = ...) -> UUID: ...
 @overload
-async def enqueue(tx: AsyncTx, messages: Iterable[Message], /, *, schema: str = ...) -> list[UUID]: ...
 async def enqueue(
-    tx: AsyncTx, messages: Message | Iterable[Message], /, *, schema: str = "postrider"
+    tx: AsyncTx, messages: Iterable[Message], /, *, schema: str = ..., encoder: Encoder = ...
+) -> list[UUID]: ...
+async def enqueue(
+    tx: AsyncTx, messages: Message | Iterable[Message], /, *, schema: str = "postrider", encoder: Encoder = None
 ) -> UUID | list[UUID]:
     """Write a message, or several in their order, and return the id or ids. They are sent if tx commits."""
-    statement, ids = _sql.enqueue(messages, schema)
+    statement, ids = _sql.enqueue(messages, schema, encoder)
     await (await _open(tx)).run(statement)
     return ids
 
 
 async def lock_keys(tx: AsyncTx, keys: Key | Iterable[Key], /, *, schema: str = "postrider") -> None:
     """Wait for other transactions that have locked one of the keys, and hold the locks until tx ends."""
-    await (await _open(tx)).run(_sql.lock_keys(keys, schema))
+    await (await _open(tx, autobegin=True)).run(_sql.lock_keys(keys, schema))
 
 
 async def once(
@@ -53,7 +59,8 @@ async def once(
         async with driver.block():
             if await driver.run(statement) != "true":
                 return False
-            await call_async(handler, tx, message)
+            with driver.forbid_commit():
+                await call_async(handler, tx, message)
             if not await driver.is_open() or await driver.run(_sql.is_lost(statement)) != "false":
                 raise RuntimeError("the handler has ended the transaction")
             return True
@@ -70,6 +77,13 @@ async def forget(connection: AsyncTx, consumer: str, older_than: timedelta, /, *
         if not deleted:
             return total
         total += deleted
+
+
+async def migrate(
+    connection: AsyncTx, /, *, schema: str = "postrider", shards: int | None = None, inbox_only: bool = False
+) -> None:
+    """Create or upgrade Postrider's tables. It is safe to run this repeatedly and concurrently."""
+    await driver_of(connection, is_async=True).migrate(Migration(schema, shards, inbox_only))
 
 
 async def enqueued(tx: AsyncTx, /, *, schema: str = "postrider") -> list[Received]:

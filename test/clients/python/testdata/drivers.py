@@ -33,6 +33,7 @@ if PSYCOPG2:
 else:
     import asyncpg
     import psycopg
+    import psycopg2.extras
     import sqlalchemy
     from psycopg.rows import dict_row
     from sqlalchemy import orm
@@ -112,6 +113,17 @@ class Psycopg(Driver):
 class PsycopgAutocommit(Driver):
     def __init__(self, role):
         self.tx = psycopg.connect(URLS[role], autocommit=True, cursor_factory=psycopg.ClientCursor)
+
+
+class Psycopg2(Driver):
+    def __init__(self, role):
+        self.tx = psycopg2.connect(URLS[role], cursor_factory=psycopg2.extras.RealDictCursor)
+
+    def begin(self):
+        return self.tx
+
+    def execute(self, tx, sql):
+        tx.cursor().execute(sql)
 
 
 class AsyncPsycopg(Driver):
@@ -214,4 +226,8 @@ class DjangoOnPsycopg2(Django):
 
 
 SQLALCHEMY = [SQLAlchemy, Session, ScopedSessionOnPsycopg2, AsyncSQLAlchemy, AsyncSessionOnAsyncpg]
-ALL = [DjangoOnPsycopg2] if PSYCOPG2 else [Psycopg, PsycopgAutocommit, AsyncPsycopg, Asyncpg, *SQLALCHEMY, Django]
+ALL = (
+    [DjangoOnPsycopg2]
+    if PSYCOPG2
+    else [Psycopg, PsycopgAutocommit, Psycopg2, AsyncPsycopg, Asyncpg, *SQLALCHEMY, Django]
+)

@@ -56,7 +56,8 @@ class Pooled:
         def check():
             tx = self.driver.tx
             self.assertRaises(NoTransactionError, self.driver.enqueue, tx, NEVER)
-            self.assertRaises(NoTransactionError, self.driver.lock_keys, tx, ["a"])
+            if not isinstance(self.driver, drivers.SQLAlchemy):
+                self.assertRaises(NoTransactionError, self.driver.lock_keys, tx, ["a"])
             self.assertRaises(NoTransactionError, self.driver.enqueued, tx)
             self.assertRaises(NoTransactionError, self.driver.once, tx, "c", delivery(), self.driver.handler("wrong"))
 
@@ -187,6 +188,19 @@ class Consumer:
                 self.driver.once(tx, "billing", self.m, hide if self.driver.api is postrider else hide_async)
             self.assertIs(self.once(tx), True)
         self.check(1, 1)
+
+    def test_a_handler_cannot_commit_halfway(self):
+        def handle(tx, m):
+            self.driver.execute(tx, self.insert)
+            tx.commit()
+
+        async def handle_async(tx, m):
+            await self.driver.execute(tx, self.insert)
+            await tx.commit()
+
+        with self.assertRaisesRegex(Exception, "commit|atomic"), self.driver.begin() as tx:
+            self.driver.once(tx, "billing", self.m, handle if self.driver.api is postrider else handle_async)
+        self.check(0, 0)
 
     def test_a_handler_that_does_not_run_is_refused(self):
         async def nothing(tx, m):

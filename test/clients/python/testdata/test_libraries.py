@@ -1,17 +1,21 @@
 """What only one library can get wrong."""
 
+import sqlite3
 import unittest
 from contextlib import suppress
 from uuid import uuid4
 
+import asyncpg
 import django.test
 import drivers
 import psycopg
 import psycopg_pool
+import tortoise.transactions
+import wrapt
 from django.db import DatabaseError, connection, connections, transaction
 from drivers import URLS, admin, enter, wait
 from opentelemetry import baggage, context, trace
-from sqlalchemy import event, orm
+from sqlalchemy import create_engine, event, orm
 from test_database import NEVER, Failure, delivery, fail, rolled_back
 
 import postrider
@@ -60,6 +64,35 @@ class Libraries(unittest.TestCase):
             wait(driver.pool.release(driver.tx) if kind is drivers.Asyncpg else driver.tx.close())
             with self.subTest(kind):
                 self.assertRaises(NoTransactionError, driver.enqueue, driver.tx, NEVER)
+
+    def test_asyncpg_behind_a_tracing_proxy(self):
+        async def check():
+            conn = wrapt.ObjectProxy(await asyncpg.connect(URLS["writer"]))  # as ddtrace wraps it
+            self.addCleanup(conn.terminate)
+            await conn.execute("BEGIN")
+            await postrider.aio.enqueue(conn, NEVER)
+            self.assertEqual(len(await postrider.aio.enqueued(conn)), 1)
+
+        wait(check())
+
+    def test_the_error_for_tortoise_names_a_line_that_works(self):
+        async def check():
+            await tortoise.Tortoise.init(db_url=URLS["writer"].split("?")[0], modules={"shop": [__name__]})
+            with self.assertRaises(Failure):
+                async with tortoise.transactions.in_transaction() as tx, tx.acquire_connection() as conn:
+                    with self.assertRaisesRegex(TypeError, r"tx.acquire_connection\(\) as conn"):
+                        await postrider.aio.enqueue(tx, NEVER)
+                    await postrider.aio.enqueue(conn, NEVER)
+                    self.assertEqual(len(await postrider.aio.enqueued(conn)), 1)
+                    fail()
+            await tortoise.Tortoise.close_connections()
+
+        wait(check())
+
+    def test_sqlite_is_refused_by_name(self):
+        with orm.Session(create_engine("sqlite://")) as session, session.begin():
+            for tx in session, session.connection(), sqlite3.connect(":memory:"):
+                self.assertRaisesRegex(TypeError, "sqlite: the package needs PostgreSQL", postrider.enqueue, tx, NEVER)
 
     def test_pipeline(self):
         for kind in (drivers.PsycopgAutocommit, drivers.AsyncPsycopg):

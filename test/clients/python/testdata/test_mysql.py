@@ -15,7 +15,7 @@ from test_database import NEVER, Consumer, Failure, Pooled, Writer, delivery, fa
 
 import postrider
 from postrider import Message, NoTransactionError
-from postrider._receivers import _is_outage
+from postrider._outage import is_outage
 
 TEXT = MYSQL["text"]
 SENT = Message("sent", bytes([0, 255, 92]), id=MYSQL["id"], headers={TEXT: TEXT})
@@ -102,6 +102,25 @@ class Application(Checks):
                 self.driver.once(tx, "billing", self.m, self.driver.handler(lock(1)))
         self.check(0, 0)
 
+    def test_enqueue_is_refused_after_a_swallowed_deadlock(self):
+        lock = "SELECT 1 FROM postrider_key_lock WHERE bucket = {} FOR UPDATE".format
+        connections["default"].execute_wrappers.clear()  # as if the package had never seen this connection
+        for writes_again in False, True:
+            with other_session() as other, ThreadPoolExecutor() as threads, rolled_back(self.driver) as tx:
+                other.execute("INSERT INTO effects VALUES " + ",".join(["('')"] * 50))
+                other.execute(lock(1))
+                wait(self.driver.execute(tx, self.insert))
+                wait(self.driver.execute(tx, lock(2)))
+                threads.submit(other.execute, lock(2))
+                with self.assertRaisesRegex(Exception, "1213"):
+                    wait(self.driver.execute(tx, lock(1)))
+                if writes_again:
+                    wait(self.driver.execute(tx, self.insert))
+                for _ in range(2):
+                    self.assertRaisesRegex(NoTransactionError, "deadlock", self.driver.enqueue, tx, NEVER)
+        with rolled_back(self.driver) as tx:
+            self.driver.enqueue(tx, NEVER)
+
     def test_forget_does_not_wait_for_a_handler(self):
         admin("""INSERT INTO postrider_inbox
             SELECT 'old', LPAD(bucket, 16, '0'), UTC_TIMESTAMP() - INTERVAL 2 DAY FROM postrider_key_lock LIMIT 1001""")
@@ -111,14 +130,14 @@ class Application(Checks):
         self.assertEqual(deleted, [0, 1001])
 
     def test_a_webhook_tells_an_outage_from_a_failure(self):
-        def is_outage(*statements):
+        def counts_as_outage(*statements):
             with self.assertRaises(Exception) as caught, self.driver.begin() as tx:
                 for sql in statements:
                     wait(self.driver.execute(tx, sql))
-            return _is_outage(caught.exception)
+            return is_outage(caught.exception)
 
-        self.assertFalse(is_outage("SELECT missing"))
-        self.assertTrue(is_outage("START TRANSACTION READ ONLY", self.insert))
+        self.assertFalse(counts_as_outage("SELECT missing"))
+        self.assertTrue(counts_as_outage("START TRANSACTION READ ONLY", self.insert))
 
 
 class Libraries(unittest.TestCase):

@@ -10,7 +10,7 @@ from sqlalchemy import Connection, Engine
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSession
 from sqlalchemy.orm import Session, sessionmaker
 
-from postrider import Message, Received, aio, enqueue, lock_keys, once
+from postrider import Message, Received, aio, enqueue, lock_keys, once, work
 
 m = Message("orders", {}, key=1)
 
@@ -55,6 +55,13 @@ async def pools(
     await aio.enqueue(d, m)  # type: ignore[call-overload]
     await aio.enqueue(e, m)  # type: ignore[call-overload]
     await aio.enqueue(f, m)  # type: ignore[call-overload]
+
+
+async def workers(a: psycopg_pool.ConnectionPool, b: sessionmaker[Session], c: asyncpg.Pool, d: AsyncEngine) -> None:
+    work(name="n", topics=["t"], database_url="", transaction=a.connection, handler=handle, concurrency=2)
+    work(name="n", topics=["t"], database_url="", transaction=b.begin, handler=handle_async)  # type: ignore[arg-type]
+    await aio.work(name="n", topics=["t"], database_url="", transaction=c.acquire, handler=handle_async)
+    await aio.work(name="n", topics=["t"], database_url="", transaction=d.begin, handler=handle_async)
 
 
 async def mixed(a: psycopg.AsyncConnection, b: asyncpg.Connection, c: AsyncSession, d: Session) -> None:

@@ -1,0 +1,39 @@
+"""Finds the postrider binary."""
+
+import os
+import shutil
+import sysconfig
+from pathlib import Path
+
+from ._errors import WorkerError
+
+ADVICE = (
+    "install the wheel for this platform, which includes the binary, or put `postrider` on the PATH, "
+    "or pass binary= (see docs/guide/install.md)"
+)
+
+
+def find(explicit: str | os.PathLike[str] | None) -> str:
+    if explicit is not None:
+        if found := shutil.which(os.fspath(explicit)):
+            return os.path.abspath(found)
+        raise WorkerError(f"binary={os.fspath(explicit)!r} is not an executable file: correct or remove the argument")
+    for directory in [*_script_directories(), None]:  # None means PATH
+        if found := shutil.which("postrider", path=directory):
+            return os.path.abspath(found)
+    raise WorkerError(f"the postrider binary was not found: {ADVICE}")
+
+
+def _script_directories() -> list[Path]:
+    """Return where the installer may have put this wheel's binary, also with --user, --prefix or --target."""
+    from importlib.metadata import distributions
+
+    packages = Path(__file__).parent.parent
+    recorded = [
+        Path(file.locate()).parent
+        for distribution in distributions(name="postrider", path=[str(packages)])
+        for file in distribution.files or []
+        if file.name in ("postrider", "postrider.exe")
+    ]
+    # With --target, pip moves the scripts after it has recorded their paths.
+    return [packages / "bin", *recorded, Path(sysconfig.get_path("scripts"))]

@@ -1,0 +1,57 @@
+"""Encodes a payload as JSON, and refuses what would lose information."""
+
+import dataclasses
+import json
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import date, time
+from decimal import Decimal
+from enum import Enum
+from typing import Any
+from uuid import UUID
+
+Encoder = Callable[[Any], object] | type[json.JSONEncoder] | None
+
+
+def dumps(payload: object, encoder: Encoder) -> str:
+    if encoder is not None and not callable(encoder):
+        raise TypeError("encoder must be a function or a subclass of json.JSONEncoder")
+    custom: Any = encoder().default if isinstance(encoder, type) and issubclass(encoder, json.JSONEncoder) else encoder
+    values = [payload]
+
+    def default(value: object) -> object:
+        values.append(_convert(value, custom))
+        return values[-1]
+
+    text = json.dumps(payload, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=default)
+    _check_names(values)  # after dumps, which refuses cycles
+    return text
+
+
+def _convert(value: Any, custom: Callable[[Any], object] | None) -> object:
+    if custom:
+        with suppress(TypeError):  # how an encoder declines a value
+            if (converted := custom(value)) is not None:
+                return converted
+    if isinstance(value, UUID | Decimal):  # most parsers would round a Decimal that is written as a number
+        return str(value)
+    if isinstance(value, date | time):
+        return value.isoformat()
+    if isinstance(value, Enum):
+        return value.value
+    if hasattr(type(value), "model_dump"):  # pydantic, which validates by alias
+        return value.model_dump(mode="json", by_alias=True)
+    if dataclasses.is_dataclass(type(value)):
+        return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    raise TypeError(f"the payload has a {type(value).__name__}, which JSON lacks: convert it, or pass encoder=")
+
+
+def _check_names(value: object) -> None:
+    """json.dumps turns the keys 1 and "1" into the same name."""
+    if isinstance(value, dict):
+        if not all(isinstance(name, str) for name in value):
+            raise TypeError("the payload has a dict with a key that is not a str, which JSON would change")
+        value = list(value.values())
+    if isinstance(value, list | tuple):
+        for item in value:
+            _check_names(item)

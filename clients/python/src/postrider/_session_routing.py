@@ -1,0 +1,79 @@
+"""Keeps messages and data in one transaction when a SQLAlchemy Session has several engines."""
+
+import re
+from typing import Any
+
+_KEY = "postrider_routing"
+_WRITE = re.compile(
+    r"\b(INSERT|(?<!FOR )UPDATE|DELETE|REPLACE|MERGE|CALL)\b(?! INTO postrider_| bucket)", re.IGNORECASE
+)
+
+
+def connection_of(session: Any) -> Any:
+    """Return the connection that the session writes to."""
+    from sqlalchemy.orm import Session
+
+    binds = getattr(session, "binds", None) or getattr(session, "_Session__binds", None)  # public since 2.1
+    if not binds and getattr(session.get_bind, "__func__", None) is Session.get_bind:
+        return session.connection()
+    routing = session.info.setdefault(_KEY, _Routing())
+    if routing.root is None or routing.root is not session.get_transaction():
+        routing.begin(session)
+    return session.connection(bind_arguments={"bind": routing.connection})  # joins the current savepoint
+
+
+def guard_commit(session: Any) -> None:
+    """Refuse the commit if all the application's writes turn out to be in another transaction."""
+    from sqlalchemy import event
+
+    routing = session.info.get(_KEY)
+    if routing is None or routing.has_data or session.twophase:
+        return
+    routing.guarded = True
+    if getattr(routing.root, "_current_fn", None):  # called by a listener of the commit, so we cannot add one
+        routing.check()
+    elif not event.contains(session, "before_commit", routing.before_commit):
+        event.listen(session, "before_commit", routing.before_commit)
+
+
+class _Routing:
+    root: Any = None  # the transaction that the other attributes describe
+
+    def begin(self, session: Any) -> None:
+        from sqlalchemy import event, table, update
+
+        # Routers recognize a write by one of these two signs. See "Custom Vertical Partitioning" in
+        # https://docs.sqlalchemy.org/en/20/orm/persistence_techniques.html
+        flushing, session._flushing = session._flushing, True
+        try:
+            bind = session.get_bind(mapper=None, clause=update(table("postrider_outbox")))
+        finally:
+            session._flushing = flushing
+        was_used = session.in_transaction() and bind in session.get_transaction()._connections
+        self.connection = session.connection(bind_arguments={"bind": bind})
+        self.root, self.guarded = session.get_transaction(), False
+        self.has_data = was_used and _may_have_written(self.connection)
+        if not self.has_data:
+            event.listen(self.connection, "after_cursor_execute", self.after_execute)
+
+    def after_execute(self, connection: object, cursor: object, statement: str, *_: object) -> None:
+        self.has_data = self.has_data or bool(_WRITE.search(statement))
+
+    def before_commit(self, session: Any) -> None:
+        if self.guarded and self.root is session.get_transaction() and not session.in_nested_transaction():
+            session.flush()
+            self.check()
+
+    def check(self) -> None:
+        others = {entry[0] for entry in self.root._connections.values()} - {self.connection}
+        if not self.has_data and any(_may_have_written(other) for other in others):
+            raise RuntimeError(
+                "this Session has your data in one transaction, and Postrider's message or inbox record in another: "
+                'pass session.connection(bind_arguments={"mapper": YourModel}) instead of the session'
+            )
+
+
+def _may_have_written(connection: Any) -> bool:
+    if connection.dialect.name != "postgresql":
+        return True
+    return bool(connection.exec_driver_sql("SELECT txid_current_if_assigned()").scalar())

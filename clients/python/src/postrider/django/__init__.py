@@ -1,0 +1,5 @@
+"""A Django app with Postrider's migrations and the command postrider_work. Add it to INSTALLED_APPS."""
+
+from ._url import database_url
+
+__all__ = ["database_url"]

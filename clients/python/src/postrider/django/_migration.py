@@ -1,0 +1,26 @@
+"""Each new version in schema.json needs a subclass of Upgrade, so that Django sees an unapplied migration."""
+
+from typing import Any
+
+from django.db import migrations
+
+from .._sync import migrate
+
+
+def migrate_if_supported(connection: Any) -> None:
+    """Skip other databases, so that a test suite on SQLite still runs its tests that do not enqueue."""
+    if connection.vendor in ("postgresql", "mysql"):
+        migrate(connection)
+
+
+def _upgrade(apps: object, schema_editor: Any) -> None:
+    """Create or upgrade Postrider's tables."""
+    migrate_if_supported(schema_editor.connection)
+
+
+class Upgrade(migrations.Migration):
+    """Brings the tables to this package's version. Reversing it keeps them, because they may hold unsent messages."""
+
+    versions: dict[str, int]  # those of schema.json when the migration was added
+    atomic = False  # MySQL's DDL commits
+    operations = [migrations.RunPython(_upgrade, migrations.RunPython.noop)]

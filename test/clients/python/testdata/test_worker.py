@@ -1,0 +1,307 @@
+"""work() with the real binary."""
+
+import asyncio
+import logging
+import os
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import unittest
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import AsyncExitStack, ExitStack, closing, nullcontext, suppress
+from datetime import timedelta
+from functools import partial
+from pathlib import Path
+from unittest import mock
+from uuid import uuid4
+
+import asyncpg
+import drivers
+import psycopg2
+import psycopg_pool
+import sqlalchemy
+from django.db import connections, transaction
+from drivers import MYSQL, URLS, admin
+from opentelemetry import baggage
+from sqlalchemy import orm
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+
+import postrider
+import postrider.aio
+from postrider import Message, WorkerError
+
+URL = URLS["admin"]
+PATIENCE = int(os.environ["PATIENCE_SECONDS"])
+SOON = timedelta(milliseconds=100)
+MAIN = ["django", "async session"]
+OTHERS = ["session"] if MYSQL else ["session", "psycopg", "psycopg2", "async psycopg", "asyncpg"]
+
+
+def setUpModule():
+    postrider.migrate(connections["admin"], shards=1)
+    admin("CREATE TABLE handled (n serial, worker text, step text)")
+
+
+def engine_url(postgresql, mysql):
+    return sqlalchemy.make_url(URL).set(drivername=f"mysql+{mysql}" if MYSQL else f"postgresql+{postgresql}", query={})
+
+
+def execute(tx, sql):
+    if hasattr(tx, "get_bind"):
+        return tx.execute(sqlalchemy.text(sql))
+    return (tx if hasattr(tx, "execute") else tx.cursor()).execute(sql)
+
+
+class Worker(logging.Handler):
+    """Runs in a thread. Its handler writes a row, and then does what the payload says, but only the first time."""
+
+    def __init__(self, kind, steps, **options):
+        super().__init__()
+        self.kind, self.steps, self.options = kind, steps, options
+        self.name = "w" + uuid4().hex
+        self.calls, self.lines, self.pids, self.interrupted = Counter(), [], [], 0
+        self.stop, self.proceed = threading.Event(), threading.Event()
+
+    def __enter__(self):
+        self.send(*self.steps)
+        logging.getLogger("postrider").setLevel(logging.INFO)
+        logging.getLogger("postrider").addHandler(self)
+        route = {"retry": {"max_attempts": 2, "initial": SOON}}
+        given = {"name": self.name, "topics": [self.name], "database_url": URL, "route": route, **self.options}
+        run = (lambda given: asyncio.run(self.run_async(given))) if "async" in self.kind else self.run
+        self.done = ThreadPoolExecutor().submit(run, given)
+        return self
+
+    def __exit__(self, *_):
+        self.stop.set()
+        self.done.result(PATIENCE)
+        logging.getLogger("postrider").removeHandler(self)
+        for pid in self.pids:
+            unittest.TestCase().assertRaises(ProcessLookupError, os.kill, pid, 0)
+
+    def emit(self, record):
+        self.lines.append(record.getMessage())
+        if "relay pid" in record.msg:
+            self.pids.append(record.args[1])
+
+    def send(self, *steps):
+        with transaction.atomic(using="admin"):
+            messages = [Message(self.name, step, key="k", headers={"baggage": "a=b"}) for step in steps]
+            postrider.enqueue(connections["admin"], messages)
+
+    def handled(self):
+        return [step for (step,) in admin(f"SELECT step FROM handled WHERE worker = '{self.name}' ORDER BY n")]
+
+    def cli(self, *args):
+        command = ["postrider", *args, "--route", self.name]
+        return subprocess.check_output(command, env={**os.environ, "POSTRIDER_DB": URL}, text=True)
+
+    def until(self, condition):
+        deadline = time.monotonic() + PATIENCE
+        while not condition():
+            assert time.monotonic() < deadline and not self.done.done(), (self.calls, self.lines)
+            time.sleep(0.05)
+
+    def run(self, given):
+        with ExitStack() as stack:
+            if self.kind == "django":
+                begin = partial(transaction.atomic, using="admin")
+            elif self.kind == "session":
+                engine = sqlalchemy.create_engine(engine_url("psycopg", "pymysql"))
+                stack.callback(engine.dispose)
+                begin = partial(self.with_statement, orm.sessionmaker(engine))
+            elif self.kind == "psycopg":
+                begin = stack.enter_context(psycopg_pool.ConnectionPool(URL, min_size=1)).connection
+            else:
+
+                def begin():
+                    return closing(psycopg2.connect(URL))
+
+            postrider.work(**{"transaction": begin, "handler": self.handle_sync, "stop": self.stop, **given})
+
+    @staticmethod
+    def with_statement(sessions):
+        """Return a session that has begun a transaction by itself, and does not commit at its exit."""
+        execute(session := sessions(), "SELECT 1")
+        return session
+
+    async def run_async(self, given):
+        async with AsyncExitStack() as stack:
+            if self.kind == "asyncpg":
+                begin = (await stack.enter_async_context(asyncpg.create_pool(URL, min_size=1))).acquire
+            elif self.kind == "async psycopg":
+                pool = psycopg_pool.AsyncConnectionPool(URL, min_size=1, open=False)
+                begin = (await stack.enter_async_context(pool)).connection
+            else:
+                engine = create_async_engine(engine_url("asyncpg", "aiomysql"))
+                stack.push_async_callback(engine.dispose)
+                begin = async_sessionmaker(engine).begin
+            task = asyncio.create_task(postrider.aio.work(transaction=begin, handler=self.handle_async, **given))
+            task.add_done_callback(lambda _: self.stop.set())
+            await asyncio.to_thread(self.stop.wait)
+            task.cancel()
+            with suppress(asyncio.CancelledError):
+                await task
+
+    def actions(self, tx, message):
+        """Yield the results of the driver's calls, which the async handler awaits."""
+        assert baggage.get_baggage("a") == "b"
+        step = message.payload.decode()
+        yield execute(tx, f"INSERT INTO handled (worker, step) VALUES ('{self.name}', '{step}')")
+        self.calls[step] += 1
+        if step == "snooze" and self.calls[step] <= 2:  # as often as there are attempts
+            raise postrider.Snooze(SOON)
+        match self.calls[step] == 1 and step:
+            case "raise":
+                raise ValueError
+            case "exit":
+                sys.exit()
+            case "permanent":
+                raise postrider.PermanentError("no such customer ä")
+            case "unavailable":
+                raise postrider.UnavailableError
+            case "commit":
+                yield tx.commit()
+            case "swallow":
+                with suppress(Exception):
+                    yield execute(tx, "ROLLBACK" if MYSQL else "SELECT 1/0")
+            case "disconnect":
+                yield execute(tx, "KILL CONNECTION_ID()" if MYSQL else "SELECT pg_terminate_backend(pg_backend_pid())")
+            case "wait" | "ignore cancellation":
+                while not self.proceed.is_set() and not (step == "wait" and self.interrupted):
+                    if "async" in self.kind:
+                        try:
+                            yield asyncio.sleep(0.05)
+                        except asyncio.CancelledError:
+                            self.interrupted = True
+                    else:
+                        time.sleep(0.05)
+                        self.interrupted = postrider.cancelled()
+
+    def handle_sync(self, tx, message):
+        list(self.actions(tx, message))
+
+    async def handle_async(self, tx, message):
+        actions = self.actions(tx, message)
+        with suppress(StopIteration):
+            action = next(actions)
+            while True:
+                try:
+                    await action
+                except BaseException as error:
+                    action = actions.throw(error)
+                else:
+                    action = next(actions)
+
+
+class Handlers(unittest.TestCase):
+    def test_each_effect_commits_once_and_in_order(self):
+        failures = ["raise", "exit", "unavailable", "commit", "swallow", "disconnect"]
+        for kind in MAIN + OTHERS:
+            with self.subTest(kind), Worker(kind, ["first", *failures, "snooze", "permanent"]) as w:
+                w.until(
+                    lambda: (
+                        w.calls["permanent"] and "no such customer ä" in w.cli("list", "--state", "failed", "--wide")
+                    )
+                )
+                self.assertEqual(w.handled(), ["first", *failures, "snooze"])
+                self.assertEqual(w.calls, {"first": 1, **dict.fromkeys(failures, 2), "snooze": 3, "permanent": 1})
+
+    def test_an_orphan_holds_its_key_and_rolls_back(self):
+        for kind in MAIN:
+            with self.subTest(kind), Worker(kind, ["first", "ignore cancellation", "last"]) as w:
+                w.until(lambda: w.calls["ignore cancellation"] and w.pids)
+                os.kill(w.pids[0], signal.SIGKILL)
+                w.until(lambda: w.interrupted and any("inbox record" in line for line in w.lines))
+                self.assertEqual(w.handled(), ["first"])
+                w.proceed.set()
+                w.until(lambda: "last" in w.handled())
+                self.assertEqual((w.handled(), list(w.calls.values()), len(w.pids)), (w.steps, [1, 2, 1], 2))
+
+
+class Lifecycle(unittest.TestCase):
+    def test_a_stop_waits_for_a_handler(self):
+        for kind in MAIN:
+            with Worker(kind, ["wait"], shutdown_timeout=timedelta(seconds=PATIENCE)) as w:
+                w.until(lambda: w.calls)
+                w.stop.set()
+                self.assertRaises(TimeoutError, w.done.result, 0.5)
+                w.proceed.set()
+            self.assertEqual((w.handled(), w.interrupted), (["wait"], False))
+
+    def test_a_stop_cancels_a_slow_handler(self):
+        for kind in MAIN:
+            with Worker(kind, ["wait"], shutdown_timeout=SOON) as w:
+                w.until(lambda: w.calls)
+            self.assertEqual((w.handled(), w.interrupted), ([], True))
+
+    def test_a_timeout_spends_attempts(self):
+        with Worker("django", ["wait"], timeout=SOON, route={"retry": {"max_attempts": 1}}) as w:
+            w.until(lambda: any("fail" in line for line in w.lines))
+            self.assertEqual(w.handled(), [])
+
+    def test_django_keeps_connections_and_replaces_stale_ones(self):
+        pids = []
+        with Worker(
+            "django", "ab", concurrency=1, handler=lambda tx, m: pids.append(tx.connection.info.backend_pid)
+        ) as w:
+            w.until(lambda: len(admin(f"SELECT 1 FROM postrider.inbox WHERE consumer = '{w.name}'")) == 2)
+            admin(f"SELECT pg_terminate_backend({pids[0]})")
+            w.until(lambda: not admin(f"SELECT 1 FROM pg_stat_activity WHERE pid = {pids[0]}"))
+            w.send("c")
+            w.until(lambda: len(pids) == 3)
+        self.assertEqual([pid == pids[0] for pid in pids], [True, True, False])
+        self.assertNotIn("OperationalError", "".join(w.lines))
+
+    def test_sigterm_stops_all_async_workers(self):
+        async def handle(tx, message):
+            pass
+
+        async def main():
+            given = {"topics": ["none"], "database_url": URL, "transaction": nullcontext, "handler": handle}
+            workers = asyncio.gather(postrider.aio.work(name="a", **given), postrider.aio.work(name="b", **given))
+            await asyncio.sleep(0)
+            self.assertNotEqual(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
+            signal.raise_signal(signal.SIGTERM)
+            await asyncio.wait_for(workers, PATIENCE)
+
+        drivers.wait(main())
+        self.assertEqual(signal.getsignal(signal.SIGTERM), signal.SIG_DFL)
+
+    def test_mistakes_end_the_worker(self):
+        async def async_handler(tx, message):
+            pass
+
+        for text, options in {
+            "unknown argument 'concurency'": {"concurency": 1},
+            "positive int": {"concurrency": 0},
+            "timedelta": {"timeout": 5},
+            "topics is empty": {"topics": []},
+            "two arguments": {"handler": lambda message: None},
+            "postrider.aio.work": {"handler": async_handler},
+            "must be a function": {"transaction": transaction.atomic()},
+            "cannot use the argument `transaction`": {"transaction": nullcontext},
+            "retyr": {"route": {"retyr": 1}},
+            "migrate": {"schema": "missing"},
+            "not an executable": {"binary": "./missing"},
+            "worker protocol 1": {"binary": "false"},
+            "does not speak": {"binary": "echo"},
+        }.items():
+            with self.subTest(text), self.assertRaisesRegex((TypeError, ValueError, WorkerError), text):
+                with Worker("django", ["first"], **options) as w:
+                    w.done.result(PATIENCE)
+
+    def test_the_bundled_binary_goes_before_the_path(self):
+        scripts = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(mock.patch("sysconfig.get_path", return_value=scripts))
+        with mock.patch.dict(os.environ, PATH=scripts), self.assertRaisesRegex(WorkerError, "not found: install the"):
+            with Worker("django", []) as w:
+                w.done.result(PATIENCE)
+        Path(scripts, "postrider").symlink_to(shutil.which("false"))
+        with self.assertRaisesRegex(WorkerError, scripts), Worker("django", []) as w:
+            w.done.result(PATIENCE)

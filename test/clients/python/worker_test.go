@@ -1,0 +1,38 @@
+package python
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/pyclient"
+)
+
+// searchPath returns a PATH variable with the given Python and the binary.
+func searchPath(python string) string {
+	return "PATH=" + filepath.Dir(python) + ":" + filepath.Dir(programs.Path(programs.Postrider)) + ":" + os.Getenv("PATH")
+}
+
+// The package migrates an empty database, and its workers run on the result.
+func TestMigrateAndWork(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	python, dir := pyclient.Python(t), t.TempDir()
+	must(0, os.CopyFS(dir, os.DirFS("testdata")))
+	check := func(t *testing.T, urls, tests string) {
+		env := []string{urls, searchPath(python), "VECTORS=" + must(filepath.Abs(vectors)), keepBytecode,
+			fmt.Sprintf("PATIENCE_SECONDS=%.0f", programs.Patience.Seconds())}
+		run(t, dir, env, python, "-m", "unittest", "test_migrate", tests)
+	}
+	t.Run("postgresql", func(t *testing.T) {
+		check(t, fmt.Sprintf(`URLS={"admin": %q, "writer": %[1]q}`, pgtest.Database(t)), "test_worker")
+	})
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		check(t, fmt.Sprintf(`MYSQL={"admin": %q, "application": %[1]q}`, mysqltest.URL(mysqltest.Database(t, f))), "test_worker.Handlers")
+	})
+}
