@@ -40,7 +40,7 @@ type Config struct {
 	ReadOnly bool
 	// HidePayloads names routes, or is "*" for all messages. The dashboard shows neither the payload
 	// nor the header values of a message with a topic of these routes, nor what a webhook's receiver
-	// answered to it.
+	// answered to it. A message stays hidden when its topic is later removed from the route.
 	HidePayloads []string
 	// MaxAge is how long a message may wait before that is a problem. The default is
 	// admin.DefaultMaxAge, 1 minute.

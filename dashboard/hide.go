@@ -2,11 +2,13 @@ package dashboard
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"regexp"
 	"slices"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -19,12 +21,12 @@ type hidingStore struct {
 
 // whyHidden says why the payload of a message must not be shown. on are routes that have the
 // message. It returns an empty string if the payload may be shown.
-type whyHidden func(topic string, on ...string) string
+type whyHidden func(at admin.Place, topic string, on ...string) string
 
-// rule reads the topics of the hidden routes. In doubt it hides: the name of a route may be
-// misspelled, or its relay may not have started yet.
+// rule reads the current and former topics of the hidden routes. In doubt it hides: the name of a
+// route may be misspelled, or its relay may not have started yet.
 func (s hidingStore) rule(ctx context.Context) whyHidden {
-	always := func(why string) whyHidden { return func(string, ...string) string { return why } }
+	always := func(why string) whyHidden { return func(admin.Place, string, ...string) string { return why } }
 	if len(s.routes) == 0 {
 		return always("")
 	}
@@ -33,24 +35,41 @@ func (s hidingStore) rule(ctx context.Context) whyHidden {
 	}
 	why := func(route string) string { return "A setting hides the payloads of route " + route + "." }
 	status, err := s.limitedStore.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1, RoutesOnly: true})
-	takes := make([]func(string) bool, len(s.routes))
+	takes := make([]contract.TopicHistory, len(s.routes))
 	for i, name := range s.routes {
 		route := status.Route(name)
 		if err == nil && route != nil && len(route.Topics) > 0 {
-			takes[i], err = relay.Matcher(route.Topics)
+			takes[i], err = s.topicsOf(ctx, route)
 		}
 		if err != nil || takes[i] == nil {
 			return always(why(name) + " Its topics are not known, so all payloads are hidden.")
 		}
 	}
-	return func(topic string, on ...string) string {
+	return func(at admin.Place, topic string, on ...string) string {
 		for i, name := range s.routes {
-			if takes[i](topic) || slices.Contains(on, name) {
+			if takes[i](at.Shard, at.Seq, topic) || slices.Contains(on, name) {
 				return why(name)
 			}
 		}
 		return ""
 	}
+}
+
+// topicsOf matches the route's current topics, and its former ones if the store records them.
+func (s hidingStore) topicsOf(ctx context.Context, route *admin.RouteStatus) (contract.TopicHistory, error) {
+	current, err := relay.Matcher(route.Topics)
+	if err != nil {
+		return nil, err
+	}
+	former, err := optional(ctx, s.limitedStore, func(r contract.TopicHistoryReader) (contract.TopicHistory, error) {
+		return r.TopicHistory(ctx, route.Name)
+	})
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		return nil, err
+	}
+	return func(shard int, seq int64, topic string) bool {
+		return current(topic) || former != nil && former(shard, seq, topic)
+	}, nil
 }
 
 // answer matches an error of webhookbroker from the status on. Receivers often repeat the payload.
@@ -64,7 +83,7 @@ func (s hidingStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, e
 	if len(s.routes) > 0 && slices.ContainsFunc(w.Items, func(m admin.Item) bool { return answer.MatchString(m.Error) }) {
 		hidden := s.rule(ctx)
 		for i := range w.Items {
-			if m := &w.Items[i]; hidden(m.Topic, m.Route) != "" {
+			if m := &w.Items[i]; hidden(m.Place, m.Topic, m.Route) != "" {
 				hideAnswer(&m.Error)
 			}
 		}
@@ -99,7 +118,7 @@ func (s hidingStore) Status(ctx context.Context, o admin.StatusOptions) (admin.S
 func (s hidingStore) Contents(ctx context.Context, items []admin.Item, most int, each func(int64, map[string]string, []byte)) error {
 	why, hidden := s.rule(ctx), map[int64]bool{}
 	for i := range items {
-		if m := &items[i]; why(m.Topic, m.Route) != "" {
+		if m := &items[i]; why(m.Place, m.Topic, m.Route) != "" {
 			hidden[m.Seq] = true
 		}
 	}

@@ -55,7 +55,7 @@ func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, e
 	for _, r := range m.Routes {
 		on = append(on, r.Route)
 	}
-	if m.Hidden = d.store.rule(ctx)(m.Topic, on...); m.Hidden != "" {
+	if m.Hidden = d.store.rule(ctx)(detail.Place, m.Topic, on...); m.Hidden != "" {
 		m.hide()
 	}
 	return m, nil

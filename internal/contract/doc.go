@@ -18,6 +18,7 @@
 //	pgstore.DB        poll             ConfiguredPool, ResettablePool
 //	source.Follower   wal              OriginFollower
 //	admin.Store       program          ActChecker, Erasable, OriginReader
+//	admin.Store       dashboard        TopicHistoryReader
 //	erasure.Store     program          Vacuumer
 //
 // Those of a relay.Store, relay.Lease or outbox.Publisher are found through Unwrap, with wrap.As. For

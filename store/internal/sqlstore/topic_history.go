@@ -1,0 +1,19 @@
+package sqlstore
+
+import (
+	"context"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/coverage"
+)
+
+var _ contract.TopicHistoryReader = (*Admin)(nil)
+
+// TopicHistory lets package dashboard hide the payloads of a route's former topics. It is not for other programs.
+func (a *Admin) TopicHistory(ctx context.Context, route string) (history contract.TopicHistory, err error) {
+	err = a.read(ctx, func(tx *transaction) error {
+		history, err = coverage.ReadTopicHistory(ctx, tx.coverage(), route)
+		return err
+	})
+	return history, err
+}

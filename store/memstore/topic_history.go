@@ -1,0 +1,17 @@
+package memstore
+
+import (
+	"context"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/coverage"
+)
+
+var _ contract.TopicHistoryReader = (*Admin)(nil)
+
+// TopicHistory lets package dashboard hide the payloads of a route's former topics. It is not for other programs.
+func (a *Admin) TopicHistory(ctx context.Context, route string) (contract.TopicHistory, error) {
+	a.store.mu.Lock()
+	defer a.store.mu.Unlock()
+	return coverage.ReadTopicHistory(ctx, a.store.coverage(), route)
+}
