@@ -129,7 +129,7 @@ func TestAMeasuredLease(t *testing.T) {
 	}
 	p.Publish(t.Context(), make([]outbox.Message, 1))
 	if err := testutil.CollectAndCompare(timings, strings.NewReader(`
-# HELP postrider_publish_results_total Attempts to publish a message, by result.
+# HELP postrider_publish_results_total Publish attempts by result: sent, retryable, permanent or unavailable.
 # TYPE postrider_publish_results_total counter
 postrider_publish_results_total{result="permanent",route="r"} 0
 postrider_publish_results_total{result="retryable",route="r"} 0

@@ -18,21 +18,16 @@ type FleetStats struct {
 // NewFleetCollector returns a Prometheus collector for a relay that serves several databases. It
 // calls stats at every scrape. stats must be safe for concurrent use.
 //
-// Metrics:
-//
-//	postrider_fleet_relays        relays on the fleet's roster
-//	postrider_fleet_home_up       1 if this relay can read the roster
-//	postrider_fleet_yielded       1 while this relay cannot send, and leaves its databases to other relays
-//	postrider_database_started    by database: 1 once this relay has connected and found the tables, 0 until then
+// docs/reference/metrics.md lists the metrics.
 func NewFleetCollector(stats func() FleetStats) prometheus.Collector { return &fleetCollector{stats} }
 
 type fleetCollector struct{ stats func() FleetStats }
 
 var (
-	fleetRelays     = describe("fleet_relays", "Relays on the fleet's roster, as last seen.")
-	fleetHomeUp     = describe("fleet_home_up", "1 if this relay can read the fleet's roster in the home database.")
+	fleetRelays     = describe("fleet_relays", "Relays in the fleet, as last seen.")
+	fleetHomeUp     = describe("fleet_home_up", "1 if this relay can read the fleet's membership from the home database.")
 	fleetYielded    = describe("fleet_yielded", "1 while this relay cannot send, and leaves its databases to other relays.")
-	databaseStarted = describe("database_started", "1 once this relay has connected to a database of its share and found the tables; 0 until then.", "database")
+	databaseStarted = describe("database_started", "1 once this relay has connected to an assigned database and found the tables.", "database")
 )
 
 func (c *fleetCollector) Describe(ch chan<- *prometheus.Desc) {

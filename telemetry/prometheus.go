@@ -15,40 +15,7 @@ import (
 // NewCollector returns a Prometheus collector that calls stats at every scrape. stats is
 // usually (*relay.Relay).Stats, and must be safe for concurrent use.
 //
-// The metrics have the label route, if nothing else is said:
-//
-//	postrider_received_messages_total            messages that the store handed out
-//	postrider_outcomes_total                     outcomes by state: sent, retrying, failed, blocked, scheduled, expired, pending
-//	postrider_unavailable_results_total          publish results that mean that the broker is away
-//	postrider_fenced_calls_total                 outdated writes that were refused because another relay has the lease
-//	postrider_leases_lost_total                  leases that ended with an error
-//	postrider_duplicates_possible_total          messages that may be published twice
-//	postrider_in_flight_messages, _bytes         messages received and not settled yet
-//	postrider_in_flight_limit_messages, _bytes   their limit for the route
-//	postrider_parked_pending_limit_messages      limit of messages that are parked because their destination is away or slow
-//	postrider_rate_wait_seconds_total            how long publishing has waited because of the route's rate
-//	postrider_in_flight_oldest_age_seconds       how long the oldest message has been in flight without an outcome
-//	postrider_shards_held                        shards on which this relay has the lease
-//	postrider_shards_quota                       shards that this relay should have
-//	postrider_shards_handed_over_total           shards given up to other relays with everything settled
-//	postrider_route_source_broken                1 while the route's adopted table does not make messages
-//	postrider_route_yielded                      1 while this relay cannot send, and leaves its shards to other relays
-//	postrider_paused                             1 while an operator has paused the route
-//	postrider_destinations                       destinations to which the route has published lately
-//	postrider_destinations_away                  how many of them are away
-//	postrider_destination_away_seconds           by destination: how long it has been away; at most 20 destinations
-//	postrider_destination_alarm                  by destination: 1 if an operator must act
-//	postrider_destination_parked_messages        by destination: messages that are parked because of it
-//	postrider_reading_stopped_seconds            how long the route has not been reading, because too many messages are parked for destinations that are away
-//	postrider_shards_failing                     shards that stand still because of the store
-//	postrider_breaker_open                       1 while a destination is away
-//	postrider_breaker_open_seconds               how long it has been away
-//	postrider_alarm                              1 if an operator must act
-//	postrider_last_error_timestamp_seconds       time of the last error; absent if there was none
-//	postrider_store_failures_total               (no label) failed requests to the store for a lease
-//	postrider_cleaned_messages_total             (label from: log or parked) old messages that this relay has deleted
-//	postrider_clean_failures_total               (no label) failed tries to delete them
-//	postrider_relays                             (no label) relays that work on the store; absent if unknown
+// docs/reference/metrics.md lists the metrics.
 func NewCollector(stats func() relay.Stats) prometheus.Collector { return &collector{stats} }
 
 type collector struct{ stats func() relay.Stats }
@@ -58,40 +25,40 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	received      = describe("received_messages_total", "Messages received from the store.", "route")
-	outcomes      = describe("outcomes_total", "Outcomes of messages, by their new state.", "route", "state")
-	unavailable   = describe("unavailable_results_total", "Publish results that mean that the destination is away. They use up no attempt.", "route")
-	fenced        = describe("fenced_calls_total", "Outdated writes that were refused because another relay has the lease.", "route")
+	received      = describe("received_messages_total", "Messages read from the database.", "route")
+	outcomes      = describe("outcomes_total", "Message outcomes by new state: sent, retrying, failed, blocked, scheduled, expired or pending. The rate of sent is the throughput.", "route", "state")
+	unavailable   = describe("unavailable_results_total", "Publish results that report an unavailable destination. They do not count as attempts.", "route")
+	fenced        = describe("fenced_calls_total", "Stale writes that were rejected because another relay holds the lease.", "route")
 	leasesLost    = describe("leases_lost_total", "Leases that ended with an error.", "route")
 	duplicates    = describe("duplicates_possible_total", "Messages that may be published twice, because no outcome was recorded.", "route")
-	inFlight      = describe("in_flight_messages", "Messages in flight: received and not settled yet.", "route")
+	inFlight      = describe("in_flight_messages", "Messages in memory: read, but with no outcome saved yet.", "route")
 	inFlightBytes = describe("in_flight_bytes", "Bytes of the messages in flight.", "route")
-	limitMessages = describe("in_flight_limit_messages", "The maximum number of messages that the route may have in flight.", "route")
-	limitBytes    = describe("in_flight_limit_bytes", "The maximum number of bytes that the route may have in flight.", "route")
-	limitPending  = describe("parked_pending_limit_messages", "The maximum number of messages that the route may park for destinations that are away.", "route")
-	rateWait      = describe("rate_wait_seconds_total", "How long publishing has waited because of the route's rate, added up over all calls.", "route")
-	cleaned       = describe("cleaned_messages_total", "Old messages that this relay has deleted, from the message tables (log) and from the table parked (parked).", "from")
-	cleanFailures = describe("clean_failures_total", "How often old messages could not be deleted.")
+	limitMessages = describe("in_flight_limit_messages", "Limit of the route's in-flight messages.", "route")
+	limitBytes    = describe("in_flight_limit_bytes", "Limit of the route's in-flight bytes.", "route")
+	limitPending  = describe("parked_pending_limit_messages", "Limit of the messages that the route parks for unavailable or slow destinations.", "route")
+	rateWait      = describe("rate_wait_seconds_total", "Total time that publish calls have waited for the route's rate limit.", "route")
+	cleaned       = describe("cleaned_messages_total", "Messages that this relay's retention cleanup deleted, by table: log or parked.", "from")
+	cleanFailures = describe("clean_failures_total", "Failed retention cleanups.")
 	oldest        = describe("in_flight_oldest_age_seconds", "How long the oldest message has been in flight without an outcome.", "route")
-	shardsHeld    = describe("shards_held", "Shards on which this relay has the lease.", "route")
-	shardsFailing = describe("shards_failing", "Shards that this relay cannot read, because the store answers with an error.", "route")
-	quota         = describe("shards_quota", "Shards that this relay should have.", "route")
-	handedOver    = describe("shards_handed_over_total", "Shards given up to other relays with everything settled.", "route")
-	sourceBroken  = describe("route_source_broken", "1 while the route's adopted table does not make messages.", "route")
+	shardsHeld    = describe("shards_held", "Shards whose lease this relay holds.", "route")
+	shardsFailing = describe("shards_failing", "Shards that this relay cannot read because of a database error.", "route")
+	quota         = describe("shards_quota", "Shards that this relay should hold.", "route")
+	handedOver    = describe("shards_handed_over_total", "Shards handed over gracefully to other relays.", "route")
+	sourceBroken  = describe("route_source_broken", "1 while the route's adopted table does not produce messages.", "route")
 	yielded       = describe("route_yielded", "1 while this relay cannot send, and leaves its shards to other relays.", "route")
-	paused        = describe("paused", "1 while an operator has paused the route, as this relay last saw.", "route")
-	breakerOpen   = describe("breaker_open", "1 while a destination is away.", "route")
-	breakerTime   = describe("breaker_open_seconds", "How long a destination has been away; 0 if none is.", "route")
-	destinations  = describe("destinations", "Destinations to which the route has published lately.", "route")
-	away          = describe("destinations_away", "Destinations of the route that are away.", "route")
-	awayTime      = describe("destination_away_seconds", "How long the destination has been away; 0 if it is only slow. At most 20 destinations of a route.", "route", "destination")
-	awayAlarm     = describe("destination_alarm", "1 if messages cannot go to the destination until an operator fixes something.", "route", "destination")
+	paused        = describe("paused", "1 while the route is paused, as last seen by this relay.", "route")
+	breakerOpen   = describe("breaker_open", "1 while the circuit breaker is open because a destination is unavailable.", "route")
+	breakerTime   = describe("breaker_open_seconds", "How long the circuit breaker has been open; 0 if it is closed.", "route")
+	destinations  = describe("destinations", "Destinations to which the route has published recently.", "route")
+	away          = describe("destinations_away", "Unavailable destinations of the route.", "route")
+	awayTime      = describe("destination_away_seconds", "How long the destination has been unavailable; 0 if it is only slow. At most 20 destinations per route.", "route", "destination")
+	awayAlarm     = describe("destination_alarm", "1 if the destination needs an operator: credentials, a permission or a queue is missing.", "route", "destination")
 	awayParked    = describe("destination_parked_messages", "Messages that this relay has parked because of the destination.", "route", "destination")
-	readStopped   = describe("reading_stopped_seconds", "How long the route has read nothing, because too many messages are parked for destinations that are away.", "route")
-	alarm         = describe("alarm", "1 if messages cannot be sent until an operator fixes something.", "route")
-	lastError     = describe("last_error_timestamp_seconds", "Time of the last error.", "route")
-	storeFailures = describe("store_failures_total", "Failed requests to the store for a lease.")
-	relays        = describe("relays", "Running relays, this one included, as last seen.")
+	readStopped   = describe("reading_stopped_seconds", "How long backpressure has stopped reading, because too many messages are parked for unavailable destinations.", "route")
+	alarm         = describe("alarm", "1 if delivery needs an operator: credentials, a permission or a queue is missing.", "route")
+	lastError     = describe("last_error_timestamp_seconds", "Unix time of the last error; absent if there was none.", "route")
+	storeFailures = describe("store_failures_total", "Failed database requests for a lease.")
+	relays        = describe("relays", "Running relays, including this one; absent if unknown.")
 )
 
 func (c *collector) Describe(ch chan<- *prometheus.Desc) {

@@ -23,7 +23,7 @@ func TestCollector(t *testing.T) {
 		t.Errorf("lint: %v, %v", problems, err)
 	}
 	err := testutil.CollectAndCompare(c, strings.NewReader(`
-# HELP postrider_outcomes_total Outcomes of messages, by their new state.
+# HELP postrider_outcomes_total Message outcomes by new state: sent, retrying, failed, blocked, scheduled, expired or pending. The rate of sent is the throughput.
 # TYPE postrider_outcomes_total counter
 postrider_outcomes_total{route="mail",state="blocked"} 0
 postrider_outcomes_total{route="mail",state="expired"} 0
@@ -39,18 +39,18 @@ postrider_outcomes_total{route="orders",state="pending"} 0
 postrider_outcomes_total{route="orders",state="retrying"} 0
 postrider_outcomes_total{route="orders",state="scheduled"} 0
 postrider_outcomes_total{route="orders",state="sent"} 7
-# HELP postrider_breaker_open 1 while a destination is away.
+# HELP postrider_breaker_open 1 while the circuit breaker is open because a destination is unavailable.
 # TYPE postrider_breaker_open gauge
 postrider_breaker_open{route="mail"} 0
 postrider_breaker_open{route="orders"} 1
-# HELP postrider_last_error_timestamp_seconds Time of the last error.
+# HELP postrider_last_error_timestamp_seconds Unix time of the last error; absent if there was none.
 # TYPE postrider_last_error_timestamp_seconds gauge
 postrider_last_error_timestamp_seconds{route="orders"} 1.7e+09
-# HELP postrider_shards_failing Shards that this relay cannot read, because the store answers with an error.
+# HELP postrider_shards_failing Shards that this relay cannot read because of a database error.
 # TYPE postrider_shards_failing gauge
 postrider_shards_failing{route="mail"} 0
 postrider_shards_failing{route="orders"} 1
-# HELP postrider_store_failures_total Failed requests to the store for a lease.
+# HELP postrider_store_failures_total Failed database requests for a lease.
 # TYPE postrider_store_failures_total counter
 postrider_store_failures_total 3
 `), "postrider_outcomes_total", "postrider_breaker_open", "postrider_shards_failing", "postrider_last_error_timestamp_seconds", "postrider_store_failures_total")

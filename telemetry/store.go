@@ -33,20 +33,7 @@ type StoreConfig struct {
 // does not answer, the figures are absent, and postrider_store_up is 0. If only one figure
 // takes too long, only this one is absent, and postrider_unknown_figures counts it.
 //
-// The metrics have the label route, if nothing else is said:
-//
-//	postrider_oldest_pending_age_seconds      how long the oldest message has waited for its first outcome; 0: none waits
-//	postrider_pending_messages                about how many messages wait for their first outcome
-//	postrider_parked_messages                 by state: retrying, blocked, scheduled, failed, expired, discarded
-//	postrider_oldest_parked_age_seconds       by state: how long ago the oldest of them was enqueued; absent if there is none
-//	postrider_route_paused                    1 if an operator has paused the route
-//	postrider_route_orphaned                  1 if no relay serves the route
-//	postrider_trouble_seconds                 by class: how long errors of a destination (unavailable, retryable, permanent) or of the database (store) have gone on, as relays report; absent if there are none
-//	postrider_unrouted_messages               (no label) stored messages that no route has sent or will send
-//	postrider_stored_bytes                    (no label) size of all messages on the disk, sent ones included; absent if the store does not tell
-//	postrider_oldest_stored_age_seconds       (no label) how long ago the oldest message in the log was enqueued; 0: the log is empty
-//	postrider_store_up                        (no label) 1 if the database answered
-//	postrider_unknown_figures                 (no label) how many kinds of these figures took the database too long
+// docs/reference/metrics.md lists the metrics.
 func NewStoreCollector(cfg StoreConfig) prometheus.Collector {
 	if cfg.MaxAge <= 0 {
 		cfg.MaxAge = 5 * time.Second
@@ -70,18 +57,18 @@ type storeCollector struct {
 }
 
 var (
-	oldestPending   = describe("oldest_pending_age_seconds", "How long the oldest message has waited for its first outcome; 0 if none waits. The same from every relay.", "route")
-	pendingMessages = describe("pending_messages", "About how many messages wait for their first outcome. The same from every relay.", "route")
-	parkedMessages  = describe("parked_messages", "Parked messages, by state. Each shard is counted up to a limit. The same from every relay.", "route", "state")
-	oldestParked    = describe("oldest_parked_age_seconds", "How long ago the oldest parked message of a state was enqueued. The same from every relay.", "route", "state")
-	routePaused     = describe("route_paused", "1 if an operator paused the route. The same from every relay.", "route")
-	routeOrphaned   = describe("route_orphaned", "1 if no relay serves the route. The same from every relay.", "route")
-	trouble         = describe("trouble_seconds", "How long errors of a class have lasted, as relays report. The same from every relay.", "route", "class")
-	unrouted        = describe("unrouted_messages", "Stored messages that no route has sent or will send. The same from every relay.")
-	storedBytes     = describe("stored_bytes", "Size of all messages on the disk, sent ones included. The same from every relay.")
-	oldestStored    = describe("oldest_stored_age_seconds", "How long ago the oldest stored message was enqueued; 0 if none is stored. The same from every relay.")
-	unknownFigures  = describe("unknown_figures", "How many kinds of figures are missing or too low, because the database was too slow.")
-	storeUp         = describe("store_up", "1 if the database answered the last request for the routes' state.")
+	oldestPending   = describe("oldest_pending_age_seconds", "Lag: how long the oldest pending message has waited for its first outcome; 0 if there is none.", "route")
+	pendingMessages = describe("pending_messages", "Backlog: estimated number of messages waiting for their first outcome.", "route")
+	parkedMessages  = describe("parked_messages", "Parked messages by state: retrying, blocked, scheduled, failed, expired or discarded. The count per shard is capped.", "route", "state")
+	oldestParked    = describe("oldest_parked_age_seconds", "Time since the oldest parked message in the state was enqueued; absent if there is none.", "route", "state")
+	routePaused     = describe("route_paused", "1 if an operator paused the route.", "route")
+	routeOrphaned   = describe("route_orphaned", "1 if no relay serves the route.", "route")
+	trouble         = describe("trouble_seconds", "Duration of ongoing errors by class: unavailable, retryable or permanent (destination), or store (database); absent without errors.", "route", "class")
+	unrouted        = describe("unrouted_messages", "Stored messages that no route has sent or will send.")
+	storedBytes     = describe("stored_bytes", "Disk usage of all messages, including sent ones; absent if the database does not report it.")
+	oldestStored    = describe("oldest_stored_age_seconds", "Age of the oldest stored message; 0 if there is none.")
+	unknownFigures  = describe("unknown_figures", "Kinds of metrics that are missing or too low because their query timed out.")
+	storeUp         = describe("store_up", "1 if the last status query to the database succeeded.")
 )
 
 func (c *storeCollector) Describe(ch chan<- *prometheus.Desc) {

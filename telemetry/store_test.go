@@ -31,26 +31,26 @@ func TestStoreCollector(t *testing.T) {
 		t.Errorf("lint: %v, %v", problems, err)
 	}
 	err := testutil.CollectAndCompare(c, strings.NewReader(`
-# HELP postrider_oldest_pending_age_seconds How long the oldest message has waited for its first outcome; 0 if none waits. The same from every relay.
+# HELP postrider_oldest_pending_age_seconds Lag: how long the oldest pending message has waited for its first outcome; 0 if there is none.
 # TYPE postrider_oldest_pending_age_seconds gauge
 postrider_oldest_pending_age_seconds{route="bad � name"} 0
 postrider_oldest_pending_age_seconds{route="old"} 0
 postrider_oldest_pending_age_seconds{route="orders"} 90
-# HELP postrider_oldest_parked_age_seconds How long ago the oldest parked message of a state was enqueued. The same from every relay.
+# HELP postrider_oldest_parked_age_seconds Time since the oldest parked message in the state was enqueued; absent if there is none.
 # TYPE postrider_oldest_parked_age_seconds gauge
 postrider_oldest_parked_age_seconds{route="orders",state="failed"} 3600
-# HELP postrider_route_orphaned 1 if no relay serves the route. The same from every relay.
+# HELP postrider_route_orphaned 1 if no relay serves the route.
 # TYPE postrider_route_orphaned gauge
 postrider_route_orphaned{route="bad � name"} 0
 postrider_route_orphaned{route="old"} 1
 postrider_route_orphaned{route="orders"} 0
-# HELP postrider_trouble_seconds How long errors of a class have lasted, as relays report. The same from every relay.
+# HELP postrider_trouble_seconds Duration of ongoing errors by class: unavailable, retryable or permanent (destination), or store (database); absent without errors.
 # TYPE postrider_trouble_seconds gauge
 postrider_trouble_seconds{class="unavailable",route="orders"} 120
-# HELP postrider_unrouted_messages Stored messages that no route has sent or will send. The same from every relay.
+# HELP postrider_unrouted_messages Stored messages that no route has sent or will send.
 # TYPE postrider_unrouted_messages gauge
 postrider_unrouted_messages 5
-# HELP postrider_store_up 1 if the database answered the last request for the routes' state.
+# HELP postrider_store_up 1 if the last status query to the database succeeded.
 # TYPE postrider_store_up gauge
 postrider_store_up 1
 `), "postrider_oldest_pending_age_seconds", "postrider_oldest_parked_age_seconds", "postrider_route_orphaned", "postrider_trouble_seconds", "postrider_unrouted_messages", "postrider_store_up")

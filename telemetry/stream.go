@@ -30,27 +30,19 @@ type StreamConfig struct {
 // Only one relay streams at a time, and all relays see the same slot. So use the maximum
 // over all relays.
 //
-// Metrics:
-//
-//	postrider_wal_streaming              1 while this relay gets messages from the write-ahead log
-//	postrider_wal_state                  by state: 1 for the present one: streaming, behind, standby, waiting, refused
-//	postrider_wal_retained_bytes         bytes of its log that the server keeps for the slot; absent if there is no slot
-//	postrider_wal_retained_limit_bytes   the maximum, above which the slot is dropped
-//	postrider_wal_begun_total            how often messages began to come from the write-ahead log
-//	postrider_wal_lost_total             how often they stopped, and the relay only polled
-//	postrider_wal_given_up_total         how often the slot was dropped because it retained too much
+// docs/reference/metrics.md lists the metrics.
 func NewStreamCollector(cfg StreamConfig) prometheus.Collector { return &streamCollector{cfg} }
 
 type streamCollector struct{ cfg StreamConfig }
 
 var (
 	walStreaming = describe("wal_streaming", "1 while this relay streams messages from the write-ahead log; 0 while it only polls.")
-	walState     = describe("wal_state", "1 for the current state of this relay's stream.", "state")
-	walRetained  = describe("wal_retained_bytes", "Bytes of write-ahead log that the server keeps for the slot, as last seen. The same from every relay.")
+	walState     = describe("wal_state", "1 for the current state of this relay's stream: streaming, behind, standby, waiting or refused.", "state")
+	walRetained  = describe("wal_retained_bytes", "Bytes of write-ahead log that the replication slot retains; absent without a slot.")
 	walLimit     = describe("wal_retained_limit_bytes", "Bytes of write-ahead log above which the relay drops the slot.")
-	walBegun     = describe("wal_begun_total", "How often this relay began to stream the write-ahead log.")
-	walLost      = describe("wal_lost_total", "How often streaming stopped, and this relay only polled.")
-	walGivenUp   = describe("wal_given_up_total", "How often this relay dropped the slot, because the server kept too much write-ahead log for it.")
+	walBegun     = describe("wal_begun_total", "Times that this relay started streaming.")
+	walLost      = describe("wal_lost_total", "Times that this relay fell back from streaming to polling.")
+	walGivenUp   = describe("wal_given_up_total", "Times that this relay dropped the slot because it retained too much write-ahead log.")
 )
 
 func (c *streamCollector) Describe(ch chan<- *prometheus.Desc) {

@@ -27,23 +27,23 @@ func TestStreamCollector(t *testing.T) {
 # HELP postrider_wal_streaming 1 while this relay streams messages from the write-ahead log; 0 while it only polls.
 # TYPE postrider_wal_streaming gauge
 postrider_wal_streaming 1
-# HELP postrider_wal_state 1 for the current state of this relay's stream.
+# HELP postrider_wal_state 1 for the current state of this relay's stream: streaming, behind, standby, waiting or refused.
 # TYPE postrider_wal_state gauge
 postrider_wal_state{state="standby"} 0
 postrider_wal_state{state="streaming"} 1
-# HELP postrider_wal_retained_bytes Bytes of write-ahead log that the server keeps for the slot, as last seen. The same from every relay.
+# HELP postrider_wal_retained_bytes Bytes of write-ahead log that the replication slot retains; absent without a slot.
 # TYPE postrider_wal_retained_bytes gauge
 postrider_wal_retained_bytes 4096
 # HELP postrider_wal_retained_limit_bytes Bytes of write-ahead log above which the relay drops the slot.
 # TYPE postrider_wal_retained_limit_bytes gauge
 postrider_wal_retained_limit_bytes 1.048576e+06
-# HELP postrider_wal_begun_total How often this relay began to stream the write-ahead log.
+# HELP postrider_wal_begun_total Times that this relay started streaming.
 # TYPE postrider_wal_begun_total counter
 postrider_wal_begun_total 3
-# HELP postrider_wal_lost_total How often streaming stopped, and this relay only polled.
+# HELP postrider_wal_lost_total Times that this relay fell back from streaming to polling.
 # TYPE postrider_wal_lost_total counter
 postrider_wal_lost_total 2
-# HELP postrider_wal_given_up_total How often this relay dropped the slot, because the server kept too much write-ahead log for it.
+# HELP postrider_wal_given_up_total Times that this relay dropped the slot because it retained too much write-ahead log.
 # TYPE postrider_wal_given_up_total counter
 postrider_wal_given_up_total 1
 `)
@@ -52,7 +52,7 @@ postrider_wal_given_up_total 1
 # HELP postrider_wal_streaming 1 while this relay streams messages from the write-ahead log; 0 while it only polls.
 # TYPE postrider_wal_streaming gauge
 postrider_wal_streaming 0
-# HELP postrider_wal_state 1 for the current state of this relay's stream.
+# HELP postrider_wal_state 1 for the current state of this relay's stream: streaming, behind, standby, waiting or refused.
 # TYPE postrider_wal_state gauge
 postrider_wal_state{state="standby"} 1
 postrider_wal_state{state="streaming"} 0

@@ -13,12 +13,7 @@ import (
 )
 
 // Timings measures how long a relay's calls to its brokers and its store take. It wraps the
-// publishers and the store. It is also a Prometheus collector:
-//
-//	postrider_publish_duration_seconds     histogram by route: one Publish call with one or more messages
-//	postrider_publish_results_total        attempts by route and result: sent, retryable, permanent, unavailable
-//	postrider_delivery_duration_seconds    histogram by route: from enqueueing (database's clock) to the broker's acknowledgement (this machine's clock); without scheduled and replayed messages
-//	postrider_settle_duration_seconds      histogram by route: one transaction that records outcomes
+// publishers and the store. It is also a Prometheus collector; docs/reference/metrics.md lists the metrics.
 type Timings struct {
 	publish, delivery, settle *prometheus.HistogramVec
 	results                   *prometheus.CounterVec
@@ -33,10 +28,10 @@ func NewTimings() *Timings {
 	}
 	return &Timings{
 		publish:  histogram("publish_duration_seconds", "Duration of a call to the broker, with one or more messages.", 0.0005, 12),
-		delivery: histogram("delivery_duration_seconds", "Time from enqueueing to the broker's acknowledgement, without scheduled and replayed messages.", 0.001, 14),
+		delivery: histogram("delivery_duration_seconds", "Latency from enqueue (database clock) to the broker's acknowledgement (relay clock), excluding scheduled and replayed messages.", 0.001, 14),
 		settle:   histogram("settle_duration_seconds", "Duration of a transaction that records outcomes.", 0.0005, 12),
 		results: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Namespace: "postrider", Name: "publish_results_total", Help: "Attempts to publish a message, by result.",
+			Namespace: "postrider", Name: "publish_results_total", Help: "Publish attempts by result: sent, retryable, permanent or unavailable.",
 		}, []string{"route", "result"}),
 	}
 }

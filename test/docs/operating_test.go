@@ -165,7 +165,7 @@ func TestDocumentedMetricsExist(t *testing.T) {
 	named := 0
 	for _, file := range []string{
 		"README.md", "docs/operate/runbook.md", "docs/operate/monitor.md", "docs/guide/production.md", "docs/operate/scale.md", "docs/operate/deploy.md",
-		"telemetry/prometheus.go", "telemetry/store.go", "telemetry/stream.go", "telemetry/timings.go", "telemetry/fleet.go",
+		"telemetry/store.go",
 		"program/internal/consumers/metrics.go", "docs/operate/consumers.md",
 		"deploy/helm/postrider/alerts.yaml", "deploy/grafana/postrider.json", "deploy/grafana/postrider-relays.json",
 	} {

@@ -1,4 +1,4 @@
-# Prometheus's rules for Postrider. `postrider status` shows the cause of an alert, and the command
+# Prometheus rules for Postrider. `postrider status` shows the cause of an alert, and the command
 # that helps. Only the metrics of a fleet have the label database.
 groups:
   - name: postrider
@@ -19,41 +19,41 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Messages cannot be sent, because a password, a right or a queue is missing.
+          summary: Messages cannot be sent because credentials, a permission or a queue is missing.
       - alert: PostriderDestinationAway
         expr: max by (namespace, database, route, destination) (postrider_destination_away_seconds) > 300
         labels: {severity: critical}
         annotations:
-          summary: A destination has not worked for more than 5 minutes.
+          summary: A destination has been unavailable for more than 5 minutes.
       - alert: PostriderYielded
         expr: max by (namespace, database, route) (postrider_route_yielded) > 0 or max by (namespace) (postrider_fleet_yielded) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A relay cannot send, and other relays do its work. Its log and /readyz say why.
+          summary: A relay cannot send, and other relays have taken over. Check its log and /readyz.
       - alert: PostriderSourceBroken
         expr: max by (namespace, database, route) (postrider_route_source_broken) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: An adopted table no longer makes messages.
+          summary: An adopted table no longer produces messages.
       - alert: PostriderShardFailing
         expr: max by (namespace, database, route) (postrider_shards_failing) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: A relay cannot read messages, because the database answers with an error.
+          summary: A relay cannot read messages because of a database error.
       - alert: PostriderOrphaned
         expr: max by (namespace, database, route) (postrider_route_orphaned) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: No running relay has this route in its settings.
+          summary: No running relay is configured with this route.
       - alert: PostriderCleanFails
         expr: sum by (namespace, database) (increase(postrider_clean_failures_total[15m])) > 3
         labels: {severity: warning}
         annotations:
-          summary: Old messages cannot be deleted, so the tables grow.
+          summary: Retention cleanup is failing, so the tables keep growing.
       - alert: PostriderPauseForgotten
         expr: max by (namespace, database, route) (postrider_route_paused) > 0 and on (namespace, database, route) max by (namespace, database, route) (postrider_oldest_pending_age_seconds) > 3600
         labels: {severity: warning}
@@ -63,7 +63,7 @@ groups:
         expr: max by (namespace, database) (postrider_unrouted_messages) > 0
         labels: {severity: warning}
         annotations:
-          summary: No route has sent some messages, and none will. They stay until you send or discard them.
+          summary: Some messages will not be sent by any route. They stay until you replay or discard them.
       - alert: PostriderBlind
         expr: max by (namespace, database) (postrider_store_up) < 1 or absent(postrider_store_up)
         for: 5m
@@ -75,9 +75,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The database is so slow that some metrics are missing.
+          summary: Some metrics are missing because their database queries time out.
 
-      # These need consumers in a route's settings.
+      # These need consumers in a route's configuration.
       - alert: PostriderConsumerLate
         expr: max by (namespace, database, route, consumer) (postrider_consumer_delay_seconds) > 300
         for: 5m
@@ -89,7 +89,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: No relay can read a consumer's inbox, so its delay is not known. Messages are sent as usual.
+          summary: No relay can read a consumer's inbox, so its lag is unknown. Delivery is not affected.
 
       # These need a relay that may stream the write-ahead log.
       - alert: PostriderPolls
@@ -97,18 +97,18 @@ groups:
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: No relay streams the write-ahead log. The relays get the messages by polling.
+          summary: No relay streams the write-ahead log. Delivery continues by polling.
       - alert: PostriderSlotGrows
         expr: max by (namespace) (postrider_wal_retained_bytes) > 0.8 * max by (namespace) (postrider_wal_retained_limit_bytes)
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: PostgreSQL keeps much write-ahead log for the relay. Above the limit the relay drops its slot.
+          summary: The replication slot retains over 80% of wal.max_retained. At the limit, the relay drops the slot.
       - alert: PostriderSlotGivenUp
         expr: sum by (namespace) (increase(postrider_wal_given_up_total[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: The relay has dropped its slot, because PostgreSQL kept too much write-ahead log for it.
+          summary: The relay dropped its replication slot because it retained too much write-ahead log.
 
       # These need a fleet.
       - alert: PostriderNotStarted
@@ -116,10 +116,10 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: No relay can start on this database. Their log and /readyz say why.
+          summary: No relay can start on this database. Check their logs and /readyz.
       - alert: PostriderHomeAway
         expr: max by (namespace) (postrider_fleet_home_up) < 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The fleet cannot read its roster. If a relay ends now, no other takes its databases.
+          summary: The fleet cannot read its membership from the home database. If a relay stops now, no other takes over its databases.

@@ -9,7 +9,7 @@ import (
 var (
 	labels      = []string{"route", "consumer"}
 	delayMetric = prometheus.NewDesc("postrider_consumer_delay_seconds",
-		"Age of the oldest sent message that the consumer has not handled, from samples; 0 if there is none. The same from every relay.", labels, nil)
+		"Consumer lag: sampled age of the oldest sent message that is not handled; 0 if there is none.", labels, nil)
 	upMetric = prometheus.NewDesc("postrider_consumer_inbox_up", "1 if the consumer's inbox could be compared with the outbox.", labels, nil)
 )
 

@@ -26,7 +26,7 @@ type connections struct{ pool *pgxpool.Pool }
 var (
 	connectionsUsed  = prometheus.NewDesc("postrider_connections", "Connections to the database, by state: working or idle.", []string{"state"}, nil)
 	connectionsLimit = prometheus.NewDesc("postrider_connections_limit", "The maximum number of connections to the database.", nil, nil)
-	connectionsWait  = prometheus.NewDesc("postrider_connections_wait_seconds_total", "How long calls have waited for a connection, added up over all calls.", nil, nil)
+	connectionsWait  = prometheus.NewDesc("postrider_connections_wait_seconds_total", "Total time spent waiting for a pooled connection.", nil, nil)
 	connectionsMade  = prometheus.NewDesc("postrider_connections_made_total", "Connections opened.", nil, nil)
 )
 
