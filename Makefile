@@ -113,6 +113,10 @@ bench: ## This project beside its peers, as Markdown; make bench BENCH_ARGS="dra
 microbench: ## Go's benchmarks; takes PACKAGES and BENCH
 	$(WITH) $(GO) test -run '^$$' -bench '$(or $(BENCH),.)' -benchmem -timeout 2h $(PACKAGES)
 
+.PHONY: reference
+reference: ## Regenerate the commands, exit codes, configuration, metrics and alerts in docs/reference
+	@source scripts/go-env.sh; $(GO) test -count=1 -vet=off -ldflags=-s ./program/internal/cli -run '^TestReference$$' -update
+
 .PHONY: pictures
 pictures: ## The manual's pictures in docs/images, from the running product
 	POSTRIDER_TEST_SIZE=short $(GO) test -count=1 ./test/program/browser -run TestPictures -pictures '$(CURDIR)/docs/images'

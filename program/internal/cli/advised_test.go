@@ -104,7 +104,7 @@ func textOf(e ast.Expr) string {
 
 // inspectSource visits the code of the packages that advise commands.
 func inspectSource(t *testing.T, visit func(ast.Node)) {
-	for _, folder := range []string{"admin", "config", "dashboard", "outbox", "program", "relay", "store"} {
+	for _, folder := range []string{"admin", "config", "dashboard", "outbox", "program", "relay", "store", "telemetry"} {
 		err := filepath.WalkDir(filepath.Join("../../..", folder), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -13,8 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/postrider/postrider/broker/kafkabroker"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/program/internal/publishers"
@@ -22,9 +20,9 @@ import (
 
 // row is one of a table in docs/reference/settings.md.
 type row struct {
-	section          string   // the heading above it
-	names            []string // in its first cell: a key, flags and variables, or parameters of a URL
-	fallback, values string   // its second and third cell
+	section  string   // the heading above it
+	names    []string // in its first cell: a key, flags and variables, or parameters of a URL
+	fallback string   // its second cell
 }
 
 var code = regexp.MustCompile("`([^`]+)`")
@@ -64,7 +62,6 @@ func settingsPage(t *testing.T) (settings, parameters []row) {
 		r := row{section: section, names: inCode(first), fallback: cells[1]}
 		switch kind {
 		case "setting", "key":
-			r.values = cells[2]
 			settings = append(settings, r)
 		case "parameter":
 			parameters = append(parameters, r)
@@ -120,78 +117,6 @@ func loadText(text string, environ ...string) (*config.Config, []config.Problem)
 	return c, nil
 }
 
-// keysOf are those that a mapping of the file may have, from the error about one that it
-// may not have. form is a file with %s for the unknown key.
-func keysOf(t *testing.T, form string) []string {
-	t.Helper()
-	_, problems := loadText(strings.Replace(form, "%s", strings.Repeat("x", 70)+": 1", 1))
-	for _, p := range problems {
-		if list, ok := strings.CutPrefix(p.Mend, "known here: "); ok {
-			return strings.Split(list, ", ")
-		}
-	}
-	t.Fatalf("%s: no error lists the keys: %v", form, problems)
-	return nil
-}
-
-// The page has every key, flag and variable, and no other.
-func TestSettingsPageIsComplete(t *testing.T) {
-	known := map[string]bool{} // by name: the page has it
-	sections := map[string]string{"wal": "wal: {%s}", "retention": "retention: {%s}", "limits": "limits: {%s}", "dashboard": "dashboard: {%s}", "retry": "routes: [{retry: {%s}}]",
-		"large_payloads": "routes: [{large_payloads: {%s}}]", "consumers": "routes: [{consumers: [{%s}]}]"}
-	for _, key := range slices.Concat(keysOf(t, "%s"), keysOf(t, "routes: [{%s}]")) {
-		if form, ok := sections[key]; ok {
-			for _, sub := range keysOf(t, form) {
-				known[key+"."+sub] = false
-			}
-		} else if key != "routes" {
-			known[key] = false
-		}
-	}
-	var grammar cli
-	parser, err := kong.New(&grammar, options(&process{Stdout: os.Stdout, Stderr: os.Stderr}, func(int) {})...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, command := range parser.Model.Children {
-		if command.Name != "relay" {
-			continue
-		}
-		for _, f := range command.Flags {
-			for _, name := range append(f.Aliases, f.Name) {
-				known["--"+name] = false
-				// A variable is known if one that is nearly the same is taken for a mistake.
-				variable := "POSTRIDER_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
-				c, problems := loadText("", variable+"X=1")
-				if problems != nil {
-					t.Fatal(problems)
-				}
-				if len(c.Warnings) == 1 && strings.Contains(c.Warnings[0].Mend, variable+"?") {
-					known[variable] = false
-				}
-			}
-		}
-	}
-	for _, name := range []string{"HTTP", "TOKEN", "VIEWER_TOKEN"} { // a relay has no flags for these
-		known["POSTRIDER_DASHBOARD_"+name] = false
-	}
-	delete(known, "--help")
-	settings, _ := settingsPage(t)
-	for _, r := range settings {
-		for _, name := range r.names {
-			if _, ok := known[name]; !ok && name != "-c" {
-				t.Errorf("the page names %s, which the program does not know", name)
-			}
-			known[name] = true
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(known)) {
-		if !known[name] {
-			t.Errorf("the page lacks %s", name)
-		}
-	}
-}
-
 // The names in one row belong to one setting: flags and variables win over the key.
 func TestNamesOfASettingBelongTogether(t *testing.T) {
 	settings, _ := settingsPage(t)
@@ -220,12 +145,11 @@ func TestNamesOfASettingBelongTogether(t *testing.T) {
 	}
 }
 
-// A file with a default of the page is a file without it, and the page has the range that
-// errors tell.
-func TestSettingsPageTellsDefaultsAndRanges(t *testing.T) {
+// A file with a default of the page is a file without it.
+func TestSettingsPageTellsDefaults(t *testing.T) {
 	settings, parameters := settingsPage(t)
 	constants := map[string]string{"--config": config.DefaultFile, "--route": config.DefaultRoute, "max_batch_bytes": strconv.Itoa(kafkabroker.DefaultBatchBytes)}
-	defaults, ranges := 0, 0
+	defaults := 0
 	for _, r := range slices.Concat(settings, parameters) {
 		if want, ok := constants[r.names[0]]; ok && !slices.Contains(inCode(r.fallback), want) {
 			t.Errorf("%s: the default is %s, not %s", r.names[0], want, r.fallback)
@@ -247,37 +171,10 @@ func TestSettingsPageTellsDefaultsAndRanges(t *testing.T) {
 				t.Errorf("%s: %s is not the program's default %v", r.key(), literal[0], problems)
 			}
 		}
-		if told := rangeOf(r); told != nil {
-			ranges++
-			if got := inCode(r.values); !slices.Equal(got, told) && !slices.Equal(got, append(told, "keep")) {
-				t.Errorf("%s: the page has the values %q, an error %q", r.key(), got, told)
-			}
-		}
 	}
-	if defaults < 25 || ranges < 24 {
-		t.Errorf("only %d defaults and %d ranges were compared", defaults, ranges)
+	if defaults < 25 {
+		t.Errorf("only %d defaults were compared", defaults)
 	}
-}
-
-// rangeOf are the least and the most value, or all that there are, as errors tell them; nil: none does.
-func rangeOf(r row) []string {
-	for _, beyond := range []string{"0ns", "2000000h", "0B", "-1", strings.Repeat("x", 70)} {
-		_, problems := loadText(r.file(`"${V}"`), "V="+beyond) // a variable has no type
-		for _, p := range problems {
-			list, ok := strings.CutPrefix(p.Mend, "use ")
-			if !ok || !strings.HasSuffix(p.Setting, r.key()) || !strings.Contains(p.What, "out of range") && !strings.Contains(p.What, "not one of") {
-				continue
-			}
-			told := regexp.MustCompile(" to | or ").Split(list, -1)
-			for i, text := range told {
-				if n, err := strconv.ParseFloat(text, 64); err == nil {
-					told[i] = strconv.FormatFloat(n, 'f', -1, 64)
-				}
-			}
-			return told
-		}
-	}
-	return nil
 }
 
 // The page has every parameter of a destination's URL, and no other.
