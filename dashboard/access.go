@@ -101,7 +101,7 @@ func (d *Dashboard) identify(r *http.Request) (User, error) {
 	case a.Identify != nil || a.UserHeader != "":
 		return User{}, refuse(http.StatusForbidden, "you are not logged in: open the dashboard through the site that logs you in")
 	case !isLocal(r):
-		return User{}, refuse(http.StatusForbidden, "this dashboard has no token, so it answers only on its own machine, as localhost or 127.0.0.1, and not through a proxy")
+		return User{}, refuse(http.StatusForbidden, "this dashboard has no token, so it responds only on its own machine, as localhost or 127.0.0.1, and not through a proxy")
 	}
 	return User{cmp.Or(r.Header.Get(nameHeader), a.LocalName, "dashboard"), true}, nil
 }

@@ -74,7 +74,7 @@ func (d *Dashboard) card(s *admin.Status, p admintext.Problem) card {
 	case p.Routes() > 1 && p.Kind == admin.KindAway:
 		c.Title = plural("route", p.Routes()) + " cannot send to their destinations"
 	case p.Routes() > 1:
-		c.Title = "The database stops " + plural("route", p.Routes())
+		c.Title = "Database errors block " + plural("route", p.Routes())
 	}
 	return c
 }

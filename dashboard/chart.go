@@ -31,7 +31,7 @@ func charts(all []sample) []chart {
 	}
 	seconds := func(s float64) string { return duration(time.Duration(min(s, 1e9) * float64(time.Second))) }
 	return []chart{
-		draw("Messages a second", all, rate, 10,
+		draw("Messages per second", all, rate, 10,
 			line{Name: "sent", value: func(s sample) float64 { return s.Sent }},
 			line{Name: "enqueued", value: func(s sample) float64 { return s.Enqueued }}),
 		draw("Oldest waiting message", all, seconds, 60, line{Name: "age", value: func(s sample) float64 { return s.Oldest }}),

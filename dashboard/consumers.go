@@ -66,7 +66,7 @@ func (v *view) handlings(route string, state outbox.State, at admin.Place, about
 		f := read(v, "handling", key, func(ctx context.Context, _ url.Values) (overview.Handling, error) {
 			return consumers.Handling(ctx, route, name, about), nil
 		})
-		h := handling{Consumer: name, State: f.Value.State, Text: "asking the inbox of " + name + "…", Lacking: state == outbox.StateSent && f.Value.State == overview.NotHandled}
+		h := handling{Consumer: name, State: f.Value.State, Text: "querying the inbox of " + name + "…", Lacking: state == outbox.StateSent && f.Value.State == overview.NotHandled}
 		if h.State == overview.NotHandled && !h.Lacking && state != admin.Unknown && state != admin.Skipped && state != admin.NoRoute {
 			h.Text = "not handled by " + name + ": the route has not delivered it"
 		} else if f.OK {

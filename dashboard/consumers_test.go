@@ -36,7 +36,7 @@ func TestAFrozenInboxHidesNoOtherConsumer(t *testing.T) {
 		}
 		render()
 		time.Sleep(pageWaits)
-		if got := render(); got[0].Text != "asking the inbox of frozen…" || got[1].Text != "handled by billing" {
+		if got := render(); got[0].Text != "querying the inbox of frozen…" || got[1].Text != "handled by billing" {
 			t.Errorf("%+v", got)
 		}
 	})

@@ -47,7 +47,7 @@ func (d *Dashboard) explain(err error) (code int, text string) {
 func guarded[T any](call func() (T, error)) (result T, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("the dashboard has a fault, please report it: %v", p)
+			err = fmt.Errorf("internal error in the dashboard, please report it: %v", p)
 		}
 	}()
 	return call()

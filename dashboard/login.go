@@ -60,7 +60,7 @@ func (d *Dashboard) login(w http.ResponseWriter, r *http.Request) {
 	form := loginForm{Name: name, Next: ownPage(r.PostFormValue("next"))}
 	switch _, ok := d.config.Access.match(token, itself); {
 	case !ok:
-		form.Error = "That is not the token of this dashboard."
+		form.Error = "Invalid token."
 	case name == "" || utf8.RuneCountInString(name) > maxName:
 		form.Error = fmt.Sprintf("Enter your name, with at most %d characters.", maxName)
 	default:

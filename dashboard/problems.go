@@ -30,13 +30,13 @@ type problem struct {
 // wordings has the title and the advice for each kind of finding. NAME is its route or its topic.
 var wordings = map[admin.Kind][2]string{
 	admin.KindAway: {"Route NAME cannot send to its destination",
-		"Fix what the error says, at the broker or in the relay's settings. A relay reads its password files again without a restart. It then continues by itself. No message is lost, and you need not retry any."},
-	admin.KindStopped: {"The database stops route NAME",
-		"Fix what the error says, at the database. The relay then continues by itself. No message is lost."},
+		"Fix the error at the broker or in the relay's configuration. Password files are reloaded without a restart. Delivery resumes automatically. No message is lost, and no retry is needed."},
+	admin.KindStopped: {"A database error blocks route NAME",
+		"Fix the error in the database. Delivery resumes automatically. No message is lost."},
 	admin.KindLocked: {"A database session holds a lock that relays need",
-		"Let the session finish its transaction, or end it with the statement below. Relays then continue by themselves. No message is lost."},
+		"Let the session finish its transaction, or end it with the statement below. Relays then resume automatically. No message is lost."},
 	admin.KindOrphaned: {"No relay serves route NAME",
-		"Start a relay with this route. If one should be running, read its log: perhaps it cannot log in to the database, or cannot write to it."},
+		"Start a relay with this route. If one should be running, check its log for database authentication or write errors."},
 	admin.KindStuck: {"Messages of route NAME wait too long",
 		"If the backlog grows, messages come faster than the relays send them. If it stays the same, check the relay's health and its log."},
 	admin.KindPaused: {"Route NAME is paused",
@@ -45,20 +45,20 @@ var wordings = map[admin.Kind][2]string{
 		"Consumers without an inbox handle these messages twice."},
 	admin.KindFairness: {"A backlog delays other messages of route NAME", "No message is lost. The others pass again when the backlog has shrunk."},
 	admin.KindFailed: {"Messages have failed on route NAME",
-		"They are not tried again by themselves. Fix the cause and retry them, or discard them."},
+		"They are not retried automatically. Fix the cause and retry them, or discard them."},
 	admin.KindRetrying: {"The broker refuses messages of route NAME",
-		"The relay tries again. Fix what the error says before the messages run out of attempts."},
-	admin.KindMixed:    {"The relays of route NAME have different settings", "Give them the same settings. If they had different destinations, replay the messages that went elsewhere."},
-	admin.KindUnrouted: {"No route takes topic NAME", "Nobody sends these messages. Add a route for the topic, or correct the topic in the application."},
-	admin.KindLog:      {"Somebody has changed Postrider's tables by hand", "Run the statement below."},
+		"The relay tries again. Fix the error before the messages run out of attempts."},
+	admin.KindMixed:    {"The relays of route NAME are configured differently", "Give them the same configuration. If they had different destinations, replay the messages that went elsewhere."},
+	admin.KindUnrouted: {"No route takes topic NAME", "These messages will not be sent. Add a route for the topic, or correct the topic in the application."},
+	admin.KindLog:      {"Postrider's tables were modified manually", "Run the statement below."},
 	admin.KindDisk: {"The database's disk is full", "Applications and relays cannot write. No committed message is lost. " +
-		"Make room, but keep the files that end with -wal and -shm. Running relays then continue by themselves."},
+		"Free disk space, but keep the files that end with -wal and -shm. Running relays then resume automatically."},
 	"dropped":         {"Route NAME has scheduled messages of a removed topic", ""},
 	"unchecked":       {"Older messages are not checked yet", ""},
 	"unrecorded":      {"Route NAME has messages of unknown state", ""},
 	"snapshot":        {"An old snapshot keeps deleted rows", ""},
 	"slot":            {"A replication slot fills the database's disk", ""},
-	admin.KindUnknown: {"The database is too slow for some figures", "They show as “?”. Find out what slows the database down."},
+	admin.KindUnknown: {"The database is too slow for some metrics", "They show as “?”. Find out what slows the database down."},
 }
 
 // statusTimeout is how long the Status may take. After that a new connection gets its chance.
@@ -94,13 +94,13 @@ func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 		p.Steps = strings.FieldsFunc(f.Mend+"\n"+f.Next, func(r rune) bool { return r == '\n' })
 	}
 	if f.Kind == admin.KindOrphaned && slices.ContainsFunc(s.Found, func(f admin.Finding) bool { return f.Kind == admin.KindDisk }) {
-		p.Advice, p.Steps = "Make room on the disk first. A relay that cannot write looks as if it were gone.", nil
+		p.Advice, p.Steps = "Free disk space first. A relay that cannot write looks as if it were gone.", nil
 	}
 	if f.Kind == admin.KindStuck && f.Next != "" {
 		p.Advice = "The handler is slow, or its process is frozen."
 	}
 	if f.Kind == admin.KindUnrouted && len(p.Steps) > 0 { // the steps say the rest
-		p.Advice = "Nobody sends these messages."
+		p.Advice = "These messages will not be sent."
 	}
 	if f.Kind == admin.KindUnrouted && f.Route != "" {
 		p.Title, p.Advice = "Route "+f.Route+" has not sent messages of topic "+f.Topic, "Replay or discard them."

@@ -190,7 +190,7 @@ func (r *route) Policy() string {
 	for _, t := range r.Traffic {
 		text := "A refused message gets " + plural("attempt", t.MaxAttempts) + "."
 		if t.MaxAttempts > 1 {
-			text += " The wait between them begins at " + seconds(t.FirstWait) + ", and is at most " + seconds(t.LongestWait) + "."
+			text += " The backoff starts at " + seconds(t.FirstWait) + ", and is at most " + seconds(t.LongestWait) + "."
 		}
 		if t.MaxAttempts > 0 && !slices.Contains(all, text) {
 			all = append(all, text)
@@ -203,7 +203,7 @@ func (r *route) Policy() string {
 	case "hold":
 		all = append(all, "A failed message holds its key (on_failure: hold).")
 	case "release":
-		all = append(all, "After a failed message its key goes on (on_failure: release).")
+		all = append(all, "A failed message does not block its key (on_failure: release).")
 	}
 	return strings.Join(all, " ")
 }

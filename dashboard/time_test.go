@@ -92,7 +92,7 @@ func TestOutageIsNamedWithinFiveSeconds(t *testing.T) {
 	inFakeTime(t, func(t *testing.T, s *system, d *Dashboard) {
 		s.away.Store(true)
 		time.AfterFunc(time.Millisecond, func() { s.enqueue(t) })
-		if first, last := watch(t, d, 5*time.Second); !strings.Contains(first, "Everything flows") || !strings.Contains(last, "<blockquote>the disk is full") {
+		if first, last := watch(t, d, 5*time.Second); !strings.Contains(first, "All routes are healthy") || !strings.Contains(last, "<blockquote>the disk is full") {
 			t.Errorf("%s\n%s", first, last)
 		}
 		ask(d, "POST /pause?route=billing")
@@ -104,15 +104,15 @@ func TestOutageIsNamedWithinFiveSeconds(t *testing.T) {
 
 func TestSilentDatabaseIsNotShownAsFlowing(t *testing.T) {
 	inFakeTime(t, func(t *testing.T, s *system, d *Dashboard) {
-		shows(t, d, "GET /", "Everything flows")
+		shows(t, d, "GET /", "All routes are healthy")
 		s.statusHangs.Store(true)
-		if _, last := watch(t, d, 7*time.Second); !strings.Contains(last, "has not answered") {
+		if _, last := watch(t, d, 7*time.Second); !strings.Contains(last, "has not responded") {
 			t.Error(last)
 		}
-		shows(t, d, "GET /", "for 7 s", "It last could at 2000-01-01 00:00:05 UTC")
+		shows(t, d, "GET /", "for 7 s", "The last successful read was at 2000-01-01 00:00:05 UTC")
 		shows(t, d, "GET /audit", "<title>(!) No database")
 		s.statusHangs.Store(false)
-		if _, last := watch(t, d, statusTimeout); !strings.Contains(last, "Everything flows") {
+		if _, last := watch(t, d, statusTimeout); !strings.Contains(last, "All routes are healthy") {
 			t.Error(last)
 		}
 	})
@@ -122,7 +122,7 @@ func TestSlowFiguresDelayNoPage(t *testing.T) {
 	inFakeTime(t, func(t *testing.T, s *system, d *Dashboard) {
 		s.scanHangs.Store(true)
 		shows(t, d, "GET /failures", "Reading the database")
-		shows(t, d, "GET /", "Everything flows")
+		shows(t, d, "GET /", "All routes are healthy")
 		for path := range pages {
 			began := time.Now()
 			if ask(d, "GET /"+path+"?type=a"); time.Since(began) >= 200*time.Millisecond {
@@ -187,8 +187,8 @@ func TestRateFollowsARepairAtOnce(t *testing.T) {
 func TestPanicOfTheStoreEndsNoProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := start(t, Config{Store: &system{}})
-		shows(t, d, "GET /", "has a fault")
-		shows(t, d, "POST /actions?state=failed action=retry", "has a fault")
+		shows(t, d, "GET /", "internal error")
+		shows(t, d, "POST /actions?state=failed action=retry", "internal error")
 		time.Sleep(sampleEvery + time.Second) // Run reads the status, too
 	})
 }

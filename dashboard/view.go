@@ -43,7 +43,7 @@ const silentAfter = 5 * time.Second
 func (v *view) Status() figure[state] {
 	f := read(v, statusKey, nil, v.d.readStatus)
 	if f.Waiting > silentAfter && f.Error == "" {
-		return figure[state]{Error: "the database has not answered for " + duration(f.Waiting)}
+		return figure[state]{Error: "the database has not responded for " + duration(f.Waiting)}
 	}
 	return f
 }

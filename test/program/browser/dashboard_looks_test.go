@@ -44,10 +44,10 @@ func tour(b *tab, o *incident.Outbox, say func(string) string, look func(name st
 		b.t.Fatal(err)
 	}
 	b.sees("3 problems") // these came through the stream
-	b.sees("Messages a second")
+	b.sees("Messages per second")
 	b.sees("is sent, but not handled yet")
 	look("overview")
-	for text, m := range map[string]outbox.Message{"has left the outbox": sent, "fits no route": unrouted} {
+	for text, m := range map[string]outbox.Message{"has left the outbox": sent, "matches no route": unrouted} {
 		b.visit(address + "message?id=" + m.ID.String())
 		b.sees(text)
 		look(strings.ReplaceAll(text, " ", "-"))

@@ -134,7 +134,7 @@ func TestDashboardNamesABrokenBroker(t *testing.T) {
 	b := newTab(t, desktop)
 	b.visit(programs.Start(t, env, programs.Postrider, "relay", "--route", "orders", "--http", "127.0.0.1:0").Said("url="))
 	o.Await(4, "cursor")
-	b.sees("Everything flows")
+	b.sees("All routes are healthy")
 	redis.Kill()
 	o.Enqueue(incident.Order("k"))
 	broken := time.Now()
@@ -152,7 +152,7 @@ func TestDashboardNamesABrokenBroker(t *testing.T) {
 	if err := redis.Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	b.sees("Everything flows")
+	b.sees("All routes are healthy")
 	b.shoot("dashboard-flows")
 	b.leave()
 }
@@ -190,7 +190,7 @@ func TestDashboardPauseOutlastsARestart(t *testing.T) {
 		b.follow("Resume the route", "")
 		relay.Said("order.created")
 		b.follow("Log out", "")
-		b.sees("The dashboard's token")
+		b.sees("Access token")
 	})
 }
 

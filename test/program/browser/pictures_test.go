@@ -66,10 +66,10 @@ func TestPicturesOfTheDashboard(t *testing.T) {
 		}
 		o.Enqueue(msgs...)
 	}
-	b.picture("dashboard", "2 problems", "Route billing is paused", "kafka://broker.example/orders", "Messages a second")
+	b.picture("dashboard", "2 problems", "Route billing is paused", "kafka://broker.example/orders", "Messages per second")
 
 	b.visit(address + "message?id=" + failed.ID.String())
-	b.picture("message", "It has failed after 2 attempts", "UNKNOWN_SERVER_ERROR", "2 messages of the key", `"cents": 1990`, "Refused attempts")
+	b.picture("message", "It has failed after 2 attempts", "UNKNOWN_SERVER_ERROR", "2 messages of the key", `"cents": 1990`, "Failed attempts")
 	b.leave()
 }
 

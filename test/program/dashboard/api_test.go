@@ -190,7 +190,7 @@ func TestCommitTimeAndSlot(t *testing.T) {
 	c := newClient(t, o.Dashboard(dashboard.Config{}))
 	c.api("GET /message?id="+m.ID.String(), "", 200, "committed_at")
 	c.api("GET /status", "", 200, "retained_bytes")
-	c.page("relays", 200, "postrider_shop", "Nobody reads it")
+	c.page("relays", 200, "postrider_shop", "Inactive")
 }
 
 // A figure that fails blanks only itself.

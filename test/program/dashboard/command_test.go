@@ -21,7 +21,7 @@ func TestCommandsServeTheDashboard(t *testing.T) {
 		}
 		p := start("relay")
 		c := newClient(t, p.Said("url="))
-		c.page("", 200, "Everything flows")
+		c.page("", 200, "All routes are healthy")
 		c.page("doctor", 200, "0 errors")
 		c.api("POST /routes/{default}/pause", "", 200)
 		p.Stop()

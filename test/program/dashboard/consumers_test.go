@@ -52,7 +52,7 @@ func TestConsumersOfAMessage(t *testing.T) {
 			t.Errorf("mail has no delay: %s", metrics)
 		}
 		alone := programs.Start(t, env, programs.Postrider, "dashboard", "--http", "127.0.0.1:0", "--max-age", "1s")
-		newClient(t, alone.Said("url=")).page("", 200, "Consumer mail is behind", "keeps up", "is sent, but not handled yet")
+		newClient(t, alone.Said("url=")).page("", 200, "Consumer mail is behind", "up to date", "is sent, but not handled yet")
 
 		_, out, _ := programs.Run(t, env, programs.Postrider, "show", m.ID.String())
 		c.ok(lacks(out, []string{"route orders: handled by billing at 20", "route orders: not handled by mail yet"}))
@@ -77,7 +77,7 @@ func TestConsumersOfAMessage(t *testing.T) {
 		}
 
 		c.says(o, "erase --yes "+m.ID.String())
-		page := c.page("message?id="+m.ID.String(), 200, "Handled by billing", "Not handled by mail: it is erased", "has erased the payload")
+		page := c.page("message?id="+m.ID.String(), 200, "Handled by billing", "Not handled by mail: it is erased", "erased the payload")
 		if strings.Contains(page, "Replay") || strings.Contains(page, "Expires") {
 			t.Errorf("an erased message can neither be replayed nor expire: %s", page)
 		}
