@@ -187,8 +187,8 @@ func TestRateFollowsARepairAtOnce(t *testing.T) {
 func TestPanicOfTheStoreEndsNoProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := start(t, Config{Store: &system{}})
-		shows(t, d, "GET /", "internal error")
-		shows(t, d, "POST /actions?state=failed action=retry", "internal error")
+		shows(t, d, "GET /", "please report it")
+		shows(t, d, "POST /actions?state=failed action=retry", "please report it")
 		time.Sleep(sampleEvery + time.Second) // Run reads the status, too
 	})
 }

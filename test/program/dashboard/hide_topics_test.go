@@ -25,7 +25,7 @@ func TestPayloadsStayHiddenAfterATopicChange(t *testing.T) {
 		d.RouteSettings = ""
 		enqueue("sent", "payouts")
 		d.Await("it is sent", func() bool { return d.Count("--state sent") == 1 })
-		relay.Stop()
+		relay.Terminate()
 		enqueue("unsent", "payouts")
 		enqueue("visible-other-topic", "orders")
 
@@ -34,7 +34,7 @@ func TestPayloadsStayHiddenAfterATopicChange(t *testing.T) {
 			s := d.Status()
 			return slices.Equal(s.Route("payouts").Topics, []string{"transfers"})
 		})
-		relay.Stop()
+		relay.Terminate()
 		enqueue("new-topic", "transfers")
 		enqueue("visible-after-change", "payouts")
 
