@@ -84,10 +84,10 @@ func (o *outboxRig) idsInTheTable() (ids []uuid.UUID) {
 // A part of the schema is gone: status and the relay's start name it.
 func TestPartsOfTheSchemaAreGone(t *testing.T) {
 	pool := openPool(t)
-	for i, test := range []struct{ sql, says, mend string }{
-		{`DROP TABLE {s}.log_1 CASCADE`, "lacks log_1, log_1_seq, messages", ""},
-		{`DROP TABLE {s}.gap CASCADE`, "lacks gap, messages", ""},
-		{`TRUNCATE {s}.meta`, "is empty", "created the tables, run: "},
+	for i, test := range []struct{ sql, says string }{
+		{`DROP TABLE {s}.log_1 CASCADE`, "lacks log_1, log_1_seq, messages"},
+		{`DROP TABLE {s}.gap CASCADE`, "lacks gap, messages"},
+		{`TRUNCATE {s}.meta`, "is empty, as after a schema-only dump: run 'postrider migrate up'"},
 	} {
 		o := newOutboxRig(t, pool, fmt.Sprint("gone ", i), 2, "route")
 		o.exec(test.sql)
@@ -101,13 +101,6 @@ func TestPartsOfTheSchemaAreGone(t *testing.T) {
 		err := start()
 		if err == nil || !strings.Contains(err.Error(), test.says) {
 			t.Errorf("%s: %v", test.sql, err)
-			continue
-		}
-		if _, mend, ok := strings.Cut(err.Error(), test.mend); ok && test.mend != "" {
-			o.exec(mend)
-			if err := start(); err != nil {
-				t.Errorf("%s, mended: %v", test.sql, err)
-			}
 		}
 	}
 }

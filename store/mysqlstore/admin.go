@@ -62,9 +62,8 @@ func (a adminStore) Origin(ctx context.Context) (int64, error) { return a.engine
 
 // MayAct reports whether the user may write audit entries, which each action needs.
 func (a adminStore) MayAct(ctx context.Context) (bool, error) {
-	const tableAccessDenied = 1142
 	_, err := a.engine.db.ExecContext(ctx, `EXPLAIN UPDATE postrider_audit SET count = 0 WHERE id = 0`)
-	if hasCode(err, tableAccessDenied) || hasCode(err, readOnlyCodes...) {
+	if hasCode(err, codeTableDenied) || hasCode(err, readOnlyCodes...) {
 		return false, nil
 	}
 	return err == nil, err

@@ -14,6 +14,8 @@ import (
 const (
 	codeDuplicate      = 1062
 	codeUnknown        = 1105
+	codeTableDenied    = 1142
+	codeColumnDenied   = 1143
 	codeNoTable        = 1146
 	codePacketTooLarge = 1153
 	codeNoVariable     = 1193

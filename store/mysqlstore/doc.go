@@ -1,4 +1,4 @@
-// Package mysqlstore is an outbox and an inbox in MySQL 8.4, MariaDB 10.11 or a later version. It
+// Package mysqlstore is an outbox and an inbox in MySQL 8.0.28, MariaDB 10.11 or a later version. It
 // uses the driver github.com/go-sql-driver/mysql.
 //
 //	tx, err := db.BeginTx(ctx, nil)

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/postrider/postrider/store/internal/migration"
@@ -32,6 +33,8 @@ func (o Options) check() error {
 // Migrate again: the tables get their new version only when they are complete. Several processes
 // may call Migrate at once, and applications may keep running.
 //
+// Migrate completes a schema-only dump if all its tables are empty. It fails if a table was dropped.
+//
 // Migrate does not change tables that a later version has migrated. The error wraps ErrNewer only
 // if this version cannot use them. It wraps ErrUnsupported if the server is not supported.
 func Migrate(ctx context.Context, db *sql.DB, o Options) error {
@@ -46,9 +49,22 @@ func Migrate(ctx context.Context, db *sql.DB, o Options) error {
 		if err := v.Usable(); errors.Is(err, ErrNewer) {
 			return err
 		}
-		shards, err := migration.Version(v).ShardsAfter(o.Shards, defaultShards)
-		if err != nil || len(v.Pending) == 0 {
+		shards, err := migration.Version(v).ShardsAfter(o.Shards, 0)
+		if err != nil {
 			return err
+		}
+		if err := checkTables(ctx, conn, v); err != nil || len(v.Pending) == 0 {
+			return err
+		}
+		if err := runScript(ctx, conn, splitScript(surveyScript(h, 0, strconv.Itoa(shards)))...); err != nil {
+			return err
+		}
+		var refusal sql.NullString
+		if err := conn.QueryRowContext(ctx, "SELECT @postrider_shards, @postrider_error").Scan(&shards, &refusal); err != nil {
+			return err
+		}
+		if refusal.Valid {
+			return errors.New(refusal.String)
 		}
 		return runScript(ctx, conn, splitScript(migrationScript(h, v.Have, shards))...)
 	})
@@ -60,16 +76,13 @@ func Migrate(ctx context.Context, db *sql.DB, o Options) error {
 func MigrateInbox(ctx context.Context, db *sql.DB) (created bool, err error) {
 	err = inMigration(ctx, db, func(conn *sql.Conn, h migration.History) error {
 		_, err := conn.ExecContext(ctx, "SELECT 1 FROM postrider_inbox, postrider_inbox_lock LIMIT 0")
-		if created = hasCode(err, codeNoTable); !created {
+		if created = hasCode(err, codeNoTable); created {
+			err = runScript(ctx, conn, inboxTables(h)...)
+		}
+		if err != nil {
 			return err
 		}
-		var statements []string
-		for _, s := range splitScript(h[0].Once) {
-			if strings.Contains(s, "IF NOT EXISTS postrider_inbox") {
-				statements = append(statements, s)
-			}
-		}
-		return runScript(ctx, conn, statements...)
+		return runScript(ctx, conn, splitScript(fillInboxLocks)...)
 	})
 	return created && err == nil, err
 }

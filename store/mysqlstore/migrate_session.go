@@ -15,12 +15,15 @@ const (
 	// server ends the session of a frozen client, and so frees its locks.
 	migrationSessionSQL = `SET NAMES utf8mb4, autocommit = 1, completion_type = 0, sql_safe_updates = 0,
 	sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', wait_timeout = 10`
-	// migrationLockSQL waits a second for the lock. Names of locks are the same in all databases, and
-	// have at most 64 characters.
-	migrationLockSQL = `SELECT DATABASE() IS NOT NULL, GET_LOCK(CONCAT_WS(' ', 'postrider migrate', CRC32(DATABASE())), 1) <=> 1`
+	// Names of locks are the same in all databases, and have at most 64 characters.
+	migrationLockName = `CONCAT_WS(' ', 'postrider migrate', CRC32(DATABASE()))`
+	// migrationLockSQL waits a second for the lock.
+	migrationLockSQL = `SELECT DATABASE() IS NOT NULL, GET_LOCK(` + migrationLockName + `, 1) <=> 1`
 	// shortestWaitSQL is the lowest time-out for a lock that the server takes, in seconds.
 	shortestWaitSQL = `IF(@@version LIKE '%MariaDB%', 0, 1)`
 )
+
+var errNoDatabase = errors.New("the connection has no database: add its name after the address, as in /shop")
 
 // busyTableTimeout is how long a migration tries to change a table that is in use.
 const busyTableTimeout = time.Minute
@@ -53,7 +56,7 @@ func inMigration(ctx context.Context, db *sql.DB, change func(*sql.Conn, migrati
 		case err != nil:
 			return fmt.Errorf("wait for other migrations: %w", err)
 		case !hasDatabase:
-			return errors.New("the connection has no database: add its name after the address, as in /shop")
+			return errNoDatabase
 		case locked:
 			return change(conn, h)
 		}

@@ -166,7 +166,8 @@ func TestMigrateWithTheScript(t *testing.T) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		s := emptyShop(t, f)
 		s.must(s.script(mysqlstore.Script(0, 2)))
-		s.fails(s.script(mysqlstore.Script(0, 3)), "version_and_shards")
+		s.fails(s.script(mysqlstore.Script(0, 3)), "created with 2 shards")
+		s.must(s.script(mysqlstore.Script(0, 2)))
 		s.isComplete()
 		_, err := mysqlstore.Script(99, 2)
 		s.fails(err, "no version 99")

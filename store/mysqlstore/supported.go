@@ -14,6 +14,10 @@ import (
 // ErrUnsupported means that Postrider cannot keep its promises on this kind or version of server.
 var ErrUnsupported = errors.New("this server is not supported")
 
+const supportedServers = "MySQL 8.0.28, MariaDB 10.11 or a later version, with one server that writes"
+
+var oldestMySQL, oldestMariaDB = []int{8, 0, 28}, []int{10, 11, 0}
+
 // serverKindSQL uses SHOW, because a SELECT fails if the server lacks one of the variables.
 const serverKindSQL = `SHOW GLOBAL VARIABLES WHERE Variable_name IN
 	('version_comment', 'wsrep_on', 'wsrep_provider', 'group_replication_group_name', 'group_replication_single_primary_mode')`
@@ -35,7 +39,7 @@ func checkServer(ctx context.Context, q sqltx.Querier) error {
 		return err
 	}
 	if kind := unsupportedKind(release, variables); kind != "" {
-		return fmt.Errorf("%w: it is %s; use MySQL 8.4, MariaDB 10.11 or a later version, with one server that writes", ErrUnsupported, kind)
+		return fmt.Errorf("%w: it is %s; use %s", ErrUnsupported, kind, supportedServers)
 	}
 	return nil
 }
@@ -54,12 +58,12 @@ func unsupportedKind(release string, variables map[string]string) string {
 	if variables["group_replication_group_name"] != "" && variables["group_replication_single_primary_mode"] == "OFF" {
 		return "a member of a group replication with several primaries"
 	}
-	name, oldest := "MySQL", []int{8, 4}
+	name, oldest := "MySQL", oldestMySQL
 	if strings.Contains(release, "MariaDB") {
-		name, oldest = "MariaDB", []int{10, 11}
+		name, oldest = "MariaDB", oldestMariaDB
 	}
-	var major, minor int
-	if _, err := fmt.Sscanf(release, "%d.%d", &major, &minor); err != nil || slices.Compare([]int{major, minor}, oldest) < 0 {
+	var major, minor, patch int
+	if _, err := fmt.Sscanf(release, "%d.%d.%d", &major, &minor, &patch); err != nil || slices.Compare([]int{major, minor, patch}, oldest) < 0 {
 		return fmt.Sprintf("%s %q", name, release)
 	}
 	return ""

@@ -22,7 +22,8 @@ func TestUnsupportedServersAreNamed(t *testing.T) {
 		{"8.4.2-2.1", "Galera", variables{"wsrep_provider": "libgalera_smm.so"}},
 		{"8.0.11-TiDB-v8.5.0", "TiDB", nil},
 		{"8.4.6-Vitess", "Vitess", nil},
-		{"8.0.40", `MySQL "8.0.40"`, nil},
+		{"8.0.28", "", nil},
+		{"8.0.27-log", `MySQL "8.0.27`, nil},
 		{"10.6.1-MariaDB", `MariaDB "10.6`, nil},
 	} {
 		if got := unsupportedKind(c.release, c.variables); !strings.Contains(got, c.want) || c.want == "" && got != "" {

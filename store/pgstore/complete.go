@@ -10,6 +10,8 @@ import (
 // by hand instead of running the migrations.
 var ErrIncomplete = errors.New("the outbox tables are incomplete")
 
+var errNoVersion = errors.New("as after a schema-only dump: run 'postrider migrate up'")
+
 const (
 	// versionSQL reads the version and the number of shards from meta.
 	versionSQL = `SELECT
@@ -50,12 +52,7 @@ func readVersion(ctx context.Context, db rowQuerier, schema Schema) (status Stat
 		return Status{}, fmt.Errorf("read the version of the outbox tables: %w", err)
 	}
 	if shards > 0 {
-		h, err := knownMigrations()
-		if err != nil {
-			return Status{}, err
-		}
-		return Status{}, fmt.Errorf("%w: table %[2]s is empty; if this version of Postrider created the tables, run: INSERT INTO %[2]s (name, value) VALUES ('version', '%[3]d'), ('shards', '%[4]d') ON CONFLICT (name) DO UPDATE SET value = excluded.value",
-			ErrIncomplete, schema.Table("meta"), len(h), shards)
+		return Status{Shards: shards}, fmt.Errorf("%w: table %s is empty, %w", ErrIncomplete, schema.Table("meta"), errNoVersion)
 	}
 	return status, nil
 }

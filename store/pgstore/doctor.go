@@ -71,7 +71,8 @@ type ServerFacts struct {
 	// SynchronousCommit is the setting synchronous_commit of this session.
 	SynchronousCommit string
 	// Unsafe names the settings fsync and full_page_writes if they are off. A crash may then
-	// lose commits.
+	// lose commits. On Neon it is empty, because durability comes from its storage service
+	// (https://neon.tech/docs/reference/compatibility).
 	Unsafe []string
 	// Autovacuum is true if autovacuum is on, and so are the statistics that it needs.
 	Autovacuum bool
@@ -90,7 +91,8 @@ const serverFactsSQL = `SELECT current_setting('server_version'), current_settin
 		` + managedSQL + `,
 		current_setting('wal_level'), (SELECT count(*) FROM pg_stat_replication)::int, current_setting('max_wal_senders')::int,
 		current_setting('max_replication_slots')::int, current_setting('synchronous_standby_names'), current_setting('synchronous_commit'),
-		ARRAY(SELECT s FROM unnest(ARRAY['fsync', 'full_page_writes']) AS s WHERE current_setting(s) = 'off'),
+		ARRAY(SELECT s FROM unnest(ARRAY['fsync', 'full_page_writes']) AS s WHERE current_setting(s) = 'off'
+			AND NOT EXISTS (SELECT FROM pg_roles WHERE rolname = 'neon_superuser' AND current_setting('synchronous_standby_names') = 'walproposer')),
 		current_setting('autovacuum')::boolean AND current_setting('track_counts')::boolean,
 		current_setting('autovacuum_freeze_max_age')::bigint, greatest(coalesce(current_setting('vacuum_failsafe_age', true), '1600000000')::bigint, current_setting('autovacuum_freeze_max_age')::bigint * 105 / 100), o.datname::text, age(o.datfrozenxid)::bigint
 	FROM (SELECT datname, datfrozenxid FROM pg_database ORDER BY age(datfrozenxid) DESC LIMIT 1) AS o`

@@ -109,6 +109,16 @@ func TestDoctorServer(t *testing.T) {
 		}
 		return nil
 	})
+	// This is how Neon runs.
+	p.exec(`SET synchronous_commit = off; CREATE ROLE neon_superuser`)
+	p.exec(`ALTER SYSTEM SET synchronous_standby_names = 'walproposer'`)
+	p.exec(`SELECT pg_reload_conf()`)
+	within(t, func() error {
+		if f := ask(); len(f.Unsafe) > 0 {
+			return fmt.Errorf("unsafe on Neon: %v", f.Unsafe)
+		}
+		return nil
+	})
 }
 
 // within waits until check returns nil.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"strings"
 	"time"
 
@@ -94,6 +93,10 @@ var errBusy = errors.New("other transactions hold locks")
 // migration that waits for its locks. So an attempt gives up after half a second without the
 // locks. Migrate tries again until the time-out, and then returns an error that wraps ErrLocked.
 //
+// Migrate also restores the body of a changed function, and completes a schema-only dump if all its
+// tables are empty. The result lists these, too. Functions keep their owner, privileges, SECURITY
+// DEFINER and SET clauses.
+//
 // Migrate does not change a schema that a later version has migrated. The error wraps
 // ErrNewerSchema only if this version cannot use that schema.
 func Migrate(ctx context.Context, db DB, opts Options) ([]string, error) {
@@ -164,6 +167,7 @@ const (
 	lockNotAvailable = "55P03"
 	deadlockDetected = "40P01"
 	queryCanceled    = "57014"
+	partialRestore   = "55000" // object_not_in_prerequisite_state, from script.sql
 )
 
 const (
@@ -178,19 +182,9 @@ const (
 		WHERE owner <> current_user AND pg_has_role(owner, CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 'SET' ELSE 'MEMBER' END)`
 
 	createSchemaSQL = `CREATE SCHEMA IF NOT EXISTS {s}`
-	createMetaSQL   = `CREATE TABLE IF NOT EXISTS {s}.meta (name text PRIMARY KEY, value text NOT NULL)`
-	setMetaSQL      = `INSERT INTO {s}.meta (name, value) VALUES ('version', $1), ('shards', $2), ('compatible_from', $3)
-		ON CONFLICT (name) DO UPDATE SET value = excluded.value`
 
 	statementTimeoutSQL = `SELECT set_config('statement_timeout', $1, true)`
 )
-
-// endLeasesSQL ends every lease if the version of its relay cannot use the new tables. The new
-// token fences the relay. At its next poll, the relay finds that its mark is gone. lease_until
-// stays, so no other relay takes the shard while the old one may still publish. The roster is
-// emptied, so that only relays that can take the shards divide them. A relay that joins or takes a
-// lease at this moment waits for the lock of TRUNCATE. Then it finds that it may not do so.
-var endLeasesSQL = []string{`UPDATE {s}.cursor SET token = gen_random_uuid()`, `TRUNCATE {s}.mark, {s}.member`}
 
 // beginAttempt checks the server, waits for other migrations, and reads the status. limit is the
 // session's statement_timeout.
@@ -216,46 +210,60 @@ func (h history) beginAttempt(ctx context.Context, tx pgx.Tx, schema Schema) (st
 // attempt runs all steps in one transaction.
 func (h history) attempt(ctx context.Context, tx pgx.Tx, opts Options) (applied []string, err error) {
 	status, limit, err := h.beginAttempt(ctx, tx, opts.Schema)
-	if err != nil {
+	applied = status.Pending
+	if errors.Is(err, errNoVersion) {
+		applied = []string{"completion of the schema-only dump"}
+	} else if err != nil {
 		return nil, err
 	}
-	shards, err := opts.shards(status.Shards)
-	if err != nil || len(status.Pending) == 0 {
+	opts.From = status.Version
+	if opts.Shards, err = opts.shards(status.Shards); err != nil || status.Version > len(h) {
 		return nil, err
+	}
+	if len(applied) > 0 {
+		if err := h.apply(ctx, tx, opts, limit); err != nil || status.Shards == 0 {
+			return applied, err
+		}
+	}
+	repairs, err := h.repairFunctions(ctx, tx, opts.Schema, opts.Shards)
+	return append(applied, repairs...), err
+}
+
+// apply runs the migrations after opts.From.
+func (h history) apply(ctx context.Context, tx pgx.Tx, opts Options, limit string) error {
+	script, err := h.script(opts)
+	if err != nil {
+		return err
+	}
+	if opts.From > 0 {
+		if err := h.lockAsOwner(ctx, tx, opts, limit); err != nil {
+			return err
+		}
+	}
+	if _, err = tx.Exec(ctx, script); sqlState(err) == partialRestore {
+		return fmt.Errorf("%w: %w", ErrIncomplete, err)
+	}
+	return err
+}
+
+// lockAsOwner locks the tables that the migrations alter. The caller may not inherit the privileges
+// of their owner.
+func (h history) lockAsOwner(ctx context.Context, tx pgx.Tx, opts Options, limit string) error {
+	var caller string
+	if err := tx.QueryRow(ctx, `SELECT current_setting('role')`).Scan(&caller); err != nil {
+		return err
 	}
 	if _, err := tx.Exec(ctx, becomeOwnerSQL, opts.Schema.Table("meta")); err != nil {
-		return nil, err
+		return err
 	}
-	if status.Version > 0 {
-		if err := pgtx.FitLeases(ctx, tx, opts.Schema.Table("cursor")); err != nil {
-			return nil, err
-		}
+	if err := pgtx.FitLeases(ctx, tx, opts.Schema.Table("cursor")); err != nil {
+		return err
 	}
-	if err := ensureSchema(ctx, tx, opts.Schema); err != nil {
-		return nil, err
+	if err := lockTables(ctx, tx, h[opts.From:], opts.Schema, opts.Shards, limit); err != nil {
+		return err
 	}
-	if _, err := tx.Exec(ctx, opts.Schema.sql(createMetaSQL)); err != nil {
-		return nil, err
-	}
-	steps := h[status.Version:]
-	if err := lockTables(ctx, tx, steps, opts.Schema, shards, limit); err != nil {
-		return nil, err
-	}
-	for _, m := range steps {
-		if err := m.run(ctx, tx, opts.Schema, shards); err != nil {
-			return nil, err
-		}
-	}
-	from := h.compatibleFrom(len(h))
-	if status.Version > 0 && from > status.Version {
-		for _, sql := range endLeasesSQL {
-			if _, err := tx.Exec(ctx, opts.Schema.sql(sql)); err != nil {
-				return nil, err
-			}
-		}
-	}
-	_, err = tx.Exec(ctx, opts.Schema.sql(setMetaSQL), strconv.Itoa(len(h)), strconv.Itoa(shards), strconv.Itoa(from))
-	return status.Pending, err
+	_, err := tx.Exec(ctx, `SELECT set_config('role', $1, true)`, caller)
+	return err
 }
 
 func (m migration) run(ctx context.Context, tx pgx.Tx, schema Schema, shards int) error {

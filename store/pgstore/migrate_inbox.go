@@ -42,8 +42,13 @@ func MigrateInbox(ctx context.Context, db DB, opts Options) (created bool, err e
 	return len(applied) > 0, err
 }
 
+// inbox returns the parts of the migrations that create the inbox's table, and its functions.
+func (h history) inbox() history {
+	return history{{name: "inbox", text: h[0].text.Lookup("inbox")}, {name: "inbox functions", text: h[7].text.Lookup("inbox functions")}}
+}
+
 func (h history) attemptInbox(ctx context.Context, tx pgx.Tx, opts Options) (applied []string, err error) {
-	if _, _, err := h.beginAttempt(ctx, tx, opts.Schema); err != nil {
+	if _, _, err := h.beginAttempt(ctx, tx, opts.Schema); err != nil && !errors.Is(err, errNoVersion) {
 		return nil, err
 	}
 	if _, err := tx.Exec(ctx, becomeOwnerSQL, opts.Schema.Table("inbox_handled")); err != nil {
@@ -53,7 +58,7 @@ func (h history) attemptInbox(ctx context.Context, tx pgx.Tx, opts Options) (app
 	if err := tx.QueryRow(ctx, inboxPartsSQL, opts.Schema.Table("inbox_handled"), opts.Schema.Table("inbox_record"), opts.Schema.quoted()).Scan(&hasTable, &addFunctions); err != nil {
 		return nil, err
 	}
-	functions := migration{name: "inbox functions", text: h[7].text.Lookup("inbox functions")}
+	table, functions := h.inbox()[0], h.inbox()[1]
 	if hasTable && !addFunctions {
 		return nil, nil
 	}
@@ -63,7 +68,6 @@ func (h history) attemptInbox(ctx context.Context, tx pgx.Tx, opts Options) (app
 	if err := ensureSchema(ctx, tx, opts.Schema); err != nil {
 		return nil, err
 	}
-	table := migration{name: "inbox", text: h[0].text.Lookup("inbox")}
 	if err := table.run(ctx, tx, opts.Schema, 0); err != nil {
 		return nil, err
 	}

@@ -57,10 +57,10 @@ func (h history) status(ctx context.Context, db rowQuerier, schema Schema) (Stat
 	}
 	if exists {
 		read, err := readVersion(ctx, db, schema)
+		status.Version, status.CompatibleFrom, status.Shards = read.Version, read.CompatibleFrom, read.Shards
 		if err != nil {
 			return status, err
 		}
-		status.Version, status.CompatibleFrom, status.Shards = read.Version, read.CompatibleFrom, read.Shards
 	}
 	status.Pending = h.names(status.Version)
 	if status.CompatibleFrom > len(h) {

@@ -22,7 +22,7 @@ var migrationFiles embed.FS
 // everything that an application of an earlier version sends. So these stay: the columns that
 // applications insert into, the name of the key's type, and the arguments of the functions. A
 // migration must not read or rewrite a whole message table, because enqueueing would wait that
-// long.
+// long. Add each migration to dumpVersionSQL, and update the packages (TestPackagedSchema).
 //
 // The program reads two lines of comment in each file:
 //

@@ -13,7 +13,7 @@ import (
 const namesakeSQL = `EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = {name} AND r.rolcanlogin
 		AND pg_catalog.split_part(coalesce((SELECT pg_catalog.split_part(c, '=', 2)
 			FROM pg_catalog.pg_db_role_setting AS s, pg_catalog.unnest(s.setconfig) AS c
-			WHERE c LIKE 'search_path=%' AND s.setrole IN (r.oid, 0)
+			WHERE pg_catalog.starts_with(c, 'search_path=') AND s.setrole IN (r.oid, 0)
 				AND s.setdatabase IN (0, (SELECT oid FROM pg_catalog.pg_database WHERE datname = pg_catalog.current_database()))
 			ORDER BY s.setrole = 0, s.setdatabase = 0 LIMIT 1), '"$user"'), ',', 1) IN ('"$user"', pg_catalog.quote_ident({name})))`
 

@@ -1,80 +1,28 @@
 package pgstore
 
 import (
+	"cmp"
+	_ "embed"
 	"fmt"
+	"regexp"
+	"strconv"
 	"strings"
+	"text/template"
 
 	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
-// A tool may run a script in its own transaction, and then write to its own tables. So the script
-// puts the tool's search_path back at its end.
-const (
-	keepSearchPathSQL    = `SELECT pg_catalog.set_config('postrider.search_path', pg_catalog.current_setting('search_path'), true)`
-	restoreSearchPathSQL = `SELECT pg_catalog.set_config('search_path', pg_catalog.current_setting('postrider.search_path'), true)`
-)
-
-// begin returns the first lines of a script that people run themselves.
-func (o Options) begin() string {
-	if o.NoTransaction {
-		return keepSearchPathSQL + ";\n" + ownNamesSQL + ";\n"
-	}
-	return "BEGIN;\n" + ownNamesSQL + ";\n" + pgtx.LimitScript + ";\n"
-}
-
-func (o Options) end() string {
-	if o.NoTransaction {
-		return restoreSearchPathSQL + ";\n"
-	}
-	return "COMMIT;\n"
-}
-
-// createSchemaScript creates the schema if it does not exist. CREATE SCHEMA IF NOT EXISTS would ask
-// for the right to create schemas in any case. A role may own a schema without having that right.
-const createSchemaScript = `
-DO $check$
-BEGIN
-	IF current_setting('server_encoding') <> 'UTF8' THEN
-		RAISE 'the database has the encoding %%, but the outbox needs UTF8', current_setting('server_encoding')
-			USING HINT = 'Use a database that was created with CREATE DATABASE ... ENCODING ''UTF8'' TEMPLATE template0.';
-	END IF;
-	IF to_regnamespace('%[1]s') IS NULL THEN
-		CREATE SCHEMA %[2]s;
-	END IF;
-	IF %[4]s THEN
-		RAISE WARNING 'the schema has the same name as role %%, so tables that this role creates without a schema name land in the outbox''s schema', '%[1]s'
-			USING HINT = '%[5]s;';
-	END IF;
-END
-$check$;
-%[3]s;
-`
-
-// checkMetaSQL stops the script if the tables have another version or another number of shards.
-const checkMetaSQL = `
-SET LOCAL lock_timeout = '500ms'; -- applications must not wait long behind this: if it fails, run it again
-DO $check$
-DECLARE
-	has text := (SELECT value FROM %[1]s.meta WHERE name = 'version');
-BEGIN
-	IF has IS DISTINCT FROM '%[2]d' THEN
-		RAISE 'the outbox tables have version %%, but this script is for version %[2]d', has;
-	END IF;
-	IF to_regtype('%[3]s.key_of_%[4]d_shards') IS NULL THEN
-		RAISE 'the outbox does not have %[4]d shards: print this script again with the right --shards';
-	END IF;
-END
-$check$;
-`
+// scriptTemplate is the one statement that applies migrations. Migrate runs it, Script prints it,
+// and the packages for Node.js and Python ship it.
+//
+//go:embed script.sql
+var scriptTemplate string
 
 // Script returns the SQL of all migrations after Options.From, as one transaction. It is for people
-// who run migrations themselves.
+// who run migrations themselves. It skips the migrations that are already applied. With
+// Options.NoTransaction it is a single statement, which leaves the session's settings as they were.
 func Script(opts Options) (string, error) {
 	if err := opts.validate(); err != nil {
-		return "", err
-	}
-	shards, err := opts.shards(0)
-	if err != nil {
 		return "", err
 	}
 	h, err := knownMigrations()
@@ -87,29 +35,84 @@ func Script(opts Options) (string, error) {
 	if opts.From == len(h) {
 		return fmt.Sprintf("-- The tables have the latest version (%d): there is nothing to do.\n", opts.From), nil
 	}
-	var b strings.Builder
-	b.WriteString(opts.begin())
-	literal := quoteLiteral(opts.Schema.quoted())
-	if opts.From == 0 {
-		namesake := strings.ReplaceAll(namesakeSQL, "{name}", escapeLiteral(opts.Schema.Name()))
-		fmt.Fprintf(&b, createSchemaScript, literal, opts.Schema.quoted(), opts.Schema.sql(createMetaSQL), namesake, quoteLiteral(opts.Schema.PartNamesake()))
-	} else {
-		fmt.Fprintf(&b, checkMetaSQL, opts.Schema.quoted(), opts.From, literal, shards)
+	script, err := h.script(opts)
+	if err != nil || opts.NoTransaction {
+		return script, err
 	}
-	for _, m := range h[opts.From:] {
-		sql, err := m.sql(opts.Schema, shards)
+	return "BEGIN ISOLATION LEVEL READ COMMITTED;\n" + ownNamesSQL + ";\n" + pgtx.LimitScript + ";\n" + script + "COMMIT;\n", nil
+}
+
+// scriptInput is what differs between the uses of scriptTemplate. Its strings are SQL expressions.
+type scriptInput struct {
+	schema       string
+	wantedShards string // "0" if the user has not chosen
+	shards       int    // that the steps are written for; 0 if they fit any number
+	from         int
+	attempts     int // to get the tables' locks
+	inboxOnly    bool
+	step         func(migration) (string, error)
+}
+
+// script returns the statement for one schema and number of shards.
+func (h history) script(opts Options) (string, error) {
+	shards := cmp.Or(opts.Shards, DefaultShards)
+	return h.render(scriptInput{
+		schema: quoteForTools(opts.Schema.Name()), wantedShards: strconv.Itoa(opts.Shards), shards: shards, from: opts.From, attempts: 1,
+		step: func(m migration) (string, error) {
+			sql, err := m.sql(opts.Schema, shards)
+			return quoteForTools("\n" + sql), err
+		},
+	})
+}
+
+func (h history) render(in scriptInput) (string, error) {
+	migrations, anchor := h[in.from:], "meta"
+	if in.inboxOnly {
+		migrations, anchor = h.inbox(), "inbox_handled"
+	}
+	var steps []map[string]any
+	for i, m := range migrations {
+		sql, err := in.step(m)
 		if err != nil {
 			return "", err
 		}
-		fmt.Fprintf(&b, "\n-- %s\n\n%s", m.name, sql)
+		steps = append(steps, map[string]any{"Name": m.name, "Number": in.from + i + 1, "SQL": sql})
 	}
-	from := h.compatibleFrom(len(h))
-	if opts.From > 0 && from > opts.From {
-		for _, sql := range endLeasesSQL {
-			b.WriteString(opts.Schema.sql(sql) + ";\n")
+	t, err := template.New("script").Funcs(template.FuncMap{"quote": quoteForTools}).Parse(scriptTemplate)
+	if err != nil {
+		return "", err
+	}
+	tables, functions := expectedObjects(0)
+	names := "'" + strings.Join(functions, "', '") + "'"
+	var b strings.Builder
+	err = t.Execute(&b, map[string]any{
+		"Schema": in.schema, "Shards": in.shards, "WantedShards": in.wantedShards, "DefaultShards": DefaultShards,
+		"From": in.from, "Latest": len(h), "CompatibleFrom": h.compatibleFrom(len(h)), "Steps": steps,
+		"Inbox": in.inboxOnly, "Anchor": anchor, "Attempts": in.attempts, "LockWait": milliseconds(lockWait),
+		"Tables": strings.Join(tables, "|"), "Functions": names, "DumpVersion": dumpVersionSQL,
+		"Namesake":   strings.ReplaceAll(namesakeSQL, "{name}", "schema_name"),
+		"Attributes": attributesSQL + " AND pronamespace = schema_oid AND proname IN (" + names + ")",
+	})
+	return b.String(), err
+}
+
+// dumpVersionSQL infers the version of a schema from its objects. Each migration needs a line, unless
+// it only replaces functions and so can run again.
+const dumpVersionSQL = `(SELECT max(number) FROM (VALUES (1, 'cursor.pos'), (2, 'enqueue_text'), (3, 'member.report'), (4, 'parked.history'),
+			(5, 'fleet.relay'), (7, 'cursor.destination'), (8, 'enqueue_message'), (9, 'member.erased_at'), (11, 'cursor.coverage')) AS added (number, object)
+		WHERE object IN (SELECT proname::text FROM pg_proc WHERE pronamespace = schema_oid
+			UNION ALL SELECT relname || '.' || attname FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid WHERE relnamespace = schema_oid))`
+
+// placeholders matches what drivers and migration tools rewrite even inside quotes, and the script's
+// own quotes. It also matches casts, so that their second colon does not look like a :name.
+var placeholders = regexp.MustCompile(`[?%\\]|::|:\w|\$([0-9{]|sql|migrate)|^migrate$`)
+
+// quoteForTools returns an SQL expression for text that has no placeholders.
+func quoteForTools(text string) string {
+	return "unistr($sql$" + placeholders.ReplaceAllStringFunc(text, func(match string) string {
+		if match == "::" {
+			return match
 		}
-	}
-	fmt.Fprintf(&b, "\nINSERT INTO %s (name, value) VALUES ('version', '%d'), ('shards', '%d'), ('compatible_from', '%d')\n\tON CONFLICT (name) DO UPDATE SET value = excluded.value;\n%s",
-		opts.Schema.Table("meta"), len(h), shards, from, opts.end())
-	return b.String(), nil
+		return fmt.Sprintf(`\%04X%s`, match[0], match[1:])
+	}) + "$sql$)"
 }

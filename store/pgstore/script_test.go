@@ -76,9 +76,10 @@ func TestScriptFromAVersion(t *testing.T) {
 		opts pgstore.Options
 		want string
 	}{
+		{pgstore.Options{From: 2, Shards: 2}, "but this script is for version 2"},
 		{pgstore.Options{From: 1}, "with the right --shards"},
 		{pgstore.Options{From: 1, Shards: 2}, ""},
-		{pgstore.Options{From: 1, Shards: 2}, "but this script is for version 1"},
+		{pgstore.Options{From: 1, Shards: 2}, ""},
 	} {
 		script, err := pgstore.Script(tc.opts)
 		if err != nil {

@@ -40,10 +40,11 @@ func TestReleasedTablesAndTheScriptFromTheirVersion(t *testing.T) {
 
 		shards, from := "2", strconv.Itoa(schemaVersions[version][kind])
 		script := run(0, "migrate", "print", "--no-transaction", "--from", from, "--shards", shards)
-		for other, flag := range map[string]string{
-			run(0, "migrate", "print", "--no-transaction", "--from", from, "--shards", "3"):   "--shards",
-			run(0, "migrate", "print", "--no-transaction", "--from", "2", "--shards", shards): "for",
-		} {
+		others := map[string]string{run(0, "migrate", "print", "--no-transaction", "--from", from, "--shards", "3"): "--shards"}
+		if kind == "sqlite" || version == first { // on PostgreSQL, a script also fits later versions
+			others[run(0, "migrate", "print", "--no-transaction", "--from", "2", "--shards", shards)] = "for"
+		}
+		for other, flag := range others {
 			if err := apply(other); err == nil || !strings.Contains(err.Error(), flag) {
 				t.Errorf("a script for other tables ends with %v", err)
 			}
@@ -54,8 +55,8 @@ func TestReleasedTablesAndTheScriptFromTheirVersion(t *testing.T) {
 		}
 		run(0, "migrate", "status")
 		run(0, "status")
-		if err := apply(script); err == nil {
-			t.Error("the script runs twice")
+		if err := apply(script); (err == nil) != (kind == "postgres") { // SQLite's SQL cannot skip a statement
+			t.Errorf("the second run ends with %v", err)
 		}
 		if text := run(2, "migrate", "print", "--from", "99"); !strings.Contains(text, "no version 99") {
 			t.Error(text)

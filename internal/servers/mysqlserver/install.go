@@ -19,11 +19,12 @@ type Flavor string
 // MariaDB comes from the system's packages, MySQL from conda-forge.
 const (
 	MariaDB Flavor = "mariadb"
+	MySQL80 Flavor = "mysql80" // the oldest supported version
 	MySQL8  Flavor = "mysql8"
 	MySQL9  Flavor = "mysql9"
 )
 
-var condaPackages = map[Flavor]string{MySQL8: "mysql-server=8.4.2", MySQL9: "mysql-server=9.6.0"}
+var condaPackages = map[Flavor]string{MySQL80: "mysql-server=8.0.28", MySQL8: "mysql-server=8.4.2", MySQL9: "mysql-server=9.6.0"}
 
 // program returns the path of the server's program. It installs the program if it is missing.
 func (f Flavor) program(ctx context.Context) (string, error) {
@@ -32,7 +33,7 @@ func (f Flavor) program(ctx context.Context) (string, error) {
 	}
 	name, ok := condaPackages[f]
 	if !ok {
-		return "", fmt.Errorf("unknown server %q: use mariadb, mysql8 or mysql9", f)
+		return "", fmt.Errorf("unknown server %q: use mariadb, mysql80, mysql8 or mysql9", f)
 	}
 	dir, err := condaforge.Install(ctx, name)
 	return filepath.Join(dir, "bin", "mysqld"), err
@@ -53,7 +54,7 @@ func (f Flavor) dataFlags(dir string) []string {
 	if os.Geteuid() == 0 {
 		flags = append(flags, "--user=root")
 	}
-	if f == MariaDB {
+	if f == MariaDB || f == MySQL80 {
 		return append(flags, "--innodb-log-file-size=32M")
 	}
 	return append(flags, "--innodb-redo-log-capacity=32M")

@@ -30,18 +30,18 @@ const (
 // EnvFlavor is the environment variable that makes Each and All use only one Flavor.
 const EnvFlavor = "POSTRIDER_TEST_MYSQL"
 
-var flavors = []Flavor{MariaDB, MySQL8, MySQL9}
+var flavors = []Flavor{MariaDB, MySQL8, MySQL9, mysqlserver.MySQL80}
 
-// Each runs test on MariaDB and MySQL8, and at full size also on MySQL9.
+// Each runs test on MariaDB and MySQL8, and at full size also on MySQL9 and MySQL 8.0.
 func Each(t *testing.T, test func(t *testing.T, f Flavor)) {
 	t.Helper()
-	run(t, flavors[:testsize.Pick(2, 3)], test)
+	run(t, flavors[:testsize.Pick(2, 4)], test)
 }
 
-// All runs test on every Flavor.
+// All is like Each, but always includes MySQL9.
 func All(t *testing.T, test func(t *testing.T, f Flavor)) {
 	t.Helper()
-	run(t, flavors, test)
+	run(t, flavors[:testsize.Pick(3, 4)], test)
 }
 
 func run(t *testing.T, on []Flavor, test func(*testing.T, Flavor)) {

@@ -24,7 +24,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-var update = flag.Bool("update", false, "rewrite clients/vectors.json")
+var update = flag.Bool("update", false, "rewrite the generated files in clients/")
 
 const about = `[
     "Written by Go: go doc ./internal/testkit/vectors says how to rewrite this file.",
@@ -147,7 +147,7 @@ func lines(t *testing.T, c Case) string {
 }
 
 // find returns the path of one of the repository's files.
-func find(t *testing.T, name string) string {
+func find(t testing.TB, name string) string {
 	t.Helper()
 	for path := name; len(path) < len(name)+30; path = filepath.Join("..", path) {
 		if _, err := os.Stat(path); err == nil {
@@ -158,7 +158,7 @@ func find(t *testing.T, name string) string {
 	return ""
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

@@ -144,7 +144,7 @@ func (m *migrateUp) apply(p *process, ctx context.Context, c *config.Config, sha
 	}
 	defer db.Close()
 	before, err := db.Status(ctx)
-	if err != nil {
+	if err != nil && !errors.Is(err, pgstore.ErrIncomplete) { // Migrate completes the tables, or says why not
 		return databases.TablesError(c, err)
 	}
 	if shards != 0 && before.Shards != 0 && shards != before.Shards {

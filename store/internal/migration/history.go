@@ -22,7 +22,7 @@ type History []Step
 type Step struct {
 	compatibleFrom int
 	Name           string
-	Once, perShard string
+	Once, PerShard string
 }
 
 var compatibleLine = regexp.MustCompile(`(?m)^-- postrider:compatible_from ([0-9]+)$`)
@@ -60,7 +60,7 @@ func readStep(files fs.FS, file string, number int) (Step, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return m, err
 	}
-	m.Once, m.perShard = string(once), string(perShard)
+	m.Once, m.PerShard = string(once), string(perShard)
 	compatible := compatibleLine.FindStringSubmatch(m.Once)
 	if compatible == nil {
 		return m, errors.New("it does not say which version it is compatible_from")
@@ -84,7 +84,7 @@ func (h History) CompatibleFrom() (from int) {
 func (m Step) Script(shards int) string {
 	script := "-- " + m.Name + "\n" + m.Once
 	for shard := range shards {
-		script += strings.ReplaceAll(m.perShard, "{shard}", strconv.Itoa(shard))
+		script += strings.ReplaceAll(m.PerShard, "{shard}", strconv.Itoa(shard))
 	}
 	return script
 }

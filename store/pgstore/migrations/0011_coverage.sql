@@ -55,3 +55,17 @@ SELECT p.route, p.shard, p.seq, p.state, p.attempts, p.error, p.due_at, p.change
 FROM {{$.Schema}}.parked AS p
 WHERE p.shard = {{$shard}} AND NOT EXISTS (SELECT FROM {{$.Schema}}.log_{{$shard}} AS l WHERE l.seq = p.seq)
 {{- end}};
+
+-- Tools such as Knex replaced each question mark in earlier scripts with a numbered parameter.
+DO $repair$
+DECLARE
+	definition text;
+BEGIN
+	FOR definition IN
+		SELECT pg_get_functiondef(oid) FROM pg_proc WHERE proname IN ('takes_topic', 'checked_payload')
+			AND pronamespace = '{{.SchemaLiteral}}'::regnamespace AND coalesce(pg_get_function_sqlbody(oid), prosrc) ~ '[()+][$][0-9]'
+	LOOP
+		EXECUTE regexp_replace(definition, '([()+])[$][0-9]+', '\1?', 'g');
+	END LOOP;
+END
+$repair$;

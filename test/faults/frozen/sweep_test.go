@@ -54,8 +54,10 @@ func migration(name string, upgrade bool) subject {
 	s := command("migrate up --shards 1")
 	s.name, s.prepare = name, func(r *rig) {
 		if upgrade {
-			first, _, _ := strings.Cut(must(pgstore.Script(pgstore.Options{Shards: 1}))(r), "\n-- 0002")
-			r.exec(first + `INSERT INTO postrider.meta VALUES ('version', '1'), ('shards', '1'), ('compatible_from', '1'); COMMIT`)
+			script := must(pgstore.Script(pgstore.Options{Shards: 1}))(r)
+			first, later, _ := strings.Cut(script, "\n-- 0002")
+			r.exec(first + "\n-- 0002" + strings.ReplaceAll(later, "\nIF version < ", "\nIF false AND version < "))
+			r.exec(`UPDATE postrider.meta SET value = '1'`)
 		}
 	}
 	s.after = func(r *rig) {
