@@ -6,11 +6,19 @@ const ts = createRequire(import.meta.url)('typescript'); // an import would scan
 
 const config = ts.parseJsonConfigFileContent(ts.readConfigFile('tsconfig.json', ts.sys.readFile).config, ts.sys, '.');
 rmSync('dist', { recursive: true, force: true });
-const { diagnostics } = ts.createProgram(config.fileNames, config.options).emit(undefined, (file, text) => {
+
+function write(file, text) {
   ts.sys.writeFile(file, text);
-  const compilerOptions = { module: 'commonjs', target: config.options.target };
-  ts.sys.writeFile(file.replace('dist/esm/', 'dist/cjs/'), file.endsWith('.js') ? ts.transpileModule(text, { compilerOptions }).outputText : text);
-});
+  if (file.endsWith('.js')) {
+    const compilerOptions = { module: 'commonjs', target: config.options.target };
+    text = ts.transpileModule(text.replaceAll('import.meta.url', "require('node:url').pathToFileURL(__filename).href"), { compilerOptions }).outputText;
+  }
+  ts.sys.writeFile(file.replace('dist/esm/', 'dist/cjs/'), text);
+}
+
+const { diagnostics } = ts.createProgram(config.fileNames, config.options).emit(undefined, write);
+const schema = JSON.parse(ts.sys.readFile('schema.json'));
+write('dist/esm/schema.js', ['postgresql', 'mysql'].map((name) => `export const ${name} = ${JSON.stringify(schema[name])};\n`).join(''));
 ts.sys.writeFile('dist/cjs/package.json', '{ "type": "commonjs" }\n');
 const errors = [...config.errors, ...diagnostics];
 process.stderr.write(ts.formatDiagnostics(errors, ts.createCompilerHost(config.options)));

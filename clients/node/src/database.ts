@@ -9,6 +9,10 @@ import type { Database } from './transaction.js';
 export function databaseOf(db: unknown, options?: Options): Database {
   const driver = mysqlDriverOf(db);
   if (!driver) return postgres(db, options);
-  if ((options?.schema || 'postrider') !== 'postrider') refuse("on MySQL the tables are in the connection's database: remove the option schema");
+  refuseSchemaOnMysql(options);
   return mysql(driver);
+}
+
+export function refuseSchemaOnMysql(options?: Options): void {
+  if ((options?.schema || 'postrider') !== 'postrider') refuse("on MySQL the tables are in the connection's database: remove the option schema");
 }

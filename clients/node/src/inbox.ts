@@ -1,5 +1,6 @@
 import { databaseOf } from './database.js';
 import type { Options, Transaction } from './drivers.js';
+import { survived } from './errors.js';
 import { column, refuse, uuid } from './message.js';
 
 // The transactions in which a handler runs. Two at once would roll back each other's savepoint.
@@ -24,10 +25,7 @@ export async function once<Tx extends Transaction, M extends { id: string }>(
     if (!(await open.record(...record))) return false;
     await open.savepoint('SAVEPOINT');
     try {
-      const work = handler(tx, message);
-      // Prisma, Knex and Drizzle run a query only when it is awaited.
-      if (typeof work?.then !== 'function') refuse('the handler returned no promise, so its work may not be done: return or await each query');
-      await work;
+      await promised(handler(tx, message));
       // This fails if the handler has caught an error that ruins the transaction. COMMIT would not report that.
       await open.savepoint('RELEASE SAVEPOINT');
       return true;
@@ -36,6 +34,7 @@ export async function once<Tx extends Transaction, M extends { id: string }>(
         await open.savepoint('ROLLBACK TO SAVEPOINT');
         await open.savepoint('RELEASE SAVEPOINT');
         await open.deleteRecord(...record);
+        survived.add(Object(error));
       } catch {
         // The transaction has ended or failed, so it cannot commit. The handler's error says more.
       }
@@ -58,6 +57,11 @@ export async function forget(db: object, consumer: string, options: Options & { 
     if (!page) return total;
     total += page;
   }
+}
+
+/** Checks a handler's result. Prisma, Knex and Drizzle run a query only when it is awaited. */
+export function promised(work: PromiseLike<unknown>): PromiseLike<unknown> {
+  return typeof work?.then === 'function' ? work : refuse('the handler returned no promise, so its work may not be done: return or await each query');
 }
 
 const nameOf = (consumer: string): string => column(consumer, "the consumer's name") || refuse('the consumer needs a name, such as "billing"');

@@ -1,6 +1,12 @@
-export { enqueue, enqueued, lockKeys } from './outbox.js';
+export { enqueue, enqueued, enqueueStatement, lockKeys } from './outbox.js';
 export { forget, once } from './inbox.js';
 export { fromKafka, fromSqs } from './decode.js';
-export { verifyWebhook, WebhookError, webhookReceiver } from './webhook.js';
+export { verifyWebhook, WebhookError } from './webhook.js';
+export { webhookReceiver } from './receiver.js';
+export { migrate } from './migrate.js';
+export { transaction } from './pool.js';
+export { work, type Worker } from './work.js';
+export { PermanentError, Snooze, UnavailableError } from './outcomes.js';
+export type { WorkOptions } from './work-options.js';
 export type { Transaction } from './drivers.js';
 export type { Message, NewMessage } from './message.js';

@@ -64,7 +64,8 @@ export function toRow(message: NewMessage, added: Record<string, string>): Row {
   for (const name of Object.keys(unknown)) refuse(`a message has no field ${name}`);
   if (!topic) refuse('a message needs a topic');
   if (headers != null && (kindOf(headers) !== 'Object' || '' in headers)) refuse('headers must be an object, and each header needs a name');
-  const all = Object.entries({ ...added, ...headers }).map(([name, value]) => [text(name, "a header's name"), text(value, `header ${name}`)]);
+  const all = Object.entries({ ...added, ...Object.fromEntries(defined(headers ?? {})) })
+    .map(([name, value]) => [text(name, "a header's name"), text(value, `header ${name}`)]);
   const [bytes, usualType] = encode(payload);
   const row = {
     id: id == null ? newId() : uuid(id),
@@ -80,6 +81,18 @@ export function toRow(message: NewMessage, added: Record<string, string>): Row {
   if (notBefore && expires && expires <= notBefore) refuse('expires is not after notBefore: the message could never be sent');
   return row;
 }
+
+export const fromRow = (row: Row): Message => ({
+  id: row.id,
+  topic: row.topic,
+  key: row.key,
+  type: row.type,
+  headers: JSON.parse(row.headers ?? '{}') as Record<string, string>,
+  payload: Buffer.from(row.payload, 'base64'),
+  contentType: row.content_type,
+  ...(row.not_before && { notBefore: new Date(row.not_before) }),
+  ...(row.expires && { expires: new Date(row.expires) }),
+});
 
 export function keyText(key: Key | undefined): string {
   if (typeof key === 'number' && !Number.isSafeInteger(key)) refuse(`key ${key} is not a safe integer: pass a string or a bigint`);
@@ -133,7 +146,9 @@ function encode(payload: unknown): [bytes: Buffer, contentType: string] {
   return [Buffer.from(json(payload, 'payload', [])), 'application/json'];
 }
 
-/** Like JSON.stringify, but it refuses what that would drop or change, and it writes a bigint's digits. */
+const defined = (object: object): [string, unknown][] => Object.entries(object).filter(([, value]) => value !== undefined);
+
+/** Like JSON.stringify, but it refuses values that would be lost or changed, and it writes a bigint's digits. */
 function json(value: unknown, path: string, parents: unknown[]): string {
   if (ArrayBuffer.isView(value)) refuse(`${path} is bytes, which JSON cannot hold: encode them, for example in base64`);
   if (types.isDate(value)) time(value, path);
@@ -145,5 +160,5 @@ function json(value: unknown, path: string, parents: unknown[]): string {
   const inside = [...parents, value];
   if (Array.isArray(value)) return `[${Array.from(value, (item, i) => json(item, `${path}[${i}]`, inside)).join()}]`;
   if (kindOf(value) !== 'Object') refuse(`${path} is ${value === undefined || typeof value === 'number' ? value : `of type ${kindOf(value)}`}, which JSON cannot hold`);
-  return `{${Object.entries(value as object).map(([name, item]) => `${JSON.stringify(text(name, `a name in ${path}`))}:${json(item, `${path}.${name}`, inside)}`).join()}}`;
+  return `{${defined(value as object).map(([name, item]) => `${JSON.stringify(text(name, `a name in ${path}`))}:${json(item, `${path}.${name}`, inside)}`).join()}}`;
 }

@@ -1,7 +1,8 @@
 // Runs a statement with mysql2, or with Prisma on MySQL. A savepoint proves that a transaction is
 // open: outside of one, the server cannot release it.
 
-import { errorCode, has, refuseOnMysql } from './drivers.js';
+import { has, refuseOnMysql } from './drivers.js';
+import { errorCode } from './errors.js';
 
 export type Params = (string | null)[];
 
@@ -16,7 +17,7 @@ export interface MysqlDriver {
   scope: object;
 }
 
-export const codes = { duplicate: 1062, cannotPrepare: 1295, noSavepoint: 1305, mariadbCheckFailed: 4025 };
+export const codes = { duplicate: 1062, noTable: 1146, lockTimeout: 1205, deadlock: 1213, cannotPrepare: 1295, noSavepoint: 1305, mariadbCheckFailed: 4025 };
 
 const guard = ['SAVEPOINT postrider_guard', 'RELEASE SAVEPOINT postrider_guard'];
 
@@ -66,11 +67,11 @@ function prisma(db: Prisma): MysqlDriver {
   async function send(before: string[], sql: string, params: Params = []): Promise<unknown> {
     try {
       for (const step of before) await db.$executeRawUnsafe(step);
+      return await (sql.includes('SELECT') ? db.$queryRawUnsafe(sql, ...params) : db.$executeRawUnsafe(sql, ...params));
     } catch (cause) {
       if (errorCode(cause) !== codes.cannotPrepare) throw cause;
       throw new TypeError('postrider: MySQL cannot prepare a SAVEPOINT: use new PrismaMariaDb(settings, { useTextProtocol: true })', { cause });
     }
-    return sql.includes('SELECT') ? db.$queryRawUnsafe(sql, ...params) : db.$executeRawUnsafe(sql, ...params);
   }
   const inTurn = (before: string[]): MysqlDriver['run'] => (sql, params) => {
     const call = Promise.allSettled([lastCall.get(db)]).then(() => send(before, sql, params));

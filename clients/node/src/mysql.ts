@@ -2,10 +2,10 @@
 // Texts travel in base64, so the connection's character set and sql_mode cannot change them.
 
 import { randomBytes } from 'node:crypto';
-import { errorCode } from './drivers.js';
+import { errorCode } from './errors.js';
 import { refuse, type Row, withDashes } from './message.js';
 import { codes, type MysqlDriver, type Params } from './mysql-drivers.js';
-import { type Database, noTransaction, type Open } from './transaction.js';
+import { type Claim, type Database, held, noTransaction, type Open } from './transaction.js';
 
 const keyBuckets = 16384;
 const inboxBuckets = 4096;
@@ -17,6 +17,7 @@ const hex = (id: string): string => id.replaceAll('-', '');
 
 export const mysql = (driver: MysqlDriver): Database => ({
   open: (caller) => open(driver, caller),
+  claim: (consumer, id) => claim(driver, consumer, id),
   // A DELETE that scans would wait for the records of running handlers. So it looks each id up.
   async forget(consumer, days) {
     const isOld = 'consumer = FROM_BASE64(?) AND handled_at <= UTC_TIMESTAMP(6) - INTERVAL CAST(? AS SIGNED) MICROSECOND';
@@ -66,6 +67,30 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
     },
     deleteRecord: (consumer, id) => driver.run('DELETE FROM postrider_inbox WHERE consumer = FROM_BASE64(?) AND id = UNHEX(?)', [base64(consumer), hex(id)]),
     savepoint: (command) => driver.run(`${command} ${savepoint}`).catch(explain),
+  };
+}
+
+// Unlike `record` this locks no bucket, so a frozen handler delays only its own message.
+async function claim(driver: MysqlDriver, consumer: string, id: string): Promise<Claim | undefined> {
+  if (await driver.isOutside()) throw noTransaction('work');
+  const record = [base64(consumer), hex(id)];
+  await driver.run("SET @postrider_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = IF(@@version LIKE '%MariaDB%', 0, 1)");
+  try {
+    await driver.run('INSERT INTO postrider_inbox (consumer, id) VALUES (FROM_BASE64(?), UNHEX(?))', record);
+  } catch (error) {
+    if (errorCode(error) === codes.duplicate) return undefined;
+    if (![codes.lockTimeout, codes.deadlock].includes(errorCode(error))) throw error;
+    throw held('; if its process is frozen, resume or stop it (information_schema.innodb_trx lists open transactions)');
+  } finally {
+    await driver.run('SET innodb_lock_wait_timeout = @postrider_wait');
+  }
+  await driver.run('SAVEPOINT postrider_claim');
+  return {
+    state: () => driver.run('RELEASE SAVEPOINT postrider_claim').then(() => 'open', async (error) => {
+      if (errorCode(error) !== codes.noSavepoint) throw error;
+      const rows = (await driver.run('SELECT 1 FROM postrider_inbox WHERE consumer = FROM_BASE64(?) AND id = UNHEX(?)', record)) as unknown[];
+      return rows.length > 0 ? 'committed' : 'rolled back';
+    }),
   };
 }
 

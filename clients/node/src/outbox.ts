@@ -1,6 +1,7 @@
 import { databaseOf } from './database.js';
-import type { Options, Transaction } from './drivers.js';
-import { type Key, keyText, type Message, type NewMessage, refuse, toRow } from './message.js';
+import { type Options, schemaOf, type Transaction } from './drivers.js';
+import { fromRow, type Key, keyText, type Message, type NewMessage, refuse, type Row, toRow } from './message.js';
+import { enqueueAll } from './postgres.js';
 import { traceHeaders } from './trace.js';
 
 /**
@@ -11,8 +12,7 @@ export function enqueue(tx: Transaction, message: NewMessage, options?: Options)
 /** Writes all messages in their order, or none, and returns their ids. */
 export function enqueue(tx: Transaction, messages: readonly NewMessage[], options?: Options): Promise<string[]>;
 export async function enqueue(tx: Transaction, given: NewMessage | readonly NewMessage[], options?: Options): Promise<string | string[]> {
-  const added = traceHeaders();
-  const rows = [given].flat().map((message) => toRow(message, added));
+  const rows = rowsOf(given);
   await (await databaseOf(tx, options).open('enqueue')).insert(rows);
   const ids = rows.map((row) => row.id);
   return Array.isArray(given) ? ids : (ids[0] as string);
@@ -34,15 +34,20 @@ export async function lockKeys(tx: Transaction, keys: readonly Key[], options?: 
  */
 export async function enqueued(tx: Transaction, options?: Options): Promise<Message[]> {
   const open = await databaseOf(tx, options).open('enqueued');
-  return (await open.enqueued()).map((row) => ({
-    id: row.id,
-    topic: row.topic,
-    key: row.key,
-    type: row.type,
-    headers: JSON.parse(row.headers ?? '{}') as Record<string, string>,
-    payload: Buffer.from(row.payload, 'base64'),
-    contentType: row.content_type,
-    ...(row.not_before && { notBefore: new Date(row.not_before) }),
-    ...(row.expires && { expires: new Date(row.expires) }),
-  }));
+  return (await open.enqueued()).map(fromRow);
+}
+
+/**
+ * Returns a PostgreSQL statement that enqueues the messages, for drivers that only have atomic batches.
+ * Nothing checks for a transaction: run it in the same batch as your own changes.
+ */
+export function enqueueStatement(given: NewMessage | readonly NewMessage[], options?: Options): { text: string; values: string[]; ids: string[] } {
+  const rows = rowsOf(given);
+  const [text, ...values] = enqueueAll(schemaOf(options), rows);
+  return { text, values, ids: rows.map((row) => row.id) };
+}
+
+function rowsOf(given: NewMessage | readonly NewMessage[]): Row[] {
+  const added = traceHeaders();
+  return [given].flat().map((message) => toRow(message, added));
 }

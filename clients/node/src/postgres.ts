@@ -6,7 +6,7 @@
 
 import { type Driver, driverOf, type Options, schemaOf } from './drivers.js';
 import type { Row } from './message.js';
-import { type Database, noTransaction, type Open } from './transaction.js';
+import { type Claim, type Database, held, noTransaction, type Open } from './transaction.js';
 
 // The time tells apart the transactions of different servers.
 const identity = `pg_catalog.concat(pg_catalog.pg_current_xact_id(), '/', extract(epoch FROM pg_catalog.now()))`;
@@ -19,6 +19,7 @@ export function postgres(db: unknown, options?: Options): Database {
   const forget = `SELECT ${schema}.inbox_forget($1::text, $2::text::float8 * interval '24 hours')::text AS v`;
   return {
     open: (caller) => open(driver, schema, caller),
+    claim: (consumer, id) => claim(driver, options, consumer, id),
     forget: async (consumer, days) => Number(await driver.value(forget, consumer, String(days))),
   };
 }
@@ -34,7 +35,7 @@ function enqueueOne(schema: string, row: Row): Expression {
   return [sql, ...params];
 }
 
-function enqueueAll(schema: string, rows: readonly Row[]): Expression {
+export function enqueueAll(schema: string, rows: readonly Row[]): Expression {
   const sql = `SELECT count(${schema}.enqueue(topic, decode(payload, 'base64'), key, type, headers::json, content_type, not_before, expires, id))
     FROM json_to_recordset($1::text::json) AS m(id uuid, topic text, key text, type text, headers text,
       payload text, content_type text, not_before timestamptz, expires timestamptz)`;
@@ -57,12 +58,13 @@ async function open(driver: Driver, schema: string, caller: string): Promise<Ope
     id,
     insert: (rows) => select(...(rows.length === 1 ? enqueueOne(schema, rows[0] as Row) : enqueueAll(schema, rows))),
     lockKeys: (keys) => select(`${schema}.lock_keys(VARIADIC ARRAY(SELECT json_array_elements_text($1::text::json)))`, JSON.stringify(keys)),
-    async enqueued() {
+    async enqueued(alsoCommitted) {
+      const source = alsoCommitted ? await allMessages(driver, schema) : `${schema}.enqueued()`;
       // In base64, because some plugins parse each text that looks like JSON.
       const rows = await select(
         `SELECT encode(convert_to(coalesce(json_agg(m), '[]')::text, 'UTF8'), 'base64') FROM (
            SELECT id, topic, key, type, headers::text, encode(payload, 'base64') AS payload, content_type, not_before, expires
-           FROM ${schema}.enqueued()) AS m`);
+           FROM ${source}) AS m`);
       return JSON.parse(Buffer.from(rows, 'base64').toString()) as Row[];
     },
     record: async (...record) => (await select(`${schema}.inbox_record($1::text, $2::text::uuid)`, ...record)) !== 'false',
@@ -70,3 +72,34 @@ async function open(driver: Driver, schema: string, caller: string): Promise<Ope
     savepoint: (command) => driver.value(`${command} postrider_once`),
   };
 }
+
+async function allMessages(driver: Driver, schema: string): Promise<string> {
+  const shards = Number(await driver.value(`SELECT count(*)::text AS v FROM pg_class WHERE relname ~ '^log_[0-9]+$'
+    AND relnamespace = (SELECT typnamespace FROM pg_type WHERE oid = pg_typeof(NULL::${schema}.log_0))`));
+  return `(${Array.from({ length: shards }, (_, i) => `TABLE ${schema}.log_${i}`).join(' UNION ALL ')}) AS l ORDER BY created_at, seq`;
+}
+
+// This costs one round trip before the handler. Unless the driver tracks the transaction's status, it costs one after it.
+async function claim(driver: Driver, options: Options | undefined, consumer: string, id: string): Promise<Claim | undefined> {
+  const schema = schemaOf(options);
+  const current = (): Promise<string | undefined> => driver.value(`SELECT ${identity} AS v`);
+  if (driver.outside || (driver.surelyOpen?.() === false && (await current()) !== (await current()))) throw noTransaction('work');
+  const lock = `postrider inbox ${options?.schema || 'postrider'} ${consumer} ${id}`; // the same as in store/pgstore
+  const claimed = await driver.value(`SELECT CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended($1::text, 0)) THEN 'held'
+    WHEN ${schema}.inbox_record($2::text, $3::text::uuid) THEN ${identity} ELSE 'duplicate' END AS v`, lock, consumer, id);
+  if (claimed === 'duplicate') return undefined;
+  if (claimed === 'held') throw held((await driver.value(holder, lock)) ?? '');
+  return {
+    async state() {
+      if (driver.surelyOpen?.() || (await current()) === claimed) return 'open';
+      const status = await driver.value(`SELECT pg_xact_status(split_part($1::text, '/', 1)::xid8) AS v`, String(claimed));
+      return status === 'committed' ? status : 'rolled back';
+    },
+  };
+}
+
+// The advice does nothing once that transaction has ended.
+const holder = `SELECT format(': session %s; if that process is frozen, resume or stop it, or run: '
+    || 'SELECT pg_terminate_backend(pid) FROM pg_locks WHERE pid = %s AND virtualxid = %L AND virtualxid = virtualtransaction', pid, pid, virtualtransaction) AS v
+  FROM pg_locks WHERE granted AND locktype = 'advisory' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
+    AND (classid::bigint << 32 | objid::bigint) = hashtextextended($1::text, 0)`;

@@ -1,19 +1,32 @@
 // What the package does in a database. postgres.ts and mysql.ts each prove that a transaction is open.
 
 import type { Row } from './message.js';
+import { withOutcome } from './outcomes.js';
 
 export interface Database {
   /** `caller` is the function that a refusal names. */
   open(caller: string): Promise<Open>;
+  /**
+   * Records a message in a transaction that has just begun, and that ends if its handler fails.
+   * Returns undefined for a duplicate. Throws `held` instead of waiting for another transaction.
+   */
+  claim(consumer: string, id: string): Promise<Claim | undefined>;
   /** Deletes one page of old inbox records, and returns their number. */
   forget(consumer: string, days: number): Promise<number>;
 }
+
+export interface Claim {
+  /** Tells what became of the transaction. Throws if it is open but cannot commit. */
+  state(): Promise<'open' | 'committed' | 'rolled back'>;
+}
+
+export const held = (advice: string): Error => withOutcome(new Error(`another transaction holds its inbox record${advice}`), { outcome: 'held' });
 
 /** A transaction. If it is not open, the first four methods throw and write nothing. */
 export interface Open {
   insert(rows: Row[]): Promise<unknown>;
   lockKeys(keys: string[]): Promise<unknown>;
-  enqueued(): Promise<Row[]>;
+  enqueued(alsoCommitted?: boolean): Promise<Row[]>;
   /** Returns false if the inbox has the record already. */
   record(consumer: string, id: string): Promise<boolean>;
   deleteRecord(consumer: string, id: string): Promise<unknown>;

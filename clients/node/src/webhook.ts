@@ -1,11 +1,10 @@
-// Receives webhooks that are signed with a shared secret of Standard Webhooks 1.0.
+// Verifies webhooks that are signed with a shared secret of Standard Webhooks 1.0.
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { IncomingMessage, ServerResponse } from 'node:http';
 import { decode, derivedId, fieldNames, parseId } from './decode.js';
 import { type Message, refuse } from './message.js';
 
-interface WebhookOptions {
+export interface WebhookOptions {
   /** The secrets (whsec_…), or a text with one in each line. A request needs the signature of one. */
   secrets: string | readonly string[];
   /** How far a request's time may be from this machine's clock. The default is 300. */
@@ -57,63 +56,10 @@ export function verifyWebhook(headers: RequestHeaders, body: Uint8Array, options
   }
 }
 
-/**
- * Returns a request handler for Express or node:http. It calls `handler` for each verified message,
- * and answers 204 when that has finished. Mount it before any body parser. An error of the handler
- * goes to `onError`, by default to console.error, and the answer is 500.
- */
-export function webhookReceiver(
-  options: WebhookOptions & { onError?: (error: unknown) => void },
-  handler: (message: Message) => unknown,
-): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
-  const { keys, maxBytes } = settingsOf(options);
-  return async (request, response) => {
-    try {
-      const challenge = request.headers['webhook-challenge'];
-      if (challenge) {
-        const key = createHmac('sha256', keys[0] as Buffer).update('wev-v1').digest();
-        response.setHeader('webhook-challenge-response', 'v1,' + createHmac('sha256', key).update(String(challenge), 'latin1').digest('base64'));
-      } else if (request.method !== 'POST') {
-        response.setHeader('allow', 'POST');
-        throw new WebhookError(405, 'a webhook is a POST');
-      } else {
-        await handler(verifyWebhook(request.headers, await bodyOf(request, maxBytes), options));
-      }
-      response.writeHead(204).end();
-    } catch (error) {
-      // By name, because a program can have this package twice: imported and required.
-      const { status, message } = (error as Error | undefined)?.name === 'WebhookError'
-        ? (error as WebhookError) : { status: 500, message: "the handler has failed; the receiver's log says why" };
-      if (!response.headersSent) { // a middleware with a timeout may have answered
-        response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8', ...(status === 422 && { 'postrider-error': 'permanent' }) }).end(message);
-      }
-      if (status >= 422) (options.onError ?? console.error)(error);
-    }
-  };
-}
-
-async function bodyOf(request: IncomingMessage & { body?: unknown; rawBody?: unknown }, maxBytes: number): Promise<Buffer> {
-  if (request.readableDidRead || request.readableEnded) {
-    const kept = [request.rawBody, request.body].find(Buffer.isBuffer); // by NestJS, or by express.raw
-    if (kept) return kept;
-    throw new WebhookError(503, 'a body parser has read the body, so the signature cannot be checked: mount webhookReceiver before express.json()');
-  }
-  const chunks: Buffer[] = [];
-  let size = 0;
-  try {
-    // It reads on behind the limit and keeps nothing. The sender would miss an answer that comes earlier.
-    for await (const chunk of request as AsyncIterable<Buffer>) if ((size += chunk.length) <= maxBytes) chunks.push(chunk);
-  } catch {
-    throw new WebhookError(408, 'the body did not arrive whole');
-  }
-  if (size > maxBytes) throw tooLarge(maxBytes);
-  return Buffer.concat(chunks);
-}
-
-const tooLarge = (maxBytes: number): WebhookError => new WebhookError(413, `the body has more than ${maxBytes} bytes`);
+export const tooLarge = (maxBytes: number): WebhookError => new WebhookError(413, `the body has more than ${maxBytes} bytes`);
 
 /** No error contains a secret. */
-function settingsOf({ secrets, toleranceSeconds = 300, maxBytes = 16 << 20 }: WebhookOptions): { keys: Buffer[]; toleranceSeconds: number; maxBytes: number } {
+export function settingsOf({ secrets, toleranceSeconds = 300, maxBytes = 16 << 20 }: WebhookOptions): { keys: Buffer[]; toleranceSeconds: number; maxBytes: number } {
   if (!(toleranceSeconds > 0 && maxBytes > 0)) refuse('toleranceSeconds and maxBytes must be positive numbers');
   const lines = [secrets].flat().join('\n').split(/[\r\n]/).map((line) => line.trim()).filter((line) => line && !line.startsWith('#'));
   if (lines.length === 0) refuse('there is no secret for webhooks');

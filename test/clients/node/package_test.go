@@ -63,7 +63,7 @@ func emptyProject(t *testing.T) string {
 	t.Helper()
 	above := t.TempDir()
 	dir := filepath.Join(above, "project")
-	if err := os.Symlink(npm.Modules(t, client), filepath.Join(above, "node_modules")); err != nil {
+	if err := os.Symlink(npm.Modules(t, client+"/test"), filepath.Join(above, "node_modules")); err != nil {
 		t.Fatal(err)
 	}
 	shell(t, above, `mkdir project; echo '{"type": "module"}' > project/package.json`)
@@ -125,7 +125,7 @@ func leastRoles(t *testing.T) (admin *pgxpool.Pool, application, relay string) {
 // has committed, byte for byte, and there is nothing else.
 func TestThePackageWithEachDriver(t *testing.T) {
 	dir := emptyProject(t)
-	shell(t, dir, `npm install "$PACKED"; cp "$TESTS"/*.* .; ../node_modules/.bin/prisma generate`,
+	shell(t, dir, `npm install "$PACKED"; cp "$TESTS"/*.{js,ts,cts,prisma} .; ../node_modules/.bin/prisma generate`,
 		"PACKED="+npm.Packed(t), "TESTS="+absolute(t, client+"/test"))
 
 	t.Run("types", func(t *testing.T) {

@@ -52,7 +52,7 @@ func TestTheLinesOfTheSQLReference(t *testing.T) {
 		script = strings.Replace(script, "{"+block[1]+"}", block[2], 1)
 	}
 	// The package's own tests have installed both drivers.
-	dir := filepath.Dir(npm.Modules(t, "../../../clients/node"))
+	dir := filepath.Dir(npm.Modules(t, client+"/test"))
 	_, db := shop(t)
 	const want = `7 [{"path":"C:\\101","name":"é"},2] 2
 4

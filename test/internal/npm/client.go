@@ -27,7 +27,7 @@ func Modules(t testing.TB, from string) string {
 func Packed(t testing.TB) string {
 	t.Helper()
 	modules := Modules(t, client)
-	dir := cached(t, "npm-postrider", client, []string{"*.json", "build.js", "README.md", "src/*"}, func(ctx context.Context, dir string) error {
+	dir := cached(t, "npm-postrider", client, []string{"*.json", "build.js", "README.md", "LICENSE", "src/*"}, func(ctx context.Context, dir string) error {
 		if err := os.Symlink(modules, filepath.Join(dir, "node_modules")); err != nil {
 			return err
 		}

@@ -1,0 +1,68 @@
+// Interprets the errors of database drivers, also when an ORM has wrapped them.
+
+import { inspect } from 'node:util';
+
+interface DriverError {
+  name?: string;
+  message?: string;
+  code?: unknown;
+  errno?: number;
+  cause?: unknown;
+  errors?: unknown[]; // one for each address of a host
+  original?: unknown; // Sequelize
+  driverError?: unknown; // TypeORM
+  meta?: { driverAdapterError?: unknown }; // Prisma, like the next two
+  originalCode?: string;
+  kind?: string;
+}
+
+/** Returns the error and those that it wraps. The limit ends a cycle. */
+export function causesOf(error: unknown): DriverError[] {
+  const chain: DriverError[] = [];
+  while (error && typeof error === 'object' && chain.length < 10) {
+    const e = error as DriverError;
+    chain.push(e);
+    error = e.meta?.driverAdapterError ?? e.cause ?? e.original ?? e.driverError ?? e.errors?.[0];
+  }
+  return chain;
+}
+
+/** Returns MySQL's error number. */
+export const errorCode = (error: unknown): number => Number(causesOf(error).map((e) => e.errno ?? e.originalCode).find(Boolean));
+
+/** Returns a text for operators. It includes the causes, since "fetch failed" alone explains nothing. */
+export function errorText(error: unknown): string {
+  const parts = causesOf(error).map((e) => String(e.message || e.code || '').trim().slice(0, 2000));
+  const text = parts.reduce((all, part) => (all.includes(part) ? all : `${all}${all && ': '}${part}`), '');
+  return text || (typeof error === 'string' && error) || inspect(error);
+}
+
+// The server is unreachable, shutting down, full or read-only, or rejects the login. See "PostgreSQL
+// Error Codes", MySQL's "Server Error Message Reference" and Prisma's "Error message reference".
+const sqlStates = /^(08...|28...|57P..|53100|53300|25006)$/;
+const mysqlNumbers = new Set([1021, 1040, 1045, 1053, 1203, 1290, 1792, 1836, 1927, 4031]);
+const driverCodes = /^(CONNECTION_(CLOSED|ENDED|DESTROYED)|CONNECT_TIMEOUT|PROTOCOL_CONNECTION_LOST|P100[0-2]|P1017|P2024|P2037|DatabaseNotReachable|ConnectionClosed)$/;
+const errorsWithoutCode = [
+  'Connection terminated', 'timeout exceeded when trying to connect', 'Client has encountered a connection error', // pg
+  "Can't add new command when connection is in closed state", // mysql2
+  'Knex: Timeout acquiring a connection',
+  'Unable to start a transaction in the given time', 'pool timeout: failed to retrieve a connection', // Prisma
+];
+
+/** Reports whether a driver says that its database is unavailable. */
+export const isOutage = (error: unknown): boolean => mysqlNumbers.has(errorCode(error)) || causesOf(error).some((e) =>
+  [e.code, e.originalCode, e.kind].some((code) => typeof code === 'string' && (sqlStates.test(code) || driverCodes.test(code)))
+  || /^Sequelize(Connection|Host)/.test(e.name ?? '') || errorsWithoutCode.some((text) => String(e.message).includes(text)));
+
+/** Errors after which the transaction still worked. They are not about its connection. */
+export const survived = new WeakSet<object>();
+
+/**
+ * Reports a socket error that may be the database's. Drivers pass those on unchanged, whereas fetch,
+ * axios, got and the AWS SDK wrap or annotate theirs.
+ */
+export function isSocketError(error: unknown): boolean {
+  const chain = causesOf(error);
+  const isOthers = (e: DriverError): boolean => survived.has(e) || /^(Type|Fetch|Request)Error$/.test(e.name ?? '') || 'isAxiosError' in e || '$metadata' in e;
+  return !chain.some(isOthers) && chain.some((e) => /^E(CONNREFUSED|CONNRESET|PIPE|TIMEDOUT|NOTFOUND|AI_AGAIN|HOSTUNREACH|NETUNREACH)$/.test(String(e.code)));
+}

@@ -1,0 +1,50 @@
+// Errors with which a handler chooses what happens to its message.
+
+import { refuse } from './message.js';
+
+/** The outcome of a delivery. docs/design/worker.md defines the values. */
+export interface Result {
+  outcome: 'ok' | 'error' | 'permanent' | 'snooze' | 'unavailable' | 'disconnected' | 'held';
+  error?: string;
+  delay_ms?: number;
+}
+
+// Not instanceof, because an application can load this package twice: imported and required.
+const mark = Symbol.for('postrider.outcome');
+
+export const withOutcome = (error: Error, result: Result): Error => Object.defineProperty(error, mark, { value: result });
+
+/** Throw it to get the message again later. It spends no attempt, and only the message's key waits. */
+export class Snooze extends Error {
+  override name = 'Snooze';
+  constructor(readonly seconds: number, reason = 'requested by the handler') {
+    super(reason);
+    if (!Number.isFinite(seconds)) refuse('Snooze takes a number of seconds, such as new Snooze(30)');
+    const tenYears = 3650 * 86_400;
+    withOutcome(this, { outcome: 'snooze', delay_ms: Math.ceil(Math.min(Math.max(seconds, 0.1), tenYears) * 1000) });
+  }
+}
+
+/** Throw it to fail the message without further attempts. */
+export class PermanentError extends Error {
+  override name = 'PermanentError';
+  constructor(message: string, options?: { cause?: unknown }) {
+    super(message, options);
+    withOutcome(this, { outcome: 'permanent' });
+  }
+}
+
+/** Throw it when a service that all messages need is down. The route waits, and spends no attempts. */
+export class UnavailableError extends Error {
+  override name = 'UnavailableError';
+  constructor(message: string, options?: { cause?: unknown }) {
+    super(message, options);
+    withOutcome(this, { outcome: 'unavailable' });
+  }
+}
+
+/** Returns the outcome that the error asks for, if any. */
+export function requestedBy(error: unknown): Result | undefined {
+  const result = (error as { [mark]?: Result } | undefined)?.[mark];
+  return result && { ...result, error: (error as Error).message };
+}

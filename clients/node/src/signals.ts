@@ -1,0 +1,24 @@
+// Stops all workers of the process on a signal.
+
+type Stop = () => Promise<void>;
+
+const workers = new Map<Stop, readonly NodeJS.Signals[]>();
+const stopsFor = (signal: NodeJS.Signals): Stop[] => [...workers].filter(([, signals]) => signals.includes(signal)).map(([stop]) => stop);
+
+// A listener turns off Node's default, which is to exit. So this exits, unless the application has a
+// listener too. It runs only once, so that a second signal ends the process at once.
+async function onSignal(signal: NodeJS.Signals): Promise<void> {
+  const alone = process.listenerCount(signal) === 0;
+  await Promise.allSettled(stopsFor(signal).map((stop) => stop()));
+  if (alone) setImmediate(() => process.exit());
+}
+
+/** Returns a function that undoes the registration. */
+export function stopOn(signals: readonly NodeJS.Signals[], stop: Stop): () => void {
+  for (const signal of signals) process.off(signal, onSignal).prependOnceListener(signal, onSignal);
+  workers.set(stop, signals);
+  return () => {
+    workers.delete(stop);
+    for (const signal of signals) if (stopsFor(signal).length === 0) process.off(signal, onSignal);
+  };
+}

@@ -1,0 +1,55 @@
+// Runs handlers in tests, without a relay.
+
+import { databaseOf } from './database.js';
+import type { Transaction } from './drivers.js';
+import { once } from './inbox.js';
+import { fromRow, type Message } from './message.js';
+import { checkSubscription, type Subscription } from './work-options.js';
+
+interface DrainOptions {
+  /** Also handles messages of committed transactions. It needs SELECT on the message tables. Always so on MySQL. */
+  committed?: boolean;
+  /** The time that `notBefore` and `expires` are compared with. */
+  now?: Date;
+}
+
+const maxRounds = 100;
+
+/**
+ * Runs the handlers in `tx` on the messages that it has enqueued, and on those that the handlers
+ * enqueue in turn. Returns the number of calls. A handler's error undoes that call, and is rethrown.
+ */
+export async function drain<Tx extends Transaction>(
+  tx: Tx, handlers: Subscription<Tx> | readonly Subscription<Tx>[], options: DrainOptions = {},
+): Promise<number> {
+  const all = [handlers].flat();
+  all.forEach(checkSubscription);
+  const { signal } = new AbortController();
+  const seen = new Set<string>();
+  let calls = 0;
+  for (let round = 0; round < maxRounds; round++) {
+    const before = calls;
+    for (const s of all) {
+      const open = await databaseOf(tx, s).open('drain');
+      for (const message of due((await open.enqueued(options.committed)).map(fromRow), options.now ?? new Date())) {
+        if (seen.has(message.id + s.name) || !s.topics.some((pattern) => matches(pattern, message.topic))) continue;
+        seen.add(message.id + s.name);
+        delete message.notBefore; // as from a relay
+        delete message.expires;
+        if (await once(tx, s.name, message, () => s.handler(tx, message, { signal }), s)) calls++;
+      }
+    }
+    if (calls === before) return calls;
+  }
+  throw new Error(`postrider: the handlers still enqueue messages after ${maxRounds} rounds: does one enqueue to its own topic?`);
+}
+
+/** Scheduled messages come last, in the order of their times. */
+function due(messages: Message[], now: Date): Message[] {
+  return messages.filter((m) => (m.notBefore ?? now) <= now && !(m.expires && m.expires <= now))
+    .sort((a, b) => Number(a.notBefore ?? 0) - Number(b.notBefore ?? 0));
+}
+
+function matches(pattern: string, topic: string): boolean {
+  return new RegExp(`^${pattern.replace(/[\\^$.+?()[\]{}|]/g, '\\$&').replaceAll('*', '.*')}$`, 's').test(topic);
+}
