@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { databaseOf } from './database.js';
 import { causesOf, errorCode, errorText, isOutage } from './errors.js';
 import { promised } from './inbox.js';
-import type { Message } from './message.js';
+import { type Message, refuse } from './message.js';
 import { codes } from './mysql-drivers.js';
 import { PermanentError, requestedBy, type Result } from './outcomes.js';
 import { disconnect } from './pool.js';
@@ -73,8 +73,13 @@ async function cancellable(tx: unknown, signal: AbortSignal, work: () => Promise
 /** Records a random id and rolls back. A wrong transaction function, schema or privilege thus fails at startup. */
 export async function checkInbox<Tx>(options: WorkOptions<Tx>): Promise<void> {
   const rollback = new Error('postrider: rolling back the startup check');
-  const { cause } = await deliver({ ...options, handler: () => Promise.reject(rollback) }, { id: randomUUID() } as Message, new AbortController().signal);
-  if (cause === rollback) return;
+  const message = { id: randomUUID() } as Message;
+  const probe = (): ReturnType<typeof deliver> => deliver({ ...options, handler: () => Promise.reject(rollback) }, message, new AbortController().signal);
+  const { cause } = await probe();
+  if (cause === rollback) {
+    if ((await probe()).outcome === 'ok') refuse('the transaction option must roll back when its callback throws');
+    return;
+  }
   const missing = errorCode(cause) === codes.noTable || causesOf(cause).some((e) => ['3F000', '42P01', '42883'].includes(String(e.originalCode ?? e.code)));
   throw missing ? new Error('postrider: the inbox is missing or outdated: call migrate(pool) before work', { cause }) : cause;
 }

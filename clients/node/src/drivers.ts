@@ -27,6 +27,8 @@ export interface Driver {
   value(sql: string, ...params: string[]): Promise<string | undefined>;
   /** The object says that it is no transaction. If it does not, only the server knows. */
   outside: boolean;
+  /** Is appended to the error about a missing transaction. */
+  advice?: string;
   /** An object that belongs to one transaction, if the driver has one. */
   scope?: object;
   /** Only for a plain connection: whether it is known to be idle in a transaction that can commit. */
@@ -80,7 +82,9 @@ export function driverOf(db: unknown): Driver {
   if (has(d.oneOrNone)) return driver((sql, params) => d.query(sql, params), !d.ctx?.inTransaction || Boolean(d.ctx.finish));
   if (has(d.exec) && has(d.prepare)) refuseSqlite();
   if (has(d.exec) && has(d.query)) return driver((sql, params) => d.query(sql, params), !has(d.rollback) || d.closed); // PGlite
-  if (has(d.unsafe) && has(d.query)) return driver((sql, params) => d.query(sql, params), true); // Neon over HTTP
+  if (has(d.unsafe) && has(d.query)) { // Neon over HTTP
+    return { ...driver((sql, params) => d.query(sql, params), true), advice: '; with a driver that only has batches, use enqueueStatement' };
+  }
   if (has(d.unsafe)) return driver((sql, params) => d.unsafe(sql, params), !has(d.savepoint), d.savepoint);
   if (has(d.executeQuery)) {
     const compiled = (sql: string, parameters: string[]) =>

@@ -44,7 +44,7 @@ export function enqueueAll(schema: string, rows: readonly Row[]): Expression {
 
 async function open(driver: Driver, schema: string, caller: string): Promise<Open> {
   const id = driver.outside ? undefined : await driver.value(`SELECT ${identity} AS v`);
-  if (id === undefined) throw noTransaction(caller);
+  if (id === undefined) throw noTransaction(caller, driver.advice);
   if (driver.scope) {
     if ((firstSeen.get(driver.scope) ?? id) !== id) throw noTransaction(caller);
     firstSeen.set(driver.scope, id);

@@ -55,7 +55,7 @@ function replyTo(error: unknown): Reply {
   const own = name === 'WebhookError'; // by name, because an application can load this package twice
   const { outcome, delay_ms = 0 } = requestedBy(error) ?? {};
   if (outcome === 'permanent' || (own && status === 422)) return { status: 422, text, headers: { 'postrider-error': 'permanent' } };
-  if (outcome === 'snooze') return { status: 503, text, headers: { 'postrider-error': 'snooze', 'retry-after': String(Math.ceil(delay_ms / 1000)) } };
+  if (outcome === 'snooze') return { status: 429, text, headers: { 'postrider-snooze': String(Math.ceil(delay_ms / 1000)) } };
   if (outcome === 'unavailable') return { status: 503, text };
   if (own) return { status, text };
   if (isOutage(error) || isSocketError(error)) return { status: 503, text: "the database is unavailable; the receiver's log says more" };

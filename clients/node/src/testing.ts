@@ -51,5 +51,5 @@ function due(messages: Message[], now: Date): Message[] {
 }
 
 function matches(pattern: string, topic: string): boolean {
-  return new RegExp(`^${pattern.replace(/[\\^$.+?()[\]{}|]/g, '\\$&').replaceAll('*', '.*')}$`, 's').test(topic);
+  return new RegExp(`^${pattern.replace(/[\\^$.+?()[\]{}|]/g, '\\$&').replace(/\*+/g, (stars) => (stars === '*' ? '[^.]*' : '.*'))}$`, 's').test(topic);
 }

@@ -1,4 +1,6 @@
 // `go test ./test/clients/node` prepares the database and runs this file. All tests share one process.
+import './cli.test.js';
 import './drivers.test.js';
 import './messages.test.js';
+import './recipes.test.js';
 import './webhook.test.js';

@@ -1,6 +1,9 @@
 // What the tests on PostgreSQL and on MySQL share.
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { enqueue, enqueued, lockKeys, once } from 'postrider';
 
 export const never = { topic: 'never', payload: {} };
@@ -18,3 +21,19 @@ export const calls = [
   (tx) => enqueued(tx),
   (tx) => once(tx, 'never', { id: randomUUID() }, async () => {}),
 ];
+
+/** Runs the binary, and returns its output. */
+export const cli = async (url, ...args) => (await promisify(execFile)('postrider', args, { env: { PATH: process.env.PATH, POSTRIDER_DB: url } })).stdout;
+
+/** Waits until an assertion holds. */
+export async function until(check) {
+  const deadline = performance.now() + 120_000;
+  for (let pause = 50; ; pause = Math.min(2 * pause, 1000)) {
+    try {
+      return await check();
+    } catch (error) {
+      if (error.code !== 'ERR_ASSERTION' || performance.now() > deadline) throw error;
+      await sleep(pause);
+    }
+  }
+}

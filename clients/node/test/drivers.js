@@ -91,6 +91,21 @@ export const drivers = {
     };
   },
 
+  sequelize(url) {
+    const db = new (require('sequelize').Sequelize)(url, { logging: false, pool: { max: 3 } });
+    return { db, transaction: (work) => db.transaction(work), sql: (transaction, text) => db.query(text, { transaction }), close: () => db.close() };
+  },
+
+  async 'mikro-orm'(url) {
+    const orm = await require('@mikro-orm/postgresql').MikroORM.init({ clientUrl: url, discovery: { warnWhenNoEntities: false }, ensureDatabase: false, pool: { min: 0, max: 3 } });
+    return { db: orm.em.fork(), transaction: (work) => orm.em.fork().transactional(work), sql: (tx, text) => tx.execute(text), close: () => orm.close() };
+  },
+
+  'pg-promise'(url) {
+    const db = require('pg-promise')({ noWarnings: true })({ connectionString: url, max: 3 });
+    return { db, transaction: (work) => db.tx(work), sql: (tx, text) => tx.any(text), others: (work) => db.task(work), close: () => db.$pool.end() };
+  },
+
   async typeorm(url) {
     const db = await typeorm(url);
     return { db, transaction: (work) => db.transaction(work), sql: (tx, text) => tx.query(text), others: (work) => work(db.manager), close: () => db.destroy() };

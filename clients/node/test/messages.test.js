@@ -11,7 +11,8 @@ const { enqueue, enqueued, forget, fromKafka, fromSqs, lockKeys, once } = postri
 const require = createRequire(import.meta.url);
 
 test('import and require give the same few names', () => {
-  const names = ['WebhookError', 'enqueue', 'enqueued', 'forget', 'fromKafka', 'fromSqs', 'lockKeys', 'once', 'verifyWebhook', 'webhookReceiver'];
+  const names = ['PermanentError', 'Snooze', 'UnavailableError', 'WebhookError', 'enqueue', 'enqueueStatement', 'enqueued', 'forget', 'fromKafka', 'fromSqs',
+    'lockKeys', 'migrate', 'once', 'transaction', 'verifyWebhook', 'webhookReceiver', 'work'];
   assert.deepEqual([Object.keys(postrider), Object.keys(require('postrider')).sort()], [names, names]);
 });
 
@@ -36,7 +37,7 @@ describe('in a transaction', () => {
     const circle = {};
     circle.self = circle;
     for (const [wrong, says] of [
-      [{ payload: undefined }, /payload is undefined/], [{ payload: { a: undefined } }, /payload.a is undefined/],
+      [{ payload: undefined }, /payload is undefined/], [{ payload: { a: [undefined] } }, /payload.a\[0\] is undefined/],
       [{ payload: { a: [NaN] } }, /payload.a\[0\] is NaN/], [{ payload: new Array(1) }, /undefined/], [{ payload: Infinity }, /Infinity/],
       [{ payload: new Map() }, /Map/], [{ payload: [new Set()] }, /Set/], [{ payload: Promise.resolve() }, /Promise/], [{ payload: { f() {} } }, /Function/],
       [{ payload: [Buffer.alloc(1)] }, /bytes/], [{ payload: [new Date(NaN)] }, /valid Date/], [{ payload: circle }, /itself/],
@@ -51,6 +52,17 @@ describe('in a transaction', () => {
     await assert.rejects(forget(tx, 'billing', 30), /days/);
     await assert.rejects(enqueue(undefined, []), /first argument/);
     assert.deepEqual(await enqueued(tx), []);
+  });
+
+  test('undefined properties are omitted', async () => {
+    await enqueue(tx, { topic: 'a', payload: new (class { note; id = 1; items = [{ a: undefined, b: null }]; })(), headers: { tenant: undefined } });
+    assert.deepEqual((await enqueued(tx)).map((m) => [String(m.payload), m.headers]), [['{"id":1,"items":[{"b":null}]}', {}]]);
+  });
+
+  test('SQLite is named in the error', async () => {
+    const drizzle = require('drizzle-orm/sqlite-proxy').drizzle(async () => ({ rows: [] }));
+    const orm = { isTransactionActive: true, query: () => Promise.reject({ driverError: { code: 'SQLITE_ERROR' } }) };
+    for (const db of [drizzle, orm, { prepare() {}, exec() {} }]) await assert.rejects(enqueue(db, []), /does not support SQLite/);
   });
 
   test('instances of classes, and values of another context, with require', async () => {

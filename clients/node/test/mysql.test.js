@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { after, describe, test } from 'node:test';
-import { enqueue, enqueued, forget, lockKeys, once } from 'postrider';
+import { enqueue, enqueued, forget, lockKeys, once, transaction } from 'postrider';
 import { calls, failure, never, refused, rollBack } from './calls.js';
 import { inputOf, messageOf, vectors } from './vectors.js';
 
@@ -12,10 +12,9 @@ const mysql = require('mysql2');
 const given = JSON.parse(process.env.MYSQL);
 const { id, text } = given;
 
-async function guide(url) {
-  process.env.DATABASE_URL = url;
-  const { pool, transaction } = await import(`./mysql.mjs?${randomUUID()}`);
-  return { db: pool, transaction, sql: (tx, sql) => tx.query(sql), close: () => pool.end() };
+function pooled(url) {
+  const pool = mysql.createPool(url).promise();
+  return { db: pool, transaction: (work) => transaction(pool, work), sql: (tx, sql) => tx.query(sql), close: () => pool.end() };
 }
 
 function prisma(url, options) {
@@ -25,9 +24,9 @@ function prisma(url, options) {
 }
 
 const drivers = {
-  mysql2: guide,
-  async 'mysql2-callbacks'(url) { // with settings that change rows and parameters
-    const d = await guide(`${url}?charset=latin1&rowsAsArray=true&nestTables=true&namedPlaceholders=true&typeCast=false`);
+  mysql2: pooled,
+  'mysql2-callbacks'(url) { // with settings that change rows and parameters
+    const d = pooled(`${url}?charset=latin1&rowsAsArray=true&nestTables=true&namedPlaceholders=true&typeCast=false`);
     d.db.pool.on('connection', (c) => c.query("SET sql_mode = 'NO_BACKSLASH_ESCAPES,ANSI', time_zone = '+09:00'"));
     return { ...d, db: d.db.pool, transaction: (work) => d.transaction((tx) => work(tx.connection)), sql: (tx, sql) => tx.promise().query(sql) };
   },
@@ -35,7 +34,7 @@ const drivers = {
   ...(given.mariadb && { 'prisma-prepared': prisma }),
 };
 
-const root = await guide(given.admin);
+const root = pooled(given.admin);
 const count = async (from, ...params) => (await root.db.query(`SELECT count(*) AS n FROM ${from}`, params))[0][0].n;
 const uncommitted = async (tx) => (await enqueued(tx)).filter((m) => m.topic !== 'sent');
 const nothing = async () => {};
@@ -130,6 +129,18 @@ describe('what cannot work', () => {
     for (const db of [knex, typeorm, require('drizzle-orm/mysql2').drizzle(root.db)]) await db.transaction(check);
     await kysely.transaction().execute(check);
     await check(mariadb);
+
+    const sequelize = new (require('sequelize').Sequelize)(given.admin, { logging: false });
+    const mikro = await require('@mikro-orm/mysql').MikroORM.init({ clientUrl: given.admin, discovery: { warnWhenNoEntities: false } });
+    t.after(() => Promise.all([sequelize.close(), mikro.close()]));
+    for (const [name, db] of Object.entries({ Knex: knex, TypeORM: typeorm, Sequelize: sequelize, MikroORM: { transaction: (work) => mikro.em.fork().transactional(work) } })) {
+      await rollBack(db, async (tx) => {
+        const [, advice] = await enqueue(tx, never).catch((error) => error.message.match(`${name}: (.*)`));
+        const connection = await eval(`async (tx) => ${advice}`)(tx);
+        await enqueue(connection, never);
+        assert.equal((await uncommitted(connection)).length, 1);
+      });
+    }
   });
 
   test('no autocommit, and no transaction yet', async (t) => {

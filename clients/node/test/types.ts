@@ -1,19 +1,24 @@
 // tsc must accept each transaction, and refuse each pool. This file is not run.
+import type { PGlite } from '@electric-sql/pglite';
+import type { EntityManager } from '@mikro-orm/core';
 import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
 import type { PostgresJsDatabase } from 'drizzle-orm/postgres-js';
 import type { Express } from 'express';
 import type { Knex } from 'knex';
 import type { Kysely } from 'kysely';
 import type { Pool as MysqlPool } from 'mysql2/promise';
-import type { Client, Pool } from 'pg';
+import type { Client, Pool, PoolClient } from 'pg';
+import type { IDatabase } from 'pg-promise';
 import type { Sql } from 'postgres';
-import { enqueue, forget, lockKeys, once, webhookReceiver } from 'postrider';
+import { enqueue, forget, lockKeys, once, transaction, webhookReceiver, work } from 'postrider';
+import { drain } from 'postrider/testing';
+import type { Sequelize } from 'sequelize';
 import type { DataSource } from 'typeorm';
-import type { PrismaClient } from './generated/index.js';
+import type { Prisma, PrismaClient } from './generated/index.js';
 
 declare const pool: Pool, client: Client, sql: Sql, knex: Knex, kysely: Kysely<{ orders: { id: string } }>;
 declare const drizzle: NodePgDatabase, drizzleJs: PostgresJsDatabase, prisma: PrismaClient, source: DataSource, app: Express;
-declare const mysql: MysqlPool;
+declare const mysql: MysqlPool, sequelize: Sequelize, em: EntityManager, pgp: IDatabase<object>, lite: PGlite;
 const message = { topic: 'orders', payload: {} };
 
 (await enqueue(client, message)) satisfies string;
@@ -31,6 +36,18 @@ await source.transaction((tx) => enqueue(tx, message));
 await enqueue(source.createQueryRunner(), message);
 await forget(pool, 'billing', { days: 30 });
 app.post('/hooks', webhookReceiver({ secrets: [] }, (m) => m.payload.toString()));
+(await webhookReceiver({ secrets: [] }, (m) => m)(new Request(''))) satisfies Response;
+await sequelize.transaction((tx) => enqueue(tx, message));
+await em.transactional((tx) => enqueue(tx, message));
+await pgp.tx((tx) => enqueue(tx, message));
+await transaction(pool, (tx) => enqueue(tx, message));
+await transaction(mysql, (tx) => enqueue(tx, message));
+
+const billing = { name: 'billing', topics: ['orders'], databaseUrl: process.env.DATABASE_URL };
+await lite.transaction((tx) => drain(tx, { ...billing, handler: (tx) => tx.exec('') }));
+await work<PoolClient>({ ...billing, transaction: (run) => transaction(pool, run), handler: (tx, m) => tx.query('', [m.key]) });
+await work<Prisma.TransactionClient>({ ...billing, transaction: (run) => prisma.$transaction(run), handler: (tx, m) => tx.order.create({ data: { id: m.key } }) });
+await work({ ...billing, transaction: (run) => knex.transaction(run), handler: (tx: Knex.Transaction) => tx.raw('') });
 
 // @ts-expect-error this is a pool
 await enqueue(pool, message);

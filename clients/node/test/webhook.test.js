@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
 import express from 'express';
-import { verifyWebhook, WebhookError, webhookReceiver } from 'postrider';
+import { PermanentError, Snooze, UnavailableError, verifyWebhook, WebhookError, webhookReceiver } from 'postrider';
+import { drivers } from './drivers.js';
 import { bytes, messageOf, vectors } from './vectors.js';
 
 /** Sends the case's request to an app of Express. */
@@ -58,4 +60,47 @@ test('wrong settings and a parsed body are refused', () => {
   assert.throws(() => webhookReceiver({ secrets: undefined }, () => {}), /no secret/);
   assert.throws(() => webhookReceiver({ secrets: good.secrets, toleranceSeconds: NaN }, () => {}), /positive/);
   assert.throws(() => verifyWebhook(good.headers, JSON.parse(good.body), { secrets: good.secrets }), /bytes of the body/);
+});
+
+/** Returns the port of a server that drops each connection, like a proxy without its database. */
+async function dropping(t) {
+  const server = createServer((socket) => socket.resetAndDestroy()).listen(0, '127.0.0.1');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  return server.address().port;
+}
+
+const quiet = { secrets: good.secrets, onError() {} };
+
+for (const [name, connect] of Object.entries(drivers)) {
+  test(`receiver: the database is down, with ${name}`, async (t) => {
+    const port = await dropping(t);
+    async function handler() {
+      const d = await connect(`postgres://shop@127.0.0.1:${port}/shop`);
+      await d.transaction((tx) => d.sql(tx, 'SELECT 1')).finally(d.close);
+    }
+    assert.equal((await post(t, good, [webhookReceiver(quiet, handler)])).status, 503);
+  });
+}
+
+test('receiver: MySQL is down, or only another service', async (t) => {
+  const port = await dropping(t);
+  const { createConnection } = await import('mysql2/promise');
+  const status = async (handler) => (await post(t, good, [webhookReceiver(quiet, handler)])).status;
+  assert.deepEqual([await status(() => createConnection({ host: '127.0.0.1', port })), await status(() => fetch(`http://127.0.0.1:${port}`))], [503, 500]);
+});
+
+test('receiver: a Request', async (t) => {
+  t.mock.method(Date, 'now', () => good.now * 1000);
+  const receive = (body, handler) =>
+    webhookReceiver({ ...quiet, maxBytes: 4096 }, handler)(new Request('http://127.0.0.1/', { method: 'POST', headers: good.headers, body, duplex: 'half' }), { params: {} });
+  assert.equal((await receive(bytes(good.body), (m) => assert.deepEqual(m, messageOf(good)))).status, 204);
+  assert.equal((await receive(null)).status, 401);
+  let chunks = 0;
+  const large = new ReadableStream({ pull: (c) => (++chunks < 1000 ? c.enqueue(new Uint8Array(1024)) : c.close()) });
+  assert.deepEqual([(await receive(large)).status, chunks < 10], [413, true]);
+  for (const [error, ...want] of [[new Snooze(30), 429, '30'], [new PermanentError('no'), 422, null], [new UnavailableError('later'), 503, null]]) {
+    const { status, headers } = await receive(bytes(good.body), fail(error));
+    assert.deepEqual([status, headers.get('postrider-snooze')], want);
+  }
 });

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,51 +15,65 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// A project outside the checkout installs the built file, and follows the guide with pg and with Prisma.
-func TestTheGuideForNode(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/guide/node.md")
+// codeBlocks returns a guide's code blocks in one language.
+func codeBlocks(t *testing.T, page, language string) (blocks []string) {
+	t.Helper()
+	text, err := os.ReadFile("../../../docs/guide/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	whole := string(text)
-	withPg, _, _ := strings.Cut(whole, "### With Prisma")
-	if name := filepath.Base(npm.Packed(t)); !strings.Contains(withPg, "/"+name+" ") {
+	for _, block := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+		blocks = append(blocks, block[1])
+	}
+	return blocks
+}
+
+// installedProject returns a project with the built package, its tests, and the guides' examples.
+// An example's first line names its file.
+func installedProject(t *testing.T) string {
+	t.Helper()
+	dir := emptyProject(t)
+	shell(t, dir, `npm install "$PACKED"; cp "$TESTS"/*.{js,ts,cts,prisma} .; mkdir migrations`, "PACKED="+npm.Packed(t), "TESTS="+absolute(t, client+"/test"))
+	for _, example := range append(codeBlocks(t, "node.md", "js"), codeBlocks(t, "node-recipes.md", "js")...) {
+		if err := os.WriteFile(filepath.Join(dir, strings.Fields(example)[1]), []byte(example), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// binaryOnPath returns a PATH variable that finds the built binary.
+func binaryOnPath() string {
+	return fmt.Sprintf("PATH=%s%c%s", filepath.Dir(programs.Path(programs.Postrider)), os.PathListSeparator, os.Getenv("PATH"))
+}
+
+// A project outside the checkout gets an order and its invoice, with only the bundled binary.
+func TestTheGuideForNode(t *testing.T) {
+	scripts := codeBlocks(t, "node.md", "sh")
+	if name := strings.TrimSuffix(filepath.Base(npm.Packed(t)), ".tgz"); !strings.Contains(scripts[0], "./"+name) {
 		t.Errorf("the guide does not install %s", name)
 	}
-	for name, page := range map[string]string{"pg": withPg, "Prisma": whole} {
-		t.Run(name, func(t *testing.T) {
-			port, err := ports.Free(1)
-			if err != nil {
-				t.Fatal(err)
-			}
-			dir := emptyProject(t)
-			blocks := map[string][]string{}
-			for _, block := range regexp.MustCompile("(?s)```(\\w+)\n(// (\\S+)\n)?(.*?)```").FindAllStringSubmatch(page, -1) {
-				language, file, content := block[1], block[3], strings.ReplaceAll(block[4], "3000", strconv.Itoa(port[0]))
-				if file == "" {
-					blocks[language] = append(blocks[language], content)
-				} else if err := os.WriteFile(filepath.Join(dir, file), []byte(content), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if len(blocks["sh"]) != 3 || len(blocks["text"]) != 1 {
-				t.Fatalf("want three scripts and one output: %q", blocks)
-			}
-			env := []string{"DATABASE_URL=" + pgtest.Database(t),
-				"PATH=" + filepath.Dir(programs.Path(programs.Postrider)) + string(os.PathListSeparator) + os.Getenv("PATH")}
-			shell(t, dir, `npm install "$PACKED"; if [ -f schema.prisma ]; then ../node_modules/.bin/prisma generate; fi`, "PACKED="+npm.Packed(t))
-			shell(t, dir, blocks["sh"][1], env...)
-			billing := programs.Start(t, programs.Environment(t, env...), "/bin/sh", "-c", `cd "$0" && exec node billing.mjs`, dir)
-			billing.Said("listening")
-			shell(t, dir, blocks["sh"][2], env...)
-			billing.Said("skipped ")
-			billing.Kill()
-			if got := billing.Output.String(); got != blocks["text"][0] {
-				t.Errorf("the consumer has printed:\n%s", got)
-			}
-			if got := shell(t, dir, `psql "$DATABASE_URL" -XAtc 'SELECT order_id FROM invoices'`, env...); got != "4711\n" {
-				t.Errorf("the invoices are %q", got)
-			}
-		})
+	free, err := ports.Free(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, port := installedProject(t), strconv.Itoa(free[0])
+	env := []string{"DATABASE_URL=" + pgtest.Database(t), "no_proxy=127.0.0.1"}
+	shell(t, dir, `sed s/3000/`+port+`/ app.mjs > main.mjs; mkdir node_modules/postrider/vendor; ln -s "$BINARY" node_modules/postrider/vendor/postrider`,
+		"BINARY="+programs.Path(programs.Postrider))
+	app := programs.Start(t, programs.Environment(t, env...), "/bin/sh", "-c", `cd "$0" && exec node main.mjs`, dir)
+	app.Said("listening")
+	if out := shell(t, dir, strings.ReplaceAll(scripts[1], "3000", port), env...); !strings.HasPrefix(out, "Created") {
+		t.Errorf("the commands printed:\n%s", out)
+	}
+	programs.Eventually(t, "the invoice", nil, func() error {
+		got := shell(t, dir, `psql "$DATABASE_URL" -XAtc 'TABLE invoices'`, env...)
+		return programs.Unless(got == "4711\n", "the invoices are %q", got)
+	})
+	if out := shell(t, dir, `POSTRIDER_DB="$DATABASE_URL" npx --offline --no -- postrider status`, env...); !strings.Contains(out, "billing") {
+		t.Errorf("status does not show the route:\n%s", out)
+	}
+	if code := app.Terminate(); code != 0 {
+		t.Errorf("exit code %d after SIGTERM", code)
 	}
 }

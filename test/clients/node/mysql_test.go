@@ -5,15 +5,12 @@ import (
 
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/test/internal/mysqlclients"
-	"github.com/postrider/postrider/test/internal/npm"
 )
 
-// The tests of clients/node/test/mysql.test.js pass. They use the guide's file mysql.mjs.
+// The tests of clients/node/test/mysql.test.js pass.
 func TestThePackageOnMySQL(t *testing.T) {
-	dir := emptyProject(t)
-	shell(t, dir, `npm install "$PACKED"; cp "$TESTS"/*.js .; sed -n '\|^// mysql.mjs|,/^}/p' "$GUIDE" > mysql.mjs
-		sed s/postgresql/mysql/ "$TESTS"/schema.prisma > schema.prisma; ../node_modules/.bin/prisma generate`,
-		"PACKED="+npm.Packed(t), "TESTS="+absolute(t, client+"/test"), "GUIDE="+absolute(t, "../../../docs/guide/node.md"))
+	dir := installedProject(t)
+	shell(t, dir, `sed s/postgresql/mysql/ schema.prisma > mysql.prisma; ../node_modules/.bin/prisma generate --schema mysql.prisma`)
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		drivers := []string{"mysql2", "mysql2-callbacks", "prisma"}
 		if f == mysqltest.MariaDB {

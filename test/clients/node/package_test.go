@@ -17,10 +17,12 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/npm"
 	"github.com/postrider/postrider/test/internal/pgbouncer"
 	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/redisserver"
 )
 
 const client = "../../../clients/node"
@@ -124,9 +126,8 @@ func leastRoles(t *testing.T) (admin *pgxpool.Pool, application, relay string) {
 // The tests in clients/node/test pass with the built package. A relay then sends what each driver
 // has committed, byte for byte, and there is nothing else.
 func TestThePackageWithEachDriver(t *testing.T) {
-	dir := emptyProject(t)
-	shell(t, dir, `npm install "$PACKED"; cp "$TESTS"/*.{js,ts,cts,prisma} .; ../node_modules/.bin/prisma generate`,
-		"PACKED="+npm.Packed(t), "TESTS="+absolute(t, client+"/test"))
+	dir := installedProject(t)
+	shell(t, dir, `../node_modules/.bin/prisma generate`)
 
 	t.Run("types", func(t *testing.T) {
 		shell(t, dir, `../node_modules/.bin/tsc --noEmit --strict --skipLibCheck --types node --target es2022 --lib es2022 --module node16 types.ts types.cts`)
@@ -135,11 +136,13 @@ func TestThePackageWithEachDriver(t *testing.T) {
 	t.Run("drivers", func(t *testing.T) {
 		admin, application, relay := leastRoles(t)
 		shell(t, dir, `exec node --test-reporter=spec all.js`, "DATABASE_URL="+application, "POOLER_URL="+pgbouncer.New(t, application).URL(),
+			"ADMIN_URL="+pgtest.Database(t), "REDIS_URL="+redisserver.ForTest(t, redisserver.Options{}).URL(), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath(),
 			"OTHER_SCHEMA="+otherSchema, "VECTORS="+absolute(t, "../../../clients/vectors.json"))
 
 		const asJSON, asText, asBytes = "application/json", "text/plain; charset=utf-8", "application/octet-stream"
 		want := map[string][]printed{}
-		for _, driver := range []string{"pg", "postgres.js", "knex", "kysely", "drizzle-pg", "drizzle-postgres.js", "prisma", "typeorm", "typeorm-runner"} {
+		for _, driver := range []string{"pg", "postgres.js", "knex", "kysely", "drizzle-pg", "drizzle-postgres.js", "prisma", "typeorm", "typeorm-runner",
+			"sequelize", "mikro-orm", "pg-promise"} {
 			for _, key := range []string{driver + " direct", driver + " pooled"} {
 				for _, m := range [][3]string{
 					{"object", asJSON, `{"snake_case":"C:\\101 ä 😀 $1 ?","a":[null,1.5],"big":9007199254740993,"at":"1970-01-01T00:00:00.000Z"}`},

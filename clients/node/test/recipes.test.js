@@ -1,0 +1,156 @@
+// Runs the examples of the manual (*.mjs) with the real tools, on the empty database in ADMIN_URL.
+import assert from 'node:assert/strict';
+import { randomBytes, randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { createRequire } from 'node:module';
+import { after, before, describe, test } from 'node:test';
+import pg from 'pg';
+import { enqueue, migrate, transaction, work } from 'postrider';
+import { drain } from 'postrider/testing';
+import { cli, never, refused, until } from './calls.js';
+import { drivers } from './drivers.js';
+
+const require = createRequire(import.meta.url);
+const databaseUrl = process.env.ADMIN_URL;
+const full = process.env.FULL === 'true';
+
+describe('recipes', () => {
+  const pool = new pg.Pool({ connectionString: databaseUrl });
+  const column = async (sql) => (await pool.query({ text: sql, rowMode: 'array' })).rows.flat();
+  const functions = () => column("SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = 'postrider'::regnamespace ORDER BY 1");
+  const send = (message) => transaction(pool, (tx) => enqueue(tx, { payload: {}, ...message }));
+  let printed, intact;
+  before(async () => {
+    await pool.query('CREATE TABLE orders (id text PRIMARY KEY); CREATE TABLE invoices (order_id text)');
+    await cli(databaseUrl, 'migrate', 'up');
+    [printed, intact] = [await cli('', 'migrate', 'print', '--no-transaction'), await functions()];
+  });
+  after(() => pool.end());
+
+  async function connect(t, name) {
+    const d = await drivers[name](databaseUrl);
+    t.after(d.close);
+    return d;
+  }
+
+  async function installs(run) {
+    await pool.query('DROP SCHEMA IF EXISTS postrider CASCADE');
+    await run();
+    assert.deepEqual(await functions(), intact);
+  }
+
+  test('the printed SQL survives knex.raw', async (t) => {
+    const { db } = await connect(t, 'knex');
+    await installs(() => db.raw(printed));
+  });
+
+  test("the printed SQL runs again after TypeORM's dropDatabase", async (t) => {
+    const db = await new (require('typeorm').DataSource)({ type: 'postgres', url: databaseUrl, extra: { options: '-c search_path=app' } }).initialize();
+    t.after(() => db.destroy());
+    await db.query('CREATE SCHEMA app');
+    await installs(async () => {
+      await db.query(printed);
+      await db.dropDatabase();
+      await db.query(printed);
+    });
+  });
+
+  test("the printed SQL runs in Drizzle's migrator on PGlite", async (t) => {
+    mkdirSync('drizzle/meta', { recursive: true });
+    writeFileSync('drizzle/meta/_journal.json', JSON.stringify({ entries: [{ when: 1, tag: 'postrider' }] }));
+    writeFileSync('drizzle/postrider.sql', printed);
+    const lite = new (await import('@electric-sql/pglite')).PGlite();
+    t.after(() => lite.close());
+    const db = require('drizzle-orm/pglite').drizzle({ client: lite });
+    await require('drizzle-orm/pglite/migrator').migrate(db, { migrationsFolder: 'drizzle' });
+    await migrate(lite);
+    await assert.rejects(enqueue(lite, never), refused);
+    for (const each of [lite, db]) {
+      assert.equal(await each.transaction((tx) => enqueue(tx, never).then(() => drain(tx, { name: 'a', topics: ['**'], async handler() {} }))), 1);
+    }
+  });
+
+  if (full) test('the test in the guide', () => import('./billing.test.mjs'));
+
+  test('a Knex migration', async (t) => {
+    const db = require('knex')({ client: 'pg', connection: databaseUrl, migrations: { loadExtensions: ['.mjs'] } });
+    t.after(() => db.destroy());
+    await installs(() => db.migrate.latest());
+  });
+
+  test('a TypeORM migration', async (t) => {
+    const migrations = Object.values(await import('./1767225600000-Postrider.mjs'));
+    const db = await new (require('typeorm').DataSource)({ type: 'postgres', url: databaseUrl, migrations }).initialize();
+    t.after(() => db.destroy());
+    await installs(() => db.runMigrations());
+  });
+
+  for (const name of full ? Object.keys(drivers) : ['drizzle-postgres.js', 'sequelize']) {
+    test(`migrate and work with ${name}`, async (t) => {
+      const d = await connect(t, name);
+      await installs(() => migrate(d.db));
+      const id = await send({ topic: 'a' });
+      let calls = 0;
+      async function handler(tx, m) {
+        await d.sql(tx, `INSERT INTO invoices VALUES ('${m.id}')`);
+        if (++calls === 1) await Promise.resolve(d.sql(tx, 'SELECT 1/0')).catch(() => {});
+      }
+      const worker = await work({ name: 'a', topics: ['a'], databaseUrl, transaction: d.transaction, handler, log() {}, route: { retry: { initial: '1ms' } } });
+      await until(async () => assert.deepEqual([await column(`SELECT 1 FROM invoices WHERE order_id = '${id}'`), calls], [[1], 2])).finally(worker.stop);
+    });
+  }
+
+  test('only an inbox, in another schema', async () => {
+    await migrate(pool, { schema: process.env.OTHER_SCHEMA, inboxOnly: true });
+    const { rows } = await pool.query("SELECT tablename FROM pg_tables WHERE schemaname = $1 AND tablename IN ('inbox', 'log_0')", [process.env.OTHER_SCHEMA]);
+    assert.deepEqual(rows, [{ tablename: 'inbox' }]);
+  });
+
+  test('Prisma', async (t) => {
+    const { DATABASE_URL } = process.env;
+    process.env.DATABASE_URL = databaseUrl;
+    t.after(() => Object.assign(process.env, { DATABASE_URL }));
+    await installs(() => import('./prisma.mjs'));
+    const { prisma, worker } = await import('./prisma.mjs');
+    t.after(() => worker.stop().then(() => prisma.$disconnect()));
+    await send({ topic: 'carts', key: '7' });
+    await until(async () => assert.deepEqual(await column('TABLE orders'), ['7']));
+  });
+
+  test('BullMQ gets one job, although the first handover rolls back', async (t) => {
+    const { Queue, Worker } = require('bullmq');
+    const [connection, jobs] = [{ url: process.env.REDIS_URL }, []];
+    const [queue, theirs] = [new Queue('mail', { connection }), new Worker('mail', async (job) => jobs.push([job.id, job.name, job.data]), { connection })];
+    t.after(() => Promise.all([queue.close(), theirs.close()]));
+    const forward = (await import('./jobs.mjs')).forwardTo(queue);
+    const ids = [await send({ topic: 'mail', key: 1, type: 'welcome', payload: { to: 'ä' } }), await send({ topic: 'mail', key: 1 })];
+    let calls = 0;
+    const handler = (tx, m) => forward(tx, m).then(() => assert.ok(calls++));
+    const ours = await work({ name: 'mail', topics: ['mail'], databaseUrl, transaction: (run) => transaction(pool, run), handler, log() {} });
+    await until(() => assert.deepEqual(jobs, [[ids[0], 'welcome', { to: 'ä' }], [ids[1], 'mail', {}]])).finally(ours.stop);
+  });
+
+  test('a batch of Neon, whose message then reaches a webhook once', async (t) => {
+    const { neon, neonConfig } = require('@neondatabase/serverless');
+    // In place of Neon's proxy, this runs the driver's batch in one transaction.
+    neonConfig.fetchFunction = (_, { body }) => transaction(pool, async (tx) => {
+      const { queries } = JSON.parse(body);
+      for (const { query, params } of queries) await tx.query(query, params);
+      return Response.json({ results: queries.map(() => ({ fields: [], rows: [] })) });
+    });
+    const [sql, id] = [neon('postgres://shop@127.0.0.1/shop'), randomUUID()];
+    await assert.rejects(enqueue(sql, never), /enqueueStatement/);
+    await (await import('./neon.mjs')).placeOrder(sql, id);
+
+    const secret = `whsec_${randomBytes(32).toString('base64')}`;
+    writeFileSync('hook.key', secret, { mode: 0o600 });
+    const server = createServer((await import('./hooks.mjs')).hooks(pool, [secret])).listen(0, '127.0.0.1');
+    t.after(() => server.close());
+    await once(server, 'listening');
+    const to = `http://127.0.0.1:${server.address().port}/#secret_file=hook.key&allow=127.0.0.1`;
+    for (const route of ['first', 'second']) await cli(databaseUrl, 'relay', '--once', '--timeout', '5m', '--route', route, '--to', to);
+    assert.deepEqual(await column('SELECT id FROM orders JOIN invoices ON order_id = id WHERE length(id) > 1'), [id]);
+  });
+});

@@ -1,0 +1,186 @@
+// Handlers with a real relay, on the empty PostgreSQL or MySQL database in DATABASE_URL.
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { after, test } from 'node:test';
+import { enqueue, migrate, PermanentError, Snooze, transaction, UnavailableError, work } from 'postrider';
+import { drain } from 'postrider/testing';
+import { cli, failure, refused, until } from './calls.js';
+
+const databaseUrl = process.env.DATABASE_URL;
+const isMysql = databaseUrl.startsWith('mysql');
+const pool = isMysql ? (await import('mysql2/promise')).createPool(databaseUrl) : new (await import('pg')).Pool({ connectionString: databaseUrl }).on('error', () => {});
+after(() => pool.end());
+
+const effect = (tx, m) => tx.query(`INSERT INTO effects (topic, body) VALUES ('${m.topic}', '${m.payload}')`);
+const effects = (topic) => pool.query(`SELECT body FROM effects WHERE topic = '${topic}' ORDER BY n`).then((r) => (r.rows ?? r[0]).map((row) => row.body));
+const expect = (topic, want) => until(async () => assert.deepEqual(await effects(topic), want));
+const send = (topic, ...payloads) => transaction(pool, (tx) => enqueue(tx, payloads.map((payload) => ({ topic, key: 'k', payload }))));
+const listed = (name, state, ...texts) => until(async () => {
+  const list = await cli(databaseUrl, 'list', '--route', name, '--state', state, '--json');
+  for (const text of texts) assert.match(list, text);
+});
+const optionsOf = (name, more) => ({
+  name, topics: [name], databaseUrl, transaction: (run) => transaction(pool, run), handler: effect, log() {}, route: { retry: { max_attempts: 1 } }, ...more,
+});
+
+async function start(t, name, more) {
+  const worker = await work(optionsOf(name, more));
+  t.after(worker.stop);
+  return worker;
+}
+
+function script(name, text) {
+  writeFileSync(name, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  return `./${name}`;
+}
+
+test('migrate runs concurrently and repeatedly', async () => {
+  await assert.rejects(work(optionsOf('early')), /call migrate/);
+  for (const wrong of [{ shards: '1; --' }, { shards: 65 }, { shard: 1 }, { shards: 1, inboxOnly: true }]) await assert.rejects(migrate(pool, wrong), TypeError);
+  await Promise.all([migrate(pool, { shards: 2 }), migrate(pool, { shards: 2 })]);
+  await migrate(pool);
+  await assert.rejects(migrate(pool, { shards: 3 }), /shards/);
+  await pool.query('CREATE TABLE effects (n SERIAL, topic text, body text)');
+});
+
+test('drain follows patterns, follow-ups and times', async () => {
+  const handlers = [
+    { name: 'first', topics: ['d.*'], handler: (tx, m) => enqueue(tx, { topic: 'e.f.g', key: 'k', payload: m.payload }) },
+    { name: 'second', topics: ['e.**'], handler: effect },
+  ];
+  const now = new Date('2200-01-01');
+  await transaction(pool, async (tx) => {
+    await enqueue(tx, [{ payload: 'later', notBefore: now }, { payload: 'a' }, { topic: 'd.a.b' }, { topic: 'dxa' }, { expires: new Date(1000) }]
+      .map((m) => ({ topic: 'd.a', payload: 'never', ...m })));
+    await assert.rejects(drain(tx, { ...handlers[0], handler: () => Promise.reject(failure) }), failure);
+    assert.deepEqual([await drain(tx, handlers), await drain(tx, handlers), await drain(tx, handlers, { now })], [2, 0, 2]);
+  });
+  await send('d.b', 'b', 'c');
+  assert.equal(await transaction(pool, (tx) => drain(tx, handlers, { committed: true })), 4);
+  assert.deepEqual(await effects('e.f.g'), ['a', 'later', 'b', 'c']);
+});
+
+test('mistakes are reported at startup', async () => {
+  const bare = await (isMysql ? pool.getConnection() : pool.connect());
+  try {
+    for (const [wrong, says] of [
+      [{ name: '' }, /name/], [{ topics: 'a' }, /array/], [{ databaseUrl: undefined }, /databaseUrl/], [{ concurency: 1 }, /no option concurency/],
+      [{ timeoutSeconds: '1' }, /positive/], [{ route: { retry: { max_attempts: -1 } } }, /max_attempts/],
+      [{ transaction: (run) => run(pool) }, refused], [{ transaction: (run) => run(bare) }, refused], [{ transaction() {} }, /return the promise/],
+      [{ transaction: (run) => transaction(pool, (tx) => run(tx).catch(() => {})) }, /must roll back/],
+      [{ binary: './missing' }, /ENOENT/], [{ binary: script('old', 'exit 2') }, /same release/], [{ binary: script('other', 'echo hi; exec cat') }, /does not speak/],
+      [{ binary: script('new', `echo '{"type":"hello","protocol":99}'; exec cat`) }, /protocol 99/],
+    ]) await assert.rejects(work(optionsOf('wrong', wrong)), says);
+  } finally {
+    bare.release();
+  }
+  assert.equal(process.listeners('SIGTERM').filter((f) => f.name === 'onSignal').length, 0);
+});
+
+test('each way to fail rolls back, and only some spend the single attempt', async (t) => {
+  let leaked;
+  const firstCall = {
+    snooze: () => Promise.reject(new Snooze(0.1)),
+    unavailable: () => Promise.reject(new UnavailableError('down')),
+    disconnected: (tx) => tx.query(isMysql ? 'KILL CONNECTION_ID()' : 'SELECT pg_terminate_backend(pg_backend_pid())').catch(() => {}).then(() => tx.query('SELECT 1')),
+    error: () => Promise.reject(new Error('outer', { cause: new Error('inner') })),
+    permanent: () => Promise.reject(new PermanentError('no such customer')),
+    swallowed: (tx) => tx.query(isMysql ? 'ROLLBACK' : 'SELECT 1/0').catch(() => {}),
+    committed: (tx) => tx.query('COMMIT').then(() => Promise.reject(failure)),
+    ok: (tx) => { leaked = tx; },
+  };
+  const ids = await send('ways', ...Object.keys(firstCall));
+  await transaction(pool, (tx) => enqueue(tx, { id: ids.at(-1), topic: 'ways', key: 'k', payload: 'duplicate' }));
+  await send('ways', 'last');
+  await start(t, 'ways', {
+    transaction: (run) => transaction(pool, run).catch(() => {}), // must not look like success
+    async handler(tx, m) {
+      await effect(tx, m);
+      const act = firstCall[m.payload];
+      delete firstCall[m.payload];
+      await act?.(tx);
+    },
+  });
+  await expect('ways', ['snooze', 'unavailable', 'disconnected', 'committed', 'ok', 'last']);
+  await listed('ways', 'failed', /outer: inner/, /no such customer/, /committed its own/, /rolled back during|is aborted/);
+  await assert.rejects(leaked.query('SELECT 1'), refused);
+});
+
+test('a timeout rolls back a handler that never returns', async (t) => {
+  await send('stuck', 'a');
+  await start(t, 'stuck', { timeoutSeconds: 0.5, handler: (tx, m) => effect(tx, m).then(() => new Promise(() => {})) });
+  await listed('stuck', 'failed', /"k"/);
+  assert.deepEqual(await effects('stuck'), []);
+  if (!isMysql) assert.equal(pool.idleCount, pool.totalCount);
+});
+
+test('after the relay dies, its handler rolls back, and the key waits until then', async (t) => {
+  let calls = 0, orphan, release;
+  const released = new Promise((resolve) => { release = resolve; });
+  t.after(() => release());
+  await send('killed', 'a', 'b');
+  await start(t, 'killed', {
+    binary: script('noted', 'echo $$ > relay.pid; exec postrider "$@"'),
+    // As with an ORM, the package cannot close this connection.
+    transaction: (run) => transaction(pool, (tx) => run(Object.create(tx, { release: {} }))),
+    async handler(tx, m, { signal }) {
+      if (calls++ > 0) return effect(tx, m);
+      await effect(tx, { ...m, payload: 'orphan' });
+      orphan = signal;
+      process.kill(Number(readFileSync('relay.pid')), 'SIGKILL');
+      await released;
+    },
+  });
+  await listed('killed', 'pending', /holds its inbox record/);
+  assert.deepEqual([orphan.aborted, calls], [true, 1]);
+  release();
+  await expect('killed', ['a', 'b']);
+});
+
+test('stop waits for a running handler', async (t) => {
+  let stopped;
+  const worker = await start(t, 'stop', {
+    drainSeconds: 120,
+    async handler(tx, m) {
+      stopped = worker.stop();
+      await tx.query(isMysql ? 'DO SLEEP(0.3)' : 'SELECT pg_sleep(0.3)');
+      await effect(tx, m);
+    },
+  });
+  await send('stop', 'a');
+  await until(() => assert.ok(stopped));
+  await stopped;
+  assert.deepEqual(await effects('stop'), ['a']);
+});
+
+if (!isMysql) {
+  test('a message adds one statement to its transaction', async (t) => {
+    let statements = 0;
+    const counted = (tx) => Object.create(tx, { query: { value: (...args) => ++statements && tx.query(...args) } });
+    const worker = await start(t, 'trips', { transaction: (run) => transaction(pool, (tx) => run(counted(tx))) });
+    statements = 0;
+    await send('trips', 'a');
+    await expect('trips', ['a']);
+    await worker.stop();
+    assert.equal(statements, 2);
+  });
+
+  test('transaction reports a COMMIT that rolled back', () =>
+    assert.rejects(transaction(pool, (tx) => tx.query('SELECT 1/0').catch(() => {})), /was rolled back/));
+
+  test('SIGTERM lets the handler commit, and then ends the process', async () => {
+    await send('signal', 'a');
+    const app = spawn(process.execPath, ['--input-type=commonjs', '-e', `
+      const { transaction, work } = require('postrider'), databaseUrl = process.env.DATABASE_URL;
+      const pool = new (require('pg').Pool)({ connectionString: databaseUrl });
+      setInterval(() => {}, 1000);
+      work({ name: 'signal', topics: ['signal'], databaseUrl, drainSeconds: 120, transaction: (run) => transaction(pool, run), async handler(tx, m) {
+        process.kill(process.pid, 'SIGTERM');
+        await tx.query('SELECT pg_sleep(0.3)');
+        await (${effect})(tx, m);
+      } });`], { stdio: 'inherit' });
+    assert.deepEqual([await once(app, 'exit'), await effects('signal')], [[0, null], ['a']]);
+  });
+}
