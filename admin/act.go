@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -60,6 +61,12 @@ type Request struct {
 	// Force also replays messages that the consumers may have forgotten. These have their
 	// effect again. The default is false.
 	Force bool
+	// SendEarly makes Retry send a discarded message at once, even if its NotBefore is in the future. By
+	// default such a message is scheduled again.
+	SendEarly bool
+	// IncludeExpired makes Retry and Replay ignore Expires. By default they skip messages that are past
+	// it, unless the Filter names messages or the state expired.
+	IncludeExpired bool
 	// By names who asks, and Note says why. Both are recorded.
 	By, Note string
 	// Each is called for every message that fits, before Act returns. The default is nil:
@@ -91,6 +98,10 @@ type Result struct {
 	Matched int64 `json:"matched"`
 	// Changed is the number of messages on which the action was done.
 	Changed int64 `json:"changed"`
+	// Counts describes the changed messages, or the matched ones on a dry run.
+	Counts Counts `json:"counts"`
+	// SkippedExpired is the number of messages that were left out because their Expires has passed.
+	SkippedExpired int64 `json:"skipped_expired,omitempty"`
 	// Forgotten is the number of messages that a replay without Force left out, because the
 	// consumers may have forgotten that they handled them.
 	Forgotten int64 `json:"forgotten,omitempty"`
@@ -162,7 +173,9 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	if err != nil {
 		return result, err
 	}
-	if len(r.Filter.IDs)+len(r.Filter.Places) == 0 {
+	named := len(r.Filter.IDs)+len(r.Filter.Places) > 0
+	r.IncludeExpired = r.IncludeExpired || named || slices.Contains(r.Filter.States, outbox.StateExpired)
+	if !named {
 		if err := r.narrow(kind.all, kind.usual, layout.Now); err != nil {
 			return result, err
 		}
@@ -220,11 +233,15 @@ func (r *Request) narrow(all, usual []outbox.State, now time.Time) error {
 
 // change does the action on the messages of one window, and calls Request.Each.
 func (a *Admin) change(ctx context.Context, r *Request, result *Result, entry *Entry, layout *Layout, route string, shard int, items []Item) error {
-	op := Operation{Action: r.Action, Route: route, Shard: shard}
+	op := Operation{Action: r.Action, Route: route, Shard: shard, KeepNotBefore: !r.SendEarly, KeepExpires: !r.IncludeExpired}
 	touched, unrouted := make([]Touched, 0, len(items)), map[int64]bool{}
 	for i := range items {
 		left := r.Action.refuses(&items[i])
-		unrouted[items[i].Seq] = items[i].State == NoRoute
+		unrouted[items[i].Seq] = items[i].State == NoRoute || endedUnrouted(&items[i])
+		if left == "" && !r.IncludeExpired && r.Action.revives(&items[i], layout.Now) {
+			left = "it expired " + Short(Age(items[i].Expires, layout.Now)) + " ago"
+			result.SkippedExpired++
+		}
 		if left == "" && r.Action == Replay && !r.Force && items[i].State != NoRoute {
 			if left = layout.forgotten(&items[i]); left != "" {
 				result.Forgotten++
@@ -258,14 +275,17 @@ func (a *Admin) change(ctx context.Context, r *Request, result *Result, entry *E
 			result.Behind += n
 		}
 	}
-	if r.Each == nil {
-		return nil
-	}
+	result.Counts.States = maps.Clone(result.Counts.States) // Progress may have kept the earlier map
 	for _, t := range touched {
 		if t.Changed = slices.Contains(changed, t.Seq); t.Left == "" && !r.DryRun && !t.Changed {
 			t.Left = "it is being sent now, or its state has changed"
 		}
-		r.Each(t)
+		if t.Left == "" {
+			result.Counts.add(r, &t.Item, layout.Now)
+		}
+		if r.Each != nil {
+			r.Each(t)
+		}
 	}
 	return nil
 }
@@ -285,8 +305,17 @@ func (a Action) refuses(item *Item) string {
 		return item.Error // the store says why it is out of reach
 	case a == Retry && pendingUnparked(*item):
 		return "it is pending and not parked, so a relay will send it without a retry"
+	case a == Retry && endedUnrouted(item):
+		return "the route has never taken it, so there is nothing to retry"
+	case a == Release && !item.Holds:
+		return "it does not hold its key"
 	}
 	return ""
+}
+
+// endedUnrouted reports whether the message expired or was discarded while it was unrouted.
+func endedUnrouted(item *Item) bool {
+	return (item.State == outbox.StateExpired || item.State == outbox.StateDiscarded) && item.ChangedAt.IsZero()
 }
 
 // forgotten says why the message may have its effect again if it is replayed. It returns an
@@ -317,7 +346,7 @@ func (a *Admin) Resume(ctx context.Context, route, by, note string) (changed boo
 }
 
 func (a *Admin) setPaused(ctx context.Context, route string, paused bool, entry *Entry) (bool, error) {
-	if _, _, err := a.routes(ctx, route); err != nil {
+	if err := a.checkRoute(ctx, route); err != nil {
 		return false, err
 	}
 	return a.store.SetPaused(ctx, route, paused, entry)
@@ -328,8 +357,17 @@ func (a *Admin) setPaused(ctx context.Context, route string, paused bool, entry 
 // force, the error is ErrServed while a relay serves the route. It is ErrNoRoute if the
 // store does not know the route.
 func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, by, note string) (Removed, error) {
-	if _, _, err := a.routes(ctx, route); err != nil {
+	if err := a.checkRoute(ctx, route); err != nil {
 		return Removed{}, err
 	}
 	return a.store.RemoveRoute(ctx, route, force, &Entry{By: by, Action: "remove", Route: route, Note: note})
+}
+
+// checkRoute returns ErrNoRoute for an unknown route. The empty name does not stand for all routes here.
+func (a *Admin) checkRoute(ctx context.Context, route string) error {
+	layout, err := a.store.Layout(ctx)
+	if err == nil && !slices.Contains(layout.Routes, route) {
+		return noRoute(route, layout.Routes)
+	}
+	return err
 }

@@ -30,7 +30,7 @@ type Action string
 
 const (
 	// Retry makes a failed, retrying, expired or discarded message due at once. It starts
-	// again with no attempts spent, and its Expires no longer counts.
+	// again with no attempts spent. See Request.SendEarly and Request.IncludeExpired for the exceptions.
 	Retry Action = "retry"
 	// Release lets a key continue after a failed message, on a route with on_failure: hold.
 	// The message stays failed.
@@ -58,6 +58,11 @@ type Operation struct {
 	// IDs are the ids of these messages, in the same order, or nil. After a failover a number may
 	// belong to another message. A store that can fail over leaves such a message unchanged.
 	IDs []uuid.UUID
+	// KeepNotBefore makes a Retry schedule a discarded message again, with its Expires, if its NotBefore
+	// is in the future. This does not apply to a replay.
+	KeepNotBefore bool
+	// KeepExpires makes a Retry keep the Expires of all messages. By default it is removed.
+	KeepExpires bool
 }
 
 // Operate does an Operation inside the transaction that also records it. It returns the

@@ -72,8 +72,7 @@ func (a *Admin) sift(ctx context.Context, f *Filter, items []Item, enough int) (
 			for name, value := range headers {
 				size += len(name) + len(value)
 			}
-			_, at := findText(payload, f.Payload)
-			fits[seq] = at >= 0 && f.fitsHeaders(headers)
+			fits[seq] = f.MatchContent(headers, payload)
 		})
 		if err != nil {
 			return sifted{}, err
@@ -91,6 +90,29 @@ func (a *Admin) sift(ctx context.Context, f *Filter, items []Item, enough int) (
 		}
 	}
 	return s, nil
+}
+
+// FilterContent returns the items that match the filter's Header and Payload. The items must be of one
+// shard, and sorted by number.
+func (a *Admin) FilterContent(ctx context.Context, f *Filter, items []Item) (kept []Item, err error) {
+	for len(items) > 0 {
+		read, err := a.sift(ctx, f, items, len(items))
+		if err != nil {
+			return nil, err
+		}
+		kept, items = append(kept, read.kept...), read.unread
+	}
+	return kept, nil
+}
+
+// MatchContent reports whether a message matches Header and Payload.
+func (f *Filter) MatchContent(headers map[string]string, payload []byte) bool {
+	if f.Payload != "" {
+		if _, at := findText(payload, f.Payload); at < 0 {
+			return false
+		}
+	}
+	return f.fitsHeaders(headers)
 }
 
 func (f *Filter) byContent() bool { return f.Header != "" || f.Payload != "" }

@@ -69,6 +69,8 @@ type Filter struct {
 	States []outbox.State `json:"states,omitempty"`
 	// Topic is a topic, or a pattern like those of routes.
 	Topic string `json:"topic,omitempty"`
+	// Topics selects messages that match one of several topics or patterns. Do not combine it with Topic.
+	Topics []string `json:"topics,omitempty"`
 	// Key must match exactly. With nil, messages of all keys and without a key fit.
 	Key  *string `json:"key,omitempty"`
 	Type string  `json:"type,omitempty"`
@@ -113,7 +115,10 @@ func (f *Filter) Validate() error {
 	if strings.HasPrefix(f.Header, "=") {
 		return errors.New("the header has no name: write NAME=VALUE, or only NAME")
 	}
-	texts := []string{f.Route, f.Topic, f.Type, f.Error, f.KeyPrefix, f.Header, f.Payload}
+	if len(f.Topics) > 0 && f.Topic != "" || slices.Contains(f.Topics, "") {
+		return errors.New("give either a topic, or a list of topics that are not empty")
+	}
+	texts := append([]string{f.Route, f.Topic, f.Type, f.Error, f.KeyPrefix, f.Header, f.Payload}, f.Topics...)
 	if f.Key != nil {
 		texts = append(texts, *f.Key)
 	}
@@ -130,7 +135,9 @@ func (f *Filter) Validate() error {
 
 // byAdmin reports whether the filter has fields that Admin applies, and not the store. Otherwise a
 // store that does not know these fields would let an action change too many messages.
-func (f *Filter) byAdmin() bool { return f.byError() || f.KeyPrefix != "" || f.byContent() }
+func (f *Filter) byAdmin() bool {
+	return f.byError() || f.KeyPrefix != "" || len(f.Topics) > 0 || f.byContent()
+}
 
 func (f *Filter) byError() bool { return f.Error != "" || f.Cause != "" }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/db/shardkey"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // Admin works on the messages and routes of one store. It is safe for concurrent use.
@@ -165,6 +166,13 @@ func (a *Admin) scan(ctx context.Context, s Scan) (Window, error) {
 		return w, err
 	}
 	w.Items = slices.DeleteFunc(w.Items, func(m Item) bool { return !f.fitsError(&m.Standing) || !strings.HasPrefix(m.Key, f.KeyPrefix) })
+	if len(f.Topics) > 0 {
+		matches, err := topics.Matcher(f.Topics)
+		if err != nil {
+			return Window{}, err
+		}
+		w.Items = slices.DeleteFunc(w.Items, func(m Item) bool { return !matches(m.Topic) })
+	}
 	read, err := a.sift(ctx, f, w.Items, want)
 	if w.Items, w.work = read.kept, read.work; len(read.unread) > 0 {
 		w.Last, w.More, w.Looked = read.unread[0].Seq-1, true, w.Looked-len(read.unread)

@@ -49,6 +49,7 @@ func (r *Request) selectUnrouted() error {
 // changeStore does the operation. An unrouted message is discarded for all routes at once.
 func (a *Admin) changeStore(ctx context.Context, op Operation, unrouted map[int64]bool, entry *Entry) (changed []int64, err error) {
 	parts := [2]Operation{{Action: op.Action, Route: op.Route, Shard: op.Shard}, {Action: op.Action, Shard: op.Shard}}
+	parts[0].KeepNotBefore, parts[0].KeepExpires = op.KeepNotBefore, op.KeepExpires
 	for i, seq := range op.Seqs {
 		part := &parts[0]
 		if op.Action == Discard && unrouted[seq] {
@@ -91,6 +92,7 @@ func compareRoutes(a, b string) int {
 
 // scanStore asks the store for a window of a route, or of no route.
 func (a *Admin) scanStore(ctx context.Context, s Scan) (Window, error) {
+	s.Filter.States = slices.Compact(slices.Sorted(slices.Values(s.Filter.States))) // a store may scan once per entry
 	if s.Route != "" {
 		if s.Filter.withoutRoute() {
 			s.Filter.States = slices.DeleteFunc(slices.Clone(s.Filter.States), func(s outbox.State) bool { return s == NoRoute })
@@ -112,7 +114,7 @@ func (s *Status) unroutedFinding(u Unrouted) Finding {
 	if u.AtLeast {
 		count = "at least " + count
 	}
-	topic := shellword.Quote(u.Topic)
+	topic := shellword.Quote(topics.Escape(u.Topic))
 	replay := "postrider replay --route " + shellword.Quote(cmp.Or(u.Route, "NAME")) + " --state unrouted --topic " + topic
 	discard := "postrider discard --state unrouted --topic " + topic + "    # if nobody needs them"
 	switch route := s.Route(u.Route); {

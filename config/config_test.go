@@ -317,7 +317,7 @@ func TestUnits(t *testing.T) {
 			t.Errorf("%s = %s, %v", s, got, err)
 		}
 	}
-	for _, s := range []string{"", "15", "0", "-1s", "+1s", "s", "1 s", "1d", "15S", "1s 2s", "99999999999h", ".5s", "1.s"} {
+	for _, s := range []string{"", "15", "0", "-1s", "+1s", "s", "1 s", "1w", "15S", "1s 2s", "99999999999h", ".5s", "1.s"} {
 		if got, err := ParseDuration(s); err == nil {
 			t.Errorf("%q was taken for %s", s, got)
 		}

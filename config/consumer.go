@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/timestamp"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/relay"
 )
@@ -130,16 +131,14 @@ func (l *loader) inbox(v value, text string) (url Secret, kind string) {
 	return NewSecret(text), d.Kind
 }
 
-// moment reads a day in UTC, or a time with its zone.
+// moment reads an absolute time.
 func (l *loader) moment(v value) time.Time {
 	const example = "2026-11-30 or 2026-11-30T16:00:00Z"
 	if !l.usable(v, "a time", example, "!!str", "!!timestamp") {
 		return time.Time{}
 	}
-	for _, layout := range []string{time.DateOnly, time.RFC3339} {
-		if t, err := time.Parse(layout, v.text); err == nil {
-			return t.UTC()
-		}
+	if t, ok := timestamp.Parse(v.text); ok {
+		return t.UTC()
 	}
 	l.bad(v, quote(v.shown)+" is not a time", "write "+example)
 	return time.Time{}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -38,13 +39,6 @@ const (
 	maxNote                 = 1000
 )
 
-// order says what an action is to do.
-type order struct {
-	Action admin.Action `json:"action"`
-	Filter admin.Filter `json:"filter"`
-	Force  bool         `json:"force"`
-}
-
 // action is an action on messages. actions.mu guards it, so others get copies.
 type action struct {
 	ID string `json:"id"`
@@ -60,6 +54,10 @@ type action struct {
 	Error     string          `json:"error,omitempty"`
 	Examples  []admin.Item    `json:"examples,omitempty"`
 	Skipped   []admin.Touched `json:"skipped,omitempty"`
+
+	// Counts describes the counted messages, and after the start the changed ones.
+	Counts         admin.Counts `json:"counts"`
+	SkippedExpired int64        `json:"skipped_expired,omitempty"`
 
 	routes   []onRoute // the counted messages
 	found    *admin.Found
@@ -84,6 +82,9 @@ func (a action) Started() bool { return a.started }
 func (a action) ShouldMatchNone() bool {
 	return a.State == done && a.Action == admin.Retry && !slices.Contains(a.Filter.States, outbox.StateRetrying)
 }
+
+// Summary returns the counts in the words of the CLI.
+func (a action) Summary() []string { return admintext.Counts(a.Counts) }
 
 // Unchanged is how many of the counted messages were not changed.
 func (a action) Unchanged() int64 { return a.Matched - a.Changed }
@@ -134,10 +135,6 @@ func (s *actions) list() []action {
 		all[i] = *a
 	}
 	return all
-}
-
-func (o order) request(dryRun bool) admin.Request {
-	return admin.Request{Action: o.Action, Filter: o.Filter, Force: o.Force, DryRun: dryRun, Wide: len(o.Filter.States) > 0}
 }
 
 // prepare begins to count the messages of an order, and waits up to a second for the result.
@@ -235,6 +232,7 @@ func (d *Dashboard) act(ctx context.Context, a *action, r admin.Request) {
 }
 
 func (a *action) count(r admin.Result) {
+	a.Counts, a.SkippedExpired = r.Counts, r.SkippedExpired
 	if a.Changed, a.AuditID = r.Changed, r.AuditID; r.DryRun {
 		a.Matched, a.Forgotten, a.Behind, a.Filter.CauseText = r.Matched, r.Forgotten, r.Behind, r.CauseText
 	}

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/postrider/postrider/internal/text/admintext"
 )
 
 const apiPrefix = "/api/v1"
@@ -30,16 +32,16 @@ func (d *Dashboard) endpoints() []endpoint {
 	return []endpoint{
 		{"GET", "/status", nil, reads(d.readStatus)},
 		{"GET", "/samples", nil, func(*http.Request, User) (any, error) { return map[string]any{"samples": d.samples.list()}, nil }},
-		{"GET", "/failures", filterNames, reads(whole(d.readGroups))},
+		{"GET", "/failures", admintext.FilterNames, reads(whole(d.readGroups))},
 		{"GET", "/keys", []string{"route", "key", "limit"}, reads(d.readKeys)},
-		{"GET", "/messages", slices.Concat(filterNames, []string{"after", "limit", "preview"}), reads(d.readMessages)},
+		{"GET", "/messages", slices.Concat(admintext.FilterNames, []string{"after", "limit", "preview"}), reads(d.readMessages)},
 		{"GET", "/message", []string{"id"}, reads(d.readMessage)},
 		{"GET", "/payload", []string{"id"}, reads(d.readPayload)},
 		{"GET", "/audit", []string{"before", "limit"}, reads(d.readAudit)},
 		{"GET", "/audit/{id}", []string{"after", "limit"}, reads(d.readEntry)},
 		{"GET", "/doctor", nil, reads(d.readChecks)},
 		{"GET", "/actions", nil, func(*http.Request, User) (any, error) { return map[string]any{"actions": d.actions.list()}, nil }},
-		{"POST", "/actions", nil, writes(func(r *http.Request, _ User, o order) (any, error) { return d.prepare(r.Context(), o) })},
+		{"POST", "/actions", nil, writes(func(r *http.Request, _ User, o orderBody) (any, error) { return d.prepare(r.Context(), o.checked()) })},
 		{"GET", "/actions/{id}", nil, func(r *http.Request, _ User) (any, error) { return d.actions.get(r.PathValue("id")) }},
 		{"POST", "/actions/{id}/start", nil, writes(func(r *http.Request, user User, why reason) (any, error) {
 			return d.start(r.PathValue("id"), user, why.Note)

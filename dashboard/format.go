@@ -12,6 +12,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/postrider/postrider/internal/text/admintext"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -30,6 +31,7 @@ var formats = template.FuncMap{
 	"stamp":      func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") },
 	"exact":      func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000 UTC") },
 	"join":       func(texts []string) string { return admintext.Escape(strings.Join(texts, ", "), "") },
+	"oneTopic":   topics.Escape,
 	"stateName":  admintext.State,
 	"link":       link,
 	"address":    address,

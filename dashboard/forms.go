@@ -3,23 +3,35 @@ package dashboard
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/admintext"
+	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // prepareForm counts the messages of the filter in the address, and leads to the confirmation.
 func (d *Dashboard) prepareForm(w http.ResponseWriter, r *http.Request, _ User) error {
 	q := r.URL.Query()
 	if r.PostForm.Has("chosen") { // rows of a list. The form always sends the field, so no row never means all
-		if q["message"] = words(r.PostForm["chosen"]); len(q["message"]) == 0 {
+		if q["message"] = admintext.Words(r.PostForm["chosen"]); len(q["message"]) == 0 {
 			return refuse(http.StatusBadRequest, "no message is chosen: go back, and tick at least one row")
+		}
+	}
+	for name, values := range q {
+		blank := func(value string) bool { return value == "" || name != "key" && clean.Trim(value) == "" }
+		if slices.ContainsFunc(values, blank) || name == "message" && len(admintext.Words(values)) == 0 {
+			return refuse(http.StatusBadRequest, "the parameter %q: %w", name, admintext.ErrEmpty)
 		}
 	}
 	filter, err := d.filter(r.Context(), q)
 	if err != nil {
 		return err
 	}
-	a, err := d.prepare(r.Context(), order{Action: admin.Action(r.PostFormValue("action")), Filter: filter, Force: r.PostFormValue("force") != ""})
+	a, err := d.prepare(r.Context(), order{
+		Action: admin.Action(r.PostFormValue("action")), Filter: filter, Force: r.PostFormValue("force") != "",
+		SendEarly: r.PostFormValue("now") != "", IncludeExpired: r.PostFormValue("include_expired") != "",
+	})
 	if err == nil {
 		redirect(w, link("action", "id", a.ID))
 	}

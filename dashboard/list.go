@@ -81,7 +81,7 @@ func (d *Dashboard) searchMessages(ctx context.Context, q url.Values, query admi
 		return messageList{}, err
 	}
 	query.Limit = int(limit)
-	for _, word := range words(q["after"]) {
+	for _, word := range admintext.Words(q["after"]) {
 		place, err := admin.ParsePlace(word)
 		if err != nil {
 			return messageList{}, refuse(http.StatusBadRequest, "after: %w", err)

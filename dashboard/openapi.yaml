@@ -212,7 +212,7 @@ components:
   parameters:
     state: {name: state, in: query, description: "Any of these states", schema: {type: array, items: {$ref: "#/components/schemas/State"}}}
     route: {name: route, in: query, description: "A route's name", schema: {type: string}}
-    topic: {name: topic, in: query, description: "A topic or a pattern", schema: {type: string}}
+    topic: {name: topic, in: query, description: 'Topics or patterns, separated by commas. \, is a comma within a topic', schema: {type: string}}
     key: {name: key, in: query, description: "Exactly this key", schema: {type: string}}
     no_key: {name: no_key, in: query, description: "Give true for messages without a key", schema: {type: boolean}}
     type: {name: type, in: query, description: "Exactly this type", schema: {type: string}}
@@ -619,6 +619,7 @@ components:
         route: {type: string}
         states: {type: array, items: {$ref: "#/components/schemas/State"}}
         topic: {type: string}
+        topics: {type: array, items: {type: string}, description: "Several topics or patterns, instead of topic"}
         key: {type: string, description: "Empty for messages without a key"}
         type: {type: string}
         ids: {type: array, items: {type: string}}
@@ -638,6 +639,19 @@ components:
         action: {type: string, enum: [retry, release, discard, replay]}
         filter: {$ref: "#/components/schemas/Filter"}
         force: {type: boolean, description: "Also replay what consumers may have forgotten"}
+        now: {type: boolean, description: "Retry discarded messages at once, even if they are not yet due"}
+        include_expired: {type: boolean, description: "Also retry or replay messages that are past their expiry"}
+    Counts:
+      type: object
+      description: The counted messages, and after the start the changed ones. Zero counts are omitted
+      properties:
+        states: {type: object, additionalProperties: {type: integer, format: int64}, description: "By state before the action"}
+        unsent: {type: integer, format: int64, description: "Discarded before they were sent"}
+        not_due: {type: integer, format: int64, description: "Discarded before they were due"}
+        rescheduled: {type: integer, format: int64, description: "Scheduled for their original time"}
+        early: {type: integer, format: int64, description: "Sent before they are due"}
+        expired: {type: integer, format: int64, description: "Sent after their expiry"}
+        out_of_order: {type: integer, format: int64, description: "May arrive after later messages of their key"}
     Actions:
       type: object
       required: [actions]
@@ -651,6 +665,10 @@ components:
         action: {type: string, enum: [retry, release, discard, replay]}
         filter: {$ref: "#/components/schemas/Filter"}
         force: {type: boolean}
+        now: {type: boolean}
+        include_expired: {type: boolean}
+        skipped_expired: {type: integer, format: int64, description: "Left out without include_expired"}
+        counts: {$ref: "#/components/schemas/Counts"}
         state: {type: string, enum: [counting, ready, running, done, stopped, failed]}
         matched: {type: integer, format: int64, description: "The action changes no other messages"}
         forgotten: {type: integer, format: int64, description: "Left out of a replay without force"}

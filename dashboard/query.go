@@ -16,10 +16,8 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/internal/text/clean"
+	"github.com/postrider/postrider/internal/text/topics"
 )
-
-// filterNames are the parameters that select messages. Pages and API have the same.
-var filterNames = []string{"state", "route", "topic", "key", "no_key", "type", "since", "until", "error", "cause", "message", "key_prefix", "header", "payload"}
 
 // checkNames refuses unknown parameters. A misspelled filter would select too many messages.
 func checkNames(q url.Values, known []string) error {
@@ -27,8 +25,8 @@ func checkNames(q url.Values, known []string) error {
 		if !slices.Contains(known, name) {
 			return refuse(http.StatusBadRequest, "%q is not a parameter here: the parameters are %q", name, known)
 		}
-		if len(values) > 1 && name != "state" && name != "message" {
-			return refuse(http.StatusBadRequest, "the parameter %s is given twice", name)
+		if err := admintext.CheckRepeated(name, len(values)); err != nil {
+			return refuse(http.StatusBadRequest, "the parameter %s: %w", name, err)
 		}
 	}
 	return nil
@@ -36,19 +34,19 @@ func checkNames(q url.Values, known []string) error {
 
 // filter reads the filter in an address. more are the other parameters that the address may have.
 func (d *Dashboard) filter(ctx context.Context, q url.Values, more ...string) (admin.Filter, error) {
-	if err := checkNames(q, slices.Concat(filterNames, more)); err != nil {
+	if err := checkNames(q, slices.Concat(admintext.FilterNames, more)); err != nil {
 		return admin.Filter{}, err
 	}
 	get := func(name string) string { return clean.Trim(q.Get(name)) }
 	text := admintext.Filter{
-		States: words(q["state"]), Messages: words(q["message"]), Route: get("route"), Topic: q.Get("topic"), Type: q.Get("type"),
+		States: q["state"], Messages: admintext.Words(q["message"]), Route: get("route"), Topics: q["topic"], Type: q.Get("type"),
 		Since: get("since"), Until: get("until"), Error: get("error"), Cause: get("cause"),
-		KeyPrefix: q.Get("key_prefix"), Header: get("header"), Payload: get("payload"),
+		KeyPrefix: q.Get("key_prefix"), Header: get("header"), Payload: get("payload"), NoKey: get("no_key") != "",
 	}
-	switch key, none := q.Get("key"), get("no_key"); {
-	case none != "" && (none != "true" || key != ""):
+	if text.NoKey && get("no_key") != "true" {
 		return admin.Filter{}, refuse(http.StatusBadRequest, "give either a key or no_key=true")
-	case none != "" || key != "":
+	}
+	if key := q.Get("key"); key != "" {
 		text.Key = &key
 	}
 	var layout admin.Layout
@@ -62,16 +60,14 @@ func (d *Dashboard) filter(ctx context.Context, q url.Values, more ...string) (a
 	return f, cmp.Or(badRequest(err), d.store.maySearch(&f))
 }
 
-// words splits the values of a parameter at commas and blanks.
-func words(values []string) []string {
-	return strings.Fields(strings.ToLower(strings.ReplaceAll(strings.Join(values, " "), ",", " ")))
-}
-
 // parameters returns the parameters that Dashboard.filter reads as f.
 func parameters(f admin.Filter) url.Values {
 	q := url.Values{
-		"route": {f.Route}, "topic": {f.Topic}, "type": {f.Type}, "error": {f.Error}, "cause": {f.Cause},
+		"route": {f.Route}, "type": {f.Type}, "error": {f.Error}, "cause": {f.Cause},
 		"key_prefix": {f.KeyPrefix}, "header": {f.Header}, "payload": {f.Payload},
+	}
+	for _, topic := range admintext.Topics(&f) {
+		q.Add("topic", topics.Escape(topic))
 	}
 	for _, state := range f.States {
 		q.Add("state", string(state))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -155,7 +156,7 @@ func (v *view) Tabs() (tabs []page) {
 
 // Chosen reports whether the filter in the address names a state.
 func (v *view) Chosen(state outbox.State) bool {
-	return slices.Contains(words(v.Query["state"]), string(state))
+	return slices.Contains(admintext.Words(v.Query["state"]), string(state))
 }
 
 // Filter returns the parameters of the address without those for paging.

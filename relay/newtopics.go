@@ -138,24 +138,24 @@ func (p *passedLog) finish(r *route) {
 	if len(messages) == 0 && !more {
 		return
 	}
-	topics := slices.Sorted(maps.Keys(messages))
+	passed := slices.Sorted(maps.Keys(messages))
 	total := int64(0)
 	var commands []string
-	for i, topic := range topics {
+	for i, topic := range passed {
 		total += messages[topic]
 		if i < mostPassedTopics {
-			commands = append(commands, r.relay.config.Command("replay --route "+shellword.Quote(r.Name)+" --state "+r.passedStates()+" --topic "+shellword.Quote(topic)))
+			commands = append(commands, r.relay.config.Command("replay --route "+shellword.Quote(r.Name)+" --state "+r.passedStates()+" --topic "+shellword.Quote(topics.Escape(topic))))
 		}
 	}
 	var mend []string
 	if commands != nil {
 		mend = append(mend, "if no other route has sent them: "+strings.Join(commands, "; "))
 	}
-	if more || len(topics) > mostPassedTopics {
+	if more || len(passed) > mostPassedTopics {
 		mend = append(mend, "there may be more: "+r.listPassed())
 	}
 	r.log.Warn("route takes new topics, but does not send their older messages, which it has skipped",
-		"messages", total, "topics", strings.Join(topics[:min(len(topics), mostPassedTopics)], ", "), "mend", strings.Join(mend, "; "))
+		"messages", total, "topics", strings.Join(passed[:min(len(passed), mostPassedTopics)], ", "), "mend", strings.Join(mend, "; "))
 }
 
 func (r *route) listPassed() string {

@@ -25,11 +25,20 @@ const Note = "(erased)"
 // Selection selects messages, whether or not a route takes them. The fields mean the same as in
 // admin.Filter. The other fields of that are missing here, so that no store can overlook one.
 type Selection struct {
-	Key          *string
-	Topic, Type  string
-	IDs          []uuid.UUID
-	Places       []admin.Place
-	Since, Until time.Time
+	Key             *string
+	Topics          []string
+	KeyPrefix, Type string
+	IDs             []uuid.UUID
+	Places          []admin.Place
+	Since, Until    time.Time
+}
+
+// Patterns returns the topic patterns. There is at least one.
+func (s *Selection) Patterns() []string {
+	if len(s.Topics) == 0 {
+		return []string{"**"}
+	}
+	return s.Topics
 }
 
 // Named reports whether the selection names messages.
@@ -63,6 +72,10 @@ type Store interface {
 	// entry. It gives a new token to each lease that may have one of the messages in memory, and
 	// returns these tokens.
 	Erase(ctx context.Context, p Page, keys bool, entry *admin.Entry, count int64) (tokens []string, err error)
+	// Audited returns the IDs of the audit entries that Erase would empty for the page.
+	Audited(ctx context.Context, p Page) ([]int64, error)
+	// AuditedKey returns those that Finish would empty for the key.
+	AuditedKey(ctx context.Context, key string) ([]int64, error)
 	// Leased reports whether a relay may still publish under a lease that got one of these tokens.
 	Leased(ctx context.Context, tokens []string) (bool, error)
 	// Finish empties the audit entries whose filter has the key, which may be empty. It records the
@@ -77,6 +90,7 @@ type Plan struct {
 	store     Store
 	selection Selection
 	pages     []Page
+	narrowed  admin.Filter // what Narrow has applied
 }
 
 // pageSize keeps a transaction short, because relays wait for it.
@@ -144,26 +158,50 @@ type Options struct {
 // Run erases the messages. When it returns nil, no relay begins to send one of them. It returns
 // the audit entry, also after an error. The entry has no ID if nothing was changed.
 func (p *Plan) Run(ctx context.Context, o Options) (admin.Entry, error) {
-	s := &p.selection
-	entry := admin.Entry{By: o.By, Action: "erase", Note: o.Note,
-		Filter: &admin.Filter{Topic: s.Topic, Type: s.Type, IDs: s.IDs, Places: s.Places, Since: s.Since, Until: s.Until}}
-	if s.Key != nil {
-		entry.Filter.Key = new(Note)
+	entry := admin.Entry{By: o.By, Action: "erase", Note: o.Note, Filter: p.recorded()}
+	if o.Objects == nil || len(p.pages) == 0 {
+		err := p.erase(ctx, &o, o.Keys, &entry)
+		return entry, err
 	}
-	// The keys stay until the objects are gone. A second run needs them to find the messages.
-	objects := o.Objects != nil && len(p.pages) > 0
-	err := p.erase(ctx, &o, o.Keys && !objects, &entry)
-	if err == nil && objects {
-		var ids []uuid.UUID
-		for _, page := range p.pages {
-			ids = append(ids, page.IDs...)
-		}
+	var ids []uuid.UUID
+	for _, page := range p.pages {
+		ids = append(ids, page.IDs...)
+	}
+	// A second run must find the messages whose objects remain. So keys go last. Content and states
+	// cannot, because a relay may upload an object until its message is erased.
+	var err error
+	if f := &p.narrowed; f.Header+f.Payload != "" || len(f.States) > 0 {
+		err = o.Objects(ctx, ids)
+	}
+	if err == nil {
+		err = p.erase(ctx, &o, false, &entry)
+	}
+	if err == nil {
 		o.Progress("deleting objects")
-		if err = o.Objects(ctx, ids); err == nil && o.Keys {
-			err = p.erase(ctx, &o, true, &entry)
-		}
+		err = o.Objects(ctx, ids)
+	}
+	if err == nil && o.Keys {
+		err = p.erase(ctx, &o, true, &entry)
 	}
 	return entry, err
+}
+
+// recorded returns the filter for the audit, without keys and content.
+func (p *Plan) recorded() *admin.Filter {
+	s, f := &p.selection, p.narrowed
+	f.Type, f.KeyPrefix, f.IDs, f.Places, f.Since, f.Until = s.Type, s.KeyPrefix, s.IDs, s.Places, s.Since, s.Until
+	if f.Topics = s.Topics; len(s.Topics) == 1 {
+		f.Topic, f.Topics = s.Topics[0], nil
+	}
+	if s.Key != nil {
+		f.Key = new(*s.Key)
+	}
+	for _, text := range []*string{f.Key, &f.KeyPrefix, &f.Header, &f.Payload} {
+		if text != nil && *text != "" {
+			*text = Note
+		}
+	}
+	return &f
 }
 
 // erase erases all pages, and waits for the relays that have lost a lease by that.

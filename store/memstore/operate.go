@@ -43,7 +43,7 @@ func (s *Store) operate(ctx context.Context, op admin.Operation) (changed []int6
 	}
 	touched := make(map[string]bool)
 	for _, seq := range op.Seqs {
-		if p := c.parked[seq]; p != nil && c.applyAction(p, op.Action) {
+		if p := c.parked[seq]; p != nil && c.applyAction(p, &op) {
 			changed, touched[p.message.Key] = append(changed, seq), true
 		}
 	}
@@ -57,8 +57,8 @@ func (s *Store) operate(ctx context.Context, op admin.Operation) (changed []int6
 
 // applyAction changes a parked message. It returns false if the message's state does not allow the
 // action.
-func (c *cursor) applyAction(p *parked, action admin.Action) bool {
-	switch {
+func (c *cursor) applyAction(p *parked, op *admin.Operation) bool {
+	switch action := op.Action; {
 	case action == admin.Discard && p.state != outbox.StateDiscarded:
 		due := time.Time{}
 		if p.closesKey {
@@ -67,12 +67,17 @@ func (c *cursor) applyAction(p *parked, action admin.Action) bool {
 		c.setState(p, outbox.StateDiscarded, p.closesKey, due)
 	case action == admin.Release && p.state == outbox.StateFailed && p.blocksParked():
 		c.setState(p, p.state, true, atOnce)
+	case action == admin.Retry && op.KeepNotBefore && p.state == outbox.StateDiscarded && p.message.Replay == 0 && !p.closesKey && p.message.NotBefore.After(time.Now()):
+		p.attempts = 0
+		c.setState(p, outbox.StateScheduled, false, p.message.NotBefore)
 	case action == admin.Retry && p.state != outbox.StateBlocked:
 		state := outbox.StateRetrying
 		if p.state == outbox.StateScheduled || p.state == outbox.StatePending {
 			state = p.state
 		}
-		p.attempts, p.message.Expires = 0, time.Time{}
+		if p.attempts = 0; !op.KeepExpires {
+			p.message.Expires = time.Time{}
+		}
 		c.setState(p, state, p.closesKey, retriedDue)
 	default:
 		return false

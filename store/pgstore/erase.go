@@ -19,7 +19,7 @@ const (
 	// noHiddenRowsSQL makes a statement fail if a policy would hide rows from it.
 	noHiddenRowsSQL = `SELECT set_config('row_security', 'off', true)`
 
-	erasableSQL = `($2::text IS NULL OR key = $2) AND ($3::text = '' OR {s}.takes_topic(ARRAY[$3::text], topic)) AND ($4::text = '' OR type = $4)
+	erasableSQL = `($2::text IS NULL OR key = $2) AND starts_with(key, $10::text) AND ($3::text[] = ARRAY['**'] OR {s}.takes_topic($3::text[], topic)) AND ($4::text = '' OR type = $4)
 		AND ($5::timestamptz IS NULL OR created_at >= $5) AND ($6::timestamptz IS NULL OR created_at < $6)
 		AND (NOT $7::boolean OR id = ANY ($8::text[]::uuid[]) OR seq = ANY ($9::bigint[]))`
 	selectErasableSQL = `SELECT seq, id FROM {log} WHERE ` + erasableSQL + `
@@ -44,9 +44,12 @@ const (
 
 	eraseReceiptsSQL = `DELETE FROM {s}.receipt WHERE shard = $1 AND seq = ANY ($2::bigint[])`
 
-	emptyAuditSQL = `UPDATE {s}.audit SET filter = NULL, note = $1 WHERE action <> 'erase' AND filter IS NOT NULL AND `
-	eraseAuditSQL = emptyAuditSQL + `id IN (SELECT audit_id FROM {s}.audit_part WHERE shard = $2 AND last_seq >= ($3::bigint[])[1] AND seqs && $3::bigint[])`
-	eraseKeySQL   = emptyAuditSQL + `$2::text <> '' AND (filter ->> 'key' = $2 OR starts_with($2, filter ->> 'key_prefix'))`
+	// One of the two conditions completes emptyAuditSQL or findAuditSQL.
+	emptyAuditSQL    = `UPDATE {s}.audit SET filter = NULL, note = '` + erasure.Note + `'` + filledAuditSQL
+	findAuditSQL     = `SELECT id FROM {s}.audit` + filledAuditSQL
+	filledAuditSQL   = ` WHERE action <> 'erase' AND filter IS NOT NULL AND `
+	aboutMessagesSQL = `id IN (SELECT audit_id FROM {s}.audit_part WHERE shard = $1 AND last_seq >= ($2::bigint[])[1] AND seqs && $2::bigint[])`
+	aboutKeySQL      = `$1::text <> '' AND (filter ->> 'key' = $1 OR starts_with($1, filter ->> 'key_prefix'))`
 
 	// fenceErasedSQL leaves a lease alone if its route has settled all of the messages, and has parked none.
 	fenceErasedSQL = `UPDATE {s}.cursor AS c SET ` + revokeSQL + ` WHERE shard = $1 AND EXISTS (
@@ -72,8 +75,8 @@ func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p 
 		if _, err := tx.Exec(ctx, noHiddenRowsSQL); err != nil {
 			return err
 		}
-		rows, _ := tx.Query(ctx, e.schema.LogSQL(selectErasableSQL, shard), shard, s.Key, s.Topic, s.Type, timeOrNull(s.Since), timeOrNull(s.Until),
-			s.Named(), uuid.UUIDs(s.IDs).Strings(), s.Seqs(shard))
+		rows, _ := tx.Query(ctx, e.schema.LogSQL(selectErasableSQL, shard), shard, s.Key, s.Patterns(), s.Type, timeOrNull(s.Since), timeOrNull(s.Until),
+			s.Named(), uuid.UUIDs(s.IDs).Strings(), s.Seqs(shard), s.KeyPrefix)
 		var seq int64
 		var id [16]byte
 		_, err := pgx.ForEachRow(rows, []any{&seq, &id}, func() error {
@@ -96,7 +99,7 @@ func (e eraser) Erase(ctx context.Context, p erasure.Page, keys bool, entry *adm
 	queue(lockAllCursorsSQL)
 	queue(eraseLogSQL, p.Seqs, ids, keys, erased.ContentType, erased.Expires)
 	queue(eraseParkedSQL, p.Seqs, ids, keys, erased.ContentType, erased.Expires, p.Shard)
-	queue(eraseAuditSQL, erasure.Note, p.Shard, p.Seqs)
+	queue(emptyAuditSQL+aboutMessagesSQL, p.Shard, p.Seqs)
 	if keys {
 		queue(eraseReceiptsSQL, p.Shard, p.Seqs)
 	}
@@ -122,6 +125,19 @@ func (e eraser) Erase(ctx context.Context, p erasure.Page, keys bool, entry *adm
 	return tokens, err
 }
 
+func (e eraser) Audited(ctx context.Context, p erasure.Page) ([]int64, error) {
+	return e.findAudit(ctx, aboutMessagesSQL, p.Shard, p.Seqs)
+}
+
+func (e eraser) AuditedKey(ctx context.Context, key string) ([]int64, error) {
+	return e.findAudit(ctx, aboutKeySQL, key)
+}
+
+func (e eraser) findAudit(ctx context.Context, condition string, args ...any) (ids []int64, err error) {
+	err = e.db.QueryRow(ctx, e.schema.sql(`SELECT ARRAY(`+findAuditSQL+condition+`)`), args...).Scan(&ids)
+	return ids, err
+}
+
 func (e eraser) Leased(ctx context.Context, tokens []string) (leased bool, err error) {
 	err = e.db.QueryRow(ctx, e.schema.sql(leasedSQL), tokens).Scan(&leased)
 	return leased, err
@@ -130,7 +146,7 @@ func (e eraser) Leased(ctx context.Context, tokens []string) (leased bool, err e
 func (e eraser) Finish(ctx context.Context, key string, entry *admin.Entry) error {
 	written := *entry
 	err := e.write(ctx, func(tx pgx.Tx) error {
-		tag, err := tx.Exec(ctx, e.schema.sql(eraseKeySQL), erasure.Note, key)
+		tag, err := tx.Exec(ctx, e.schema.sql(emptyAuditSQL+aboutKeySQL), key)
 		if err != nil || tag.RowsAffected() == 0 && written.ID == 0 {
 			return err
 		}

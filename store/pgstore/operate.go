@@ -23,11 +23,15 @@ const (
 	sameMessagesSQL = `SELECT ARRAY(SELECT o.seq FROM unnest($3::bigint[], $4::text[]::uuid[]) AS o (seq, id)
 		WHERE o.id = coalesce((SELECT id FROM {s}.parked WHERE route = $1 AND shard = $2 AND seq = o.seq), (SELECT id FROM {log} WHERE seq = o.seq)) ORDER BY o.seq)`
 
-	// retrySQL makes messages due at once. A message that stands in its key's way keeps its place
+	// rescheduleSQL is true for a message that a retry schedules again. $4 is KeepNotBefore, and $5 KeepExpires.
+	rescheduleSQL = `$4::boolean AND state = 'discarded' AND replay = 0 AND NOT closes AND not_before > statement_timestamp()`
+
+	// retrySQL makes the other messages due at once. A message that stands in its key's way keeps its place
 	// there. If its key has gone on without it, the message goes out late.
 	retrySQL = `UPDATE {s}.parked SET
-			state = CASE WHEN state IN ('scheduled', 'pending') THEN state ELSE 'retrying' END,
-			due_at = ` + byOperatorSQL + `, attempts = 0, expires = NULL, changed_at = clock_timestamp()
+			state = CASE WHEN ` + rescheduleSQL + ` THEN 'scheduled' WHEN state IN ('scheduled', 'pending') THEN state ELSE 'retrying' END,
+			due_at = CASE WHEN ` + rescheduleSQL + ` THEN not_before ELSE ` + byOperatorSQL + ` END,
+			expires = CASE WHEN $5::boolean OR ` + rescheduleSQL + ` THEN expires END, attempts = 0, changed_at = clock_timestamp()
 		WHERE route = $1 AND shard = $2 AND seq = ANY ($3::bigint[]) AND state <> 'blocked'
 		RETURNING seq, key`
 
@@ -92,7 +96,11 @@ func (s Schema) Operate(ctx context.Context, tx pgx.Tx, op admin.Operation) (cha
 
 // operateParked runs a statement of operateSQL, and reorders the keys that it has touched.
 func (s Schema) operateParked(ctx context.Context, tx pgx.Tx, statement string, op admin.Operation) (changed []int64, err error) {
-	rows, err := tx.Query(ctx, s.LogSQL(statement, op.Shard), op.Route, op.Shard, op.Seqs)
+	args := []any{op.Route, op.Shard, op.Seqs}
+	if op.Action == admin.Retry {
+		args = append(args, op.KeepNotBefore, op.KeepExpires)
+	}
+	rows, err := tx.Query(ctx, s.LogSQL(statement, op.Shard), args...)
 	if err != nil {
 		return nil, err
 	}

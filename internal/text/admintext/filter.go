@@ -14,27 +14,79 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/text/duration"
+	"github.com/postrider/postrider/internal/text/timestamp"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 )
 
-// Filter is an admin.Filter as an operator writes it.
+// FilterNames are the names of the filters as URL parameters. Flags have a hyphen for the underscore.
+var FilterNames = []string{"state", "route", "topic", "key", "no_key", "type", "since", "until", "error", "cause", "message", "key_prefix", "header", "payload"}
+
+// CheckRepeated rejects a parameter that is given n times and takes only one value.
+func CheckRepeated(name string, n int) error {
+	if n > 1 && name != "state" && name != "topic" && name != "message" {
+		return ErrRepeated
+	}
+	return nil
+}
+
+// Errors for a filter that would not select what the operator meant.
+var (
+	ErrRepeated = errors.New("it is given twice, but takes one value: use one at a time")
+	ErrEmpty    = errors.New("it is empty: give a value, or leave it out")
+)
+
+// Filter is an admin.Filter as an operator writes it. Each entry of States and Topics is a
+// comma-separated list.
 type Filter struct {
-	States, Messages                               []string
-	Key                                            *string
-	Route, Topic, Type, Since, Until, Error, Cause string
-	KeyPrefix, Header, Payload                     string
+	States, Topics, Messages                []string
+	Key                                     *string
+	NoKey                                   bool
+	Route, Type, Since, Until, Error, Cause string
+	KeyPrefix, Header, Payload              string
+}
+
+// Words splits values at commas and spaces, and converts them to lower case.
+func Words(values []string) []string {
+	return strings.Fields(strings.ToLower(strings.ReplaceAll(strings.Join(values, " "), ",", " ")))
+}
+
+// Topics returns the topics of a parsed filter, or nil if it selects all.
+func Topics(f *admin.Filter) []string {
+	if f.Topic != "" {
+		return []string{f.Topic}
+	}
+	return f.Topics
 }
 
 // Parse reports all mistakes together. now is the present time by the database's clock. prefix
 // stands before the names of fields in errors.
 func (f *Filter) Parse(now time.Time, prefix string) (admin.Filter, error) {
 	out := admin.Filter{
-		Route: f.Route, Topic: f.Topic, Key: f.Key, Type: f.Type, Error: f.Error, Cause: f.Cause,
+		Route: f.Route, Key: f.Key, Type: f.Type, Error: f.Error, Cause: f.Cause,
 		KeyPrefix: f.KeyPrefix, Header: f.Header, Payload: f.Payload,
 	}
 	var errs []error
-	for _, s := range f.States {
+	if f.NoKey {
+		if out.Key = new(""); f.Key != nil {
+			errs = append(errs, fmt.Errorf("%skey: select either a key or the messages without one", prefix))
+		}
+	}
+	for _, s := range Words(f.States) {
 		out.States = append(out.States, outbox.State(s))
+	}
+	for _, list := range f.Topics {
+		out.Topics = append(out.Topics, topics.Split(list)...)
+	}
+	out.Topics = slices.DeleteFunc(out.Topics, func(topic string) bool { return topic == "" })
+	if len(out.Topics) <= 1 { // the database can filter by a single topic
+		out.Topic, out.Topics = strings.Join(out.Topics, ""), nil
+	}
+	if out.States == nil && strings.Join(f.States, "") != "" { // such as "$A,$B"
+		errs = append(errs, fmt.Errorf("%sstate: %w", prefix, ErrEmpty))
+	}
+	if Topics(&out) == nil && strings.Join(f.Topics, "") != "" {
+		errs = append(errs, fmt.Errorf("%stopic: %w", prefix, ErrEmpty))
 	}
 	for _, m := range f.Messages {
 		id, place, err := ParseMessage(m)
@@ -55,7 +107,9 @@ func (f *Filter) Parse(now time.Time, prefix string) (admin.Filter, error) {
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", prefix+t.name, err))
 		}
-		*t.into = at
+		if *t.into = at; err == nil && t.name == "until" && t.text != "" && at.IsZero() { // it would mean no limit
+			errs = append(errs, fmt.Errorf("%suntil: no message is that old", prefix))
+		}
 	}
 	return out, errors.Join(append(errs, out.Validate())...)
 }
@@ -96,10 +150,10 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if d, ok := parseAgo(text); ok {
+	if d, err := duration.Parse(text); err == nil {
 		return now.Add(-d), nil
 	}
-	if t, ok := parseDate(text); ok {
+	if t, ok := timestamp.Parse(text); ok {
 		return t, nil
 	}
 	return time.Time{}, fmt.Errorf("%q is not a time: write how long ago, such as 90m or 2d, or a date, such as 2026-11-30T16:00:00Z", text)
@@ -107,39 +161,13 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 
 // ParseFuture reads a time, or how long after now it is. A time without a zone is in UTC.
 func ParseFuture(text string, now time.Time) (time.Time, error) {
-	if d, ok := parseAgo(text); ok {
+	if d, err := duration.Parse(text); err == nil {
 		return now.Add(d), nil
 	}
-	if t, ok := parseDate(text); ok {
+	if t, ok := timestamp.Parse(text); ok {
 		return t, nil
 	}
 	return time.Time{}, fmt.Errorf("%.80q is not a time: write how long from now, such as 90m or 2d, or a date, such as 2026-11-30T16:00:00Z", text)
-}
-
-func parseDate(text string) (time.Time, bool) {
-	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", time.DateOnly} {
-		if t, err := time.Parse(layout, text); err == nil {
-			return t, true
-		}
-	}
-	return time.Time{}, false
-}
-
-// parseAgo reads a duration that may contain days: 2d, 2d6h, 90m.
-func parseAgo(text string) (time.Duration, bool) {
-	var sum time.Duration
-	if days, rest, found := strings.Cut(text, "d"); found {
-		n, err := strconv.ParseUint(days, 10, 16)
-		if err != nil {
-			return 0, false
-		}
-		sum, text = time.Duration(n)*24*time.Hour, rest
-		if rest == "" {
-			return sum, true
-		}
-	}
-	d, err := duration.Parse(text)
-	return sum + d, err == nil && d <= 10*365*24*time.Hour
 }
 
 // After returns the text with which a list continues.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/postrider/postrider/internal/text/duration"
 )
 
 // Value returns a parameter's value, or "" if the URL does not have the parameter.
@@ -57,7 +59,7 @@ func Count(text string) (int, error) {
 
 // Duration parses a duration above 0, such as 500ms.
 func Duration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
+	d, err := duration.ParseLenient(text)
 	if err == nil && d <= 0 {
 		err = errNotPositive
 	}

@@ -19,31 +19,40 @@ type actFlags struct {
 	adminFlags
 	filterFlags
 	byFlags
-	Messages []string `arg:"" optional:"" name:"message" help:"Ids of messages, or their places (SHARD/NUMBER, such as 2/4711)."`
-	DryRun   bool     `help:"Only list the messages that would change."`
-	Yes      bool     `short:"y" help:"Do not ask before several messages are changed."`
+	DryRun bool `help:"List and count the messages without changing them."`
+	Yes    bool `short:"y" help:"Skip the confirmation prompt."`
 }
 
-type retryCommand struct{ actFlags }
+type expiredFlag struct {
+	IncludeExpired bool `help:"Also send messages that are past their expiry."`
+}
+
+type retryCommand struct {
+	actFlags
+	expiredFlag
+	Now bool `help:"Send discarded messages immediately, even if they are not yet due."`
+}
 
 func (*retryCommand) Help() string {
-	return `Tries failed messages again now. Each message gets the full number of attempts again. With --state, or if you give ids, it also works on retrying, expired and discarded messages, and on pending ones that a relay has parked. With on_failure: release, the messages arrive after later ones of their key, which were already sent.
+	return `Retries failed messages now, and resets their attempt count. With --state or message IDs, it also retries retrying, expired, discarded and parked pending messages. Unless a message holds its key (on_failure: hold), it may arrive out of order.
+
+A discarded message that is not yet due is scheduled again. Messages past their expiry are skipped, unless you give their IDs, --state expired or --include-expired.
 
 Examples:
 
-  postrider retry 019ad3f2-7c1e-7e5c-9d7b-2f6a4c1e8b90 --note 'queue made'
+  postrider retry 019ad3f2-7c1e-7e5c-9d7b-2f6a4c1e8b90 --note 'queue created'
   postrider retry --route orders --since 2h --dry-run
-  postrider retry --route orders --since 2h --yes`
+  postrider retry --route orders --state discarded --key 4711`
 }
 
 func (r *retryCommand) Run(p *process, ctx context.Context) error {
-	return r.act(p, ctx, admin.Request{Action: admin.Retry})
+	return r.act(p, ctx, admin.Request{Action: admin.Retry, SendEarly: r.Now, IncludeExpired: r.IncludeExpired})
 }
 
 type releaseCommand struct{ actFlags }
 
 func (*releaseCommand) Help() string {
-	return `With on_failure: hold, a failed message blocks the later messages of its key. Release sends those. The failed message stays failed.
+	return `With on_failure: hold, a failed message blocks the later messages of its key. This command unblocks them. The failed message stays failed.
 
 Example:
 
@@ -57,13 +66,15 @@ func (r *releaseCommand) Run(p *process, ctx context.Context) error {
 type discardCommand struct{ actFlags }
 
 func (*discardCommand) Help() string {
-	return `Gives up messages that are retrying, blocked, scheduled or failed. With --state, or if you give ids, it also works on pending, expired and unrouted messages. A message that is being sent may still arrive. The messages that wait for them are sent. Discarded messages stay in the list, and retry sends them after all. Unrouted ones need a route and replay instead.
+	return `Cancels retrying, blocked, scheduled and failed messages, and unblocks the messages behind them. With --state or message IDs, it also discards pending, expired and unrouted messages. A message in flight may still arrive.
+
+To undo it, run retry --state discarded. Unrouted messages need a route and a replay instead.
 
 Examples:
 
-  postrider discard 2/4711 --note 'the customer is gone'
+  postrider discard 2/4711 --note 'account closed'
   postrider discard --route orders --key 4711 --dry-run
-  postrider discard --key 4711 --state pending,retrying,blocked,scheduled
+  postrider discard --key 4711 --state pending,scheduled
   postrider discard --state unrouted --topic odrers`
 }
 
@@ -73,13 +84,14 @@ func (d *discardCommand) Run(p *process, ctx context.Context) error {
 
 type replayCommand struct {
 	actFlags
-	Force bool `help:"Also messages that consumers may have forgotten. They may handle these twice."`
+	expiredFlag
+	Force bool `help:"Also replay messages that inboxes may have forgotten. Consumers may process them twice."`
 }
 
 func (*replayCommand) Help() string {
-	return `Sends messages again that were already sent and are still stored, without any order. An inbox ignores a message that it still knows. Messages older than the route's inbox_retention need --force.
+	return `Resends sent messages that are still stored, in no particular order. Inboxes deduplicate them. Messages older than the route's inbox_retention need --force, and those past their expiry need --include-expired or their IDs.
 
-With --state unrouted or skipped, it sends messages that the route passed before it took their topic. These keep their key order, not_before and expires.
+With --state unrouted or skipped, it sends messages from before the route subscribed to their topic. These keep their key order, not_before and expires.
 
 Examples:
 
@@ -89,7 +101,7 @@ Examples:
 }
 
 func (r *replayCommand) Run(p *process, ctx context.Context) error {
-	return r.act(p, ctx, admin.Request{Action: admin.Replay, Force: r.Force})
+	return r.act(p, ctx, admin.Request{Action: admin.Replay, Force: r.Force, IncludeExpired: r.IncludeExpired})
 }
 
 // act does the requested action on the messages that the flags select.
@@ -99,7 +111,7 @@ func (a *actFlags) act(p *process, ctx context.Context, request admin.Request) e
 		if err != nil {
 			return err
 		}
-		if request.Filter, err = a.filter(a.Messages, layout.Now); err != nil {
+		if request.Filter, err = parseFilter(a.text(), layout.Now); err != nil {
 			return err
 		}
 		request.DryRun, request.By, request.Note = a.DryRun, a.who(), a.Note
@@ -124,12 +136,15 @@ func (o *office) mayAct(ctx context.Context, request admin.Request) (*admin.Foun
 	if result.CauseText != "" {
 		what += " (" + texts.Safe(result.CauseText) + ")"
 	}
-	return result.Found, o.p.confirm(what+andBehind(result, "send"), "use --dry-run to list them, or --yes to do it")
+	return result.Found, o.p.confirm(what+andBehind(result, "send"), "use --dry-run to list them, or --yes to do it", countLines(result.Counts, result.SkippedExpired)...)
 }
 
 // confirm asks the operator a question. It returns an error if the answer is no, or if
-// nobody can answer.
-func (p *process) confirm(what, next string) error {
+// nobody can answer. The details are printed first.
+func (p *process) confirm(what, next string, details ...string) error {
+	if err := printLines(p.Stderr, details...); err != nil {
+		return err
+	}
 	if !p.Terminal {
 		return advice.Usage(fmt.Errorf("this would %s, but there is no terminal to ask you", what), next)
 	}

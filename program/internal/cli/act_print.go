@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -63,11 +64,26 @@ func (a *actTable) end(r admin.Result, failed bool) error {
 			return err
 		}
 	}
+	return printLines(a.w, append([]string{headline(r)}, countLines(r.Counts, r.SkippedExpired)...)...)
+}
+
+// countLines returns the details that a dry run, a prompt and a result have in common.
+func countLines(counts admin.Counts, skippedExpired int64) (lines []string) {
+	for _, line := range admintext.Counts(counts) {
+		lines = append(lines, "  "+line)
+	}
+	if skippedExpired > 0 {
+		lines = append(lines, fmt.Sprintf("  expired, and skipped: %d (--include-expired sends them)", skippedExpired))
+	}
+	return lines
+}
+
+func headline(r admin.Result) string {
 	switch {
 	case r.Matched == 0:
-		return printLines(a.w, fmt.Sprintf("%s: no messages match", r.Action))
+		return fmt.Sprintf("%s: no messages match", r.Action)
 	case r.DryRun:
-		return printLines(a.w, fmt.Sprintf("%s: would change %s", r.Action, texts.Count(int(r.Matched), "message"))+andBehind(r, "send"))
+		return fmt.Sprintf("%s: would change %s", r.Action, texts.Count(int(r.Matched), "message")) + andBehind(r, "send")
 	}
 	line := fmt.Sprintf("%s: changed %s", r.Action, texts.Count(int(r.Changed), "message"))
 	if left := r.Matched - r.Changed; left > 0 {
@@ -77,7 +93,7 @@ func (a *actTable) end(r admin.Result, failed bool) error {
 	if r.AuditID != 0 {
 		line += fmt.Sprintf(" (audit entry %d)", r.AuditID)
 	}
-	return printLines(a.w, line)
+	return line
 }
 
 // andBehind continues a sentence about a release with the messages that it lets go.

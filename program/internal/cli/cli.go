@@ -5,6 +5,7 @@ import (
 	"io"
 	"reflect"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -180,6 +181,7 @@ func options(p *process, exit func(int)) []kong.Option {
 		kong.Description(about),
 		kong.Writers(p.Stdout, p.Stderr),
 		kong.Exit(exit),
+		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
 		kong.NamedMapper("filled", kong.MapperFunc(decodeFilled)),
 		kong.Vars{"destinations": scheme.Examples()},
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, FlagsLast: true, WrapUpperBound: 100}),

@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/erasure"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/publishers"
@@ -21,26 +23,24 @@ import (
 
 type eraseCommand struct {
 	adminFlags
+	stateFlags
 	byFlags
-	Messages []string `arg:"" optional:"" name:"message" help:"Ids of messages, or their places (SHARD/NUMBER, such as 2/4711)."`
-	Key      *string  `placeholder:"KEY" help:"Only messages with exactly this key."`
-	Topic    string   `type:"filled" placeholder:"TOPIC" help:"Only messages with this topic. Patterns such as billing.* work, too."`
-	Type     string   `type:"filled" placeholder:"TYPE" help:"Only messages with this type."`
-	Since    string   `type:"filled" placeholder:"TIME" help:"Only messages enqueued at this time or later: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
-	Until    string   `type:"filled" placeholder:"TIME" help:"Only messages enqueued before this time."`
-	KeysToo  bool     `help:"Also remove the keys of the messages."`
-	NoVacuum bool     `help:"On SQLite, do not write the file anew. Its free space then keeps the erased data."`
-	DryRun   bool     `help:"Only count the messages."`
-	Yes      bool     `short:"y" help:"Do not ask."`
+	KeysToo  bool `help:"Also erase the keys."`
+	NoVacuum bool `help:"On SQLite, skip VACUUM. The erased data then stays in the file's free space."`
+	DryRun   bool `help:"Report what would be erased without changing anything."`
+	Yes      bool `short:"y" help:"Skip the confirmation prompt."`
 }
 
 func (*eraseCommand) Help() string {
-	return `Removes the payloads, headers and errors of messages for good, on all routes. Messages that are not sent yet are discarded. Relays can keep running. The command counts the messages and asks first. It also says what it cannot reach, such as brokers and backups.
+	return `Permanently removes the payloads, headers and errors of messages on all routes, and the filters and notes of related audit entries. Relays can keep running. The output lists where copies may remain, such as brokers and backups.
+
+Unsent messages are discarded. To keep them, add --state sent, which selects only messages that all their routes have sent.
 
 Examples:
 
   postrider erase --key 4711 --dry-run
   postrider erase --key anna@example.com --keys-too --note 'request 2291'
+  postrider erase --payload anna@example.com --state sent
   postrider erase --topic signup --until 30d --yes`
 }
 
@@ -55,38 +55,27 @@ type eraseResult struct {
 	NotFound   []string `json:"not_found,omitempty"`
 	NotReached []string `json:"not_reached"`
 
-	vacuumed bool
+	Counts       admin.Counts `json:"counts"`
+	AuditCleared []int64      `json:"audit_entries_cleared,omitempty"`
+	Vacuum       bool         `json:"vacuum,omitempty"`
 }
 
 func (e *eraseCommand) Run(p *process, ctx context.Context) error {
-	// An empty key comes from a variable that is not set. It would select the messages of other people.
-	if e.Key != nil && *e.Key == "" {
-		return advice.Usage(errors.New("--key is empty"), "give a key. To erase messages without a key, give their ids or --topic")
-	}
-	if e.Key == nil && len(e.Messages) == 0 && e.Topic+e.Type+e.Since+e.Until == "" {
-		return advice.Usage(errors.New("neither messages nor a filter are given"), "give ids, or choose messages with --key, --topic, --type, --since or --until")
+	besidesState := e.text()
+	if besidesState.States = nil; reflect.ValueOf(besidesState).IsZero() {
+		return advice.Usage(errors.New("neither messages nor a filter other than --state are given"), "give ids, or choose messages with --key, --topic, --type, --payload, --since or --until")
 	}
 	return inOffice(p, ctx, &e.adminFlags, !e.DryRun, func(ctx context.Context, o *office) error {
-		layout, err := o.Layout(ctx)
-		if err != nil {
-			return err
-		}
-		selection, err := e.selection(layout.Now)
-		if err != nil {
-			return err
-		}
 		can, ok := o.store.(contract.Erasable[erasure.Store])
 		if !ok {
 			return errors.New("this database cannot erase messages")
 		}
 		store := can.Eraser()
-		plan, err := erasure.NewPlan(ctx, store, selection, layout.Shards)
+		_, isFile := store.(contract.Vacuumer)
+		result := eraseResult{DryRun: e.DryRun, KeysRemain: !e.KeysToo, Vacuum: isFile && !e.NoVacuum}
+		plan, err := e.plan(ctx, o, store, &result)
 		if err != nil {
-			return err
-		}
-		result := eraseResult{DryRun: e.DryRun, Matched: plan.Count(), KeysRemain: !e.KeysToo, NotFound: plan.Missing()}
-		if result.NotReached, err = e.notReached(ctx, store, o.config); err != nil {
-			return err
+			return explainDeniedErasure(err)
 		}
 		if !e.DryRun {
 			if err := e.erase(ctx, o, store, plan, &result); err != nil {
@@ -100,22 +89,49 @@ func (e *eraseCommand) Run(p *process, ctx context.Context) error {
 	})
 }
 
-func (e *eraseCommand) selection(now time.Time) (erasure.Selection, error) {
-	flags := filterFlags{Key: e.Key, Topic: e.Topic, Type: e.Type, Since: e.Since, Until: e.Until}
-	f, err := flags.filter(e.Messages, now)
-	return erasure.Selection{Key: f.Key, Topic: f.Topic, Type: f.Type, IDs: f.IDs, Places: f.Places, Since: f.Since, Until: f.Until}, err
+// plan finds the messages, and describes all that the erasure changes.
+func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store, result *eraseResult) (*erasure.Plan, error) {
+	layout, err := o.Layout(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f, err := parseFilter(e.text(), layout.Now)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := erasure.NewPlan(ctx, store, erasure.Selection{
+		Key: f.Key, KeyPrefix: f.KeyPrefix, Topics: admintext.Topics(&f), Type: f.Type, IDs: f.IDs, Places: f.Places, Since: f.Since, Until: f.Until,
+	}, layout.Shards)
+	if err != nil {
+		return nil, err
+	}
+	if result.Counts, err = plan.Narrow(ctx, o.store, &layout, &f); err != nil {
+		return nil, err
+	}
+	if result.AuditCleared, err = plan.AuditEntries(ctx); err != nil {
+		return nil, err
+	}
+	result.Matched, result.NotFound = plan.Count(), plan.Missing()
+	result.NotReached, err = e.notReached(ctx, store, o.config)
+	return plan, err
+}
+
+func explainDeniedErasure(err error) error {
+	if !databases.IsDenied(err) {
+		return err
+	}
+	return &advice.Failure{Code: advice.ExitFinding, Err: err,
+		Next: "connect as an operator. After an upgrade, the owner first has to run the script of 'postrider migrate print --roles' again"}
 }
 
 // erase asks the operator, and does the work.
 func (e *eraseCommand) erase(ctx context.Context, o *office, store erasure.Store, plan *erasure.Plan, result *eraseResult) error {
-	file, vacuums := store.(contract.Vacuumer)
-	vacuums = vacuums && !e.NoVacuum
 	if !e.Yes {
-		what := "erase " + texts.Count(result.Matched, "message") + " for good"
-		if vacuums {
-			what += ", and write the file anew while other writers wait"
+		what := "erase " + texts.Count(result.Matched, "message") + " permanently"
+		if result.Vacuum {
+			what += ", and vacuum the file while other writers wait"
 		}
-		if err := o.p.confirm(what, "use --dry-run to see more, or --yes to do it"); err != nil {
+		if err := o.p.confirm(what, "use --dry-run to see more, or --yes to do it", result.details(true)...); err != nil {
 			return err
 		}
 	}
@@ -123,24 +139,23 @@ func (e *eraseCommand) erase(ctx context.Context, o *office, store erasure.Store
 	defer line.clear()
 	options := erasure.Options{Keys: e.KeysToo, By: e.who(), Note: e.Note, Progress: line.show}
 	if places := largePlaces(o.config); len(places) > 0 {
-		options.Objects = func(ctx context.Context, ids []uuid.UUID) (err error) {
-			result.Objects, err = publishers.EraseObjects(ctx, places, ids)
+		options.Objects = func(ctx context.Context, ids []uuid.UUID) error {
+			n, err := publishers.EraseObjects(ctx, places, ids)
+			result.Objects += n
 			return err
 		}
 	}
 	entry, err := plan.Run(ctx, options)
-	if err == nil && vacuums {
-		line.show("writing the file anew")
+	if file, ok := store.(contract.Vacuumer); ok && err == nil && result.Vacuum {
+		line.show("vacuuming the file")
 		err = file.Vacuum(ctx)
-		result.vacuumed = err == nil
 	}
 	result.Erased, result.AuditID = entry.Count, entry.ID
 	switch {
 	case err == nil:
 		return nil
 	case databases.IsDenied(err):
-		return &advice.Failure{Code: advice.ExitFinding, Err: err,
-			Next: "connect as an operator. After an upgrade, the owner first has to run the script of 'postrider migrate print --roles' again"}
+		return explainDeniedErasure(err)
 	case entry.ID != 0:
 		return &advice.Failure{Code: advice.ExitFinding, Next: "run the same command again to finish it",
 			Err: fmt.Errorf("the erasure is not complete, after %s: %w", texts.Count(int(entry.Count), "message"), err)}
@@ -179,6 +194,21 @@ func (e *eraseCommand) notReached(ctx context.Context, store erasure.Store, c *c
 	return all, err
 }
 
+// details lists the changes. preview means that the operator can still choose other messages.
+func (r *eraseResult) details(preview bool) []string {
+	lines := countLines(r.Counts, 0)
+	if len(r.AuditCleared) > 0 {
+		lines = append(lines, "  audit entries that lose their filter and note: "+strings.Trim(fmt.Sprint(r.AuditCleared), "[]"))
+	}
+	if r.Matched+len(r.AuditCleared) > 0 {
+		lines = append(lines, "  status hides the relays' current errors until they recur")
+	}
+	if preview && r.Counts.Unsent > 0 {
+		lines = append(lines, "To keep the unsent messages, use --state sent.")
+	}
+	return lines
+}
+
 func (r *eraseResult) print(o *office) error {
 	if o.json {
 		return printJSON(o.p.Stdout, r)
@@ -191,8 +221,11 @@ func (r *eraseResult) print(o *office) error {
 	case r.DryRun:
 		lines[0] = "would erase " + count
 	}
-	if r.vacuumed {
-		lines = append(lines, "wrote the file anew, so it keeps nothing that was erased now or earlier")
+	lines = append(lines, r.details(r.DryRun)...)
+	if r.Vacuum && r.DryRun {
+		lines = append(lines, "would vacuum the file while other writers wait")
+	} else if r.Vacuum {
+		lines = append(lines, "vacuumed the file, so it keeps nothing that was erased now or earlier")
 	}
 	if r.Objects > 0 {
 		lines = append(lines, "deleted "+texts.Count(r.Objects, "object")+" in S3")

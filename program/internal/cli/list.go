@@ -14,10 +14,10 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
-	"github.com/postrider/postrider/relay"
 )
 
 const defaultLimit = 50 // as the tag of Limit says
@@ -25,18 +25,17 @@ const defaultLimit = 50 // as the tag of Limit says
 type listCommand struct {
 	adminFlags
 	filterFlags
-	Messages []string `arg:"" optional:"" name:"message" help:"Ids of messages, or their places (SHARD/NUMBER, such as 2/4711)."`
-	Limit    int      `default:"50" placeholder:"N" help:"Maximum number to print (50)."`
-	Group    bool     `help:"Count failed and retrying messages by cause, instead of listing them."`
-	Wide     bool     `help:"Print long topics, keys, types and errors in full."`
-	Preview  bool     `help:"Also print a short part of each payload."`
-	After    string   `placeholder:"PLACE" help:"Continue after this place (ROUTE/SHARD/NUMBER), which the list before printed at its end."`
+	Limit   int    `default:"50" placeholder:"N" help:"Maximum number of rows (50)."`
+	Group   bool   `help:"Count failed and retrying messages by cause instead of listing them."`
+	Wide    bool   `help:"Do not truncate topics, keys, types and errors."`
+	Preview bool   `help:"Add an excerpt of each payload."`
+	After   string `placeholder:"CURSOR" help:"Continue after this cursor (ROUTE/SHARD/NUMBER), printed at the end of the previous page."`
 }
 
 func (*listCommand) Help() string {
-	return `Lists messages and their states, sorted by route, shard and number. To choose a message in other commands, give its PLACE (shard/number) or its ID.
+	return `Lists messages and their states, sorted by route, shard and number. Other commands accept a message's ID, or its reference from the PLACE column.
 
-Messages that no route takes come last, as "no route". --state unrouted lists only them. With --json they are listed only if --state names them.
+Unrouted messages come last, as "no route". With --json, they are listed only if --state includes unrouted.
 
 Examples:
 
@@ -63,7 +62,7 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		f, err := l.filter(l.Messages, layout.Now)
+		f, err := parseFilter(l.text(), layout.Now)
 		if err != nil {
 			return err
 		}
@@ -85,6 +84,9 @@ func (l *listCommand) Run(p *process, ctx context.Context) error {
 				admin.Page
 				After string `json:"after,omitempty"`
 			}{page, admintext.After(page.Next)})
+			if page.Next == nil {
+				o.noteUnrouted(ctx, f)
+			}
 		} else {
 			err = o.printPage(ctx, page, layout, l)
 			if err == nil && len(page.Messages) == 0 && page.Next == nil {
@@ -174,14 +176,9 @@ func (o *office) printNone(ctx context.Context, f *admin.Filter) error {
 		if err != nil { // the list itself has worked
 			return printLines(o.p.Stdout, "no messages on any route")
 		}
-		takes := func(string) bool { return true }
-		if f.Topic != "" {
-			if takes, err = relay.Matcher([]string{f.Topic}); err != nil {
-				return err
-			}
-		}
+		selected := admintext.Topics(f)
 		for _, u := range status.Unrouted {
-			if takes(u.Topic) {
+			if selected == nil || topics.Match(selected, u.Topic) {
 				lines = append(lines, fmt.Sprintf("%s with topic %s, which no route has taken", texts.Count(int(u.Messages), "message"), texts.Safe(u.Topic)))
 			}
 		}
@@ -190,6 +187,18 @@ func (o *office) printNone(ctx context.Context, f *admin.Filter) error {
 		return printLines(o.p.Stdout, "no messages")
 	}
 	return printLines(o.p.Stdout, append(append([]string{"no messages on any route, but:"}, lines...), "what to do: "+o.config.Command("status"))...)
+}
+
+// noteUnrouted warns if the JSON omits messages that the table would show.
+func (o *office) noteUnrouted(ctx context.Context, f admin.Filter) {
+	if len(f.States) > 0 || f.Route != "" {
+		return
+	}
+	// The messages without a route come last. An error costs only the note.
+	page, _ := o.List(ctx, admin.Query{Filter: admintext.WithUnrouted(f), After: &admin.Ref{}, Limit: 1})
+	if len(page.Messages) > 0 {
+		fmt.Fprintln(o.p.Stderr, "note: messages without a route also match. To list them, omit --json or add --state unrouted")
+	}
 }
 
 // withoutRoute reports whether a quick search finds a message in this state on no route. It is only for hints.
@@ -243,7 +252,12 @@ func (l *listCommand) next(after *admin.Ref) string {
 	}
 	add("--route", l.Route)
 	add("--state", strings.Join(l.State, ","))
-	add("--topic", l.Topic)
+	for _, topic := range l.Topic {
+		add("--topic", topic)
+	}
+	if l.NoKey {
+		words = append(words, "--no-key")
+	}
 	if l.Key != nil {
 		words = append(words, "--key="+shellword.Quote(*l.Key))
 	}

@@ -93,7 +93,10 @@ func parse(parser *kong.Kong, args []string) (ctx *kong.Context, err error) {
 			}
 		}
 	}()
-	return parser.Parse(args)
+	if ctx, err = parser.Parse(args); err != nil {
+		return nil, err
+	}
+	return ctx, checkFilters(ctx)
 }
 
 // commandOf returns the command in args, as far as it is known: its words, each with a space after

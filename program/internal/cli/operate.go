@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/text/admintext"
-	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/service"
@@ -97,35 +94,4 @@ func checkLimit(flag string, n int) error {
 		return fmt.Errorf("%s %d: choose 1 to %d", flag, n, admin.MaxLimit)
 	}
 	return nil
-}
-
-// filterFlags are the flags that select messages.
-type filterFlags struct {
-	Route string   `placeholder:"NAME" help:"Only on this route."`
-	State []string `placeholder:"STATE" help:"Only messages in these states, separated by commas: pending, retrying, blocked, scheduled, failed, expired, discarded, sent, skipped, unknown, unrouted."`
-	Topic string   `placeholder:"TOPIC" help:"Only messages with this topic. Patterns such as billing.* work, too."`
-	Key   *string  `placeholder:"KEY" help:"Only messages with exactly this key. An empty key means messages without a key."`
-	Type  string   `placeholder:"TYPE" help:"Only messages with this type."`
-	Since string   `placeholder:"TIME" help:"Only messages enqueued at this time or later: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
-	Until string   `placeholder:"TIME" help:"Only messages enqueued before this time."`
-	Error string   `placeholder:"TEXT" help:"Only messages whose last error contains this text, in upper or lower case."`
-	Cause string   `placeholder:"CAUSE" help:"Only messages with this cause, as list --group prints it."`
-
-	KeyPrefix string `type:"filled" placeholder:"TEXT" help:"Only messages whose key begins with this text."`
-	Header    string `type:"filled" placeholder:"NAME=VALUE" help:"Only messages with this header. NAME alone means any value."`
-	Payload   string `type:"filled" placeholder:"TEXT" help:"Only messages whose payload contains this text, in upper or lower case. --since and --until shorten the search."`
-}
-
-// filter converts the flags and the named messages to a filter. now is the present time by
-// the database's clock.
-func (f *filterFlags) filter(messages []string, now time.Time) (admin.Filter, error) {
-	text := admintext.Filter{
-		States: f.State, Messages: messages, Route: f.Route, Topic: f.Topic, Key: f.Key, Type: f.Type,
-		Since: f.Since, Until: f.Until, Error: f.Error, Cause: f.Cause, KeyPrefix: f.KeyPrefix, Header: f.Header, Payload: f.Payload,
-	}
-	out, err := text.Parse(now, "--")
-	if err != nil {
-		return out, advice.Usage(err, "")
-	}
-	return out, nil
 }

@@ -226,7 +226,7 @@ func which(f *admin.Filter) string {
 		states[i] = string(s)
 	}
 	add("state", strings.Join(states, ","))
-	add("topic", f.Topic)
+	add("topic", strings.Join(admintext.Topics(f), ","))
 	if f.Key != nil {
 		add("key", fmt.Sprintf("%q", *f.Key))
 	}

@@ -27,19 +27,16 @@ import (
 
 type tailCommand struct {
 	commonFlags
-	Topic []string `placeholder:"TOPIC" help:"Only messages with one of these topics. Patterns such as billing.* work, too."`
-	Key   *string  `placeholder:"KEY" help:"Only messages with exactly this key. An empty key means messages without a key."`
-	Type  string   `placeholder:"TYPE" help:"Only messages with exactly this type."`
-	Since string   `placeholder:"TIME" help:"Begin with the stored messages since this time: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
-	Limit uint     `placeholder:"N" help:"Exit after this many messages."`
-	Wide  bool     `help:"Print long topics, keys, types and payloads in full."`
-	JSON  bool     `name:"json" help:"Print each message as one line of JSON, which send --lines takes."`
+	messageFlags
+	Limit uint `placeholder:"N" help:"Exit after this many messages."`
+	Wide  bool `help:"Do not truncate topics, keys, types and payloads."`
+	JSON  bool `name:"json" help:"Print each message as a JSON line, in the input format of send --lines."`
 }
 
 func (*tailCommand) Help() string {
-	return `Prints each message when its transaction has committed, until you press ctrl-C. A line has the time of enqueueing, the id, topic, key, type and payload.
+	return `Prints each message once its transaction commits, until you press Ctrl-C. A line shows the enqueue time, ID, topic, key, type and payload. With --since, it starts with stored messages.
 
-The command only reads. It needs no relay and no route, and does not tell whether a message was published: list does that. Notices go to standard error.
+The command is read-only and needs no relay or route. Use list to see whether a message was sent. Notices go to standard error.
 
 Examples:
 
@@ -80,11 +77,11 @@ func (t *tailCommand) follow(ctx context.Context, p *process, db database.Databa
 	if err != nil {
 		return err
 	}
-	filter, err := (&filterFlags{Key: t.Key, Type: t.Type, Since: t.Since}).filter(nil, layout.Now)
+	filter, err := parseFilter(t.text(), layout.Now)
 	if err != nil {
 		return err
 	}
-	fits, err := headMatcher(t.Topic, filter)
+	fits, err := headMatcher(admintext.Topics(&filter), filter)
 	if err != nil {
 		return advice.Usage(fmt.Errorf("--topic: %w", err), "")
 	}
@@ -97,6 +94,9 @@ func (t *tailCommand) follow(ctx context.Context, p *process, db database.Databa
 		},
 		Say: func(text string) { fmt.Fprintln(p.Stderr, "postrider: "+texts.Safe(text)) },
 		Show: func(m *outbox.Message) error {
+			if !filter.MatchContent(m.Headers, m.Payload) {
+				return nil
+			}
 			err := t.print(p.Stdout, m)
 			if shown++; err == nil && shown == t.Limit || errors.Is(err, syscall.EPIPE) {
 				return errEnough
@@ -113,7 +113,8 @@ func headMatcher(topics []string, f admin.Filter) (func(tail.Head) bool, error) 
 	}
 	takes, err := relay.Matcher(topics)
 	return func(h tail.Head) bool {
-		return takes(h.Topic) && (f.Key == nil || *f.Key == h.Key) && (f.Type == "" || f.Type == h.Type) && !h.CreatedAt.Before(f.Since)
+		return takes(h.Topic) && (f.Key == nil || *f.Key == h.Key) && strings.HasPrefix(h.Key, f.KeyPrefix) &&
+			(f.Type == "" || f.Type == h.Type) && !h.CreatedAt.Before(f.Since)
 	}, err
 }
 

@@ -11,40 +11,41 @@ import (
 	"unicode/utf8"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/internal/text/duration"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/inboxes"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/program/internal/verify"
-	"github.com/postrider/postrider/relay"
 )
 
 type verifyCommand struct {
 	adminFlags
-	Route          string        `placeholder:"NAME" help:"The route that sends to the consumer. Needed if there are several."`
+	Route          string        `placeholder:"NAME" help:"Route that delivers to the consumer. Required if there are several."`
 	Consumer       string        `required:"" placeholder:"NAME" help:"The consumer's name in its inbox."`
-	Inbox          string        `placeholder:"URL" help:"Where the inbox is: postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE."`
+	Inbox          string        `placeholder:"URL" help:"Inbox URL: postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE."`
 	InboxSchema    string        `placeholder:"NAME" help:"PostgreSQL schema of the inbox (postrider)."`
-	InboxRetention string        `placeholder:"DURATION" help:"How long this inbox remembers a message, or keep for ever (the route's inbox_retention)."`
-	Topic          []string      `placeholder:"TOPIC" help:"The topics that the consumer takes, separated by commas. Patterns such as billing.* work, too (all of the route)."`
-	Since          string        `placeholder:"TIME" help:"Only messages enqueued at, or scheduled for, this time or later: 90m (ago), 2d, 2026-11-30 or 2026-11-30T16:00:00Z."`
-	Until          string        `placeholder:"TIME" help:"Only messages enqueued before this time."`
-	Grace          time.Duration `default:"1m" placeholder:"DURATION" help:"Messages are missing if the consumer handles none of them for this long (1m)."`
-	MaxWait        time.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for a consumer that is catching up (10m)."`
-	Limit          int           `default:"50" placeholder:"N" help:"How many missing messages to name (50). All are counted and replayed."`
-	Check          bool          `help:"End with exit code 1 if a message is missing or unrouted, or its replay is still waiting."`
-	Replay         bool          `help:"Send the missing messages again. Every subscriber of the route gets them, out of order."`
-	Yes            bool          `short:"y" help:"Do not ask before the replay."`
+	InboxRetention string        `placeholder:"DURATION" help:"How long the inbox keeps its records, such as 30d, or keep (the route's inbox_retention)."`
+	InboxTimeout   time.Duration `default:"15s" placeholder:"DURATION" help:"Timeout for connecting to the inbox, and for each lookup (15s)."`
+	rangeFlags
+	Grace   time.Duration `default:"1m" placeholder:"DURATION" help:"Report messages as missing once the consumer has handled none of them for this long (1m)."`
+	MaxWait time.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for a consumer that is catching up (10m)."`
+	Limit   int           `default:"50" placeholder:"N" help:"Maximum number of missing messages to list (50). All are counted and replayed."`
+	Check   bool          `help:"Exit with 1 if a message is missing or unrouted, or its replay is still waiting."`
+	Replay  bool          `help:"Resend the missing messages. Every subscriber of the route receives them, out of order."`
+	expiredFlag
+	Force bool `help:"Replay even if the inbox contains none of the compared messages."`
+	Yes   bool `short:"y" help:"Skip the confirmation prompt."`
 	byFlags
 }
 
 func (*verifyCommand) Help() string {
-	return `Compares what a route has sent with a consumer's inbox, and lists what the consumer has never handled. Without --replay it only reads. Run it while the consumer runs.
+	return `Compares the messages that a route has sent with a consumer's inbox, and lists those that the consumer never handled. Run it while the consumer is running. It is read-only without --replay.
 
-A message is never called missing if it waits, has failed or was discarded, or if the inbox may have forgotten it.
+Unsent messages, and those older than the inbox's retention, do not count as missing. If the consumer subscribes to only some topics, give them with --topic. --since also selects messages that were scheduled for that time or later.
 
-If the settings name the consumer, they give its route, inbox, topics, start and retention.
+If the configuration file lists the consumer, it supplies the route, inbox, topics, start and retention.
 
 Examples:
 
@@ -56,7 +57,7 @@ Examples:
 
 // check checks the flags that need no database.
 func (v *verifyCommand) check() (verify.Check, error) {
-	c := verify.Check{Route: v.Route, Consumer: v.Consumer, Grace: v.Grace, MaxWait: v.MaxWait, Limit: v.Limit}
+	c := verify.Check{Route: v.Route, Consumer: v.Consumer, Grace: v.Grace, MaxWait: v.MaxWait, Limit: v.Limit, IncludeExpired: v.IncludeExpired}
 	errs := []error{checkLimit("--limit", v.Limit)}
 	if v.Consumer == "" || !utf8.ValidString(v.Consumer) {
 		errs = append(errs, errors.New("--consumer: give the name that the consumer passes to its inbox"))
@@ -72,15 +73,11 @@ func (v *verifyCommand) check() (verify.Check, error) {
 			errs = append(errs, fmt.Errorf("--inbox-retention %q: write a time such as 720h, or keep", v.InboxRetention))
 		}
 	}
-	taken := []string{"**"}
-	if v.Topic != nil {
-		taken = nil
-		for _, topic := range v.Topic {
-			taken = append(taken, strings.TrimSpace(topic))
-		}
+	if v.InboxTimeout <= 0 {
+		errs = append(errs, errors.New("--inbox-timeout must be positive"))
 	}
-	if c.Takes, err = relay.Matcher(taken); err != nil {
-		errs = append(errs, fmt.Errorf("--topic: %w", err))
+	if slices.Contains(v.Topic, "") {
+		errs = append(errs, fmt.Errorf("--topic: %w", admintext.ErrEmpty))
 	}
 	return c, errors.Join(errs...)
 }
@@ -101,6 +98,7 @@ func (v *verifyCommand) Run(p *process, ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		at.Timeout = v.InboxTimeout
 		inbox, err := inboxes.Open(ctx, at)
 		if err != nil {
 			return err
@@ -122,11 +120,15 @@ func (v *verifyCommand) complete(ctx context.Context, o *office, c *verify.Check
 	if err != nil {
 		return err
 	}
-	span, err := (&filterFlags{Since: v.Since, Until: v.Until}).filter(nil, layout.Now)
-	if err != nil {
+	if c.Filter, err = parseFilter(v.text(), layout.Now); err != nil {
 		return err
 	}
-	c.Since, c.Until = span.Since, span.Until
+	selected := admintext.Topics(&c.Filter)
+	for i := range selected {
+		selected[i] = strings.TrimSpace(selected[i])
+	}
+	c.Since, c.Until = c.Filter.Since, c.Filter.Until
+	c.Takes = func(topic string) bool { return selected == nil || topics.Match(selected, topic) }
 	switch named := slices.Collect(maps.Keys(v.named(o.config))); {
 	case c.Route != "":
 	case len(named) == 1:
@@ -139,17 +141,17 @@ func (v *verifyCommand) complete(ctx context.Context, o *office, c *verify.Check
 		c.Route = layout.Routes[0]
 	}
 	c.Store = o.store
-	return v.checkTopics(ctx, o, c.Route)
+	return v.checkTopics(ctx, o, c.Route, selected)
 }
 
 // checkTopics refuses a topic that the route does not send. A check of it would never find anything.
-func (v *verifyCommand) checkTopics(ctx context.Context, o *office, route string) error {
+func (v *verifyCommand) checkTopics(ctx context.Context, o *office, route string, selected []string) error {
 	status, err := o.store.Status(ctx, admin.StatusOptions{RoutesOnly: true})
 	if err != nil {
 		return err
 	}
-	for _, topic := range v.Topic {
-		if r := status.Route(route); r != nil && topics.Outside(strings.TrimSpace(topic), r.Topics) {
+	for _, topic := range selected {
+		if r := status.Route(route); r != nil && topics.Outside(topic, r.Topics) {
 			return advice.Usage(fmt.Errorf("--topic %q: route %s takes only %q", topic, route, r.Topics), "correct the topic, or choose another route")
 		}
 	}
@@ -178,16 +180,20 @@ func (v *verifyCommand) finish(ctx context.Context, o *office, run *verify.Run, 
 		paused := o.pauses(ctx, admin.Replay, map[string]int{run.Route: done.Changed})
 		err = errors.Join(err, printLines(o.p.Stdout, append(replayedLines(done, run.Missing), paused...)...))
 	}
-	if err == nil && (v.Check && run.Failed() || done != nil && done.Changed < run.Missing) {
+	if err == nil && (v.Check && run.Failed() || done != nil && done.Changed+done.SkippedExpired < run.Missing) {
 		return &advice.AlreadySaid{Err: errors.New("messages are missing")}
 	}
 	return err
 }
 
 func (v *verifyCommand) replay(ctx context.Context, p *process, run *verify.Run) (*verify.Replayed, error) {
+	if run.Handled == 0 && !v.Force {
+		return nil, advice.Usage(errors.New("nothing was replayed: the inbox knows none of the messages, so the consumer might process all of them twice"),
+			"check --consumer, --inbox and --inbox-retention. If the consumer really has handled none, add --force")
+	}
 	fmt.Fprintf(p.Stderr, "warning: every subscriber of route %s gets these messages again, out of order. One without an inbox handles them twice.\n", texts.Safe(run.Route))
-	if !v.Yes {
-		if err := p.confirm("replay "+texts.Count(run.Missing, "message"), ""); err != nil {
+	if planned := run.Preview(); !v.Yes && planned.Changed > 0 {
+		if err := p.confirm("replay "+texts.Count(planned.Changed, "message"), "", countLines(planned.Counts(), int64(planned.SkippedExpired))...); err != nil {
 			return nil, err
 		}
 	}

@@ -104,10 +104,11 @@ func replayedLines(done *verify.Replayed, missing int) []string {
 	if done.AuditID != 0 {
 		lines[1] += fmt.Sprintf(" (audit entry %d). Run verify again after a relay has sent them.", done.AuditID)
 	}
+	lines = append(lines, countLines(done.Counts(), int64(done.SkippedExpired))...)
 	if done.Forgotten > 0 {
 		lines = append(lines, texts.Count(done.Forgotten, "message")+" skipped, because consumers may have forgotten them; postrider replay --force sends them, but consumers may handle them twice")
 	}
-	if left := missing - done.Changed - done.Forgotten; left > 0 {
+	if left := missing - done.Changed - done.Forgotten - done.SkippedExpired; left > 0 {
 		lines = append(lines, texts.Count(left, "message")+" not replayed: run verify again")
 	}
 	return lines

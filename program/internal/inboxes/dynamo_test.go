@@ -39,7 +39,7 @@ func TestAKeyThatDynamoDBLeavesOutIsNotMissing(t *testing.T) {
 			ids = append(ids, id, id)
 		}
 		of := func(most throttled) *Inbox {
-			return &Inbox{lookUp: (&dynamo{client: most, table: "t", key: "id"}).lookUp}
+			return &Inbox{timeout: lookTimeout, lookUp: (&dynamo{client: most, table: "t", key: "id"}).lookUp}
 		}
 		if handled, err := of(30).Handled(t.Context(), "billing", ids); err != nil || len(handled) != 250 {
 			t.Errorf("%d of 250 are handled: %v", len(handled), err)

@@ -2,6 +2,7 @@
 package inboxes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 // Forms lists the URLs of inboxes, for people.
 const Forms = "postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE"
 
-// lookTimeout limits one call of Handled.
+// lookTimeout is the default of Address.Timeout.
 const lookTimeout = time.Minute
 
 // Address says where an inbox is.
@@ -26,13 +27,16 @@ type Address struct {
 	URL string
 	// Schema is the schema on PostgreSQL. The default is that of package pgstore.
 	Schema string
+	// Timeout limits Open, and each call of Handled.
+	Timeout time.Duration
 }
 
 // Inbox is an open inbox. It is safe for concurrent use.
 type Inbox struct {
-	name   string
-	lookUp func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
-	close  func() error
+	name    string
+	lookUp  func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
+	close   func() error
+	timeout time.Duration
 }
 
 // Open opens an inbox. It connects to an SQL database at once, and to the others at the first
@@ -47,14 +51,30 @@ func Open(ctx context.Context, at Address) (*Inbox, error) {
 	case scheme == dynamoScheme:
 		open = openDynamo
 	}
-	return open(ctx, at)
+	timeout := cmp.Or(at.Timeout, lookTimeout)
+	ctx, cancel := withTimeout(ctx, timeout)
+	defer cancel()
+	inbox, err := open(ctx, at)
+	if err == nil {
+		inbox.timeout = timeout
+	}
+	return inbox, err
 }
 
 // String says where the inbox is, without secrets.
 func (i *Inbox) String() string { return i.name }
 
-// Close closes the connections.
-func (i *Inbox) Close() error { return i.close() }
+// Close closes the connections. It waits at most a second, because a driver may wait for a frozen server.
+func (i *Inbox) Close() error {
+	closed := make(chan error, 1)
+	go func() { closed <- i.close() }()
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(time.Second):
+		return nil
+	}
+}
 
 // Handled returns those of the messages that the consumer has handled, each with the time. The time
 // is zero on Redis and DynamoDB, which do not store it. Pass at most a few thousand ids. They may
@@ -63,13 +83,17 @@ func (i *Inbox) Handled(ctx context.Context, consumer string, ids []uuid.UUID) (
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := withTimeout(ctx, i.timeout)
 	defer cancel()
 	handled, err := i.lookUp(ctx, consumer, ids)
 	if err != nil {
-		return nil, unreadable(i.name, err)
+		return nil, unreadable(i.name, cmp.Or(context.Cause(ctx), err))
 	}
 	return handled, nil
+}
+
+func withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, d, fmt.Errorf("no response within %s: %w", d, context.DeadlineExceeded))
 }
 
 func unreadable(name string, err error) error {

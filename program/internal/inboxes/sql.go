@@ -1,6 +1,7 @@
 package inboxes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -36,7 +37,7 @@ func openSQL(ctx context.Context, at Address) (*Inbox, error) {
 	}
 	db, err := kind.Open(ctx, c, database.Opening{Brief: true})
 	if err != nil {
-		return nil, unreadable(name, err)
+		return nil, unreadable(name, cmp.Or(context.Cause(ctx), err))
 	}
 	return &Inbox{name: name, lookUp: db.Handled, close: db.Close}, nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/program/internal/routeguard"
 )
 
@@ -100,6 +101,6 @@ func hasRoute(c *config.Config, route string) bool {
 
 // OlderMessages says what a route that exists already does with a new topic.
 func OlderMessages(c *config.Config, route, topic string) string {
-	return c.Command("replay --route " + shellword.Quote(route) + " --state unrouted --topic " + shellword.Quote(topic) +
+	return c.Command("replay --route " + shellword.Quote(route) + " --state unrouted --topic " + shellword.Quote(topics.Escape(topic)) +
 		"    # afterwards, if the route already existed: sends the topic's older messages")
 }

@@ -3,10 +3,12 @@ package verify
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/inboxrecord"
+	"github.com/postrider/postrider/outbox"
 )
 
 // Replayed says what became of the missing messages.
@@ -15,8 +17,57 @@ type Replayed struct {
 	Changed int `json:"changed"`
 	// Forgotten counts those that were left out, because a consumer of the route may have forgotten them.
 	Forgotten int `json:"forgotten"`
+	// SkippedExpired counts those that were left out because their Expires has passed.
+	SkippedExpired int `json:"skipped_expired,omitempty"`
+	// Expired and OutOfOrder are parts of Changed, as in admin.Counts.
+	Expired    int64 `json:"expired,omitempty"`
+	OutOfOrder int64 `json:"out_of_order,omitempty"`
 	// AuditID is the ID of the audit entry. It is 0 if nothing was changed.
 	AuditID int64 `json:"audit_id,omitempty"`
+}
+
+// Counts describes the changed messages.
+func (d *Replayed) Counts() admin.Counts {
+	return admin.Counts{States: map[outbox.State]int64{outbox.StateSent: int64(d.Changed)}, Expired: d.Expired, OutOfOrder: d.OutOfOrder}
+}
+
+// count adds the messages of a batch that have these numbers.
+func (d *Replayed) count(b batch, seqs []int64) {
+	for _, s := range b.suspects {
+		if !slices.Contains(seqs, s.seq) {
+			continue
+		}
+		if d.Changed++; s.expired {
+			d.Expired++
+		}
+		if s.keyed {
+			d.OutOfOrder++
+		}
+	}
+}
+
+// Preview returns what Replay would do.
+func (r *Run) Preview() (planned Replayed) {
+	for _, b := range r.batches {
+		planned.count(b, r.operation(b, &planned).Seqs)
+	}
+	return planned
+}
+
+// operation returns the replay of a batch, and counts the messages that it leaves out.
+func (r *Run) operation(b batch, done *Replayed) admin.Operation {
+	op := admin.Operation{Action: admin.Replay, Route: r.Route, Shard: b.shard}
+	for _, s := range b.suspects {
+		switch due, now := time.UnixMicro(s.due), r.now(); {
+		case s.expired && !r.check.IncludeExpired:
+			done.SkippedExpired++
+		case inboxrecord.MayBeForgotten(due, now, r.routeRemembers), inboxrecord.MayBeForgotten(due, now, r.check.Remembers):
+			done.Forgotten++
+		default:
+			op.Seqs, op.IDs = append(op.Seqs, s.seq), append(op.IDs, s.id)
+		}
+	}
+	return op
 }
 
 // Replay lets relays send the missing messages again, under one audit entry. It leaves out a message
@@ -25,15 +76,7 @@ func (r *Run) Replay(ctx context.Context, by, note string) (Replayed, error) {
 	var done Replayed
 	entry := &admin.Entry{By: by, Action: string(admin.Replay), Route: r.Route, Note: cmp.Or(note, "verify: missing in the inbox of "+r.Consumer)}
 	for _, b := range r.batches {
-		op := admin.Operation{Action: admin.Replay, Route: r.Route, Shard: b.shard}
-		for _, s := range b.suspects {
-			due, now := time.UnixMicro(s.due), r.now()
-			if inboxrecord.MayBeForgotten(due, now, r.routeRemembers) || inboxrecord.MayBeForgotten(due, now, r.check.Remembers) {
-				done.Forgotten++
-			} else {
-				op.Seqs, op.IDs = append(op.Seqs, s.seq), append(op.IDs, s.id)
-			}
-		}
+		op := r.operation(b, &done)
 		if op.Seqs == nil {
 			continue
 		}
@@ -41,7 +84,8 @@ func (r *Run) Replay(ctx context.Context, by, note string) (Replayed, error) {
 		if err != nil {
 			return done, err
 		}
-		done.Changed, done.AuditID = done.Changed+len(changed), entry.ID
+		done.count(b, changed)
+		done.AuditID = entry.ID
 		r.check.Progress("replay: %d messages so far (ctrl-C stops)", done.Changed)
 	}
 	return done, nil

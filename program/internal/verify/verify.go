@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -23,7 +24,7 @@ import (
 const (
 	// page is how many messages one call to the store or the inbox is about.
 	page = admin.MaxOperation
-	// MaxSuspects bounds the memory. A suspect takes 32 bytes.
+	// MaxSuspects bounds the memory. A suspect takes 40 bytes.
 	MaxSuspects = 500_000
 	// firstPause is the time before the second look. Each further pause is twice as long.
 	firstPause = 250 * time.Millisecond
@@ -41,6 +42,8 @@ type Check struct {
 	Route, Consumer string
 	// Takes reports whether the consumer takes a topic.
 	Takes func(topic string) bool
+	// Filter selects by Key, KeyPrefix, Type, Header and Payload. Its other fields are ignored.
+	Filter admin.Filter
 	// Start and Until limit when the messages were enqueued. Each may be zero.
 	Start, Until time.Time
 	// Since leaves out messages that were both enqueued and due before it. It may be zero.
@@ -53,6 +56,8 @@ type Check struct {
 	MaxWait time.Duration
 	// Limit is how many missing messages the report names.
 	Limit int
+	// IncludeExpired lets a replay send messages whose Expires has passed.
+	IncludeExpired bool
 	// Progress is told what is being done, in a few words.
 	Progress func(format string, args ...any)
 
@@ -67,10 +72,12 @@ type suspect struct {
 	seq int64
 	id  uuid.UUID
 	due int64 // the earliest time at which it can have been sent, in microseconds since 1970
+
+	keyed, expired bool // set when the message is found to be missing
 }
 
 func suspectOf(m *admin.Item) suspect {
-	return suspect{m.Seq, m.ID, inboxrecord.Due(m.CreatedAt, m.NotBefore).UnixMicro()}
+	return suspect{seq: m.Seq, id: m.ID, due: inboxrecord.Due(m.CreatedAt, m.NotBefore).UnixMicro()}
 }
 
 // batch has the suspects of one page, in the order of their numbers.
@@ -141,7 +148,7 @@ func Compare(ctx context.Context, c Check) (*Run, error) {
 func (r *Run) scan(ctx context.Context, shard int, after, last int64, each func([]admin.Item) error) error {
 	c := &r.check
 	for more := true; more && after < last; {
-		s := admin.Scan{Route: c.Route, Shard: shard, After: after, Filter: admin.Filter{Since: c.Start, Until: c.Until}, Look: page, Limit: page}
+		s := admin.Scan{Route: c.Route, Shard: shard, After: after, Filter: admin.Filter{Key: c.Filter.Key, Type: c.Filter.Type, Since: c.Start, Until: c.Until}, Look: page, Limit: page}
 		if after > 0 { // without both limits, a store can jump to Start
 			s.UpTo = last
 		}
@@ -149,7 +156,11 @@ func (r *Run) scan(ctx context.Context, shard int, after, last int64, each func(
 		if err != nil {
 			return err
 		}
-		if err := each(slices.DeleteFunc(w.Items, func(m admin.Item) bool { return m.Seq > last || !c.covers(&m) })); err != nil {
+		items := slices.DeleteFunc(w.Items, func(m admin.Item) bool { return m.Seq > last || !c.covers(&m) })
+		if items, err = admin.New(c.Store).FilterContent(ctx, &c.Filter, items); err != nil {
+			return err
+		}
+		if err := each(items); err != nil {
 			return err
 		}
 		after, more = w.Last, w.More
@@ -159,7 +170,8 @@ func (r *Run) scan(ctx context.Context, shard int, after, last int64, each func(
 
 // covers reports whether a message of the route is compared.
 func (c *Check) covers(m *admin.Item) bool {
-	return m.State != admin.Skipped && c.Takes(m.Topic) && (c.Since.IsZero() || !inboxrecord.Due(m.CreatedAt, m.NotBefore).Before(c.Since))
+	return m.State != admin.Skipped && c.Takes(m.Topic) && strings.HasPrefix(m.Key, c.Filter.KeyPrefix) &&
+		(c.Since.IsZero() || !inboxrecord.Due(m.CreatedAt, m.NotBefore).Before(c.Since))
 }
 
 // firstLook counts the messages of a page, and keeps the suspects.
@@ -300,6 +312,7 @@ func (r *Run) conclude(ctx context.Context) error {
 						r.NotSent++
 						r.Replaying++
 					default:
+						s.keyed, s.expired = m.Key != "", !m.Expires.IsZero() && !m.Expires.After(r.now())
 						b.suspects = append(b.suspects, s)
 						r.miss(m, r.check.Limit)
 					}

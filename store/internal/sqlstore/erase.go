@@ -1,7 +1,6 @@
 package sqlstore
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -20,9 +19,9 @@ import (
 )
 
 const (
-	// erasableSQL leaves the topic to the caller. ?7 has the ids as JSON, and ?8 the numbers.
+	// erasableSQL leaves the topic to the caller. ?7 has the ids as JSON, ?8 the numbers, and ?9 the key prefix.
 	erasableSQL = `(?2 IS NULL OR key = ?2) AND (?3 = '' OR type = ?3) AND coalesce(created_at, 0) BETWEEN ?4 AND ?5
-	AND (NOT ?6 OR id IN (SELECT unhex(replace(value, '-', '')) FROM {texts ?7} AS j) OR seq {in ?8})`
+	AND (NOT ?6 OR id IN (SELECT unhex(replace(value, '-', '')) FROM {texts ?7} AS j) OR seq {in ?8}) AND substr(key, 1, length(?9)) = ?9`
 	selectErasableSQL = `SELECT seq, id, topic FROM {log} WHERE ` + erasableSQL + `
 	UNION SELECT seq, id, coalesce(topic, '') FROM postrider_parked WHERE shard = ?1 AND seq NOT IN (SELECT seq FROM {log}) AND ` + erasableSQL + ` ORDER BY seq`
 
@@ -38,10 +37,12 @@ const (
 	withoutCopySQL   = `SELECT route, seq FROM postrider_parked WHERE shard = ?1 AND id IS NULL AND seq {in ?2}`
 	eraseReceiptsSQL = `DELETE FROM postrider_receipt WHERE ?3 AND shard = ?1 AND seq {in ?2}`
 
-	emptyAuditSQL  = `UPDATE postrider_audit SET filter = NULL, note = '` + erasure.Note + `' WHERE action <> 'erase' AND filter IS NOT NULL AND `
+	emptyAuditSQL  = `UPDATE postrider_audit SET filter = NULL, note = '` + erasure.Note + `'` + filledAuditSQL
+	findAuditSQL   = `SELECT id FROM postrider_audit` + filledAuditSQL
+	filledAuditSQL = ` WHERE action <> 'erase' AND filter IS NOT NULL AND `
 	erasedAuditSQL = `SELECT DISTINCT audit_id FROM postrider_audit_part AS p, {numbers p.seqs} AS s WHERE shard = ?1 AND last_seq >= ?3 AND s.value {in ?2}`
 	eraseAuditSQL  = emptyAuditSQL + `id {in ?}`
-	eraseKeySQL    = emptyAuditSQL + `?1 <> '' AND json_valid({utf8 filter}) AND ({sqlite}filter ->> 'key' = ?1 OR instr(?1, filter ->> 'key_prefix') = 1
+	aboutKeySQL    = `?1 <> '' AND json_valid({utf8 filter}) AND ({sqlite}filter ->> 'key' = ?1 OR instr(?1, filter ->> 'key_prefix') = 1
 	{mysql}json_unquote(json_extract({utf8 filter}, '$.key')) = CAST(?1 AS BINARY) OR instr(CAST(?1 AS BINARY), json_unquote(json_extract({utf8 filter}, '$.key_prefix'))) = 1{end})`
 
 	erasedCursorsSQL = `SELECT route, token, pos, unsettled, EXISTS (SELECT 1 FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = ?1 AND p.seq {in ?2})
@@ -59,7 +60,7 @@ func (a *Admin) Eraser() erasure.Store { return eraser{a} }
 type eraser struct{ *Admin }
 
 func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p erasure.Page, err error) {
-	takes, err := relay.Matcher([]string{cmp.Or(s.Topic, "**")})
+	takes, err := relay.Matcher(s.Patterns())
 	if err == nil {
 		err = e.database.Number(ctx)
 	}
@@ -73,7 +74,7 @@ func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p 
 	if !s.Until.IsZero() {
 		last = s.Until.UnixMicro() - 1
 	}
-	args := []any{shard, s.Key, s.Type, first, last, s.Named(), jsonList(s.IDs), numbers(s.Seqs(shard))}
+	args := []any{shard, s.Key, s.Type, first, last, s.Named(), jsonList(s.IDs), numbers(s.Seqs(shard)), s.KeyPrefix}
 	err = sqltx.EachRow(ctx, e.db, logSQL(selectErasableSQL, shard), args, func(scan func(...any) error) error {
 		var seq int64
 		var bytes []byte
@@ -178,6 +179,18 @@ func fenceErased(ctx context.Context, tx *transaction, p erasure.Page) (tokens [
 	return tokens, each.flush(ctx)
 }
 
+func (e eraser) Audited(ctx context.Context, p erasure.Page) ([]int64, error) {
+	ids, err := collect(ctx, e.db, scanValue[int64], erasedAuditSQL, p.Shard, numbers(p.Seqs), p.Seqs[0])
+	if err != nil {
+		return nil, err
+	}
+	return collect(ctx, e.db, scanValue[int64], findAuditSQL+`id {in ?}`, numbers(ids))
+}
+
+func (e eraser) AuditedKey(ctx context.Context, key string) ([]int64, error) {
+	return collect(ctx, e.db, scanValue[int64], findAuditSQL+aboutKeySQL, key)
+}
+
 func (e eraser) Leased(ctx context.Context, tokens []string) (bool, error) {
 	leases, err := collect(ctx, e.db, scanValue[string], leasesSQL)
 	return slices.ContainsFunc(leases, func(token string) bool { return slices.Contains(tokens, token) }), err
@@ -186,7 +199,7 @@ func (e eraser) Leased(ctx context.Context, tokens []string) (bool, error) {
 func (e eraser) Finish(ctx context.Context, key string, entry *admin.Entry) error {
 	written := *entry
 	err := e.db.inTx(ctx, func(tx *transaction) error {
-		n, err := sqltx.Affected(tx.ExecContext(ctx, eraseKeySQL, key))
+		n, err := sqltx.Affected(tx.ExecContext(ctx, emptyAuditSQL+aboutKeySQL, key))
 		if err != nil || n == 0 && written.ID == 0 {
 			return err
 		}

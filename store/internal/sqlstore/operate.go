@@ -18,16 +18,19 @@ const (
 	// sameMessageSQL is false if the number belongs to a message with another id than ?4. The operator
 	// may have found the message before a failover.
 	sameMessageSQL = ` AND (?4 IS NULL OR ?4 = coalesce(id, (SELECT id FROM {log} WHERE seq = ?3), ?4))`
+	// rescheduleSQL is true for a message that a retry schedules again. ?4 is KeepNotBefore, and ?5 KeepExpires.
+	rescheduleSQL = `?4 AND state = 'discarded' AND replay = 0 AND NOT closes AND not_before > {now}`
 )
 
 // actions has two statements for each action. find returns the key that the action affects, if it
 // accepts the message. change does the action.
 var actions = map[admin.Action]struct{ find, change string }{
 	// If the message stands in its key's way, it keeps its place there. If its key has gone on
-	// without it, the message goes out late.
+	// without it, the message goes out late. The state is set last, because MySQL assigns from left to right.
 	admin.Retry: {parkedKeySQL + ` AND state <> 'blocked'` + notErasedSQL,
-		`UPDATE postrider_parked SET state = CASE WHEN state IN ('scheduled', 'pending') THEN state ELSE 'retrying' END,
-		due = ` + retriedDueSQL + `, attempts = 0, expires = NULL, changed_at = {now}` + oneParkedSQL},
+		`UPDATE postrider_parked SET due = CASE WHEN ` + rescheduleSQL + ` THEN not_before ELSE ` + retriedDueSQL + ` END,
+		expires = CASE WHEN ?5 OR ` + rescheduleSQL + ` THEN expires END, attempts = 0, changed_at = {now},
+		state = CASE WHEN ` + rescheduleSQL + ` THEN 'scheduled' WHEN state IN ('scheduled', 'pending') THEN state ELSE 'retrying' END` + oneParkedSQL},
 	admin.Release: {parkedKeySQL + ` AND state = 'failed' AND closes AND due IS NULL`,
 		`UPDATE postrider_parked SET due = 0, changed_at = {now}` + oneParkedSQL},
 	admin.Discard: {parkedKeySQL + ` AND state <> 'discarded'`,
@@ -68,7 +71,7 @@ func operate(ctx context.Context, tx *transaction, op admin.Operation) (changed 
 		if !keys[i].Valid {
 			continue
 		}
-		each.exec(ctx, change, op.Route, op.Shard, seq)
+		each.exec(ctx, change, op.Route, op.Shard, seq, op.KeepNotBefore, op.KeepExpires)
 		if op.Action == admin.Discard {
 			each.exec(ctx, fillCopy, op.Route, op.Shard, seq)
 		}

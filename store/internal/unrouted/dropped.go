@@ -9,6 +9,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // dropped counts the scheduled messages whose topic their route no longer takes, by route and topic.
@@ -36,7 +37,7 @@ func (d dropped) findings(route string) (all []admin.Finding) {
 		all = append(all, admin.Finding{Kind: "dropped", Bad: true, Route: route,
 			Text: fmt.Sprintf("it no longer takes topic %s, whose scheduled messages will fail at their time: at least %d", topic, d[route][topic]),
 			Next: "add the topic to the route again, until they are sent\n" +
-				"postrider discard --route " + shellword.Quote(route) + " --state scheduled --topic " + shellword.Quote(topic) + "    # if nobody needs them, or another route has them"})
+				"postrider discard --route " + shellword.Quote(route) + " --state scheduled --topic " + shellword.Quote(topics.Escape(topic)) + "    # if nobody needs them, or another route has them"})
 	}
 	return all
 }

@@ -38,7 +38,7 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 		})
 		if from := w.now(); err == nil && len(filter.Places) > 0 {
 			var awaited []*action // they have taken effect only when Act returns
-			_, err = w.admin.Act(w.ctx, admin.Request{Action: kind, Filter: filter, Each: func(t admin.Touched) {
+			_, err = w.admin.Act(w.ctx, admin.Request{Action: kind, Filter: filter, SendEarly: true, Each: func(t admin.Touched) {
 				if !t.Changed {
 					return
 				}

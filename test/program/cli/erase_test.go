@@ -258,7 +258,7 @@ func TestEraseSaysWhatTheDatabaseKeeps(t *testing.T) {
 		erase := []string{"erase", "--key", marker, "--keys-too", "--yes"}
 		if strings.HasPrefix(db, "sqlite:") {
 			s.fails(0, append(erase, "--no-vacuum"), "the free space of the file")
-			s.fails(0, erase, "no messages match", "wrote the file anew")
+			s.fails(0, erase, "no messages match", "vacuumed the file")
 			s.wantNoTrace(marker)
 			return
 		}

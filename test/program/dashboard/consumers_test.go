@@ -70,7 +70,7 @@ func TestConsumersOfAMessage(t *testing.T) {
 			{"verify --consumer later", "nothing to compare"},
 			{"verify --consumer biling", `the settings name no consumer "biling"`},
 			{verify + " --topic order", "route orders takes only"},
-			{verify + " --replay --yes", "route orders is paused"},
+			{verify + " --replay --force --yes", "route orders is paused"},
 		} {
 			_, out, said := programs.Run(t, env, programs.Postrider, strings.Fields(step[0]+" --grace 0s")...)
 			c.ok(lacks(out+said, step[1:]))

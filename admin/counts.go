@@ -1,0 +1,58 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+)
+
+// Counts describes the messages that an action changes. The fields after States count effects that
+// may surprise an operator, and can overlap.
+type Counts struct {
+	// States counts the messages by their state before the action.
+	States map[outbox.State]int64 `json:"states,omitempty"`
+	// Unsent messages are given up before they were sent. NotDue are those with a NotBefore in the future.
+	Unsent int64 `json:"unsent,omitempty"`
+	NotDue int64 `json:"not_due,omitempty"`
+	// Rescheduled messages wait for their NotBefore. Early ones are sent before it.
+	Rescheduled int64 `json:"rescheduled,omitempty"`
+	Early       int64 `json:"early,omitempty"`
+	// Expired messages are sent although their Expires has passed.
+	Expired int64 `json:"expired,omitempty"`
+	// OutOfOrder messages may arrive after later messages of their key.
+	OutOfOrder int64 `json:"out_of_order,omitempty"`
+}
+
+// add counts a message that the request changes.
+func (c *Counts) add(r *Request, m *Item, now time.Time) {
+	if c.States == nil {
+		c.States = map[outbox.State]int64{}
+	}
+	c.States[m.State]++
+	count := func(n *int64, condition bool) {
+		if condition {
+			*n++
+		}
+	}
+	switch notDue := m.NotBefore.After(now); {
+	case r.Action == Release:
+	case r.Action == Discard:
+		count(&c.Unsent, m.Replay == 0)
+		count(&c.NotDue, m.Replay == 0 && notDue)
+	case notDue && (passedOver(m) || m.State == outbox.StateDiscarded && m.Replay == 0 && !r.SendEarly):
+		c.Rescheduled++
+	default:
+		holdsKey := m.Holds || m.Replay == 0 && (m.State == outbox.StateRetrying || m.State == outbox.StatePending)
+		count(&c.Early, notDue)
+		count(&c.Expired, r.Action.revives(m, now))
+		count(&c.OutOfOrder, m.Key != "" && !holdsKey)
+	}
+}
+
+// passedOver reports whether a replay would be the route's first attempt to send the message.
+func passedOver(m *Item) bool { return m.State == Skipped || m.State == NoRoute }
+
+// revives reports whether the action would send a message whose Expires has passed.
+func (a Action) revives(m *Item, now time.Time) bool {
+	return (a == Retry || a == Replay && !passedOver(m)) && !m.Expires.IsZero() && !m.Expires.After(now)
+}

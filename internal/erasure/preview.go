@@ -1,0 +1,112 @@
+package erasure
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/erased"
+	"github.com/postrider/postrider/outbox"
+)
+
+// unsent are the states in which an erasure prevents a delivery.
+var unsent = []outbox.State{outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled, outbox.StateFailed, admin.NoRoute}
+
+// precedence chooses one state for a message that is on several routes. So a message counts as sent only
+// if no route still needs it. The empty state means that no route lists the message.
+var precedence = slices.Concat(unsent, []outbox.State{outbox.StateExpired, outbox.StateDiscarded, admin.Unknown, outbox.StateSent, admin.Skipped, ""})
+
+// scanWindow limits the messages that one statement reads.
+const scanWindow = 20_000
+
+// Narrow keeps the messages that match the filter's States, Header and Payload, and counts them.
+func (p *Plan) Narrow(ctx context.Context, store admin.Store, layout *admin.Layout, f *admin.Filter) (admin.Counts, error) {
+	p.narrowed = admin.Filter{States: f.States, Header: f.Header, Payload: f.Payload}
+	counts := admin.Counts{States: map[outbox.State]int64{}}
+	var pages []Page
+	for _, page := range p.pages {
+		items := make([]admin.Item, len(page.Seqs))
+		for i := range items {
+			items[i].Shard, items[i].Seq, items[i].ID = page.Shard, page.Seqs[i], page.IDs[i]
+		}
+		items, err := admin.New(store).FilterContent(ctx, f, items)
+		if err == nil && len(items) > 0 {
+			err = p.readStates(ctx, store, layout.Routes, items)
+		}
+		if err != nil {
+			return counts, err
+		}
+		kept := Page{Shard: page.Shard}
+		for _, m := range items {
+			state := cmp.Or(m.State, admin.Unknown)
+			if len(f.States) > 0 && !slices.Contains(f.States, state) {
+				continue
+			}
+			kept.Seqs, kept.IDs = append(kept.Seqs, m.Seq), append(kept.IDs, m.ID)
+			if counts.States[state]++; slices.Contains(unsent, state) {
+				if counts.Unsent++; m.NotBefore.After(layout.Now) {
+					counts.NotDue++
+				}
+			}
+		}
+		if kept.Seqs != nil {
+			pages = append(pages, kept)
+		}
+	}
+	p.pages = pages
+	return counts, nil
+}
+
+// readStates sets State and NotBefore of items of one shard.
+func (p *Plan) readStates(ctx context.Context, store admin.Store, routes []string, items []admin.Item) error {
+	filter := admin.Filter{Key: p.selection.Key, KeyPrefix: p.selection.KeyPrefix, Type: p.selection.Type}
+	for _, route := range append(slices.Clone(routes), "") {
+		scan := store.Scan
+		if reader, ok := store.(admin.UnroutedReader); ok && route == "" {
+			scan = reader.ScanUnrouted
+		}
+		for rest := items; len(rest) > 0; {
+			w, err := scan(ctx, admin.Scan{
+				Route: route, Shard: rest[0].Shard, After: rest[0].Seq - 1, UpTo: rest[len(rest)-1].Seq, Filter: filter, Look: scanWindow, Limit: scanWindow,
+			})
+			if err != nil {
+				return err
+			}
+			for _, m := range w.Items {
+				if m.Expires.Equal(erased.Expires) && slices.Contains(unsent, m.State) { // no relay has noticed it yet
+					m.State = outbox.StateDiscarded
+				}
+				if i, ok := find(rest, m.Seq); ok && slices.Index(precedence, m.State) < slices.Index(precedence, rest[i].State) {
+					rest[i].State, rest[i].NotBefore = m.State, m.NotBefore
+				}
+			}
+			if !w.More {
+				break
+			}
+			next, _ := find(rest, w.Last+1)
+			rest = rest[next:]
+		}
+	}
+	return nil
+}
+
+func find(items []admin.Item, seq int64) (int, bool) {
+	return slices.BinarySearchFunc(items, seq, func(m admin.Item, seq int64) int { return cmp.Compare(m.Seq, seq) })
+}
+
+// AuditEntries returns the IDs of the audit entries whose filter and note Run removes.
+func (p *Plan) AuditEntries(ctx context.Context) ([]int64, error) {
+	ids, err := p.store.AuditedKey(ctx, p.key())
+	for i := 0; i < len(p.pages) && err == nil; i++ {
+		var more []int64
+		more, err = p.store.Audited(ctx, p.pages[i])
+		ids = append(ids, more...)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("find the audit entries of the messages: %w", err)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
