@@ -33,7 +33,7 @@ func TestDocumentedCommandsRun(t *testing.T) {
 	aShop(t, path)
 	aws := queues(t, "orders", "orders-dlq")
 	ran := 0
-	for _, file := range []string{"../../README.md", "../../docs/operate/runbook.md", "../../docs/operate/status.md", "../../docs/operate/routes.md", "../../docs/brokers/overview.md"} {
+	for _, file := range []string{"../../README.md", "../../docs/operate/runbook.md", "../../docs/operate/status.md", "../../docs/operate/routes.md", "../../docs/operate/messages.md", "../../docs/brokers/overview.md"} {
 		for _, block := range blocksOf(t, file, "sh") {
 			for line := range strings.Lines(block) {
 				line, _, _ = strings.Cut(line, " #")
