@@ -87,13 +87,21 @@ func (i *Inbox) Handled(ctx context.Context, consumer string, ids []uuid.UUID) (
 	defer cancel()
 	handled, err := i.lookUp(ctx, consumer, ids)
 	if err != nil {
-		return nil, unreadable(i.name, cmp.Or(context.Cause(ctx), err))
+		return nil, unreadable(i.name, withCause(ctx, err))
 	}
 	return handled, nil
 }
 
 func withTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, d, fmt.Errorf("no response within %s: %w", d, context.DeadlineExceeded))
+	return context.WithTimeoutCause(ctx, d, fmt.Errorf("no response within %s", d))
+}
+
+// withCause adds why the context has ended, if it has.
+func withCause(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); cause != nil && !errors.Is(err, cause) {
+		return fmt.Errorf("%w: %w", cause, err)
+	}
+	return err
 }
 
 func unreadable(name string, err error) error {

@@ -1,7 +1,6 @@
 package inboxes
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -37,7 +36,7 @@ func openSQL(ctx context.Context, at Address) (*Inbox, error) {
 	}
 	db, err := kind.Open(ctx, c, database.Opening{Brief: true})
 	if err != nil {
-		return nil, unreadable(name, cmp.Or(context.Cause(ctx), err))
+		return nil, unreadable(name, withCause(ctx, err))
 	}
 	return &Inbox{name: name, lookUp: db.Handled, close: db.Close}, nil
 }
