@@ -4,21 +4,21 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/servers/ports"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/pyclient"
 	"github.com/postrider/postrider/test/internal/pypi"
 )
 
-// section returns a part of the guide, without its heading.
+// section returns a part of the guide or the recipes, without its heading.
 func section(t *testing.T, heading string) string {
 	t.Helper()
-	_, text, found := strings.Cut(string(must(os.ReadFile("../../../docs/guide/python.md"))), "\n## "+heading+"\n")
+	pages := string(must(os.ReadFile("../../../docs/guide/python.md"))) + string(must(os.ReadFile("../../../docs/guide/python-recipes.md")))
+	_, text, found := strings.Cut(pages, "\n## "+heading+"\n")
 	if !found {
 		t.Fatalf("the guide has no section %q", heading)
 	}
@@ -26,8 +26,8 @@ func section(t *testing.T, heading string) string {
 	return text
 }
 
-// step matches a script, a piece of a file, or the command that starts the consumer.
-var step = regexp.MustCompile("(?s)```sh\n(.*?)```|```python\n# (\\S+)\n(.*?)```|Start `(.*?)` in a second terminal")
+// step matches a script, a piece of a file, or a command that keeps running.
+var step = regexp.MustCompile("(?s)```sh\n(.*?)```|```python\n# (\\S+)\n(.*?)```|Start `(.*?)`")
 
 func addPiece(file, piece string) {
 	before, _ := os.ReadFile(file) // it may be new
@@ -41,54 +41,114 @@ func emptyEnvironment(t *testing.T) string {
 	return dir
 }
 
-// A project outside the checkout installs the wheel, and follows the guide.
+// project is a directory outside the checkout, with the installed wheel and a database.
+type project struct {
+	dir string
+	env []string
+}
+
+func newProject(t *testing.T, db string) project {
+	return project{t.TempDir(), []string{"DATABASE_URL=" + db, "POSTRIDER_DB=" + db, searchPath(pyclient.Python(t)), "PYTHONUNBUFFERED=1", keepBytecode}}
+}
+
+func (p project) sh(t *testing.T, script string) string {
+	t.Helper()
+	return run(t, p.dir, p.env, "sh", "-ec", script)
+}
+
+func (p project) start(t *testing.T, command string, env ...string) *programs.Process {
+	return programs.Start(t, append(programs.Environment(t, p.env...), env...), "/bin/sh", "-c", `cd "$0" && exec `+command, p.dir)
+}
+
+// follow takes the steps of a text, and returns the commands that it says to start.
+func (p project) follow(t *testing.T, text string) (commands []string) {
+	for _, s := range step.FindAllStringSubmatch(text, -1) {
+		switch script, name, piece, command := s[1], s[2], s[3], s[4]; {
+		case script != "":
+			if out := p.sh(t, script); strings.Contains(script, "manage.py test") && !strings.Contains(out, "Ran 1 test") {
+				t.Error(out)
+			}
+		case name != "":
+			addPiece(filepath.Join(p.dir, name), piece)
+		default:
+			commands = append(commands, command)
+		}
+	}
+	return commands
+}
+
+// bill follows a text, and runs its worker until the query finds the invoice.
+func (p project) bill(t *testing.T, text string, invoices func() string) {
+	worker := p.start(t, p.follow(t, text)[0])
+	worker.Said("billed 4711")
+	programs.Eventually(t, "the invoice is committed", nil, func() error {
+		got := invoices()
+		return programs.Unless(got == "4711", "the invoices are %q", got)
+	})
+	if code := worker.Terminate(); code != 0 {
+		t.Errorf("exit code %d after SIGTERM", code)
+	}
+}
+
+func (p project) invoices(t *testing.T, table string) string {
+	return strings.TrimSpace(p.sh(t, `psql "$DATABASE_URL" -XAtc 'SELECT order_id FROM `+table+` ORDER BY 1'`))
+}
+
 func TestTheGuideForPython(t *testing.T) {
-	venv := emptyEnvironment(t)
-	install := step.FindAllString(section(t, "Install"), -1)
-	if wheel := filepath.Base(pyclient.Wheel(t)); !strings.Contains(install[0], "pip install "+wheel) {
+	if wheel := strings.Replace(filepath.Base(pyclient.Wheel(t)), "py3-none-any", "*", 1); !strings.Contains(section(t, "Install"), "/"+wheel) {
 		t.Errorf("the guide does not install %s", wheel)
 	}
-	must(0, pypi.Add(t.Context(), venv, pyclient.Wheel(t)))
-	pyclient.ShareLibraries(t, venv)
-	for heading, invoices := range map[string]string{"From an order to one invoice": "invoices", "With Django": "orders_invoice"} {
+	for _, heading := range []string{"With psycopg", "With asyncio"} {
 		t.Run(heading, func(t *testing.T) {
-			dir, port := t.TempDir(), strconv.Itoa(must(ports.Free(1))[0])
-			path := []string{filepath.Join(venv, "bin"), filepath.Dir(programs.Path(programs.Postrider)), os.Getenv("PATH")}
-			env := []string{"DATABASE_URL=" + pgtest.Database(t), "PATH=" + strings.Join(path, ":"), "PYTHONUNBUFFERED=1", keepBytecode}
-			var consumer *programs.Process
-			for _, s := range step.FindAllStringSubmatch(strings.ReplaceAll(install[2]+section(t, heading), "8000", port), -1) {
-				switch script, name, piece, start := s[1], s[2], s[3], s[4]; {
-				case script != "":
-					run(t, dir, env, "sh", "-ec", script)
-				case name != "":
-					addPiece(filepath.Join(dir, name), piece)
-				default:
-					consumer = programs.Start(t, programs.Environment(t, env...), "/bin/sh", "-c", `cd "$0" && exec `+start, dir)
-					consumer.Said("http://127.0.0.1:" + port)
-				}
-			}
-			consumer.Said("billed 4711")
-			consumer.Said("skipped 4711")
-			consumer.Kill()
-			if got := run(t, dir, env, "sh", "-c", `psql "$DATABASE_URL" -XAtc 'SELECT order_id FROM `+invoices+`'`); got != "4711\n" {
-				t.Errorf("the invoices are %q", got)
-			}
+			p := newProject(t, pgtest.Database(t))
+			p.bill(t, section(t, heading), func() string { return p.invoices(t, "invoices") })
 		})
 	}
 }
 
-// pip installs the package from a git URL. It brings its types, and needs no other package.
+func TestTheGuideForDjango(t *testing.T) {
+	p := newProject(t, pgtest.Database(t))
+	p.bill(t, section(t, "With Django"), func() string { return p.invoices(t, "orders_invoice") })
+	t.Run("Celery", p.checkCelery)
+	t.Run("webhooks", p.checkWebhooks)
+	t.Run("tests without migrations", func(t *testing.T) {
+		addPiece(filepath.Join(p.dir, "fast.py"), `from shop.settings import *; DATABASES["default"]["TEST"] = {"MIGRATE": False}`)
+		p.follow(t, "```sh\npython manage.py test --settings fast\n```")
+	})
+	t.Run("SQLite fails only the test that enqueues", func(t *testing.T) {
+		addPiece(filepath.Join(p.dir, "lite.py"), `from shop.settings import *; DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3"}}`)
+		if out := p.sh(t, "! python manage.py test --settings lite"); !strings.Contains(out, "Ran 1 test") || !strings.Contains(out, "needs PostgreSQL") {
+			t.Error(out)
+		}
+	})
+}
+
+func TestTheGuideForDjangoOnMySQL(t *testing.T) {
+	guide := section(t, "With Django")
+	guide = strings.Replace(guide, step.FindAllString(guide, -1)[1], step.FindString(section(t, "MySQL and MariaDB")), 1)
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		cfg := mysqltest.Database(t, f)
+		db := mysqltest.Open(t, cfg)
+		newProject(t, mysqltest.URL(cfg)).bill(t, guide, func() (ids string) {
+			must(0, db.QueryRowContext(t.Context(), "SELECT COALESCE(GROUP_CONCAT(order_id), '') FROM orders_invoice").Scan(&ids))
+			return ids
+		})
+	})
+}
+
+// pip installs the package from a git URL. It brings its types, schema and licence, and needs no other package.
 func TestInstallFromGit(t *testing.T) {
 	venv, repository := emptyEnvironment(t), t.TempDir()
 	must(0, os.CopyFS(filepath.Join(repository, "clients", "python"), os.DirFS(pyclient.Source(t))))
 	run(t, repository, []string{"GIT_CONFIG_GLOBAL=" + os.DevNull}, "sh", "-ec",
 		"git init -q; git add .; git -c user.name=test -c user.email=test@example.com commit -qm package")
-	from := regexp.MustCompile(`'git\+https://\S+(#\S+)'`).FindStringSubmatch(section(t, "Install"))
+	from := regexp.MustCompile(`'git\+file://\S+(#\S+)'`).FindStringSubmatch(section(t, "Install"))
 	python := filepath.Join(venv, "bin", "python")
 	pinned := "PIP_CONSTRAINT=" + must(filepath.Abs("../../internal/pyclient/requirements.txt")) // for the build
 	run(t, venv, []string{keepBytecode, pinned}, must(pypi.Pip(t.Context())), "--python", python, "--disable-pip-version-check", "install", "git+file://"+repository+from[1])
 	const look = `import importlib.metadata as m, postrider.aio, postrider._message as message
-print([d.name for d in m.distributions()], "postrider/py.typed" in map(str, m.files("postrider")), message.trace_headers())`
+print([d.name for d in m.distributions()], "postrider/py.typed" in map(str, m.files("postrider")), message.trace_headers())
+assert {"LICENSE", "schema.json", "0001_initial.py"} <= {file.name for file in m.files("postrider")}`
 	if got := run(t, venv, nil, python, "-c", look); got != "['postrider'] True {}\n" {
 		t.Errorf("the environment has %s", got)
 	}
