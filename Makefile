@@ -14,7 +14,7 @@ ARGS ?=#           for `make demo`
 BENCH_ARGS ?=#     for `make bench`: sections, then flags; -h lists them
 VERSION ?=#        for `make build`: overrides the version in program/internal/version
 
-MODULES := . examples/orders examples/stacks test bench
+MODULES := . clients/go examples/orders examples/stacks test bench
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.9.0
 
@@ -93,6 +93,7 @@ tidy: # that go mod tidy has nothing to change
 alone: # that the product builds without the workspace, as its users get it
 	GOWORK=off $(GO) build ./...
 	GOWORK=off $(GO) vet ./...
+	GOWORK=off $(GO) -C clients/go vet .
 
 .PHONY: compat
 compat: ## That programs written against a released Go API still compile

@@ -55,10 +55,12 @@ func TestTheJavaRecipesRun(t *testing.T) {
 
 func TestTheGoRecipeRuns(t *testing.T) {
 	dir := t.TempDir()
-	source := strings.Replace(blocksOf(t, "../../docs/guide/go-sql.md", "go")[0], "package events", "package main", 1)
+	command := []string{"go", "run", "-ldflags=-s", saveIn(t, dir, "main.go", textOf(t, "testdata/recipes/main.go"))}
+	for i, source := range blocksOf(t, "../../docs/guide/go-sql.md", "go") {
+		command = append(command, saveIn(t, dir, fmt.Sprintf("page%d.go", i), strings.Replace(source, "package shop", "package main", 1)))
+	}
 	tryRecipe(t, map[string]string{"go": "order.created"}, func(db, payload string) {
-		runIn(t, ".", []string{"DATABASE_URL=" + db}, "go", "run", "-ldflags=-s",
-			saveIn(t, dir, "page.go", source), saveIn(t, dir, "main.go", textOf(t, "testdata/recipes/main.go")), payload)
+		runIn(t, ".", []string{"DATABASE_URL=" + db}, append(command, payload)...)
 	})
 }
 
@@ -104,7 +106,7 @@ func tryRecipe(t *testing.T, types map[string]string, run func(db, payload strin
 	}
 }
 
-// After each `go get` of the guide, the code below it builds in an empty module.
+// After each `go get` of a store, the code below it builds in an empty module. test/clients/go installs the client.
 func TestGoGetIsEnough(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -115,7 +117,7 @@ func TestGoGetIsEnough(t *testing.T) {
 	imports, _, _ := strings.Cut(whole, "\n)\n")
 	seen := 0
 	for _, page := range guide(t) {
-		for _, m := range regexp.MustCompile("(?s)`(go get github[^`]+)`.*?```go\n(.*?)```").FindAllStringSubmatch(textOf(t, page), -1) {
+		for _, m := range regexp.MustCompile("(?s)`(go get github[^`]+/store/[^`]+)`.*?```go\n(.*?)```").FindAllStringSubmatch(textOf(t, page), -1) {
 			seen++
 			if !strings.HasPrefix(m[2], "package ") {
 				m[2] = imports + "\n)\n" + m[2]
@@ -128,8 +130,8 @@ func TestGoGetIsEnough(t *testing.T) {
 			runIn(t, dir, offline, "go", "build", ".")
 		}
 	}
-	if seen < 2 {
-		t.Errorf("only %d commands were tried", seen)
+	if seen == 0 {
+		t.Error("no command was tried")
 	}
 }
 

@@ -69,6 +69,8 @@ var parts = map[string]part{
 	"program/internal/texts":      {adapter: true, ours: []string{"admin", "config", "internal", "internal/text/admintext", "program/internal/routeguard"}},
 	"program/internal/verify":     {adapter: true, ours: []string{"admin", "internal", "outbox"}},
 
+	"clients/go": {plain: true},
+
 	"cmd":      {wires: true},
 	"examples": {wires: true},
 	"bench":    {wires: true},
@@ -123,7 +125,7 @@ const servers = "internal/servers/pgserver"
 var only = []string{
 	"/kumo", "ncruces/go-sqlite3", "watermill", "riverqueue/", "pgoutbox", "chromedp", "blevesearch", "toxiproxy",
 	"nats-server", "kfake", "miniredis", "testcontainers", "mailpit", "dynalite", "goaws",
-	"entgo.io/", "gorm.io/", "jmoiron/sqlx", "uptrace/bun",
+	"entgo.io/", "gorm.io/", "jmoiron/sqlx", "uptrace/bun", Module + "/clients/go",
 }
 
 // Check returns the violations of the import rules, in sorted order.

@@ -4,59 +4,26 @@ package main
 
 import (
 	"context"
-	"database/sql"
-	"log"
 	"os"
-	"strings"
 
-	_ "github.com/jackc/pgx/v5/stdlib"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 )
 
 func main() {
 	ctx := context.Background()
-	db := value(sql.Open("pgx", os.Getenv("DATABASE_URL")))
-
-	tx := value(db.Begin())
-	check(LockKeys(ctx, tx, "a", `b,"c`))
-	for _, key := range []string{"a", `b,"c`} {
-		other := value(db.Begin())
-		value(other.Exec(`SET LOCAL lock_timeout = 1`))
-		fails("lock timeout", LockKeys(ctx, other, key))
-		_ = other.Rollback()
+	pool, err := pgxpool.New(ctx, os.Getenv("DATABASE_URL"))
+	check(err)
+	payload, err := os.ReadFile(os.Args[1])
+	check(err)
+	check(PlaceOrder(ctx, pool, "go", payload))
+	for _, order := range []string{"once", "twice"} {
+		check(Invoice(ctx, stdlib.OpenDBFromPool(pool), "019ad3f2-7c1e-7eef-9d7b-2f6a4c1e8b90", order))
 	}
-	id := value(Enqueue(ctx, tx, "orders", "go", "order.created", value(os.ReadFile(os.Args[1]))))
-	check(tx.Commit())
-	_, err := Enqueue(ctx, tx, "orders", "outside", "", []byte("{}"))
-	fails("already been committed", err)
-
-	tx = value(db.Begin())
-	value(Enqueue(ctx, tx, "orders", "rolled back", "", []byte("{}")))
-	check(tx.Rollback())
-
-	bill := func(order any) error {
-		return Once(ctx, db, "billing", id, func(tx *sql.Tx) error {
-			_, err := tx.Exec(`INSERT INTO invoices VALUES ($1)`, order)
-			return err
-		})
-	}
-	fails("not-null", bill(nil))
-	check(bill("once"))
-	check(bill("twice"))
 }
 
 func check(err error) {
 	if err != nil {
 		panic(err)
-	}
-}
-
-func value[T any](v T, err error) T {
-	check(err)
-	return v
-}
-
-func fails(words string, err error) {
-	if err == nil || !strings.Contains(err.Error(), words) {
-		log.Fatalf("got %v, want %s", err, words)
 	}
 }
