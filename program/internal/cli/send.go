@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
+	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/outbox"
@@ -75,25 +75,29 @@ func (s *sendCommand) Run(p *process, ctx context.Context, k *kong.Context) erro
 		return err
 	}
 	defer func() { _ = db.Close() }() // the commit alone decides the result
-	if err := db.Enqueue(ctx, msgs); err != nil {
-		return sendError(c, err, msgs)
+	if err := db.Enqueue(ctx, msgs.eachPage); err != nil {
+		return sendError(c, err, msgs.firstID)
 	}
-	var ids strings.Builder
-	for i := range msgs {
-		ids.WriteString(msgs[i].ID.String() + "\n")
-	}
-	if _, err := io.WriteString(p.Stdout, ids.String()); err != nil {
+	err = msgs.eachPage(func(page []outbox.Message) error {
+		var ids strings.Builder
+		for i := range page {
+			ids.WriteString(page[i].ID.String() + "\n")
+		}
+		_, err := io.WriteString(p.Stdout, ids.String())
+		return err
+	})
+	if err != nil {
 		return fmt.Errorf("all messages are enqueued, but their ids cannot be printed: %w", err)
 	}
 	return nil
 }
 
 // sendError says whether anything was enqueued, and what to do.
-func sendError(c *config.Config, err error, msgs []outbox.Message) error {
+func sendError(c *config.Config, err error, firstID uuid.UUID) error {
 	next := "nothing was enqueued"
 	switch {
-	case errors.Is(err, database.ErrInDoubt) && len(msgs) > 0:
-		next = c.Command("show " + msgs[0].ID.String() + "    # if it exists, all messages are enqueued; otherwise none")
+	case errors.Is(err, database.ErrInDoubt) && firstID != uuid.Nil:
+		next = c.Command("show " + firstID.String() + "    # if it exists, all messages are enqueued; otherwise none")
 	case databases.IsDenied(err):
 		next += ". This command needs the role postrider_writer: see " + databases.Manual(c)
 	default:
@@ -105,7 +109,7 @@ func sendError(c *config.Config, err error, msgs []outbox.Message) error {
 }
 
 // messages reads and checks all messages, and gives each an id.
-func (s *sendCommand) messages(p *process) ([]outbox.Message, error) {
+func (s *sendCommand) messages(p *process) (*spool, error) {
 	d := draft{
 		Message: outbox.Message{Topic: s.Topic, Key: s.Key, Type: s.Type, ContentType: s.ContentType, Headers: map[string]string{}},
 		id:      s.ID, notBefore: s.NotBefore, expires: s.Expires,
@@ -117,58 +121,32 @@ func (s *sendCommand) messages(p *process) ([]outbox.Message, error) {
 		}
 		d.Headers[name] = value
 	}
-	var err error
+	msgs := new(spool)
 	switch {
 	case s.Lines != "" && s.ID != "":
 		return nil, errors.New("--id would give all lines the same id: write an id into each line")
 	case s.Lines != "":
-		data, err := readInput(p, s.Lines, maxLines)
-		if err != nil {
-			return nil, err
-		}
-		msgs, err := parseLines(data, d, time.Now())
-		if err != nil {
-			return nil, fmt.Errorf("%s %w", inputName(s.Lines), err)
-		}
-		return msgs, nil
+		return msgs, readInput(p, s.Lines, maxLines, func(in io.Reader) error { return parseLines(in, d, time.Now(), msgs.add) })
 	case s.Topic == "":
 		return nil, errors.New("the topic is missing: add --topic, such as --topic orders")
 	case s.Payload != nil:
 		d.Payload = []byte(*s.Payload)
 	case s.PayloadFile != "":
-		if d.Payload, err = readInput(p, s.PayloadFile, outbox.MaxLargePayload); err != nil {
+		err := readInput(p, s.PayloadFile, outbox.MaxLargePayload, func(in io.Reader) (err error) {
+			if d.Payload, err = io.ReadAll(in); err != nil {
+				return fmt.Errorf("cannot be read: %w", err)
+			}
+			return nil
+		})
+		if err != nil {
 			return nil, err
 		}
 	default:
 		return nil, errors.New("the payload is missing: add --payload, --payload-file or --lines")
 	}
 	m, err := d.finish(time.Now())
-	return []outbox.Message{m}, err
-}
-
-func inputName(file string) string {
-	if file == "-" {
-		return "standard input"
+	if err != nil {
+		return nil, err
 	}
-	return file
-}
-
-// readInput reads a file, or standard input, to its end.
-func readInput(p *process, file string, limit int64) ([]byte, error) {
-	in := p.Stdin
-	if file != "-" {
-		f, err := os.Open(file)
-		if err != nil {
-			return nil, err
-		}
-		defer func() { _ = f.Close() }() // nothing was written
-		in = f
-	} else if p.Terminal {
-		fmt.Fprintln(p.Stderr, "reading standard input: end it with ctrl-D")
-	}
-	data, err := io.ReadAll(io.LimitReader(in, limit+1))
-	if err == nil && int64(len(data)) > limit {
-		err = fmt.Errorf("%s has more than %s: divide it", inputName(file), texts.MiB(limit))
-	}
-	return data, err
+	return msgs, msgs.add(m)
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -13,28 +14,35 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
 )
 
 // parseLines reads JSON objects, one for each message. An object may span several lines, as jq
 // prints it. defaults has the values of the flags. The error continues the name of the input.
-func parseLines(data []byte, defaults draft, now time.Time) ([]outbox.Message, error) {
-	text, err := clean.Text(data)
+func parseLines(in io.Reader, defaults draft, now time.Time, add func(outbox.Message) error) error {
+	window, err := newTextWindow(in)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	text = clean.Trim("." + text)[1:] // only the end, so that lines keep their numbers
-	var msgs []outbox.Message
-	for rest := clean.Trim(text); rest != ""; rest = clean.Trim(rest) {
-		m, size, err := parseLine(rest, defaults, now)
-		if err != nil {
-			before := text[:len(text)-len(rest)]
-			return nil, fmt.Errorf("has a mistake in line %d: %w", 1+max(strings.Count(before, "\n"), strings.Count(before, "\r")), err)
+	for {
+		if err := window.skipSpace(); err != nil || window.text == "" {
+			return err
 		}
-		msgs, rest = append(msgs, m), rest[size:]
+		m, size, err := parseLine(window.text, defaults, now)
+		if errors.Is(err, io.ErrUnexpectedEOF) && !window.complete {
+			if err := window.grow(); err != nil {
+				return err
+			}
+			continue
+		}
+		if err != nil {
+			return fmt.Errorf("has a mistake in line %d: %w", window.line(), err)
+		}
+		if err := add(m); err != nil {
+			return fmt.Errorf("cannot be buffered: %w", err)
+		}
+		window.advance(size)
 	}
-	return msgs, nil
 }
 
 // parseLine reads the message at the start of text, and returns how many bytes it has there.

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -201,9 +203,14 @@ func TestLinesAsPeopleSaveThem(t *testing.T) {
 	for name, text := range map[string]string{
 		"plain": plain, "CRLF": crlf, "byte order mark": "\ufeff" + plain, "UTF-16LE": little.String(), "UTF-16BE": big.String(),
 		"blank lines": "\n" + strings.ReplaceAll(plain, "\n", " \n\t\n"), "no last newline": strings.TrimSpace(plain),
-		"joined files": strings.ReplaceAll(plain, "\n", "\n\ufeff"),
+		"joined files":                 strings.ReplaceAll(plain, "\n", "\n\ufeff"),
+		"a character across two reads": strings.Repeat(" ", minWindow-1) + "\ufeff" + plain,
 	} {
-		got, err := parseLines([]byte(text), draft{Message: outbox.Message{Topic: "flag", Headers: map[string]string{"f": "1"}}}, time.Now())
+		var got []outbox.Message
+		err := parseLines(strings.NewReader(text), draft{Message: outbox.Message{Topic: "flag", Headers: map[string]string{"f": "1"}}}, time.Now(), func(m outbox.Message) error {
+			got = append(got, m)
+			return nil
+		})
 		same := func(a, b outbox.Message) bool { b.ID = a.ID; return reflect.DeepEqual(a, b) }
 		if err != nil || !slices.EqualFunc(got, want, same) {
 			t.Errorf("%s: %v, %.80v", name, err, got)
@@ -220,5 +227,57 @@ func TestSendSaysWhenTheCommitIsInDoubt(t *testing.T) {
 	code, out, said := postrider("", "send", "--db", db, "--topic", "a", "--payload", "1", "--id", id)
 	if code != advice.ExitFinding || out != "" || !strings.Contains(said, "postrider show "+id) {
 		t.Errorf("exit %d: %s%s", code, out, said)
+	}
+}
+
+func TestSendHoldsLessThanItsInput(t *testing.T) {
+	const count = 20_000
+	var input strings.Builder
+	for i := range count {
+		fmt.Fprintf(&input, `{"topic":"orders","key":%d,"type":"order.created","headers":{"tenant":"7"},"not_before":"2020-01-02T03:04:05Z","payload":[%[1]d]}`+"\n", i)
+	}
+	liveHeap := func() int {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	read := func(text string) (*spool, error) {
+		return (&sendCommand{Lines: "-"}).messages(&process{Stdin: strings.NewReader(text)})
+	}
+	before := liveHeap()
+	msgs, err := read(input.String())
+	const compressor = 2 << 20
+	if held := liveHeap() - before; err != nil || held > input.Len()+compressor {
+		t.Fatalf("%d bytes for an input of %d: %v", held, input.Len(), err)
+	}
+	n := 0
+	err = msgs.eachPage(func(page []outbox.Message) error {
+		for _, m := range page {
+			if m.Key != fmt.Sprint(n) || string(m.Payload) != "["+m.Key+"]" || m.Headers["tenant"] != "7" || m.NotBefore.Unix() != 1577934245 || !m.Expires.IsZero() || m.ID.Version() != 7 {
+				return fmt.Errorf("the next is %+v", m)
+			}
+			n++
+		}
+		return nil
+	})
+	if err != nil || n != count {
+		t.Errorf("%d messages: %v", n, err)
+	}
+	cut := input.String()[:3*minWindow] + "{"
+	if _, err := read(cut); !strings.Contains(fmt.Sprint(err), fmt.Sprintf("line %d:", 1+strings.Count(cut, "\n"))) {
+		t.Errorf("truncated input: %v", err)
+	}
+}
+
+func TestSendRefusesInputAboveTheLimit(t *testing.T) {
+	const line = `{"topic":"a","payload":1}`
+	for input, refused := range map[string]bool{line: false, line + "\n" + line: true} {
+		err := readInput(&process{Stdin: strings.NewReader(input)}, "-", int64(len(line)), func(in io.Reader) error {
+			return parseLines(in, draft{}, time.Now(), new(spool).add)
+		})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "has more than") {
+			t.Errorf("%q: %v", input, err)
+		}
 	}
 }

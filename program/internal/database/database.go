@@ -36,7 +36,7 @@ type Database interface {
 	Admin(ctx context.Context, write bool) (admin.Store, error)
 	// Enqueue writes valid messages in one transaction, with only the privileges of a writer. After
 	// an error nothing is enqueued, unless it wraps ErrInDoubt.
-	Enqueue(ctx context.Context, msgs []outbox.Message) error
+	Enqueue(ctx context.Context, pages Pages) error
 	// Read reads new messages, with only the privileges of a viewer. Call Admin first.
 	tail.Source
 	// Handled returns those of the messages that the inbox has for the consumer, each with the time
@@ -125,3 +125,6 @@ const (
 	ReadOnly                     // the session may not write
 	Unreachable                  // a connect has failed
 )
+
+// Pages calls use with each page of messages in order, and stops at the first error.
+type Pages func(use func([]outbox.Message) error) error

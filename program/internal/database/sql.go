@@ -13,13 +13,14 @@ import (
 )
 
 // EnqueueSQL does the work of Database.Enqueue with database/sql.
-func EnqueueSQL(ctx context.Context, db *sql.DB, inserter outbox.Inserter[*sql.Tx], msgs []outbox.Message) error {
+func EnqueueSQL(ctx context.Context, db *sql.DB, inserter outbox.Inserter[*sql.Tx], pages Pages) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = tx.Rollback() }() // closing the connection rolls back, too
-	if err := outbox.NewWriter(inserter).WithLargePayloads().Enqueue(ctx, tx, msgs...); err != nil {
+	writer := outbox.NewWriter(inserter).WithLargePayloads()
+	if err := pages(func(page []outbox.Message) error { return writer.Enqueue(ctx, tx, page...) }); err != nil {
 		return err
 	}
 	if err := tx.Commit(); err != nil {

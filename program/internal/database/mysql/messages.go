@@ -8,17 +8,16 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
-func (s *server) Enqueue(ctx context.Context, msgs []outbox.Message) error {
+func (s *server) Enqueue(ctx context.Context, pages database.Pages) error {
 	if err := s.Primary(ctx); err != nil {
 		return err
 	}
-	return database.EnqueueSQL(ctx, s.pool, mysqlstore.SQL{}, msgs)
+	return database.EnqueueSQL(ctx, s.pool, mysqlstore.SQL{}, pages)
 }
 
 const handledSQL = "SELECT id, timestampdiff(MICROSECOND, '1970-01-01', handled_at) FROM postrider_inbox FORCE INDEX (PRIMARY)"

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -15,18 +14,12 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// enqueuePage is the number of messages in one request. The server ends the transaction if the
-// client needs too long to prepare the next request.
-const enqueuePage = 200
-
-func (p *DB) Enqueue(ctx context.Context, msgs []outbox.Message) error {
+func (p *DB) Enqueue(ctx context.Context, pages database.Pages) error {
 	writer := outbox.NewWriter(pgstore.Pgx{Schema: p.Schema}).WithLargePayloads()
 	committing := false
 	err := pgtx.Run(ctx, p.Pool, pgtx.Write, pgtx.Patience, func(tx pgx.Tx) error {
-		for page := range slices.Chunk(msgs, enqueuePage) {
-			if err := writer.Enqueue(ctx, tx, page...); err != nil {
-				return err
-			}
+		if err := pages(func(page []outbox.Message) error { return writer.Enqueue(ctx, tx, page...) }); err != nil {
+			return err
 		}
 		committing = true
 		return nil

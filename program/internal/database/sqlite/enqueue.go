@@ -3,12 +3,11 @@ package sqlite
 import (
 	"context"
 
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
-func (s *sqlite) Enqueue(ctx context.Context, msgs []outbox.Message) error {
+func (s *sqlite) Enqueue(ctx context.Context, pages database.Pages) error {
 	status, err := s.Status(ctx)
 	if err != nil {
 		return err
@@ -19,5 +18,5 @@ func (s *sqlite) Enqueue(ctx context.Context, msgs []outbox.Message) error {
 	if _, err := s.Admin(ctx, true); err != nil { // opens s.write
 		return err
 	}
-	return database.EnqueueSQL(ctx, s.write, sqlitestore.SQL{}, msgs)
+	return database.EnqueueSQL(ctx, s.write, sqlitestore.SQL{}, pages)
 }
