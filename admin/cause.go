@@ -17,9 +17,10 @@ const causeBytes = 6
 const mostCauseText = 120
 
 // Cause returns a short name for the reason of the last error. Errors have the same Cause if they
-// have the same class, and their texts differ only in ids and numbers.
+// have the same class, and their texts differ only in ids, numbers, email addresses and the values
+// that violate a key constraint.
 func (s *Standing) Cause() string {
-	sum := sha256.Sum256([]byte(s.Class + "\n" + withoutNumbers(s.Error)))
+	sum := sha256.Sum256([]byte(s.Class + "\n" + withoutValues(s.Error)))
 	return hex.EncodeToString(sum[:causeBytes])
 }
 
@@ -27,15 +28,46 @@ func isCause(text string) bool {
 	return len(text) == 2*causeBytes && strings.Trim(text, "0123456789abcdef") == ""
 }
 
-// groupText is like withoutNumbers, but keeps an HTTP status that is followed by its name. All errors
+// groupText is like withoutValues, but keeps an HTTP status that is followed by its name. All errors
 // of a cause have that name, and so the same status.
 func groupText(text string) string {
 	const answered = " answered "
 	before, after, _ := strings.Cut(text, answered)
 	if len(after) < 5 || strings.Trim(after[:3], "0123456789") != "" || after[3] != ' ' || after[4] < 'A' || after[4] > 'Z' {
-		return withoutNumbers(text)
+		return withoutValues(text)
 	}
-	return withoutNumbers(before) + answered + after[:3] + withoutNumbers(after[3:])
+	return withoutValues(before) + answered + after[:3] + withoutValues(after[3:])
+}
+
+// valuePatterns find values that need not contain a digit. Their groups are the text around the value.
+// Most errors lack the marker, which spares them the slower pattern.
+var valuePatterns = []struct {
+	marker  string
+	pattern *regexp.Regexp
+}{
+	{"@", emailAddress},
+	{"%40", emailAddress},
+	{")=(", regexp.MustCompile(`(\)=\().*?(\) (?:already exists|is not present|is still referenced))`)}, // PostgreSQL
+	{"Duplicate entry", regexp.MustCompile(`(Duplicate entry ').*?(' for key)`)},                        // MySQL
+}
+
+// emailAddress also matches a URL's user and host from their "://", which tells them apart.
+var emailAddress = regexp.MustCompile(`://[^\s/@"?]*@|[\pL\pN._%+-]+(?:'[\pL\pN._%+-]+)*(?:@|%40)[\pL\pN-]+(?:\.[\pL\pN-]+)*`)
+
+// withoutValues replaces what differs from message to message by "#".
+func withoutValues(text string) string {
+	for _, v := range valuePatterns {
+		if !strings.Contains(text, v.marker) {
+			continue
+		}
+		text = v.pattern.ReplaceAllStringFunc(text, func(found string) string {
+			if strings.HasPrefix(found, "://") { // another host is another cause
+				return found
+			}
+			return v.pattern.ReplaceAllString(found, "${1}#${2}")
+		})
+	}
+	return withoutNumbers(text)
 }
 
 // withoutNumbers replaces the numbers and ids in a text by "#".

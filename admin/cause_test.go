@@ -1,6 +1,9 @@
 package admin
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 var errorTexts = map[string]string{
 	"": "",
@@ -54,6 +57,26 @@ func TestCauseInWords(t *testing.T) {
 		g := Group{Text: groupText(text)}
 		if got := [2]string{g.Title(), causeText(text)}; got != want {
 			t.Errorf("%q becomes %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestOneFailureIsOneCause(t *testing.T) {
+	addresses := []string{"anna@example.com", "o'brien+shop@mail.example.org", "jörg_7@büro.example", "bob%40example.net"}
+	names := []string{"anna", "Bob (sales)", "o'brien"}
+	for form, values := range map[string][]string{
+		`https://shop.example/hook: the receiver answered 422 Unprocessable Entity: "no mailbox '#'."`: addresses,
+		`kafka://relay@kafka.example/orders: to=<#>`:                                                   addresses,
+		`Key (name)=(#) already exists.`:                                                               names,
+		`Duplicate entry '#' for key 'users.name'`:                                                     names,
+	} {
+		c := groupCounter{index: map[groupKey]int{}}
+		for _, value := range values {
+			var m Item
+			m.Error = strings.Replace(form, "#", value, 1)
+			if c.add(&m); len(c.all.Groups) != 1 || c.all.Groups[0].Text != form || c.all.Groups[0].Cause != m.Cause() {
+				t.Fatalf("after %q: %+v", m.Error, c.all.Groups)
+			}
 		}
 	}
 }

@@ -27,6 +27,7 @@ const (
 
 	KindDuplicate Kind = "duplicate" // two routes send a topic to the same destination
 	KindFairness  Kind = "fairness"  // a relay cannot set more of a backlog aside
+	KindInbox     Kind = "inbox"     // a consumer's transaction holds an inbox record for long
 )
 
 // Finding is a fact about a store that an operator should know.

@@ -19,9 +19,6 @@ const PausedByAdopt = "postrider adopt"
 func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Finding) {
 	add := func(kind Kind, bad bool, format string, args ...any) {
 		all = append(all, Finding{Kind: kind, Bad: bad, Text: fmt.Sprintf(format, args...), Since: r.since(kind)})
-		if kind == KindFailed || kind == KindRetrying {
-			all[len(all)-1].Error = r.LastError
-		}
 		if kind == KindOrphaned {
 			all[len(all)-1].Next = r.howToStart()
 		}
@@ -73,21 +70,22 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		add(KindMixed, true, "its relays take different topics, so each skips what the others take: %s", relays)
 	}
 	if n, more := r.Count(outbox.StateFailed); n > 0 {
-		text := messages(n, more) + " failed"
+		text, lastError := messages(n, more)+" failed", r.lastErrorOf(outbox.StateFailed)
 		if b, more := r.Count(outbox.StateBlocked); b > 0 {
 			text += ", " + messages(b, more) + " blocked"
 		}
-		add(KindFailed, true, "%s; the latest error: %s", text, orUnknown(r.LastError))
-		if route := shellword.Quote(r.Name); r.LastError == coverage.DroppedError {
+		add(KindFailed, true, "%s; the latest error: %s", text, orUnknown(lastError))
+		all[len(all)-1].Error = lastError
+		if route := shellword.Quote(r.Name); lastError == coverage.DroppedError {
 			all[len(all)-1].Next = "postrider retry --route " + route + "    # after you have added the topic again\n" +
-				"postrider discard --route " + route + " --state failed --cause " + (&Standing{Error: r.LastError}).Cause() + "    # if nobody needs them, or another route has sent them"
+				"postrider discard --route " + route + " --state failed --cause " + (&Standing{Error: lastError}).Cause() + "    # if nobody needs them, or another route has sent them"
 		}
 	}
 	if n, more := r.Count(outbox.StateRetrying); n > 0 {
-		text := messages(n, more) + " refused"
-		if strings.Contains(r.LastError, "snoozed for ") { // see outbox.Snooze
+		text, lastError := messages(n, more)+" refused", r.lastErrorOf(outbox.StateRetrying)
+		if strings.Contains(lastError, "snoozed for ") { // see outbox.Snooze
 			text = messages(n, more) + " snoozed or refused"
-		} else if r.LastError == "" && Age(r.oldest(outbox.StateRetrying), now) > maxAge {
+		} else if lastError == "" && Age(r.oldest(outbox.StateRetrying), now) > maxAge {
 			text = messages(n, more) + " retried by an operator or refused"
 		}
 		if !r.Orphaned && !r.Paused {
@@ -98,11 +96,27 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		}
 		age := Age(r.oldest(outbox.StateRetrying), now)
 		if age > maxAge {
-			text += ", the oldest enqueued " + Short(age) + " ago"
+			text += ", the oldest waiting for " + Short(age)
 		}
-		add(KindRetrying, age > maxAge, "%s; the latest error: %s", text, orUnknown(r.LastError))
+		add(KindRetrying, age > maxAge, "%s; the latest error: %s", text, orUnknown(lastError))
+		all[len(all)-1].Error = lastError
 	}
 	return all
+}
+
+// lastErrorOf returns the route's last error if the store gives none by state.
+func (r *RouteStatus) lastErrorOf(state outbox.State) string {
+	fallback := r.LastError
+	for _, c := range r.Parked {
+		if c.LastError == "" {
+			continue
+		}
+		if c.State == state {
+			return c.LastError
+		}
+		fallback = ""
+	}
+	return fallback
 }
 
 // runsHandler reports whether the route's destination is a handler in the relay's program.

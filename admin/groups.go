@@ -20,7 +20,7 @@ type Group struct {
 	// Cause is the value for Filter.Cause. See Standing.Cause.
 	Cause string `json:"cause"`
 	Class string `json:"class,omitempty"`
-	// Text is the error, with "#" for ids and numbers. An HTTP status stays.
+	// Text is the error, with "#" for ids, numbers and other values. An HTTP status stays.
 	Text  string `json:"text"`
 	Count int64  `json:"count"`
 	// First and Last are when the first and the last message got the state.
@@ -89,7 +89,7 @@ type groupCounter struct {
 
 func (c *groupCounter) add(m *Item) {
 	c.all.Messages++
-	key := groupKey{m.Route, m.State, m.Class, withoutNumbers(m.Error)}
+	key := groupKey{m.Route, m.State, m.Class, withoutValues(m.Error)}
 	i, known := c.index[key]
 	if !known {
 		if i = len(c.index); i == MaxGroups {

@@ -252,8 +252,12 @@ type StateCount struct {
 	Count int64        `json:"count"`
 	// AtLeast means that there are more messages than Count says.
 	AtLeast bool `json:"at_least,omitempty"`
-	// Oldest is when the message with the lowest number was enqueued.
+	// Oldest is when the oldest message was enqueued, among those with the lowest numbers. A message that
+	// was scheduled counts from when it became due.
 	Oldest time.Time `json:"oldest_at,omitzero"`
+	// LastError and LastErrorAt are like those of the route, for its failed or its retrying messages alone.
+	LastError   string    `json:"-"`
+	LastErrorAt time.Time `json:"-"`
 }
 
 // Count returns how many messages of a state are parked. atLeast means that there are more.

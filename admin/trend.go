@@ -15,7 +15,7 @@ type Trend struct {
 	// and 0 if it hardly changes.
 	PerSecond float64 `json:"per_second"`
 	// SecondsLeft is about when the backlog will be gone, at this pace. It is 0 unless the route is
-	// catching up: its relays send, the backlog shrinks, and its oldest part is not left behind.
+	// catching up: its relays send, the backlog shrinks, and neither its oldest part nor a hot key is left behind.
 	SecondsLeft int64 `json:"seconds_left,omitempty"`
 }
 
@@ -29,10 +29,14 @@ const (
 	slowTrend, slowRate = 6 * time.Second, 2
 	// steadyShare is the share of a route's traffic below which a change of its backlog is noise.
 	steadyShare = 0.05
+	// hotShare is the share of a backlog from which one key can decide how long it takes.
+	hotShare = 0.05
+	// reportNoise is the factor by which a key's pace can be off, because relays count only every 2 seconds.
+	reportNoise = 1.5
 )
 
 // StatusWithTrends is like Status. But if relays work on a backlog, it looks again after 2 seconds,
-// or after 6 if they send slowly. It returns that Status with its trends.
+// or after 6 if they send slowly or have a hot key. It returns that Status with its trends.
 func (a *Admin) StatusWithTrends(ctx context.Context, o StatusOptions) (Status, error) {
 	first, err := a.Status(ctx, o)
 	if err != nil || !slices.ContainsFunc(first.Routes, func(r RouteStatus) bool { return r.hasBacklog(first.At) && r.sends() }) {
@@ -43,7 +47,7 @@ func (a *Admin) StatusWithTrends(ctx context.Context, o StatusOptions) (Status, 
 	}
 	pause := shortestTrend
 	if slices.ContainsFunc(first.Routes, func(r RouteStatus) bool {
-		return r.hasBacklog(first.At) && r.sends() && r.rate() > 0 && r.rate() < slowRate
+		return r.hasBacklog(first.At) && r.sends() && (r.rate() > 0 && r.rate() < slowRate || len(first.hotKeys(&r)) > 0)
 	}) {
 		pause = slowTrend
 	}
@@ -71,7 +75,38 @@ func (s *Status) SetTrends(earlier ...*Status) {
 			}
 			if passed := s.At.Sub(look.At); passed >= shortestTrend {
 				r.Trend = r.trendSince(before, passed)
+				r.Trend.waitForKeys(s.hotKeys(r), look.reportedKeys(r.Name), passed)
 			}
+		}
+	}
+}
+
+func (s *Status) reportedKeys(route string) []BacklogEntry {
+	if i := slices.IndexFunc(s.Backlogs, func(b Backlog) bool { return b.Route == route }); i >= 0 {
+		return s.Backlogs[i].Keys
+	}
+	return nil
+}
+
+func (s *Status) hotKeys(r *RouteStatus) []BacklogEntry {
+	return slices.DeleteFunc(slices.Clone(s.reportedKeys(r.Name)), func(key BacklogEntry) bool {
+		return float64(key.Messages) < hotShare*float64(r.Pending)
+	})
+}
+
+// waitForKeys extends the estimate to that of the slowest hot key: its messages go in order, so it
+// gains nothing when the others are done. A key without a known pace leaves no estimate.
+func (t *Trend) waitForKeys(hot, before []BacklogEntry, passed time.Duration) {
+	atRoutePace := float64(t.SecondsLeft)
+	for _, key := range hot {
+		i := slices.IndexFunc(before, func(e BacklogEntry) bool { return e.Name == key.Name })
+		if atRoutePace == 0 || i < 0 || before[i].Messages <= key.Messages {
+			t.SecondsLeft = 0
+			return
+		}
+		left := passed.Seconds() * float64(key.Messages) / float64(before[i].Messages-key.Messages)
+		if left > reportNoise*atRoutePace {
+			t.SecondsLeft = max(t.SecondsLeft, roughly(left))
 		}
 	}
 }

@@ -121,3 +121,26 @@ func TestASlowRouteIsWatchedLonger(t *testing.T) {
 		}
 	})
 }
+
+// At the route's pace, the backlog takes 190 seconds.
+func TestAHotKeyDecidesTheEstimate(t *testing.T) {
+	withKey := func(s *admin.Status, n int64) *admin.Status {
+		if n > 0 {
+			s.Backlogs = []admin.Backlog{{Route: "orders", Keys: []admin.BacklogEntry{{Name: "k", Messages: n}}}}
+		}
+		return s
+	}
+	for name, c := range map[string]struct{ before, now, want int64 }{
+		"slower than the rest": {6050, 6000, 1200},
+		"the whole backlog":    {20_000, 19_000, 190},
+		"not shrinking":        {6000, 6000, 0},
+		"newly reported":       {0, 6000, 0},
+		"one of many":          {200, 200, 190},
+	} {
+		now := withKey(lookAt(10, 500, 500), c.now)
+		now.SetTrends(withKey(lookAt(0, 0, 0), c.before))
+		if got := now.Routes[0].Trend.SecondsLeft; got != c.want {
+			t.Errorf("%s: %d seconds, want %d", name, got, c.want)
+		}
+	}
+}

@@ -114,6 +114,39 @@ func adminStatusTests[Tx any]() []storeTest[Tx] {
 				r.tb.Errorf("at the end: %+v", s)
 			}
 		}},
+		{name: "each finding has its own error and start", run: func(r *storeRig[Tx]) {
+			reminder := message("", "reminder")
+			reminder.NotBefore = r.now().Add(200 * time.Millisecond).Truncate(time.Millisecond)
+			r.enqueue(reminder, message("", "b"), message("", "c"))
+			for !r.now().After(reminder.NotBefore) {
+				time.Sleep(10 * time.Millisecond)
+			}
+			lease := r.acquire()
+			got := r.take(lease, 3)
+			slices.SortFunc(got, func(a, b relay.Delivery) int { return strings.Compare(a.Message.Type, b.Message.Type) })
+			r.settle(lease, retrying(got[2], time.Hour), failed(got[0]))
+			finding := func(kind admin.Kind) admin.Finding {
+				s := r.status()
+				for _, f := range s.Findings(time.Hour) {
+					if f.Kind == kind {
+						return f
+					}
+				}
+				return admin.Finding{}
+			}
+			for kind, want := range map[admin.Kind]string{admin.KindFailed: "too large for the broker", admin.KindRetrying: "the broker refused it"} {
+				if f := finding(kind); f.Error != want || !strings.HasSuffix(f.Text, want) {
+					r.tb.Errorf("%s: %+v, want the error %q", kind, f, want)
+				}
+			}
+			if since := finding(admin.KindRetrying).Since; since.Before(reminder.NotBefore) {
+				r.tb.Errorf("due at %v, but retrying since %v", reminder.NotBefore, since)
+			}
+			r.settle(lease, retrying(got[1], time.Hour))
+			if since := finding(admin.KindRetrying).Since; since.After(got[1].Message.CreatedAt) {
+				r.tb.Errorf("the reminder hides a message of %v: retrying since %v", got[1].Message.CreatedAt, since)
+			}
+		}},
 		{name: "what was set aside and is due", run: func(r *storeRig[Tx]) {
 			r.enqueue(message("", "a"), message("", "b"), message("", "c"))
 			lease := r.acquire()

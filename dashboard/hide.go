@@ -107,6 +107,9 @@ func (s hidingStore) Status(ctx context.Context, o admin.StatusOptions) (admin.S
 	for i := range status.Routes {
 		r := &status.Routes[i]
 		hideAnswer(&r.LastError)
+		for j := range r.Parked {
+			hideAnswer(&r.Parked[j].LastError)
+		}
 		for j := range r.Troubles {
 			hideAnswer(&r.Troubles[j].Error)
 		}

@@ -56,6 +56,7 @@ var wordings = map[admin.Kind][2]string{
 	"dropped":         {"Route NAME has scheduled messages of a removed topic", ""},
 	"unchecked":       {"Older messages are not checked yet", ""},
 	"unrecorded":      {"Route NAME has messages of unknown state", ""},
+	admin.KindInbox:   {"A consumer is slow or frozen", ""},
 	"snapshot":        {"An old snapshot keeps deleted rows", ""},
 	"slot":            {"A replication slot fills the database's disk", ""},
 	admin.KindUnknown: {"The database is too slow for some metrics", "They show as “?”. Find out what slows the database down."},

@@ -135,12 +135,21 @@ func (c *cursor) countParked(r *admin.RouteStatus, counts map[outbox.State]*admi
 		switch {
 		case p.message.Replay != 0: // it counts from the time when an operator asked for the replay
 			setIfOlder(&sum.Oldest, asStored(p.changedAt))
-		case here[p.state] == 1 || p.state == outbox.StatePending:
+		case p.message.NotBefore.After(p.message.CreatedAt) && !p.message.NotBefore.After(p.changedAt):
+			setIfOlder(&sum.Oldest, p.message.NotBefore)
+		default:
 			setIfOlder(&sum.Oldest, p.message.CreatedAt)
 		}
 	}
 	for _, state := range []outbox.State{outbox.StatePending, outbox.StateRetrying, outbox.StateFailed} {
-		if p := last[state]; p != nil && p.err != "" && p.changedAt.After(r.LastErrorAt) {
+		p := last[state]
+		if p == nil || p.err == "" {
+			continue
+		}
+		if sum := counts[state]; p.changedAt.After(sum.LastErrorAt) {
+			sum.LastError, sum.LastErrorAt = p.err, asStored(p.changedAt)
+		}
+		if p.changedAt.After(r.LastErrorAt) {
 			r.LastError, r.LastErrorAt = p.err, asStored(p.changedAt)
 		}
 	}

@@ -247,11 +247,17 @@ func (r *statusReader) count(row pgx.CollectableRow) error {
 func (r *statusReader) lastError(row pgx.CollectableRow) error {
 	var name, text string
 	var at time.Time
-	if err := row.Scan(&name, &text, &at); err != nil {
+	var state outbox.State
+	if err := row.Scan(&name, &state, &text, &at); err != nil {
 		return err
 	}
 	route := r.route(name)
-	route.LastError, route.LastErrorAt = text, at
+	if at.After(route.LastErrorAt) {
+		route.LastError, route.LastErrorAt = text, at
+	}
+	if i := slices.IndexFunc(route.Parked, func(c admin.StateCount) bool { return c.State == state }); i >= 0 {
+		route.Parked[i].LastError, route.Parked[i].LastErrorAt = text, at
+	}
 	return nil
 }
 

@@ -8,6 +8,9 @@ import (
 // Migrations are the ones of this version.
 var Migrations fs.FS = migrationFiles
 
+// InboxHolders lets a test choose the idle time.
+var InboxHolders = inboxHolders
+
 // MigrateWith is Migrate of a version that has other migrations.
 func MigrateWith(ctx context.Context, files fs.FS, db DB, opts Options) ([]string, error) {
 	h, err := readHistory(files)

@@ -17,6 +17,7 @@ type finder func(ctx context.Context, tx pgx.Tx, schema Schema, o admin.StatusOp
 var finders = []finder{
 	findReadOnly,
 	findLockers,
+	findInboxHolders,
 	findLogProblems,
 	findHidden,
 	findOverdue,

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -60,5 +61,41 @@ func TestStatusThatIsLockedOutNamesTheSession(t *testing.T) {
 	_, err := pgstore.NewAdmin(impatient, "").Status(t.Context(), admin.StatusOptions{})
 	if want := fmt.Sprintf("a session blocks the table cursor: pid %d,", holder.PgConn().PID()); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+func TestStatusNamesAFrozenConsumer(t *testing.T) {
+	t.Parallel()
+	const record = `SELECT postrider.inbox_record('billing', '019ad3f2-7c1e-7eef-9d7b-2f6a4c1e8b90')`
+	pool := migrated(t, pgstore.Options{Shards: 1})
+	frozen := connectAndRun(t, pool, `BEGIN; `+record)
+	duplicate := connectAndRun(t, pool, `BEGIN; SET lock_timeout = '1h'`)
+	holders := func(idle time.Duration) int {
+		found, err := pgstore.InboxHolders(t.Context(), pool, "", idle)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(found)
+	}
+	if early, late := holders(time.Hour), holders(0); early != 0 || late != 1 {
+		t.Errorf("%d sessions before the idle time, and %d after it", early, late)
+	}
+	done := make(chan error, 1)
+	go func() {
+		_, err := duplicate.Exec(t.Context(), record)
+		done <- err
+	}()
+	for holders(time.Hour) == 0 {
+		time.Sleep(100 * time.Millisecond)
+	}
+	status, err := pgstore.NewAdmin(pool, "").Status(t.Context(), admin.StatusOptions{})
+	found := slices.DeleteFunc(status.Found, func(f admin.Finding) bool { return f.Kind != admin.KindInbox })
+	if err != nil || len(found) != 1 || found[0].Bad || !strings.Contains(found[0].Text, fmt.Sprintf("pid %d,", frozen.PgConn().PID())) {
+		t.Fatalf("found %+v, %v", found, err)
+	}
+	_, statement, _ := strings.Cut(found[0].Next, "in SQL: ")
+	exec(t, pool, statement)
+	if err := <-done; err != nil {
+		t.Error(err)
 	}
 }

@@ -26,12 +26,13 @@ const (
 	nextTopicsSQL   = `SELECT topic, created_at FROM {log} WHERE seq > ?1 AND seq <= ?2 ORDER BY seq LIMIT ?3`
 	anyParkedSQL    = `SELECT EXISTS (SELECT 1 FROM postrider_parked WHERE route = ?)`
 	countParkedSQL  = `SELECT count(*) FROM (SELECT 1 FROM postrider_parked {index by_state} WHERE route = ? AND state = ? AND shard = ? LIMIT ?) AS p`
-	oldestParkedSQL = `SELECT coalesce(p.created_at, l.created_at) FROM postrider_parked AS p {index by_state} LEFT JOIN {log} AS l ON l.seq = p.seq
-	WHERE p.route = ? AND p.state = ? AND p.shard = ? ORDER BY p.seq LIMIT 1`
-	// oldestPendingSQL returns when the oldest pending message was enqueued. For a replayed message
-	// it takes the time when an operator asked for the replay, however old the message is.
-	oldestPendingSQL = `SELECT min(CASE WHEN p.replay <> 0 THEN p.changed_at ELSE coalesce(p.created_at, l.created_at) END)
-	FROM (SELECT seq, replay, changed_at, created_at FROM postrider_parked {index by_state} WHERE route = ? AND state = ? AND shard = ? ORDER BY seq LIMIT ?) AS p LEFT JOIN {log} AS l ON l.seq = p.seq`
+	// oldestParkedSQL returns when the oldest message of a state was enqueued, or became due if it was scheduled.
+	// For a pending replay it takes the time when an operator asked for it, however old the message is.
+	oldestParkedSQL = `SELECT min(CASE WHEN p.replay <> 0 AND p.state = 'pending' THEN p.changed_at
+		WHEN coalesce(p.not_before, l.not_before) BETWEEN coalesce(p.created_at, l.created_at) AND p.changed_at THEN coalesce(p.not_before, l.not_before)
+		ELSE coalesce(p.created_at, l.created_at) END)
+	FROM (SELECT seq, state, replay, changed_at, created_at, not_before FROM postrider_parked {index by_state}
+		WHERE route = ? AND state = ? AND shard = ? ORDER BY seq LIMIT ?) AS p LEFT JOIN {log} AS l ON l.seq = p.seq`
 	lastErrorSQL    = `SELECT error, changed_at FROM postrider_parked {index by_state} WHERE route = ? AND state = ? AND shard = ? ORDER BY seq DESC LIMIT 1`
 	recentTopicsSQL = `SELECT topic, count(*), max(created_at) FROM (SELECT topic, created_at FROM {log} ORDER BY seq DESC LIMIT ?) AS l GROUP BY topic ORDER BY topic`
 )
@@ -42,6 +43,9 @@ const describedSQL = `CASE WHEN described_by = owner THEN destination ELSE '' EN
 	CASE WHEN described_by = owner THEN on_failure ELSE {sqlite}coalesce((SELECT 'hold' FROM (
 		SELECT state FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = c.shard AND {closing} ORDER BY key LIMIT 1000
 	) WHERE state = 'failed' LIMIT 1), ''){mysql}''{end} END`
+
+// oldestAmong is how many messages of a state parkedOf compares. The first may have been scheduled.
+const oldestAmong = 100
 
 // lookAhead is how many messages oldest looks at for one that the route takes.
 const lookAhead = 1000
@@ -289,11 +293,11 @@ func (r *statusReader) parked(route *admin.RouteStatus) error {
 // parkedOf looks at the first and the last message of a state on one shard.
 func (r *statusReader) parkedOf(route *admin.RouteStatus, state outbox.State, shard int, count *admin.StateCount) error {
 	var first sql.NullInt64
-	query, args := oldestParkedSQL, []any{route.Name, state, shard}
-	if state == outbox.StatePending {
-		query, args = oldestPendingSQL, append(args, r.options.CountUpTo)
+	limit := r.options.CountUpTo
+	if state != outbox.StatePending {
+		limit = min(limit, oldestAmong)
 	}
-	if err := r.tx.QueryRowContext(r.ctx, logSQL(query, shard), args...).Scan(&first); err != nil {
+	if err := r.tx.QueryRowContext(r.ctx, logSQL(oldestParkedSQL, shard), route.Name, state, shard, limit).Scan(&first); err != nil {
 		return err
 	}
 	if at := fromMicros(first); count.Oldest.IsZero() || at.Before(count.Oldest) {
@@ -307,8 +311,11 @@ func (r *statusReader) parkedOf(route *admin.RouteStatus, state outbox.State, sh
 	if err := r.tx.QueryRowContext(r.ctx, lastErrorSQL, route.Name, state, shard).Scan(&text, &changed); err != nil {
 		return err
 	}
-	if at := time.UnixMicro(changed).UTC(); text != "" && at.After(route.LastErrorAt) {
-		route.LastError, route.LastErrorAt = text, at
+	if at := time.UnixMicro(changed).UTC(); text != "" && at.After(count.LastErrorAt) {
+		count.LastError, count.LastErrorAt = text, at
+	}
+	if count.LastErrorAt.After(route.LastErrorAt) {
+		route.LastError, route.LastErrorAt = count.LastError, count.LastErrorAt
 	}
 	return nil
 }
