@@ -12,7 +12,7 @@
 //
 // The record's value is the payload, byte for byte. An empty payload is an empty value. It is
 // null only with PublisherConfig.Tombstones. The record's key is Message.Key in UTF-8, or
-// null if Message.Key is empty. Everything else is in headers:
+// null if Message.Key is empty; see also PublisherConfig.BinaryKeys. Everything else is in headers:
 //
 //	postrider-id        Message.ID
 //	postrider-topic     Message.Topic

@@ -143,7 +143,7 @@ func (f *fenced) begin(ctx context.Context) (claim, error) {
 			return claim{}, err
 		}
 		f.producer = newPublisher(client, h, f.publisher.template)
-		f.producer.tombstones = f.publisher.tombstones
+		f.producer.tombstones, f.producer.binaryKeys = f.publisher.tombstones, f.publisher.binaryKeys
 	}
 	c, err := f.producer.claim(ctx)
 	if err != nil {

@@ -76,7 +76,7 @@ func secureOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 func loginOptions(u *brokerurl.URL) ([]kgo.Opt, error) {
 	mechanism := mechanismOf(u)
 	switch {
-	case mechanism != saslOAuth && u.Value(paramOAuthURL)+u.Value(paramOAuthScope)+u.Value(paramOAuthExtensions) != "":
+	case mechanism != saslOAuth && u.Value(paramOAuthURL)+u.Value(paramOAuthScope)+u.Value(paramOAuthAudience)+u.Value(paramOAuthExtensions) != "":
 		return nil, errors.New("the URL's parameters that begin with oauth_ need sasl=" + saslOAuth)
 	case mechanism == saslMSK && (u.User != "" || u.HasPassword()):
 		return nil, errors.New("sasl=" + saslMSK + " takes no user and no password, because the credentials come from the AWS SDK")

@@ -36,12 +36,16 @@ func oauthBearer(u *brokerurl.URL, secret func() (string, error)) (*tokenLogin, 
 		}
 		extensions[found[1]] = found[2]
 	}
+	params := url.Values{}
+	if audience := u.Value(paramOAuthAudience); audience != "" {
+		params.Set("audience", audience) // https://auth0.com/docs/tokens/guides/get-access-tokens
+	}
 	tokens := login.NewCache(func(ctx context.Context) (string, time.Time, error) {
 		clientSecret, err := secret()
 		if err != nil {
 			return "", time.Time{}, err
 		}
-		return askForToken(ctx, &clientcredentials.Config{ClientID: u.User, ClientSecret: clientSecret, TokenURL: endpoint, Scopes: strings.Fields(u.Value(paramOAuthScope))})
+		return askForToken(ctx, &clientcredentials.Config{ClientID: u.User, ClientSecret: clientSecret, TokenURL: endpoint, Scopes: strings.Fields(u.Value(paramOAuthScope)), EndpointParams: params})
 	})
 	bearer := oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		token, err := tokens.Get(ctx)
@@ -62,7 +66,7 @@ func askForToken(ctx context.Context, c *clientcredentials.Config) (string, time
 		if c.ClientSecret != "" {
 			why = strings.ReplaceAll(why, c.ClientSecret, "…")
 		}
-		return "", time.Time{}, fmt.Errorf("%s answers %s %s: check the client's id and secret, and %s", paramOAuthURL, refusal.Response.Status, why, paramOAuthScope)
+		return "", time.Time{}, fmt.Errorf("%s answers %s %s: check the client's id and secret, %s and %s", paramOAuthURL, refusal.Response.Status, why, paramOAuthScope, paramOAuthAudience)
 	}
 	if err != nil {
 		return "", time.Time{}, fmt.Errorf("ask %s: %w", paramOAuthURL, err)

@@ -35,6 +35,9 @@ type PublisherConfig struct {
 	// Tombstones gives a message with a key and an empty payload a null value. A compacted topic
 	// then deletes the key's earlier records. By default the value is empty, and deletes nothing.
 	Tombstones bool
+	// BinaryKeys decodes keys such as \x0001, PostgreSQL's text for a bytea, into the record's key.
+	// The header postrider-key keeps the text. A key in any other form is a permanent error.
+	BinaryKeys bool
 }
 
 // Publisher publishes messages to Kafka. It implements outbox.Publisher, outbox.Resolver,
@@ -44,6 +47,7 @@ type Publisher struct {
 	template   *destination.Template
 	health     *health
 	tombstones bool
+	binaryKeys bool
 	// Every call that sends holds one permit. A call that must send a message alone holds all
 	// permits.
 	sendPermits *semaphore.Weighted
@@ -73,7 +77,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	}
 	p := newPublisher(cfg.Client, h, template)
 	p.transactionalID, p.leaseClient = cfg.TransactionalID, slices.Clone(cfg.LeaseClient)
-	p.tombstones = cfg.Tombstones
+	p.tombstones, p.binaryKeys = cfg.Tombstones, cfg.BinaryKeys
 	return p, nil
 }
 
@@ -108,7 +112,7 @@ func (p *Publisher) publish(ctx context.Context, msgs []outbox.Message, stored l
 // newCall returns a call with its items. A message without an item has its error already.
 func (p *Publisher) newCall(msgs []outbox.Message, stored lastOffsets) (*call, []item) {
 	c := &call{Publisher: p, stored: stored, results: make([]outbox.Result, len(msgs)), missing: map[string][]int{}}
-	items, e := make([]item, 0, len(msgs)), encoder{left: len(msgs), tombstones: p.tombstones}
+	items, e := make([]item, 0, len(msgs)), encoder{left: len(msgs), tombstones: p.tombstones, binaryKeys: p.binaryKeys}
 	for i := range msgs {
 		topic, err := p.template.Expand(&msgs[i])
 		if err == nil {

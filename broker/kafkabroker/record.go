@@ -2,6 +2,8 @@ package kafkabroker
 
 import (
 	"encoding/base64"
+	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +29,7 @@ var foreignIDs = uuid.MustParse("4f6f0c58-0f0e-5b6e-9d8d-6d0b4a7f2c61")
 type encoder struct {
 	left       int  // messages without a record, including this one
 	tombstones bool // see PublisherConfig.Tombstones
+	binaryKeys bool // see PublisherConfig.BinaryKeys
 	values     []wire.Value
 	records    []kgo.Record
 	headers    []kgo.RecordHeader
@@ -54,13 +57,18 @@ func (e *encoder) record(m *outbox.Message, topic string) (*kgo.Record, error) {
 		start := len(e.text)
 		e.text = append(e.text, v.Value...)
 		value := e.text[start:len(e.text):len(e.text)]
-		if v.Name == wire.Key { // the record has a key of its own
+		if v.Name == wire.Key && !e.binaryKeys { // the record has a key of its own
 			r.Key = value
 			continue
 		}
 		e.headers = append(e.headers, kgo.RecordHeader{Key: v.Name, Value: value})
 	}
 	r.Headers = e.headers[first:len(e.headers):len(e.headers)]
+	if e.binaryKeys && m.Key != "" {
+		if r.Key, err = binaryKey(m.Key); err != nil {
+			return nil, err
+		}
+	}
 	// A null value is a tombstone: https://docs.spring.io/spring-kafka/docs/3.1.6/reference/kafka/tombstones.html
 	if e.tombstones && m.Key != "" && len(r.Value) == 0 && pointer.SizeOf(m) == "" { // with a size, the payload is in S3
 		r.Value = nil
@@ -68,6 +76,15 @@ func (e *encoder) record(m *outbox.Message, topic string) (*kgo.Record, error) {
 		r.Value = []byte{}
 	}
 	return r, nil
+}
+
+func binaryKey(text string) ([]byte, error) {
+	digits, found := strings.CutPrefix(text, `\x`)
+	key, err := hex.DecodeString(digits)
+	if !found || err != nil {
+		return nil, errors.New("with " + paramBinaryKeys + `, a key must be \x and pairs of hexadecimal digits: enqueue it in that form, or use a route without the parameter`)
+	}
+	return key, nil
 }
 
 // withRoom returns s if it has room for n more elements. Otherwise it returns a new slice, with

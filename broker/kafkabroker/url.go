@@ -26,11 +26,13 @@ const (
 
 	paramOAuthURL        = "oauth_url"
 	paramOAuthScope      = "oauth_scope"
+	paramOAuthAudience   = "oauth_audience"
 	paramOAuthExtensions = "oauth_extensions"
 
 	paramCompression   = "compression"
 	paramMaxBatchBytes = "max_batch_bytes"
 	paramTombstones    = "tombstones"
+	paramBinaryKeys    = "binary_keys"
 
 	paramTransactionalID = "transactional_id"
 
@@ -51,12 +53,14 @@ const (
 //	compression      none, gzip, snappy, lz4 or zstd; default: none
 //	max_batch_bytes  largest batch before compression, in bytes; default: DefaultBatchBytes
 //	tombstones       true or false: PublisherConfig.Tombstones; default: false
+//	binary_keys      true or false: PublisherConfig.BinaryKeys; default: false
 //	transactional_id PublisherConfig.TransactionalID, for fencing; default: none
 //	client_id        the client's name for the brokers; default: postrider
 //	sasl             the login: plain, scram-sha-256, scram-sha-512, oauthbearer, or
 //	                 aws-msk-iam, which needs an import of the package mskiam
 //	oauth_url        the token endpoint; user and password are the client's id and secret
 //	oauth_scope      scopes, separated by blanks; default: none
+//	oauth_audience   the audience of the token request; default: none
 //	oauth_extensions SASL extensions: name=value,name=value; default: none
 //	password_file    the file with the password, read at each login
 //	tls              true or false; default: true with oauthbearer, aws-msk-iam or one of
@@ -68,17 +72,18 @@ const (
 //
 // Errors never contain the password.
 func OpenPublisher(text string) (*Publisher, func() error, error) {
-	u, opts, err := parseURL(text, paramCompression, paramMaxBatchBytes, paramTombstones, paramTransactionalID)
+	u, opts, err := parseURL(text, paramCompression, paramMaxBatchBytes, paramTombstones, paramBinaryKeys, paramTransactionalID)
 	if u == nil {
 		return nil, nil, fmt.Errorf("kafkabroker: publisher: %w", err)
 	}
-	codec, size, tombstones := kgo.NoCompression(), int32(DefaultBatchBytes), false
+	codec, size, tombstones, binaryKeys := kgo.NoCompression(), int32(DefaultBatchBytes), false, false
 	_, topicErr := destination.New(u.Path, topicRules)
 	err = errors.Join(
 		err, topicErr,
 		brokerurl.Read(u, paramCompression, "none, gzip, snappy, lz4 or zstd", compression, &codec),
 		brokerurl.Read(u, paramMaxBatchBytes, fmt.Sprintf("a number from %d to %d", minBatchBytes, maxBatchBytes), batchBytes, &size),
 		brokerurl.Read(u, paramTombstones, "true or false", strconv.ParseBool, &tombstones),
+		brokerurl.Read(u, paramBinaryKeys, "true or false", strconv.ParseBool, &binaryKeys),
 	)
 	if err != nil {
 		return nil, nil, fmt.Errorf("kafkabroker: publisher: %w", err)
@@ -88,7 +93,7 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("kafkabroker: publisher: %w", err)
 	}
-	p, err := NewPublisher(PublisherConfig{Client: client, Topic: u.Path, TransactionalID: u.Value(paramTransactionalID), LeaseClient: opts, Tombstones: tombstones})
+	p, err := NewPublisher(PublisherConfig{Client: client, Topic: u.Path, TransactionalID: u.Value(paramTransactionalID), LeaseClient: opts, Tombstones: tombstones, BinaryKeys: binaryKeys})
 	if err != nil {
 		client.Close()
 		return nil, nil, err
@@ -131,7 +136,7 @@ func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, err
 
 // parseURL reads a URL and returns it with the options for the client.
 func parseURL(text string, params ...string) (*brokerurl.URL, []kgo.Opt, error) {
-	u, err := form.Parse(text, append(params, paramClientID, paramSASL, paramTLS, paramOAuthURL, paramOAuthScope, paramOAuthExtensions)...)
+	u, err := form.Parse(text, append(params, paramClientID, paramSASL, paramTLS, paramOAuthURL, paramOAuthScope, paramOAuthAudience, paramOAuthExtensions)...)
 	if err != nil {
 		return nil, nil, err
 	}

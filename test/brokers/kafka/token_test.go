@@ -34,7 +34,7 @@ func identityProvider(t *testing.T, life time.Duration) (parameters string, issu
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		id, secret, _ := r.BasicAuth()
-		if secret != "s3cret" || r.FormValue("grant_type") != "client_credentials" || r.FormValue("scope") != "kafka orders" {
+		if secret != "s3cret" || r.FormValue("grant_type") != "client_credentials" || r.FormValue("scope") != "kafka orders" || r.FormValue("audience") != "https://kafka.example/" {
 			w.WriteHeader(http.StatusUnauthorized)
 			fmt.Fprintf(w, `{"error": "invalid_client", "error_description": "%s%s is wrong"}`, secret, r.FormValue("client_secret"))
 			return
@@ -45,7 +45,7 @@ func identityProvider(t *testing.T, life time.Duration) (parameters string, issu
 		fmt.Fprintf(w, `{"token_type": "Bearer", "access_token": %q, "expires_in": %d}`, part(`{"alg": "none"}`)+part(claims), int(life.Seconds()))
 	}))
 	t.Cleanup(server.Close)
-	return "sasl=oauthbearer&tls=false&oauth_url=" + server.URL + "/token&oauth_scope=kafka+orders&oauth_extensions=logicalCluster=lkc-1,identityPoolId=pool-2", issued
+	return "sasl=oauthbearer&tls=false&oauth_url=" + server.URL + "/token&oauth_scope=kafka+orders&oauth_audience=https://kafka.example/&oauth_extensions=logicalCluster=lkc-1,identityPoolId=pool-2", issued
 }
 
 // Kafka ends a session when its token expires. Publisher, consumer and dead letters go on.

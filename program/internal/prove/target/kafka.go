@@ -15,7 +15,7 @@ import (
 // CreateKafka keeps a transactional_id. The ids of leases contain the route's name, so they differ
 // from those of other relays.
 func CreateKafka(ctx context.Context, url, name string) (*Target, error) {
-	a := parseAddress(url)
+	a := parseAddress(url).without("binary_keys") // the proof's keys are text
 	a.path = name
 	client, err := kafkabroker.OpenClient(a.without("compression", "max_batch_bytes", "tombstones", "transactional_id").url(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(250*time.Millisecond), kgo.MetadataMinAge(250*time.Millisecond))
