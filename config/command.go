@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
@@ -95,7 +96,7 @@ func hidePassword(text string) string {
 			return pair
 		})
 	}
-	scheme, rest, found := strings.Cut(text, "://")
+	scheme, rest, found := strings.Cut(mysqlurl.FromDSN(text), "://")
 	if !found {
 		return text
 	}

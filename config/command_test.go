@@ -18,6 +18,7 @@ func TestCommandHasTheFlags(t *testing.T) {
 		{"list", "postrider list --db 'postgres://shop:PASSWORD@h/orders?sslmode=disable'", Input{Flags: map[string]string{"database": url}}},
 		{"list", "postrider list --db 'postgres://h/orders?user=shop&password=PASSWORD'", Input{Flags: map[string]string{"database": "postgres://h/orders?user=shop&password=" + secret}}},
 		{"list", `postrider list --db "$DATABASE_URL"`, Input{Flags: map[string]string{"database": url}, Environ: []string{"DATABASE_URL=" + url}}},
+		{"list", "postrider list --db 'mysql://shop:PASSWORD@h/orders?tls=true'", Input{Flags: map[string]string{"database": "shop:@/" + secret + "@tcp(h)/orders?tls=true"}}},
 		{"migrate up", "postrider migrate up --db postgres://h/a --direct-database postgres://h/b", Input{Flags: map[string]string{"database": "postgres://h/a", "direct_database": "postgres://h/b", "to": to}}},
 		{"relay", "postrider relay --db sqlite:a --to 'redis://:PASSWORD@h?stream=orders' --route shop --wal-slot x", Input{Flags: map[string]string{"database": "sqlite:a", "to": to, "route": "shop", "wal.slot": "x"}}},
 		{"relay", "postrider relay --to 'redis://shop@h?stream=orders&password_file=/run/pw'", Input{Flags: map[string]string{"to": "redis://shop@h?stream=orders&password_file=/run/pw"}}},

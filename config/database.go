@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/db/awswrapper"
 	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/pgurl"
@@ -82,7 +83,7 @@ func parseDatabase(exact string) (d Database, what, mend string) {
 	case found && (scheme == "postgres" || scheme == "postgresql"):
 		return parsePostgres(scheme, rest)
 	case mysqlurl.Is(text):
-		return parseMySQL(text)
+		return parseMySQL(mysqlurl.FromDSN(text))
 	case found && word(scheme) && strings.HasPrefix(rest, "//"):
 		if n := closest(scheme, []string{"postgres", "postgresql", "mysql", "mariadb", "sqlite"}); n != "" {
 			return d, "unknown scheme " + quote(scheme), "did you mean " + n + "? Write " + databaseForms
@@ -118,6 +119,9 @@ func parsePostgres(scheme, rest string) (d Database, what, mend string) {
 		return d, broken + ": " + scrub(err.Error(), text, parsed), "see the form " + databaseForms
 	}
 	at := pool.ConnConfig
+	if at.RuntimeParams[awswrapper.Plugins] != "" {
+		return d, awswrapper.Problem, awswrapper.Fix
+	}
 	if err := pgurl.Check(at.RuntimeParams[login.Parameter], &at.Config); err != nil {
 		return d, "has a login that cannot work", err.Error()
 	}

@@ -145,7 +145,7 @@ var userName = regexp.MustCompile(`^[A-Za-z0-9_.%-]{1,63}$`)
 
 // userAlone matches the schemes for which a single word before the host is a user. Others may
 // accept a token or a password there, without a user.
-var userAlone = regexp.MustCompile(`(?i)(postgres|postgresql|mysql|mariadb|` + strings.Join(scheme.Where(func(f scheme.Facts) bool { return f.UserAlone }), "|") + `)$`)
+var userAlone = regexp.MustCompile(`(?i)(postgres|postgresql|mysql|mariadb|trilogy|` + strings.Join(scheme.Where(func(f scheme.Facts) bool { return f.UserAlone }), "|") + `)$`)
 
 // example matches the examples of URLs in our own advice. They must stay readable.
 var example = regexp.MustCompile(`://(user:password|:TOKEN)@host([/?, ]|$)`)

@@ -55,7 +55,7 @@ func TestNoProblemShowsAPassword(t *testing.T) {
 		"postgres://shop:%s@h/orders?sslmode=perhaps", "postgres://shop:%s@h/orders?connect_timeout=long",
 		"postgres://shop:%s@h/orders?sslrootcert=/nowhere&sslmode=verify-full", "postgres://shop:%s@h/orders?pool_max_conns=many",
 		"postgres://h/orders?password=%s&sslmode=perhaps", "postgres://shop:%s @h/orders?sslmode=x", "postgres:shop:%s@h", "postgres:/shop:%s@h/x",
-		"postgers://shop:%s@h/orders", "oracle://shop:%s@h/orders", "mysql://shop:%s@h", "shop:%s@tcp(h)/orders", "shop:%s@h/orders", "host=h password=%s dbname=x", "sqlite://shop:%s@h/x",
+		"postgers://shop:%s@h/orders", "oracle://shop:%s@h/orders", "mysql://shop:%s@h", "shop:%s@tcp(h)/orders?tls=perhaps", "shop:%s@h/orders", "host=h password=%s dbname=x", "sqlite://shop:%s@h/x",
 		"%s", "ftp://shop:%s@h", "http://shop:%s@h", "postgres://shop:%s\x00@h/orders", "postgres://[shop:%s@h/orders", "postgres://shop:%s@h:5432,h2:x/orders",
 	}
 	for _, form := range urls {

@@ -1,5 +1,6 @@
 // Package mysqlurl reads the URL of a MySQL or MariaDB database. It takes the spellings of MySQL's
-// own clients, JDBC, Prisma, mysql2 and SQLAlchemy, so that an application's URL works unchanged.
+// own clients, JDBC, Prisma, mysql2, Rails, Doctrine, SQLAlchemy and Go's driver, so that
+// an application's URL works unchanged.
 package mysqlurl
 
 import (
@@ -18,6 +19,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/postrider/postrider/internal/db/awswrapper"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/text/clean"
 )
@@ -37,10 +39,7 @@ func (e *Error) Error() string { return "the database's URL " + e.What + ": " + 
 var errBroken = &Error{"is not a valid MySQL URL", "write " + Form + ", encode special characters in user and password " +
 	"(@ is %40, / is %2F, : is %3A, # is %23, ? is %3F, % is %25), or leave the password to " + PasswordVariable + " or password_file=FILE"}
 
-var (
-	scheme = regexp.MustCompile(`(?i)^(jdbc:)?(mysql2?|mariadb)(\+\w+)?:`)
-	goDSN  = regexp.MustCompile(`(^|@|//)(tcp[46]?|unix)\([^@]*\)/|^[^/]*@/`)
-)
+var scheme = regexp.MustCompile(`(?i)^(jdbc:(aws-wrapper:)?)?(mysql2?|mariadb|trilogy)(\+\w+)?:`)
 
 // Is reports whether the text is meant for MySQL. It may still be wrong.
 func Is(text string) bool {
@@ -78,10 +77,7 @@ func Parse(text string) (*mysql.Config, error) {
 // Read returns the driver's settings for a URL, and reads the files that it names. With these settings
 // the driver logs nothing, and asks the server for its largest packet. The error is an *Error.
 func Read(text string) (URL, error) {
-	if goDSN.MatchString(text) {
-		return URL{}, &Error{"is a DSN of Go's MySQL driver, not a URL", "write user@tcp(host:3306)/name as " + Form}
-	}
-	rest, slashes := strings.CutPrefix(scheme.ReplaceAllString(text, "mysql:"), "mysql://")
+	rest, slashes := strings.CutPrefix(scheme.ReplaceAllString(FromDSN(text), "mysql:"), "mysql://")
 	at, err := url.Parse("mysql://" + rest)
 	// An unencoded / ? or # in a password ends the host too early. The @ then comes after the host.
 	end := strings.IndexAny(rest+"/", "/?")
@@ -140,7 +136,11 @@ var ignored = strings.Fields(`
 	pool connectionlimit pooltimeout waitforconnections queuelimit maxidleconnectionlifetime maxconnectionlifetime
 	reconnect autoreconnect sockettimeout readtimeout writetimeout enablekeepalive
 	statementcachesize cacheprepstmts useserverprepstmts rewritebatchedstatements interpolateparams
-	multistatements multiplestatements allowmultiqueries clientfoundrows maxallowedpacket autocommit allowpublickeyretrieval`)
+	multistatements multiplestatements allowmultiqueries clientfoundrows maxallowedpacket autocommit allowpublickeyretrieval
+	serverversion schema checkouttimeout idletimeout reapingfrequency preparedstatements
+	prepstmtcachesize prepstmtcachesqllimit uselocalsessionstate cacheresultsetmetadata cacheserverconfiguration
+	elidesetautocommits maintaintimestats uselegacydatetimecode connectioncollation tcpkeepalive
+	checkconnliveness columnswithalias rejectreadonly timetruncate sqlmode waittimeout transactionisolation`)
 
 func (r *reader) parameter(name, value string) (err error) {
 	switch key := plain(name); key {
@@ -155,6 +155,14 @@ func (r *reader) parameter(name, value string) (err error) {
 	case "allowcleartextpasswords":
 		if r.AllowCleartextPasswords, err = strconv.ParseBool(value); err != nil {
 			return wrongValue(name, "write true or false")
+		}
+	case "allownativepasswords":
+		if r.AllowNativePasswords, err = strconv.ParseBool(value); err != nil {
+			return wrongValue(name, "write true or false")
+		}
+	case plain(awswrapper.Plugins):
+		if !awswrapper.Ignorable(awswrapper.Plugins, value) {
+			return &Error{awswrapper.Problem, awswrapper.Fix}
 		}
 	case "socket", "unixsocket", "socketpath":
 		if r.Net, r.Addr = "unix", strings.Trim(value, "()"); r.Addr == "" {
@@ -172,7 +180,7 @@ func (r *reader) parameter(name, value string) (err error) {
 		}
 		r.Timeout = cmp.Or(limit, r.Timeout)
 	default:
-		if known, err := r.security.parameter(name, value); known || slices.Contains(ignored, key) {
+		if known, err := r.security.parameter(name, value); known || slices.Contains(ignored, key) || awswrapper.Ignorable(name, value) {
 			return err
 		}
 		const mend = "remove it, or see docs/operate/mysql.md. For TLS, write ssl-mode=VERIFY_IDENTITY and ssl-ca=FILE"

@@ -18,6 +18,15 @@ func TestSpellings(t *testing.T) {
 		"jdbc:mysql://h/d?user=u&password=p&useSSL=true&connectTimeout=500":     "mysql://u@h:3306/d p required 500ms",
 		"mysql://u:p@h/d?sslmode=verify-full&useSSL=false":                      "mysql://u@h:3306/d p verified 10s",
 		"mysql://u:p@h/d?ssl-mode=VERIFY_CA":                                    "mysql://u@h:3306/d p verified 10s",
+
+		"trilogy://u:p@h/d?serverVersion=8.0&schema=public":             "mysql://u@h:3306/d p preferred 10s",
+		"jdbc:mysql://u:p@h/d?prepStmtCacheSize=250":                    "mysql://u@h:3306/d p preferred 10s",
+		"jdbc:aws-wrapper:mysql://u:p@h/d?wrapperPlugins=failover,efm2": "mysql://u@h:3306/d p preferred 10s",
+		"u:p@/:?#%41@tcp(h:7)/d?parseTime=true&tls=true":                "mysql://u@h:7/d p@/:?#%41 verified 10s",
+		"mysql://u:p%40@tcp([::1]:7)/d":                                 "mysql://u@[::1]:7/d p@ preferred 10s",
+		"mysql@tcp(h)/d?allowNativePasswords=true":                      "mysql://mysql@h:3306/d env preferred 10s",
+		"u:p@unix(/cloudsql/a:b:c)/d?timeout=2s":                        "mysql://u@localhost/d?socket=/cloudsql/a:b:c p off 2s",
+		"u:p@/d":                                                        "mysql://u@127.0.0.1:3306/d p preferred 10s",
 	} {
 		u, err := Read(text)
 		if err != nil || !Is(text) {
@@ -41,9 +50,10 @@ func TestSpellings(t *testing.T) {
 
 func TestMistakesAreNamedWithoutThePassword(t *testing.T) {
 	for text, want := range map[string]string{
-		"u:s3cret@tcp(h:3306)/d?parseTime=true":    "DSN",
-		"mysql://u:s3cret@tcp(h:3306)/d":           "DSN",
-		"u:s3cret@/d":                              "DSN",
+		"u:s3cret@tcp(h)/d?tls=custom":             "VERIFY_IDENTITY",
+		"u:s3cret@tcp(h)/d?serverPubKey=k":         "serverPubKey",
+		"u:s3cret@tcp(h)/":                         "names no database",
+		"mysql://h/d?wrapperPlugins=efm2,iam":      "login=rds-iam",
 		"mysql://u:1/s3cret@h/d":                   "%2F",
 		"mysql://u:1?s3cret@h/d":                   "%3F",
 		"mysql:s3cret":                             Form,

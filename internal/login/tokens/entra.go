@@ -26,6 +26,11 @@ func entraToken(ctx context.Context, a Account) (string, error) {
 
 // askEntra creates the credential anew. An old one would return its cached token until shortly
 // before that expires, and one request that hangs would block the others.
+//
+// That does not renew a managed identity's token. MSAL caches it for the whole process, until the
+// refresh time that Azure has sent, or else until 5 minutes before it expires (apps/managedidentity
+// in microsoft-authentication-library-for-go). The Cache asks again after half of the remaining
+// time, so it still gets the next token before this one expires.
 func askEntra(ctx context.Context, scope string) (string, time.Time, error) {
 	credential, err := azidentity.NewDefaultAzureCredential(nil)
 	if err != nil {

@@ -32,3 +32,15 @@ func rdsToken(ctx context.Context, a Account) (string, error) {
 	endpoint := net.JoinHostPort(a.Host, a.Port)
 	return auth.BuildAuthToken(ctx, endpoint, keys.Region, a.User, credentials.StaticCredentialsProvider{Value: keys.Credentials})
 }
+
+// RDSAdvice returns what to check after RDS has refused a token. setup says how the database's user
+// gets IAM authentication. That would lock out an RDS Proxy that connects with a password:
+// https://docs.amazonaws.cn/en_us/AmazonRDS/latest/UserGuide/rds-proxy-iam-setup.html
+func RDSAdvice(host, user, setup string) string {
+	policy := "the IAM role needs rds-db:connect on arn:aws:rds-db:REGION:ACCOUNT:dbuser:RESOURCE_ID/" + user + " (deploy/iam/database.json). "
+	if strings.Contains(strings.ToLower(host), ".proxy-") {
+		return policy + "RESOURCE_ID is the proxy's (prx-…), and the proxy needs IAM authentication for this user: see docs/operate/logins.md#rds-proxy"
+	}
+	return policy + "The server needs IAM authentication, and the URL its own endpoint. " +
+		"The next step ends password authentication for the user, also from an RDS Proxy, so use a dedicated user: " + setup
+}

@@ -19,9 +19,12 @@ func TestURLsOfOtherLibraries(t *testing.T) {
 		"postgres:" + rest + "&work_mem=8MB", // Prisma's schema has not moved the tables
 		"postgresql+asyncpg:" + rest + "&prepared_statement_cache_size=0",
 		"jdbc:postgresql:" + rest + "&currentSchema=shop",
+		"jdbc:aws-wrapper:postgresql:" + rest + "&wrapperPlugins=failover2%2Cefm2&wrapperDialect=aurora-pg",
+		"postgresql:" + rest + "&serverVersion=16&charset=utf8",
 	} {
 		world{}.run(t, "migrate", "status", "--db", db).wantExit(0)
 	}
+	world{}.run(t, "migrate", "status", "--db", "jdbc:aws-wrapper:postgresql:"+rest+"&wrapperPlugins=iam").wantExit(2)
 	for name, value := range map[string]string{"sslaccept": "strict", "ssl": "require", "tcpKeepAlive": "true", "work_mem": "much"} {
 		p := world{}.run(t, "migrate", "status", "--db", "postgres:"+rest+"&"+name+"="+value)
 		p.wantExit(3)

@@ -14,10 +14,10 @@ import (
 // roles names, for each policy, the files whose requests it must allow.
 var roles = map[string]struct {
 	uses []string
-	not  []string // actions of the same files that belong to another role; attributes are for who runs doctor
+	not  []string // actions of the same files that belong to another role
 }{
 	"relay.json":             {uses: []string{"broker/snsbroker/*.go"}},
-	"relay-sqs.json":         {[]string{"broker/sqsbroker/publisher.go", "broker/sqsbroker/queue.go"}, []string{"sqs:GetQueueAttributes"}},
+	"relay-sqs.json":         {uses: []string{"broker/sqsbroker/publisher.go", "broker/sqsbroker/queue.go", "broker/sqsbroker/retention.go"}},
 	"relay-eventbridge.json": {uses: []string{"broker/eventbridgebroker/*.go"}},
 	"consumer.json": {
 		[]string{"broker/sqsbroker/*.go", "inbox/dynamoinbox/store.go", "examples/orders/fulfilment/fulfilment.go"},

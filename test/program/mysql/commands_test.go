@@ -79,6 +79,6 @@ func TestWrongSettings(t *testing.T) {
 		s.run(2, relayCommand+" "+flag, "only with PostgreSQL")
 	}
 	s.at("").run(2, "status --config "+s.file("databases: {a: '"+s.url+"'}"), "a fleet works only with PostgreSQL")
-	s.at("shop:"+password+"@tcp(127.0.0.1:1)/shop").run(2, "status", "DSN", "mysql://user@host:3306/name")
+	s.at("shop:"+password+"@tcp(127.0.0.1:1)/").run(2, "status", "names no database", "mysql://user@host:3306/name")
 	s.at("").run(2, relayCommand, "postgres://user@host:5432/name, mysql://user@host:3306/name")
 }

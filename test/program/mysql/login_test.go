@@ -25,6 +25,7 @@ func TestOnAServerWithTLSAndBinlog(t *testing.T) {
 			"certificates": func(s shop) { certificatesAreChecked(s, files) },
 			"passwords":    aNewPasswordNeedsNoRestart,
 			"locks":        aBlockingSessionIsNamed,
+			"consumer":     aFrozenConsumerIsNamed,
 			"doctor":       doctorsAdviceMendsTheServer,
 			"transaction":  aLongTransactionHoldsUpAMigration,
 		} {

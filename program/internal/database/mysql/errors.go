@@ -139,8 +139,7 @@ func loginAdvice(u mysqlurl.URL) string {
 	case u.User == "":
 		return "the URL has no user: write " + mysqlurl.Form
 	case u.Login == login.RDS:
-		return "the IAM role needs rds-db:connect on arn:aws:rds-db:REGION:ACCOUNT:dbuser:RESOURCE_ID/" + texts.Safe(u.User) + " (deploy/iam/database.json). " +
-			"The server needs IAM authentication, the URL its own endpoint, and the user IDENTIFIED WITH AWSAuthenticationPlugin AS 'RDS'"
+		return tokens.RDSAdvice(u.Addr, texts.Safe(u.User), "it must be IDENTIFIED WITH AWSAuthenticationPlugin AS 'RDS'")
 	case u.Login == login.Entra:
 		return "the server needs Microsoft Entra authentication. An Entra administrator creates the URL's user with CREATE AADUSER"
 	case u.Login == login.Command:

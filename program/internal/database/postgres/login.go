@@ -30,8 +30,7 @@ func loginAdvice(d config.Database, err error) string {
 	case missing:
 		return tokens.IfMissing[kind]
 	case refused && kind == login.RDS:
-		return "the IAM role needs rds-db:connect on arn:aws:rds-db:REGION:ACCOUNT:dbuser:RESOURCE_ID/" + texts.Safe(user) + " (deploy/iam/database.json). " +
-			"The server needs IAM authentication, the URL its own endpoint, and the user this grant: GRANT rds_iam TO " + texts.Safe(pgstore.Identifier(user)) + ";"
+		return tokens.RDSAdvice(connect.Config.Host, texts.Safe(user), "GRANT rds_iam TO "+texts.Safe(pgstore.Identifier(user))+";")
 	case refused && kind == login.Entra:
 		return "the server needs Microsoft Entra authentication, and the URL's user must be the role of this identity. " +
 			"An Entra administrator creates it in the database postgres: SELECT pgaadauth_create_principal('NAME_OF_THE_IDENTITY', false, false);"

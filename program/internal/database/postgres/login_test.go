@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/login/tokens"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/transport/netfault"
 	"github.com/postrider/postrider/pglogin"
@@ -217,4 +218,35 @@ func TestPasswordCommand(t *testing.T) {
 			t.Errorf("%s: %v, want %q", command, err, want)
 		}
 	}
+}
+
+func TestRDSAdviceLocksNobodyOut(t *testing.T) {
+	const grant = "GRANT rds_iam TO relay;"
+	direct := tokens.RDSAdvice("shop.abc.eu-west-1.rds.amazonaws.com", "relay", grant)
+	if before, found := strings.CutSuffix(direct, grant); !found || !strings.Contains(before, "ends password authentication") {
+		t.Errorf("no warning before the grant: %s", direct)
+	}
+	if proxy := tokens.RDSAdvice("shop.proxy-abc.eu-west-1.rds.amazonaws.com", "relay", grant); strings.Contains(proxy, grant) {
+		t.Errorf("for a proxy: %s", proxy)
+	}
+}
+
+// MSAL returns a managed identity's cached token until 5 minutes before it expires.
+func TestATokenThatTheSDKCachesIsRenewedInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var expiry atomic.Int64
+		cache := login.NewCache(func(context.Context) (token, expires time.Time, _ error) {
+			if time.Until(time.Unix(expiry.Load(), 0)) < 5*time.Minute {
+				expiry.Store(time.Now().Add(24 * time.Hour).Unix())
+			}
+			expires = time.Unix(expiry.Load(), 0)
+			return expires, expires, nil
+		})
+		for range 3 * 24 * 60 {
+			if expires, err := cache.Get(t.Context()); err != nil || time.Until(expires) < 2*time.Minute {
+				t.Fatalf("the token expires in %v: %v", time.Until(expires), err)
+			}
+			time.Sleep(time.Minute)
+		}
+	})
 }
