@@ -62,7 +62,7 @@ routes:
   - key: name
     default: required
     values: up to 63 letters, digits, `_`, `.` and `-`
-    description: Progress is stored under this name. To change it, [rename the route](../operate/runbook.md#rename-a-route).
+    description: Progress is stored under this name. To change it, [rename the route](../operate/routes.md#rename-a-route).
   - key: topics
     default: required
     values: a list of topics and patterns

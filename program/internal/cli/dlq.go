@@ -35,7 +35,7 @@ type dlqFlags struct {
 
 type dlqList struct {
 	dlqFlags
-	Most int `default:"50" placeholder:"N" help:"Maximum number to print (50)."`
+	Most int `default:"50" placeholder:"N" help:"Maximum number of results (default: 50)."`
 }
 
 func (*dlqList) Help() string {
@@ -49,15 +49,15 @@ Examples:
 
 type dlqRedrive struct {
 	dlqFlags
-	To     string   `placeholder:"NAME" help:"Queue or stream of the same broker to move them to (where each came from)."`
-	ID     []string `placeholder:"ID" help:"Only the message with this id, Postrider's or the broker's. You can give several."`
+	To     string   `placeholder:"NAME" help:"Queue or stream of the same broker to move them to (default: where each came from)."`
+	ID     []string `placeholder:"ID" help:"Only the message with this id, Postrider's or the broker's. Repeatable."`
 	Topic  string   `placeholder:"TOPIC" help:"Only messages with this topic."`
 	Key    string   `placeholder:"KEY" help:"Only messages with this key."`
 	Type   string   `placeholder:"TYPE" help:"Only messages with this type."`
-	Most   int      `placeholder:"N" help:"Maximum number to move (all)."`
-	Rate   float64  `placeholder:"N" default:"100" help:"Maximum number to move in a second; 0: no limit (100)."`
+	Most   int      `placeholder:"N" help:"Maximum number to move (default: all)."`
+	Rate   float64  `placeholder:"N" default:"100" help:"Rate limit in messages per second; 0 means unlimited (default: 100)."`
 	DryRun bool     `help:"Only list the messages that would move."`
-	Yes    bool     `short:"y" help:"Do not ask before the change."`
+	Yes    bool     `short:"y" help:"Skip the confirmation prompt."`
 }
 
 func (*dlqRedrive) Help() string {

@@ -19,11 +19,11 @@ import (
 )
 
 type initCommand struct {
-	Config string `short:"c" placeholder:"FILE" help:"File to write (./postrider.yaml)."`
-	DB     string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH (POSTRIDER_DB, or sqlite:postrider.db)."`
-	Schema string `placeholder:"NAME" help:"PostgreSQL schema of the tables (postrider)."`
-	To     string `placeholder:"DESTINATION" help:"Destination for all topics, such as ${destinations} (stdout:)."`
-	Route  string `placeholder:"NAME" help:"Name of the route (default)."`
+	Config string `short:"c" placeholder:"FILE" help:"File to write (default: ./postrider.yaml)."`
+	DB     string `name:"db" aliases:"database" placeholder:"URL" help:"postgres://user@host:5432/name, mysql://user@host:3306/name or sqlite:PATH (default: POSTRIDER_DB, or sqlite:postrider.db)."`
+	Schema string `placeholder:"NAME" help:"PostgreSQL schema of the tables (default: postrider)."`
+	To     string `placeholder:"DESTINATION" help:"Destination for all topics, such as ${destinations} (default: stdout:)."`
+	Route  string `placeholder:"NAME" help:"Name of the route (default: default)."`
 }
 
 func (*initCommand) Help() string {

@@ -17,7 +17,7 @@ type keysCommand struct {
 	adminFlags
 	Route string `placeholder:"NAME" help:"Only on this route."`
 	Key   string `placeholder:"KEY" help:"Only this key."`
-	Limit int    `default:"50" placeholder:"N" help:"Maximum number to print (50)."`
+	Limit int    `default:"50" placeholder:"N" help:"Maximum number of results (default: 50)."`
 	Wide  bool   `help:"Print long keys and errors in full."`
 }
 

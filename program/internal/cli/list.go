@@ -25,7 +25,7 @@ const defaultLimit = 50 // as the tag of Limit says
 type listCommand struct {
 	adminFlags
 	filterFlags
-	Limit   int    `default:"50" placeholder:"N" help:"Maximum number of rows (50)."`
+	Limit   int    `default:"50" placeholder:"N" help:"Maximum number of rows (default: 50)."`
 	Group   bool   `help:"Count failed and retrying messages by cause instead of listing them."`
 	Wide    bool   `help:"Do not truncate topics, keys, types and errors."`
 	Preview bool   `help:"Add an excerpt of each payload."`

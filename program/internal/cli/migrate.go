@@ -28,19 +28,19 @@ type migrateCommand struct {
 
 type migrateUp struct {
 	commonFlags
-	Shards  *int          `placeholder:"N" help:"Number of shards, which relays share among themselves. You cannot change it later (4)."`
-	Timeout time.Duration `placeholder:"DURATION" default:"5m" help:"How long to try while other transactions hold locks on the tables (5m)."`
+	Shards  *int          `placeholder:"N" help:"Number of shards to distribute among relays. It cannot be changed later (default: 4)."`
+	Timeout time.Duration `placeholder:"DURATION" default:"5m" help:"How long to retry while other transactions hold locks on the tables (default: 5m)."`
 
 	InboxOnly     bool `help:"Create only the inbox's table and functions, for a consumer that enqueues nothing. You can add the other tables later."`
-	LargePayloads bool `help:"Also let the tables take payloads of up to 64 MiB, instead of 16 MiB."`
+	LargePayloads bool `help:"Raise the payload limit from 16 MiB to 64 MiB."`
 
 	directFlags
 }
 
 func (*migrateUp) Help() string {
-	return `Run it before you start the programs of a new version. Programs of the old version can keep running: they never wait for it longer than half a second. If other transactions hold locks, it lists them and tries again. It makes all changes in one transaction. On MySQL, programs may wait for a second, and an interrupted migration goes on when you run it again.
+	return `Run it before you deploy a new version. It is idempotent, and safe to run concurrently. Running applications and relays are blocked for at most half a second. If other transactions hold locks, it lists them and retries. All changes are made in one transaction. On MySQL, clients may be blocked for a second, and an interrupted migration resumes on the next run.
 
-With the settings of a fleet it migrates all its databases, also if some of them fail.
+For a fleet, it migrates all databases, even if some fail.
 
 Examples:
 
@@ -55,18 +55,18 @@ type migrateStatus struct {
 
 type migratePrint struct {
 	commonFlags
-	Shards *int `placeholder:"N" help:"Number of shards (4)."`
+	Shards *int `placeholder:"N" help:"Number of shards (default: 4)."`
 
 	From          int  `placeholder:"N" help:"Print only the migrations after version N. postrider migrate status shows the tables' version."`
-	NoTransaction bool `help:"Leave out BEGIN and COMMIT, for tools such as Flyway that open the transaction themselves."`
+	NoTransaction bool `help:"Omit BEGIN and COMMIT, for tools such as Flyway that open the transaction themselves."`
 
-	Roles    bool   `help:"Print the SQL that creates the roles and their rights, not the tables."`
-	Owner    string `placeholder:"ROLE" default:"postrider_owner" help:"With --roles: name of the role that migrates the tables (postrider_owner)."`
-	Writer   string `placeholder:"ROLE" default:"postrider_writer" help:"With --roles: name of the role for applications (postrider_writer)."`
-	Relay    string `placeholder:"ROLE" default:"postrider_relay" help:"With --roles: name of the role for relays (postrider_relay)."`
-	Viewer   string `placeholder:"ROLE" default:"postrider_viewer" help:"With --roles: name of the role for people who only look (postrider_viewer)."`
-	Operator string `placeholder:"ROLE" default:"postrider_operator" help:"With --roles: name of the role for operators (postrider_operator)."`
-	Consumer string `placeholder:"ROLE" default:"postrider_consumer" help:"With --roles: name of the role for consumers with an inbox in this database (postrider_consumer)."`
+	Roles    bool   `help:"Print the SQL that creates the roles and their privileges, instead of the tables."`
+	Owner    string `placeholder:"ROLE" default:"postrider_owner" help:"With --roles: role that migrates the tables (default: postrider_owner)."`
+	Writer   string `placeholder:"ROLE" default:"postrider_writer" help:"With --roles: role for applications (default: postrider_writer)."`
+	Relay    string `placeholder:"ROLE" default:"postrider_relay" help:"With --roles: role for relays (default: postrider_relay)."`
+	Viewer   string `placeholder:"ROLE" default:"postrider_viewer" help:"With --roles: role for read-only users (default: postrider_viewer)."`
+	Operator string `placeholder:"ROLE" default:"postrider_operator" help:"With --roles: role for operators (default: postrider_operator)."`
+	Consumer string `placeholder:"ROLE" default:"postrider_consumer" help:"With --roles: role for consumers with an inbox in this database (default: postrider_consumer)."`
 }
 
 func (*migratePrint) Help() string {

@@ -19,7 +19,7 @@ import (
 func (*migrateStatus) Help() string {
 	return `Exit codes: 0 the tables are up to date, 1 migrations are missing, 2 a later version has migrated the tables and this one cannot use them.
 
-With the settings of a fleet it prints one line for each database, and exits with 1 unless all are up to date.
+For a fleet, it prints one line per database, and exits with 1 unless all are up to date.
 
 Before and after an upgrade:
 

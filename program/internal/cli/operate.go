@@ -21,7 +21,7 @@ type adminFlags struct {
 
 // byFlags say who does something, and why. Both are recorded.
 type byFlags struct {
-	By   string `placeholder:"NAME" help:"Your name, for the audit (user@host)."`
+	By   string `placeholder:"NAME" help:"Your name, for the audit (default: user@host)."`
 	Note string `placeholder:"TEXT" help:"The reason, for the audit."`
 }
 

@@ -20,8 +20,8 @@ import (
 
 // onceFlags make the relay end by itself.
 type onceFlags struct {
-	Once    bool           `help:"Send what is due, delete old messages, and exit. For cron and the like."`
-	Timeout *time.Duration `placeholder:"DURATION" help:"With --once: the longest time that the command takes (50s)."`
+	Once    bool           `help:"Send what is due, delete old messages, and exit. For cron and other schedulers."`
+	Timeout *time.Duration `placeholder:"DURATION" help:"With --once: maximum run time, at least 1s (default: 50s)."`
 	JSON    bool           `help:"With --once: print the result as JSON."`
 }
 

@@ -119,7 +119,7 @@ type routeRemove struct {
 	byFlags
 	Route string `arg:"" help:"The route's name."`
 	Force bool   `help:"Remove it even if a relay serves it. That relay then starts it again at the oldest stored message."`
-	Yes   bool   `short:"y" help:"Do not ask before the change."`
+	Yes   bool   `short:"y" help:"Skip the confirmation prompt."`
 }
 
 func (*routeRemove) Help() string {
@@ -173,7 +173,7 @@ func loss(r *admin.RouteStatus) string {
 
 type auditCommand struct {
 	adminFlags
-	Limit  int   `default:"50" placeholder:"N" help:"Maximum number to print (50)."`
+	Limit  int   `default:"50" placeholder:"N" help:"Maximum number of results (default: 50)."`
 	Before int64 `placeholder:"ID" help:"Only entries before this number."`
 }
 

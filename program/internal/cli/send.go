@@ -23,21 +23,21 @@ import (
 
 type sendCommand struct {
 	commonFlags
-	Topic       string   `placeholder:"TOPIC" help:"Routes select messages by it. Required."`
-	Key         string   `placeholder:"KEY" help:"Messages with the same key keep their order."`
-	Type        string   `placeholder:"TYPE" help:"The kind of event, such as order.created."`
+	Topic       string   `placeholder:"TOPIC" help:"Topic, by which routes select messages. Required."`
+	Key         string   `placeholder:"KEY" help:"Ordering key: messages with the same key keep their order."`
+	Type        string   `placeholder:"TYPE" help:"Event type, such as order.created."`
 	Header      []string `sep:"none" placeholder:"NAME=VALUE" help:"A header. Repeat the flag for more."`
-	ContentType string   `placeholder:"TYPE" help:"Content type of the payload (application/json)."`
-	ID          string   `name:"id" placeholder:"UUID" help:"Inboxes recognize duplicates by it (a new one)."`
-	NotBefore   string   `placeholder:"TIME" help:"Do not publish it earlier: 90m (from now), 2d or 2026-11-30T16:00:00Z."`
-	Expires     string   `placeholder:"TIME" help:"Do not publish it later."`
+	ContentType string   `placeholder:"TYPE" help:"Content type of the payload (default: application/json)."`
+	ID          string   `name:"id" placeholder:"UUID" help:"Message id, which inboxes use for deduplication (default: generated)."`
+	NotBefore   string   `placeholder:"TIME" help:"Earliest delivery time: 90m (from now), 2d or 2026-11-30T16:00:00Z."`
+	Expires     string   `placeholder:"TIME" help:"Expiry time, after which it is not sent."`
 	Payload     *string  `xor:"input" placeholder:"TEXT" help:"The payload."`
 	PayloadFile string   `xor:"input" placeholder:"FILE" help:"File with the payload, taken byte for byte. - is standard input."`
 	Lines       string   `xor:"input" placeholder:"FILE" help:"File with one message on each line, as a JSON object. - is standard input."`
 }
 
 func (*sendCommand) Help() string {
-	return `Enqueues messages in one transaction, and prints their ids. A relay then publishes them. The command reads and checks all input before it connects. After a mistake nothing is enqueued.
+	return `Enqueues messages in one transaction, and prints their ids. A relay then publishes them. The command reads and checks all input before it connects. If any is invalid, nothing is enqueued.
 
 Examples:
 

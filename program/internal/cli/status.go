@@ -22,14 +22,14 @@ import (
 type statusCommand struct {
 	adminFlags
 	Check  bool          `help:"Exit with 1 if there is a problem that you must fix."`
-	MaxAge time.Duration `default:"1m" placeholder:"DURATION" help:"Report a problem if a message has waited for longer than this (1m)."`
-	Once   bool          `help:"The relay runs with --once. So a route without a relay is a problem only if its messages are older than --max-age."`
+	MaxAge time.Duration `default:"1m" placeholder:"DURATION" help:"Report a problem if a message has waited for longer than this (default: 1m)."`
+	Once   bool          `help:"For relays that run with --once: report a route without a relay only if its messages are older than --max-age."`
 }
 
 func (*statusCommand) Help() string {
 	return `Lists problems first, causes before effects, each with a suggested command. Then it shows each route's backlog, failures and relays, followed by hot keys and tenants, the main causes of failures, and blocked keys.
 
-PENDING counts the messages of the route's topics. ~ marks an estimate, and + means at least. If relays work on a backlog, status looks again after 2 seconds, and tells the trend and the time left.
+PENDING counts the messages of the route's topics. ~ marks an estimate, and + means at least. If relays work on a backlog, status samples again after 2 seconds, and reports the trend and the time left.
 
 For a fleet, it prints one line per database. --db NAME shows the details of one.
 

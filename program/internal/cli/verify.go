@@ -25,13 +25,13 @@ type verifyCommand struct {
 	Route          string        `placeholder:"NAME" help:"Route that delivers to the consumer. Required if there are several."`
 	Consumer       string        `required:"" placeholder:"NAME" help:"The consumer's name in its inbox."`
 	Inbox          string        `placeholder:"URL" help:"Inbox URL: postgres://user@host:5432/name, mysql://user@host:3306/name, sqlite:PATH, redis://host:6379/0 or dynamodb://TABLE."`
-	InboxSchema    string        `placeholder:"NAME" help:"PostgreSQL schema of the inbox (postrider)."`
-	InboxRetention string        `placeholder:"DURATION" help:"How long the inbox keeps its records, such as 30d, or keep (the route's inbox_retention)."`
-	InboxTimeout   time.Duration `default:"15s" placeholder:"DURATION" help:"Timeout for connecting to the inbox, and for each lookup (15s)."`
+	InboxSchema    string        `placeholder:"NAME" help:"PostgreSQL schema of the inbox (default: postrider)."`
+	InboxRetention string        `placeholder:"DURATION" help:"How long the inbox keeps its records, such as 30d, or keep (default: the route's inbox_retention)."`
+	InboxTimeout   time.Duration `default:"15s" placeholder:"DURATION" help:"Timeout for connecting to the inbox, and for each lookup (default: 15s)."`
 	rangeFlags
-	Grace   time.Duration `default:"1m" placeholder:"DURATION" help:"Report messages as missing once the consumer has handled none of them for this long (1m)."`
-	MaxWait time.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for a consumer that is catching up (10m)."`
-	Limit   int           `default:"50" placeholder:"N" help:"Maximum number of missing messages to list (50). All are counted and replayed."`
+	Grace   time.Duration `default:"1m" placeholder:"DURATION" help:"Report messages as missing once the consumer has handled none of them for this long (default: 1m)."`
+	MaxWait time.Duration `default:"10m" placeholder:"DURATION" help:"How long to wait for a consumer that is catching up (default: 10m)."`
+	Limit   int           `default:"50" placeholder:"N" help:"Maximum number of missing messages to list (default: 50). All are counted and replayed."`
 	Check   bool          `help:"Exit with 1 if a message is missing or unrouted, or its replay is still waiting."`
 	Replay  bool          `help:"Resend the missing messages. Every subscriber of the route receives them, out of order."`
 	expiredFlag
