@@ -58,7 +58,7 @@ func (o idleOutbox) fill(msgs []outbox.Message, routes ...relay.Claim) {
 	db, err := databases.Open(ctx, c, database.Opening{})
 	o.check(err)
 	defer db.Close()
-	o.check(db.Enqueue(ctx, msgs))
+	o.check(db.Enqueue(ctx, func(use func([]outbox.Message) error) error { return use(msgs) }))
 	store, err := db.Store(ctx, slog.New(slog.DiscardHandler))
 	o.check(err)
 	stop, err := db.Start(ctx)
