@@ -34,6 +34,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 import postrider
 import postrider.aio
 from postrider import Message, WorkerError
+from postrider.django import database_url
 
 URL = URLS["admin"]
 PATIENCE = int(os.environ["PATIENCE_SECONDS"])
@@ -242,7 +243,11 @@ class Lifecycle(unittest.TestCase):
 
     def test_a_timeout_spends_attempts(self):
         with Worker("django", ["wait"], timeout=SOON, route={"retry": {"max_attempts": 1}}) as w:
-            w.until(lambda: any("fail" in line for line in w.lines))
+            w.until(
+                lambda: (
+                    any("fail" in line for line in w.lines) and w.name in w.cli("list", "--state", "failed", "--json")
+                )
+            )
             self.assertEqual(w.handled(), [])
 
     def test_django_keeps_connections_and_replaces_stale_ones(self):
@@ -257,6 +262,13 @@ class Lifecycle(unittest.TestCase):
             w.until(lambda: len(pids) == 3)
         self.assertEqual([pid == pids[0] for pid in pids], [True, True, False])
         self.assertNotIn("OperationalError", "".join(w.lines))
+
+    def test_django_returns_connections_to_its_pool(self):
+        with mock.patch.dict(connections.settings["writer"], OPTIONS={"pool": {"min_size": 1, "timeout": PATIENCE}}):
+            begin = partial(transaction.atomic, using="writer")
+            with Worker("django", "abcde", transaction=begin, database_url=database_url("writer")) as w:
+                w.until(lambda: w.handled() == list("abcde"))
+            connections["writer"].close_pool()
 
     def test_sigterm_stops_all_async_workers(self):
         async def handle(tx, message):
