@@ -26,7 +26,13 @@ test('MikroORM', async () => {
 test('drizzle-kit', async () => {
   writeFileSync('models.js', `import { ${short}Table, text } from 'drizzle-orm/${short}-core'; export const orders = ${short}Table('orders', { id: text() });`);
   writeFileSync('drizzle.config.json', JSON.stringify({ dialect, schema: 'models.js', dbCredentials: { url }, ...drizzleKit }));
-  const output = execFileSync('../node_modules/.bin/drizzle-kit', ['push', '--force', '--verbose'], { encoding: 'utf8' });
-  assert.match(output, /CREATE TABLE .orders[^]*Changes applied/);
-  assert.doesNotMatch(output, /DROP/);
+  const kit = (...args) => execFileSync('../node_modules/.bin/drizzle-kit', args, { encoding: 'utf8' });
+  if (dialect === 'mysql') {
+    assert.throws(() => kit('push', '--force'), 'push works now: update the manual');
+    kit('generate');
+    assert.match(kit('migrate'), /applied successfully/);
+  } else {
+    assert.match(kit('push', '--force', '--verbose'), /^(?![^]*DROP)[^]*CREATE TABLE .orders[^]*Changes applied/);
+  }
+  await cli(url, 'status');
 });

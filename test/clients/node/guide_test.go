@@ -50,7 +50,7 @@ func binaryOnPath() string {
 // A project outside the checkout gets an order and its invoice, with only the bundled binary.
 func TestTheGuideForNode(t *testing.T) {
 	scripts := codeBlocks(t, "node.md", "sh")
-	if name := strings.TrimSuffix(filepath.Base(npm.Packed(t)), ".tgz"); !strings.Contains(scripts[0], "./"+name) {
+	if name := strings.TrimSuffix(filepath.Base(npm.Packed(t)), ".tgz"); !strings.Contains(scripts[0], "/"+name) {
 		t.Errorf("the guide does not install %s", name)
 	}
 	free, err := ports.Free(1)
@@ -70,7 +70,7 @@ func TestTheGuideForNode(t *testing.T) {
 		got := shell(t, dir, `psql "$DATABASE_URL" -XAtc 'TABLE invoices'`, env...)
 		return programs.Unless(got == "4711\n", "the invoices are %q", got)
 	})
-	if out := shell(t, dir, `POSTRIDER_DB="$DATABASE_URL" npx --offline --no -- postrider status`, env...); !strings.Contains(out, "billing") {
+	if out := shell(t, dir, `POSTRIDER_DB="$DATABASE_URL" npx --offline --no postrider status`, env...); !strings.Contains(out, "billing") {
 		t.Errorf("status does not show the route:\n%s", out)
 	}
 	if code := app.Terminate(); code != 0 {

@@ -135,7 +135,8 @@ func TestThePackageWithEachDriver(t *testing.T) {
 
 	t.Run("drivers", func(t *testing.T) {
 		admin, application, relay := leastRoles(t)
-		shell(t, dir, `exec node --test-reporter=spec all.js`, "DATABASE_URL="+application, "POOLER_URL="+pgbouncer.New(t, application).URL(),
+		// --liftoff-only saves the seconds that V8 would spend optimizing PGlite.
+		shell(t, dir, `exec node --liftoff-only --test-reporter=spec all.js`, "DATABASE_URL="+application, "POOLER_URL="+pgbouncer.New(t, application).URL(),
 			"ADMIN_URL="+pgtest.Database(t), "REDIS_URL="+redisserver.ForTest(t, redisserver.Options{}).URL(), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath(),
 			"OTHER_SCHEMA="+otherSchema, "VECTORS="+absolute(t, "../../../clients/vectors.json"))
 
