@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // KindAdopted is the Kind of a Finding about a table that `postrider adopt` has taken over.
@@ -35,12 +37,30 @@ func findAdopted(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOp
 		if err != nil {
 			return err
 		}
-		for _, f := range found {
+		for _, f := range append(found, wrongRouteFindings(s, t)...) {
 			f.Kind, f.Route = KindAdopted, t.Route
 			s.Found = append(s.Found, f)
 		}
 	}
 	return nil
+}
+
+// wrongRouteFindings reports routes that send a table's rows while its own route has no relay.
+// Usually a relay's --route is missing or misspelled.
+func wrongRouteFindings(s *admin.Status, t *adopted.Table) (found []admin.Finding) {
+	if own := s.Route(t.Route); own == nil || !own.Orphaned || t.Source == "" {
+		return nil
+	}
+	for i := range s.Routes {
+		r := &s.Routes[i]
+		matches := slices.Contains(r.Topics, "**") || t.Topic != "" && topics.Match(r.Topics, t.Topic)
+		if matches && r.Name != t.Route && !r.Paused && (!r.Orphaned || t.Stage == adopted.Overlap) {
+			found = append(found, admin.Finding{Bad: true,
+				Text: fmt.Sprintf("table %s has no relay on this route, and its rows go to route %s, which does not mark them or wait for the switch", t.Source, r.Name),
+				Next: "start the relay with --route " + t.Route + ", or give each route its own topics in the configuration file"})
+		}
+	}
+	return found
 }
 
 func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []admin.Finding, err error) {

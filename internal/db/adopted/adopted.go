@@ -55,10 +55,12 @@ type Table struct {
 	// Slot and Publication are Debezium's. They are empty for other layouts.
 	Slot        string `json:"slot,omitempty"`
 	Publication string `json:"publication,omitempty"`
-	// LSN is the end of the write-ahead log when the trigger was created.
+	// LSN is the end of the write-ahead log when the trigger was created. Only Debezium's layout needs it.
 	LSN string `json:"lsn,omitempty"`
 	// Watched is the name in SQL under which the table was adopted. The first records lack it.
 	Watched string `json:"table,omitempty"`
+	// Topic is the topic of all messages. It is empty if it comes from a column, and before 0.4.0.
+	Topic string `json:"topic,omitempty"`
 	// Options belong to package adopt. The first records lack them.
 	Options json.RawMessage `json:"options,omitempty"`
 	// Repaired means that a move takes only the rows that the trigger has missed.

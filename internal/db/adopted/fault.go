@@ -134,7 +134,7 @@ func (t *Table) RepairCommand(f Fault) string {
 	case !f.Rebuild || t.Options != nil:
 		return named.Command("--repair --yes")
 	case t.Source == "": // nothing is left by which the repair could check its guesses
-		return named.Command("--repair    # shows the plan; " + AddFirstFlags)
+		return named.Command("--repair    # shows the plan; add the original --map, --from-debezium and --delete-sent")
 	}
-	return named.Command("--repair --yes    # " + AddFirstFlags)
+	return named.Command("--repair --yes" + t.connectorHint())
 }

@@ -26,9 +26,14 @@ func (t *Table) ClaimSQL(newIDs bool) string {
 	return "SELECT " + t.Object("claim") + "(new_ids => false);    -- if this database has replaced it"
 }
 
-const (
-	// AddFirstFlags is the advice for a command that needs the mapping of the adoption.
-	AddFirstFlags = "add the --map, --from-debezium and --delete-sent of the first time"
-	// AgainFlags are the flags of Command that replace the functions of an older version.
-	AgainFlags = "--again    # " + AddFirstFlags
-)
+// connectorHint is a comment for a command that recreates the functions. They show a column mapping,
+// but not the options of a connector.
+func (t *Table) connectorHint() string {
+	if t.Slot != "" && t.Options == nil {
+		return "    # add the original --from-debezium, if any"
+	}
+	return ""
+}
+
+// AgainCommand returns the words after "postrider" of the command that replaces the functions of an older version.
+func (t *Table) AgainCommand() string { return t.Command("--again" + t.connectorHint()) }

@@ -3,115 +3,165 @@ package adopt
 import (
 	"cmp"
 	"context"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/transport/debezium"
 )
 
+// previous is the adoption whose functions a plan replaces.
+type previous struct {
+	storedOptions
+	installed *installed // nil if the functions are lost
+}
+
 // PlanAgain plans to replace the functions of an adopted table with those of this version. The
-// route, its stage and its messages stay. The first records lack their flags, so PlanAgain
-// refuses options that take a part of the message from somewhere else.
+// mapping, the route, its stage and its messages stay.
 func (a *Adopter) PlanAgain(ctx context.Context, t *Table, o Options) (*Plan, error) {
-	old := t.Adopted
-	if o.Route = cmp.Or(o.Route, old.Route); o.Route != old.Route {
-		return nil, refuse("leave --route out", "the route of %s is %s, and keeps its name", t.Name, old.Route)
+	if route := t.Adopted.Route; cmp.Or(o.Route, route) != route {
+		return nil, refuse("leave --route out", "the route of %s is %s, and keeps its name", t.Name, route)
 	}
-	o.AtCommit = o.AtCommit || old.AtCommit
-	p, err := a.Plan(ctx, t, o)
+	p, err := a.replan(ctx, t, o)
 	if err != nil {
 		return nil, err
 	}
-	if p.Stage = old.Stage; o.Connector == nil {
-		p.Slot, p.Publication = old.Slot, old.Publication
-	}
 	return p, a.inTx(ctx, func(tx pgx.Tx) error {
-		before, err := p.sources(ctx, tx)
-		if err != nil {
-			return err
-		}
 		if err := a.run(ctx, tx, "functions", p); err != nil {
 			return err
 		}
-		after, err := p.sources(ctx, tx)
-		return cmp.Or(err, sameSources(before, after), errDry)
+		return cmp.Or(p.checkUnchanged(ctx, tx, "--again"), errDry)
 	})
 }
 
-// partSources is what a part of the message is made of.
-type partSources struct {
-	columns []string
-	texts   []string // constants, and the names of fields and headers
-}
-
-// messageFields names the fields of the type message. Those without a name do not depend on options.
-var messageFields = []string{"id", "topic", "key", "type", "payload", "content_type", "headers", "not_before", "", "status"}
-
-const (
-	// markField stands for the function mark among the fields.
-	markField = "change to a sent row"
-
-	markSourcesSQL = `SELECT 'column ' || quote_ident(attname) FROM pg_depend JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid
-			WHERE classid = 'pg_proc'::regclass AND objid = to_regproc($1) AND refclassid = 'pg_class'::regclass AND refobjid = $2
-		UNION SELECT '--delete-sent' WHERE pg_get_functiondef(to_regproc($1)) ~ '\n\s*DELETE FROM'`
-)
-
-// sqlToken matches a column of the row r, a text, a quoted name, or what divides fields.
-var sqlToken = regexp.MustCompile(`\("?r"?\)\.("(?:[^"]|"")*"|\w+)|'(?:[^']|'')*'|"(?:[^"]|"")*"|[][(),]`)
-
-// sources looks at the functions that are installed, as PostgreSQL prints them.
-func (p *Plan) sources(ctx context.Context, tx pgx.Tx) (map[string]partSources, error) {
-	var body string
-	if err := tx.QueryRow(ctx, `SELECT pg_get_function_sqlbody($1::text::regproc)`, p.Object("read")).Scan(&body); err != nil {
+// replan plans an adopted table with its current mapping, except for the parts that o names.
+func (a *Adopter) replan(ctx context.Context, t *Table, o Options) (*Plan, error) {
+	record := t.Adopted
+	old, err := a.readPrevious(ctx, t)
+	if err != nil {
 		return nil, err
 	}
-	all := map[string]partSources{}
-	field, depth := 0, 0
-	for _, token := range sqlToken.FindAllStringSubmatch(body, -1) {
-		if field == len(messageFields) {
-			break
-		}
-		name := messageFields[field]
-		s := all[name]
-		switch text := token[0]; {
-		case token[1] != "":
-			s.columns = append(s.columns, "column "+token[1])
-		case text == "(" || text == "[":
-			depth++
-		case text == ")" || text == "]":
-			depth--
-		case text == "," && depth == 1:
-			field++
-		case text[0] == '\'' && text != "''" && text != "'{}'" && name != "id" && name != "not_before":
-			s.texts = append(s.texts, text)
-		}
-		all[name] = s
+	newConnector := o.Connector != nil
+	o.Route, o.AtCommit, o.DeleteSent = record.Route, o.AtCommit || record.AtCommit, o.DeleteSent || old.DeleteSent
+	if o.Map == nil && !o.DeleteSent {
+		o.Connector = cmp.Or(o.Connector, old.Connector)
 	}
-	mark, err := texts(ctx, tx, markSourcesSQL, p.Object("mark"), p.table.oid)
-	all[markField] = partSources{texts: mark}
-	return all, err
+	p, err := a.newPlan(ctx, t, o, old)
+	if err != nil {
+		return nil, err
+	}
+	if p.Stage, p.LSN = record.Stage, record.LSN; !newConnector {
+		p.Slot, p.Publication = record.Slot, record.Publication
+	}
+	return p, nil
 }
 
-// sameSources allows new texts, because the functions of a later version may check more.
-func sameSources(before, after map[string]partSources) error {
-	var changes []string
-	add := func(name, verb string, these, notIn []string) {
-		these = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(these))), func(s string) bool { return slices.Contains(notIn, s) })
-		if name != "" && len(these) > 0 {
-			changes = append(changes, "the "+name+" would "+verb+" "+strings.Join(these, ", "))
-		}
+func (a *Adopter) readPrevious(ctx context.Context, t *Table) (*previous, error) {
+	stored, err := readStored(t.Adopted)
+	old := &previous{storedOptions: stored}
+	if err == nil && t.Adopted.Source != "" {
+		err = a.inTx(ctx, func(tx pgx.Tx) (err error) {
+			old.installed, err = readInstalled(ctx, tx, t.Adopted)
+			return err
+		})
 	}
-	for _, name := range append(slices.Clone(messageFields), markField) {
-		was, is := before[name], after[name]
-		add(name, "no longer use", slices.Concat(was.columns, was.texts), slices.Concat(is.columns, is.texts))
-		add(name, "now use", is.columns, was.columns)
+	switch {
+	case err != nil:
+	case t.Adopted.Slot != "" && old.Connector == nil:
+		old.Connector, err = debezium.ReadConnector("{}")
+	case old.installed != nil && !old.installed.isDebeziums():
+		current := old.installed.mapping()
+		old.Unconfirmed, old.DeleteSent = stored.unconfirmed(t, current), old.DeleteSent || old.installed.deletes
+		old.Mapping = map[string]reference{}
+		if !t.Adopted.CanMark && !hasEntry(stored.Map, "sent_at") { // no function shows it, and nothing writes it
+			old.Mapping["sent_at"] = reference{}
+		}
+		maps.Copy(old.Mapping, stored.Mapping)
+		maps.Copy(old.Mapping, current)
+	}
+	return old, err
+}
+
+// keeps reports whether the same table already has these parts. A problem with them is no reason to
+// refuse a newer trigger.
+func (p *Plan) keeps(names ...string) bool {
+	return p.previous != nil && p.table.Adopted.OID == p.table.oid && !slices.ContainsFunc(names, func(name string) bool {
+		return p.previous.Mapping[name].String() != p.mapping[name].reference().String()
+	})
+}
+
+// checkUnchanged compares the functions that tx has just created with the previous ones. Flags may
+// change how a row is marked, and correct an unconfirmed guess, but not change a message.
+func (p *Plan) checkUnchanged(ctx context.Context, tx pgx.Tx, flag string) error {
+	if p.previous == nil || p.previous.installed == nil {
+		return nil
+	}
+	after, err := readInstalled(ctx, tx, &p.Table)
+	if err != nil {
+		return err
+	}
+	var changes []string
+	for _, name := range messageFields {
+		was, is := p.previous.installed.sources(name), after.sources(name)
+		if slices.Equal(was, is) || slices.Contains(p.previous.Unconfirmed, name) {
+			continue
+		}
+		change := "the " + name + " would change"
+		if removed := difference(was, is); removed != "" {
+			change += " from " + removed
+		}
+		if added := difference(is, was); added != "" {
+			change += " to " + added
+		}
+		changes = append(changes, change)
 	}
 	if changes == nil {
 		return nil
 	}
-	return refuse(adopted.AddFirstFlags+"; --map PART= leaves a part out. For another mapping, use --undo first",
-		"--again must keep the mapping, but %s", strings.Join(changes, "; "))
+	next := "omit the flags that change it"
+	if p.previous.installed.isDebeziums() {
+		next = "pass the original connector file with --from-debezium"
+	}
+	return refuse(next+". For another mapping, use --undo first", "%s must keep the mapping, but %s", flag, strings.Join(changes, "; "))
+}
+
+// fixedLiteral matches the SQL before a literal that does not come from the mapping.
+var fixedLiteral = regexp.MustCompile(` (=|#>>|ELSE) $`)
+
+// sources describes the operands of a field that are the same in every release.
+func (in *installed) sources(field string) (list []string) {
+	all := in.fields[field]
+	switch field {
+	case "state", "problem":
+		return nil
+	case "id", "not_before":
+		all = all.columns()
+	}
+	for _, o := range all {
+		if o.Column != "" || o.Constant != "" && !fixedLiteral.MatchString(o.prefix) {
+			list = append(list, o.String())
+		}
+	}
+	return slices.Compact(list)
+}
+
+// difference lists the elements of a that are not in b.
+func difference(a, b []string) string {
+	return strings.Join(slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(a))), func(s string) bool { return slices.Contains(b, s) }), ", ")
+}
+
+// notifyRelays makes running relays start or stop marking rows. They read the record only with a new
+// lease, or when the function mark fails.
+func (a *Adopter) notifyRelays(ctx context.Context, tx pgx.Tx, p *Plan) (err error) {
+	switch old := p.table.Adopted; {
+	case old == nil:
+	case !p.CanMark:
+		_, err = tx.Exec(ctx, "DROP FUNCTION IF EXISTS "+p.Object("mark"))
+	case p.RelayMarks && (!old.RelayMarks || old.Source == ""):
+		_, err = tx.Exec(ctx, `UPDATE `+a.Schema.Table("cursor")+` SET token = gen_random_uuid() WHERE route = $1`, p.Route)
+	}
+	return err
 }

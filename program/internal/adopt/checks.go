@@ -63,6 +63,7 @@ func (p *Plan) findDemandedTime(ctx context.Context, tx pgx.Tx, m mapping) error
 		if c := p.table.column(name); c.is(timeTypes...) {
 			if still, err := p.brokenCheck(ctx, tx, "sent", c); still == nil {
 				m["sent_at"] = source{column: c, guessed: true}
+				p.note("Column %s is used as the time when a row was sent, because constraint %s requires it.", c.Name, broken.Name)
 				return err
 			}
 		}

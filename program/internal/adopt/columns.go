@@ -32,7 +32,7 @@ type layoutSQL struct {
 
 // fromColumns plans the layout that --map and the names of the columns describe.
 func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
-	m, err := parseMapping(p.table, o.Map)
+	m, err := parseMapping(p.table, o.Map, p.previous)
 	if err != nil {
 		return err
 	}
@@ -51,6 +51,10 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 		if i := slices.IndexFunc(p.table.columns, func(c *column) bool { return c.named(placeName) }); i >= 0 {
 			p.note("All messages get the same topic, but column %s may say where each row goes. To use a column, add --map topic=COLUMN.", p.table.columns[i].Name)
 		}
+	}
+	p.Topic = m["topic"].constant
+	if err := p.chooseKey(ctx, tx); err != nil {
+		return err
 	}
 	if topic := m["topic"]; topic.unquoted {
 		p.note("There is no column %s, so this word is the topic of all messages.", topic.constant)
@@ -71,7 +75,7 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 		p.part("content_type", s)
 		p.sql.ContentType = fmt.Sprintf("coalesce(%s, %s)", p.text(s), p.sql.ContentType)
 	}
-	if err := p.findValues(ctx, tx, m); err != nil {
+	if err := p.decideRiskyParts(ctx, tx); err != nil {
 		return err
 	}
 	if err := p.planZone(ctx, tx, m); err != nil {
@@ -124,6 +128,7 @@ func (p *Plan) decodePayload(m mapping) error {
 	how := strings.ToLower(m["decode"].constant)
 	if !m.gives("decode") && m["payload"].column.is("oid") {
 		how = "large_object"
+		m["decode"] = source{constant: how, guessed: true}
 	}
 	switch how {
 	case "":

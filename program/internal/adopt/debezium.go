@@ -1,20 +1,32 @@
 package adopt
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/postrider/postrider/internal/transport/debezium"
 )
 
-// isDebeziums reports whether the table has the columns from Debezium's documentation, and no
-// status that a poller would write.
-func (t *Table) isDebeziums() bool {
-	m, _ := parseMapping(t, nil) // cannot fail without a list
-	lacks := func(name string) bool { return t.column(name) == nil }
-	return !slices.ContainsFunc([]string{"id", "aggregatetype", "aggregateid", "payload"}, lacks) && m["status"].none() && m["sent_at"].none()
+// detectDebezium returns the default connector if the table has the columns from Debezium's
+// documentation, and no status that a poller writes. Otherwise it returns nil.
+func (p *Plan) detectDebezium(ctx context.Context, tx pgx.Tx) (*debezium.Connector, error) {
+	if slices.ContainsFunc([]string{"id", "aggregatetype", "aggregateid", "payload"}, func(name string) bool { return p.table.column(name) == nil }) {
+		return nil, nil
+	}
+	poller := &Plan{table: p.table, sample: p.sample, mapping: mapping{}}
+	poller.mapping.guess(p.table)
+	for _, name := range []string{"status", "sent_at"} {
+		if err := poller.decide(ctx, tx, name, false); err != nil || !poller.mapping[name].none() {
+			return nil, err
+		}
+	}
+	p.Notes = append(p.Notes, poller.Notes...)
+	return debezium.ReadConnector("{}")
 }
 
 // valueTypes are the types that may become a key, a header or a field of the envelope.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -18,6 +19,49 @@ type earlierRows struct {
 	home   string // the table's schema
 	unsent string // the operator's condition for rows that are not sent; may be empty
 	later  string // a query for the message ids of the rows that the trigger has seen
+	failed bool   // unsent also selects failed rows
+}
+
+// earlierRows needs the functions of the record.
+func (t *Table) earlierRows(ctx context.Context, tx pgx.Tx, record *adopted.Table, unsent, later string) (earlierRows, error) {
+	e := earlierRows{Table: record, home: t.schema, unsent: t.quoteColumns(unsent), later: later}
+	if unsent == "" {
+		return e, nil
+	}
+	in, err := readInstalled(ctx, tx, record)
+	if err == nil {
+		e.failed = t.namesFailed(e.unsent, in.mapping())
+	}
+	return e, err
+}
+
+// namesFailed reports whether a condition mentions abandoned_at, or has the status column and its
+// value for failed in one comparison.
+func (t *Table) namesFailed(condition string, m map[string]reference) bool {
+	isFailed := func(text string) bool {
+		return text != "" && strings.EqualFold(strings.Trim(text, ` "-`), strings.Trim(m["failed"].Constant, ` "-`)) // sqlWord omits a sign
+	}
+	var column, value bool
+	for _, word := range sqlWord.FindAllString(condition, -1) {
+		text := unquote(word)
+		if text == word {
+			text = strings.ToLower(word)
+		}
+		switch {
+		case strings.EqualFold(word, "and") || strings.EqualFold(word, "or"):
+			column, value = false, false
+		case word[0] == '\'' || t.column(text) == nil:
+			value = value || isFailed(text) || slices.ContainsFunc(strings.Split(strings.Trim(text, "{}"), ","), isFailed)
+		case text == m["abandoned_at"].Column:
+			return true
+		case text == m["status"].Column:
+			column = true
+		}
+		if column && value {
+			return true
+		}
+	}
+	return false
 }
 
 // from returns FROM and WHERE for the earlier rows r that may be unsent.
@@ -29,7 +73,7 @@ func (e earlierRows) condition() string {
 	if e.unsent != "" { // it decides only where the table does not tell
 		unsent += fmt.Sprintf(" AND (%t AND %s = 'pending' OR (%s\n) IS NOT FALSE)", e.HasStatus, e.state(), e.unsent)
 	}
-	if e.unsent != "" && !strings.EqualFold(e.unsent, "true") { // failed can mean "try again later"
+	if e.failed { // failed can mean "try again later"
 		unsent = fmt.Sprintf("(%s OR %s = 'failed' AND (%s\n) IS TRUE)", unsent, e.state(), e.unsent)
 	}
 	return unsent
@@ -77,6 +121,25 @@ func (e earlierRows) leftBehind(ctx context.Context, tx pgx.Tx) (string, error) 
 		return "", err
 	}
 	return fmt.Sprintf("Earlier rows that are not sent stay behind (%d, of which %d are failed). Later rows of their keys do not wait for them. If they have to be sent, name their status in a condition for --unsent.", unsent, failed), nil
+}
+
+// despiteCondition says how many earlier rows count as unsent although the operator's condition does
+// not select them. It is empty if there are none.
+func (e earlierRows) despiteCondition(ctx context.Context, tx pgx.Tx) (string, error) {
+	if e.unsent == "" {
+		return "", nil
+	}
+	var pending, null int64
+	err := tx.QueryRow(ctx, fmt.Sprintf("SELECT count(*) FILTER (WHERE %[1]s), count(*) FILTER (WHERE NOT (%[1]s)) %[2]s AND (%[3]s\n) IS NOT TRUE",
+		fmt.Sprintf("%t AND %s = 'pending'", e.HasStatus, e.state()), e.from(), e.unsent)).Scan(&pending, &null)
+	var notes []string
+	if pending > 0 {
+		notes = append(notes, fmt.Sprintf("Pending rows that --unsent does not select (%d) still count as unsent. To leave them out, first mark them as sent or failed in your table.", pending))
+	}
+	if null > 0 {
+		notes = append(notes, fmt.Sprintf("Rows for which --unsent is NULL (%d) count as unsent. To leave them out, write (CONDITION) IS TRUE.", null))
+	}
+	return strings.Join(notes, " "), blame("--unsent", err)
 }
 
 // blame turns an error in the SQL of a flag into a Refusal.

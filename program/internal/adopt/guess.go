@@ -12,13 +12,14 @@ type framework struct {
 	columns string // all of these identify the table
 	parts   string // as in --map
 	note    string
-	// obstacle says why a row is not a message.
+	// obstacle says why a row is not a plain message. Naming the payload with --map overrides it.
 	obstacle string
 }
 
 const deletesItsRows = "It deletes the rows that it has sent. To do the same, use --delete-sent."
 
 var frameworks = []framework{
+	{name: ".NET outbox template", columns: "Id Type Content OccurredOnUtc ProcessedOnUtc", parts: "sent_at=ProcessedOnUtc"},
 	{name: "ABP", columns: "ExtraProperties EventName EventData CreationTime",
 		parts: "topic=EventName,payload=EventData,content_type='application/json'", note: deletesItsRows},
 	{name: "Brighter", columns: "MessageId Topic Dispatched HeaderBag Body", parts: "headers=HeaderBag,sent_at=Dispatched"},
@@ -27,25 +28,26 @@ var frameworks = []framework{
 		note:  "Postrider does not set ExpiresAt, so delete old rows yourself. A row with the status Delayed is refused."},
 	{name: "Eventuate Tram", columns: "destination headers payload published creation_time", parts: "key=headers.PARTITION_ID,pending=0,sent=1",
 		note: "Consumers get the payload and the headers without an envelope around them."},
-	{name: "MassTransit", columns: "SequenceNumber MessageId EnqueueTime SentTime Body", parts: "not_before=EnqueueTime,sent_at=", note: deletesItsRows},
+	{name: "MassTransit", columns: "SequenceNumber MessageId EnqueueTime SentTime Body", parts: "not_before=EnqueueTime,sent_at=", note: deletesItsRows,
+		obstacle: "each row has its own destination address and expiry, which Postrider does not apply"},
+	{name: "Namastack Outbox", columns: "status record_key record_type completed_at failure_count next_retry_at", parts: "sent_at=completed_at"},
 	{name: "NServiceBus", columns: "MessageId Dispatched PersistenceVersion Operations", obstacle: "each row holds a list of messages"},
+	{name: "pg-transactional-outbox", columns: "segment locked_until processed_at abandoned_at started_attempts", parts: "abandoned_at=abandoned_at"},
 	{name: "Spring Modulith", columns: "listener_id serialized_event publication_date completion_date",
 		parts: "payload=serialized_event,header.listener_id=listener_id,status=,sent_at=completion_date",
 		note:  "It writes one row for each listener. Postrider sends and completes them all, also those of listeners inside the application, which are then not retried."},
 	{name: "Symfony Messenger", columns: "body headers queue_name available_at delivered_at", parts: "topic=queue_name,sent_at=", note: deletesItsRows},
-	{name: "transaction-outbox", columns: "invocation nextAttemptTime attempts", obstacle: "each row is a call of a Java method"},
+	// The query selectBatch of github.com/gruelbox/transaction-outbox takes rows that are due, not blocked and not processed.
+	{name: "transaction-outbox", columns: "invocation nextAttemptTime attempts", parts: "not_before=nextAttemptTime,abandoned_at=blocked",
+		obstacle: "each row is a call of a Java method"},
 	{name: "Watermill", columns: "offset uuid payload metadata transaction_id",
 		note: "If its forwarder writes the table, each payload is an envelope. docs/guide/adopt.md shows how to take the message out."},
 	{name: "Wolverine", columns: "owner_id destination deliver_by body message_type", obstacle: "each body is an envelope in Wolverine's own format"},
 }
 
-// framework returns the framework whose columns the table has, or the zero value. If the payload has
-// an unusual name and --map names it, the operator describes the table, and no framework does.
-func (m mapping) framework(t *Table) framework {
+// framework returns the framework whose columns the table has, or the zero value.
+func (t *Table) framework() framework {
 	for _, f := range frameworks {
-		if m.gives("payload") && (f.obstacle != "" || strings.Contains(f.parts, "payload=")) {
-			continue
-		}
 		if !slices.ContainsFunc(strings.Fields(f.columns), func(name string) bool { return t.like(name) == nil }) {
 			return f
 		}
@@ -55,21 +57,16 @@ func (m mapping) framework(t *Table) framework {
 
 // These match names without underscores.
 var (
-	sentName      = regexp.MustCompile(`(?i)^(date)?(sent|published|processed|dispatched|delivered|relayed|completed|completion)(at|on|date|time|timestamp)?(utc)?$`)
-	createdName   = regexp.MustCompile(`(?i)^(date)?(created?|creation|inserted|occurred|added|publication|timestamp)(at|on|date|time|timestamp)?(utc)?$`)
-	statusName    = regexp.MustCompile(`(?i)^(outbox|message|send|publish|dispatch)(status|state)$`)
-	mayBeStatus   = regexp.MustCompile(`(?i)(status|state)$`)
-	flagName      = regexp.MustCompile(`(?i)^(is(dispatched|relayed)|consumed)$`)
-	keyName       = regexp.MustCompile(`(?i)^(event|record|ordering)key$`)
-	typeName      = regexp.MustCompile(`(?i)^(recordtype|(event|message)typename)$`)
-	delayName     = regexp.MustCompile(`(?i)^((process|publish|deliver|dispatch)after|scheduledfor)$`)
-	abandonedName = regexp.MustCompile(`(?i)^(abandoned|dead|deadlettered|discarded)(at|on)(utc)?$`)
-	placeName     = regexp.MustCompile(`(?i)^(subject|destinations|(topic|queue|channel|stream|exchange)(name)?)$`)
-	payloadName   = regexp.MustCompile(`(?i)^(content|message|msg|event|(event|message)(payload|body|data)|(payload|body|data)json)$`)
+	createdName = regexp.MustCompile(`(?i)^(date)?(created?|creation|inserted|occurred|added|publication|timestamp)(at|on|date|time|timestamp)?(utc)?$`)
+	mayBeStatus = regexp.MustCompile(`(?i)(status|state)$`)
+	keyName     = regexp.MustCompile(`(?i)^(event|record|ordering)key$`)
+	typeName    = regexp.MustCompile(`(?i)^(recordtype|(event|message)typename)$`)
+	placeName   = regexp.MustCompile(`(?i)^(subject|destinations|(topic|queue|channel|stream|exchange)(name)?)$`)
+	payloadName = regexp.MustCompile(`(?i)^(content|message|msg|event|(event|message)(payload|body|data)|(payload|body|data)json)$`)
 )
 
 // guess fills in the parts that --map has left open: by the framework, by the usual names, and at
-// last by names that are like these.
+// last by names that are like these. Similar names are not enough for riskyParts: see Plan.decide.
 func (m mapping) guess(t *Table) {
 	add := func(name string, s source) {
 		if _, known := m[name]; !known {
@@ -77,7 +74,7 @@ func (m mapping) guess(t *Table) {
 			m[name] = s
 		}
 	}
-	for found := range strings.SplitSeq(m.framework(t).parts, ",") {
+	for found := range strings.SplitSeq(t.framework().parts, ",") {
 		name, value, _ := strings.Cut(found, "=")
 		if one := (mapping{}); one.set(t, name, value) == nil { // a column may have another type here
 			add(name, one[name])
@@ -95,20 +92,11 @@ func (m mapping) guess(t *Table) {
 	}
 	first("id", func(c *column) bool { return c.Primary && c.is(idTypes...) })
 	first("payload", func(c *column) bool { return c.named(payloadName) && c.is(payloadTypes...) })
-	first("key", func(c *column) bool { return c.named(keyName) && c.is(idTypes...) && !c.Unique })
+	first("key", (*column).likeKey)
 	first("type", func(c *column) bool { return c.named(typeName) && c.is(textTypes...) })
-	first("not_before", func(c *column) bool { return c.named(delayName) && c.is(timeTypes...) })
-	if !m.gives("sent_at") || m["sent_at"].none() { // beside a status, a time such as processed_at may mean anything
-		first("status", func(c *column) bool { return c.named(statusName) && c.is(statusTypes...) })
-	}
-	if m["sent_at"].none() {
-		first("status", func(c *column) bool { return c.named(flagName) && c.is(statusTypes...) })
-	}
-	first("sent_at", func(c *column) bool { return c.named(sentName) && c.laterTime() })
-	if m["status"].none() && !m["sent_at"].none() {
-		first("abandoned_at", func(c *column) bool { return c.named(abandonedName) && c.laterTime() })
-	}
 }
+
+func (c *column) likeKey() bool { return c.named(keyName) && c.is(idTypes...) && !c.Unique }
 
 // laterTime reports whether the column is a time that a new row can leave empty.
 func (c *column) laterTime() bool { return c.is(timeTypes...) && !c.NotNull && c.Default == "" }
@@ -123,10 +111,13 @@ func (t *Table) created() *column {
 
 // checkFramework says what the operator should know about the table's framework.
 func (p *Plan) checkFramework(m mapping) error {
-	f := m.framework(p.table)
-	if f.obstacle != "" {
+	f := p.table.framework()
+	if f.obstacle != "" && !m.gives("payload") && p.previous == nil {
 		return refuse("let the application call Postrider's enqueue instead (docs/guide/enqueue.md). To send a column as it is, name it with --map payload=COLUMN",
 			"%s is a table of %s: %s", p.Source, f.name, f.obstacle)
+	}
+	if f.obstacle != "" {
+		p.note("In a table of %s, %s.", f.name, f.obstacle)
 	}
 	if f.name != "" {
 		p.part("layout", f.name)
@@ -145,7 +136,7 @@ func (m mapping) gives(part string) bool {
 
 // choices returns a value of --map for each column that can be this part.
 func (t *Table) choices(name string) (choices []string) {
-	p := parts[slices.IndexFunc(parts, func(p part) bool { return p.name == name })]
+	p := partNamed(name)
 	for _, c := range t.columns {
 		if p.takes(c) {
 			choices = append(choices, name+"="+c.Name)

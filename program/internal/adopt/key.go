@@ -13,6 +13,45 @@ import (
 	"github.com/postrider/postrider/internal/text/shellword"
 )
 
+// chooseKey replaces a guessed key column that is always empty with one that has values.
+func (p *Plan) chooseKey(ctx context.Context, tx pgx.Tx) error {
+	key := p.mapping["key"]
+	if !key.guessed || key.column == nil || len(key.path) > 0 {
+		return nil
+	}
+	candidates := []*column{key.column}
+	for _, name := range partNamed("key").usual {
+		if c := p.table.like(name); c != nil && c != key.column {
+			candidates = append(candidates, c)
+		}
+	}
+	for _, c := range p.table.columns {
+		if c.likeKey() && c != key.column {
+			candidates = append(candidates, c)
+		}
+	}
+	var rows, filled int
+	for _, c := range candidates {
+		if err := tx.QueryRow(ctx, fmt.Sprintf("SELECT count(*), count(nullif(%s, '')) FROM %s AS r", c.escaped(), p.sample)).Scan(&rows, &filled); err != nil {
+			return err
+		}
+		if filled == 0 {
+			continue
+		}
+		if c != key.column {
+			p.mapping["key"] = source{column: c, guessed: true}
+			p.note("Column %s is the key, because column %s is empty in all sampled rows.", c.Name, key.column.Name)
+		}
+		return nil
+	}
+	if rows > 0 {
+		p.note("Column %s is empty in all sampled rows. Messages without a key are sent in no particular order. To use another key, add %s", key.column.Name, p.suggestKeys(nil))
+	} else if len(candidates) > 1 {
+		p.note("No row shows whether the application fills column %s. If it does not, add --map %s", key.column.Name, shellword.Quote("key="+candidates[1].Name))
+	}
+	return nil
+}
+
 // checkKey notes if messages would have no key, and suggests some.
 func (p *Plan) checkKey(ctx context.Context, tx pgx.Tx, m mapping) error {
 	key := m["key"]
@@ -63,7 +102,7 @@ func (p *Plan) sampleFields(ctx context.Context, tx pgx.Tx, c *column) ([]string
 func (p *Plan) suggestKeys(fields []string) string {
 	var names, flags []string
 	for _, c := range p.table.columns {
-		if c != p.id && c.is(idTypes...) && !c.Unique { // a unique key orders nothing
+		if c != p.mapping["id"].column && c.is(idTypes...) && !c.Unique { // a unique key orders nothing
 			names = append(names, c.Name)
 		}
 	}

@@ -55,7 +55,7 @@ var parts = []part{
 	{name: "sent", constant: true},
 	{name: "failed", constant: true},
 	{name: "sent_at", column: true, types: timeTypes, usual: usualSentAt},
-	{name: "abandoned_at", column: true, types: timeTypes},
+	{name: "abandoned_at", column: true, types: append([]string{"bool"}, timeTypes...)},
 	{name: "zone", constant: true},
 }
 
@@ -65,30 +65,47 @@ const headerPart = "header."
 // entry matches the first NAME=VALUE of a list.
 var entry = regexp.MustCompile(`^([^=,]*)=\s*('(?:[^']|'')*'|[^,']*)\s*(?:,|$)`)
 
-// parseMapping reads the values of --map.
-func parseMapping(t *Table, lists []string) (mapping, error) {
+// partNamed returns one of parts, or else a header.
+func partNamed(name string) part {
+	if i := slices.IndexFunc(parts, func(p part) bool { return p.name == name }); i >= 0 {
+		return parts[i]
+	}
+	return part{name: name, column: true, fields: true, constant: true}
+}
+
+// parseMapping reads the values of --map. The other parts come from old, which may be nil, or are guessed.
+func parseMapping(t *Table, lists []string, old *previous) (mapping, error) {
 	m := mapping{}
+	err := eachEntry(lists, func(name, value string) error { return m.set(t, name, value) })
+	if err == nil && old != nil {
+		err = old.restore(t, m)
+	}
+	m.guess(t)
+	return m, err
+}
+
+func eachEntry(lists []string, visit func(name, value string) error) error {
 	for _, list := range lists {
 		for list = clean.Trim(list); list != ""; {
 			found := entry.FindStringSubmatch(list)
 			if found == nil {
-				return nil, refuse(`write, for example: --map "key=customer_id,topic='orders'"`, "--map: %.100q is not NAME=VALUE", list)
+				return refuse(`write, for example: --map "key=customer_id,topic='orders'"`, "--map: %.100q is not NAME=VALUE", list)
 			}
 			list = list[len(found[0]):]
-			if err := m.set(t, clean.Trim(found[1]), clean.Trim(found[2])); err != nil {
-				return nil, err
+			name := clean.Trim(found[1])
+			if !strings.HasPrefix(name, headerPart) {
+				name = strings.ToLower(name)
+			}
+			if err := visit(name, clean.Trim(found[2])); err != nil {
+				return err
 			}
 		}
 	}
-	m.guess(t)
-	return m, nil
+	return nil
 }
 
 func (m mapping) set(t *Table, name, value string) (err error) {
 	header, isHeader := strings.CutPrefix(name, headerPart)
-	if !isHeader {
-		name = strings.ToLower(name)
-	}
 	if _, twice := m[name]; twice {
 		return refuse("give it once", "--map has %s twice", name)
 	}
@@ -96,7 +113,7 @@ func (m mapping) set(t *Table, name, value string) (err error) {
 		return refuse(mend, "--map %s: %s", name, what)
 	}
 	if isHeader && header != "" {
-		m[name], err = part{name: name, column: true, fields: true, constant: true}.parse(t, value)
+		m[name], err = partNamed(name).parse(t, value)
 		return err
 	}
 	var names []string

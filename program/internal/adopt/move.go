@@ -34,6 +34,9 @@ func (t *Table) Order(o MoveOptions) (string, error) {
 	if o.Order != "" {
 		return t.quoteColumns(o.Order), nil
 	}
+	if c := t.serial(); c != nil {
+		return c.quoted(), nil
+	}
 	for _, name := range []string{"id", "offset", "seq", "sequence", "position", "created_at", "inserted_at", "occurred_at", "created", "timestamp"} {
 		if c := t.like(name); c.is(integerTypes...) || c.is(timeTypes...) {
 			return c.quoted(), nil
@@ -46,6 +49,16 @@ func (t *Table) Order(o MoveOptions) (string, error) {
 		return c.quoted(), nil
 	}
 	return "", refuse("name a column with --order; "+t.columnNames(), "cannot tell in which order the rows of %s were written", t.Name)
+}
+
+// serial returns a serial or identity column, preferably the primary key, or nil.
+func (t *Table) serial() (found *column) {
+	for _, c := range t.columns {
+		if c.Serial && c.is(integerTypes...) && (found == nil || c.Primary) {
+			found = c
+		}
+	}
+	return found
 }
 
 // Move enqueues the rows from before the trigger, then the later ones, and starts the route. It
@@ -84,36 +97,59 @@ func (a *Adopter) collect(ctx context.Context, tx pgx.Tx, t *Table, o MoveOption
 	if err != nil || first.RowsAffected() == 0 {
 		return err
 	}
-	statement, _, err := a.collectStatement(ctx, tx, t, t.Adopted, o)
+	c, err := a.newCollection(ctx, tx, t, t.Adopted, o)
 	if err == nil {
-		_, err = tx.Exec(ctx, statement)
+		_, err = tx.Exec(ctx, c.statement)
 	}
 	return err
 }
 
-// rows returns the earlier rows of a table at the stage Moving.
-func (o MoveOptions) rows(t *Table, record *adopted.Table) earlierRows {
-	return earlierRows{record, t.schema, t.quoteColumns(o.Unsent), fmt.Sprintf("SELECT (%s(w.r)).id FROM %s AS w", record.Object("read"), record.Object("waiting"))}
+// collection is the earlier rows of a table at the stage Moving.
+type collection struct {
+	earlierRows
+	size      int64
+	statement string // adds them to the waiting rows
 }
 
-// collectStatement checks the options. It returns the statement, and how many rows it would collect.
-func (a *Adopter) collectStatement(ctx context.Context, tx pgx.Tx, t *Table, record *adopted.Table, o MoveOptions) (string, int64, error) {
+// newCollection checks the options, and counts the rows.
+func (a *Adopter) newCollection(ctx context.Context, tx pgx.Tx, t *Table, record *adopted.Table, o MoveOptions) (c collection, err error) {
+	waiting := record.Object("waiting")
+	if c.earlierRows, err = t.earlierRows(ctx, tx, record, o.Unsent, fmt.Sprintf("SELECT (%s(w.r)).id FROM %s AS w", record.Object("read"), waiting)); err != nil {
+		return c, err
+	}
 	order, err := t.Order(o)
-	waiting, rows := record.Object("waiting"), o.rows(t, record)
 	if record.Repaired {
 		order = cmp.Or(order, "age(r.xmin) DESC")
-		rows, err = a.missedRows(ctx, tx, rows)
+		c.earlierRows, err = a.missedRows(ctx, tx, c.earlierRows)
 	}
 	if err != nil {
-		return "", 0, err
+		return c, err
 	}
-	n, err := rows.count(ctx, tx)
+	if c.size, err = c.count(ctx, tx); err != nil {
+		return c, err
+	}
+	c.statement = fmt.Sprintf(collectSQL, waiting, order, t.Name, c.from())
+	_, err = texts(ctx, tx, "EXPLAIN "+c.statement)
+	return c, blame("--order", err)
+}
+
+// previewMove returns how many rows Move would enqueue, and notes those that may surprise the operator.
+func (a *Adopter) previewMove(ctx context.Context, tx pgx.Tx, p *Plan, o MoveOptions) (int64, error) {
+	c, err := a.newCollection(ctx, tx, p.table, &p.Table, o)
 	if err != nil {
-		return "", 0, err
+		return 0, err
 	}
-	statement := fmt.Sprintf(collectSQL, waiting, order, t.Name, rows.from())
-	_, err = texts(ctx, tx, "EXPLAIN "+statement)
-	return statement, n, blame("--order", err)
+	var despite string
+	left, err := c.leftBehind(ctx, tx)
+	if err == nil && o.Unsent != "" {
+		despite, err = c.despiteCondition(ctx, tx)
+	}
+	for _, note := range []string{left, despite} {
+		if note != "" && err == nil {
+			p.note("%s", note)
+		}
+	}
+	return c.size, err
 }
 
 // PlanMove changes a plan so that Move can follow its Install. It tries the options in a
@@ -124,18 +160,11 @@ func (a *Adopter) PlanMove(ctx context.Context, p *Plan, o MoveOptions) error {
 		if err := a.run(ctx, tx, "functions", p); err != nil {
 			return err
 		}
-		_, n, err := a.collectStatement(ctx, tx, p.table, &p.Table, o)
+		n, err := a.previewMove(ctx, tx, p, o)
 		if err != nil {
 			return err
 		}
-		left, err := o.rows(p.table, &p.Table).leftBehind(ctx, tx)
-		if err != nil {
-			return err
-		}
-		if left != "" {
-			p.note("%s", left)
-		}
-		order, _ := p.table.Order(o) // collectStatement has checked it
+		order, _ := p.table.Order(o) // previewMove has checked it
 		p.part("to move", fmt.Sprintf("the unsent rows (%d), ordered by %s; never a row that is marked as sent", n, order))
 		return errDry
 	})

@@ -36,19 +36,25 @@ type Plan struct {
 	// Rehearsal is nil until Rehearse has run, and if it could not run.
 	Rehearsal *Rehearsal
 
-	table    *Table
-	id       *column
-	sql      layoutSQL
-	mapping  mapping           // nil for Debezium's layout
-	deletes  bool              // the mark deletes sent rows
-	sample   string            // a query in brackets for the rows that the plan looks at
-	zone     string            // of the columns without one; empty for that of the session
-	zeroTime bool              // unsent rows have a time such as the year 1 instead of NULL
-	values   map[string]string // of the status column, for each state
+	table     *Table
+	previous  *previous           // nil for a first adoption
+	connector *debezium.Connector // nil unless the layout is Debezium's
+	id        *column
+	sql       layoutSQL
+	mapping   mapping           // nil for Debezium's layout
+	deletes   bool              // the mark deletes sent rows
+	sample    string            // a query in brackets for the rows that the plan looks at
+	zone      string            // of the columns without one; empty for that of the session
+	zeroTime  bool              // unsent rows have a time such as the year 1 instead of NULL
+	values    map[string]string // of the status column, for each state
 }
 
 // Plan looks at a table and changes nothing.
-func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err error) {
+func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (*Plan, error) {
+	return a.newPlan(ctx, t, o, nil)
+}
+
+func (a *Adopter) newPlan(ctx context.Context, t *Table, o Options, old *previous) (p *Plan, err error) {
 	if o.Route == "" && routename.Valid(t.bare) {
 		o.Route = t.bare
 	}
@@ -62,13 +68,8 @@ func (a *Adopter) Plan(ctx context.Context, t *Table, o Options) (p *Plan, err e
 	if !routename.Valid(record.Route) {
 		return nil, refuse(routename.Mend, "--route: %.100q is not a name", record.Route)
 	}
-	if o.Connector == nil && len(o.Map) == 0 && !o.DeleteSent && t.isDebeziums() {
-		if o.Connector, err = debezium.ReadConnector("{}"); err != nil {
-			return nil, err
-		}
-	}
 	err = a.inTx(ctx, func(tx pgx.Tx) error {
-		p = &Plan{Table: record, table: t, deletes: o.DeleteSent}
+		p = &Plan{Table: record, table: t, previous: old, connector: o.Connector, deletes: o.DeleteSent}
 		if err := a.plan(ctx, tx, p, o); err != nil {
 			return err
 		}
@@ -82,10 +83,13 @@ func (a *Adopter) plan(ctx context.Context, tx pgx.Tx, p *Plan, o Options) error
 	if err == nil {
 		p.sample, err = p.table.sample(ctx, tx)
 	}
+	if err == nil && p.connector == nil && p.previous == nil && len(o.Map) == 0 && !o.DeleteSent {
+		p.connector, err = p.detectDebezium(ctx, tx)
+	}
 	switch {
 	case err != nil:
-	case o.Connector != nil:
-		err = p.fromDebezium(o.Connector)
+	case p.connector != nil:
+		err = p.fromDebezium(p.connector)
 	default:
 		err = p.fromColumns(ctx, tx, o)
 	}
@@ -126,5 +130,10 @@ func (a *Adopter) Script(p *Plan) (string, error) {
 
 // Install creates the trigger and the paused route, in one transaction. The overlap begins.
 func (a *Adopter) Install(ctx context.Context, p *Plan) error {
-	return a.inTx(ctx, func(tx pgx.Tx) error { return a.run(ctx, tx, "install", p) })
+	return a.inTx(ctx, func(tx pgx.Tx) error {
+		if err := a.run(ctx, tx, "install", p); err != nil {
+			return err
+		}
+		return a.notifyRelays(ctx, tx, p)
+	})
 }

@@ -65,7 +65,7 @@ func (t *Table) sample(ctx context.Context, tx pgx.Tx) (string, error) {
 	var size int64
 	err := tx.QueryRow(ctx, "SELECT coalesce(sum(pg_relation_size(oid)), 0)::int8 FROM "+treeSQL+" AS t (oid)", t.oid).Scan(&size)
 	order := ""
-	for _, c := range []*column{t.created(), t.like("id", "offset", "seq", "sequence_number")} {
+	for _, c := range []*column{t.created(), t.like("id", "offset", "seq", "sequence_number"), t.serial()} {
 		if (c.is(timeTypes...) || c.is(integerTypes...)) && (c.Indexed || size <= sortableBytes) {
 			order = " ORDER BY " + c.quoted() + " DESC"
 		}

@@ -43,8 +43,8 @@ func (p *Plan) rehearseMark(ctx context.Context, tx pgx.Tx, rows []rehearsed, tr
 			return p.imagineMark(ctx, tx)
 		case failed && state == "failed" && !p.mapping.gives(state):
 			return ask([]string{"failed="}, "A row then stays pending if its message fails.", "cannot mark a row as failed: %s", e.Message)
-		case failed && state == "failed":
-			p.note("A row cannot be marked as failed: %s. The route would then wait. %s", e.Message, markAdvice[state])
+		case failed && (state == "failed" || p.keeps("status", "sent", "sent_at")):
+			p.note("A row cannot be marked as %s: %s. The route would then wait. %s", state, e.Message, markAdvice[state])
 		case failed:
 			return refuse(markAdvice[state], "cannot mark a row as sent: %s", e.Message)
 		case err != nil:

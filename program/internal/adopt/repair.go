@@ -3,50 +3,13 @@ package adopt
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/db/adopted"
-	"github.com/postrider/postrider/internal/text/shellword"
-	"github.com/postrider/postrider/internal/transport/debezium"
 )
-
-// storedOptions are in the record, so that a repair needs no flags. Later versions must be able to read them.
-type storedOptions struct {
-	Map        []string            `json:"map,omitempty"`
-	Connector  *debezium.Connector `json:"connector,omitempty"`
-	DeleteSent bool                `json:"delete_sent,omitempty"`
-}
-
-// store puts the options into the record. It adds what the plan has learned from the rows, because
-// a new table may have none.
-func (p *Plan) store(o Options) (err error) {
-	s := storedOptions{append([]string(nil), o.Map...), o.Connector, o.DeleteSent}
-	for _, learned := range [][2]string{{"pending", p.values["pending"]}, {"sent", p.values["sent"]}, {"failed", p.values["failed"]}, {"zone", p.zone}} {
-		if name, value := learned[0], learned[1]; plainValue.MatchString(value) && !hasEntry(o.Map, name) {
-			s.Map = append(s.Map, name+"="+value)
-		}
-	}
-	if p.zeroTime && !hasEntry(s.Map, "pending") {
-		s.Map = append(s.Map, "pending=zero")
-	}
-	p.Options, err = json.Marshal(s)
-	return err
-}
-
-var (
-	plainValue  = regexp.MustCompile(`^[\w/+-]+$`)
-	sentAtEntry = regexp.MustCompile(`(?i)((?:^|,)\s*sent_at\s*=)([^,]*)`)
-)
-
-func hasEntry(lists []string, name string) bool {
-	return regexp.MustCompile(`(?i),\s*` + name + `\s*=`).MatchString("," + strings.Join(lists, ","))
-}
 
 // PlanRepair plans to make the table of the adopted name enqueue again. It creates the functions
 // again only if it must, so the messages of a table that an older version has adopted stay as they
@@ -66,7 +29,7 @@ func (a *Adopter) PlanRepair(ctx context.Context, t *Table, o Options, m MoveOpt
 		return nil, 0, refuse(a.Command("status"), "%s is no longer the table of route %s", t.Name, old.Route)
 	}
 	if p = t.at(old.Stage); fault.Rebuild {
-		if p, err = a.planAnew(ctx, t, o); err != nil {
+		if p, err = a.replan(ctx, t, o); err != nil {
 			return nil, 0, err
 		}
 	}
@@ -76,62 +39,16 @@ func (a *Adopter) PlanRepair(ctx context.Context, t *Table, o Options, m MoveOpt
 	}
 	// This takes no lock on the table, so the application goes on while the rows are counted.
 	err = a.inTx(ctx, func(tx pgx.Tx) (err error) {
-		if err := a.tryFunctions(ctx, tx, p); err != nil || !p.Repaired {
+		if err := a.run(ctx, tx, "repair functions", p); err != nil {
+			return err
+		}
+		if err := p.checkUnchanged(ctx, tx, "--repair"); err != nil || !p.Repaired {
 			return cmp.Or(err, errDry)
 		}
-		_, missed, err = a.collectStatement(ctx, tx, t, &p.Table, m)
+		missed, err = a.previewMove(ctx, tx, p, m)
 		return cmp.Or(err, errDry)
 	})
 	return p, missed, err
-}
-
-// planAnew plans the functions with the options of the first time, unless others are given.
-func (a *Adopter) planAnew(ctx context.Context, t *Table, o Options) (*Plan, error) {
-	old := t.Adopted
-	var s storedOptions
-	if o.Map == nil && o.Connector == nil && old.Options != nil {
-		if err := json.Unmarshal(old.Options, &s); err != nil {
-			return nil, fmt.Errorf("read the options of %s: %w", t.Name, err)
-		}
-		for i, list := range s.Map {
-			if found := sentAtEntry.FindStringSubmatch(list); found != nil && t.like(strings.Trim(found[2], `" `)) == nil {
-				s.Map[i] = strings.Replace(list, found[0], found[1], 1)
-			}
-		}
-		o.Map, o.Connector, o.DeleteSent = s.Map, s.Connector, o.DeleteSent || s.DeleteSent
-	}
-	o.Route, o.AtCommit = old.Route, old.AtCommit
-	p, err := a.Plan(ctx, t, o)
-	if r, ok := errors.AsType[*Refusal](err); ok && s.Map != nil {
-		r.Next += "\nGive the whole --map again. It was " + shellword.Quote(strings.Join(s.Map, ","))
-	}
-	if err != nil {
-		return nil, err
-	}
-	p.Slot, p.Publication, p.LSN = old.Slot, old.Publication, old.LSN
-	return p, nil
-}
-
-// tryFunctions creates the functions of a repair, and checks that they keep the mapping.
-func (a *Adopter) tryFunctions(ctx context.Context, tx pgx.Tx, p *Plan) (err error) {
-	var before map[string]partSources
-	if p.id != nil && p.table.Adopted.Source != "" {
-		if before, err = p.sources(ctx, tx); err != nil {
-			return err
-		}
-	}
-	if err := a.run(ctx, tx, "repair functions", p); err != nil || before == nil {
-		return err
-	}
-	after, err := p.sources(ctx, tx)
-	if err != nil {
-		return err
-	}
-	err = sameSources(before, after)
-	if r, ok := errors.AsType[*Refusal](err); ok {
-		r.Why = strings.Replace(r.Why, "--again", "--repair", 1)
-	}
-	return err
 }
 
 // Repair creates the trigger again. If the plan's stage is Moving, Move has to follow.
@@ -146,12 +63,7 @@ func (a *Adopter) Repair(ctx context.Context, p *Plan) error {
 				return err
 			}
 		}
-		if !p.RelayMarks || old.RelayMarks && old.Source != "" {
-			return nil
-		}
-		// A relay learns only with a new lease that it has to mark rows.
-		_, err := tx.Exec(ctx, `UPDATE `+a.Schema.Table("cursor")+` SET token = gen_random_uuid() WHERE route = $1`, p.Route)
-		return err
+		return a.notifyRelays(ctx, tx, p)
 	})
 }
 

@@ -240,8 +240,17 @@ BEGIN
 	INSERT INTO {{.S}}.route (name, paused_at, paused_by, paused_note) VALUES ('{{.Route}}', now(), {{literal .PausedBy}}, 'until the switch');
 END
 $body$;
-INSERT INTO {{.S}}.meta AS m VALUES ('{{.Name}}', {{literal .Record}}::jsonb || jsonb_build_object('lsn', pg_current_wal_insert_lsn()))
+INSERT INTO {{.S}}.meta AS m VALUES ('{{.Name}}', {{literal .Record}}::jsonb)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value::jsonb || jsonb_build_object('stage', m.value::jsonb -> 'stage', 'lsn', m.value::jsonb -> 'lsn');
+{{- if .Slot}}
+-- The switch compares Debezium's slot with this position. A server without logical replication may not report it.
+DO $body$
+BEGIN
+	UPDATE {{.S}}.meta SET value = value::jsonb || jsonb_build_object('lsn', pg_current_wal_insert_lsn()) WHERE name = '{{.Name}}' AND value::jsonb ->> 'lsn' IS NULL;
+EXCEPTION WHEN object_not_in_prerequisite_state THEN
+END
+$body$;
+{{- end}}
 {{template "audit" .}}
 {{end}}
 

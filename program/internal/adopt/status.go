@@ -19,20 +19,16 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 	p.sql.State = "'pending'"
 	abandoned := m["abandoned_at"].column
 	switch {
-	case abandoned != nil && (status != nil || sentAt == nil || sentAt == abandoned):
-		return refuse("leave it out", "--map abandoned_at is only for a table that has another column as sent_at, and no status")
+	case abandoned != nil && (abandoned == status || abandoned == sentAt || status == nil && sentAt == nil):
+		return refuse("add --map abandoned_at=", "abandoned_at needs another column as status or sent_at")
 	case status != nil:
 		v := p.values
 		p.sql.Status = status.sql() + "::text"
-		null := nullValue
-		if status.is("bool") && status.Default == "" && v["pending"] == "false" {
-			null = "false"
-		}
-		p.sql.State = "CASE coalesce(" + p.sql.Status + ", '" + null + "')"
+		p.sql.State = "CASE coalesce(" + p.sql.Status + ", '" + p.nullStatus() + "')"
 		var described []string
 		for _, state := range states {
 			if v[state] != "" {
-				p.sql.State += fmt.Sprintf(" WHEN %s THEN '%s'", literal(v[state]), state)
+				p.sql.State += fmt.Sprintf(" WHEN %s THEN %s", literal(v[state]), p.stateSQL(state))
 				described = append(described, state+"="+literal(v[state]))
 			}
 		}
@@ -50,11 +46,14 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 			return err
 		}
 	case sentAt != nil:
-		if err := p.planSentAt(ctx, tx, m); err != nil {
+		err := p.planSentAt(ctx, tx, m)
+		if doubt, ok := errors.AsType[*Refusal](err); ok && p.keeps("sent_at") {
+			p.note("Check the mapping: %s. To change it, %s", doubt.Why, doubt.Next)
+		} else if err != nil {
 			return err
 		}
 		for _, c := range p.table.columns {
-			if !m.gives("status") && c.named(mayBeStatus) && c.is(statusTypes...) {
+			if !m.gives("status") && c.named(mayBeStatus) && !c.named(riskyParts["status"].names) && c.is(statusTypes...) {
 				p.note("Postrider neither reads nor changes column %s. If it shows which rows are sent, name it with --map status=COLUMN.", c.Name)
 			}
 		}
@@ -68,7 +67,11 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 	}
 	if abandoned != nil {
 		p.part("abandoned_at", m["abandoned_at"])
-		sent = append(sent, abandoned.quoted()+" = NULL")
+		cleared := " = NULL"
+		if abandoned.is("bool") {
+			cleared = " = false"
+		}
+		sent = append(sent, abandoned.quoted()+cleared)
 	}
 	p.HasStatus = true
 	p.setRenewed(cmp.Or(status, sentAt), m["payload"].column)
@@ -84,6 +87,22 @@ func (p *Plan) planStatus(ctx context.Context, tx pgx.Tx, m mapping) error {
 	return p.planMark(ctx, tx, changes)
 }
 
+// nullStatus returns the value that NULL in the status column stands for.
+func (p *Plan) nullStatus() string {
+	if status := p.mapping["status"].column; status.is("bool") && status.Default == "" && p.values["pending"] == "false" {
+		return "false"
+	}
+	return nullValue
+}
+
+// stateSQL returns a state as an expression. A pending row that is abandoned counts as failed.
+func (p *Plan) stateSQL(state string) string {
+	if abandoned := p.mapping["abandoned_at"].column; abandoned != nil && state == "pending" {
+		return "CASE WHEN " + abandoned.isSet() + " THEN 'failed' ELSE 'pending' END"
+	}
+	return literal(state)
+}
+
 // setRenewed plans the trigger for UPDATEs. status is the column that the state depends on, or nil.
 func (p *Plan) setRenewed(status, payload *column) {
 	state := func(row string) string {
@@ -92,7 +111,7 @@ func (p *Plan) setRenewed(status, payload *column) {
 		}
 		state := strings.Replace(p.sql.State, status.sql(), row+"."+status.quoted(), 1)
 		if c := p.mapping["abandoned_at"].column; c != nil {
-			state = strings.Replace(state, "WHEN "+c.sql()+" >=", "WHEN "+row+"."+c.quoted()+" >=", 1)
+			state = strings.Replace(state, "("+c.sql()+" ", "("+row+"."+c.quoted()+" ", 1)
 		}
 		return state
 	}
@@ -110,8 +129,7 @@ func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string) err
 		return err
 	}
 	if noIdentity {
-		p.note("Sent rows stay pending, because the table is in a publication and has no replica identity. To change that, give it a primary key first.")
-		return nil
+		return p.cannotMark("the table is in a publication and has no replica identity", "give it a primary key first")
 	}
 	// The route may also send other messages. Only those of this table have the matching id.
 	id, ours := "m.id", ""
@@ -134,11 +152,20 @@ func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string) err
 	by := p.dividedBy()
 	// The ids of a table that is partitioned by its state cannot have a unique index of their own.
 	if p.CanMark, p.RelayMarks = true, p.id.Unique || by != nil; !p.RelayMarks {
-		p.note("Sent rows stay pending, because column %s is not unique. To change that, first run in SQL: %s", p.id.Name, p.uniqueIndexSQL())
+		return p.cannotMark("column "+p.id.Name+" is not unique", "first run in SQL: "+p.uniqueIndexSQL())
 	}
 	for i := 0; by != nil && i < len(p.sql.Mark); i++ {
 		p.sql.Mark[i] += " AND " + p.unsentPartitions(by)
 	}
+	return nil
+}
+
+// cannotMark reports that relays will not change sent rows. That is an error if the operator asks to delete them.
+func (p *Plan) cannotMark(why, fix string) error {
+	if p.deletes && p.previous == nil {
+		return refuse("omit the flag, or "+fix, "--delete-sent cannot delete rows, because %s", why)
+	}
+	p.note("Sent rows stay pending, because %s. To change that, %s", why, fix)
 	return nil
 }
 
@@ -182,11 +209,7 @@ const zeroTime = "'1971-01-01'"
 func (p *Plan) planSentAt(ctx context.Context, tx pgx.Tx, m mapping) error {
 	c := m["sent_at"].column
 	const others = "If another column shows which rows are sent, name it with --map sent_at=COLUMN or --map status=COLUMN."
-	unsent := "'pending'"
-	if abandoned := m["abandoned_at"].column; abandoned != nil {
-		unsent = "CASE WHEN " + abandoned.sql() + " >= " + zeroTime + " THEN 'failed' ELSE 'pending' END"
-	}
-	p.sql.State = "CASE WHEN coalesce(" + c.sql() + ", '-infinity') < " + zeroTime + " THEN " + unsent + " ELSE 'sent' END"
+	p.sql.State = "CASE WHEN coalesce(" + c.sql() + ", '-infinity') < " + zeroTime + " THEN " + p.stateSQL("pending") + " ELSE 'sent' END"
 	var rivals []string
 	for _, name := range usualSentAt {
 		if other := p.table.like(name); other != c && other.laterTime() {

@@ -1,6 +1,7 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,7 @@ import (
 )
 
 const (
-	slotSQL = `SELECT active, coalesce(confirmed_flush_lsn >= $2::text::pg_lsn, false) FROM pg_replication_slots WHERE slot_name = $1::text AND database = current_database()`
+	slotSQL = `SELECT active, coalesce(confirmed_flush_lsn >= nullif($2::text, '')::pg_lsn, false) FROM pg_replication_slots WHERE slot_name = $1::text AND database = current_database()`
 
 	// readySQL locks the cursors, so that no relay takes a shard meanwhile.
 	readySQL = `SELECT count(*), coalesce(bool_and(lease_until < clock_timestamp()), false) AND EXISTS (SELECT FROM {s}.route WHERE name = $1 AND paused_at IS NOT NULL),
@@ -112,13 +113,18 @@ func (a *Adopter) checkEarlier(ctx context.Context, tx pgx.Tx, t *Table, unsent 
 	for shard := range a.Shards {
 		later = append(later, a.Schema.LogSQL("SELECT id FROM {log} WHERE seq > (SELECT started FROM {s}.cursor WHERE shard = {shard} AND route = "+literal(t.Adopted.Route)+")", shard))
 	}
-	rows := earlierRows{t.Adopted, t.schema, t.quoteColumns(unsent), strings.Join(later, " UNION ALL ")}
-	n, err := rows.count(ctx, tx)
-	if err == nil && n > 0 {
-		err = refuse("let the old relay send them, and switch again. If it cannot, use --undo, remove the route, and adopt the table again with --move", "rows from before the trigger are not sent yet (%d)", n)
-	}
+	rows, err := t.earlierRows(ctx, tx, t.Adopted, unsent, strings.Join(later, " UNION ALL "))
 	if err != nil {
 		return "", err
+	}
+	n, err := rows.count(ctx, tx)
+	if err != nil {
+		return "", err
+	}
+	if n > 0 {
+		const next = "let the old relay send them, and switch again. If it cannot, use --undo, remove the route, and adopt the table again with --move. "
+		despite, err := rows.despiteCondition(ctx, tx)
+		return "", cmp.Or(err, refuse(strings.TrimSuffix(next+despite, ". "), "rows from before the trigger are not sent yet (%d)", n))
 	}
 	return rows.leftBehind(ctx, tx)
 }
@@ -131,6 +137,8 @@ func checkSlot(ctx context.Context, tx pgx.Tx, t *adopted.Table, dry bool) error
 		return refuse(or, "cannot tell how far Debezium has read: there is no replication slot %s", t.Slot)
 	case err != nil:
 		return err
+	case t.LSN == "":
+		return refuse(or, "cannot tell how far Debezium has read: the server did not report its WAL position when the trigger was created")
 	case !past:
 		return refuse("Let the connector send a new row and commit its offset. "+or, "Debezium has not confirmed all rows from before the trigger (slot %s)", t.Slot)
 	case active && !dry:

@@ -39,6 +39,7 @@ type column struct {
 	Primary   bool // it alone is the primary key
 	Indexed   bool // an index has all rows in its order
 	Divides   bool // the table is partitioned by it
+	Serial    bool // a sequence numbers every row
 }
 
 const (
@@ -62,7 +63,8 @@ const (
 			attnotnull, EXISTS (SELECT FROM pg_constraint WHERE conrelid = attrelid AND contype = 'p' AND conkey = ARRAY[attnum]),
 			EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisvalid AND indpred IS NULL AND indkey[0] = attnum AND pg_index_column_has_property(indexrelid, 1, 'orderable')),
 			EXISTS (SELECT FROM pg_partitioned_table WHERE partrelid IN (SELECT relid FROM pg_partition_tree(attrelid))
-				AND a.attname IN (SELECT k.attname FROM pg_attribute AS k WHERE k.attrelid = partrelid AND k.attnum = ANY (partattrs)))
+				AND a.attname IN (SELECT k.attname FROM pg_attribute AS k WHERE k.attrelid = partrelid AND k.attnum = ANY (partattrs))),
+			attnotnull AND (attidentity <> '' OR starts_with(pg_get_expr(adbin, adrelid), 'nextval(') IS TRUE)
 		FROM pg_attribute AS a JOIN pg_type AS own ON own.oid = atttypid JOIN pg_type AS t ON t.oid = coalesce(nullif(own.typbasetype, 0), own.oid)
 		LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 		WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
@@ -106,8 +108,7 @@ func (a *Adopter) Find(ctx context.Context, name string) (t *Table, err error) {
 			return refuse("add the schema to --table", "%s can mean %s or %s", name, found[0].Name, found[1].Name)
 		}
 		t = found[0]
-		rows, _ = tx.Query(ctx, columnsSQL, t.oid)
-		if t.columns, err = pgx.CollectRows(rows, pgx.RowToAddrOfStructByPos[column]); err != nil {
+		if err := t.readColumns(ctx, tx); err != nil {
 			return err
 		}
 		all, err := adopted.All(ctx, tx, a.Schema.Name())
@@ -119,6 +120,12 @@ func (a *Adopter) Find(ctx context.Context, name string) (t *Table, err error) {
 		return err
 	})
 	return t, err
+}
+
+func (t *Table) readColumns(ctx context.Context, db adopted.Querier) (err error) {
+	rows, _ := db.Query(ctx, columnsSQL, t.oid)
+	t.columns, err = pgx.CollectRows(rows, pgx.RowToAddrOfStructByPos[column])
+	return err
 }
 
 // checkTable refuses a table of which a trigger could miss rows.
@@ -196,6 +203,14 @@ func (c *column) quoted() string { return pgstore.Identifier(c.Name) }
 
 // sql returns the column of the row r.
 func (c *column) sql() string { return "r." + c.quoted() }
+
+// isSet returns the condition that the row r has true, or a real time, in the column.
+func (c *column) isSet() string {
+	if c.is("bool") {
+		return "(" + c.sql() + " IS TRUE)"
+	}
+	return "((" + c.sql() + " >= " + zeroTime + ") IS TRUE)"
+}
 
 // escaped returns the column of the row r as text. Bytes that are ASCII stay readable.
 func (c *column) escaped() string {

@@ -74,6 +74,9 @@ func (p *Plan) findValues(ctx context.Context, tx pgx.Tx, m mapping) error {
 	if invented != nil {
 		p.note("No row has the status %s, so this is a guess. If the application knows other words, name them with --map sent=VALUE,failed=VALUE.", strings.Join(invented, " or "))
 	}
+	if values["failed"] == "" && !m.gives("failed") && !c.is("bool") && len(allowed) == 0 {
+		p.note("Column %s has no known value for failures, so a row stays pending if its message fails. To name one, add --map failed=VALUE", c.Name)
+	}
 	p.values = values
 	return p.findDemandedTime(ctx, tx, m)
 }

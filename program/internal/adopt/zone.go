@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -38,7 +39,7 @@ func (p *Plan) planZone(ctx context.Context, tx pgx.Tx, m mapping) error {
 		return nil
 	}
 	p.zone = m["zone"].constant
-	if p.zone != "" {
+	if p.zone != "" && (p.previous == nil || p.zone != p.previous.Mapping["zone"].Constant) {
 		// AT TIME ZONE would also take UTC+3, and read it as three hours west.
 		if known, err := texts(ctx, tx, "SELECT name FROM pg_timezone_names WHERE lower(name) = lower($1)", p.zone); len(known) == 0 {
 			return cmp.Or(err, refuse("use a name such as UTC or America/Sao_Paulo", "--map zone: %.100q is not a time zone", p.zone))
@@ -49,10 +50,18 @@ func (p *Plan) planZone(ctx context.Context, tx pgx.Tx, m mapping) error {
 			return err
 		}
 		p.Guessed = append(p.Guessed, "zone")
+		if p.zone != "" {
+			p.note("Column %s has no time zone, and is read and written as %s. To change that, add --map zone=NAME", c.Name, p.zone)
+		}
 	}
 	p.part("zone", cmp.Or(p.zone, "that of the session")+", for column "+c.Name)
 	return nil
 }
+
+const currentTimePattern = `(?:(?:now|(?:clock|statement|transaction)_timestamp)\(\)|(?:CURRENT_TIMESTAMP|LOCALTIMESTAMP)(?:\(\d\))?)`
+
+// currentTime matches a column default that is the current time. A group has its zone, if it names one.
+var currentTime = regexp.MustCompile(`^\(*(?:` + currentTimePattern + `(?: AT TIME ZONE '([A-Za-z/_]+)'::text)?|timezone\('([A-Za-z/_]+)'::text, ` + currentTimePattern + `)\)*(?:::timestamp[\w ()]*)?$`)
 
 // guessZone chooses between UTC and the server's zone. It asks if a wrong choice would delay messages.
 func (p *Plan) guessZone(ctx context.Context, tx pgx.Tx, c *column, delays bool) error {
@@ -78,13 +87,15 @@ func (p *Plan) guessZone(ctx context.Context, tx pgx.Tx, c *column, delays bool)
 			fitting = append(fitting, zone)
 		}
 	}
-	switch {
+	switch byDefault := currentTime.FindStringSubmatch(c.Default); {
 	case len(fitting) == 1:
 		p.zone = fitting[0]
 	case len(possible) == 1 && !isUTC:
 		p.zone = possible[0]
 	case prisma && len(possible) == len(zones):
 		p.zone = "UTC"
+	case byDefault != nil && len(possible) == len(zones):
+		p.zone = byDefault[1] + byDefault[2]
 	case delays && (!isUTC || possible == nil):
 		return ask(append(choices, "zone="), "Any other zone works, too. The last choice means the zone of the session that inserts the row.",
 			"cannot tell in which time zone the application writes column %s, so messages could be sent hours too late or too early", c.Name)

@@ -19,42 +19,42 @@ import (
 
 type adoptCommand struct {
 	commonFlags
-	Table string `required:"" placeholder:"NAME" help:"Your outbox table, such as public.outbox."`
+	Table string `required:"" placeholder:"NAME" help:"Outbox table to adopt, such as public.outbox."`
 
-	Map          []string `sep:"none" placeholder:"PART=SOURCE" help:"Where the parts of a message come from, such as key=payload.orderId,topic=orders. Parts: id, topic, key, type, payload, decode, content_type, headers, header.NAME, not_before, status, pending, sent, failed, sent_at, abandoned_at, zone."`
-	FromDebezium string   `placeholder:"FILE" help:"Your Debezium connector, as JSON, properties or Strimzi's YAML. The Kafka records stay as they are."`
-	Route        string   `placeholder:"NAME" help:"Name of the new route (the table's name)."`
-	AtCommit     bool     `help:"Read each row at the commit, for applications that update it after the INSERT."`
+	Map          []string `sep:"none" placeholder:"PART=SOURCE" help:"Map a message part to a column, JSON field or constant, such as key=payload.orderId,topic=orders. Parts: id, topic, key, type, payload, decode, content_type, headers, header.NAME, not_before, status, pending, sent, failed, sent_at, abandoned_at, zone."`
+	FromDebezium string   `placeholder:"FILE" help:"Debezium connector configuration (JSON, properties or Strimzi YAML). Kafka records keep their format."`
+	Route        string   `placeholder:"NAME" help:"Name of the new route (default: the table name)."`
+	AtCommit     bool     `help:"Read each row at commit time, for applications that update it after the INSERT."`
 	DeleteSent   bool     `help:"Delete each row after it is sent."`
 
-	Switch bool   `xor:"step" help:"The old relay has stopped: let Postrider send."`
-	Move   bool   `xor:"step" help:"The old relay is dead: adopt the table, enqueue its unsent rows, and switch."`
-	Undo   bool   `xor:"step" help:"Give the table back to the old relay."`
-	Again  bool   `xor:"step" help:"Replace the trigger with that of this version. Give the same --map as the first time."`
-	Repair bool   `xor:"step" help:"The table no longer makes messages: create its trigger again, and enqueue the missed rows."`
+	Switch bool   `xor:"step" help:"Start sending with Postrider. Stop the old relay first."`
+	Move   bool   `xor:"step" help:"Adopt the table, enqueue its unsent rows and switch in one step. Use it when the old relay is not running."`
+	Undo   bool   `xor:"step" help:"Remove the trigger and return the table to the old relay."`
+	Again  bool   `xor:"step" help:"Upgrade the trigger to this version, keeping its mapping."`
+	Repair bool   `xor:"step" help:"Recreate a broken trigger and enqueue the rows that it missed."`
 	Print  bool   `xor:"step,act" help:"Print only the SQL, for a migration tool."`
-	Unsent string `placeholder:"SQL" help:"With --switch, --move or --repair: which earlier rows still have to be sent, if their status is not pending or sent."`
-	Order  string `placeholder:"SQL" help:"With --move or --repair: the order of the unsent rows (a numeric id, or created_at)."`
+	Unsent string `placeholder:"SQL" help:"With --switch, --move or --repair: condition that selects existing rows to send. Pending rows are always included, failed rows only if it names their status."`
+	Order  string `placeholder:"SQL" help:"With --move or --repair: sort order of the unsent rows (default: a serial or identity column, a numeric id, or the creation time)."`
 
 	SQL           bool          `name:"sql" xor:"act" help:"Show the SQL after the plan."`
-	NoTransaction bool          `help:"With --print: leave out BEGIN and COMMIT."`
-	Yes           bool          `short:"y" xor:"act" help:"Do it. Without this flag the command only says what it would do."`
-	Timeout       time.Duration `placeholder:"DURATION" default:"5m" help:"How long to wait for locks, or for the relay (5m)."`
-	By            string        `placeholder:"NAME" help:"Your name, for the audit (user@host)."`
+	NoTransaction bool          `help:"With --print: omit BEGIN and COMMIT."`
+	Yes           bool          `short:"y" xor:"act" help:"Apply the changes. Without this flag, the command is a dry run."`
+	Timeout       time.Duration `placeholder:"DURATION" default:"5m" help:"Maximum time to wait for locks or for the relay (default: 5m)."`
+	By            string        `placeholder:"NAME" help:"Name to record in the audit log (default: user@host)."`
 }
 
 func (*adoptCommand) Help() string {
-	return `A trigger enqueues each new row of your table. No row is missed. Rows that are written before the switch may be sent twice, with the same id. It needs PostgreSQL, and a role that owns your table and Postrider's.
+	return `Installs a trigger that enqueues each new row of your outbox table. Rows written before the switch may be sent twice, with the same id. Requires PostgreSQL and a role that owns both your table and Postrider's tables.
 
-The steps, each with --db:
+Example (set POSTRIDER_DB or add --db):
 
   postrider migrate up
-  postrider adopt --table outbox                                  # rehearses, and shows the plan
+  postrider adopt --table outbox                                  # dry run: shows the plan
   postrider adopt --table outbox --map key=payload.orderId --yes  # creates the trigger
   postrider relay --to sqs://orders --route outbox                # waits for the switch
   postrider adopt --table outbox --switch --yes                   # after the old relay has stopped
 
-docs/guide/adopt.md has more.`
+See docs/guide/adopt.md.`
 }
 
 func (c *adoptCommand) Run(p *process, ctx context.Context) error {

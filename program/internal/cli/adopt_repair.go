@@ -14,9 +14,12 @@ func (a *adoption) repair(ctx context.Context, t *adopt.Table) error {
 	}
 	rebuilds := plan.Parts != nil
 	if rebuilds {
-		if err := a.sayPlan(plan); err != nil {
-			return err
-		}
+		err = a.sayPlan(plan)
+	} else if plan.Notes != nil {
+		err = a.say(plan.Notes...)
+	}
+	if err != nil {
+		return err
 	}
 	if !a.flags.Yes {
 		return a.say("This creates the trigger on "+t.Name+" again, and enqueues "+texts.Count(int(missed), "missed row")+".", addYes)

@@ -7,6 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/db/adopted"
+	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/program/internal/adopt"
 )
 
 // adoptedTable is an adopted table, and the partitions that had unsent rows when they were attached.
@@ -15,6 +17,7 @@ type adoptedTable struct {
 	attached  answer[[]string]
 	sharedIDs answer[bool]
 	fault     answer[adopted.Fault]
+	guesses   answer[[]adopt.Guess]
 }
 
 func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables []adoptedTable, err error) {
@@ -24,10 +27,26 @@ func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables 
 	for _, t := range all {
 		if t.Source != "" {
 			rows, _ := db.Query(ctx, "SELECT "+t.Object("attached")+"()")
-			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string])), answered(t.SharedIDs(ctx, db)), answered(t.Check(ctx, db))})
+			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string])), answered(t.SharedIDs(ctx, db)), answered(t.Check(ctx, db)),
+				answered(adopt.UnconfirmedGuesses(ctx, db, t))})
 		}
 	}
 	return tables, err
+}
+
+// checkAdoptedGuesses reports columns that skip, delay or overwrite rows only because of their names.
+func checkAdoptedGuesses(f *facts) (found []Finding) {
+	for _, t := range f.adopted.is {
+		if t.guesses.err != nil {
+			found = append(found, cannotTell(t.guesses.err)...)
+		}
+		for _, g := range t.guesses.is {
+			found = append(found, warning(g.Problem,
+				f.Config.Command(t.Command("--again --yes --map "+shellword.Quote(g.Part+"="+g.Column)+"    # if that is correct")),
+				f.Config.Command(t.Command("--again --yes --map "+shellword.Quote(g.Part+"=")+"    # if the column is business data")))...)
+		}
+	}
+	return found
 }
 
 // checkAdopted reports rows that came into an adopted table without an INSERT. The check of the

@@ -1,12 +1,10 @@
 package doctor
 
-import "github.com/postrider/postrider/internal/db/adopted"
-
 // checkAdoptedIDs reports tables whose message ids another database may also make, and tables that
 // have the trigger of an older version.
 func checkAdoptedIDs(f *facts) (found []Finding) {
 	for _, t := range f.adopted.is {
-		again := f.Config.Command(t.Command(adopted.AgainFlags))
+		again := f.Config.Command(t.AgainCommand())
 		shared := "this database was restored, promoted or copied, and " + t.Source + " makes the same message ids as in the original; " +
 			"if both are in use, an inbox or a broker drops messages as duplicates"
 		switch {

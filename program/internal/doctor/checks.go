@@ -80,6 +80,7 @@ var checks = []check{
 	{"payloads", relays, checkPayloads},
 	{"adopted", relays | postgres, checkAdopted},
 	{"adopted", relays | postgres, checkAdoptedIDs},
+	{"adopted", relays | postgres, checkAdoptedGuesses},
 	{"inboxes", destinations, checkInboxes},
 	{"destination", destinations, checkDestinations},
 	{"upload", destinations, checkUploads},

@@ -140,20 +140,20 @@ func TestRestoreOfSchemaAndThenData(t *testing.T) {
 	}
 }
 
-// A forgotten flag must not change the messages. The application and a relay go on meanwhile.
+// No flag may change the messages. The application and a relay go on meanwhile.
 func TestAdoptAgain(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, partitioned+`ALTER TABLE outbox ADD meta jsonb, ADD headers jsonb, ADD done_at timestamptz`)
 	r.refuses("not adopted yet", "--again")
 	const mapping = "key=meta.k,headers=,sent_at=done_at,topic=orders"
 	r.adopt("--move", "--map", mapping, "--at-commit")
-	for without, says := range map[string]string{
-		"key=meta.k,":     "the key would no longer use 'k', column meta; the key would now use column key",
-		"headers=,":       "the headers would now use column headers",
-		"sent_at=done_at": "would no longer use column done_at",
-		",topic=orders":   "the topic would no longer use 'orders'",
+	for change, says := range map[string]string{
+		"key=key":         "the key would change from field k of column meta to column key",
+		"headers=headers": "the headers would change to column headers",
+		"status=":         "the status would change from column status",
+		"topic=other":     "the topic would change from 'orders' to 'other'",
 	} {
-		r.refuses(says, "--again", "--map", strings.ReplaceAll(strings.Replace(mapping, without, "", 1), ",,", ","))
+		r.refuses(says, "--again", "--map", change)
 	}
 	r.exec(`ALTER TABLE outbox RENAME TO events; ALTER TABLE events ALTER meta SET DEFAULT '{"k": 1}'`)
 	want := r.query(`SELECT salt FROM ` + r.query(`SELECT oid::regclass FROM pg_class WHERE relname ~ '^adopted.*_ids$'`))

@@ -6,39 +6,41 @@ import (
 	"testing"
 )
 
+var layouts = []struct {
+	name, table, row string
+	flags            []string
+	plan             string // a part of it
+	message          string // topic, key, type, payload and headers
+	after            string // the row in the end
+}{
+	{"names of an ORM, an enum and an id that is text",
+		`CREATE TYPE s AS ENUM ('NEW', 'PUBLISHED'); CREATE TABLE outbox (id text PRIMARY KEY, "aggregateType" text, "aggregateId" int, "eventType" text, body json, state s)`,
+		`'c1', 'orders', 7, 'made', '1', 'NEW'`, nil, "pending='NEW', sent='PUBLISHED'\n", "orders|7|made|1|map[outbox-id:c1]", "(c1,orders,7,made,1,PUBLISHED)"},
+	{"a CHECK without a value for failures",
+		`CREATE TABLE outbox (id int PRIMARY KEY, payload bytea, status text DEFAULT 'pending' CHECK (status IN ('pending', 'done')))`,
+		`1, '{"o":{"id":5}}'`, []string{"--map", " KEY = payload.o.id , topic='it''s, a\\'\r\n"}, "sent='done'\n", `it's, a\|5||{"o":{"id":5}}|map[outbox-id:1]`, ",done)"},
+	{"a boolean and headers",
+		`CREATE TABLE outbox (id int PRIMARY KEY, payload text, published bool DEFAULT false, headers json, "a ""b"" $body$ %s" text)`,
+		`1, 'p', false, '{"h":"v"}', 'x'`, []string{"--map", `header.Tenant=a "b" $body$ %s`}, "no particular order", "outbox|||p|map[Tenant:x h:v outbox-id:1]", "(1,p,t,"},
+	{"numbers", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, status smallint DEFAULT 0)`,
+		`1, 'p'`, []string{"--map", "sent=2,topic=orders"}, "always 'orders'", "orders|||p|map[outbox-id:1]", "(1,p,2)"},
+	{"NULL is pending", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, status text CHECK (status = 'done'))`,
+		`1, 'p'`, []string{"--map", "pending=null"}, "sent='done'", "outbox|||p|map[outbox-id:1]", "(1,p,done)"},
+	{"a boolean without a default", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, is_sent bool)`,
+		`1, 'p'`, nil, "column is_sent", "outbox|||p|map[outbox-id:1]", "(1,p,t)"},
+	{"only a time", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, processed_at timestamptz)`,
+		`1, 'p'`, nil, "column processed_at", "outbox|||p|map[outbox-id:1]", `(1,p,"2`},
+	{"rows are deleted", `CREATE TABLE outbox (id int PRIMARY KEY, payload text)`,
+		`1, 'p'`, []string{"--delete-sent"}, "are deleted", "outbox|||p|map[outbox-id:1]", "none"},
+	{"no unique id", `CREATE TABLE outbox (id int, payload text, status text DEFAULT 'pending')`,
+		`1, 'p'`, nil, "is not unique", "outbox|||p|map[outbox-id:1]", "pending"},
+	{"no replica identity", `CREATE TABLE outbox (id int UNIQUE, payload text, status text DEFAULT 'pending'); CREATE PUBLICATION p FOR TABLE outbox`,
+		`1, 'p'`, nil, "no replica identity", "outbox|||p|map[outbox-id:1]", "pending"},
+}
+
 func TestLayouts(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		name, table, row string
-		flags            []string
-		plan             string // a part of it
-		message          string // topic, key, type, payload and headers
-		after            string // the row in the end
-	}{
-		{"names of an ORM, an enum and an id that is text",
-			`CREATE TYPE s AS ENUM ('NEW', 'PUBLISHED'); CREATE TABLE outbox (id text PRIMARY KEY, "aggregateType" text, "aggregateId" int, "eventType" text, body json, state s)`,
-			`'c1', 'orders', 7, 'made', '1', 'NEW'`, nil, "pending='NEW', sent='PUBLISHED'\n", "orders|7|made|1|map[outbox-id:c1]", "(c1,orders,7,made,1,PUBLISHED)"},
-		{"a CHECK without a value for failures",
-			`CREATE TABLE outbox (id int PRIMARY KEY, payload bytea, status text DEFAULT 'pending' CHECK (status IN ('pending', 'done')))`,
-			`1, '{"o":{"id":5}}'`, []string{"--map", " KEY = payload.o.id , topic='it''s, a\\'\r\n"}, "sent='done'\n", `it's, a\|5||{"o":{"id":5}}|map[outbox-id:1]`, ",done)"},
-		{"a boolean and headers",
-			`CREATE TABLE outbox (id int PRIMARY KEY, payload text, published bool DEFAULT false, headers json, "a ""b"" $body$ %s" text)`,
-			`1, 'p', false, '{"h":"v"}', 'x'`, []string{"--map", `header.Tenant=a "b" $body$ %s`}, "no particular order", "outbox|||p|map[Tenant:x h:v outbox-id:1]", "(1,p,t,"},
-		{"numbers", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, status smallint DEFAULT 0)`,
-			`1, 'p'`, []string{"--map", "sent=2,topic=orders"}, "always 'orders'", "orders|||p|map[outbox-id:1]", "(1,p,2)"},
-		{"NULL is pending", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, status text CHECK (status = 'done'))`,
-			`1, 'p'`, []string{"--map", "pending=null"}, "sent='done'", "outbox|||p|map[outbox-id:1]", "(1,p,done)"},
-		{"a boolean without a default", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, is_sent bool)`,
-			`1, 'p'`, nil, "column is_sent", "outbox|||p|map[outbox-id:1]", "(1,p,t)"},
-		{"only a time", `CREATE TABLE outbox (id int PRIMARY KEY, payload text, processed_at timestamptz)`,
-			`1, 'p'`, nil, "column processed_at", "outbox|||p|map[outbox-id:1]", `(1,p,"2`},
-		{"rows are deleted", `CREATE TABLE outbox (id int PRIMARY KEY, payload text)`,
-			`1, 'p'`, []string{"--delete-sent"}, "are deleted", "outbox|||p|map[outbox-id:1]", "none"},
-		{"no unique id", `CREATE TABLE outbox (id int, payload text, status text DEFAULT 'pending')`,
-			`1, 'p'`, nil, "is not unique", "outbox|||p|map[outbox-id:1]", "pending"},
-		{"no replica identity", `CREATE TABLE outbox (id int UNIQUE, payload text, status text DEFAULT 'pending'); CREATE PUBLICATION p FOR TABLE outbox`,
-			`1, 'p'`, nil, "no replica identity", "outbox|||p|map[outbox-id:1]", "pending"},
-	} {
+	for _, c := range layouts {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t, c.table)
 			r.run(0, c.plan, adoptArgs(c.flags...)...)

@@ -59,23 +59,25 @@ func TestThePlanRehearses(t *testing.T) {
 	r.plan(0, "outbox --again", "Rehearsed with 7 rows", "Marking a row as sent works", "This replaces the trigger")
 }
 
+var doubtfulTables = []struct{ table, columns, rows, doubt, flag, then string }{
+	{"always_sent", "published_at timestamptz NOT NULL", "VALUES (1, 'p', now())", "would be taken for sent", "sent_at=", "1 pending"},
+	{"all_are_sent", "published_at timestamptz NOT NULL", "VALUES (1, 'p', now())", "would be taken for sent", "pending=zero", "1 taken for sent"},
+	{"sent_at_insert", "created_at timestamptz, published_at timestamptz", "SELECT n, 'p', to_timestamp(2e8 + n), to_timestamp(2e8 + n) FROM generate_series(1, 20) AS n",
+		"the time of the INSERT", "sent_at=", "20 pending"},
+	{"lob", "sent bool", "VALUES (1, lo_from_bytea(0, 'the text'))", "large objects", "decode=large_object", "payload the text"},
+	{"long_type", "message_type text", "VALUES (1, 'p', repeat('t', 256))", "1 would be refused", "type=", "0 would be refused"},
+	{"same_id", "uuid uuid DEFAULT gen_random_uuid()", "VALUES (1, 'p'), (1, 'q')", "several rows have", "id=uuid", "2 pending"},
+	{"needs_error", "status text DEFAULT 'pending', error text, UNIQUE (id), CHECK (status <> 'failed' OR error IS NOT NULL)", "VALUES (1, 'p')",
+		"cannot mark a row as failed", "failed=", "sent='sent' Guessed"},
+	{"needs_offset", "status text DEFAULT 'pending', place int, UNIQUE (id), CHECK (status <> 'sent' OR place IS NOT NULL)", "VALUES (1, 'p')",
+		"cannot mark a row as sent", "status=,sent_at=", "changes no row"},
+}
+
 // Without a terminal each doubt is a refusal, and the flag that it names settles it.
 func TestDoubts(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, "")
-	for _, c := range []struct{ table, columns, rows, doubt, flag, then string }{
-		{"always_sent", "published_at timestamptz NOT NULL", "VALUES (1, 'p', now())", "would be taken for sent", "sent_at=", "1 pending"},
-		{"all_are_sent", "published_at timestamptz NOT NULL", "VALUES (1, 'p', now())", "would be taken for sent", "pending=zero", "1 taken for sent"},
-		{"sent_at_insert", "created_at timestamptz, published_at timestamptz", "SELECT n, 'p', to_timestamp(2e8 + n), to_timestamp(2e8 + n) FROM generate_series(1, 20) AS n",
-			"the time of the INSERT", "sent_at=", "20 pending"},
-		{"lob", "sent bool", "VALUES (1, lo_from_bytea(0, 'the text'))", "large objects", "decode=large_object", "payload the text"},
-		{"long_type", "message_type text", "VALUES (1, 'p', repeat('t', 256))", "1 would be refused", "type=", "0 would be refused"},
-		{"same_id", "uuid uuid DEFAULT gen_random_uuid()", "VALUES (1, 'p'), (1, 'q')", "several rows have", "id=uuid", "2 pending"},
-		{"needs_error", "status text DEFAULT 'pending', error text, UNIQUE (id), CHECK (status <> 'failed' OR error IS NOT NULL)", "VALUES (1, 'p')",
-			"cannot mark a row as failed", "failed=", "sent='sent' Guessed"},
-		{"needs_offset", "status text DEFAULT 'pending', place int, UNIQUE (id), CHECK (status <> 'sent' OR place IS NOT NULL)", "VALUES (1, 'p')",
-			"cannot mark a row as sent", "status=,sent_at=", "changes no row"},
-	} {
+	for _, c := range doubtfulTables {
 		r.exec("CREATE TABLE " + c.table + " (id int, payload text, " + c.columns + "); INSERT INTO " + c.table + " " + c.rows)
 		r.plan(2, c.table+" --yes", c.doubt, c.flag)
 		r.plan(0, c.table+" --map "+c.flag, c.then)

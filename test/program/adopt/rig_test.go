@@ -169,3 +169,6 @@ func (b *broker) gets(want string) {
 		b.Fatalf("published %.300q (%d), want %.300q", got, len(payloads), want)
 	}
 }
+
+// in returns the same database for a subtest.
+func (r *rig) in(t *testing.T) *rig { return &rig{t, r.url, r.pool, r.env} }

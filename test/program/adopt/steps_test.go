@@ -79,10 +79,14 @@ func TestCleaningLeavesTheOverlap(t *testing.T) {
 	other := programs.Start(t, r.env, programs.Postrider, "relay", "--to", "stdout:", "--route", "other")
 	r.await(`SELECT state FROM postrider.messages WHERE route = 'other'`, "sent")
 	other.Said("adopted for another route")
+	r.run(1, "its rows go to route other", "status", "--check")
 	other.Stop()
 	must(pgstore.NewCleaner(r.pool, "", 2).Clean(t.Context(), relay.Retention{Sent: 1, Failed: relay.Keep}))(t)
 	r.adopt("--switch")
 	r.relay().gets("a")
+	if out := r.run(0, "", "status"); strings.Contains(out, "its rows go to") {
+		t.Errorf("status reports a wrong route although the right one runs:\n%s", out)
+	}
 }
 
 // The old relay is dead, and the application goes on. The move fails once in the middle.
