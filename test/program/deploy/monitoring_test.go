@@ -139,7 +139,7 @@ func TestAlertsAndDashboards(t *testing.T) {
 		t.Fatal("there are no dashboards")
 	}
 	variables := strings.NewReplacer("$job", "postrider-relay", "$namespace", "shop", "$database", ".*", "$route", ".*", "$__rate_interval", "5m")
-	mayBeEmpty := []string{"Destinations that are away", "Write-ahead log kept for the slot", "Databases of each relay"}
+	mayBeEmpty := []string{"Unavailable destinations", "Write-ahead log kept for the slot", "Databases of each relay"}
 	unreadable := ""
 	for _, file := range files {
 		text, err := os.ReadFile(file)
