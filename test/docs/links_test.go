@@ -122,3 +122,14 @@ func headings(t *testing.T, root fs.FS, file string) map[string]bool {
 	}
 	return found
 }
+
+// Released binaries print these paths, so they must stay, if only as a link to the page's new location.
+func TestPathsOfReleasedBinaries(t *testing.T) {
+	for _, page := range strings.Fields(`adopt brokers dead-letters kubernetes postgresql prove pubsub streaming
+		brokers/kafka brokers/nats brokers/pubsub brokers/rabbitmq guide/adopt guide/start operate/dashboard operate/deploy
+		operate/logins operate/mysql operate/postgresql operate/sqlite reference/mysql-sql reference/prove`) {
+		if _, err := os.Stat("../../docs/" + page + ".md"); err != nil {
+			t.Error(err)
+		}
+	}
+}
