@@ -111,9 +111,9 @@ func shows(shown, output string) error {
 	return programs.Unless(regexp.MustCompile(pattern).MatchString(output), "the page shows\n%sbut it printed\n%s", shown, output)
 }
 
-// The demo prints the lines that the README shows.
-func TestDemoInTheReadme(t *testing.T) {
-	command, shown, _ := strings.Cut(blocksOf(t, "../../README.md", "text")[0], "\n")
+// The demo prints the lines that its page shows.
+func TestDocumentedDemo(t *testing.T) {
+	command, shown, _ := strings.Cut(blocksOf(t, "../../docs/guide/demo.md", "text")[0], "\n")
 	// Fewer orders take less time.
 	fewer := strings.NewReplacer("200", "3")
 	args := strings.Fields(fewer.Replace(strings.Trim(strings.TrimPrefix(command, "$ make demo ARGS="), `"`)))

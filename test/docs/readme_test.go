@@ -73,7 +73,7 @@ func textOf(t *testing.T, file string) string {
 func TestGoInTheGuideCompiles(t *testing.T) {
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	var compiled string
-	for _, pattern := range []string{"../../examples/*/*.go", "../../*/example*_test.go", "testdata/snippets/*.go"} {
+	for _, pattern := range []string{"../../examples/*/*.go", "../../*/example*_test.go", "testdata/snippets/*.go", "../../docs/guide/go-sql.md"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -177,6 +177,18 @@ func TestSettingsInTheGuideLoad(t *testing.T) {
 		_, err := config.Load(config.Input{Environ: []string{"POSTRIDER_DB=sqlite:shop.db"}, ReadFile: func(string) ([]byte, error) { return []byte(file), nil }})
 		if err != nil {
 			t.Errorf("%v in\n%s", err, file)
+		}
+	}
+}
+
+// The README's examples are excerpts of the quick starts, which test/clients runs.
+func TestReadmeQuotesTheQuickStarts(t *testing.T) {
+	for language, page := range map[string]string{"js": "node.md", "python": "python.md"} {
+		tested := strings.Join(strings.Fields(textOf(t, "../../docs/guide/"+page)), " ")
+		for excerpt := range strings.SplitSeq(blocksOf(t, "../../README.md", language)[0], "\n\n") {
+			if !strings.Contains(tested, strings.Join(strings.Fields(excerpt), " ")) {
+				t.Errorf("%s lacks the README's code:\n%s", page, excerpt)
+			}
 		}
 	}
 }
