@@ -15,6 +15,8 @@
 //
 // Section fairness measures quiet traffic beside a hot key, a large tenant, a replay and refused messages.
 //
+// Section workers has handlers in Node.js and Python beside pg-boss and procrastinate.
+//
 // Section mysql starts MySQL and MariaDB, and measures producers, a backlog and latency on each.
 //
 // On PostgreSQL each contender runs as a process of its own, so that its memory and processor
@@ -116,7 +118,7 @@ func parse(args []string) (options, error) {
 		o.sections = sections
 	}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
-	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half")
+	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half, and workers a twentieth")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often each contender runs")
 	numbers(flags, &o.depths, "depths", "5000,200000,1000000", "`numbers` of messages of a drain in section depth")
 	numbers(flags, &o.connections, "connections", "8,32", "`numbers` of connections in section producers")
@@ -214,6 +216,7 @@ var sections = []section{
 	{"wal", (*bench).walSection},
 	{"retention", (*bench).retentionSection},
 	{"handlers", (*bench).handlersSection},
+	{"workers", (*bench).workersSection},
 	{"verify", (*bench).verifySection},
 	{"brokers", (*bench).brokersSection},
 	{"receivers", (*bench).receiversSection},

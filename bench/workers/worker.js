@@ -1,0 +1,42 @@
+// Usage: worker.js CONTENDER. It enqueues the rows of the table source, prints a line, and then
+// handles them from the first line on stdin until SIGTERM.
+import { once } from 'node:events';
+import pg from 'pg';
+import { PgBoss } from 'pg-boss';
+import { enqueue, transaction, work } from 'postrider';
+
+const { DATABASE_URL: databaseUrl, BINARY: binary } = process.env;
+const concurrency = Number(process.env.TRANSACTIONS);
+const pool = new pg.Pool({ connectionString: databaseUrl, max: concurrency });
+
+const invoice = (tx, order) => tx.query('INSERT INTO invoices (order_id, n) VALUES ($1, $2)', [order.key, order.n]);
+
+async function fill(add) {
+  const { rows } = await pool.query('SELECT * FROM source ORDER BY n');
+  while (rows.length > 0) await add(rows.splice(0, 1000));
+  console.log('filled');
+  await once(process.stdin, 'data');
+}
+
+async function postrider() {
+  await fill((orders) => transaction(pool, (tx) => enqueue(tx, orders.map((order) => ({ topic: 'orders', key: order.key, payload: order })))));
+  await work({
+    name: 'billing', topics: ['orders'], databaseUrl, binary, concurrency,
+    transaction: (run) => transaction(pool, run),
+    handler: (tx, message) => invoice(tx, JSON.parse(message.payload)),
+  });
+}
+
+async function pgBoss() {
+  const boss = await new PgBoss(databaseUrl).start();
+  await boss.createQueue('orders');
+  await fill((orders) => boss.insert('orders', orders.map((data) => ({ data }))));
+  // Large batches, fetched without a pause while they are full: https://pgboss.io/api/workers
+  const options = { localConcurrency: concurrency, batchSize: 250, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 };
+  await boss.work('orders', options, (jobs) => Promise.all(jobs.map((job) => transaction(pool, async (tx) => {
+    const { rowCount } = await tx.query("INSERT INTO postrider.inbox (consumer, id) VALUES ('billing', $1) ON CONFLICT DO NOTHING", [job.id]);
+    if (rowCount === 1) await invoice(tx, job.data);
+  }))));
+}
+
+await { node: postrider, pgboss: pgBoss }[process.argv[2]]();

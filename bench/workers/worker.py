@@ -1,0 +1,79 @@
+"""Usage: worker.py CONTENDER. It is the counterpart of worker.js."""
+
+import asyncio
+import os
+import sys
+from typing import Any
+
+import procrastinate
+import psycopg
+from psycopg_pool import AsyncConnectionPool, ConnectionPool
+
+import postrider
+import postrider.aio
+
+URL, TRANSACTIONS = os.environ["DATABASE_URL"], int(os.environ["TRANSACTIONS"])
+INVOICE = "INSERT INTO invoices (order_id, n) VALUES (%(key)s, %(n)s)"
+RECORD = "INSERT INTO postrider.inbox (consumer, id) VALUES ('billing', %(id)s) ON CONFLICT DO NOTHING"
+OPTIONS: dict[str, Any] = {
+    "name": "billing",
+    "topics": ["orders"],
+    "database_url": URL,
+    "binary": os.environ["BINARY"],
+    "concurrency": TRANSACTIONS,
+}
+
+
+def orders() -> list[dict[str, Any]]:
+    with psycopg.connect(URL) as connection:
+        return [order for [order] in connection.execute("SELECT to_json(source) FROM source ORDER BY n")]
+
+
+def fill_outbox() -> None:
+    with psycopg.connect(URL) as tx, tx.transaction():
+        messages = [postrider.Message(topic="orders", key=o["key"], payload=o) for o in orders()]
+        postrider.enqueue(tx, messages)
+    input("filled\n")
+
+
+def run_threads() -> None:
+    def bill(tx: psycopg.Connection[Any], message: postrider.Received) -> None:
+        tx.execute(INVOICE, message.json())
+
+    fill_outbox()
+    with ConnectionPool(URL, min_size=TRANSACTIONS) as pool:
+        postrider.work(transaction=pool.connection, handler=bill, **OPTIONS)
+
+
+async def run_asyncio() -> None:
+    async def bill(tx: psycopg.AsyncConnection[Any], message: postrider.Received) -> None:
+        await tx.execute(INVOICE, message.json())
+
+    fill_outbox()
+    async with AsyncConnectionPool(URL, min_size=TRANSACTIONS, open=False) as pool:
+        await postrider.aio.work(transaction=pool.connection, handler=bill, **OPTIONS)
+
+
+async def run_procrastinate() -> None:
+    # Async tasks and this concurrency are from its docs/howto/production/concurrency.md.
+    concurrency = 30
+    app = procrastinate.App(connector=procrastinate.PsycopgConnector(conninfo=URL, max_size=concurrency))
+    pool = AsyncConnectionPool(URL, min_size=TRANSACTIONS, open=False)
+
+    @app.task(name="bill")
+    async def bill(**order: Any) -> None:
+        async with pool.connection() as tx:
+            if (await tx.execute(RECORD, order)).rowcount == 1:
+                await tx.execute(INVOICE, order)
+
+    async with app.open_async(), pool:
+        await app.schema_manager.apply_schema_async()
+        await bill.batch_defer_async(*orders())
+        await asyncio.to_thread(input, "filled\n")
+        await app.run_worker_async(concurrency=concurrency)
+
+
+if sys.argv[1] == "threads":
+    run_threads()
+else:
+    asyncio.run(run_asyncio() if sys.argv[1] == "asyncio" else run_procrastinate())
