@@ -5,6 +5,8 @@ project_name: postrider
 before:
   hooks:
     - helm package deploy/helm/postrider --version {{ .Version }} --app-version {{ .Tag }} --destination .artifacts/chart
+    - rm -rf .artifacts/packages
+    - python3 scripts/packages.py slim .artifacts/packages
 
 builds:
   - main: ./cmd/postrider
@@ -14,6 +16,8 @@ builds:
     flags: [-trimpath]
     ldflags: ["-s -w -X main.version={{ .Tag }} -X main.commit={{ .FullCommit }} -X main.date={{ .CommitDate }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
+    hooks:
+      post: python3 scripts/packages.py bundle .artifacts/packages {{ .Os }}/{{ .Arch }} "{{ .Path }}"
 
 archives:
   - formats: [tar.gz]
@@ -26,8 +30,10 @@ sboms:
 
 checksum:
   name_template: checksums.txt
-  extra_files: &chart
+  extra_files: &extra
     - glob: .artifacts/chart/postrider-{{ .Version }}.tgz
+    - glob: .artifacts/packages/postrider-*
+    - glob: .artifacts/packages/slim/postrider-*
 
 dockers:
   - goarch: amd64
@@ -51,4 +57,4 @@ changelog:
 release:
   draft: true
   github: {owner: postrider, name: postrider}
-  extra_files: *chart
+  extra_files: *extra

@@ -23,6 +23,8 @@ WITH = $(GO) run ./internal/testkit/pgtest/with --
 REPORT = $(GO) run ./internal/testkit/testreport -skips test/skips.txt
 TEST = $(GO) test $(RACE) $(if $(RUN),-run '$(RUN)')
 
+STATIC_BUILD = CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)'
+
 # The demo is built without optimization. Its first build takes minutes, and it needs no speed.
 QUICK_BUILD = CGO_ENABLED=0 GOGC=400 $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags=-s
 
@@ -38,7 +40,14 @@ help: ## This list
 
 .PHONY: build
 build: ## Static binaries in bin/
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '-s -w -X main.version=$(VERSION)' -o bin/ ./cmd/postrider ./examples/orders
+	$(STATIC_BUILD) -o bin/ ./cmd/postrider ./examples/orders
+
+.PHONY: packages
+packages: ## npm package and wheel with the binary, in bin/packages/; takes ONLY=npm or wheel, GOOS, GOARCH
+	rm -rf bin/packages
+	python3 scripts/packages.py slim bin/packages $(if $(ONLY),--only $(ONLY))
+	$(STATIC_BUILD) -o bin/packages/postrider ./cmd/postrider
+	python3 scripts/packages.py bundle bin/packages "$$($(GO) env GOOS)/$$($(GO) env GOARCH)" bin/packages/postrider
 
 .PHONY: demo
 demo: ## The whole shop in one process; make demo ARGS="--orders 200 --exit"

@@ -58,7 +58,8 @@ func TestReleaseConfiguration(t *testing.T) {
 	run(t, repository, env, goreleaser, "release", "--skip=publish,docker,sbom,announce", "--timeout=2h")
 	sums, err := os.ReadFile(filepath.Join(repository, "dist/checksums.txt"))
 	must(t, err)
-	for _, name := range []string{"linux_amd64.tar.gz", "linux_arm64.tar.gz", "darwin_amd64.tar.gz", "darwin_arm64.tar.gz", "windows_amd64.zip", "windows_arm64.zip", "0.99.0.tgz"} {
+	for _, name := range []string{"linux_amd64.tar.gz", "linux_arm64.tar.gz", "darwin_amd64.tar.gz", "darwin_arm64.tar.gz", "windows_amd64.zip", "windows_arm64.zip", "0.99.0.tgz",
+		"-slim.tgz", "-linux-x64.tgz", "-win32-arm64.tgz", "-any.whl", "_aarch64.whl", "-win_amd64.whl"} {
 		if !strings.Contains(string(sums), name) {
 			t.Errorf("the release lacks %s:\n%s", name, sums)
 		}
