@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/config"
@@ -98,6 +99,9 @@ func (p *publisher) handle(ctx context.Context, m outbox.Message) error {
 	case "disconnected":
 		return outbox.TimedOut(err)
 	case "held":
+		if !strings.Contains(result.Error, contract.ErrRecordHeld.Error()) { // the manual quotes this text
+			err = fmt.Errorf("%w: %w", contract.ErrRecordHeld, err)
+		}
 		p.log.Warn("a message and its key wait", "consumer", p.route.Name, "message_id", m.ID, "error", err)
 		return outbox.Unsent(outbox.Ambiguous(err))
 	}
