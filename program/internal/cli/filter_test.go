@@ -130,5 +130,5 @@ func TestVerifyTimesOut(t *testing.T) {
 	o.fill([]outbox.Message{{Topic: "t.a", Type: "sent"}}, routeR)
 	must(t, "", "migrate", "up", "--inbox-only", "--db", inbox)
 	exec(t, connect(t, inbox), "BEGIN; LOCK TABLE postrider.inbox")
-	o.run(3, "verify --consumer c --inbox-timeout 300ms --inbox "+inbox, "cannot read the inbox")
+	o.run(3, "verify --consumer c --inbox-timeout 300ms --inbox "+inbox, "no response within 300ms")
 }
