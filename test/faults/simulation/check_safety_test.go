@@ -19,6 +19,9 @@ func (c *checker) attempts(route int, m *message) {
 			c.report(violation{rule: r, route: route, message: m, attempt: a}, "is sent by %s at %v, %s", a.by.name, a.from, what)
 		}
 		asked := d.did(admin.Retry, span{0, a.from}) || d.did(admin.Replay, span{0, a.from})
+		hastened := slices.ContainsFunc(d.actions, func(did *action) bool {
+			return did.from <= a.from && (did.kind == admin.Replay || did.kind == admin.Retry && !did.undo)
+		})
 		switch {
 		case m.tx.rollback:
 			broken(ruleAtomic, "although it was rolled back")
@@ -26,7 +29,7 @@ func (c *checker) attempts(route int, m *message) {
 			broken(ruleTopic, "which lacks its topic")
 		case a.replay != 0 && !d.did(admin.Replay, span{0, a.from}):
 			broken(ruleOperator, "as a replay that nobody asked for")
-		case !asked && a.from < m.notBefore-clockGrain:
+		case !hastened && a.from < m.notBefore-clockGrain:
 			broken(ruleEarly, "before its time "+m.notBefore.String())
 		case !asked && i > 0 && c.cutsSnoozeShort(d.attempts[i-1], a):
 			broken(ruleEarly, "before the end of its snooze")

@@ -49,6 +49,11 @@ var directedPlans = []directed{
 		{5 * time.Second, shutdown{For: 30 * time.Second, Runs: 1}},
 		{15 * time.Second, load{Name: "plain", Topics: onlyA, Count: 1}},
 	}}},
+	{name: "undone-discard-keeps-schedule", plan: plan{Routes: plain, Steps: []step{
+		{Do: load{Name: "scheduled", Topics: onlyA, Count: 10, Keys: 2, Scheduled: 100, Delay: 30 * time.Second}},
+		{3 * time.Second, act{Action: admin.Discard, Percent: 100}},
+		{8 * time.Second, act{Action: admin.Retry, Percent: 100}},
+	}}},
 	{name: "scheduled-overtakes-backlog", plan: plan{Routes: plain, Steps: []step{
 		{Do: load{Name: "scheduled", Topics: onlyA, Count: 1, Scheduled: 100, Delay: 15 * time.Second}},
 		{5 * time.Second, shutdown{For: 15 * time.Second}},

@@ -66,6 +66,7 @@ type attempt struct {
 type action struct {
 	span
 	kind admin.Action
+	undo bool // the message was discarded, so a retry restores its schedule
 }
 
 type routeHistory struct {

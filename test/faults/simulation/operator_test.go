@@ -38,7 +38,7 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 		})
 		if from := w.now(); err == nil && len(filter.Places) > 0 {
 			var awaited []*action // they have taken effect only when Act returns
-			_, err = w.admin.Act(w.ctx, admin.Request{Action: kind, Filter: filter, SendEarly: true, Each: func(t admin.Touched) {
+			_, err = w.admin.Act(w.ctx, admin.Request{Action: kind, Filter: filter, Each: func(t admin.Touched) {
 				if !t.Changed {
 					return
 				}
@@ -47,7 +47,7 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 					if !m.on[route].did(kind, always) {
 						w.acted = w.now()
 					}
-					done := &action{span{from, w.now()}, kind}
+					done := &action{span{from, w.now()}, kind, t.State == outbox.StateDiscarded}
 					if t.State == outbox.StatePending && t.ChangedAt.IsZero() {
 						awaited = append(awaited, done)
 					}
