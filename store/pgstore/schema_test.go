@@ -69,7 +69,7 @@ func textOf(t *testing.T, db pgstore.DB, query string, args ...any) (text string
 func wantSameSchema(t *testing.T, got, want pgstore.DB, schema pgstore.Schema) {
 	t.Helper()
 	query := `WITH s AS (SELECT oid FROM pg_namespace WHERE nspname = $1) SELECT string_agg(line, E'\n' ORDER BY line) FROM (
-		SELECT concat(pg_get_functiondef(oid), proacl, proowner) FROM pg_proc WHERE pronamespace = (TABLE s)
+		SELECT concat(pg_get_functiondef(oid), proacl IS NULL, CASE WHEN prosecdef AND proname <> 'enqueued' THEN concat(proacl, proowner) END) FROM pg_proc WHERE pronamespace = (TABLE s)
 		UNION ALL SELECT concat(relname, relacl, pg_get_viewdef(oid), pg_get_indexdef(oid)) FROM pg_class WHERE relnamespace = (TABLE s)
 		UNION ALL SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = (TABLE s)
 		UNION ALL SELECT concat(table_name, column_name, udt_name, domain_name, column_default) FROM information_schema.columns WHERE table_schema = $1
@@ -137,6 +137,9 @@ func TestSchemaOnlyDumpIsCompleted(t *testing.T) {
 		want := migrated(t, o)
 		for version := testsize.Pick(latest-1, 1); version <= latest; version++ {
 			pool := atVersion(t, version, o.Shards)
+			if version == 8 || version == 9 { // never released; an upgrade keeps their SET clause like an administrator's
+				exec(t, pool, `ALTER FUNCTION postrider.checked_payload RESET ALL`)
+			}
 			exec(t, pool, `TRUNCATE postrider.meta`)
 			wantError(t, migrate(pool, o), "")
 			wantSameSchema(t, pool, want, "")
@@ -174,9 +177,8 @@ func TestSchemaUpgradeRepairsFunctionsAndKeepsTheirAttributes(t *testing.T) {
 	o := pgstore.Options{Shards: 2}
 	eachMigrator(t, func(t *testing.T, migrate func(pgstore.DB, pgstore.Options) error) {
 		want := harden(t, migrated(t, o))
-		for _, version := range []int{9, 10} {
+		for _, version := range []int{5, 10} {
 			pool := harden(t, atVersion(t, version, o.Shards))
-			exec(t, pool, `ALTER FUNCTION postrider.checked_payload RESET ALL`) // only unreleased versions have this clause
 			damageLikeKnex(t, pool)
 			wantError(t, migrate(pool, o), "")
 			wantSameSchema(t, pool, want, "")

@@ -235,6 +235,11 @@ func (h history) apply(ctx context.Context, q querier, o Options) error {
 	if err := v.Usable(); errors.Is(err, ErrNewer) {
 		return err
 	}
+	if v.Have == 0 {
+		if v.Shards, err = h.dropEmptyDump(ctx, q); err != nil {
+			return err
+		}
+	}
 	if v.Shards, err = migration.Version(v).ShardsAfter(o.Shards, DefaultShards); err != nil {
 		return err
 	}

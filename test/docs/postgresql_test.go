@@ -42,7 +42,7 @@ func TestDocumentedSQLRuns(t *testing.T) {
 	if _, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range []string{postgresql, "../../docs/operate/monitor.md"} {
+	for _, file := range []string{"../../docs/operate/monitor.md", postgresql} { // which ends with uninstalling
 		for _, sql := range blocksOf(t, file, "sql") {
 			exec(t, pool, sql)
 		}

@@ -93,11 +93,11 @@ groups:
 
       # These need a relay that may stream the write-ahead log.
       - alert: PostriderPolls
-        expr: max by (namespace) (postrider_wal_streaming) < 1
+        expr: max by (namespace) (postrider_wal_streaming) < 1 and max by (namespace) (max_over_time(postrider_wal_begun_total[1d])) > 0
         for: 15m
         labels: {severity: info}
         annotations:
-          summary: No relay streams the write-ahead log. Delivery continues by polling.
+          summary: The relays have stopped streaming the write-ahead log. Delivery continues by polling.
       - alert: PostriderSlotGrows
         expr: max by (namespace) (postrider_wal_retained_bytes) > 0.8 * max by (namespace) (postrider_wal_retained_limit_bytes)
         for: 1m

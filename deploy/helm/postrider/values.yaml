@@ -93,7 +93,7 @@ serviceMonitor:
 prometheusRule:
   enabled: false
   labels: {}
-  disabled: [PostriderPolls]  # names of alerts; that one fires for ever without streaming
+  disabled: [PostriderPolls]  # names of alerts; that one is only informational
 
 networkPolicy:
   enabled: true

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/program/internal/advice"
@@ -17,7 +19,7 @@ import (
 )
 
 func (*migrateStatus) Help() string {
-	return `Exit codes: 0 the tables are up to date, 1 migrations are missing, 2 a later version has migrated the tables and this one cannot use them.
+	return `Exit codes: 0 the tables are up to date or the database has only an inbox, 1 migrations are missing, 2 a later version has migrated the tables and this one cannot use them.
 
 For a fleet, it prints one line per database, and exits with 1 unless all are up to date.
 
@@ -40,6 +42,8 @@ type tables struct {
 	Compatible     bool                `json:"compatible"`
 	Missing        []string            `json:"missing"`
 	Relays         []admin.RelayStatus `json:"relays"`
+	// InboxOnly means that the database has an inbox and no outbox, which is complete for a consumer.
+	InboxOnly bool `json:"inbox_only,omitempty"`
 }
 
 func (m *migrateStatus) Run(p *process, ctx context.Context) error {
@@ -65,6 +69,11 @@ func (m *migrateStatus) one(p *process, ctx context.Context, c *config.Config) (
 		Database: c.Database.String(), Schema: databases.Schema(c), Shards: s.Shards, Version: s.Version, Known: s.Known, CompatibleFrom: s.CompatibleFrom,
 		Compatible: refusal == nil && s.Missing == nil, Missing: append([]string{}, s.Missing...), Relays: []admin.RelayStatus{},
 	}
+	if s.Version == 0 && s.Shards == 0 { // an interrupted migration on MySQL has stored its shards
+		if _, err := db.Handled(ctx, "", []uuid.UUID{uuid.Nil}); err == nil {
+			t.InboxOnly, t.Compatible, t.Missing = true, true, []string{}
+		}
+	}
 	if s.Version > 0 && refusal == nil {
 		relays, err := db.Relays(ctx)
 		if err != nil {
@@ -83,6 +92,8 @@ func (m *migrateStatus) one(p *process, ctx context.Context, c *config.Config) (
 		return "", err
 	case refusal != nil:
 		return "", databases.TablesError(c, refusal)
+	case t.InboxOnly:
+		return "inbox only", nil
 	case len(t.Missing) > 0:
 		return line + "missing " + strings.Join(t.Missing, ", "), &advice.AlreadySaid{Err: errors.New("migrations are missing")}
 	}
@@ -96,6 +107,9 @@ func (t *tables) print(w io.Writer, c *config.Config) error {
 	}
 	if t.Schema != "" {
 		lines = append(lines, "schema    "+texts.Safe(t.Schema))
+	}
+	if t.InboxOnly {
+		return printLines(w, append(lines, "tables    inbox only. To add an outbox: "+databases.MigrateUpCommand(c))...)
 	}
 	if t.Shards > 0 {
 		lines = append(lines, fmt.Sprintf("shards    %d", t.Shards))

@@ -30,6 +30,7 @@ type facts struct {
 	clock        answer[clock]
 	rights       answer[pgstore.RightsFacts]
 	namesake     answer[bool]
+	changed      answer[[]string] // functions
 	slots        answer[[]pgstore.SlotFacts]
 	publication  answer[pgstore.PublicationFacts]
 	transactions answer[[]pgstore.OpenTransaction]
@@ -119,6 +120,7 @@ func (f *facts) askPostgres(ctx context.Context) {
 	if s.Shards > 0 {
 		f.has |= tables
 		f.publication = answered(d.Publication(ctx, f.publicationName(), s.Shards))
+		f.changed = answered(d.ChangedFunctions(ctx, s))
 		f.sizes = answered(d.Tables(ctx))
 	}
 	if f.usable() && !f.server.is.Standby { // a standby does not have all tables

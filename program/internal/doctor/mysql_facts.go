@@ -117,6 +117,9 @@ func (f *facts) askMySQL(ctx context.Context) {
 	if unusable := v.Usable(); err == nil && errors.Is(unusable, mysqlstore.ErrNewer) {
 		err = unusable
 	}
+	if err == nil {
+		err = mysqlstore.CheckTables(ctx, db, v)
+	}
 	f.tables = answered(version{v.Have, v.Known, v.Shards, v.Pending}, err)
 	if f.usable() || mysqlDenied(err) {
 		m.lacking = answered(lackingPrivileges(ctx, db, m.database, v.Shards))

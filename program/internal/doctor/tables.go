@@ -26,8 +26,12 @@ func checkTables(f *facts) []Finding {
 		return wrong(texts.Error(err)) // the error says what to do
 	case t.have == 0:
 		return wrong("the outbox tables are missing", f.Config.Command("migrate up"))
+	case len(f.changed.is) > 0:
+		return wrong("these functions were changed, for example by a migration tool: "+strings.Join(f.changed.is, ", "), f.Config.Command("migrate up"))
 	case len(t.missing) > 0:
 		return wrong("missing migrations: "+strings.Join(t.missing, ", "), f.Config.Command("migrate up"))
+	case f.changed.err != nil:
+		return cannotTell(f.changed.err)
 	case t.have > t.known:
 		return fine(fmt.Sprintf("version %d, %s; this program has version %d, and can use them", t.have, shards, t.known))
 	}

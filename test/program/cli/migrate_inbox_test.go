@@ -16,9 +16,11 @@ func TestMigrateUpInboxOnly(t *testing.T) {
 			prints string
 		}{
 			{"up --inbox-only --shards 2", 2, "an inbox has no shards"},
+			{"status", 1, "0001_"},
 			{"up --inbox-only", 0, "applied inbox"},
 			{"up --inbox-only", 0, "the inbox's table exists"},
-			{"status", 1, "0001_"},
+			{"status", 0, "inbox only"},
+			{"status --json", 0, `"inbox_only"`},
 			{"up --shards 2", 0, "applied 0001_"},
 			{"up --inbox-only", 0, "the inbox's table exists"},
 			{"status", 0, ""},

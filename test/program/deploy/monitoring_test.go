@@ -46,6 +46,10 @@ postrider_database_started{namespace="unstarted",database="c"} 0
 postrider_store_up{namespace="denied",database="a"} 1
 postrider_shards_failing{namespace="denied",database="a",route="r"} 4
 postrider_fleet_yielded{namespace="denied"} 1
+postrider_wal_streaming{namespace="well"} 0
+postrider_wal_begun_total{namespace="well"} 0
+postrider_wal_streaming{namespace="denied"} 0
+postrider_wal_begun_total{namespace="denied"} 1
 postrider_consumer_delay_seconds{namespace="well",database="a",route="r",consumer="quick"} 299
 postrider_consumer_delay_seconds{namespace="well",database="a",route="r",consumer="slow"} 301
 postrider_consumer_inbox_up{namespace="well",database="a",route="r",consumer="quick"} 1
@@ -120,7 +124,7 @@ func TestAlertsAndDashboards(t *testing.T) {
 		firing, err := series(api, `ALERTS{alertstate="firing", alertname="PostriderFailed", route="orders"}`)
 		return errors.Join(err, programs.Unless(len(firing) == 2, "these fire: %v", firing))
 	})
-	for _, alert := range []string{`alertname="PostriderBlind", namespace="down"`, `alertname="PostriderYielded", namespace="denied"`} {
+	for _, alert := range []string{`alertname="PostriderBlind", namespace="down"`, `alertname="PostriderYielded", namespace="denied"`, `alertname="PostriderPolls", namespace=~"well|denied"`} {
 		programs.Eventually(t, "an alert sees one namespace: "+alert, nil, func() error {
 			found, err := series(api, "ALERTS{"+alert+"}")
 			return errors.Join(err, programs.Unless(len(found) == 1, "there are %v", found))

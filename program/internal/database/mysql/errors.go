@@ -70,12 +70,18 @@ func isFull(err error) bool {
 	return code == codeFull || code == codeUserFull || code == codeUserLimit
 }
 
-func (s *server) Explain(_ context.Context, err error) error {
+func (s *server) Explain(ctx context.Context, err error) error {
 	switch _, explained := errors.AsType[*advice.Failure](err); {
 	case explained:
 	case Classify(err) == database.Denied:
 		return &advice.Failure{Code: advice.ExitFinding, Err: err,
 			Next: "connect as a user with the role postrider_operator to act, or postrider_viewer to look: see docs/operate/mysql.md"}
+	case codeOf(err) == codeNoTable:
+		if v, unread := mysqlstore.Status(ctx, s.pool); unread == nil {
+			if dropped := mysqlstore.CheckTables(ctx, s.pool, v); dropped != nil {
+				return &advice.Failure{Code: advice.ExitFinding, Err: dropped}
+			}
+		}
 	case codeOf(err) == codeLockTimeout:
 		return &advice.Failure{Code: advice.ExitFinding, Err: err, Next: "another session holds a lock on the tables. Find it, in SQL: SHOW FULL PROCESSLIST;"}
 	}
