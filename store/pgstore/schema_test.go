@@ -181,6 +181,10 @@ func TestSchemaUpgradeRepairsFunctionsAndKeepsTheirAttributes(t *testing.T) {
 			pool := harden(t, atVersion(t, version, o.Shards))
 			damageLikeKnex(t, pool)
 			wantError(t, migrate(pool, o), "")
+			owner := textOf(t, pool, `SELECT proowner::regrole::text FROM pg_proc WHERE proname = 'enqueued'`)
+			if version < 8 && owner != "pg_database_owner" {
+				t.Errorf("a new function belongs to %s, not to the owner of the tables", owner)
+			}
 			wantSameSchema(t, pool, want, "")
 		}
 	})

@@ -133,7 +133,8 @@ func command(t testing.TB, env []string, name string, args ...string) *exec.Cmd 
 func Run(t testing.TB, env []string, name string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	cmd := command(t, env, name, args...)
-	var out, said Output
+	var out strings.Builder // complete, because it may be a script
+	var said Output
 	cmd.Stdout, cmd.Stderr = &out, &said
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

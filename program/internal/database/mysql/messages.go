@@ -17,7 +17,11 @@ func (s *server) Enqueue(ctx context.Context, pages database.Pages) error {
 	if err := s.Primary(ctx); err != nil {
 		return err
 	}
-	return database.EnqueueSQL(ctx, s.pool, mysqlstore.SQL{}, pages)
+	err := database.EnqueueSQL(ctx, s.pool, mysqlstore.SQL{}, pages)
+	if codeOf(err) == codeNoTable {
+		return s.Explain(ctx, err)
+	}
+	return err
 }
 
 const handledSQL = "SELECT id, timestampdiff(MICROSECOND, '1970-01-01', handled_at) FROM postrider_inbox FORCE INDEX (PRIMARY)"
