@@ -44,13 +44,27 @@ func CheckTables(ctx context.Context, db *sql.DB, v Version) error { return chec
 
 func checkTables(ctx context.Context, q sqltx.Querier, v Version) error {
 	h, err := knownMigrations()
-	if err != nil || v.Have > len(h) {
+	if err != nil || v.Have < 1 || v.Have > len(h) {
+		return err
+	}
+	// The catalog does not wait for locked tables, but it omits those without a privilege.
+	listed := map[string]bool{}
+	err = sqltx.EachRow(ctx, q, "SELECT table_name "+fromTables, nil, func(scan func(...any) error) error {
+		var table string
+		err := scan(&table)
+		listed[table] = true
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	var missing []string
 	recreate := ". To accept the loss and create empty tables instead, stop the relays, run " +
 		`"UPDATE postrider_meta SET value = 0 WHERE name = 'version'", and migrate again`
-	for _, table := range tablesOf(h[:max(v.Have, 0)], v.Shards) {
+	for _, table := range tablesOf(h[:v.Have], v.Shards) {
+		if listed[table] {
+			continue
+		}
 		switch err := sqltx.Value(ctx, q, "SELECT COUNT(*) FROM "+table+" WHERE FALSE", new(int)); {
 		case hasCode(err, codeNoTable):
 			lost := cmp.Or(contents[strings.TrimRight(table, "_0123456789")], "nothing")
