@@ -18,6 +18,7 @@ from ._relay import Call, Relay, log
 _MAX_ERROR_LENGTH = 2000
 _MAX_RECONNECTS = 2
 _MAX_SNOOZE = timedelta(days=3650)
+_HELD = "another transaction holds its inbox record; if its process is frozen, resume or stop it"
 _ENDED = "the handler has ended the transaction, or has swallowed a database error"
 
 _current: ContextVar[Call | None] = ContextVar("postrider_call", default=None)
@@ -155,7 +156,7 @@ class Attempt:
         if self.call.cancelled:
             return {"outcome": "error", "error": "the handler was cancelled"}
         if isinstance(error, _Held):
-            return {"outcome": "held", "error": "if its process is frozen, resume or stop it"}
+            return {"outcome": "held", "error": _HELD}
         if isinstance(error, Snooze):
             delay = min(max(error.delay, timedelta(0)), _MAX_SNOOZE) // timedelta(milliseconds=1)
             return {"outcome": "snooze", "delay_ms": delay, "error": str(error)[:_MAX_ERROR_LENGTH]}

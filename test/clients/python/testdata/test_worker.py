@@ -78,7 +78,9 @@ class Worker(logging.Handler):
         self.done = ThreadPoolExecutor().submit(run, given)
         return self
 
-    def __exit__(self, *_):
+    def __exit__(self, failure, *_):
+        if failure:
+            self.proceed.set()
         self.stop.set()
         self.done.result(PATIENCE)
         logging.getLogger("postrider").removeHandler(self)
