@@ -9,8 +9,6 @@ import (
 	"text/template"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
 //go:embed roles.sql
@@ -104,27 +102,4 @@ func RolesScript(opts Options, roles Roles) (string, error) {
 		"Owner": quoted[0], "Writer": quoted[1], "Relay": quoted[2], "Viewer": quoted[3], "Operator": quoted[4], "Consumer": quoted[5],
 	})
 	return b.String(), err
-}
-
-// A tool may run the script in its own transaction, before other migrations. So the script restores
-// the settings that it changes.
-const (
-	eachSettingSQL     = ` FROM (VALUES ('search_path'), ('standard_conforming_strings'), ('lock_timeout')) AS setting (name)`
-	keepSettingsSQL    = `SELECT pg_catalog.set_config(pg_catalog.concat('postrider.', name), pg_catalog.current_setting(name), true)` + eachSettingSQL
-	restoreSettingsSQL = `SELECT pg_catalog.set_config(name, pg_catalog.current_setting(pg_catalog.concat('postrider.', name)), true)` + eachSettingSQL
-)
-
-// begin returns the first lines of the script.
-func (o Options) begin() string {
-	if o.NoTransaction {
-		return keepSettingsSQL + ";\n" + ownNamesSQL + ";\n"
-	}
-	return "BEGIN;\n" + ownNamesSQL + ";\n" + pgtx.LimitScript + ";\n"
-}
-
-func (o Options) end() string {
-	if o.NoTransaction {
-		return restoreSettingsSQL + ";\n"
-	}
-	return "COMMIT;\n"
 }

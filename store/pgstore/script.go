@@ -39,7 +39,7 @@ func Script(opts Options) (string, error) {
 	if err != nil || opts.NoTransaction {
 		return script, err
 	}
-	return "BEGIN ISOLATION LEVEL READ COMMITTED;\n" + ownNamesSQL + ";\n" + pgtx.LimitScript + ";\n" + script + "COMMIT;\n", nil
+	return opts.begin() + script + opts.end(), nil
 }
 
 // scriptInput is what differs between the uses of scriptTemplate. Its strings are SQL expressions.
@@ -115,4 +115,27 @@ func quoteForTools(text string) string {
 		}
 		return fmt.Sprintf(`\%04X%s`, match[0], match[1:])
 	}) + "$sql$)"
+}
+
+// A tool may run RolesScript in its own transaction, before other migrations. So the script restores
+// the settings that it changes.
+const (
+	eachSettingSQL     = ` FROM (VALUES ('search_path'), ('standard_conforming_strings'), ('lock_timeout')) AS setting (name)`
+	keepSettingsSQL    = `SELECT pg_catalog.set_config(pg_catalog.concat('postrider.', name), pg_catalog.current_setting(name), true)` + eachSettingSQL
+	restoreSettingsSQL = `SELECT pg_catalog.set_config(name, pg_catalog.current_setting(pg_catalog.concat('postrider.', name)), true)` + eachSettingSQL
+)
+
+// begin returns the first lines of a script that people run themselves.
+func (o Options) begin() string {
+	if o.NoTransaction {
+		return keepSettingsSQL + ";\n" + ownNamesSQL + ";\n"
+	}
+	return "BEGIN;\n" + ownNamesSQL + ";\n" + pgtx.LimitScript + ";\n"
+}
+
+func (o Options) end() string {
+	if o.NoTransaction {
+		return restoreSettingsSQL + ";\n"
+	}
+	return "COMMIT;\n"
 }
