@@ -113,7 +113,7 @@ func parsePostgres(scheme, rest string) (d Database, what, mend string) {
 	if err != nil || strings.Contains(text, "#") || strings.Contains(tail, "@") || strings.Count(authority, "@") > 1 {
 		return d, broken, mendURL
 	}
-	text = withoutForeignParameters(text)
+	text = noVerify.ReplaceAllString(withoutForeignParameters(text), "${1}require${2}")
 	pool, err := pgxpool.ParseConfig(text)
 	if err != nil {
 		return d, broken + ": " + scrub(err.Error(), text, parsed), "see the form " + databaseForms

@@ -13,3 +13,16 @@ func TestADatabaseIsShownWithAllItsHosts(t *testing.T) {
 		t.Errorf("%s, %v; want %s", d, err, want)
 	}
 }
+
+func TestNoVerifyMeansRequire(t *testing.T) {
+	const base = "postgres://shop@db/orders?"
+	for query, want := range map[string]string{
+		"sslmode=no-verify": "sslmode=require",
+		"schema=public&sslmode=no-verify&connect_timeout=3": "sslmode=require&connect_timeout=3",
+		"sslmode=verify-full&application_name=no-verify":    "sslmode=verify-full&application_name=no-verify",
+	} {
+		if d, err := config.ParseDatabase(base + query); err != nil || d.URL.Reveal() != base+want {
+			t.Errorf("%s: got %s, %v; want %s", query, d.URL.Reveal(), err, want)
+		}
+	}
+}

@@ -12,6 +12,10 @@ import (
 // foreignScheme matches how JDBC and SQLAlchemy begin the URL of a PostgreSQL database.
 var foreignScheme = regexp.MustCompile(`(?i)^(jdbc:(aws-wrapper:)?postgresql|postgres(ql)?\+[a-z0-9_]+):`)
 
+// noVerify matches node-postgres's name for libpq's sslmode=require: TLS without checking the
+// certificate. See the README of pg-connection-string.
+var noVerify = regexp.MustCompile(`([?&]sslmode=)no-verify(&|$)`)
+
 // foreignParameters set up the pool, the statements or the default schema of an application's
 // library. PostgreSQL would refuse them. No parameter about TLS or the login belongs here: without
 // it, the connection could be less safe than the URL says.
