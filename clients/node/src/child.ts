@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Message } from './message.js';
 import type { Result } from './outcomes.js';
+import { setImmediate } from './timers.js';
 import type { LogRecord } from './work-options.js';
 
 const protocol = 1;

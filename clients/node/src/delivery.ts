@@ -2,12 +2,13 @@
 
 import { randomUUID } from 'node:crypto';
 import { databaseOf } from './database.js';
-import { causesOf, errorCode, errorText, isOutage } from './errors.js';
+import { errorCode, errorText, hasSqlState, isOutage } from './errors.js';
 import { promised } from './inbox.js';
 import { type Message, refuse } from './message.js';
 import { codes } from './mysql-drivers.js';
 import { PermanentError, requestedBy, type Result } from './outcomes.js';
 import { disconnect } from './pool.js';
+import { clearTimeout, setTimeout } from './timers.js';
 import type { Claim } from './transaction.js';
 import type { WorkOptions } from './work-options.js';
 
@@ -49,7 +50,10 @@ async function runHandler(claim: Claim, handler: () => PromiseLike<unknown>): Pr
   } catch (error) {
     throw !isOutage(error) && (await claim.state().catch(() => undefined)) === 'committed' ? committed(error) : error;
   }
-  const state = await claim.state();
+  const state = await claim.state().catch((cause: unknown) => {
+    if (!hasSqlState(cause, '25P02')) throw cause;
+    throw new Error('the handler caught or did not await a failed query; rethrow its error, or use ON CONFLICT or a savepoint', { cause });
+  });
   if (state === 'committed') throw committed();
   if (state === 'rolled back') throw new Error('the transaction was rolled back during the handler: do not catch a deadlock or run ROLLBACK in it');
 }
@@ -80,6 +84,6 @@ export async function checkInbox<Tx>(options: WorkOptions<Tx>): Promise<void> {
     if ((await probe()).outcome === 'ok') refuse('the transaction option must roll back when its callback throws');
     return;
   }
-  const missing = errorCode(cause) === codes.noTable || causesOf(cause).some((e) => ['3F000', '42P01', '42883'].includes(String(e.originalCode ?? e.code)));
+  const missing = errorCode(cause) === codes.noTable || hasSqlState(cause, '3F000', '42P01', '42883');
   throw missing ? new Error('postrider: the inbox is missing or outdated: call migrate(pool) before work', { cause }) : cause;
 }

@@ -30,6 +30,8 @@ export function causesOf(error: unknown): DriverError[] {
 /** Returns MySQL's error number. */
 export const errorCode = (error: unknown): number => Number(causesOf(error).map((e) => e.errno ?? e.originalCode).find(Boolean));
 
+export const hasSqlState = (error: unknown, ...states: string[]): boolean => causesOf(error).some((e) => states.includes(String(e.originalCode ?? e.code)));
+
 /** Returns a text for operators. It includes the causes, since "fetch failed" alone explains nothing. */
 export function errorText(error: unknown): string {
   const parts = causesOf(error).map((e) => String(e.message || e.code || '').trim().slice(0, 2000));

@@ -1,12 +1,12 @@
 // Runs the migration scripts of schema.json, which is generated from the Go source.
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { refuseSchemaOnMysql } from './database.js';
 import { driverOf, has, type Options } from './drivers.js';
 import { errorCode } from './errors.js';
 import { column, refuse } from './message.js';
 import { codes, type MysqlDriver, mysqlDriverOf } from './mysql-drivers.js';
 import * as scripts from './schema.js';
+import { sleep } from './timers.js';
 
 interface MigrateOptions extends Options {
   /** The number of shards of a new outbox, from 1 to 64. The default is 4. It cannot be changed later. */

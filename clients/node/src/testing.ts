@@ -3,7 +3,7 @@
 import { databaseOf } from './database.js';
 import type { Transaction } from './drivers.js';
 import { once } from './inbox.js';
-import { fromRow, type Message } from './message.js';
+import { fromRow, type Message, refuse } from './message.js';
 import { checkSubscription, type Subscription } from './work-options.js';
 
 interface DrainOptions {
@@ -22,6 +22,8 @@ const maxRounds = 100;
 export async function drain<Tx extends Transaction>(
   tx: Tx, handlers: Subscription<Tx> | readonly Subscription<Tx>[], options: DrainOptions = {},
 ): Promise<number> {
+  const { committed, now, ...unknown } = options;
+  for (const name of Object.keys(unknown)) refuse(`drain has no option ${name}; its options are committed and now, and schema belongs to each handler`);
   const all = [handlers].flat();
   all.forEach(checkSubscription);
   const { signal } = new AbortController();
@@ -31,7 +33,7 @@ export async function drain<Tx extends Transaction>(
     const before = calls;
     for (const s of all) {
       const open = await databaseOf(tx, s).open('drain');
-      for (const message of due((await open.enqueued(options.committed)).map(fromRow), options.now ?? new Date())) {
+      for (const message of due((await open.enqueued(committed)).map(fromRow), now ?? new Date())) {
         if (seen.has(message.id + s.name) || !s.topics.some((pattern) => matches(pattern, message.topic))) continue;
         seen.add(message.id + s.name);
         delete message.notBefore; // as from a relay

@@ -1,5 +1,6 @@
 // The options of `work`, and their translation for the relay.
 
+import { constants } from 'node:os';
 import { has, type Options } from './drivers.js';
 import { column, type Message, refuse } from './message.js';
 
@@ -60,6 +61,9 @@ export function startOf<Tx>(o: WorkOptions<Tx>): object {
   if (!has(o.transaction)) refuse('transaction must be a function, such as (run) => db.transaction(run)');
   if (o.log !== undefined && !has(o.log)) refuse('log must be a function');
   if (o.signals !== undefined && !Array.isArray(o.signals)) refuse('signals must be an array, such as ["SIGTERM"] or []');
+  for (const signal of o.signals ?? []) {
+    if (!Object.hasOwn(constants.signals, signal) || ['SIGKILL', 'SIGSTOP'].includes(signal)) refuse(`signals: cannot listen for ${signal}; use a name such as "SIGTERM"`);
+  }
   if (o.settings?.schema) refuse('use the option schema instead of settings.schema');
   for (const name of ['concurrency', 'timeoutSeconds', 'drainSeconds'] as const) {
     if (o[name] !== undefined && !(Number.isFinite(o[name]) && o[name] > 0)) refuse(`${name} must be a positive number`);

@@ -1,6 +1,5 @@
 // Keeps a relay running for one handler.
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { findBinary } from './binary.js';
 import { type Child, startChild } from './child.js';
 import { checkInbox, deliver } from './delivery.js';
@@ -8,6 +7,7 @@ import type { Transaction } from './drivers.js';
 import type { Message } from './message.js';
 import type { Result } from './outcomes.js';
 import { stopOn } from './signals.js';
+import { sleep } from './timers.js';
 import { type LogRecord, startOf, type WorkOptions } from './work-options.js';
 
 export interface Worker {
@@ -28,7 +28,7 @@ const rollbackMs = 5000;
  */
 export async function work<Tx extends Transaction>(options: WorkOptions<Tx>): Promise<Worker> {
   const start = startOf(options);
-  const binary = options.binary ?? findBinary();
+  const binary = options.binary || findBinary();
   await checkInbox(options);
   return new Promise((resolve, reject) => {
     const supervisor = new Supervisor(options);

@@ -55,6 +55,7 @@ test('drain follows patterns, follow-ups and times', async () => {
     await enqueue(tx, [{ payload: 'later', notBefore: now }, { payload: 'a' }, { topic: 'd.a.b' }, { topic: 'dxa' }, { expires: new Date(1000) }]
       .map((m) => ({ topic: 'd.a', payload: 'never', ...m })));
     await assert.rejects(drain(tx, { ...handlers[0], handler: () => Promise.reject(failure) }), failure);
+    await assert.rejects(drain(tx, handlers, { comitted: true }), /no option comitted/);
     assert.deepEqual([await drain(tx, handlers), await drain(tx, handlers), await drain(tx, handlers, { now })], [2, 0, 2]);
   });
   await send('d.b', 'b', 'c');
@@ -67,6 +68,7 @@ test('mistakes are reported at startup', async () => {
   try {
     for (const [wrong, says] of [
       [{ name: '' }, /name/], [{ topics: 'a' }, /array/], [{ databaseUrl: undefined }, /databaseUrl/], [{ concurency: 1 }, /no option concurency/],
+      [{ signals: ['SIGTREM'] }, /listen for SIGTREM/], [{ signals: ['SIGTERM', 'SIGKILL'] }, /listen for SIGKILL/],
       [{ timeoutSeconds: '1' }, /positive/], [{ route: { retry: { max_attempts: -1 } } }, /max_attempts/],
       [{ transaction: (run) => run(pool) }, refused], [{ transaction: (run) => run(bare) }, refused], [{ transaction() {} }, /return the promise/],
       [{ transaction: (run) => transaction(pool, (tx) => run(tx).catch(() => {})) }, /must roll back/],
@@ -104,7 +106,7 @@ test('each way to fail rolls back, and only some spend the single attempt', asyn
     },
   });
   await expect('ways', ['snooze', 'unavailable', 'disconnected', 'committed', 'ok', 'last']);
-  await listed('ways', 'failed', /outer: inner/, /no such customer/, /committed its own/, /rolled back during|is aborted/);
+  await listed('ways', 'failed', /outer: inner/, /no such customer/, /committed its own/, /rolled back during|did not await a failed query/);
   await assert.rejects(leaked.query('SELECT 1'), refused);
 });
 
@@ -142,6 +144,7 @@ test('after the relay dies, its handler rolls back, and the key waits until then
 test('stop waits for a running handler', async (t) => {
   let stopped;
   const worker = await start(t, 'stop', {
+    binary: '', // as from an empty environment variable
     drainSeconds: 120,
     async handler(tx, m) {
       stopped = worker.stop();
@@ -170,17 +173,32 @@ if (!isMysql) {
   test('transaction reports a COMMIT that rolled back', () =>
     assert.rejects(transaction(pool, (tx) => tx.query('SELECT 1/0').catch(() => {})), /was rolled back/));
 
-  test('SIGTERM lets the handler commit, and then ends the process', async () => {
-    await send('signal', 'a');
-    const app = spawn(process.execPath, ['--input-type=commonjs', '-e', `
+  // Runs a worker with one message in a process of its own, and returns its exit code, signal and effects.
+  async function application(name, during, before = '') {
+    await send(name, 'a');
+    const app = spawn(process.execPath, ['--no-warnings', '--input-type=commonjs', '-e', `
       const { transaction, work } = require('postrider'), databaseUrl = process.env.DATABASE_URL;
       const pool = new (require('pg').Pool)({ connectionString: databaseUrl });
       setInterval(() => {}, 1000);
-      work({ name: 'signal', topics: ['signal'], databaseUrl, drainSeconds: 120, transaction: (run) => transaction(pool, run), async handler(tx, m) {
-        process.kill(process.pid, 'SIGTERM');
+      ${before};
+      work({ name: '${name}', topics: ['${name}'], databaseUrl, drainSeconds: 120, transaction: (run) => transaction(pool, run), async handler(tx, m) {
+        ${during};
         await tx.query('SELECT pg_sleep(0.3)');
         await (${effect})(tx, m);
-      } });`], { stdio: 'inherit' });
-    assert.deepEqual([await once(app, 'exit'), await effects('signal')], [[0, null], ['a']]);
-  });
+      } });`], { stdio: 'inherit', timeout: 120_000, killSignal: 'SIGKILL' });
+    return [...await once(app, 'exit'), await effects(name)];
+  }
+  const terminate = "process.kill(process.pid, 'SIGTERM')";
+
+  test('SIGTERM lets the handler commit, and then ends the process', async () =>
+    assert.deepEqual(await application('signal', terminate), [0, null, ['a']]));
+
+  test('a signal that a launcher forwards counts once', async () =>
+    assert.deepEqual(await application('twice', `process.emit('SIGTERM', 'SIGTERM'); ${terminate}`), [0, null, ['a']]));
+
+  test('a later signal ends the process at once', async () =>
+    assert.deepEqual(await application('later', `await new Promise(() => setInterval(() => ${terminate}, 100))`), [null, 'SIGTERM', []]));
+
+  test('a worker starts, delivers and stops under fake timers', async () =>
+    assert.deepEqual(await application('fake', terminate, "require('node:test').mock.timers.enable()"), [0, null, ['a']]));
 }
