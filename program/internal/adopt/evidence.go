@@ -52,6 +52,30 @@ func (p *Plan) examine(ctx context.Context, tx pgx.Tx, name string, c *column) (
 
 // rowEvidence returns two aggregate conditions on the rows r. What the table cannot tell is NULL.
 func (p *Plan) rowEvidence(name string, c *column) (confirms, refutes string) {
+	set := c.isSet()
+	switch {
+	case name == "status": // it agrees with sent_at
+		words := strings.Fields("true " + usualValues["sent"][0] + " " + usualValues["sent"][1])
+		set = "(lower(" + c.sql() + "::text) IN ('" + strings.Join(words, "', '") + "') IS TRUE)"
+		confirms = "count(*) FILTER (WHERE {sent}) >= {min} AND bool_or({pending}) AND bool_and({set} = {sent})"
+		refutes = "bool_or({sent}) AND bool_or({pending} AND {set})"
+	case name == "sent_at" && p.mapping["status"].column != nil: // it is set together with the status
+		confirms = "count(*) FILTER (WHERE {sent}) >= {min} AND bool_and({set}) FILTER (WHERE {sent}) AND coalesce({soon after insert}, bool_or({pending}))"
+		refutes = "bool_or({pending} AND {set}) OR {before insert}"
+	case name == "sent_at": // only the newest rows lack it
+		confirms = "count(*) FILTER (WHERE {set}) >= {min} AND {soon after insert} AND max({created}) FILTER (WHERE {set}) <= min({created}) FILTER (WHERE NOT {set})"
+		refutes = "{before insert}"
+	case name == "abandoned_at":
+		confirms, refutes = "false", "bool_or({sent} AND {set})"
+	default: // rows have waited for it
+		confirms = "count(*) FILTER (WHERE {sent} AND {c} > {created} + interval '1 minute' AND {sent_at} BETWEEN {c} AND {c} + interval '10 minutes') >= {min}"
+		refutes = "count(*) FILTER (WHERE {sent} AND ({c} > now() + interval '1 day' OR {c} > {sent_at} + interval '1 hour')) > count(*) FILTER (WHERE {sent} AND {set}) / 2"
+	}
+	return p.expandTerms(confirms, c, set), p.expandTerms(refutes, c, set)
+}
+
+// expandTerms replaces the terms in braces in a condition on column c. set is the SQL for {set}.
+func (p *Plan) expandTerms(condition string, c *column, set string) string {
 	status, sentAt := p.mapping["status"].column, p.mapping["sent_at"].column
 	sent, pending := "NULL::bool", "NULL::bool"
 	if status != nil {
@@ -67,30 +91,11 @@ func (p *Plan) rowEvidence(name string, c *column) (confirms, refutes string) {
 		}
 		return "NULL::timestamptz"
 	}
-	set := c.isSet()
-	switch {
-	case name == "status": // it agrees with sent_at
-		words := strings.Fields("true " + usualValues["sent"][0] + " " + usualValues["sent"][1])
-		set = "(lower(" + c.sql() + "::text) IN ('" + strings.Join(words, "', '") + "') IS TRUE)"
-		confirms = "count(*) FILTER (WHERE {sent}) >= {min} AND bool_or({pending}) AND bool_and({set} = {sent})"
-		refutes = "bool_or({sent}) AND bool_or({pending} AND {set})"
-	case name == "sent_at" && status != nil: // it is set together with the status
-		confirms = "count(*) FILTER (WHERE {sent}) >= {min} AND bool_and({set}) FILTER (WHERE {sent}) AND coalesce({soon after insert}, bool_or({pending}))"
-		refutes = "bool_or({pending} AND {set}) OR {before insert}"
-	case name == "sent_at": // only the newest rows lack it
-		confirms = "count(*) FILTER (WHERE {set}) >= {min} AND {soon after insert} AND max({created}) FILTER (WHERE {set}) <= min({created}) FILTER (WHERE NOT {set})"
-		refutes = "{before insert}"
-	case name == "abandoned_at":
-		confirms, refutes = "false", "bool_or({sent} AND {set})"
-	default: // rows have waited for it
-		confirms = "count(*) FILTER (WHERE {sent} AND {c} > {created} + interval '1 minute' AND {sent_at} BETWEEN {c} AND {c} + interval '10 minutes') >= {min}"
-		refutes = "count(*) FILTER (WHERE {sent} AND ({c} > now() + interval '1 day' OR {c} > {sent_at} + interval '1 hour')) > count(*) FILTER (WHERE {sent} AND {set}) / 2"
-	}
 	// A value from the INSERT itself can be a little later than now(), which is the start of the transaction.
 	patterns := strings.NewReplacer(
 		"{soon after insert}", "avg(({c} BETWEEN {created} + interval '100 ms' AND {created} + interval '10 minutes')::int) FILTER (WHERE {set}) > 0.5",
 		"{before insert}", "avg(({c} < {created} - interval '1 minute')::int) FILTER (WHERE {set}) > 0.5")
 	terms := strings.NewReplacer("{c}", c.sql(), "{set}", set, "{sent}", "("+sent+")", "{pending}", "("+pending+")",
 		"{created}", sameType(p.table.created()), "{sent_at}", sameType(sentAt), "{min}", fmt.Sprint(minEvidence))
-	return terms.Replace(patterns.Replace(confirms)), terms.Replace(patterns.Replace(refutes))
+	return terms.Replace(patterns.Replace(condition))
 }

@@ -62,7 +62,7 @@ func (p *Plan) decideRiskyParts(ctx context.Context, tx pgx.Tx) error {
 			return err
 		}
 	}
-	return nil
+	return p.checkContradictions(ctx, tx)
 }
 
 // decide maps a risky part if there is evidence for exactly one candidate. If the evidence is

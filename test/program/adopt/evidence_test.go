@@ -68,6 +68,28 @@ func TestANameAloneDecidesNothing(t *testing.T) {
 	}
 }
 
+func TestRowsCanContradictADefaultName(t *testing.T) {
+	t.Parallel()
+	shared := newRig(t, "")
+	for answer, c := range map[string]ambiguousTable{
+		"sent_at=processed_at": {name: "articles", columns: "published_at timestamptz, processed_at timestamptz",
+			values: "CASE WHEN n > 2 THEN at - interval '9 days' END, " + polledTime},
+		"status=":     {name: "drafts", columns: "published bool, processed_at timestamptz", values: "n = 12, " + polledTime},
+		"not_before=": {name: "parcels", columns: "sent bool, deliver_at timestamptz", values: "old, at + '9 days'"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := shared.in(t)
+			r.exec(c.sql(c.name))
+			r.run(2, "--map '"+answer+"'", "adopt", "--table", c.name, "--move", "--yes")
+			r.run(0, "10 taken for sent", "adopt", "--table", c.name, "--map", answer)
+		})
+	}
+	shared.run(0, "column deliver_at", "adopt", "--table", "parcels", "--map", "not_before=deliver_at")
+	requeued := ambiguousTable{columns: "sent bool, sent_at timestamptz", values: "n = 1, " + polledTime}
+	shared.exec(requeued.sql("requeued"))
+	shared.plan(0, "requeued", "sent_at column sent_at")
+}
+
 func TestBusinessColumnsStayUntouched(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, plainTable+`ALTER TABLE outbox ADD completed_at timestamptz DEFAULT NULL, ADD scheduled_for timestamptz DEFAULT '2150-01-01Z';
