@@ -37,7 +37,7 @@ func (b orderBody) checked() order {
 	return b.order
 }
 
-// strictFilter rejects empty and repeated fields, which encoding/json would silently drop.
+// strictFilter rejects null, empty and repeated fields, which encoding/json would silently drop.
 type strictFilter admin.Filter
 
 func (f *strictFilter) UnmarshalJSON(text []byte) error {
@@ -57,7 +57,7 @@ func (f *strictFilter) UnmarshalJSON(text []byte) error {
 		switch list, isList := value.([]any); {
 		case seen[name]:
 			return fmt.Errorf("filter.%s: %w", name, admintext.ErrRepeated)
-		case isList && len(list) == 0, value == "" && name != "key" && name != "cause_text":
+		case value == nil, name == "until" && f.Until.IsZero(), isList && len(list) == 0, value == "" && name != "key" && name != "cause_text":
 			return fmt.Errorf("filter.%s: %w", name, admintext.ErrEmpty)
 		}
 		seen[name] = true

@@ -14,7 +14,7 @@ import (
 func TestActionsRejectEmptyAndRepeatedFilters(t *testing.T) {
 	d := start(t, Config{})
 	lines := []string{"POST /actions?state=failed&topic= action=discard", "POST /actions?state=failed&error=+ action=discard", "POST /actions?state=failed&message=, action=discard"}
-	for _, fields := range []string{`"topic":""`, `"ids":[]`, `"key":"x","key":"y"`, `"kye":"x"`} {
+	for _, fields := range []string{`"topic":""`, `"ids":[]`, `"ids":null`, `"key":null`, `"until":"0001-01-01T00:00:00Z"`, `"key":"x","key":"y"`, `"kye":"x"`} {
 		lines = append(lines, `POST /api/v1/actions {"action":"discard","filter":{"states":["failed"],`+fields+`}}`)
 	}
 	for _, line := range lines {

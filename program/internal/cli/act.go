@@ -136,7 +136,7 @@ func (o *office) mayAct(ctx context.Context, request admin.Request) (*admin.Foun
 	if result.CauseText != "" {
 		what += " (" + texts.Safe(result.CauseText) + ")"
 	}
-	return result.Found, o.p.confirm(what+andBehind(result, "send"), "use --dry-run to list them, or --yes to do it", countLines(result.Counts, result.SkippedExpired)...)
+	return result.Found, o.p.confirm(what+andBehind(result, "free"), "use --dry-run to list them, or --yes to do it", countLines(result.Counts, result.SkippedExpired)...)
 }
 
 // confirm asks the operator a question. It returns an error if the answer is no, or if

@@ -83,7 +83,7 @@ func headline(r admin.Result) string {
 	case r.Matched == 0:
 		return fmt.Sprintf("%s: no messages match", r.Action)
 	case r.DryRun:
-		return fmt.Sprintf("%s: would change %s", r.Action, texts.Count(int(r.Matched), "message")) + andBehind(r, "send")
+		return fmt.Sprintf("%s: would change %s", r.Action, texts.Count(int(r.Matched), "message")) + andBehind(r, "free")
 	}
 	line := fmt.Sprintf("%s: changed %s", r.Action, texts.Count(int(r.Changed), "message"))
 	if left := r.Matched - r.Changed; left > 0 {

@@ -82,7 +82,7 @@ func TestReleaseSaysHowManyAreSent(t *testing.T) {
 		o.Poison(incident.Order("k"), "no")
 		_, page := c.confirmation(`{"action":"release","filter":{"key":"k"}}`)
 		c.page(page, 200, "Release 2 blocked messages?", "behind 1 failed message")
-		c.says(o, "release --key k --dry-run", "would change 1 message, and send 2 blocked messages")
+		c.says(o, "release --key k --dry-run", "would change 1 message, and free 2 blocked messages")
 		c.says(o, "release --key k", "changed 1 message, and freed 2 blocked messages")
 	})
 }
