@@ -1,6 +1,7 @@
 package python
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -106,11 +107,22 @@ func TestTheGuideForPython(t *testing.T) {
 	}
 }
 
+// checkCommits runs tests that commit in the Django project. Only their flush may delete messages.
+func (p project) checkCommits(t *testing.T) {
+	addPiece(filepath.Join(p.dir, "commits.py"), string(must(os.ReadFile("testdata/django_project.py"))))
+	p.sh(t, fmt.Sprintf("PATIENCE_SECONDS=%.0f python manage.py test commits", programs.Patience.Seconds()))
+	out := p.sh(t, "unset POSTRIDER_DB; python manage.py flush --noinput; python manage.py postrider list --route billing")
+	if !strings.Contains(out, " 4711 ") {
+		t.Error(out)
+	}
+}
+
 func TestTheGuideForDjango(t *testing.T) {
 	p := newProject(t, pgtest.Database(t))
 	p.bill(t, section(t, "With Django"), func() string { return p.invoices(t, "orders_invoice") })
 	t.Run("Celery", p.checkCelery)
 	t.Run("webhooks", p.checkWebhooks)
+	t.Run("tests that commit", p.checkCommits)
 	t.Run("tests without migrations", func(t *testing.T) {
 		addPiece(filepath.Join(p.dir, "fast.py"), `from shop.settings import *; DATABASES["default"]["TEST"] = {"MIGRATE": False}`)
 		p.follow(t, "```sh\npython manage.py test --settings fast\n```")
@@ -129,10 +141,12 @@ func TestTheGuideForDjangoOnMySQL(t *testing.T) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		cfg := mysqltest.Database(t, f)
 		db := mysqltest.Open(t, cfg)
-		newProject(t, mysqltest.URL(cfg)).bill(t, guide, func() (ids string) {
+		p := newProject(t, mysqltest.URL(cfg))
+		p.bill(t, guide, func() (ids string) {
 			must(0, db.QueryRowContext(t.Context(), "SELECT COALESCE(GROUP_CONCAT(order_id), '') FROM orders_invoice").Scan(&ids))
 			return ids
 		})
+		p.checkCommits(t)
 	})
 }
 

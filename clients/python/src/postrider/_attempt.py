@@ -19,6 +19,7 @@ _MAX_ERROR_LENGTH = 2000
 _MAX_RECONNECTS = 2
 _MAX_SNOOZE = timedelta(days=3650)
 _HELD = "another transaction holds its inbox record; if its process is frozen, resume or stop it"
+_HOOK_FAILED = "worker %s: message %s is committed, but an on_commit function failed and will not be retried"
 _ENDED = "the handler has ended the transaction, or has swallowed a database error"
 
 _current: ContextVar[Call | None] = ContextVar("postrider_call", default=None)
@@ -46,6 +47,7 @@ class Attempt:
         self.reconnects = 0
 
     def run(self) -> None:
+        committed: list[bool] = []
         try:
             with ExitStack() as stack, self.keeping_error():
                 manager = self.transaction()
@@ -54,6 +56,7 @@ class Attempt:
                     from django.db.transaction import get_connection
 
                     tx = get_connection(manager.using)
+                    tx.on_commit(lambda: committed.append(True))  # runs before those of the handler
                 driver = stack.enter_context(self.exclusive(driver_of(tx, is_async=False)))
                 if not driver.is_open():
                     stack.enter_context(driver.block())
@@ -69,7 +72,10 @@ class Attempt:
                     if driver.needs_commit():
                         tx.commit()
         except BaseException as error:
-            self.error = self.error or error
+            if committed:
+                log.exception(_HOOK_FAILED, self.name, self.call.message.id)
+            else:
+                self.error = self.error or error
 
     async def run_async(self) -> None:
         try:

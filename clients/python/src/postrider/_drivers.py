@@ -80,8 +80,8 @@ class Driver:
         """Whether no `with` block is known to commit the open transaction."""
         return False
 
-    def refusal(self) -> NoTransactionError:
-        return NoTransactionError(f"no transaction is open: call this inside {self.advice}")
+    def refusal(self, what: str = "this") -> NoTransactionError:
+        return NoTransactionError(f"no transaction is open: call {what} inside {self.advice}")
 
 
 @contextmanager
@@ -334,7 +334,8 @@ class Django(Driver):
     @property
     def advice(self) -> str:  # type: ignore[override]
         using = "" if self.tx.alias == "default" else f"using={self.tx.alias!r}"
-        return f"`with transaction.atomic({using}):`; the transaction of a TestCase does not count"
+        hint = "; the transaction of a TestCase does not count" if self.tx.in_atomic_block else ""
+        return f"`with transaction.atomic({using}):`{hint}"
 
     def is_open(self) -> Any:
         self.tx.validate_no_broken_transaction()

@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import sys
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import date, time
@@ -34,6 +35,8 @@ def _convert(value: Any, custom: Callable[[Any], object] | None) -> object:
             if (converted := custom(value)) is not None:
                 return converted
     if isinstance(value, UUID | Decimal):  # most parsers would round a Decimal that is written as a number
+        return str(value)
+    if isinstance(value, getattr(sys.modules.get("django.utils.functional"), "Promise", ())):  # as from gettext_lazy
         return str(value)
     if isinstance(value, date | time):
         return value.isoformat()

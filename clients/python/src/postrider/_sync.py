@@ -103,5 +103,5 @@ def enqueued(tx: Tx, /, *, schema: str = "postrider") -> list[Received]:
     """
     driver = driver_of(tx, is_async=False)
     if not (driver.tx.in_atomic_block if isinstance(driver, Django) else driver.is_open()):
-        raise driver.refusal()
+        raise driver.refusal("both this and the code that enqueues")
     return _sql.parse_enqueued(driver.run(_sql.enqueued(schema)))

@@ -1,4 +1,4 @@
-"""A Django app with Postrider's migrations and the command postrider_work. Add it to INSTALLED_APPS."""
+"""A Django app with Postrider's migrations and management commands. Add it to INSTALLED_APPS."""
 
 from ._url import database_url
 

@@ -1,6 +1,7 @@
 from argparse import ArgumentParser
 from collections.abc import Mapping
 from functools import partial
+from inspect import iscoroutinefunction
 from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError
@@ -23,6 +24,8 @@ class Command(BaseCommand):
             given = import_string(worker)
             if not isinstance(given, Mapping):
                 raise TypeError('expected a dict, such as {"name": "billing", "topics": ["orders"], "handler": bill}')
+            if iscoroutinefunction(given.get("handler")):
+                raise TypeError("Django's transactions need a sync handler: use `def`, and call async_to_sync in it")
             arguments: dict[str, Any] = {"transaction": partial(transaction.atomic, using=database), **given}
             if "database_url" not in arguments:
                 arguments["database_url"] = database_url(database)
