@@ -81,7 +81,7 @@ def build_slim(out: Path, kinds: list[str]) -> None:
             print(shutil.copy(package, out / "slim"))
 
 
-def bundle_npm(slim: Path, binary: bytes, platform: Platform) -> tuple[str, bytes]:
+def bundle_npm(slim: Path, binary: bytes, platform: Platform, level: int) -> tuple[str, bytes]:
     """Adds the binary where the package looks for it. With os and cpu, npm rejects other platforms."""
     archive = io.BytesIO()
     with tarfile.open(slim) as source, tarfile.open(fileobj=archive, mode="w") as target:
@@ -101,10 +101,10 @@ def bundle_npm(slim: Path, binary: bytes, platform: Platform) -> tuple[str, byte
         executable.mode, executable.mtime = 0o755, source.getmembers()[0].mtime
         add(executable, binary)
     name = slim.name.replace("-slim", f"-{platform.npm_os}-{platform.npm_cpu}")
-    return name, gzip.compress(archive.getvalue(), compresslevel=6, mtime=0)
+    return name, gzip.compress(archive.getvalue(), compresslevel=level, mtime=0)
 
 
-def bundle_wheel(slim: Path, binary: bytes, platform: Platform) -> tuple[str, bytes]:
+def bundle_wheel(slim: Path, binary: bytes, platform: Platform, level: int) -> tuple[str, bytes]:
     """Adds the binary as a script, in the wheel format of PEP 427."""
     release = slim.name.removesuffix("-py3-none-any.whl")
     script = f"{release}.data/scripts/{platform.executable}"
@@ -119,7 +119,7 @@ def bundle_wheel(slim: Path, binary: bytes, platform: Platform) -> tuple[str, by
         for name, data in files.items():
             entry = zipfile.ZipInfo(name)
             entry.external_attr = (stat.S_IFREG | (0o755 if name == script else 0o644)) << 16
-            target.writestr(entry, data, zipfile.ZIP_DEFLATED)
+            target.writestr(entry, data, zipfile.ZIP_DEFLATED, level)
     return f"{release}-py3-none-{platform.wheel_tags}.whl", archive.getvalue()
 
 
@@ -128,9 +128,9 @@ def record_line(name: str, data: bytes) -> str:
     return f"{name},sha256={digest},{len(data)}\n"
 
 
-def bundle(out: Path, binary: bytes, platform: Platform) -> None:
-    packages = [bundle_npm(slim, binary, platform) for slim in out.glob("slim/*-slim.tgz")]
-    packages += [bundle_wheel(slim, binary, platform) for slim in out.glob("slim/*-any.whl")]
+def bundle(out: Path, binary: bytes, platform: Platform, level: int) -> None:
+    packages = [bundle_npm(slim, binary, platform, level) for slim in out.glob("slim/*-slim.tgz")]
+    packages += [bundle_wheel(slim, binary, platform, level) for slim in out.glob("slim/*-any.whl")]
     if not packages:
         sys.exit(f"packages: {out / 'slim'} has no packages; run the slim command first")
     for name, data in packages:
@@ -148,12 +148,13 @@ def main() -> None:
     full.add_argument("out", type=Path)
     full.add_argument("platform", choices=PLATFORMS)
     full.add_argument("binary", type=Path)
+    full.add_argument("--level", type=int, choices=range(10), default=6, help="compression level; 0 is fastest")
     args = parser.parse_args()
     try:
         if args.command == "slim":
             build_slim(args.out, [args.only] if args.only else list(BUILDERS))
         else:
-            bundle(args.out, args.binary.read_bytes(), PLATFORMS[args.platform])
+            bundle(args.out, args.binary.read_bytes(), PLATFORMS[args.platform], args.level)
     except OSError as error:
         sys.exit(f"packages: {error}")
 

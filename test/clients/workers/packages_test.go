@@ -73,7 +73,7 @@ func TestPackagesWorkWithoutGo(t *testing.T) {
 		check(t, os.WriteFile(filepath.Join(slim, filepath.Base(wheel)), must(os.ReadFile(wheel)), 0o600))
 	}
 	check(t, os.CopyFS(foreign.dir, os.DirFS(native.dir)))
-	native.run(true, ".whl", "python3", script, "bundle", ".", runtime.GOOS+"/"+runtime.GOARCH, programs.Path(programs.Postrider))
+	native.run(true, ".whl", "python3", script, "bundle", "--level=0", ".", runtime.GOOS+"/"+runtime.GOARCH, programs.Path(programs.Postrider))
 	foreign.run(true, "win_arm64.whl", "python3", script, "bundle", ".", "windows/arm64", os.DevNull)
 
 	t.Run("npm", func(t *testing.T) {
