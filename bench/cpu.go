@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -78,4 +79,18 @@ func tickTimes(pid int) (own, waitedFor time.Duration) {
 		return time.Duration(n) * tick
 	}
 	return number(11) + number(12), number(13) + number(14)
+}
+
+// threadedTreeTime is the CPU time of a process and its descendants. It is coarser than treeTime, which
+// counts only main threads.
+func threadedTreeTime(root int) time.Duration {
+	own, total := tickTimes(root)
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", root))
+	for _, path := range threads {
+		thread, _ := strconv.Atoi(filepath.Base(path))
+		for _, child := range children(thread) {
+			total += threadedTreeTime(child)
+		}
+	}
+	return own + total
 }

@@ -112,14 +112,14 @@ func (b *bench) runWorker(ctx context.Context, cmd *exec.Cmd, n int, f *figures)
 	if err := b.settle(ctx, d); err != nil {
 		return err
 	}
-	server, client := treeTime(b.server.PID()), treeTime(cmd.Process.Pid)
+	server, client := treeTime(b.server.PID()), threadedTreeTime(cmd.Process.Pid)
 	if _, err := fmt.Fprintln(stdin); err != nil {
 		return err
 	}
 	seconds, err := awaitInvoices(ctx, d.pool, n)
 	f.rate = append(f.rate, float64(n-1)/seconds)
 	f.server = append(f.server, float64((treeTime(b.server.PID())-server).Microseconds())/float64(n))
-	f.client = append(f.client, float64((treeTime(cmd.Process.Pid)-client).Microseconds())/float64(n))
+	f.client = append(f.client, float64((threadedTreeTime(cmd.Process.Pid)-client).Microseconds())/float64(n))
 	return err
 }
 
