@@ -57,6 +57,7 @@ func (f *strictFilter) UnmarshalJSON(text []byte) error {
 		switch list, isList := value.([]any); {
 		case seen[name]:
 			return fmt.Errorf("filter.%s: %w", name, admintext.ErrRepeated)
+		case len(f.IDs)+len(f.Places) > 0: // the messages are named, so a client may send its unset fields
 		case value == nil, name == "until" && f.Until.IsZero(), isList && len(list) == 0, value == "" && name != "key" && name != "cause_text":
 			return fmt.Errorf("filter.%s: %w", name, admintext.ErrEmpty)
 		}

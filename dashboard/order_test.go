@@ -57,3 +57,11 @@ func TestConfirmationAndResultShowTheSameCounts(t *testing.T) {
 		act("state=discarded action=retry&now=true&include_expired=true", "sent now: 1<br>Expired, but sent anyway: 1")
 	})
 }
+
+func TestNamedMessagesAllowUnsetFields(t *testing.T) {
+	var f strictFilter
+	err := f.UnmarshalJSON([]byte(`{"ids":["0198c0de-0000-7000-8000-000000004711"],"key":null,"topic":"","states":[]}`))
+	if err != nil || len(f.IDs) != 1 {
+		t.Errorf("%+v, %v", f, err)
+	}
+}

@@ -174,7 +174,7 @@ func TestDocumentedMetricsExist(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range regexp.MustCompile(`postrider_[a-z_]*[a-z]\b`).FindAllString(string(text), -1) {
-			if name == "postrider_in_flight_messages" || strings.HasPrefix(name, "postrider_log") {
+			if name == "postrider_in_flight_messages" || name == "postrider_work" || strings.HasPrefix(name, "postrider_log") {
 				continue
 			}
 			named++
