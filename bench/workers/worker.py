@@ -55,7 +55,7 @@ async def run_asyncio() -> None:
 
 
 async def run_procrastinate() -> None:
-    # Async tasks and this concurrency are from its docs/howto/production/concurrency.md.
+    # Async tasks and this concurrency are from its how-to guide on concurrency.
     concurrency = 30
     app = procrastinate.App(connector=procrastinate.PsycopgConnector(conninfo=URL, max_size=concurrency))
     pool = AsyncConnectionPool(URL, min_size=TRANSACTIONS, open=False)
