@@ -33,7 +33,7 @@ func TestNoRelayIsOneProblem(t *testing.T) {
 		c := newClient(t, o.Dashboard(dashboard.Config{}))
 		stop := o.Relay("one")
 		c.page("relays", 200, "4 of 4 shards of billing, 4 of 4 shards of orders")
-		c.page("routes", 200, "gets 2 attempts", "begins at 1 ms", "on_failure: hold")
+		c.page("routes", 200, "gets 2 attempts", "starts at 1 ms", "on_failure: hold")
 		stop()
 		o.Enqueue(incident.Order("k"), outbox.Message{Topic: "billing"})
 		c.page("", 200, "<title>(1) ", ">1 problem<", "No relay runs", "last seen at 20", "Route billing</a>", "Route orders</a>", `<p class="step">start a relay`)
