@@ -46,22 +46,32 @@ func (f function) matches(body string) bool {
 
 // functions returns the latest definition of each function, by signature.
 func (h history) functions(schema Schema, shards int) (map[string]function, error) {
-	create := regexp.MustCompile(`(?ms)^CREATE (?:OR REPLACE )?FUNCTION (` + regexp.QuoteMeta(schema.quoted()) +
-		`\.(\w+)\((.*?)\) RETURNS .*?(?:AS \$\w+\$(.*?)^\$\w+\$|^(RETURN .*?)));$`)
+	// This matches only the header. Scanning the bodies too would prolong a migration's locks.
+	create := regexp.MustCompile(`(?ms)\A(?:OR REPLACE )?FUNCTION (` + regexp.QuoteMeta(schema.quoted()) +
+		`\.(\w+)\((.*?)\) RETURNS .*?(?:AS (\$\w+\$)|^(RETURN .*?);$))`)
 	all := map[string]function{}
 	for _, m := range h {
 		sql, err := m.sql(schema, shards)
 		if err != nil {
 			return nil, err
 		}
-		for _, match := range create.FindAllStringSubmatch(sql, -1) {
+		for sql != "" {
+			_, sql, _ = strings.Cut(sql, "\nCREATE ")
+			match := create.FindStringSubmatch(sql)
+			if match == nil {
+				continue
+			}
 			var types []string
 			for argument := range strings.SplitSeq(match[3], ",") {
 				if words := strings.Fields(strings.TrimPrefix(argument, "VARIADIC")); len(words) > 1 {
 					types = append(types, words[1])
 				}
 			}
-			f := function{name: match[2], definition: match[1], body: match[4] + match[5], parsed: match[5] != ""}
+			f := function{name: match[2], definition: strings.TrimSuffix(match[1], ";"), body: match[5], parsed: match[5] != ""}
+			if quote := match[4]; quote != "" {
+				f.body, _, _ = strings.Cut(sql[len(match[0]):], quote+";\n")
+				f.definition += f.body + quote
+			}
 			all[f.name+"("+strings.Join(types, ", ")+")"] = f
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"text/template"
@@ -103,18 +102,33 @@ const dumpVersionSQL = `(SELECT max(number) FROM (VALUES (1, 'cursor.pos'), (2, 
 		WHERE object IN (SELECT proname::text FROM pg_proc WHERE pronamespace = schema_oid
 			UNION ALL SELECT relname || '.' || attname FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid WHERE relnamespace = schema_oid))`
 
-// placeholders matches what drivers and migration tools rewrite even inside quotes, and the script's
-// own quotes. It also matches casts, so that their second colon does not look like a :name.
-var placeholders = regexp.MustCompile(`[?%\\]|::|:\w|\$([0-9{]|sql|migrate)|^migrate$`)
+// placeholders escapes what drivers and migration tools rewrite even inside quotes, and the script's
+// own quotes. It keeps casts, whose second colon would look like a :name. A regular expression is too
+// slow here, because Migrate builds the script inside its transaction.
+var placeholders = func() *strings.Replacer {
+	const digits, letters = "0123456789", "abcdefghijklmnopqrstuvwxyz"
+	unsafe := []string{"?", "%", `\`, "${", "$sql", "$migrate"}
+	for _, c := range digits {
+		unsafe = append(unsafe, "$"+string(c))
+	}
+	for _, c := range digits + letters + strings.ToUpper(letters) + "_" {
+		unsafe = append(unsafe, ":"+string(c))
+	}
+	pairs := []string{"::", "::"}
+	for _, text := range unsafe {
+		pairs = append(pairs, text, escapeFirst(text))
+	}
+	return strings.NewReplacer(pairs...)
+}()
+
+func escapeFirst(text string) string { return fmt.Sprintf(`\%04X%s`, text[0], text[1:]) }
 
 // quoteForTools returns an SQL expression for text that has no placeholders.
 func quoteForTools(text string) string {
-	return "unistr($sql$" + placeholders.ReplaceAllStringFunc(text, func(match string) string {
-		if match == "::" {
-			return match
-		}
-		return fmt.Sprintf(`\%04X%s`, match[0], match[1:])
-	}) + "$sql$)"
+	if text = placeholders.Replace(text); text == "migrate" { // between the quotes it would read $migrate$
+		text = escapeFirst(text)
+	}
+	return "unistr($sql$" + text + "$sql$)"
 }
 
 // A tool may run RolesScript in its own transaction, before other migrations. So the script restores
