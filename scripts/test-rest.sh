@@ -22,7 +22,7 @@ run="$go_test -timeout 30m"
 # run without it, except in `make soak`. The product's own tests, the simulation, the kills and the
 # brokers keep it.
 without_race='/examples/stacks|/bench|/test/(clients|compat|docs|model)|/test/faults/(e2e|failover|frozen|mysqlfailover|pooler|restore|years)$'
-without_race+='|/test/program/(adopt|browser|cli|commands|delivery|deploy|fleet|mysql|orders|prove|roles|services|traces|verify)$'
+without_race+='|/test/program/(adopt|browser|cli|delivery|deploy|fleet|mysql|orders|prove|roles|services|traces|verify)$'
 packages=$(largest_first work) || exit 1
 raced=$(grep -vE "$without_race" <<<"$packages")
 plain=$(grep -E "$without_race" <<<"$packages")
