@@ -23,7 +23,7 @@ const minLists = 32
 // mayDefer reports whether the worker can have a list for the owner.
 func (w *worker) mayDefer(o schedule.Owner) bool {
 	lists := w.deferred.Lists()
-	return w.can.reloader != nil && (lists[o] != nil || len(lists) < max(w.r.page, minLists))
+	return w.can.reloader != nil && (lists[o] != nil || o == schedule.Owner{Flow: pooled} || len(lists) < max(w.r.page, minLists))
 }
 
 // deferrable reports whether a message and its followers can be reloaded without loss of information.

@@ -23,8 +23,6 @@ const (
 	slowAfter, minSlowAfter = time.Second, 200 * time.Millisecond
 	// minEvicted is the smallest number of slots from which a key or flow is worth an eviction.
 	minEvicted = 3
-	// newestKept is how many of the newest messages of a line stay for probes.
-	newestKept = 8
 )
 
 // sharedRoom returns the slots that slow keys divide among themselves. Slow flows get as many. With the
@@ -152,8 +150,9 @@ func (r *route) evictFlows(slow, now time.Time) {
 	var lines []*line
 	var demands []int
 	for _, d := range r.destinations {
-		if d.name == "" && d.health.InDoubt() {
-			d.doubt(newestKept) // only reading on can find a good message
+		if d.searching() {
+			d.doubt(r.sharedRoom()/2 + 1)
+			d.poolDoubted()
 		}
 		for _, o := range d.outlets {
 			for _, l := range o.queue.Lines() {
@@ -174,7 +173,7 @@ func (r *route) evictFlows(slow, now time.Time) {
 func (d *destination) mayEvict(class schedule.Class) bool {
 	switch {
 	case d.isAway():
-		return d.name == "" && d.health.InDoubt() && (class == schedule.Doubted || class == schedule.Suspect)
+		return d.searching() && (class == schedule.Doubted || class == schedule.Suspect)
 	case class == schedule.Replay: // the store limits them
 		return false
 	}
@@ -185,18 +184,20 @@ func (d *destination) mayEvict(class schedule.Class) bool {
 func (o *outlet) evictLine(l *line, share int, now time.Time) {
 	w, r := o.w, o.w.r
 	owner := schedule.Owner{Destination: o.to.name, Flow: l.Flow()}
-	mayDefer := w.mayDefer(owner)
+	mayDefer, searching := w.mayDefer(owner), o.to.searching()
 	defers := func(it *item) bool { return mayDefer && w.deferrable(it) }
 	allowed, parkable := r.evictable, r.parkable
 	evicted := o.remove(func(it *item) bool {
 		switch {
-		case share > 0:
+		case share > 0 && !(searching && exceeds(it.lineLength(), share)): // probes need no followers
 			share -= r.slotsOf(share, it)
 			return false
-		case allowed <= 0 || it == w.trials.running() || it.key != "" && w.deferred.Lists()[schedule.Owner{Key: it.key}] != nil:
+		case allowed <= 0 || it == w.trials.running():
 			return false
+		case it.key != "" && w.deferred.Lists()[schedule.Owner{Key: it.key}] != nil && !(searching && defers(it)):
+			return false // the key has its own share
 		case !defers(it):
-			if o.to.isAway() || parkable <= 0 {
+			if o.to.isAway() && !it.delivery.Parked || parkable <= 0 { // an outage adds no rows
 				return false
 			}
 			parkable -= it.lineLength()

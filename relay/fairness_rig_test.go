@@ -31,6 +31,7 @@ type neighbourhood struct {
 	stop   func() error
 
 	noisy    func(context.Context, outbox.Message) error // answers the neighbour; may be nil
+	latency  time.Duration                               // of the receiver
 	enqueued int
 	calls    atomic.Int64
 	arrivals sync.Map // the latency of each quiet message, by number
@@ -39,7 +40,7 @@ type neighbourhood struct {
 func withNeighbour(t *testing.T, name string, test func(*neighbourhood)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			n := &neighbourhood{T: t, store: memstore.New(memstore.Options{Shards: 2}), broker: membroker.New()}
+			n := &neighbourhood{T: t, latency: receiverTime, store: memstore.New(memstore.Options{Shards: 2}), broker: membroker.New()}
 			route := orders(likeWebhook{&membroker.Publisher{Broker: n.broker, Queue: "orders", Before: n.receive}})
 			n.config = relay.Config{Store: n.store, Logger: quiet, Routes: []relay.Route{route}, Limits: relay.Limits{InFlightMessages: 400}}
 			n.route, n.stop = &n.config.Routes[0], func() error { return nil }
@@ -51,7 +52,7 @@ func withNeighbour(t *testing.T, name string, test func(*neighbourhood)) {
 
 func (n *neighbourhood) receive(ctx context.Context, m outbox.Message) error {
 	n.calls.Add(1)
-	time.Sleep(receiverTime)
+	time.Sleep(n.latency)
 	if m.Type == "quiet" {
 		n.arrivals.Store(string(m.Payload), time.Since(m.CreatedAt))
 	} else if n.noisy != nil {

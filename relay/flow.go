@@ -143,6 +143,7 @@ func (w *worker) noteParked(it *item) {
 	if s := w.recallSets[d.Seq]; s != nil {
 		it.recalled = s.cameBack(d.Seq)
 		it.doubted, it.retry = s.flow.Class == schedule.Doubted, s.flow.Class == schedule.Retry
+		it.pooled = s.outlet.to.staysPooled(s.flow)
 	}
 	if d.State == outbox.StatePending {
 		w.back[d.Seq] = nil

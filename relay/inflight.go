@@ -22,6 +22,7 @@ type item struct {
 	turn       turn   // belongs to keyOrder
 	unanswered bool   // a publish ended without an answer, so the message may have arrived
 	doubted    bool   // it has the class schedule.Doubted
+	pooled     bool   // it is doubted, and in the flow pooled instead of its tenant's
 	retry      bool   // it had the class schedule.Retry before it was parked as pending
 	recalled   bool   // its flow has asked for it
 	overShare  bool   // it was reloaded only to be parked

@@ -85,6 +85,9 @@ func (o *outlet) parksOnArrival(it *item, f schedule.Flow) bool {
 		at := len(waiting) - 1 - o.w.parkedQuota()
 		return !it.recalled && o.recalls[f] != nil && at >= 0 && waiting[at].wasParked()
 	}
+	if it.doubted && !it.delivery.Parked { // it was reloaded, perhaps for a probe
+		return it.overShare
+	}
 	return it.overShare || o.recalls[f] != nil && o.w.deferred.Lists()[schedule.Owner{Destination: o.to.name, Flow: f}] == nil
 }
 

@@ -145,7 +145,7 @@ func (w *worker) recallForNext() error {
 	_, stuck := r.awayState()
 	all := yielded || stuck && !paused && !r.relay.stopping() && r.relay.once == nil
 	for seq, s := range w.recallSets {
-		if all || !s.outlet.to.isAway() {
+		if all || s.flow != allFlows || !s.outlet.to.isAway() {
 			seqs = append(seqs, seq)
 		}
 	}

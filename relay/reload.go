@@ -193,6 +193,7 @@ func (w *worker) readmit(plan reload, deliveries []Delivery, now time.Time) {
 				it.delivery.State = outbox.StatePending
 			}
 			it.doubted, it.overShare = l.Owner.Class == schedule.Doubted, l.Parking && l.Owner.Key == ""
+			it.pooled = it.doubted && w.outlet(l.Owner.Destination).to.staysPooled(l.Owner.Flow)
 			w.decide(it, now)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 func (r *route) flowOf(it *item) schedule.Flow {
 	d, class := it.delivery, schedule.Live
 	switch {
+	case it.pooled:
+		return pooled
 	case it.doubted:
 		class = schedule.Doubted
 	case d.Message.Replay != 0:
@@ -90,53 +92,16 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 
 // newestLine returns the line of l's flow that ends with the newest message.
 func (d *destination) newestLine(l *line, now time.Time) *line {
-	last := func(l *line) *item { return l.Items()[len(l.Items())-1] }
 	for _, o := range d.outlets {
-		if other := o.queue.Line(l.Flow()); other != nil && o.w.mayCall(now) && last(l).olderThan(last(other)) {
+		if other := o.queue.Line(l.Flow()); other != nil && o.w.mayCall(now) && lastOf(l).olderThan(lastOf(other)) {
 			l = other
 		}
 	}
 	return l
 }
 
+func lastOf(l *line) *item { return l.Items()[len(l.Items())-1] }
+
 func (it *item) olderThan(other *item) bool {
 	return it.delivery.Message.CreatedAt.Before(other.delivery.Message.CreatedAt)
-}
-
-// doubt moves the waiting messages into the class schedule.Doubted, so that later ones pass them. The last
-// messages of each line are spared.
-func (d *destination) doubt(spared int) {
-	for _, o := range d.outlets {
-		for _, l := range o.queue.Lines() {
-			if class := l.Flow().Class; class == schedule.Doubted || class == schedule.Suspect {
-				continue
-			}
-			left := len(l.Items())
-			for _, it := range o.remove(func(*item) bool { left--; return left >= spared }, l) {
-				it.doubted = true
-				o.push(it)
-			}
-		}
-	}
-}
-
-// triedDoubted records the result of a call with doubted messages. After a refusal, the scout waits for a
-// result from the other end.
-func (d *destination) triedDoubted(c *call, refused bool) {
-	if d.scoutRefused = c.scout && refused; !c.scout {
-		d.health.TriedDoubted(refused)
-	}
-	if !refused && d.health.Selective() {
-		d.reloadNewest()
-	}
-}
-
-// reloadNewest has each shard reload its newest doubted message, so that probes and the scout also reach
-// the deferred ones.
-func (d *destination) reloadNewest() {
-	for _, o := range d.outlets {
-		if o.w.wantsNewest = o.w.deferred.Len() > 0; o.w.wantsNewest {
-			signal(o.w.mayReload)
-		}
-	}
 }

@@ -1,0 +1,92 @@
+package relay
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/postrider/postrider/relay/internal/schedule"
+)
+
+// Messages that wait behind a burst of refusals are doubted: later ones pass them, and they can be evicted.
+// Everything in this file needs the route's mutex.
+
+// newestKept is how many of the newest messages of a line stay for probes, at most.
+const newestKept = 8
+
+// pooled is the flow of the doubted messages of tenants that are too many to have a share each.
+var pooled = schedule.Flow{Class: schedule.Doubted}
+
+// searching reports whether the route must read on although its only destination accepts nothing, because
+// an unread message may get through.
+func (d *destination) searching() bool { return d.name == "" && d.health.InDoubt() }
+
+// doubt moves the waiting messages into the class schedule.Doubted. The newest are spared, up to about
+// the given number of slots.
+func (d *destination) doubt(slots int) {
+	var lines []*line
+	for _, o := range d.outlets {
+		lines = append(lines, o.queue.Lines()...)
+	}
+	lines = slices.DeleteFunc(lines, func(l *line) bool { return isDoubted(l) || isSuspects(l) })
+	slices.SortStableFunc(lines, func(a, b *line) int {
+		return lastOf(a).delivery.Message.CreatedAt.Compare(lastOf(b).delivery.Message.CreatedAt)
+	})
+	doubted := make([]int, len(lines))
+	for i, l := range slices.Backward(lines) {
+		items := l.Items()
+		for spare := min(max(slots/(i+1), 1), newestKept, len(items)); spare > 0 && slots > 0; spare-- {
+			slots -= d.r.slotsOf(slots, items[len(items)-1])
+			items = items[:len(items)-1]
+		}
+		doubted[i] = len(items)
+	}
+	for i, l := range lines {
+		for _, it := range l.Shard().remove(func(*item) bool { doubted[i]--; return doubted[i] >= 0 }, l) {
+			it.doubted = true
+			l.Shard().push(it)
+		}
+	}
+}
+
+// poolDoubted merges the shortest lines of doubted messages. An eviction leaves each line some messages, so
+// many tenants would fill the room.
+func (d *destination) poolDoubted() {
+	for _, o := range d.outlets {
+		lines := slices.DeleteFunc(o.queue.Lines(), func(l *line) bool { return !isDoubted(l) || l.Flow() == pooled })
+		slices.SortStableFunc(lines, func(a, b *line) int { return cmp.Compare(len(a.Items()), len(b.Items())) })
+		excess := max(len(lines)-d.r.sharedRoom()/minEvicted/len(d.outlets), 0)
+		for _, it := range o.remove(func(*item) bool { return true }, lines[:excess]...) {
+			it.pooled = true
+			o.push(it)
+		}
+	}
+}
+
+// staysPooled reports whether an evicted message of the flow returns into the pool. After a real outage,
+// tenants take turns again.
+func (d *destination) staysPooled(f schedule.Flow) bool {
+	return f == pooled && (d.isAway() || d.health.Selective())
+}
+
+func isDoubted(l *line) bool { return l.Flow().Class == schedule.Doubted }
+
+// triedDoubted records the result of a call with doubted messages. After a refusal, the scout waits for a
+// result from the other end.
+func (d *destination) triedDoubted(c *call, refused bool) {
+	if d.scoutRefused = c.scout && refused; !c.scout {
+		d.health.TriedDoubted(refused)
+	}
+	if !refused && d.health.Selective() {
+		d.reloadNewest()
+	}
+}
+
+// reloadNewest has each shard reload its newest doubted message, so that probes and the scout also reach
+// the deferred ones.
+func (d *destination) reloadNewest() {
+	for _, o := range d.outlets {
+		if o.w.wantsNewest = o.w.deferred.Len() > 0; o.w.wantsNewest {
+			signal(o.w.mayReload)
+		}
+	}
+}
