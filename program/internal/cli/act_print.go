@@ -80,6 +80,8 @@ func countLines(counts admin.Counts, skippedExpired int64) (lines []string) {
 
 func headline(r admin.Result) string {
 	switch {
+	case r.Matched == 0 && r.SkippedExpired+r.Forgotten > 0:
+		return fmt.Sprintf("%s: all matching messages are skipped", r.Action)
 	case r.Matched == 0:
 		return fmt.Sprintf("%s: no messages match", r.Action)
 	case r.DryRun:

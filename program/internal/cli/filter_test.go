@@ -50,7 +50,7 @@ func TestRetryRespectsSchedulesAndExpiry(t *testing.T) {
 		o.run(0, undo+" --yes", counts...)
 		o.run(0, "list --key reminder --wide", "scheduled (due 2100-01-01T00:00:00Z)")
 		o.run(0, "list --key fresh --state retrying --json", `"expires"`)
-		o.run(1, "replay --route r --yes", "expired, and skipped: 1")
+		o.run(1, "replay --route r --yes", "all matching messages are skipped", "expired, and skipped: 1")
 		sends("fresh")
 
 		o.run(0, "discard --key reminder")

@@ -199,8 +199,8 @@ func TestReplayOfWhatConsumersMayHaveForgotten(t *testing.T) {
 		p.wantExit(0)
 		time.Sleep(time.Second)
 		const why = "2 messages skipped, because consumers may have forgotten them; --force "
-		s.fails(1, []string{"replay", "--route", "shop", "--dry-run"}, why, "the route's consumers remember messages for 1.0s", "no messages match")
-		s.fails(1, []string{"replay", "--route", "shop"}, why, "no messages match")
+		s.fails(1, []string{"replay", "--route", "shop", "--dry-run"}, why, "the route's consumers remember messages for 1.0s", "all matching messages are skipped")
+		s.fails(1, []string{"replay", "--route", "shop"}, why, "all matching messages are skipped")
 		s.fails(1, []string{"replay", "--route", "shop", "--yes", "--json"}, `"forgotten":2`)
 		s.fails(0, []string{"replay", "--route", "shop", "--force", "--dry-run"}, "replay: would change 2 messages")
 		s.fails(2, []string{"replay", "--route", "shop", "--force"}, "this would replay 2 messages")

@@ -61,7 +61,7 @@ func (s *shop) fails(code int, args []string, texts ...string) {
 	if got := p.wait(); got != code {
 		s.t.Errorf("%v: exit %d, want %d", args, got, code)
 	}
-	if out := p.stdout.String(); p.stderr.String() != "" && (strings.Contains(out, "no messages match") || strings.Contains(out, "changed 0")) {
+	if out := p.stdout.String(); p.stderr.String() != "" && (strings.Contains(out, "no messages match") || strings.Contains(out, "all matching messages are skipped") || strings.Contains(out, "changed 0")) {
 		s.t.Errorf("%v: beside the error %s it says %s", args, p.stderr.String(), out)
 	}
 	for _, text := range texts {
