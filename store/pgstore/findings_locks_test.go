@@ -37,11 +37,12 @@ func TestStatusNamesTheHeadOfTheQueue(t *testing.T) {
 		_, err := behind.Exec(t.Context(), `SELECT pg_advisory_xact_lock(1)`)
 		done <- err
 	}()
-	for waits := false; !waits; {
+	await(t, "the second session waits", func() (waits bool) {
 		if err := pool.QueryRow(t.Context(), `SELECT pg_blocking_pids($1) <> '{}'`, behind.PgConn().PID()).Scan(&waits); err != nil {
 			t.Fatal(err)
 		}
-	}
+		return waits
+	})
 	status, err := pgstore.NewAdmin(pool, "").Status(t.Context(), admin.StatusOptions{})
 	found := slices.DeleteFunc(status.Found, func(f admin.Finding) bool { return f.Kind != admin.KindLocked })
 	if err != nil || len(found) != 1 || !strings.Contains(found[0].Text, fmt.Sprintf("pid %d,", head.PgConn().PID())) {
@@ -85,9 +86,7 @@ func TestStatusNamesAFrozenConsumer(t *testing.T) {
 		_, err := duplicate.Exec(t.Context(), record)
 		done <- err
 	}()
-	for holders(time.Hour) == 0 {
-		time.Sleep(100 * time.Millisecond)
-	}
+	await(t, "the duplicate waits", func() bool { return holders(time.Hour) > 0 })
 	status, err := pgstore.NewAdmin(pool, "").Status(t.Context(), admin.StatusOptions{})
 	found := slices.DeleteFunc(status.Found, func(f admin.Finding) bool { return f.Kind != admin.KindInbox })
 	if err != nil || len(found) != 1 || found[0].Bad || !strings.Contains(found[0].Text, fmt.Sprintf("pid %d,", frozen.PgConn().PID())) {
