@@ -157,3 +157,31 @@ func TestEvictedMessagesReturnAfterAnOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestProbesPreferKeysThatWereNotRefused(t *testing.T) {
+	begin := func(n *neighbourhood) {
+		n.store = memstore.New(memstore.Options{Shards: 1})
+		n.config.Store, n.route.Order = n.store, relay.OrderNone
+		n.noisy = func(context.Context, outbox.Message) error { return errForbidden }
+		n.burst(100, ofKey("denied"))
+	}
+	withNeighbour(t, "in a backlog", func(n *neighbourhood) {
+		begin(n)
+		n.burst(1, isQuiet)
+		n.burst(50, ofKey("denied"))
+		n.start()
+		time.Sleep(time.Second)
+		if s := n.stats(); s.Sent != 1 {
+			n.Errorf("the good message waits: %+v", s)
+		}
+	})
+	withNeighbour(t, "among arrivals", func(n *neighbourhood) {
+		begin(n)
+		n.start()
+		for range 100 {
+			n.burst(1, ofKey("denied"))
+			time.Sleep(200 * time.Millisecond)
+		}
+		n.wantQuietWithin(3 * receiverTime)
+	})
+}

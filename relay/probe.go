@@ -44,15 +44,34 @@ func (d *destination) pickers(kind health.ProbeKind) []picker {
 	}
 	switch {
 	case kind == health.ProbeFresh:
-		return []picker{pickNewest(func(it *item) bool { return !it.doubted && d.health.IsFresh(it.page.at) })}
+		refused := d.refusedKeys()
+		return []picker{pickNewest(func(it *item) bool {
+			return !it.doubted && d.health.IsFresh(it.page.at) && !refused[it.delivery.Message.Key]
+		})}
 	case kind == health.ProbeCheck && even:
 		return []picker{pickNewest(func(*item) bool { return true })}
 	case kind == health.ProbeCheck:
-		return []picker{pickFirst}
+		return []picker{pickOtherKey(d.refusedKeys()), pickFirst}
 	case even:
 		return []picker{pickTrial, other, pickSuspect}
 	}
 	return []picker{pickTrial, pickSuspect, other}
+}
+
+// refusedKeys returns the keys of the waiting suspects. Without key order, their other messages could use
+// up all probes.
+func (d *destination) refusedKeys() map[string]bool {
+	if d.r.keyed {
+		return nil
+	}
+	refused := map[string]bool{}
+	for _, o := range d.outlets {
+		for _, it := range o.queue.Line(suspects).Items() {
+			refused[it.delivery.Message.Key] = true
+		}
+	}
+	delete(refused, "")
+	return refused
 }
 
 // pickProbe takes a message that has not expired. The outlet is nil if there is none.
@@ -91,6 +110,17 @@ func pickWhere(lines []*line, match func(*line) bool) (*line, int) {
 
 func pickFirst(lines []*line) (*line, int) {
 	return pickWhere(lines, func(l *line) bool { return !isSuspects(l) })
+}
+
+func pickOtherKey(refused map[string]bool) picker {
+	return func(lines []*line) (*line, int) {
+		for _, l := range slices.DeleteFunc(lines, isSuspects) {
+			if at := slices.IndexFunc(l.Items(), func(it *item) bool { return !refused[it.delivery.Message.Key] }); at >= 0 {
+				return l, at
+			}
+		}
+		return nil, 0
+	}
 }
 
 func pickSuspect(lines []*line) (*line, int) { return pickWhere(lines, isSuspects) }
