@@ -72,6 +72,9 @@ type RouteStats struct {
 	// Stuck means that all known destinations are away, and that their messages or a rate limit are
 	// not the cause. It is false while the route is paused.
 	Stuck bool
+	// Stalled says why the route's handler makes no progress: its calls get no database connection, or
+	// do not return. It is empty if there is no such reason. A readiness check should fail while it is set.
+	Stalled string
 	// ShardsFailing lists the shards that stand still because the store's last answer about
 	// them was an error, by number. A shard leaves the list when something on it is
 	// settled, when its lease is renewed, or when another relay holds it.

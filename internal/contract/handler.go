@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/google/uuid"
 )
 
 // HandlerPublisher is an optional interface of an outbox.Publisher that runs a handler in the
@@ -27,6 +29,9 @@ type Inbox struct {
 	Reserve func(ctx context.Context) (release func(), err error)
 	// Pool describes what Reserve waits for. It may be nil.
 	Pool func() HandlerPool
+	// Recorded reports whether a handler has committed the message. The error wraps ErrRecordHeld
+	// while one may still do so. It changes nothing, and may be nil.
+	Recorded func(ctx context.Context, id uuid.UUID) (bool, error)
 	// Err says why the inbox cannot work.
 	Err error
 }

@@ -1,0 +1,55 @@
+package contract
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// Progress is what a handler's publisher tells the relay about a running call. The relay uses it to
+// report handlers that make no progress. It is safe for concurrent use, and a nil Progress ignores all reports.
+type Progress struct {
+	waiting  atomic.Bool
+	deadline atomic.Pointer[time.Time]
+}
+
+// SetWaiting says whether the call waits for a database connection, so that its handler has not begun.
+func (p *Progress) SetWaiting(waiting bool) {
+	if p != nil {
+		p.waiting.Store(waiting)
+	}
+}
+
+// Waiting returns the last value of SetWaiting.
+func (p *Progress) Waiting() bool { return p != nil && p.waiting.Load() }
+
+// SetDeadline says when the handler's timeout ends. Until then, a long call is healthy.
+func (p *Progress) SetDeadline(deadline time.Time) {
+	if p != nil {
+		p.deadline.Store(&deadline)
+	}
+}
+
+// Deadline returns the last value of SetDeadline. ok is false if the handler has no timeout.
+func (p *Progress) Deadline() (deadline time.Time, ok bool) {
+	if p == nil {
+		return deadline, false
+	}
+	if stored := p.deadline.Load(); stored != nil {
+		return *stored, true
+	}
+	return deadline, false
+}
+
+type progressKey struct{}
+
+// WithProgress returns the context of a handler's call.
+func WithProgress(ctx context.Context, p *Progress) context.Context {
+	return context.WithValue(ctx, progressKey{}, p)
+}
+
+// ProgressOf returns the value of WithProgress, or nil.
+func ProgressOf(ctx context.Context) *Progress {
+	p, _ := ctx.Value(progressKey{}).(*Progress)
+	return p
+}
