@@ -69,9 +69,21 @@ type Database interface {
 	Start(ctx context.Context) (stop func(), err error)
 	// Inbox returns the inbox in this database.
 	Inbox() inbox.Forgetter
+	// Recorded is contract.Inbox.Recorded for the inbox in this database.
+	Recorded(ctx context.Context, consumer string, id uuid.UUID) (bool, error)
 	// ExpireLeases fences an owner's leases and makes them expire now. Unlike after Lease.Close, the
 	// next owner counts a crash.
 	ExpireLeases(ctx context.Context, route, owner string) error
+}
+
+// HandlerSessions is an optional interface of a Database that can see the sessions of handlers.
+type HandlerSessions interface {
+	// TerminateHandler ends the session whose open transaction has the message's inbox record and is at
+	// least minAge old. It returns false if there is none.
+	TerminateHandler(ctx context.Context, consumer string, id uuid.UUID, minAge time.Duration) (bool, error)
+	// ExceededLimit returns the name and value of a setting by which the server may end a transaction
+	// that began so long ago. It is empty if there is none, or if the server has restarted since.
+	ExceededLimit(ctx context.Context, age time.Duration) (string, error)
 }
 
 // ErrInDoubt means that a transaction may have committed, although there was an error.

@@ -45,8 +45,8 @@ func (s *shared) assemble(ctx context.Context, c *config.Config, name string, o 
 	defer endGuard()
 
 	routes, metrics := slices.Clone(s.routes), prometheus.Registerer(s.registry)
-	if s.handler.Open != nil {
-		routes = append(routes, s.handler.route(c, db, store))
+	if s.handlers.Open != nil {
+		routes = append(routes, s.handlers.routes(c, db, store)...)
 	}
 	if name == "" {
 		s.traces.add(routes)
@@ -118,7 +118,7 @@ func (s *shared) newRelay(c *config.Config, store relay.Store, routes []relay.Ro
 	}
 	r, err := relay.New(relay.Config{
 		Store: store, Routes: routes, Lease: c.Lease, Retention: keep, Logger: logger, Command: c.Command,
-		Owner: s.handler.Owner, Drain: s.handler.Drain,
+		Owner: s.handlers.Owner, Drain: s.handlers.Drain,
 		Limits: relay.Limits{InFlightMessages: c.Limits.InFlightMessages, InFlightBytes: int64(c.Limits.InFlightBytes), ParkedPending: parked},
 	})
 	if err != nil {

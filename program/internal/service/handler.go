@@ -15,18 +15,20 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Handler replaces the destination of a relay's only route.
-type Handler struct {
-	// Open returns the route's publisher, once the database has been checked.
-	Open func(database.Database, relay.Store) outbox.Publisher
+// Handlers replace the destinations of a relay's routes.
+type Handlers struct {
+	// Open returns the publisher of each route, once the database has been checked.
+	Open func(database.Database, relay.Store) []outbox.Publisher
+	// Waiting is called after each failed check of the database. If it is nil, the first failure ends the relay.
+	Waiting func()
 	// Owner and Drain are the fields of relay.Config.
 	Owner string
 	Drain time.Duration
 }
 
-// RunHandler is Run for one route that delivers to a handler. It exports no traces, because the
+// RunHandlers is Run for routes that deliver to handlers. It exports no traces, because the
 // OpenTelemetry variables in its environment are the application's.
-func RunHandler(ctx context.Context, c *config.Config, logger *slog.Logger, h Handler) error {
+func RunHandlers(ctx context.Context, c *config.Config, logger *slog.Logger, h Handlers) error {
 	defer login.LogTo(logger)()
 	listener, err := listen(c, logger)
 	if err != nil {
@@ -35,9 +37,13 @@ func RunHandler(ctx context.Context, c *config.Config, logger *slog.Logger, h Ha
 	if listener != nil {
 		defer func() { _ = listener.Close() }() // the monitor may have closed it already
 	}
-	s := &shared{Options: Options{Logger: logger}, handler: h, listener: listener, registry: processRegistry(), consumers: consumers.New(c.Routes)}
+	s := &shared{Options: Options{Logger: logger}, handlers: h, listener: listener, registry: processRegistry(), consumers: consumers.New(c.Routes)}
 	defer s.consumers.Close()
-	err = s.relayDatabase(ctx, c)
+	if h.Waiting != nil {
+		err = s.relayWhenAvailable(ctx, c)
+	} else {
+		err = s.relayDatabase(ctx, c)
+	}
 	if unsettled, ok := errors.AsType[*relay.UnsettledError](err); ok {
 		logger.Warn("stopped with unfinished messages; they are delivered again, and the inbox skips those that committed", "messages", unsettled.Messages)
 		return nil
@@ -45,8 +51,11 @@ func RunHandler(ctx context.Context, c *config.Config, logger *slog.Logger, h Ha
 	return err
 }
 
-func (h Handler) route(c *config.Config, db database.Database, store relay.Store) relay.Route {
-	route := publishers.Route(&c.Routes[0], h.Open(db, store))
-	route.To = "" // the relay names handlers itself
-	return route
+func (h Handlers) routes(c *config.Config, db database.Database, store relay.Store) (routes []relay.Route) {
+	for i, publisher := range h.Open(db, store) {
+		route := publishers.Route(&c.Routes[i], publisher)
+		route.To = "" // the relay names handlers itself
+		routes = append(routes, route)
+	}
+	return routes
 }

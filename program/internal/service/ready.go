@@ -76,6 +76,9 @@ func (r *readiness) routeReasons(route *relay.RouteStats) (reasons, notes []stri
 	if route.Unfit != "" {
 		say(&reasons, "%s", route.Unfit)
 	}
+	if route.Stalled != "" {
+		say(&reasons, "%s", route.Stalled)
+	}
 	// If only one of several destinations is away, an operator should know it, but the
 	// relay still works.
 	to := &reasons

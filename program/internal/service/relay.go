@@ -48,10 +48,11 @@ type Options struct {
 type shared struct {
 	Options
 	routes    []relay.Route // all databases share their publishers
-	handler   Handler       // set by RunHandler, instead of routes
+	handlers  Handlers      // set by RunHandlers, instead of routes
 	guard     guard
 	traces    *traces
 	listener  net.Listener // nil: there is no HTTP
+	front     *front       // not nil: the listener is served already
 	registry  *prometheus.Registry
 	consumers *consumers.Set
 }
@@ -150,7 +151,11 @@ func (s *shared) relayDatabase(ctx context.Context, c *config.Config) error {
 			return unlessStopped(ctx, err)
 		}
 		defer stopDashboard()
-		defer serve(s.listener, mux, logger).close(ctx)
+		if s.front != nil {
+			s.front.mux.Store(mux)
+		} else {
+			defer serve(s.listener, mux, logger).close(ctx)
+		}
 		if s.once != nil {
 			return s.once.run(ctx, a.relay)
 		}

@@ -27,9 +27,9 @@ func (s start) config(environ []string) (*config.Config, error) {
 	if err := s.check(); err != nil {
 		return nil, err
 	}
-	route := map[string]any{"name": s.Name, "topics": s.Topics, "to": "stdout:"} // the destination is replaced below
-	file := map[string]any{"http": "off", "source": config.SourcePoll, "log_level": "warn", "routes": []any{route}}
-	if err := errors.Join(merge(route, s.Route, routeKeys), merge(file, s.Settings, settingKeys)); err != nil {
+	routes, routesErr := s.routes()
+	file := map[string]any{"http": "off", "source": config.SourcePoll, "log_level": "warn", "routes": routes}
+	if err := errors.Join(routesErr, merge(file, s.Settings, settingKeys)); err != nil {
 		return nil, err
 	}
 	flags := map[string]string{"database": s.DatabaseURL} // suggested commands repeat the flags
@@ -54,21 +54,36 @@ func (s start) config(environ []string) (*config.Config, error) {
 		},
 	})
 	if invalid, ok := errors.AsType[*config.Error](err); ok {
-		nameOptions(invalid.Problems)
+		s.nameOptions(invalid.Problems)
 	}
 	if err != nil {
 		return nil, err
 	}
-	nameOptions(c.Warnings)
+	s.nameOptions(c.Warnings)
 	if err := s.secure(c); err != nil {
 		return nil, err
 	}
-	r := &c.Routes[0]
-	if r.InboxRetention == time.Nanosecond { // how config represents 0s
-		return nil, errors.New("inbox_retention: with 0s the inbox could not detect duplicates; use a duration such as 720h, or keep")
+	c.File = ""
+	for i := range c.Routes {
+		r := &c.Routes[i]
+		if r.InboxRetention == time.Nanosecond { // how config represents 0s
+			return nil, errors.New(s.optionPrefix(i) + "inbox_retention: with 0s the inbox could not detect duplicates; use a duration such as 720h, or keep")
+		}
+		r.To, r.PublishTimeout = config.Destination{Scheme: "handler", Name: r.Name}, 0
 	}
-	c.File, r.To, r.PublishTimeout = "", config.Destination{Scheme: "handler", Name: r.Name}, 0
 	return c, nil
+}
+
+// routes returns the handlers as the routes of a configuration file, with a placeholder for the destination.
+func (s start) routes() (routes []any, err error) {
+	for i, h := range s.allHandlers() {
+		route := map[string]any{"name": h.Name, "topics": h.Topics, "to": "stdout:"}
+		if err := merge(route, h.Route, routeKeys); err != nil {
+			return nil, fmt.Errorf("%s%w", s.optionPrefix(i), err)
+		}
+		routes = append(routes, route)
+	}
+	return routes, nil
 }
 
 func (s start) check() error {
@@ -77,12 +92,28 @@ func (s start) check() error {
 		return errors.New(`the first line must have the type "start"; see docs/design/worker.md`)
 	case s.Protocol != protocolVersion:
 		return fmt.Errorf("the package uses worker protocol %d, but postrider %s uses %d; install the same version of both", s.Protocol, version.Describe(), protocolVersion)
-	case s.Timeout < 0 || s.Drain < 0:
-		return errors.New("timeout and drain must not be negative")
-	case s.Name != clean.Trim(s.Name): // config would trim it, but the parent's inbox records would not
-		return fmt.Errorf("name: %q has surrounding whitespace; remove it", s.Name)
+	}
+	seen := map[string]bool{}
+	for _, h := range s.allHandlers() {
+		switch {
+		case h.Timeout < 0 || s.Drain < 0:
+			return errors.New("timeout and drain must not be negative")
+		case h.Name != clean.Trim(h.Name): // config would trim it, but the parent's inbox records would not
+			return fmt.Errorf("name: %q has surrounding whitespace; remove it", h.Name)
+		case seen[h.Name]:
+			return fmt.Errorf("two handlers have the same name, %q, so each would get only some of the messages; rename one", h.Name)
+		}
+		seen[h.Name] = true
 	}
 	return nil
+}
+
+// optionPrefix says in an error whose option is meant, if there are several handlers.
+func (s start) optionPrefix(index int) string {
+	if len(s.Handlers) < 2 {
+		return ""
+	}
+	return fmt.Sprintf("handler %q: ", s.Handlers[index].Name)
 }
 
 // merge copies the options that are not null.
@@ -112,8 +143,12 @@ func isSetting(variable string) bool {
 }
 
 // nameOptions replaces flags and file positions, which the user never wrote, with option names.
-func nameOptions(problems []config.Problem) {
-	names := strings.NewReplacer("--db", "database URL", "--", "", "routes[0].", "")
+func (s start) nameOptions(problems []config.Problem) {
+	pairs := []string{"--db", "database URL", "--", ""}
+	for i := range s.allHandlers() {
+		pairs = append(pairs, fmt.Sprintf("routes[%d].", i), s.optionPrefix(i))
+	}
+	names := strings.NewReplacer(pairs...)
 	for i, p := range problems {
 		problems[i] = config.Problem{Setting: names.Replace(p.Source + p.Setting), What: p.What, Mend: p.Mend}
 	}

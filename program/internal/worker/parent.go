@@ -9,11 +9,9 @@ import (
 	"io"
 	"os"
 	"runtime"
-	"sync"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 )
 
@@ -29,10 +27,7 @@ type parent struct {
 	heard    chan struct{}   // has a value if a line has arrived since the last receive
 	stopping context.Context // ends when the parent asks to stop
 	alive    context.Context // ends, with a cause, when the parent has died or violated the protocol
-
-	mu       sync.Mutex
-	lastCall int64
-	calls    map[int64]chan input
+	calls    calls
 }
 
 func connect(ctx context.Context, in io.Reader, out io.Writer) *parent {
@@ -40,7 +35,7 @@ func connect(ctx context.Context, in io.Reader, out io.Writer) *parent {
 	alive, lost := context.WithCancelCause(ctx)
 	p := &parent{
 		sender: newSender(out), started: make(chan start, 1), heard: make(chan struct{}, 1),
-		stopping: stopping, alive: alive, calls: map[int64]chan input{},
+		stopping: stopping, alive: alive,
 	}
 	go func() { lost(p.read(bufio.NewReader(in), stop)) }()
 	watchParent(alive, runtime.GOOS, os.Getppid, lost)
@@ -82,9 +77,11 @@ func (p *parent) read(in *bufio.Reader, stop func()) error {
 		case "stop":
 			stop()
 		case "result":
-			if result := p.endCall(line.Call); result != nil {
-				result <- line
-			}
+			p.calls.end(line)
+		case "begin":
+			p.calls.begin(line.Call)
+		case "pong":
+			p.calls.setWaiting(line.Waiting)
 		}
 		select {
 		case p.heard <- struct{}{}:
@@ -104,29 +101,7 @@ func readLine(in *bufio.Reader, into any) error {
 	return nil
 }
 
-// deliver begins a call of the handler.
-func (p *parent) deliver(m outbox.Message) (call int64, result chan input) {
-	result = make(chan input, 1)
-	p.mu.Lock()
-	p.lastCall++
-	call = p.lastCall
-	p.calls[call] = result
-	p.mu.Unlock()
-	p.send(output{Type: "deliver", Call: call, Message: messageOf(m)})
-	return call, result
-}
-
-// endCall returns the channel for a call's result, or nil if the call is not running.
-func (p *parent) endCall(call int64) chan input {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	defer delete(p.calls, call)
-	return p.calls[call]
-}
-
 // leftCleanly reports whether the parent has asked to stop and has finished all calls.
 func (p *parent) leftCleanly() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.stopping.Err() != nil && len(p.calls) == 0
+	return p.stopping.Err() != nil && p.calls.isEmpty()
 }

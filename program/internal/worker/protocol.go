@@ -12,44 +12,67 @@ import (
 // protocolVersion changes only when an existing parent could no longer use this binary.
 const protocolVersion = 1
 
+// features are the optional parts of the protocol that this binary has.
+var features = []string{featureTLS, "handlers", "progress", "wait"}
+
 // start is the parent's first line.
 type start struct {
 	Type        string         `json:"type"`
 	Protocol    int            `json:"protocol"`
 	DatabaseURL string         `json:"database_url"`
-	Name        string         `json:"name"`
-	Topics      []string       `json:"topics"`
-	Route       map[string]any `json:"route"`
 	Settings    map[string]any `json:"settings"`
-	Timeout     millis         `json:"timeout_ms"`
 	Drain       millis         `json:"drain_ms"`
 	Owner       string         `json:"owner"`
+	Wait        bool           `json:"wait"`
+	Progress    bool           `json:"progress"`
+
+	handler            // the only one, unless Handlers is set
+	Handlers []handler `json:"handlers"`
 
 	TLS *tlsOptions `json:"tls"`
 	// ApplicationVerifies is what the application's driver verifies, as in tlsOptions.Verify. It only causes a warning.
 	ApplicationVerifies string `json:"application_verifies"`
 }
 
+// handler describes a handler of the parent, and its route.
+type handler struct {
+	Name    string         `json:"name"`
+	Topics  []string       `json:"topics"`
+	Route   map[string]any `json:"route"`
+	Timeout millis         `json:"timeout_ms"`
+}
+
+// allHandlers returns the handlers in the order of their routes.
+func (s start) allHandlers() []handler {
+	if len(s.Handlers) > 0 {
+		return s.Handlers
+	}
+	return []handler{s.handler}
+}
+
 // input is any later line from the parent.
 type input struct {
-	Type    string `json:"type"`
-	Call    int64  `json:"call"`
-	Outcome string `json:"outcome"`
-	Error   string `json:"error"`
-	Delay   millis `json:"delay_ms"`
+	Type    string  `json:"type"`
+	Call    int64   `json:"call"`
+	Outcome string  `json:"outcome"`
+	Error   string  `json:"error"`
+	Delay   millis  `json:"delay_ms"`
+	Waiting []int64 `json:"waiting"`
 }
 
 // output is any line to the parent, except a log record.
 type output struct {
-	Type      string   `json:"type"`
-	Protocol  int      `json:"protocol,omitempty"`
-	Version   string   `json:"version,omitempty"`
-	Features  []string `json:"features,omitempty"`
-	Owner     string   `json:"owner,omitempty"`
-	Call      int64    `json:"call,omitempty"`
-	Message   *message `json:"message,omitempty"`
-	Error     string   `json:"error,omitempty"`
-	Retryable *bool    `json:"retryable,omitempty"`
+	Type       string   `json:"type"`
+	Protocol   int      `json:"protocol,omitempty"`
+	Version    string   `json:"version,omitempty"`
+	Features   []string `json:"features,omitempty"`
+	Owner      string   `json:"owner,omitempty"`
+	Call       int64    `json:"call,omitempty"`
+	Handler    string   `json:"handler,omitempty"`
+	Message    *message `json:"message,omitempty"`
+	Terminated bool     `json:"terminated,omitempty"`
+	Error      string   `json:"error,omitempty"`
+	Retryable  *bool    `json:"retryable,omitempty"`
 }
 
 // message has the fields that a consumer would get from a broker.

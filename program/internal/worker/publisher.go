@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
@@ -25,12 +27,13 @@ const (
 
 // publisher has the parent handle each message. It is the counterpart of inbox.Inbox.Publisher.
 type publisher struct {
-	parent   *parent
-	route    *config.Route
-	db       database.Database
-	log      *slog.Logger
-	timeout  time.Duration   // 0: none
-	detached <-chan struct{} // once closed, calls return without cancelling their handlers
+	parent      *parent
+	route       *config.Route
+	db          database.Database
+	log         *slog.Logger
+	timeout     time.Duration   // 0: none
+	hasProgress bool            // the parent uses the feature "progress"
+	detached    <-chan struct{} // once closed, calls return without cancelling their handlers
 }
 
 var (
@@ -45,7 +48,7 @@ func (p *publisher) CallLimits(concurrency int) (calls int, timeout time.Duratio
 
 // Inbox implements contract.HandlerPublisher.
 func (p *publisher) Inbox() contract.Inbox {
-	inbox := contract.Inbox{Name: p.route.Name, Store: p.db}
+	inbox := contract.Inbox{Name: p.route.Name, Store: p.db, Recorded: p.recorded}
 	if p.route.InboxRetention > 0 {
 		inbox.Keep, inbox.Forget, inbox.ForgetOnce = p.route.InboxRetention, p.forget, p.forgetOnce
 	}
@@ -75,31 +78,23 @@ func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox
 }
 
 func (p *publisher) handle(ctx context.Context, m outbox.Message) error {
-	limited := ctx
-	if p.timeout > 0 {
-		var cancel context.CancelFunc
-		limited, cancel = context.WithTimeout(ctx, p.timeout)
-		defer cancel()
-	}
-	result, ok := p.call(limited, m)
-	if !ok {
+	d := p.deliver(ctx, m)
+	if d.detached {
 		return outbox.Unavailable(errUnresponsive)
 	}
-	if result.Outcome == "ok" {
+	if d.result.Outcome == "ok" {
 		return nil
 	}
-	err := errors.New(cmp.Or(result.Error, "the handler gave no reason"))
-	switch result.Outcome {
+	err := errors.New(cmp.Or(d.result.Error, "the handler gave no reason"))
+	switch d.result.Outcome {
 	case "permanent":
 		return outbox.Permanent(err)
 	case "snooze":
-		return outbox.Snooze(result.Delay.duration(), err)
+		return outbox.Snooze(d.result.Delay.duration(), err)
 	case "unavailable":
 		return outbox.Unavailable(err)
-	case "disconnected":
-		return outbox.TimedOut(err)
 	case "held":
-		if !strings.Contains(result.Error, contract.ErrRecordHeld.Error()) { // the manual quotes this text
+		if !strings.Contains(d.result.Error, contract.ErrRecordHeld.Error()) { // the manual quotes this text
 			err = fmt.Errorf("%w: %w", contract.ErrRecordHeld, err)
 		}
 		p.log.Warn("a message and its key wait", "consumer", p.route.Name, "message_id", m.ID, "error", err)
@@ -108,40 +103,41 @@ func (p *publisher) handle(ctx context.Context, m outbox.Message) error {
 	if ctx.Err() != nil { // the relay has cancelled the call
 		return outbox.Unavailable(err)
 	}
-	if limited.Err() != nil {
-		err = fmt.Errorf("the handler took longer than %s (%w)", p.timeout, err)
-	}
-	probe, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	if p.db.Ping(probe) != nil { // an ORM may have hidden the outage from the parent
+	if d.timedOut {
+		// The timeout may have interrupted a commit.
+		if committed, _ := p.recorded(ctx, m.ID); committed {
+			return nil
+		}
+		err = fmt.Errorf("the handler took longer than %s (%w)", p.timeout, err)
+	} else if d.result.Outcome == "disconnected" {
+		return p.explainDisconnection(ctx, d, err)
+	}
+	if p.db.Ping(ctx) != nil { // an ORM may have hidden the outage from the parent
 		return outbox.TimedOut(err)
 	}
 	return outbox.Retryable(err)
 }
 
-// call waits for the handler's result even after ctx has ended, because the transaction may still
-// commit. ok is false if the publisher was detached first.
-func (p *publisher) call(ctx context.Context, m outbox.Message) (result input, ok bool) {
-	call, results := p.parent.deliver(m)
-	for cancelled := ctx.Done(); !p.isDetached(); {
-		select {
-		case result = <-results:
-			return result, true
-		case <-p.detached:
-		case <-cancelled:
-			if cancelled = nil; !p.isDetached() {
-				p.parent.send(output{Type: "cancel", Call: call})
-			}
-		}
+// explainDisconnection spends an attempt if the handler has outlasted a limit of the server. Some drivers
+// report only that the connection is closed.
+func (p *publisher) explainDisconnection(ctx context.Context, d delivery, err error) error {
+	sessions, ok := p.db.(database.HandlerSessions)
+	if !ok {
+		return outbox.TimedOut(err)
 	}
-	return result, false
+	limit, askErr := sessions.ExceededLimit(ctx, time.Since(d.began))
+	if askErr != nil || limit == "" {
+		return outbox.TimedOut(err)
+	}
+	return outbox.Retryable(fmt.Errorf("the handler lost its connection after it had run for longer than the server's %s: make it faster, or raise the setting (%w)", limit, err))
 }
 
-func (p *publisher) isDetached() bool {
-	select {
-	case <-p.detached:
-		return true
-	default:
-		return false
+// recorded is contract.Inbox.Recorded.
+func (p *publisher) recorded(ctx context.Context, id uuid.UUID) (bool, error) {
+	if p.parent.calls.has(p.route.Name, id) { // from before the parent was blocked
+		return false, contract.ErrRecordHeld
 	}
+	return p.db.Recorded(ctx, p.route.Name, id)
 }

@@ -1,5 +1,5 @@
-// Package worker is the relay that the Node.js and Python packages run as a child process. Its one
-// route delivers to a handler in the parent. docs/design/worker.md describes the protocol.
+// Package worker is the relay that the Node.js and Python packages run as a child process. Each of its
+// routes delivers to a handler in the parent. docs/design/worker.md describes the protocol.
 package worker
 
 import (
@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,7 +19,6 @@ import (
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/service"
-	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/program/internal/version"
 	"github.com/postrider/postrider/relay"
 )
@@ -50,28 +50,25 @@ type Process struct {
 func Run(ctx context.Context, process Process) error {
 	p := connect(ctx, process.Stdin, process.Stdout)
 	defer p.close()
-	p.send(output{Type: "hello", Protocol: protocolVersion, Version: version.Describe(), Features: []string{featureTLS}})
+	p.send(output{Type: "hello", Protocol: protocolVersion, Version: version.Describe(), Features: features})
 	err := serve(p, process)
 	if err == nil {
 		return nil
 	}
-	text, retryable := texts.OneText(err), true
-	if failure, ok := errors.AsType[*advice.Failure](err); ok {
-		if retryable = failure.Code != advice.ExitUsage; failure.Next != "" {
-			text += "; " + failure.Next
-		}
-	}
-	p.send(output{Type: "fatal", Error: text, Retryable: &retryable})
+	failure, isFailure := errors.AsType[*advice.Failure](err)
+	retryable := !isFailure || failure.Code != advice.ExitUsage
+	p.send(output{Type: "fatal", Error: service.WithAdvice(err), Retryable: &retryable})
 	return &advice.AlreadySaid{Err: err}
 }
 
 // worker runs a relay for as long as the parent responds.
 type worker struct {
-	parent *parent
-	start  start
-	config *config.Config
-	log    *slog.Logger
-	ready  sync.Once
+	parent  *parent
+	start   start
+	config  *config.Config
+	log     *slog.Logger
+	ready   sync.Once
+	waiting sync.Once
 }
 
 func serve(p *parent, process Process) (err error) {
@@ -119,17 +116,42 @@ func (w *worker) startRelay() running {
 	ctx, cancel := context.WithCancel(w.parent.stopping)
 	detached := make(chan struct{})
 	r := running{opened: make(chan opened, 1), ended: make(chan error, 1), stop: func() { close(detached); cancel() }}
-	handler := service.Handler{Owner: w.start.Owner}
+	handlers := service.Handlers{Owner: w.start.Owner}
 	if grace := w.start.Drain.duration(); grace > 0 {
-		handler.Drain = grace + min(grace, 5*time.Second) // relay.Config.Drain includes the time to save outcomes
+		handlers.Drain = grace + min(grace, 5*time.Second) // relay.Config.Drain includes the time to save outcomes
 	}
-	handler.Open = func(db database.Database, store relay.Store) outbox.Publisher {
+	if w.start.Wait {
+		handlers.Waiting = func() {
+			w.waiting.Do(func() { w.parent.send(output{Type: "waiting"}) })
+		}
+	}
+	handlers.Open = func(db database.Database, store relay.Store) []outbox.Publisher {
 		r.opened <- opened{db, store}
 		w.ready.Do(func() { w.parent.send(output{Type: "ready", Owner: w.start.Owner}) })
-		return &publisher{parent: w.parent, route: &w.config.Routes[0], db: db, log: w.log, timeout: w.start.Timeout.duration(), detached: detached}
+		return w.publishers(db, detached)
 	}
-	go func() { r.ended <- service.RunHandler(ctx, w.config, w.log, handler) }()
+	go func() { r.ended <- service.RunHandlers(ctx, w.config, w.log, handlers) }()
 	return r
+}
+
+// publishers returns the publisher of each route.
+func (w *worker) publishers(db database.Database, detached <-chan struct{}) (all []outbox.Publisher) {
+	for i, h := range w.start.allHandlers() {
+		all = append(all, &publisher{
+			parent: w.parent, route: &w.config.Routes[i], db: db, log: w.log,
+			timeout: h.Timeout.duration(), hasProgress: w.start.Progress, detached: detached,
+		})
+	}
+	return all
+}
+
+// routeNames lists the routes for the log.
+func (w *worker) routeNames() string {
+	var names []string
+	for _, h := range w.start.allHandlers() {
+		names = append(names, h.Name)
+	}
+	return strings.Join(names, ", ")
 }
 
 // supervise returns when the relay has ended, or the parent is dead or blocked.
@@ -156,7 +178,7 @@ func (w *worker) supervise(r running) error {
 		}
 		w.parent.send(output{Type: "ping"})
 	}
-	w.log.Warn("the worker process was blocked or frozen for longer than the lease, so it released its shards; avoid blocking calls or raise the lease", "route", w.start.Name, "lease", w.config.Lease)
+	w.log.Warn("the worker process was blocked or frozen for longer than the lease, so it released its shards; avoid blocking calls or raise the lease", "route", w.routeNames(), "lease", w.config.Lease)
 	w.abandon(r)
 	r.stop()
 	<-r.ended // without leases it cannot save outcomes, but the inbox has them
@@ -175,7 +197,10 @@ func (w *worker) abandon(r running) {
 	if members, ok := wrap.As[relay.Sharer](o.store); ok {
 		err = members.Leave(ctx, w.start.Owner)
 	}
-	if err := errors.Join(err, o.db.ExpireLeases(ctx, w.start.Name, w.start.Owner)); err != nil {
+	for _, h := range w.start.allHandlers() {
+		err = cmp.Or(o.db.ExpireLeases(ctx, h.Name, w.start.Owner), err)
+	}
+	if err != nil {
 		w.log.Warn("cannot release the shards; other workers take over when the leases expire", "error", err)
 	}
 }

@@ -3,12 +3,20 @@ package postgres
 import (
 	"context"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Inbox implements database.Database.
 func (p *DB) Inbox() inbox.Forgetter { return pgstore.Inbox{DB: p.Pool, Schema: p.Schema} }
+
+// Recorded implements database.Database.
+func (p *DB) Recorded(ctx context.Context, consumer string, id uuid.UUID) (bool, error) {
+	return database.RecordedIn(ctx, pgstore.Inbox{DB: p.Pool, Schema: p.Schema}, consumer, id)
+}
 
 // ExpireLeases implements database.Database.
 func (p *DB) ExpireLeases(ctx context.Context, route, owner string) error {

@@ -1,0 +1,76 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/program/internal/texts"
+	"github.com/postrider/postrider/relay"
+)
+
+const (
+	// longestStartPause is the longest pause between two checks of a database that is not available yet.
+	longestStartPause = 2 * time.Second
+	// repeatWaitingEvery is how often the log repeats an unchanged reason for waiting.
+	repeatWaitingEvery = 30 * time.Second
+)
+
+// relayWhenAvailable is relayDatabase, but retries until the database is reachable and migrated.
+// Meanwhile the log and /readyz give the reason.
+func (s *shared) relayWhenAvailable(ctx context.Context, c *config.Config) error {
+	s.front = &front{}
+	s.answerNotReady("starting")
+	defer serve(s.listener, s.front, s.Logger).close(ctx)
+
+	opened, open := false, s.handlers.Open
+	s.handlers.Open = func(db database.Database, store relay.Store) []outbox.Publisher {
+		opened = true
+		return open(db, store)
+	}
+	pause := backoff.Backoff{Most: longestStartPause}
+	var logged string
+	var loggedAt time.Time
+	for {
+		err := s.relayDatabase(ctx, c)
+		if err == nil || opened {
+			return err
+		}
+		reason := WithAdvice(err)
+		s.answerNotReady("waiting for the database: " + config.Redact(reason))
+		if reason != logged || time.Since(loggedAt) >= repeatWaitingEvery {
+			logged, loggedAt = reason, time.Now()
+			s.Logger.Warn("waiting for the database; no handler runs until it is available", "error", reason)
+		}
+		s.handlers.Waiting()
+		if !pause.Sleep(ctx) {
+			return nil
+		}
+	}
+}
+
+// WithAdvice returns the text of an error in one line, followed by its advice.
+func WithAdvice(err error) string {
+	text := texts.OneText(err)
+	if failure, ok := errors.AsType[*advice.Failure](err); ok && failure.Next != "" {
+		text += "; " + failure.Next
+	}
+	return text
+}
+
+func (s *shared) answerNotReady(reason string) {
+	ready := func() (reasons, notes []string) { return []string{reason}, nil }
+	s.front.mux.Store(healthAndMetrics(s.registry, ready, s.Logger))
+}
+
+// front lets an HTTP server start before the paths that it will serve exist.
+type front struct{ mux atomic.Pointer[http.ServeMux] }
+
+func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) { f.mux.Load().ServeHTTP(w, r) }
