@@ -2,7 +2,6 @@ package inbox
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
@@ -20,23 +19,6 @@ func Chain(handle Handler, around ...Middleware) Handler {
 		handle = around[i](handle)
 	}
 	return handle
-}
-
-// Timeout returns a Middleware that ends the handler's context after d. It still waits for
-// the handler to return, because the work of a handler that ignores its context cannot be
-// undone. If a late handler returns no error, the message is done.
-func Timeout(d time.Duration) Middleware {
-	return func(handle Handler) Handler {
-		return func(ctx context.Context, m outbox.Message) error {
-			ctx, cancel := context.WithTimeoutCause(ctx, d, fmt.Errorf("the handler took longer than %s: %w", d, context.DeadlineExceeded))
-			defer cancel()
-			err := handle(ctx, m)
-			if cause := context.Cause(ctx); err != nil && errors.Is(err, context.DeadlineExceeded) && errors.Is(cause, context.DeadlineExceeded) {
-				return fmt.Errorf("%w (%w)", cause, err)
-			}
-			return err
-		}
-	}
 }
 
 // PanicError is the error that a handler's panic is turned into.

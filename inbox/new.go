@@ -16,8 +16,8 @@ type Options struct {
 	// Forgetter.Forget. The default is 0: for ever. It needs a store that implements
 	// Forgetter, as the stores for PostgreSQL, MySQL and SQLite do.
 	Keep time.Duration
-	// Logger logs errors while old records are deleted, and panics of a Publisher's handler. The
-	// default is slog.Default().
+	// Logger logs errors while old records are deleted, and the errors and panics of a Publisher's
+	// handler. The default is slog.Default(), but a Publisher's handler logs where its relay does.
 	Logger *slog.Logger
 }
 
@@ -38,7 +38,7 @@ func New[Tx any](store Store[Tx], name string, o Options) *Inbox[Tx] {
 
 // Handler returns a Handler that runs effect once for each message; see Once.
 func (i *Inbox[Tx]) Handler(effect func(ctx context.Context, tx Tx, m outbox.Message) error) Handler {
-	return Once(i.store, i.name, effect)
+	return (&once[Tx]{store: i.store, consumer: i.name, effect: effect, logger: i.options.Logger}).handle
 }
 
 // Consume takes messages from a broker and runs effect once for each. It returns when ctx ends,

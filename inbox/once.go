@@ -1,13 +1,17 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/transport/pointer"
 	"github.com/postrider/postrider/outbox"
 )
@@ -25,39 +29,146 @@ import (
 // an error without a class, the Handler checks whether the store can still record a
 // message, and rolls that record back.
 //
+// effect should neither commit nor roll back tx. With pgx, a Commit is deferred until effect returns
+// nil. A *sql.Tx commits at once, so the message is done, and a later error is only logged.
+//
 // A message whose payload is still in S3 is unavailable, too. See package largepayload.
 func Once[Tx any](store Store[Tx], consumer string, effect func(ctx context.Context, tx Tx, m outbox.Message) error) Handler {
-	probe := func(ctx context.Context) error { return probe(ctx, store, consumer) }
-	return func(ctx context.Context, m outbox.Message) error {
-		if m.ID == uuid.Nil {
-			return outbox.Permanent(fmt.Errorf("inbox: message on topic %q has no id, so the inbox cannot recognize copies", m.Topic))
-		}
-		if pointer.IsOurs(&m) {
-			return outbox.Refused(errors.New("inbox: the message's payload is in S3: put the middleware Fetch of a largepayload.Store around the handler"))
-		}
-		began := false
-		err := store.InTx(ctx, func(tx Tx) error {
-			began = true
-			first, err := store.Record(ctx, tx, consumer, m.ID)
-			if err != nil || !first {
-				return err
-			}
-			return effect(ctx, tx, m)
-		})
-		if _, classified := errors.AsType[*outbox.Error](err); err == nil || classified {
-			return err
-		}
-		if !began { // so the error is not about this message
-			return outbox.Unavailable(&storeError{err, probe})
-		}
-		look, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
-		defer cancel()
-		if probe(look) != nil {
-			// The message itself may have brought the store down.
-			return outbox.TimedOut(&storeError{err, probe})
-		}
+	return (&once[Tx]{store: store, consumer: consumer, effect: effect}).handle
+}
+
+// once runs an effect in the transaction that records its message.
+type once[Tx any] struct {
+	store    Store[Tx]
+	consumer string
+	effect   func(ctx context.Context, tx Tx, m outbox.Message) error
+	logger   *slog.Logger // may be nil
+	inRelay  bool         // it is the handler of a Publisher
+
+	warnedOfCommit atomic.Bool
+}
+
+// stage says how far a transaction has come.
+type stage int
+
+const (
+	connecting stage = iota
+	recording
+	handling
+)
+
+func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) error {
+	if m.ID == uuid.Nil {
+		return outbox.Permanent(fmt.Errorf("inbox: message on topic %q has no id, so the inbox cannot recognize copies", m.Topic))
+	}
+	if pointer.IsOurs(&m) {
+		return outbox.Refused(errors.New("inbox: the message's payload is in S3: put the middleware Fetch of a largepayload.Store around the handler"))
+	}
+	t := &contract.Transaction{Store: o.store, Consumer: o.consumer, ID: m.ID, InRelay: o.inRelay}
+	reached, err := o.transact(ctx, t, m)
+	if t.CommitDeferred {
+		o.warnOfCommit(ctx, "a handler called Commit; the transaction commits only when the handler returns nil, so remove the call")
+	}
+	if t.EndedByHandler && o.committedByHandler(ctx, m.ID, err) {
+		return nil
+	}
+	if err == nil || errors.Is(err, errAbandoned) {
 		return err
 	}
+	return o.classify(ctx, reached, err)
+}
+
+// transact runs the message's transaction.
+func (o *once[Tx]) transact(ctx context.Context, t *contract.Transaction, m outbox.Message) (reached stage, err error) {
+	var c *call
+	storeCtx := contract.WithTransaction(ctx, t)
+	if o.inRelay {
+		// The other transaction may belong to a frozen process, and a few waits for it would take the
+		// connections of all handlers.
+		c, storeCtx = callOf(ctx), contract.WithNoWait(storeCtx)
+	}
+	endWait := c.beginWait(ctx)
+	defer endWait()
+	err = o.store.InTx(storeCtx, func(tx Tx) error {
+		reached = recording
+		first, err := o.store.Record(storeCtx, tx, o.consumer, m.ID)
+		if err != nil || !first {
+			return err
+		}
+		endWait()
+		if c != nil && ctx.Err() != nil { // it ended during the wait
+			return context.Cause(ctx)
+		}
+		reached = handling
+		return c.supervise(ctx, t, func() error { return o.effect(ctx, tx, m) })
+	})
+	return reached, err
+}
+
+// classify finds out whether an error is the message's or the store's.
+func (o *once[Tx]) classify(ctx context.Context, reached stage, err error) error {
+	if o.inRelay && reached != handling {
+		if errors.Is(err, contract.ErrRecordHeld) {
+			return outbox.Unsent(outbox.Ambiguous(err)) // delays only its key, and spends no attempt
+		}
+		noConnection := reached == connecting && outbox.ClassOf(err) == outbox.ClassUnavailable
+		if timeoutOf(ctx).ranOut(ctx) { // in a middleware, and not during the wait
+			return err
+		}
+		if noConnection || ctx.Err() != nil {
+			return outbox.Unsent(outbox.Unavailable(&storeError{err, o.probe}))
+		}
+	}
+	if _, classified := errors.AsType[*outbox.Error](err); classified {
+		return err
+	}
+	if reached == connecting { // so the error is not about this message
+		return outbox.Unavailable(&storeError{err, o.probe})
+	}
+	look, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
+	defer cancel()
+	if o.probe(look) != nil {
+		// The message itself may have brought the store down.
+		return outbox.TimedOut(&storeError{err, o.probe})
+	}
+	return err
+}
+
+// committedByHandler reports whether a handler that ended its transaction has committed it. The message
+// is then done and never comes again, so the log is the only place for a later error.
+func (o *once[Tx]) committedByHandler(ctx context.Context, id uuid.UUID, err error) bool {
+	look, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
+	defer cancel()
+	committed, lookErr := recorded(look, o.store, o.consumer, id)
+	if lookErr == nil && !committed {
+		return false
+	}
+	if err == nil || errors.Is(err, contract.ErrRolledBack) {
+		if committed {
+			o.warnOfCommit(ctx, "a handler committed its transaction itself, so a later error cannot roll it back; remove the commit and return nil")
+		}
+		return committed
+	}
+	text := "a handler committed its transaction itself and then failed; the message is done, and its effect may be incomplete"
+	if !committed {
+		text = "a handler ended its transaction itself and then failed; if it committed, the effect may be incomplete"
+	}
+	o.log(ctx).ErrorContext(ctx, text, "consumer", o.consumer, "message_id", id, "error", err)
+	return committed
+}
+
+// warnOfCommit logs once, because such a handler commits for each message.
+func (o *once[Tx]) warnOfCommit(ctx context.Context, text string) {
+	if o.warnedOfCommit.CompareAndSwap(false, true) {
+		o.log(ctx).WarnContext(ctx, text, "consumer", o.consumer)
+	}
+}
+
+func (o *once[Tx]) log(ctx context.Context) *slog.Logger {
+	if c := callOf(ctx); o.inRelay && c != nil {
+		return c.publisher.log()
+	}
+	return cmp.Or(o.logger, slog.Default())
 }
 
 // probeTimeout limits the check of the store after an error. The check may have to wait for
@@ -68,17 +179,31 @@ const probeTimeout = 10 * time.Second
 var errProbed = errors.New("inbox: roll back the record of a check")
 
 // probe returns nil if the store can record a message.
-func probe[Tx any](ctx context.Context, store Store[Tx], consumer string) error {
-	err := store.InTx(ctx, func(tx Tx) error {
-		if _, err := store.Record(ctx, tx, consumer, uuid.New()); err != nil {
+func (o *once[Tx]) probe(ctx context.Context) error {
+	if o.inRelay {
+		ctx = contract.WithNoWait(ctx)
+	}
+	_, err := recordAndRollBack(ctx, o.store, o.consumer, uuid.New())
+	return err
+}
+
+// recorded implements contract.Inbox.Recorded. It needs no right that a handler does not need.
+func recorded[Tx any](ctx context.Context, store Store[Tx], consumer string, id uuid.UUID) (bool, error) {
+	first, err := recordAndRollBack(contract.WithNoWait(ctx), store, consumer, id)
+	return err == nil && !first, err
+}
+
+func recordAndRollBack[Tx any](ctx context.Context, store Store[Tx], consumer string, id uuid.UUID) (first bool, err error) {
+	err = store.InTx(ctx, func(tx Tx) (err error) {
+		if first, err = store.Record(ctx, tx, consumer, id); err != nil {
 			return err
 		}
 		return errProbed
 	})
 	if errors.Is(err, errProbed) {
-		return nil
+		return first, nil
 	}
-	return err
+	return false, err
 }
 
 // storeError is the error of a store that cannot be used now.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -41,13 +42,22 @@ type Reserver interface {
 // effect has no time limit, unless you add Timeout. Its context ends if the relay loses its lease,
 // and half a lease after a stop, a pause or a handover of the shard began. relay.Config.Drain extends that.
 //
+// If effect has not returned a second after its context ended, it is abandoned: its transaction is
+// ended, and the route goes on without it. While four times Route.Concurrency abandoned calls have
+// not returned, the route waits. This needs a store for PostgreSQL, MySQL or SQLite.
+//
 // With Options.Keep the relay deletes old records, and Keep is the default of Route.InboxRetention.
 // relay.New reports wrong options.
 func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.Message) error, around ...Middleware) outbox.Publisher {
+	handler := &once[Tx]{store: i.store, consumer: i.name, effect: effect, logger: i.options.Logger, inRelay: true}
 	p := &publisher{
-		handle: Recover(Chain(Once(impatient[Tx]{i.store}, i.name, effect), around...)),
+		handle: Recover(Chain(handler.handle, around...)),
 		inbox:  contract.Inbox{Name: i.name, Store: i.store},
-		log:    cmp.Or(i.options.Logger, slog.Default()),
+		logger: i.options.Logger,
+	}
+	p.inbox.Attach = p.attach
+	p.inbox.Recorded = func(ctx context.Context, id uuid.UUID) (bool, error) {
+		return recorded(ctx, i.store, i.name, id)
 	}
 	if reserver, ok := i.store.(Reserver); ok {
 		p.inbox.Reserve = reserver.Reserve
@@ -65,23 +75,41 @@ func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.M
 	return p
 }
 
-// impatient is a store that does not wait for another transaction's record. That transaction may
-// belong to a frozen process, and a few such waits would take the connections of all handlers.
-type impatient[Tx any] struct{ Store[Tx] }
-
-func (s impatient[Tx]) Record(ctx context.Context, tx Tx, consumer string, id uuid.UUID) (bool, error) {
-	first, err := s.Store.Record(contract.WithNoWait(ctx), tx, consumer, id)
-	if errors.Is(err, contract.ErrRecordHeld) {
-		err = outbox.Unsent(outbox.Ambiguous(err)) // delays only its key, and spends no attempt
-	}
-	return first, err
-}
+// abandonedPerSlot bounds the goroutines of abandoned handlers, in multiples of Route.Concurrency.
+const abandonedPerSlot = 4
 
 // publisher runs a handler in place of sending to a broker.
 type publisher struct {
 	handle Handler
 	inbox  contract.Inbox
-	log    *slog.Logger
+	logger *slog.Logger // of the inbox's options; may be nil
+
+	route     atomic.Pointer[contract.HandlerRoute] // nil without a relay
+	abandoned atomic.Int64                          // calls that have not returned
+	failures  failureLog
+}
+
+// attach implements contract.Inbox.Attach.
+func (p *publisher) attach(route contract.HandlerRoute) {
+	if p.logger != nil {
+		route.Log = p.logger.With("route", route.Name)
+	}
+	p.route.Store(&route)
+}
+
+func (p *publisher) log() *slog.Logger {
+	if route := p.route.Load(); route != nil {
+		return route.Log
+	}
+	return cmp.Or(p.logger, slog.Default())
+}
+
+// maxAbandoned returns the number of abandoned calls at which the handler gets no more messages.
+func (p *publisher) maxAbandoned() int64 {
+	if route := p.route.Load(); route != nil {
+		return abandonedPerSlot * int64(route.Concurrency)
+	}
+	return abandonedPerSlot
 }
 
 var _ contract.HandlerPublisher = (*publisher)(nil)
@@ -112,28 +140,61 @@ func (p *publisher) publish(ctx context.Context, m outbox.Message) error {
 	if p.inbox.Err != nil {
 		return outbox.Unsent(outbox.Refused(p.inbox.Err))
 	}
+	if n := p.abandoned.Load(); n >= p.maxAbandoned() {
+		return outbox.Unsent(outbox.Unavailable(fmt.Errorf(
+			"inbox: %d abandoned calls of handler %q have not returned: make it return when its context ends, and restart the process", n, p.inbox.Name)))
+	}
 	if p.inbox.Reserve != nil && !contract.HasReservation(ctx) {
+		progress := contract.ProgressOf(ctx)
+		progress.SetWaiting(true)
 		release, err := p.inbox.Reserve(ctx)
+		progress.SetWaiting(false)
 		if err != nil {
 			return outbox.Unsent(outbox.Unavailable(fmt.Errorf("inbox: wait for a connection: %w", err)))
 		}
 		defer release()
 	}
-	err := p.handle(contract.WithHandler(ctx), asConsumed(m))
-	if panicked, ok := errors.AsType[*PanicError](err); ok {
-		p.log.ErrorContext(ctx, "handler panicked", "consumer", p.inbox.Name, "message_id", m.ID, "error", err, "stack", string(panicked.Stack))
+	err := p.call(ctx, asConsumed(m))
+	if err == nil {
+		return nil
 	}
+	if _, classified := errors.AsType[*outbox.Error](err); !classified {
+		if ctx.Err() != nil { // the relay has ended the call, and knows why
+			err = outbox.Unavailable(err)
+		} else { // also the end of a context of the handler's own, as behind a broker
+			err = outbox.Retryable(err)
+		}
+	}
+	p.logError(ctx, m.ID, err)
+	return err
+}
+
+// logError logs what the relay does not. That reports outages, and messages that have finally failed.
+func (p *publisher) logError(ctx context.Context, id uuid.UUID, err error) {
+	attrs := []any{"consumer", p.inbox.Name, "message_id", id, "error", err}
 	if errors.Is(err, contract.ErrRecordHeld) {
-		p.log.WarnContext(ctx, "a message and its key wait", "consumer", p.inbox.Name, "message_id", m.ID, "error", err)
+		p.log().WarnContext(ctx, "a message and its key wait", attrs...)
+		return
 	}
-	switch _, classified := errors.AsType[*outbox.Error](err); {
-	case err == nil || classified:
-		return err
-	case ctx.Err() != nil: // the relay has ended the call, and knows why
-		return outbox.Unavailable(err)
-	default: // also the end of a context of the handler's own, as behind a broker
-		return outbox.Retryable(err)
+	if panicked, ok := errors.AsType[*PanicError](err); ok {
+		p.log().ErrorContext(ctx, "handler panicked", append(attrs, "stack", string(panicked.Stack))...)
+		return
 	}
+	if errors.Is(err, errAbandoned) && ctx.Err() != nil {
+		p.log().WarnContext(ctx, "handler abandoned", attrs...)
+		return
+	}
+	if outbox.ClassOf(err) == outbox.ClassUnavailable || outbox.SnoozeDelay(err) > 0 {
+		return
+	}
+	omitted, admitted := p.failures.admit(err.Error(), time.Now())
+	if !admitted {
+		return
+	}
+	if omitted > 0 {
+		attrs = append(attrs, "omitted", omitted)
+	}
+	p.log().WarnContext(ctx, "handler failed", attrs...)
 }
 
 // asConsumed returns a message as a consumer gets it from a broker. The handler may change it

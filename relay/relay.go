@@ -174,6 +174,7 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 	}
 	sharePools(r.routes)
 	r.mu.Unlock()
+	defer r.attachHandlers()()
 	var total struct {
 		sync.Mutex
 		unsettled int

@@ -3,6 +3,7 @@ package contract
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/google/uuid"
@@ -32,8 +33,17 @@ type Inbox struct {
 	// Recorded reports whether a handler has committed the message. The error wraps ErrRecordHeld
 	// while one may still do so. It changes nothing, and may be nil.
 	Recorded func(ctx context.Context, id uuid.UUID) (bool, error)
+	// Attach tells the publisher which route it serves, before the first call. It may be nil.
+	Attach func(HandlerRoute)
 	// Err says why the inbox cannot work.
 	Err error
+}
+
+// HandlerRoute is what a handler's publisher knows about its route.
+type HandlerRoute struct {
+	Name        string
+	Concurrency int
+	Log         *slog.Logger // names the route
 }
 
 // HandlerPool describes a connection pool. The zero value is a pool without a limit.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // Inbox remembers, in Store, which messages a consumer has handled. It implements inbox.Store[*Tx].
@@ -16,6 +18,12 @@ type Inbox struct{ Store *Store }
 func (i Inbox) InTx(ctx context.Context, fn func(*Tx) error) error {
 	tx := i.Store.Begin()
 	defer tx.Rollback() //nolint:errcheck // after a commit it does nothing
+	if t := contract.TransactionOf(ctx); t != nil {
+		t.Abandon = func() bool {
+			_ = tx.Rollback()
+			return true
+		}
+	}
 	if err := fn(tx); err != nil {
 		return err
 	}

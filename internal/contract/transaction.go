@@ -1,0 +1,46 @@
+package contract
+
+import (
+	"context"
+	"errors"
+
+	"github.com/google/uuid"
+)
+
+// Transaction is what package inbox and a store tell each other about the transaction of one message.
+// It is in the context of the store's InTx and Record, and not in the handler's. A store may ignore it.
+type Transaction struct {
+	// Store is the inbox's store. Only if that is the store itself, and no wrapper, is Record sure to be
+	// the first statement.
+	Store    any
+	Consumer string
+	ID       uuid.UUID
+	// InRelay says that a relay runs the handler. Record then does not wait, and Abandon may be called.
+	InRelay bool
+
+	// Abandon ends the transaction and its running statement while the handler may still use them. It
+	// reports whether the pool can replace the connection before the handler returns. The store sets it
+	// before the handler begins. It is called at most once, and InTx's function then fails after it has returned.
+	Abandon func() (freed bool)
+	// CommitDeferred is set by the store if the handler called Commit, and the store put that off.
+	CommitDeferred bool
+	// EndedByHandler is set by the store if the handler may have committed the transaction itself.
+	EndedByHandler bool
+}
+
+// ErrRolledBack is the error of a handler that rolled its transaction back and reported success.
+var ErrRolledBack = errors.New("the handler rolled its transaction back, but returned no error: " +
+	"do not call Commit or Rollback; return nil to commit, or an error to roll back")
+
+type transactionKey struct{}
+
+// WithTransaction returns the context for a store's InTx and Record.
+func WithTransaction(ctx context.Context, t *Transaction) context.Context {
+	return context.WithValue(ctx, transactionKey{}, t)
+}
+
+// TransactionOf returns the value of WithTransaction, or nil.
+func TransactionOf(ctx context.Context) *Transaction {
+	t, _ := ctx.Value(transactionKey{}).(*Transaction)
+	return t
+}
