@@ -26,6 +26,11 @@ func Modules(t testing.TB, from string) string {
 // types. Call it from a suite two levels below test/.
 func Packed(t testing.TB) string {
 	t.Helper()
+	return packed(t, client)
+}
+
+func packed(t testing.TB, client string) string {
+	t.Helper()
 	modules := Modules(t, client)
 	dir := cached(t, "npm-postrider", client, []string{"*.json", "build.js", "README.md", "LICENSE", "src/*"}, func(ctx context.Context, dir string) error {
 		if err := os.Symlink(modules, filepath.Join(dir, "node_modules")); err != nil {
@@ -44,6 +49,12 @@ func Packed(t testing.TB) string {
 // postrider, and what its lock file names. That file must not name postrider.
 func Project(t testing.TB, from string) string {
 	t.Helper()
+	return ProjectWith(t, from, client)
+}
+
+// ProjectWith is like Project, but builds the package postrider from the folder client.
+func ProjectWith(t testing.TB, from, client string) string {
+	t.Helper()
 	// Node looks for packages in the folders above, too.
 	above := t.TempDir()
 	dir := filepath.Join(above, "project")
@@ -55,7 +66,7 @@ func Project(t testing.TB, from string) string {
 	if err := os.MkdirAll(unpacked, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := downloads.Run(t.Context(), unpacked, "tar", "-xzf", Packed(t), "--strip-components=1"); err != nil {
+	if err := downloads.Run(t.Context(), unpacked, "tar", "-xzf", packed(t, client), "--strip-components=1"); err != nil {
 		t.Fatal(err)
 	}
 	return dir

@@ -1,0 +1,111 @@
+//go:build unix
+
+package contract
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+func TestOneChildAndOnePortServeAllHandlers(t *testing.T) {
+	in(t, withChild, func(t *testing.T, lang language) {
+		db := postgres(t)
+		handlers := []handler{{Name: "billing"}, {Name: "mail"}, {Name: "search"}}
+		w := startWorker(db, lang, description{Handlers: handlers})
+		w.awaitReady()
+		_, metrics := w.get("/metrics")
+		for _, h := range handlers {
+			m := message(h.Name, "a", insert)
+			db.enqueue(m)
+			db.awaitCommitted(m)
+			if !strings.Contains(metrics, `route="`+h.Name+`"`) {
+				t.Errorf("/metrics lacks the route %s", h.Name)
+			}
+		}
+		if status, body := w.get("/dashboard/"); status != http.StatusOK {
+			t.Errorf("/dashboard/ returns %d: %s", status, body)
+		}
+		if children := w.children(); len(children) != 1 {
+			t.Errorf("the worker has the children %v, want one", children)
+		}
+	})
+}
+
+var oneNameTwice = []handler{{Name: "billing", Topic: "orders"}, {Name: "billing", Topic: "orders"}}
+
+func TestOneNameTwiceInACallIsAnError(t *testing.T) {
+	in(t, everyLanguage, func(t *testing.T, lang language) {
+		w := startWorker(postgres(t), lang, description{Handlers: oneNameTwice})
+		if code := w.exitCode(); code <= 0 {
+			t.Errorf("exit code %d, want a failure", code)
+		}
+		if len(w.events.linesWith("raised", "billing")) == 0 {
+			t.Error("no error names the handler")
+		}
+	})
+}
+
+func TestOneNameInSeparateCallsWarns(t *testing.T) {
+	in(t, everyLanguage, func(t *testing.T, lang language) {
+		db := postgres(t)
+		w := startWorker(db, lang, description{Separate: true, Handlers: oneNameTwice})
+		w.awaitLog("same name", "billing")
+		db.enqueue(message("orders", "a", insert))
+		db.await(1, "SELECT count(*) FROM effects")
+	})
+}
+
+func TestHandlerGetsTheMessagesTraceAndTheCallersContext(t *testing.T) {
+	const (
+		messageTrace = "4bf92f3577b34da6a3ce929d0e0e4736"
+		callerTrace  = "0af7651916cd43dd8448eb211c80319c"
+	)
+	in(t, everyLanguage, func(t *testing.T, lang language) {
+		db := postgres(t)
+		traced, plain := message("billing", "traced", reportContext), message("billing", "plain", reportContext)
+		traced.Headers = map[string]string{"traceparent": "00-" + messageTrace + "-00f067aa0ba902b7-01"}
+		w := startWorker(db, lang, description{CallerTrace: callerTrace, Handlers: []handler{{Name: "billing"}}})
+		db.enqueue(traced)
+		w.awaitEvents(1, "context traced")
+		db.enqueue(plain)
+		w.awaitEvents(1, "context plain")
+
+		first, second := w.events.linesWith("context traced")[0], w.events.linesWith("context plain")[0]
+		if !strings.Contains(first, messageTrace) {
+			t.Errorf("the message's trace is not continued: %s", first)
+		}
+		if strings.Contains(second, messageTrace) || strings.Contains(second, callerTrace) {
+			t.Errorf("a message without a trace joins another: %s", second)
+		}
+		for _, seen := range []string{first, second} {
+			if !strings.HasSuffix(seen, " caller") {
+				t.Errorf("the handler does not see the caller's context: %s", seen)
+			}
+		}
+	})
+}
+
+func TestRunningHandlersFinishOnSIGTERM(t *testing.T) {
+	in(t, everyLanguage, func(t *testing.T, lang language) {
+		db := postgres(t)
+		billing, mail := message("billing", "a", waitFor("end"), insert), message("mail", "a", waitFor("end"), insert)
+		db.enqueue(billing, mail)
+		w := startWorker(db, lang, description{DrainMS: 120_000, Handlers: []handler{{Name: "billing"}, {Name: "mail"}}})
+		w.awaitEvents(2, "started")
+		w.awaitReady()
+		w.terminate()
+		w.await("the stop begins", func() error {
+			return programs.Unless(w.hasReadiness(http.StatusOK) != nil, "the worker is ready")
+		})
+
+		w.open("end")
+		if code := w.exitCode(); code != 0 {
+			t.Errorf("exit code %d", code)
+		}
+		db.awaitCommitted(billing, mail)
+		w.awaitNoChildren()
+	})
+}

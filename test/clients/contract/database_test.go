@@ -1,0 +1,148 @@
+//go:build unix
+
+package contract
+
+import (
+	"database/sql"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+	_ "github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+// database is an outbox, with the table effects for the handlers.
+type database struct {
+	*sql.DB
+	t        *testing.T
+	url      string
+	prefix   string // of Postrider's tables
+	inserter outbox.Inserter[*sql.Tx]
+}
+
+// postgres returns a migrated database on the shared server.
+func postgres(t *testing.T) *database {
+	db := openPostgres(t, pgtest.Database(t))
+	db.migrate()
+	return db
+}
+
+func openPostgres(t *testing.T, url string) *database {
+	db := &database{must(sql.Open("pgx", url)), t, url, "postrider.", pgstore.SQL{}}
+	t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+func (db *database) migrate() {
+	db.t.Helper()
+	db.execute("CREATE TABLE effects (position SERIAL, handler varchar(20), k varchar(20), n int)")
+	env := programs.Environment(db.t, "POSTRIDER_DB="+db.url)
+	if code, stdout, stderr := programs.Run(db.t, env, binary(), "migrate", "up", "--shards=2"); code != 0 {
+		db.t.Fatalf("migrate up: exit code %d\n%s%s", code, stdout, stderr)
+	}
+}
+
+func (db *database) execute(statement string) {
+	db.t.Helper()
+	_, err := db.Exec(statement)
+	check(db.t, err)
+}
+
+func message(topic, key string, steps ...step) outbox.Message {
+	return numbered(topic, key, 0, steps...)
+}
+
+func numbered(topic, key string, n int, steps ...step) outbox.Message {
+	return outbox.Message{ID: uuid.New(), Topic: topic, Key: key, Payload: must(json.Marshal(payload{n, steps}))}
+}
+
+// messages returns count messages with different keys.
+func messages(count int, topic string, steps ...step) (all []outbox.Message) {
+	for key := range count {
+		all = append(all, message(topic, strconv.Itoa(key), steps...))
+	}
+	return all
+}
+
+func (db *database) enqueue(msgs ...outbox.Message) {
+	db.t.Helper()
+	tx, err := db.Begin()
+	check(db.t, err)
+	check(db.t, outbox.NewWriter(db.inserter).Enqueue(db.t.Context(), tx, msgs...))
+	check(db.t, tx.Commit())
+}
+
+// has returns an error unless a query returns the wanted value. In the query, @ is the prefix of
+// Postrider's tables.
+func (db *database) has(want any, query string) error {
+	var got string
+	if err := db.QueryRow(strings.ReplaceAll(query, "@", db.prefix)).Scan(&got); err != nil {
+		return fmt.Errorf("%s: %w", query, err)
+	}
+	return programs.Unless(got == fmt.Sprint(want), "%s: got %q, want %v", query, got, want)
+}
+
+func (db *database) await(want any, query string) {
+	db.t.Helper()
+	eventually(db.t, "the database", func() error { return db.has(want, query) })
+}
+
+// hasState returns an error unless the message is in that state. The message must have one route.
+func (db *database) hasState(m outbox.Message, want string) error {
+	var state, failure string
+	var attempts int
+	const query = "SELECT state, attempts, error FROM postrider.messages WHERE id = $1"
+	if err := db.QueryRow(query, m.ID).Scan(&state, &attempts, &failure); err != nil {
+		return err
+	}
+	return programs.Unless(state == want, "it is %s, with %d attempts and the error %q", state, attempts, failure)
+}
+
+func (db *database) awaitState(want string, msgs ...outbox.Message) {
+	db.t.Helper()
+	for _, m := range msgs {
+		what := fmt.Sprintf("message %s of %s is %s", m.Key, m.Topic, want)
+		eventually(db.t, what, func() error { return db.hasState(m, want) })
+	}
+}
+
+// expectError checks the error that operators see for a message.
+func (db *database) expectError(m outbox.Message, part string) {
+	db.t.Helper()
+	var text string
+	check(db.t, db.QueryRow("SELECT error FROM postrider.messages WHERE id = $1", m.ID).Scan(&text))
+	if !strings.Contains(text, part) {
+		db.t.Errorf("the message's error is %q, want %q in it", text, part)
+	}
+}
+
+// expectEffects checks how many effects a message has had.
+func (db *database) expectEffects(want int, msgs ...outbox.Message) {
+	db.t.Helper()
+	for _, m := range msgs {
+		check(db.t, db.has(want, fmt.Sprintf("SELECT count(*) FROM effects WHERE handler = '%s' AND k = '%s'", m.Topic, m.Key)))
+	}
+}
+
+// awaitCommitted waits until the messages are sent, and checks that each had one effect.
+func (db *database) awaitCommitted(msgs ...outbox.Message) {
+	db.t.Helper()
+	db.awaitState("sent", msgs...)
+	db.expectEffects(1, msgs...)
+}
+
+// expectEffectsInOrder checks that each handler has inserted 0, 1, 2, … for each key.
+func (db *database) expectEffectsInOrder() {
+	db.t.Helper()
+	check(db.t, db.has(0, `SELECT count(*) FROM (
+		SELECT n, row_number() OVER (PARTITION BY handler, k ORDER BY position) AS nth FROM effects
+	) AS e WHERE n + 1 <> nth`))
+}

@@ -1,0 +1,100 @@
+//go:build unix
+
+package contract
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// description sets up a worker. It arrives as JSON in the variable WORKER.
+type description struct {
+	Handlers []handler `json:"handlers"`
+	Pool     int       `json:"pool"`     // the size of the application's pool; 8
+	LeaseMS  int       `json:"lease_ms"` // 15 s
+	DrainMS  int       `json:"drain_ms"` // the product's default
+	// Separate makes one call for each handler, in the form that 0.4.0 has. The first gets the port.
+	Separate bool `json:"separate"`
+	// Wait asks the call to wait for its database. Go always waits.
+	Wait bool `json:"wait"`
+	// Pooler turns prepared statements off.
+	Pooler bool `json:"pooler"`
+	// RelayPool gives Go's relay a pool of its own, as a child always has.
+	RelayPool bool `json:"relay_pool"`
+	// CallerTrace is the id of a trace that is current when the worker is started.
+	CallerTrace string `json:"caller_trace"`
+	DatabaseURL string `json:"database_url"` // the URL of the scenario's database
+
+	// These are filled in when the worker starts.
+	Released bool   `json:"released"` // the package is that of 0.4.0
+	Binary   string `json:"binary"`
+	HTTP     string `json:"http"`
+	Gates    string `json:"gates"` // a folder with a file for each open gate
+}
+
+type handler struct {
+	Name        string `json:"name"`
+	Topic       string `json:"topic"`        // the name
+	Concurrency int    `json:"concurrency"`  // 1
+	TimeoutMS   int    `json:"timeout_ms"`   // none
+	MaxAttempts int    `json:"max_attempts"` // 10
+	RetryMS     int    `json:"retry_ms"`     // the time between attempts; 50 ms
+}
+
+func (d description) withDefaults() description {
+	d.Pool = cmp.Or(d.Pool, 8)
+	d.LeaseMS = cmp.Or(d.LeaseMS, 15_000)
+	d.Handlers = slices.Clone(d.Handlers)
+	for i := range d.Handlers {
+		h := &d.Handlers[i]
+		h.Topic = cmp.Or(h.Topic, h.Name)
+		h.Concurrency = cmp.Or(h.Concurrency, 1)
+		h.MaxAttempts = cmp.Or(h.MaxAttempts, 10)
+		h.RetryMS = cmp.Or(h.RetryMS, 50)
+	}
+	return d
+}
+
+// payload is what a message asks of its handler. A worker prints "started HANDLER KEY" before the
+// steps, and "ended HANDLER KEY" after them, also after an error.
+type payload struct {
+	N     int    `json:"n"`
+	Steps []step `json:"steps"`
+}
+
+type step struct {
+	Do  string `json:"do"`
+	Arg string `json:"arg"`
+}
+
+var (
+	// insert adds the handler's name, the key and N to the table effects.
+	insert = step{Do: "insert"}
+	// commit commits the handler's transaction, in the way that its driver offers.
+	commit = step{Do: "commit"}
+	// usePool runs a query on a second connection of the application's pool.
+	usePool = step{Do: "pool"}
+	// killProcess ends the worker with SIGKILL.
+	killProcess = step{Do: "kill"}
+	// reportContext prints "context KEY TRACE VALUE", and then changes the value. The caller of the
+	// worker has set it to "caller", in the language's kind of context.
+	reportContext = step{Do: "context"}
+)
+
+func fail(text string) step { return step{"fail", text} }
+
+func execute(statement string) step { return step{"execute", statement} }
+
+// waitFor waits until the test opens a gate, or the handler is cancelled.
+func waitFor(gate string) step { return step{"wait", gate} }
+
+// hangUntil waits until the test opens a gate, and ignores cancellation.
+func hangUntil(gate string) step { return step{"hang", gate} }
+
+// sleep ends early if the handler is cancelled.
+func sleep(d time.Duration) step { return step{"sleep", strconv.FormatInt(d.Milliseconds(), 10)} }
+
+// block stops the event loop, or holds Python's interpreter lock. Go has nothing like it.
+func block(d time.Duration) step { return step{"block", strconv.FormatInt(d.Milliseconds(), 10)} }

@@ -1,0 +1,88 @@
+//go:build unix
+
+package contract
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+
+	"github.com/postrider/postrider/test/internal/npm"
+	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/pyclient"
+)
+
+// language names a worker of testdata.
+type language string
+
+const (
+	golang  language = "go"
+	node    language = "node"
+	threads language = "threads"
+	asyncio language = "asyncio"
+	django  language = "django"
+)
+
+var (
+	everyLanguage = []language{golang, node, threads, asyncio, django}
+	// withChild are the languages whose relay is a child process.
+	withChild = []language{node, threads, asyncio, django}
+)
+
+// releasedSource is empty unless a release is under test.
+var releasedSource = os.Getenv("POSTRIDER_TEST_SOURCE")
+
+// buildDir holds what all scenarios share.
+var buildDir string
+
+func source() string { return cmp.Or(releasedSource, absolute("../../..")) }
+
+func binary() string {
+	return programs.Path(cmp.Or(os.Getenv("POSTRIDER_TEST_BINARY"), programs.Postrider))
+}
+
+func absolute(path string) string { return must(filepath.Abs(path)) }
+
+// command returns the command line of the language's worker, and its additional environment.
+func (l language) command(t *testing.T) (args, env []string) {
+	t.Helper()
+	switch l {
+	case golang:
+		path, err := buildGoWorker()
+		check(t, err)
+		return []string{path}, nil
+	case node:
+		project := npm.ProjectWith(t, "../../../clients/node/test", filepath.Join(source(), "clients", "node"))
+		return []string{must(exec.LookPath("node")), copyInto(t, project, "worker.mjs")}, nil
+	default:
+		env = []string{"PYTHONDONTWRITEBYTECODE="} // compiling the libraries at each start takes seconds
+		if releasedSource != "" {
+			env = []string{"PYTHONDONTWRITEBYTECODE=1", "PYTHONPATH=" + filepath.Join(releasedSource, "clients", "python", "src")}
+		}
+		project := t.TempDir()
+		copyInto(t, project, "common.py")
+		return []string{pyclient.Python(t), copyInto(t, project, "worker_"+string(l)+".py")}, env
+	}
+}
+
+// copyInto copies a file of testdata, and returns the path of the copy.
+func copyInto(t *testing.T, dir, name string) string {
+	path := filepath.Join(dir, name)
+	check(t, os.WriteFile(path, must(os.ReadFile(filepath.Join("testdata", name))), 0o600))
+	return path
+}
+
+var buildGoWorker = sync.OnceValues(func() (string, error) {
+	path := filepath.Join(buildDir, "goworker")
+	files := must(filepath.Glob(absolute("testdata/goworker/*.go")))
+	build := exec.Command("go", append([]string{"build", "-ldflags=-s", "-o", path}, files...)...)
+	build.Dir = filepath.Join(source(), "test") // its workspace resolves the imports
+	if output, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build the Go worker: %w\n%s", err, output)
+	}
+	return path, nil
+})

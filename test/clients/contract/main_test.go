@@ -1,0 +1,82 @@
+//go:build unix
+
+// Package contract tests what handlers promise in every language:
+//
+//  1. A message is sent exactly when its handler's whole transaction has committed.
+//  2. A worker makes progress, or says why not.
+//  3. An attempt is spent only on what the message causes.
+//  4. A worker leaves the application its connections, signals and context.
+//  5. One call and its child serve many handlers.
+//
+// Each scenario is written once, and has a subtest for each worker of testdata: go, node, threads,
+// asyncio and django. A worker is set up by a description, and each message lists the steps that its
+// handler takes. To run one language, and to give up early on what fails:
+//
+//	go test ./test/clients/contract -run '/node' -patience 20s
+//
+// Select Go with '/^go', because '/go' also matches django.
+//
+// To test a release, set POSTRIDER_TEST_SOURCE to its source tree and POSTRIDER_TEST_BINARY to its
+// binary, as absolute paths. The workers then make one call for each handler.
+package contract
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+var patience = flag.Duration("patience", programs.Patience, "how long a scenario waits for what must happen")
+
+// parallelScenarios is above the number of processors, because scenarios mostly wait for timeouts.
+const parallelScenarios = "10"
+
+func TestMain(m *testing.M) { os.Exit(run(m)) }
+
+func run(m *testing.M) int {
+	err := flag.Set("test.parallel", parallelScenarios) // the command line is parsed later, and wins
+	if err == nil {
+		buildDir, err = os.MkdirTemp("", "contract-")
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(buildDir)
+	return programs.Main(m, programs.Postrider)
+}
+
+// in runs a scenario in each of the languages.
+func in(t *testing.T, languages []language, scenario func(*testing.T, language)) {
+	testsize.Slow(t)
+	t.Parallel()
+	for _, lang := range languages {
+		t.Run(string(lang), func(t *testing.T) {
+			t.Parallel()
+			scenario(t, lang)
+		})
+	}
+}
+
+func eventually(t *testing.T, what string, condition func() error) {
+	t.Helper()
+	programs.Within(t, *patience, what, nil, condition)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}

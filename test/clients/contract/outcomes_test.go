@@ -1,0 +1,82 @@
+//go:build unix
+
+package contract
+
+import (
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+func TestCommitFollowedByAnErrorIsNotSent(t *testing.T) {
+	in(t, everyLanguage, func(t *testing.T, lang language) {
+		db := postgres(t)
+		half := message("billing", "half", insert, commit, fail("card declined"))
+		db.enqueue(half)
+		startWorker(db, lang, description{Handlers: []handler{{Name: "billing", MaxAttempts: 2}}})
+		db.await(1, "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
+		check(t, db.hasState(half, "failed"))
+		check(t, db.has(true, "SELECT count(*) <= 1 FROM effects"))
+	})
+}
+
+func TestFirstErrorIsLoggedAndRepeatsAreLimited(t *testing.T) {
+	const linesPerMinute = 10
+	in(t, everyLanguage, func(t *testing.T, lang language) {
+		db := postgres(t)
+		began := time.Now()
+		first := message("billing", "first", fail("card declined"))
+		db.enqueue(first)
+		w := startWorker(db, lang, description{Handlers: []handler{{Name: "billing", RetryMS: 600_000}}})
+		w.awaitLog("handler failed", "billing", first.ID.String())
+		w.awaitLog("card declined")
+
+		repeats := messages(4*linesPerMinute, "billing", fail("card declined"))
+		db.enqueue(repeats...)
+		db.await(1+len(repeats), "SELECT count(*) FROM @parked WHERE attempts = 1")
+		w.terminate() // to have the whole log
+		w.exitCode()
+		limit := linesPerMinute * (1 + int(time.Since(began).Minutes()))
+		if got := len(w.log.linesWith("handler failed")); got > limit {
+			t.Errorf("%d errors are logged, want at most %d", got, limit)
+		}
+	})
+}
+
+func TestIdleTransactionTimeoutSpendsAttempts(t *testing.T) {
+	const setting = "idle_in_transaction_session_timeout"
+	in(t, everyLanguage, func(t *testing.T, lang language) {
+		db := postgres(t)
+		slow := message("billing", "slow", sleep(1500*time.Millisecond), insert)
+		db.enqueue(slow)
+		db.execute(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET ` + setting + ` = 1000', current_database()); END $$`)
+		w := startWorker(db, lang, description{Handlers: []handler{{Name: "billing", MaxAttempts: 2}}})
+		db.awaitState("failed", slow)
+		db.expectError(slow, setting)
+		db.expectEffects(0, slow)
+		w.expectEvents(2, "started billing")
+	})
+}
+
+// While the process is blocked its child gives up the leases, and counts that as crashes.
+func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
+	const lease = time.Second
+	in(t, withChild, func(t *testing.T, lang language) {
+		db := postgres(t)
+		blocking := messages(4, "billing", block(2*lease), insert)
+		db.enqueue(blocking...)
+		w := startWorker(db, lang, description{LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
+			{Name: "billing", Concurrency: 4, MaxAttempts: 2},
+		}})
+		db.await(len(blocking), "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
+		w.await("the handlers return", func() error {
+			running := len(w.events.linesWith("started")) - len(w.events.linesWith("ended"))
+			return programs.Unless(running == 0, "%d are running", running)
+		})
+		db.await(0, busySessions)
+		db.await(0, "SELECT count(*) FROM @messages WHERE (state = 'sent') <> (key IN (SELECT k FROM effects))")
+		check(t, db.has(true, "SELECT count(*) > 0 FROM effects"))
+		db.expectEffectsInOrder()
+	})
+}

@@ -1,0 +1,169 @@
+"""What the three Python workers share. ../description_test.go says what the description and the steps mean."""
+
+import ctypes
+import json
+import logging
+import os
+import signal
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextvars import ContextVar, copy_context
+from datetime import timedelta
+from functools import partial
+from typing import Any
+
+import postrider
+
+DESCRIPTION = json.loads(os.environ["WORKER"])
+URL: str = DESCRIPTION["database_url"]
+MYSQL = URL.startswith("mysql")
+INSERT = "INSERT INTO effects (handler, k, n) VALUES (%s, %s, %s)"
+POLL_SECONDS = 0.05
+WAIT = {"wait_for_database": True} if DESCRIPTION["wait"] else {}
+
+value: ContextVar[str] = ContextVar("value", default="unset")
+
+
+def say(*words: object) -> None:
+    """Print an event with one write, so that threads do not mix their lines."""
+    os.write(1, (" ".join(map(str, words)).replace("\n", " ") + "\n").encode())
+
+
+@contextmanager
+def application() -> Iterator[None]:
+    """Set up logging and the caller's context, and report what the worker raises."""
+    logging.basicConfig(format="%(name)s: %(levelname)s: %(message)s")
+    logging.getLogger("psycopg").setLevel(logging.CRITICAL)  # the log must be the product's
+    value.set("caller")
+    if DESCRIPTION["caller_trace"]:
+        from opentelemetry import context, trace
+
+        span = trace.SpanContext(int(DESCRIPTION["caller_trace"], 16), 1, is_remote=False)
+        context.attach(trace.set_span_in_context(trace.NonRecordingSpan(span)))
+    try:
+        yield
+    except Exception as error:
+        say("raised", repr(error))
+        sys.exit(1)
+
+
+def handlers(handle: Callable[..., Any]) -> list[dict[str, Any]]:
+    """Describe each handler. They call handle(name, tx, message)."""
+    described = []
+    for h in DESCRIPTION["handlers"]:
+        delay = timedelta(milliseconds=h["retry_ms"])
+        described.append(
+            {
+                "name": h["name"],
+                "topics": [h["topic"]],
+                "handler": partial(handle, h["name"]),
+                "concurrency": h["concurrency"],
+                "timeout": timedelta(milliseconds=h["timeout_ms"]) or None,
+                "route": {"retry": {"max_attempts": h["max_attempts"], "initial": delay, "max": delay}},
+            }
+        )
+    return described
+
+
+def options(call: int = 0) -> dict[str, Any]:
+    """Return the options of a call. Only the first gets the port."""
+    return {
+        "binary": DESCRIPTION["binary"],
+        "shutdown_timeout": timedelta(milliseconds=DESCRIPTION["drain_ms"]) or None,
+        "settings": {"lease": f"{DESCRIPTION['lease_ms']}ms", "http": "off" if call else DESCRIPTION["http"]},
+    }
+
+
+def is_open(gate: str) -> bool:
+    return os.path.exists(os.path.join(DESCRIPTION["gates"], gate))
+
+
+def wait_until(condition: Callable[[], bool], *, cancellable: bool = True) -> None:
+    while not condition():
+        if cancellable and postrider.cancelled():
+            raise RuntimeError("cancelled")
+        time.sleep(POLL_SECONDS)
+
+
+def take_step(do: str, arg: str, message: postrider.Received) -> None:
+    """Take a step that needs no database."""
+    match do:
+        case "fail":
+            raise RuntimeError(arg)
+        case "wait" | "hang":
+            wait_until(lambda: is_open(arg), cancellable=do == "wait")
+        case "sleep":
+            end = time.monotonic() + int(arg) / 1000
+            wait_until(lambda: time.monotonic() >= end)
+        case "block":
+            ctypes.PyDLL(None).usleep(int(arg) * 1000)  # PyDLL keeps the interpreter lock
+        case "kill":
+            os.kill(os.getpid(), signal.SIGKILL)
+        case "context":
+            report_context(message, value.get())
+        case _:
+            raise ValueError(f"unknown step {do}")
+
+
+def report_context(message: postrider.Received, seen: str) -> None:
+    from opentelemetry import trace
+
+    say("context", message.key, f"{trace.get_current_span().get_span_context().trace_id:032x}", seen)
+    value.set("leaked")
+
+
+@contextmanager
+def steps(name: str, message: postrider.Received) -> Iterator[list[tuple[str, str]]]:
+    say("started", name, message.key)
+    try:
+        yield [(step["do"], step["arg"]) for step in message.json()["steps"]]
+    finally:
+        say("ended", name, message.key)
+
+
+def on_command(obey: Callable[[str], object]) -> None:
+    """Call obey in another thread for each line of stdin."""
+
+    def read() -> None:
+        # At its exit, Python would wait for the lock of the buffered sys.stdin.
+        for line in open(0, "rb", buffering=0, closefd=False):
+            command = line.decode().strip()
+            try:
+                obey(command)
+                say("done", command)
+            except Exception as error:
+                say("failed", command, repr(error))
+
+    threading.Thread(target=read, daemon=True).start()
+
+
+def obey_commands(connect: Callable[[], AbstractContextManager[Any]], query: Callable[[], object]) -> None:
+    held = ExitStack()
+
+    def obey(command: str) -> None:
+        if command == "query":
+            query()
+        elif command == "hold":
+            for _ in range(DESCRIPTION["pool"]):
+                held.enter_context(connect())
+        else:
+            held.close()
+
+    on_command(obey)
+
+
+def run_separately(calls: list[Callable[..., object]]) -> None:
+    """Run the first call in the main thread, where it gets the signals, and the others until it returns."""
+    stop = threading.Event()
+    others = [threading.Thread(target=copy_context().run, args=[partial(call, stop=stop)]) for call in calls[1:]]
+    for thread in others:
+        thread.start()
+    try:
+        calls[0]()
+    finally:
+        stop.set()
+        for thread in others:
+            thread.join()

@@ -1,0 +1,184 @@
+// The worker for Go. ../../description_test.go says what the description and the steps mean.
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"reflect"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/pgrelay"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider/tracing"
+)
+
+var description struct {
+	Handlers         []handler
+	Pool             int32
+	LeaseMS          int `json:"lease_ms"`
+	DrainMS          int `json:"drain_ms"`
+	Separate, Pooler bool
+	RelayPool        bool   `json:"relay_pool"`
+	CallerTrace      string `json:"caller_trace"`
+	DatabaseURL      string `json:"database_url"`
+	HTTP, Gates      string
+}
+
+type handler struct {
+	Name, Topic string
+	Concurrency int
+	TimeoutMS   int `json:"timeout_ms"`
+	MaxAttempts int `json:"max_attempts"`
+	RetryMS     int `json:"retry_ms"`
+}
+
+type valueKey struct{}
+
+func main() {
+	check(json.Unmarshal([]byte(os.Getenv("WORKER")), &description))
+	ctx, stop := signal.NotifyContext(callerContext(), syscall.SIGTERM)
+	defer stop()
+	pool := openPool()
+	go obeyCommands(pool)
+
+	relays := newRelays(pool)
+	listener, err := net.Listen("tcp", description.HTTP)
+	check(err)
+	http.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if err := errors.Join(ctx.Err(), readiness(relays)); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	go func() { check(http.Serve(listener, nil)) }()
+
+	results := make(chan error)
+	for _, r := range relays {
+		go func() { results <- r.Run(ctx) }()
+	}
+	for range relays {
+		check(<-results)
+	}
+}
+
+func check(err error) {
+	if err != nil {
+		fmt.Printf("raised %q\n", err)
+		os.Exit(1)
+	}
+}
+
+func milliseconds(n int) time.Duration { return time.Duration(n) * time.Millisecond }
+
+func callerContext() context.Context {
+	ctx := context.WithValue(context.Background(), valueKey{}, "caller")
+	if description.CallerTrace == "" {
+		return ctx
+	}
+	id, err := trace.TraceIDFromHex(description.CallerTrace)
+	check(err)
+	return trace.ContextWithSpanContext(ctx, trace.NewSpanContext(trace.SpanContextConfig{TraceID: id, SpanID: trace.SpanID{1}}))
+}
+
+func openPool() *pgxpool.Pool {
+	config, err := pgxpool.ParseConfig(description.DatabaseURL)
+	check(err)
+	config.MaxConns = description.Pool
+	if description.Pooler {
+		config.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec
+	}
+	pool, err := pgxpool.NewWithConfig(context.Background(), config)
+	check(err)
+	return pool
+}
+
+// newRelays returns one relay for all handlers, or one for each.
+func newRelays(pool *pgxpool.Pool) (relays []*relay.Relay) {
+	relayPool := pool
+	if description.RelayPool {
+		relayPool = openPool()
+	}
+	var groups [][]relay.Route
+	for i, h := range description.Handlers {
+		if i == 0 || description.Separate {
+			groups = append(groups, nil)
+		}
+		last := len(groups) - 1
+		groups[last] = append(groups[last], h.route(pool))
+	}
+	for _, routes := range groups {
+		config := relay.Config{Routes: routes, Lease: milliseconds(description.LeaseMS), Drain: milliseconds(description.DrainMS)}
+		r, err := pgrelay.New(relayPool, pgstore.DefaultSchema, config)
+		check(err)
+		relays = append(relays, r)
+	}
+	return relays
+}
+
+func (h handler) route(pool *pgxpool.Pool) relay.Route {
+	middleware := []inbox.Middleware{tracing.Process(tracing.Config{})}
+	if h.TimeoutMS > 0 {
+		middleware = append(middleware, inbox.Timeout(milliseconds(h.TimeoutMS)))
+	}
+	box := inbox.New(pgstore.Inbox{DB: pool}, h.Name, inbox.Options{})
+	return relay.Route{
+		Name:        h.Name,
+		Topics:      []string{h.Topic},
+		Publisher:   box.Publisher(takeSteps(h.Name, pool), middleware...),
+		Concurrency: h.Concurrency,
+		Retry:       relay.RetryPolicy{MaxAttempts: h.MaxAttempts, Initial: milliseconds(h.RetryMS), Max: milliseconds(h.RetryMS)},
+	}
+}
+
+func readiness(relays []*relay.Relay) error {
+	for _, r := range relays {
+		for _, route := range r.Stats().Routes {
+			stalled := reflect.ValueOf(route).FieldByName("Stalled") // this must also compile with 0.4.0
+			isStalled := stalled.IsValid() && !stalled.IsZero()
+			if isStalled || route.BreakerOpen || len(route.ShardsFailing) > 0 || !route.Begun {
+				return fmt.Errorf("%+v", route)
+			}
+		}
+	}
+	return nil
+}
+
+func obeyCommands(pool *pgxpool.Pool) {
+	ctx := context.Background()
+	var held []*pgxpool.Conn
+	for commands := bufio.NewScanner(os.Stdin); commands.Scan(); {
+		var err error
+		switch commands.Text() {
+		case "query":
+			_, err = pool.Exec(ctx, "SELECT 1")
+		case "hold":
+			for range description.Pool {
+				conn, err := pool.Acquire(ctx)
+				check(err)
+				held = append(held, conn)
+			}
+		case "release":
+			for _, conn := range held {
+				conn.Release()
+			}
+		}
+		if err != nil {
+			fmt.Printf("failed %s %q\n", commands.Text(), err)
+		} else {
+			fmt.Println("done", commands.Text())
+		}
+	}
+}

@@ -1,0 +1,105 @@
+// The worker for Node.js. ../description_test.go says what the description and the steps mean.
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { transaction, work } from 'postrider';
+
+const description = JSON.parse(process.env.WORKER);
+const databaseUrl = description.database_url;
+const mysql = databaseUrl.startsWith('mysql');
+const pool = mysql
+  ? (await import('mysql2/promise')).createPool({ uri: databaseUrl, connectionLimit: description.pool })
+  : new (await import('pg')).Pool({ connectionString: databaseUrl, max: description.pool }).on('error', () => {});
+const insert = `INSERT INTO effects (handler, k, n) VALUES (${mysql ? '?, ?, ?' : '$1, $2, $3'})`;
+const value = new AsyncLocalStorage();
+const otel = description.caller_trace ? await import('@opentelemetry/api') : undefined;
+
+async function waitFor(gate, signal) {
+  while (!existsSync(join(description.gates, gate))) await sleep(50, undefined, { signal });
+}
+
+async function handle(name, tx, message, signal) {
+  const { n, steps } = JSON.parse(Buffer.from(message.payload).toString());
+  const actions = {
+    insert: () => tx.query(insert, [name, message.key, n]),
+    execute: (statement) => tx.query(statement),
+    commit: () => tx.query('COMMIT'),
+    pool: () => pool.query('SELECT 1'),
+    fail: (text) => Promise.reject(new Error(text)),
+    wait: (gate) => waitFor(gate, signal),
+    hang: (gate) => waitFor(gate),
+    sleep: (ms) => sleep(Number(ms), undefined, { signal }),
+    block: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(ms)),
+    kill: () => process.kill(process.pid, 'SIGKILL'),
+    context() {
+      console.log('context', message.key, otel.trace.getActiveSpan()?.spanContext().traceId, value.getStore());
+      value.enterWith('leaked');
+    },
+  };
+  console.log('started', name, message.key);
+  try {
+    for (const step of steps) await actions[step.do](step.arg);
+  } finally {
+    console.log('ended', name, message.key);
+  }
+}
+
+async function obeyCommands() {
+  let held = [];
+  for await (const command of createInterface({ input: process.stdin })) {
+    try {
+      if (command === 'query') await pool.query('SELECT 1');
+      if (command === 'hold') held = await Promise.all(Array.from({ length: description.pool }, () => pool.connect()));
+      if (command === 'release') held.forEach((connection) => connection.release());
+      console.log('done', command);
+    } catch (error) {
+      console.log('failed', command, error.message);
+    }
+  }
+}
+
+const handlers = description.handlers.map((h) => ({
+  name: h.name,
+  topics: [h.topic],
+  concurrency: h.concurrency,
+  timeoutSeconds: h.timeout_ms / 1000 || undefined,
+  route: { retry: { max_attempts: h.max_attempts, initial: `${h.retry_ms}ms`, max: `${h.retry_ms}ms` } },
+  handler: (tx, message, { signal }) => handle(h.name, tx, message, signal),
+}));
+
+function options(http) {
+  return {
+    databaseUrl,
+    ...(!description.released && { pool }),
+    binary: description.binary,
+    drainSeconds: description.drain_ms / 1000 || undefined,
+    settings: { lease: `${description.lease_ms}ms`, http },
+    ...(description.wait && { waitForDatabase: true }),
+  };
+}
+
+async function run() {
+  const separately = (handler, i) =>
+    work({ ...options(i === 0 ? description.http : 'off'), ...handler, transaction: (run) => transaction(pool, run) });
+  const calls = description.separate ? handlers.map(separately) : [work({ ...options(description.http), handlers })];
+  const workers = await Promise.all(calls);
+  await Promise.all(workers.map((worker) => worker.done));
+}
+
+async function runInCallersTrace() {
+  const { AsyncLocalStorageContextManager } = await import('@opentelemetry/context-async-hooks');
+  otel.context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  const span = { traceId: description.caller_trace, spanId: 'b7ad6b7169203331', traceFlags: 1 };
+  await otel.context.with(otel.trace.setSpanContext(otel.context.active(), span), run);
+}
+
+// The application has no listener for SIGTERM, so the package ends the process after the stop.
+void obeyCommands();
+try {
+  await value.run('caller', otel ? runInCallersTrace : run);
+} catch (error) {
+  console.log('raised', error.message);
+  process.exit(1);
+}

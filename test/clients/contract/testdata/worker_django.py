@@ -1,0 +1,92 @@
+"""The worker for Django: `postrider_work`, with Django's pool on PostgreSQL."""
+
+import threading
+from functools import partial
+from typing import Any
+from urllib.parse import unquote, urlsplit
+
+import common
+import django
+from common import DESCRIPTION, MYSQL
+from django.conf import settings
+from django.core.management import call_command
+from django.db import connection, transaction
+from django.utils import timezone, translation
+
+import postrider
+
+
+def database() -> dict[str, Any]:
+    url = urlsplit(common.URL)
+    return {
+        "ENGINE": "django.db.backends." + ("mysql" if MYSQL else "postgresql"),
+        "NAME": url.path[1:],
+        "USER": url.username,
+        "PASSWORD": unquote(url.password or ""),
+        "HOST": url.hostname,
+        "PORT": url.port,
+        "OPTIONS": {} if MYSQL else {"sslmode": "disable", "pool": {"min_size": 0, "max_size": DESCRIPTION["pool"]}},
+    }
+
+
+def execute(*statement: object) -> None:
+    with connection.cursor() as cursor:
+        cursor.execute(*statement)
+
+
+def query() -> None:
+    """Do what a request does."""
+    try:
+        execute("SELECT 1")
+    finally:
+        connection.close()
+
+
+def report_context(message: postrider.Received) -> None:
+    """Django keeps its language and time zone outside the context of sync code."""
+    active = (translation.get_language(), timezone.get_current_timezone_name())
+    common.report_context(message, common.value.get() if active == ("en-us", "UTC") else "/".join(active))
+    translation.activate("de")
+    timezone.activate("Europe/Berlin")
+
+
+def handle(name: str, _tx: object, message: postrider.Received) -> None:
+    with common.steps(name, message) as steps:
+        for do, arg in steps:
+            match do:
+                case "insert":
+                    execute(common.INSERT, (name, message.key, message.json()["n"]))
+                case "execute":
+                    execute(arg)
+                case "commit":
+                    transaction.commit()
+                case "pool":
+                    with connection.pool.connection() as second:
+                        second.execute("SELECT 1")
+                case "context":
+                    report_context(message)
+                case _:
+                    common.take_step(do, arg, message)
+
+
+def work(workers: dict[str, dict[str, Any]], stop: threading.Event | None = None) -> None:
+    """Run the command, which imports each dict by its dotted path."""
+    for name, worker in workers.items():
+        globals()[name] = worker | ({"stop": stop} if stop else {})
+    flags = ["--wait"] if DESCRIPTION["wait"] else []
+    call_command("postrider_work", *(f"__main__.{name}" for name in workers), *flags)
+
+
+with common.application():
+    if MYSQL:
+        import pymysql
+
+        pymysql.install_as_MySQLdb()
+    settings.configure(INSTALLED_APPS=["postrider.django"], DATABASES={"default": database()}, TIME_ZONE="UTC")
+    django.setup()
+    common.obey_commands(lambda: connection.pool.connection(), query)
+    handlers = list(enumerate(common.handlers(handle)))
+    if DESCRIPTION["separate"]:
+        common.run_separately([partial(work, {f"WORKER_{i}": h | common.options(i)}) for i, h in handlers])
+    else:
+        work({f"WORKER_{i}": h | common.options() for i, h in handlers})

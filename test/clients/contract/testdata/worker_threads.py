@@ -1,0 +1,56 @@
+"""The worker for Python with threads: psycopg's pool, or SQLAlchemy on MariaDB."""
+
+from functools import partial
+from typing import Any
+
+import common
+from common import DESCRIPTION, MYSQL, URL
+
+import postrider
+
+if MYSQL:
+    from sqlalchemy import create_engine
+
+    engine = create_engine(URL.replace("mysql", "mysql+pymysql", 1).partition("?")[0], pool_size=DESCRIPTION["pool"])
+    transaction = engine.begin
+else:
+    from psycopg_pool import ConnectionPool
+
+    unprepared = {"prepare_threshold": None} if DESCRIPTION["pooler"] else {}
+    pool = ConnectionPool(URL, min_size=0, max_size=DESCRIPTION["pool"], kwargs=unprepared, open=True)
+    transaction = pool.connection
+
+
+def execute(tx: Any, *statement: object) -> None:
+    (tx.exec_driver_sql if MYSQL else tx.execute)(*statement)
+
+
+def query() -> None:
+    with transaction() as connection:
+        execute(connection, "SELECT 1")
+
+
+def handle(name: str, tx: Any, message: postrider.Received) -> None:
+    with common.steps(name, message) as steps:
+        for do, arg in steps:
+            match do:
+                case "insert":
+                    execute(tx, common.INSERT, (name, message.key, message.json()["n"]))
+                case "execute":
+                    execute(tx, arg)
+                case "commit":
+                    tx.commit()
+                case "pool":
+                    query()
+                case _:
+                    common.take_step(do, arg, message)
+
+
+with common.application():
+    common.obey_commands(transaction, query)
+    work = partial(postrider.work, database_url=URL, transaction=transaction, **common.WAIT)
+    handlers = common.handlers(handle)
+    if DESCRIPTION["separate"]:
+        common.run_separately([partial(work, **handler, **common.options(i)) for i, handler in enumerate(handlers)])
+    else:
+        work(*handlers, **common.options())
