@@ -1,26 +1,30 @@
 """One transaction of a worker: inbox record, handler, commit, and the outcome for the relay."""
 
 import asyncio
-import traceback
+import threading
+import time
 from collections.abc import Callable, Iterator
-from contextlib import AsyncExitStack, ExitStack, contextmanager
+from contextlib import AsyncExitStack, ExitStack, contextmanager, suppress
 from contextvars import ContextVar
-from datetime import timedelta
+from enum import Enum, auto
 from typing import Any
 
-from . import _mysql, _sql
+from . import _mysql, _outcome, _sql
 from ._drivers import Driver, NoTransactionError, call, call_async, driver_of, is_instance
-from ._errors import PermanentError, Snooze, UnavailableError, WorkerError
+from ._errors import WorkerError
+from ._failure_log import FailureLog
+from ._loans import Loan, loan_of
 from ._message import continue_trace
+from ._options import Handler
 from ._outage import is_outage
 from ._relay import Call, Relay, log
 
-_MAX_ERROR_LENGTH = 2000
 _MAX_RECONNECTS = 2
-_MAX_SNOOZE = timedelta(days=3650)
-_HELD = "another transaction holds its inbox record; if its process is frozen, resume or stop it"
 _HOOK_FAILED = "worker %s: message %s is committed, but an on_commit function failed and will not be retried"
+_HOOK_HANGS = "the message is committed, but an on_commit function has not returned and was abandoned"
+_ABANDONED = "the handler did not return after its cancellation and was abandoned"
 _ENDED = "the handler has ended the transaction, or has swallowed a database error"
+_UNFINISHED = "the handler returned while one of its queries was still running: await every task that uses tx"
 
 _current: ContextVar[Call | None] = ContextVar("postrider_call", default=None)
 _connections_in_use: dict[int, "Attempt"] = {}
@@ -32,39 +36,49 @@ def cancelled() -> bool:
     return current is not None and current.cancelled
 
 
-class _Held(Exception):
-    pass
+class State(Enum):
+    WAITING = auto()  # for a connection and the inbox record
+    RUNNING = auto()  # the handler, or its on_commit functions
+    ENDING = auto()  # the commit or rollback, which nothing interrupts
+    ABANDONED = auto()
 
 
 class Attempt:
     """Unlike `once`, this owns the whole transaction, so it never rolls back to a savepoint."""
 
-    def __init__(self, relay: Relay, call: Call, transaction: Callable[[], Any], handler: Callable[..., Any]) -> None:
-        self.relay, self.call, self.transaction, self.handler = relay, call, transaction, handler
-        self.name, self.schema = relay.config["name"], relay.config["settings"].get("schema") or "postrider"
+    def __init__(
+        self, relay: Relay, call: Call, transaction: Callable[[], Any], handler: Handler, failures: FailureLog
+    ) -> None:
+        self.relay = relay
+        self.call = call
+        self.transaction = transaction
+        self.handler = handler
+        self.failures = failures
+        self.schema = relay.config.schema
+        self.lock = threading.Lock()  # guards changes of the state
+        self.state = State.WAITING
         self.error: BaseException | None = None
-        self.handler_started = False
         self.reconnects = 0
+        self.started_at = 0.0
+        self.is_committed = False  # known only for Django, whose on_commit functions run afterwards
+        self.loan: Loan | None = None
+        self.stack: Any = None  # ends the transaction, and returns the connection
+        self.seized_stack: Any = None
 
     def run(self) -> None:
-        committed: list[bool] = []
+        message = self.call.message
         try:
-            with ExitStack() as stack, self.keeping_error():
-                manager = self.transaction()
-                tx = stack.enter_context(manager)
-                if is_instance(manager, "django.db.transaction", "Atomic"):  # which yields nothing
-                    from django.db.transaction import get_connection
-
-                    tx = get_connection(manager.using)
-                    tx.on_commit(lambda: committed.append(True))  # runs before those of the handler
-                driver = stack.enter_context(self.exclusive(driver_of(tx, is_async=False)))
+            with ExitStack() as hooks, ExitStack() as self.stack, self.keeping_error():
+                tx = _enter(self.stack, self.transaction())
+                driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=False)))
                 if not driver.is_open():
-                    stack.enter_context(driver.block())
+                    self.stack.enter_context(driver.block())
                     if not driver.is_open():
                         raise driver.refusal()
-                if self.is_new(driver.run(_sql.try_record(self.name, self.call.message, self.schema))):
+                driver.on_commit(lambda: self.begin_hooks(hooks, driver))  # runs before those of the handler
+                if self.is_new(driver.run(_sql.try_record(self.handler.name, message, self.schema))):
                     with self.handling(driver):
-                        call(self.handler, tx, self.call.message)
+                        call(self.handler.function, tx, message)
                     if not driver.is_known_intact():
                         if not driver.is_open() or driver.run(self.is_lost()) != "false":
                             raise RuntimeError(_ENDED)
@@ -72,24 +86,26 @@ class Attempt:
                     if driver.needs_commit():
                         tx.commit()
         except BaseException as error:
-            if committed:
-                log.exception(_HOOK_FAILED, self.name, self.call.message.id)
+            if self.is_committed:
+                log.exception(_HOOK_FAILED, self.handler.name, message.id)
             else:
                 self.error = self.error or error
 
     async def run_async(self) -> None:
+        message = self.call.message
         try:
-            async with AsyncExitStack() as stack:
+            async with AsyncExitStack() as self.stack:
                 with self.keeping_error():
-                    tx = await stack.enter_async_context(self.transaction())
-                    driver = stack.enter_context(self.exclusive(driver_of(tx, is_async=True)))
+                    tx = await self.stack.enter_async_context(self.transaction())
+                    driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=True)))
                     if not await driver.is_open():
-                        await stack.enter_async_context(driver.block())
+                        await self.stack.enter_async_context(driver.block())
                         if not await driver.is_open():
                             raise driver.refusal()
-                    if self.is_new(await driver.run(_sql.try_record(self.name, self.call.message, self.schema))):
-                        with self.handling(driver, asyncio.current_task()):
-                            await call_async(self.handler, tx, self.call.message)
+                    if self.is_new(await driver.run(_sql.try_record(self.handler.name, message, self.schema))):
+                        with self.handling(driver):
+                            await call_async(self.handler.function, tx, message)
+                            await asyncio.sleep(0)  # a task that the handler did not await starts its query now
                         if not driver.is_known_intact():
                             if not await driver.is_open() or await driver.run(self.is_lost()) != "false":
                                 raise RuntimeError(_ENDED)
@@ -121,17 +137,40 @@ class Attempt:
             del _connections_in_use[key]
 
     @contextmanager
-    def handling(self, driver: Driver, task: asyncio.Task[Any] | None = None) -> Iterator[None]:
-        self.check_cancelled()
-        self.handler_started = True
-        self.call.interrupt = task.cancel if task else None  # never during a commit or rollback
+    def handling(self, driver: Driver) -> Iterator[None]:
         token = _current.set(self.call)
         try:
-            with driver.forbid_commit(), continue_trace(self.call.message.headers):
+            with driver.forbid_commit(), continue_trace(self.call.message.headers), self.running(driver) as loan:
+                self.call.begin(has_timeout=self.handler.timeout_ms is not None)
                 yield
+                if loan.is_busy():
+                    loan.revoke()  # or its next query would run in the transaction of the connection's next user
+                    raise RuntimeError(_UNFINISHED)
         finally:
-            self.call.interrupt = None
             _current.reset(token)
+        self.check_cancelled()
+
+    def begin_hooks(self, hooks: ExitStack, driver: Driver) -> None:
+        self.is_committed = True
+        hooks.enter_context(self.running(driver))
+
+    @contextmanager
+    def running(self, driver: Driver) -> Iterator[Loan]:
+        """Run code of the application, which can be abandoned."""
+        loan = loan_of(driver)
+        try:
+            with self.lock:
+                if not self.is_committed:
+                    self.check_cancelled()
+                self.state = State.RUNNING
+                self.loan = loan
+                self.started_at = time.monotonic()
+            yield loan
+        finally:
+            with self.lock:
+                if self.state is State.RUNNING:
+                    self.state = State.ENDING
+            loan.end()
 
     def check_cancelled(self) -> None:
         if self.call.cancelled:
@@ -139,45 +178,116 @@ class Attempt:
 
     def is_new(self, recorded: str) -> bool:
         if recorded == "held":
-            raise _Held
+            raise _outcome.Held
         return recorded == "true"
 
     def is_lost(self) -> _sql.Statement:
-        return _sql.is_lost(_sql.record(self.name, self.call.message, self.schema), _mysql.release_mark)
+        return _sql.is_lost(_sql.record(self.handler.name, self.call.message, self.schema), _mysql.release_mark)
+
+    def is_waiting(self) -> bool:
+        with self.lock:
+            return self.state is State.WAITING
 
     def reconnect(self) -> bool:
         """Prepare another run if the connection was stale, as idle ones are after an outage."""
-        if self.handler_started or self.reconnects == _MAX_RECONNECTS or not is_outage(self.error):
+        if not self.is_waiting() or self.reconnects == _MAX_RECONNECTS or not is_outage(self.error):
             return False
         self.error = None
         self.reconnects += 1
         return True
 
-    def report(self) -> None:
-        self.call.finish({"outcome": "ok"} if self.error is None else self.failure(self.error))
+    def seize(self, abandoned: set["Attempt"]) -> bool:
+        """Revoke a running handler's connection, and add the attempt to `abandoned`. Return whether that worked."""
+        with self.lock:
+            if self.state is not State.RUNNING or self.loan is None:
+                return False
+            if not self.loan.can_revoke() and not self.call.is_terminated:
+                return False  # the handler's later statements could commit
+            self.state = State.ABANDONED
+            abandoned.add(self)
+            self.loan.revoke()
+            if self.loan.can_exit_elsewhere:
+                self.seized_stack = self.stack.pop_all()
+            return True
 
-    def failure(self, error: BaseException) -> dict[str, object]:
-        while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:  # as from a TaskGroup
-            error = error.exceptions[0]
+    def return_connection(self) -> None:
+        """Give the seized connection back to its pool, as broken."""
+        with suppress(Exception):
+            if self.loan and self.loan.is_revoked:
+                self.loan.discard()
+        with suppress(Exception):  # the rollback fails
+            if self.seized_stack:
+                with self.seized_stack:
+                    raise RuntimeError(_ABANDONED)
+
+    async def return_connection_async(self) -> None:
+        with suppress(Exception):
+            if self.loan and self.loan.is_revoked:
+                await self.loan.discard_async()
+        with suppress(Exception):
+            if self.seized_stack:
+                async with self.seized_stack:
+                    raise RuntimeError(_ABANDONED)
+
+    def end_session(self) -> None:
+        """End the seized session from another one. A server notices a closed socket only between statements."""
+        if self.may_have_session():
+            with self.logging_survivor(), ExitStack() as stack:
+                driver_of(_enter(stack, self.transaction()), is_async=False).run(self.termination())
+
+    async def end_session_async(self) -> None:
+        if self.may_have_session():
+            with self.logging_survivor():
+                async with self.transaction() as tx:
+                    await driver_of(tx, is_async=True).run(self.termination())
+
+    def may_have_session(self) -> bool:
+        return not self.call.is_terminated and not self.is_committed
+
+    def termination(self) -> _sql.Statement:
+        age = time.monotonic() - self.started_at
+        session = self.loan.mysql_session if self.loan else None
+        return _sql.end_session(self.handler.name, self.call.message, self.schema, age, session)
+
+    @contextmanager
+    def logging_survivor(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:
+            text = "worker %s: cannot end the session of an abandoned handler, so its statement may still run: %s"
+            log.warning(text, self.handler.name, error)
+
+    def report_abandoned(self, stack: str) -> None:
+        self.failures.write(self.call.message.id, _HOOK_HANGS if self.is_committed else _ABANDONED, stack=stack)
+        self.call.finish(_outcome.OK if self.is_committed else {"outcome": "error", "error": _ABANDONED})
+
+    def report(self) -> None:
+        self.call.finish(_outcome.OK if self.error is None else self.failure(_outcome.unwrap(self.error)))
+
+    def failure(self, error: BaseException) -> _outcome.Result:
+        handler_started = not self.is_waiting()
         if self.call.cancelled:
-            return {"outcome": "error", "error": "the handler was cancelled"}
-        if isinstance(error, _Held):
-            return {"outcome": "held", "error": _HELD}
-        if isinstance(error, Snooze):
-            delay = min(max(error.delay, timedelta(0)), _MAX_SNOOZE) // timedelta(milliseconds=1)
-            return {"outcome": "snooze", "delay_ms": delay, "error": str(error)[:_MAX_ERROR_LENGTH]}
-        if not self.handler_started and isinstance(error, TypeError | NoTransactionError):
-            fatal = WorkerError(f"worker {self.name}: cannot use the argument `transaction`: {error}")
+            if handler_started and self.has_timed_out():
+                self.failures.write(self.call.message.id, "the handler took longer than its timeout", error)
+            return _outcome.CANCELLED
+        if not handler_started and isinstance(error, TypeError | NoTransactionError):
+            fatal = WorkerError(f"worker {self.handler.name}: cannot use the argument `transaction`: {error}")
             fatal.__cause__ = error
             self.relay.stop(fatal)
-        if not self.handler_started or isinstance(error, UnavailableError):
-            outcome = "unavailable"  # the relay logs this
-        elif isinstance(error, PermanentError):
-            outcome = "permanent"
-        else:
-            outcome = "disconnected" if is_outage(error) else "error"
-            log.error("worker %s: the handler failed for message %s", self.name, self.call.message.id, exc_info=error)
-        if is_instance(error, "sqlalchemy.exc", "StatementError"):  # its text includes the statement's parameters
-            error = getattr(error, "orig", None) or error
-        text = "".join(traceback.format_exception_only(error)).strip().removeprefix("postrider._errors.")
-        return {"outcome": outcome, "error": text[:_MAX_ERROR_LENGTH]}
+        result = _outcome.result_of(error, handler_started=handler_started)
+        if result["outcome"] in ("error", "disconnected"):  # the relay logs the others
+            self.failures.write(self.call.message.id, result["error"], error)
+        return result
+
+    def has_timed_out(self) -> bool:
+        elapsed_ms = (time.monotonic() - self.started_at) * 1000
+        return self.handler.timeout_ms is not None and elapsed_ms >= self.handler.timeout_ms
+
+
+def _enter(stack: ExitStack, manager: Any) -> Any:
+    tx = stack.enter_context(manager)
+    if is_instance(manager, "django.db.transaction", "Atomic"):  # which yields nothing
+        from django.db.transaction import get_connection
+
+        return get_connection(manager.using)
+    return tx

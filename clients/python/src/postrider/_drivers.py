@@ -10,7 +10,7 @@ perhaps nobody commits.
 import inspect
 import sys
 from collections.abc import Awaitable, Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from functools import partial
 from typing import Any, Protocol
 
@@ -21,6 +21,14 @@ from ._sql import Statement
 _MYSQL = ("mysql", "mariadb")
 _INTRANS, _INERROR = 2, 3  # libpq's PGTransactionStatusType
 _NO_COMMIT = "a handler must not commit, because its changes must commit together with the inbox record"
+_NO_CLOSE = (
+    "a handler runs in a transaction, so it must not close its connection: remove close_old_connections() or close(). "
+    "The worker replaces old connections itself. Code that needs no transaction can run in transaction.on_commit"
+)
+_NO_DURABLE = (
+    "a handler already runs in a transaction, which commits when it returns: remove durable=True, "
+    "or run that code after the commit with transaction.on_commit"
+)
 _ROLLED_BACK = "the server has rolled this transaction back, as after a deadlock: roll back, and repeat all of it"
 
 
@@ -80,8 +88,25 @@ class Driver:
         """Whether no `with` block is known to commit the open transaction."""
         return False
 
+    def on_commit(self, function: Callable[[], None]) -> None:
+        """Call the function after the commit, if the application's code can run there too."""
+
     def refusal(self, what: str = "this") -> NoTransactionError:
         return NoTransactionError(f"no transaction is open: call {what} inside {self.advice}")
+
+
+@contextmanager
+def override(target: object, name: str, replacement: Callable[..., object]) -> Iterator[None]:
+    """Replace a method of one object."""
+    attributes = vars(target)
+    previous = attributes.get(name)
+    attributes[name] = replacement
+    try:
+        yield
+    finally:
+        del attributes[name]
+        if previous:
+            attributes[name] = previous
 
 
 @contextmanager
@@ -89,16 +114,10 @@ def _without_commit(*targets: object) -> Iterator[None]:
     def refuse() -> None:
         raise RuntimeError(f"{_NO_COMMIT}: remove commit(), or use a Session's flush()")
 
-    overrides = [(vars(target), vars(target).get("commit")) for target in targets]
-    for attributes, _ in overrides:
-        attributes["commit"] = refuse
-    try:
+    with ExitStack() as stack:
+        for target in targets:
+            stack.enter_context(override(target, "commit", refuse))
         yield
-    finally:
-        for attributes, previous in overrides:
-            del attributes["commit"]
-            if previous:
-                attributes["commit"] = previous
 
 
 def check_database(kind: str) -> None:
@@ -360,6 +379,23 @@ class Django(Driver):
         from django.db.transaction import atomic
 
         return atomic(using=self.tx.alias)
+
+    @contextmanager
+    def forbid_commit(self) -> Iterator[None]:
+        # atomic refuses commit(). This explains the other ways in which code expects to have no transaction.
+        def refuse_close() -> None:
+            raise RuntimeError(_NO_CLOSE)
+
+        try:
+            with override(self.tx, "close", refuse_close):
+                yield
+        except RuntimeError as error:
+            if str(error).startswith("A durable atomic block cannot be nested"):  # it has no class of its own
+                raise RuntimeError(_NO_DURABLE) from error
+            raise
+
+    def on_commit(self, function: Callable[[], None]) -> None:
+        self.tx.on_commit(function)
 
     def is_known_intact(self) -> bool:
         return bool(

@@ -9,7 +9,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
-from typing import Any
+from typing import Any, NamedTuple
 from uuid import UUID
 from zlib import crc32
 
@@ -19,7 +19,9 @@ Execute = Callable[[str, tuple[object, ...]], Any]
 _KEY_BUCKETS, _INBOX_BUCKETS = 16384, 4096
 _MAX_BYTES = {"topic": 255, "key": 1024, "type": 255, "content_type": 255}
 _DUPLICATE, _DEADLOCK, _NO_SAVEPOINT, _MARIADB_CHECK_FAILED = 1062, 1213, 1305, 4025
+_NO_SUCH_SESSION = 1094
 LOCK_TIMEOUT = 1205
+IDLE_TIMEOUT = 4031  # ER_CLIENT_INTERACTION_TIMEOUT, since MySQL 8.0.24
 
 # These roll the whole transaction back. 1020 is a conflict under MariaDB's innodb_snapshot_isolation.
 ROLLBACKS = {_DEADLOCK, 1020}
@@ -110,6 +112,24 @@ def release_mark(execute: Execute) -> str:
     """Fail if the transaction of try_record has ended."""
     execute("RELEASE SAVEPOINT postrider_handler", ())
     return "false"
+
+
+class Session(NamedTuple):
+    id: int
+    client_port: int | None  # None on a Unix socket
+
+
+def end_session(session: Session | None, execute: Execute) -> None:
+    if session is None:
+        return
+    # After a failover or restart the id belongs to another session, so the client's port must match too.
+    host = "localhost" if session.client_port is None else f"%:{session.client_port}"
+    if execute("SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = %s AND HOST LIKE %s", (session.id, host)):
+        try:
+            execute(f"KILL {session.id:d}", ())
+        except Exception as error:
+            if code(error) != _NO_SUCH_SESSION:
+                raise
 
 
 def _insert_record(consumer: str, id: UUID, execute: Execute) -> str:

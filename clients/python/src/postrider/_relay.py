@@ -14,12 +14,14 @@ from uuid import UUID
 from . import _binary
 from ._errors import WorkerError
 from ._message import Received
+from ._options import Config
 
 log = logging.getLogger("postrider")
 
 _PROTOCOL = 1
 _MIN_BACKOFF, _MAX_BACKOFF = 0.1, 10.0
 _EXIT_SECONDS = 60  # how long a stopping child may take beyond the handlers' time
+_ABANDON_SECONDS = 1.0  # how long a cancelled handler has to return
 _TERMINATED = (-2, -9, -15)  # by SIGINT, SIGKILL or SIGTERM
 _LEVELS = {"debug": logging.DEBUG, "info": logging.INFO, "warn": logging.WARNING}
 
@@ -32,6 +34,7 @@ class Child:
         self.stdin, self.stdout = cast(IO[bytes], self.process.stdin), cast(IO[bytes], self.process.stdout)
         self.calls: dict[int, Call] = {}
         self.started = False
+        self.has_progress = False  # the protocol's feature
         self.lock = threading.Lock()
 
     def send(self, **event: object) -> None:
@@ -39,6 +42,12 @@ class Child:
         with self.lock, suppress(OSError, ValueError):  # the reader notices that the child is gone
             self.stdin.write(line)
             self.stdin.flush()
+
+    def pong(self) -> None:
+        if self.has_progress:
+            self.send(type="pong", waiting=[call.number for call in self.calls.copy().values() if not call.has_begun])
+        else:
+            self.send(type="pong")
 
     def close(self) -> int:
         with suppress(subprocess.TimeoutExpired):
@@ -53,35 +62,67 @@ class Child:
 class Call:
     """One delivery of a message."""
 
-    def __init__(self, child: Child, number: int, message: dict[str, Any]) -> None:
+    def __init__(self, child: Child, number: int, handler: str, message: dict[str, Any]) -> None:
         fields = {name: message[name] for name in ("topic", "key", "type", "content_type", "headers")}
         self.message = Received(id=UUID(message["id"]), payload=b64decode(message["payload"]), **fields)
-        self.child, self.number = child, number
+        self.child, self.number, self.handler = child, number, handler
+        self.has_begun = False
         self.cancelled = False
-        self.interrupt: Callable[[], object] | None = None  # set while an async handler runs
+        self.is_terminated = False  # the child has ended the transaction's session
+        self.on_cancel: Callable[[], object] | None = None
+        self.on_abandon: Callable[[], object] | None = None
+
+    def begin(self, *, has_timeout: bool) -> None:
+        self.has_begun = True
+        if has_timeout and self.child.has_progress:
+            self.child.send(type="begin", call=self.number)
 
     def finish(self, result: dict[str, object]) -> None:
-        del self.child.calls[self.number]
-        self.child.send(type="result", call=self.number, **result)
+        """Send the result, unless the call already has one."""
+        if self.child.calls.pop(self.number, None):
+            self.on_cancel = self.on_abandon = None  # frees the payload without the cycle collector
+            self.child.send(type="result", call=self.number, **result)
+
+    def cancel(self) -> None:
+        if not self.cancelled:
+            self.cancelled = True
+            if on_cancel := self.on_cancel:
+                on_cancel()
+
+    def abandon(self) -> None:
+        """Try until there is a result, because a call cannot be abandoned during its commit."""
+        if on_abandon := self.on_abandon:
+            on_abandon()
+            self.abandon_later()
+
+    def abandon_later(self) -> None:
+        if self.on_abandon:
+            timer = threading.Timer(_ABANDON_SECONDS, self.abandon)
+            timer.daemon = True
+            timer.start()
 
 
 class Relay(threading.Thread):
     """Reads the child's events until it has stopped, or has failed with `error`.
 
-    `schedule(function, *args)` runs a function where handlers are dispatched, and `dispatch` starts a handler there.
+    `deliver` must not block. `schedule(function)` runs a function where handlers are dispatched.
     """
 
     def __init__(
-        self, binary: str, config: dict[str, Any], dispatch: Callable[[Call], object], schedule: Callable[..., object]
+        self,
+        binary: str,
+        config: Config,
+        deliver: Callable[[Call], object],
+        schedule: Callable[[Callable[[], object]], object],
     ) -> None:
-        super().__init__(name=f"postrider-{config['name']}", daemon=True)
-        self.binary, self.config, self.dispatch, self.schedule = binary, config, dispatch, schedule
+        super().__init__(name=f"postrider-{config.name}", daemon=True)
+        self.binary, self.config, self.deliver, self.schedule = binary, config, deliver, schedule
         self.error: Exception | None = None
         self.child: Child | None = None
         self.owner: str | None = None  # known once a child has been ready
         self.stopping = threading.Event()
         self.lock = threading.Lock()  # orders `stop` after `start`
-        self.killer = threading.Timer((config["drain_ms"] or 0) / 1000 + _EXIT_SECONDS, self.kill)
+        self.killer = threading.Timer((config.drain_ms or 0) / 1000 + _EXIT_SECONDS, self.kill)
         self.killer.daemon = True
 
     def stop(self, error: Exception | None = None) -> None:
@@ -110,7 +151,7 @@ class Relay(threading.Thread):
                 was_stable = time.monotonic() - began > _MAX_BACKOFF
                 backoff = _MIN_BACKOFF if was_stable else min(max(2 * backoff, _MIN_BACKOFF), _MAX_BACKOFF)
                 if not self.stopping.is_set():
-                    log.warning("worker %s: restarting the relay in %.1f s: %s", self.config["name"], backoff, reason)
+                    log.warning("worker %s: restarting the relay in %.1f s: %s", self.config.name, backoff, reason)
         except Exception as error:
             self.error = self.error or error
         finally:
@@ -128,11 +169,12 @@ class Relay(threading.Thread):
             fatal = self.read(child)
         finally:
             for call in child.calls.copy().values():
-                self.cancel(call)
+                call.cancel()
+                call.abandon_later()
             code = child.close()
         if fatal:
             if self.owner is None or not fatal.get("retryable"):
-                raise WorkerError(f"worker {self.config['name']}: {fatal['error']}")
+                raise WorkerError(f"worker {self.config.name}: {fatal['error']}")
             return str(fatal["error"])
         reason = f"{self.binary} exited with code {code}"
         if self.owner is None and code not in _TERMINATED and not self.stopping.is_set():
@@ -151,12 +193,19 @@ class Relay(threading.Thread):
                 raise self.incompatible() from None
             match kind:
                 case "deliver":
-                    call = child.calls[event["call"]] = Call(child, event["call"], event["message"])
-                    self.schedule(self.dispatch, call)
+                    handler = event.get("handler") or self.config.handlers[0].name
+                    call = child.calls[event["call"]] = Call(child, event["call"], handler, event["message"])
+                    self.deliver(call)
                 case "cancel" if running := child.calls.get(event["call"]):
-                    self.cancel(running)
+                    running.cancel()
+                    if not child.has_progress:  # it will not send `abandon`
+                        running.abandon_later()
+                case "abandon" if running := child.calls.get(event["call"]):
+                    running.is_terminated = bool(event.get("terminated"))
+                    running.cancel()
+                    running.abandon()
                 case "ping":
-                    self.schedule(lambda: child.send(type="pong"))
+                    self.schedule(child.pong)
                 case "log":
                     fields = "".join(f" {name}={value!r}" for name, value in (event.get("fields") or {}).items())
                     log.log(_LEVELS.get(event["level"], logging.ERROR), "%s%s", event["message"], fields)
@@ -164,7 +213,7 @@ class Relay(threading.Thread):
                     self.greet(child, event)
                 case "ready":
                     self.owner = event["owner"]
-                    log.info("worker %s is ready (relay pid %d)", self.config["name"], child.process.pid)
+                    log.info("worker %s is ready (relay pid %d)", self.config.name, child.process.pid)
                 case "fatal":
                     return event
         return None
@@ -172,18 +221,22 @@ class Relay(threading.Thread):
     def greet(self, child: Child, hello: dict[str, Any]) -> None:
         if hello.get("protocol") != _PROTOCOL:
             raise self.incompatible()
+        features = hello.get("features") or []
+        for feature, purpose in self.config.required_features().items():
+            if feature not in features:
+                raise WorkerError(
+                    f"{self.binary} is version {hello.get('version')}, which does not support {purpose}: "
+                    f"upgrade the binary to 0.5.0 or later: {_binary.ADVICE}"
+                )
+        fields = self.config.start_fields()
+        if "progress" in features:
+            fields["progress"] = child.has_progress = True
         with self.lock:
             if self.stopping.is_set():
                 self.kill()
             else:
-                child.send(type="start", protocol=_PROTOCOL, owner=self.owner, **self.config)
+                child.send(type="start", protocol=_PROTOCOL, owner=self.owner, **fields)
                 child.started = True
-
-    def cancel(self, call: Call) -> None:
-        if not call.cancelled:
-            call.cancelled = True
-            with suppress(RuntimeError):  # the event loop is closed
-                self.schedule(lambda: call.interrupt and call.interrupt())
 
     def incompatible(self) -> WorkerError:
         return WorkerError(

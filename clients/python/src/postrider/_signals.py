@@ -1,5 +1,6 @@
 """Turns the first signal into a graceful shutdown. A second one has its usual effect."""
 
+import os
 import signal
 import threading
 from collections.abc import Iterator
@@ -44,3 +45,28 @@ def trap(signals: list[signal.Signals]) -> Iterator[Trap]:
 def is_unclaimed(number: signal.Signals) -> bool:
     handler = signal.getsignal(number)
     return handler == signal.SIG_DFL or isinstance(handler, Trap)
+
+
+_forking = threading.local()
+
+
+def _before_fork() -> None:
+    """Delay trapped signals. Python drops those that reach a child before its hooks have run."""
+    trapped = [number for number in (signal.SIGTERM, signal.SIGINT) if isinstance(signal.getsignal(number), Trap)]
+    _forking.blocked = set(trapped) - signal.pthread_sigmask(signal.SIG_BLOCK, trapped)
+
+
+def _after_fork() -> None:
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, vars(_forking).pop("blocked", ()))
+
+
+def _after_fork_in_child() -> None:
+    """A forked process runs no worker. multiprocessing ends its processes with SIGTERM, and waits for them."""
+    for number in signal.SIGTERM, signal.SIGINT:
+        if isinstance(installed := signal.getsignal(number), Trap):
+            installed.restore()
+    _after_fork()
+
+
+if hasattr(os, "register_at_fork"):  # not on Windows
+    os.register_at_fork(before=_before_fork, after_in_parent=_after_fork, after_in_child=_after_fork_in_child)

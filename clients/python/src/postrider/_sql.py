@@ -128,9 +128,26 @@ def try_record(consumer: str, message: Received, schema: str) -> Statement:
     """Like record, but the result is "held" if another worker is handling the message. Go takes the same lock."""
     template = """SELECT CASE WHEN pg_try_advisory_xact_lock(hashtextextended(p->>2, 0))
         THEN {schema}.inbox_record(p->>0, (p->>1)::uuid)::text ELSE 'held' END FROM (SELECT {json}) AS given(p)"""
-    id = str(message.id)
-    value = [consumer, id, f"postrider inbox {schema} {consumer} {id}"]
+    value = [consumer, str(message.id), _lock_name(consumer, message, schema)]
     return Statement(template, schema, value, partial(_mysql.try_record, consumer, message.id))
+
+
+def _lock_name(consumer: str, message: Received, schema: str) -> str:
+    return f"postrider inbox {schema} {consumer} {message.id}"
+
+
+def end_session(
+    consumer: str, message: Received, schema: str, age_seconds: float, session: _mysql.Session | None
+) -> Statement:
+    """End the session whose transaction has the lock of try_record. A younger one belongs to the next attempt."""
+    # pg_locks splits the key in two: https://www.postgresql.org/docs/current/view-pg-locks.html
+    template = """SELECT count(pg_terminate_backend(pid))::text
+        FROM pg_locks JOIN pg_stat_activity USING (pid), (SELECT {json}) AS given(p)
+        WHERE locktype = 'advisory' AND granted AND objsubid = 1 AND datname = current_database()
+            AND ((classid::bigint << 32) | objid::bigint) = hashtextextended(p->>0, 0)
+            AND xact_start <= clock_timestamp() - (p->>1)::interval"""
+    value = [_lock_name(consumer, message, schema), f"{age_seconds:f} seconds"]
+    return Statement(template, schema, value, partial(_mysql.end_session, session))
 
 
 def is_lost(record: Statement, mysql: Callable[[_mysql.Execute], str] = lambda _: "false") -> Statement:

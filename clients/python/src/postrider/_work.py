@@ -1,100 +1,154 @@
 """The worker for sync handlers, which run in threads."""
 
-import operator
+import os
 import signal
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterable
+import traceback
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager, suppress
-from queue import SimpleQueue
+from functools import partial
 from typing import Any, Unpack
 
-from . import _binary, _signals
-from ._attempt import Attempt
+from . import _django_state, _signals
+from ._attempt import Attempt, State
 from ._message import Received
-from ._options import Options, check_functions, relay_config
-from ._relay import Call, Relay, log
+from ._options import Config, Options, check_functions, configure
+from ._relay import log
+from ._threads import Threads
+from ._worker import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING, Route, Worker
 
-POLL_SECONDS = 0.1
-ROLLBACK_SECONDS = 5  # how long a stopped worker waits for cancelled handlers
-STILL_RUNNING = "worker %s has stopped, but %d cancelled handlers are still running; they will roll back"
+_EXIT_SECONDS = 5  # how long the interpreter of a dedicated worker may take to exit
 
 
 def work(
-    *,
-    name: str,
-    topics: Iterable[str],
+    *handlers: Mapping[str, Any],
     database_url: str,
     transaction: Callable[[], AbstractContextManager[Any]],
-    handler: Callable[[Any, Received], None],
+    name: str | None = None,
+    topics: Iterable[str] | None = None,
+    handler: Callable[[Any, Received], None] | None = None,
     stop: threading.Event | None = None,
     **options: Unpack[Options],
 ) -> None:
-    """Call handler(tx, message) for each message of the topics. Each transaction commits once, in key order.
+    """Call handler(tx, message) for each message of its topics. Each transaction commits once, in key order.
 
-    `name` names the route and its inbox. `transaction` returns a context manager for a connection or a
-    transaction, as pool.connection, Session.begin and Django's transaction.atomic do.
+    Each positional argument is a mapping with `name`, `topics` and `handler`, and optionally its own `concurrency`,
+    `timeout` and `route`. A single handler can be given as keywords instead. `name` names the route and its inbox.
+    `transaction` returns a context manager for a connection or a transaction, as pool.connection, Session.begin
+    and Django's transaction.atomic do.
 
     This blocks until `stop` is set or, without `stop`, until SIGINT or SIGTERM. It then lets running
     handlers finish. It raises WorkerError if the worker cannot start or continue.
     """
-    check_functions(transaction, handler, is_async=False)
-    config = relay_config(name, topics, database_url, options)
-    calls: SimpleQueue[Call | None] = SimpleQueue()
-    threads: list[threading.Thread] = []
+    config = configure(handlers, name, topics, handler, database_url, options)
+    _ThreadWorker(config, transaction).run(stop)
 
-    def dispatch(call: Call) -> None:
-        calls.put(call)
-        if len(threads) < config["route"]["concurrency"]:
-            thread = threading.Thread(target=serve, name=f"{relay.name}-{len(threads)}", daemon=True)
-            thread.start()
-            threads.append(thread)
 
-    def serve() -> None:
-        while call := calls.get():
-            attempt = Attempt(relay, call, transaction, handler)
+def run(
+    *handlers: Mapping[str, Any],
+    database_url: str,
+    transaction: Callable[[], AbstractContextManager[Any]],
+    name: str | None = None,
+    topics: Iterable[str] | None = None,
+    handler: Callable[[Any, Received], None] | None = None,
+    stop: threading.Event | None = None,
+    exit_when_stuck: bool = False,
+    **options: Unpack[Options],
+) -> None:
+    """Like `work`, for a command whose process does nothing else.
+
+    With `exit_when_stuck` it stops gracefully and raises WorkerError once a handler has too many abandoned calls.
+    """
+    config = configure(handlers, name, topics, handler, database_url, options)
+    _ThreadWorker(config, transaction, exit_when_stuck=exit_when_stuck).run(stop)
+
+
+class _ThreadWorker(Worker):
+    def __init__(self, config: Config, transaction: Callable[[], Any], *, exit_when_stuck: bool = False) -> None:
+        check_functions(transaction, config.handlers, is_async=False)
+        super().__init__(config, transaction, exit_when_stuck=exit_when_stuck)
+        self.threads = Threads(f"{self.relay.name}-handler")
+        self.thread_of: dict[Attempt, threading.Thread] = {}
+
+    def run(self, stop: threading.Event | None) -> None:
+        with self.registered(), _signals.trap([] if stop else [signal.SIGTERM, signal.SIGINT]) as trap:
+            self.relay.start()
+            try:
+                while self.relay.is_alive() and not (stop.is_set() if stop else trap.caught):
+                    time.sleep(POLL_SECONDS)
+            finally:
+                self.shut_down()
+        self.raise_error()
+
+    def shut_down(self) -> None:
+        self.relay.stop()
+        try:
+            self.relay.join()
+        finally:
+            self.relay.kill()  # in case of a second interrupt
+            self.threads.close()
+        deadline = time.monotonic() + ROLLBACK_SECONDS
+        while (awaited := self.awaited_threads()) and time.monotonic() < deadline:
+            awaited.pop().join(POLL_SECONDS)
+        if running := len(self.threads.running()):
+            log.warning(STILL_RUNNING, self.config.name, running)
+            if self.exit_when_stuck:
+                _limit_interpreter_exit(code=1 if self.relay.error else 0)
+
+    def awaited_threads(self) -> set[threading.Thread]:
+        abandoned = {thread for attempt, thread in self.thread_of.copy().items() if attempt.state is State.ABANDONED}
+        return self.threads.running() - abandoned
+
+    def schedule(self, function: Callable[[], object]) -> None:
+        function()
+
+    def start(self, route: Route, attempt: Attempt) -> None:
+        self.threads.submit(partial(self.context.copy().run, self.serve, route, attempt))
+
+    def serve(self, route: Route, attempt: Attempt) -> Callable[[], None] | None:
+        self.thread_of[attempt] = threading.current_thread()
+        with _django_state.thread_caches():
             while True:
                 attempt.run()
-                _release_django_connections()
+                _django_state.release_connections()
                 if not attempt.reconnect():
                     break
-            attempt.report()
-        _release_django_connections(exiting=True)
+        del self.thread_of[attempt]
+        if attempt.state is State.ABANDONED:
+            route.abandoned.discard(attempt)
+            return None  # its thread-local connections must not be used again
+        return partial(self.finish, route, attempt)
 
-    relay = Relay(_binary.find(options.get("binary")), config, dispatch, operator.call)
-    with _signals.trap([] if stop else [signal.SIGTERM, signal.SIGINT]) as trap:
-        relay.start()
-        try:
-            while relay.is_alive() and not (stop.is_set() if stop else trap.caught):
-                time.sleep(POLL_SECONDS)
-        finally:
-            relay.stop()
-            try:
-                relay.join()
-            finally:
-                relay.kill()  # in case of a second interrupt
-                for _ in threads:
-                    calls.put(None)
-            deadline = time.monotonic() + ROLLBACK_SECONDS
-            for thread in threads:
-                thread.join(deadline - time.monotonic())
-            if running := sum(thread.is_alive() for thread in threads):
-                log.warning(STILL_RUNNING, name, running)
-    if relay.error:
-        raise relay.error
+    def abandon(self, route: Route, attempt: Attempt) -> None:
+        self.threads.submit(partial(self.context.copy().run, self.take_over, route, attempt))
+
+    def take_over(self, route: Route, attempt: Attempt) -> None:
+        stack = self.stack_of(attempt)
+        if attempt.seize(route.abandoned):
+            attempt.return_connection()
+            self.finish_abandoned(route, attempt, stack)
+            attempt.end_session()
+
+    def stack_of(self, attempt: Attempt) -> str:
+        thread = self.thread_of.get(attempt)
+        frame = sys._current_frames().get(thread.ident or 0) if thread else None
+        return "".join(traceback.format_stack(frame)).rstrip() if frame else ""
 
 
-def _release_django_connections(*, exiting: bool = False) -> None:
-    """Do for this thread what Django does after a request, but treat CONN_MAX_AGE = 0 as unlimited."""
-    if "django.db" not in sys.modules or not sys.modules["django.conf"].settings.configured:
-        return
-    for connection in sys.modules["django.db"].connections.all(initialized_only=True):
-        connection.queries_log.clear()
-        if not connection.settings_dict["CONN_MAX_AGE"]:
-            connection.close_at = None
-        with suppress(Exception):  # Django drops the connection even if closing it fails
-            if exiting or connection.settings_dict["OPTIONS"].get("pool"):
-                connection.close()
-            else:
-                connection.close_if_unusable_or_obsolete()
+def _limit_interpreter_exit(code: int) -> None:
+    """Daemon threads do not delay the exit. But it waits for executors, such as that of a hung async_to_sync."""
+    exiting = threading.Event()
+
+    def watch() -> None:
+        exiting.wait()
+        time.sleep(_EXIT_SECONDS)
+        for stream in sys.stdout, sys.stderr:
+            with suppress(Exception):
+                stream.flush()
+        os._exit(code)
+
+    threading.Thread(target=watch, name="postrider-exit", daemon=True).start()
+    # These functions run in reverse order, and concurrent.futures joins its threads in one. atexit comes too late.
+    threading._register_atexit(exiting.set)  # type: ignore[attr-defined]

@@ -2,72 +2,124 @@
 
 import asyncio
 import signal
-from collections.abc import Awaitable, Callable, Iterable
-from contextlib import AbstractAsyncContextManager
-from contextvars import copy_context
+import traceback
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
+from contextlib import AbstractAsyncContextManager, suppress
 from functools import partial
+from types import FrameType
 from typing import Any, Unpack
 
-from . import _binary, _signals
-from ._attempt import Attempt
+from . import _signals
+from ._attempt import Attempt, State
 from ._drivers import AsyncTx
 from ._message import Received
-from ._options import Options, check_functions, relay_config
-from ._relay import Call, Relay, log
-from ._work import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING
+from ._options import Config, Options, check_functions, configure
+from ._relay import log
+from ._worker import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING, Route, Worker
 
 
 async def work(
-    *,
-    name: str,
-    topics: Iterable[str],
+    *handlers: Mapping[str, Any],
     database_url: str,
     transaction: Callable[[], AbstractAsyncContextManager[AsyncTx]],
-    handler: Callable[[Any, Received], Awaitable[object]],
+    name: str | None = None,
+    topics: Iterable[str] | None = None,
+    handler: Callable[[Any, Received], Awaitable[object]] | None = None,
     stop: asyncio.Event | None = None,
     **options: Unpack[Options],
 ) -> None:
-    """Await handler(tx, message) for each message of the topics. The arguments are those of `postrider.work`.
+    """Await handler(tx, message) for each message of its topics. The arguments are those of `postrider.work`.
 
     This runs until its task is cancelled or `stop` is set, and then lets running handlers finish. Without
     `stop` it also returns after SIGTERM, unless the application handles that signal.
     """
-    check_functions(transaction, handler, is_async=True)
-    config = relay_config(name, topics, database_url, options)
-    tasks: set[asyncio.Task[None]] = set()
-    slots = asyncio.Semaphore(config["route"]["concurrency"])  # a new child does not count the old one's calls
+    config = configure(handlers, name, topics, handler, database_url, options)
+    await _TaskWorker(config, transaction).run(stop)
 
-    def dispatch(call: Call) -> None:
-        task = asyncio.create_task(serve(call))
-        tasks.add(task)
-        task.add_done_callback(tasks.discard)
 
-    async def serve(call: Call) -> None:
-        attempt = Attempt(relay, call, transaction, handler)
-        async with slots:
-            await attempt.run_async()
-            while attempt.reconnect():
-                await attempt.run_async()
-        attempt.report()
+class _TaskWorker(Worker):
+    def __init__(self, config: Config, transaction: Callable[[], Any]) -> None:
+        check_functions(transaction, config.handlers, is_async=True)
+        super().__init__(config, transaction)
+        self.loop = asyncio.get_running_loop()
+        self.tasks: set[asyncio.Task[None]] = set()
+        self.task_of: dict[Attempt, asyncio.Task[None]] = {}
 
-    schedule = partial(asyncio.get_running_loop().call_soon_threadsafe, context=copy_context())
-    relay = Relay(_binary.find(options.get("binary")), config, dispatch, schedule)
-    with _signals.trap([signal.SIGTERM] if not stop and _signals.is_unclaimed(signal.SIGTERM) else []) as trap:
-        relay.start()
-        try:
-            await _until(lambda: not relay.is_alive() or (stop.is_set() if stop else trap.caught))
-        finally:
-            relay.stop()
+    async def run(self, stop: asyncio.Event | None) -> None:
+        signals = [signal.SIGTERM] if not stop and _signals.is_unclaimed(signal.SIGTERM) else []
+        with self.registered(), _signals.trap(signals) as trap:
+            self.relay.start()
             try:
-                await _until(lambda: not relay.is_alive())
+                await _until(lambda: not self.relay.is_alive() or (stop.is_set() if stop else trap.caught))
             finally:
-                relay.kill()  # in case of a second cancellation
-            if tasks and (running := (await asyncio.wait(tasks, timeout=ROLLBACK_SECONDS))[1]):
-                log.warning(STILL_RUNNING, name, len(running))
-                for task in running:
-                    task.cancel()
-    if relay.error:
-        raise relay.error
+                await self.shut_down()
+        self.raise_error()
+
+    async def shut_down(self) -> None:
+        self.relay.stop()
+        try:
+            await _until(lambda: not self.relay.is_alive())
+        finally:
+            self.relay.kill()  # in case of a second cancellation
+        deadline = self.loop.time() + ROLLBACK_SECONDS
+        await _until(lambda: not self.awaited_tasks() or self.loop.time() > deadline)
+        if self.tasks:
+            log.warning(STILL_RUNNING, self.config.name, len(self.tasks))
+        for task in self.tasks:
+            task.cancel()
+
+    def awaited_tasks(self) -> set[asyncio.Task[None]]:
+        return self.tasks - {task for attempt, task in self.task_of.items() if attempt.state is State.ABANDONED}
+
+    def schedule(self, function: Callable[[], object]) -> None:
+        with suppress(RuntimeError):  # the event loop is closed
+            self.loop.call_soon_threadsafe(function)
+
+    def spawn(self, coroutine: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        task = self.context.copy().run(self.loop.create_task, coroutine)
+        self.tasks.add(task)
+        task.add_done_callback(self.tasks.discard)
+        return task
+
+    def start(self, route: Route, attempt: Attempt) -> None:
+        self.schedule(partial(self.start_task, route, attempt))
+
+    def start_task(self, route: Route, attempt: Attempt) -> None:
+        task = self.task_of[attempt] = self.spawn(self.serve(route, attempt))
+        task.add_done_callback(lambda _: self.task_of.pop(attempt))
+
+    async def serve(self, route: Route, attempt: Attempt) -> None:
+        await attempt.run_async()
+        while attempt.reconnect():
+            await attempt.run_async()
+        if attempt.state is State.ABANDONED:
+            route.abandoned.discard(attempt)
+        else:
+            self.finish(route, attempt)
+
+    def interrupt(self, attempt: Attempt) -> None:
+        def cancel_task() -> None:
+            if attempt.state is State.RUNNING:  # never during a commit or rollback
+                self.task_of[attempt].cancel()
+
+        self.schedule(cancel_task)
+
+    def abandon(self, route: Route, attempt: Attempt) -> None:
+        self.schedule(lambda: self.spawn(self.take_over(route, attempt)))
+
+    async def take_over(self, route: Route, attempt: Attempt) -> None:
+        if attempt.seize(route.abandoned):
+            stack = traceback.StackSummary.extract(_frames(self.task_of[attempt].get_coro()))
+            await attempt.return_connection_async()
+            self.finish_abandoned(route, attempt, "".join(stack.format()).rstrip())
+            await attempt.end_session_async()
+
+
+def _frames(coroutine: Any) -> Iterator[tuple[FrameType, int]]:
+    """Follow the awaits. Task.get_stack returns only the outermost frame."""
+    while frame := getattr(coroutine, "cr_frame", None):
+        yield frame, frame.f_lineno
+        coroutine = coroutine.cr_await
 
 
 async def _until(condition: Callable[[], bool]) -> None:

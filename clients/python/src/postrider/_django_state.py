@@ -1,0 +1,53 @@
+"""Does for a handler's thread what Django does around a request."""
+
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+
+_thread = threading.local()
+
+
+def _is_configured() -> bool:
+    return "django.db" in sys.modules and bool(sys.modules["django.conf"].settings.configured)
+
+
+def release_connections(*, exiting: bool = False) -> None:
+    """Close this thread's connections like Django after a request, but treat CONN_MAX_AGE = 0 as unlimited."""
+    if not _is_configured():
+        return
+    for connection in sys.modules["django.db"].connections.all(initialized_only=True):
+        connection.queries_log.clear()
+        if not connection.settings_dict["CONN_MAX_AGE"]:
+            connection.close_at = None
+        with suppress(Exception):  # Django drops the connection even if closing it fails
+            if exiting or connection.settings_dict["OPTIONS"].get("pool"):
+                connection.close()
+            else:
+                connection.close_if_unusable_or_obsolete()
+
+
+@contextmanager
+def thread_caches() -> Iterator[None]:
+    """Give a message the cache clients of its thread.
+
+    Django keeps them in context variables. So a copy of the caller's context would share the caller's clients, which
+    are not all thread-safe, or else connect again for each message.
+    """
+    if not _is_configured() or "django.core.cache" not in sys.modules:
+        yield
+        return
+    caches = sys.modules["django.core.cache"].caches
+    own = vars(_thread).setdefault("caches", {})
+    for alias in caches:
+        if alias in own:
+            caches[alias] = own[alias]
+        else:
+            with suppress(AttributeError):
+                del caches[alias]
+    try:
+        yield
+    finally:
+        for alias in caches:
+            if hasattr(caches._connections, alias):
+                own[alias] = caches[alias]

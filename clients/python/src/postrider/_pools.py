@@ -1,0 +1,50 @@
+"""Finds the connection pool behind a worker's `transaction`."""
+
+import sys
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from ._drivers import is_instance
+
+
+@dataclass(frozen=True)
+class Pool:
+    identity: object
+    size: int
+
+
+def pool_behind(transaction: Any) -> Pool | None:
+    """Return None if the pool has no limit, or if a function of the application hides it."""
+    alias = None
+    if isinstance(transaction, partial):
+        alias = transaction.args[0] if transaction.args else transaction.keywords.get("using")
+        transaction = transaction.func
+    if transaction is getattr(sys.modules.get("django.db.transaction"), "atomic", None):
+        connection = sys.modules["django.db.transaction"].get_connection(alias)
+        return _pool_of(getattr(connection, "pool", None))
+    return _pool_of(getattr(transaction, "__self__", transaction))
+
+
+def _pool_of(owner: Any) -> Pool | None:
+    if is_instance(owner, "sqlalchemy.orm", "scoped_session"):
+        return _pool_of(owner.session_factory)
+    if is_instance(owner, "sqlalchemy.orm", "sessionmaker"):
+        return _pool_of(owner.kw.get("bind"))
+    if is_instance(owner, "sqlalchemy.ext.asyncio", "async_sessionmaker"):
+        return _pool_of(owner.kw.get("bind"))
+    if is_instance(owner, "sqlalchemy", "Engine") or is_instance(owner, "sqlalchemy.ext.asyncio", "AsyncEngine"):
+        return _pool_of(owner.pool)
+    size = _size(owner)
+    return Pool(owner, size) if size > 0 else None
+
+
+def _size(pool: Any) -> int:
+    if is_instance(pool, "psycopg_pool", "ConnectionPool") or is_instance(pool, "psycopg_pool", "AsyncConnectionPool"):
+        return int(pool.max_size)  # 0 in a null pool without a limit
+    if is_instance(pool, "asyncpg", "Pool"):
+        return int(pool.get_max_size())
+    if is_instance(pool, "sqlalchemy.pool", "QueuePool"):
+        overflow = getattr(pool, "_max_overflow", -1)  # -1 means no limit
+        return int(pool.size() + overflow) if overflow >= 0 else 0
+    return 0

@@ -1,0 +1,138 @@
+"""What the workers for threads and for asyncio share: which calls may start, and when a handler is stuck."""
+
+import threading
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from contextvars import copy_context
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from . import _binary, _budget, _outcome
+from ._attempt import Attempt
+from ._errors import WorkerError
+from ._failure_log import FailureLog
+from ._options import Config, Handler
+from ._pools import pool_behind
+from ._relay import Call, Relay, log
+
+POLL_SECONDS = 0.1
+ROLLBACK_SECONDS = 5  # how long a stopped worker waits for cancelled handlers
+STILL_RUNNING = "worker %s has stopped, but %d cancelled handlers are still running; they will roll back"
+
+_ABANDONED_PER_SLOT = 4
+_SAME_NAME = (
+    "worker %s: another call of work() in this process has a handler with the same name, so each gets only some of "
+    "the messages: give every handler its own name"
+)
+
+_names: Counter[tuple[str, str, str]] = Counter()
+_names_lock = threading.Lock()
+
+
+@dataclass
+class Route:
+    """A handler's state in a running worker."""
+
+    handler: Handler
+    lane: _budget.Lane
+    failures: FailureLog
+    abandoned: set[Attempt] = field(default_factory=set)  # until they return
+
+    def stuck_reason(self) -> str | None:
+        count = len(self.abandoned)
+        if count < _ABANDONED_PER_SLOT * self.handler.concurrency:
+            return None
+        return (
+            f"{count} cancelled calls of handler {self.handler.name} have not returned: "
+            "add a timeout to what they wait for, and restart the process"
+        )
+
+
+class Worker:
+    """The relay's thread calls `deliver`. Subclasses run the attempts."""
+
+    def __init__(self, config: Config, transaction: Callable[[], Any], *, exit_when_stuck: bool = False) -> None:
+        self.config = config
+        self.transaction = transaction
+        self.exit_when_stuck = exit_when_stuck
+        self.context = copy_context()  # each message gets its own copy
+        self.routes: dict[str, Route] = {}
+        self.relay = Relay(_binary.find(config.binary), config, self.deliver, self.schedule)
+
+    def schedule(self, function: Callable[[], object]) -> None:
+        """Run the function where handlers are dispatched."""
+        raise NotImplementedError
+
+    def start(self, route: Route, attempt: Attempt) -> None:
+        """Run the attempt in the background, and then call `finish` unless it was abandoned."""
+        raise NotImplementedError
+
+    def interrupt(self, attempt: Attempt) -> None:
+        """Signal the cancellation to a running handler."""
+
+    def abandon(self, route: Route, attempt: Attempt) -> None:
+        """Seize the attempt's connection in the background, and then call `finish_abandoned`."""
+        raise NotImplementedError
+
+    @contextmanager
+    def registered(self) -> Iterator[None]:
+        pool = pool_behind(self.transaction)
+        with ExitStack() as stack:
+            for handler in self.config.handlers:
+                stack.enter_context(_using_name(self.config, handler.name))
+                lane = stack.enter_context(_budget.join(pool, handler.concurrency))
+                self.routes[handler.name] = Route(handler, lane, FailureLog(handler.name))
+            yield
+
+    def deliver(self, call: Call) -> None:
+        route = self.routes[call.handler]
+        if reason := route.stuck_reason():
+            call.finish({"outcome": "unavailable", "error": reason})
+            return
+        attempt = Attempt(self.relay, call, self.transaction, route.handler, route.failures)
+        start = partial(self.start, route, attempt)
+        call.on_cancel = partial(self.cancel, route, attempt, start)
+        call.on_abandon = partial(self.abandon, route, attempt)
+        route.lane.request(start)
+
+    def cancel(self, route: Route, attempt: Attempt, start: _budget.Start) -> None:
+        if attempt.is_waiting():
+            route.lane.withdraw(start)
+            attempt.call.finish(_outcome.CANCELLED)
+        else:
+            self.interrupt(attempt)
+
+    def finish(self, route: Route, attempt: Attempt) -> None:
+        route.lane.release()
+        attempt.report()
+
+    def finish_abandoned(self, route: Route, attempt: Attempt, stack: str) -> None:
+        route.lane.release()
+        attempt.report_abandoned(stack)
+        if self.exit_when_stuck and (reason := route.stuck_reason()):
+            self.relay.stop(WorkerError(reason))
+
+    def raise_error(self) -> None:
+        """Log the error too, because nobody may be waiting for a worker in a background task or thread."""
+        if self.relay.error:
+            log.error("worker %s has stopped: %s", self.config.name, self.relay.error)
+            raise self.relay.error
+
+
+@contextmanager
+def _using_name(config: Config, name: str) -> Iterator[None]:
+    key = (config.database_url, config.schema, name)
+    with _names_lock:
+        _names[key] += 1
+        is_shared = _names[key] > 1
+    if is_shared:
+        log.warning(_SAME_NAME, name)
+    try:
+        yield
+    finally:
+        with _names_lock:
+            _names[key] -= 1
+            if not _names[key]:
+                del _names[key]
