@@ -2,30 +2,56 @@
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { Call } from './call.js';
 import type { Message } from './message.js';
 import type { Result } from './outcomes.js';
-import { setImmediate } from './timers.js';
+import { setImmediate, setTimeout } from './timers.js';
 import type { LogRecord } from './work-options.js';
 
 const protocol = 1;
 
+/** How long a cancelled handler may keep its connection, if the relay does not say when to abandon it. */
+const graceMs = 1000;
+
 type Line =
   | { type: 'hello'; protocol: number; version: string; features?: string[] }
   | { type: 'ready'; owner: string }
+  | { type: 'waiting' }
   | {
       type: 'deliver';
       call: number;
+      handler?: string;
       message: Omit<Message, 'payload' | 'contentType'> & { payload: string; content_type: string };
     }
   | { type: 'cancel'; call: number }
+  | { type: 'abandon'; call: number; terminated?: boolean }
   | { type: 'ping' }
   | ({ type: 'log' } & LogRecord)
   | ({ type: 'fatal' } & Exit);
 
 /** The fields of the line `start`. */
 export interface Start {
+  handlers: HandlerStart[];
   tls?: object;
+  wait?: boolean;
+  /** Is used if the binary has the feature. */
+  progress?: boolean;
   owner?: string;
+}
+
+export interface HandlerStart {
+  name: string;
+  topics: readonly string[];
+  timeout_ms?: number;
+  route: Record<string, unknown>;
+}
+
+/** Returns what the options need, and the binary lacks. It would ignore those fields. */
+function missingFeature(start: Start, features: string[]): string | undefined {
+  if (start.tls && !features.includes('tls')) return 'use TLS settings';
+  if (start.handlers.length > 1 && !features.includes('handlers')) return 'serve several handlers';
+  if (start.wait && !features.includes('wait')) return 'wait for the database';
+  return undefined;
 }
 
 interface Exit {
@@ -35,7 +61,8 @@ interface Exit {
 
 interface Parent {
   ready(owner: string): void;
-  deliver(message: Message, signal: AbortSignal): Promise<Result>;
+  waiting(): void;
+  deliver(handler: string, message: Message, call: Call): Promise<Result>;
   log(record: LogRecord): void;
 }
 
@@ -47,9 +74,10 @@ export interface Child {
 
 export function startChild(binary: string, start: Start, parent: Parent): Child {
   const child = spawn(binary, ['worker'], { stdio: ['pipe', 'pipe', 'inherit'], windowsHide: true });
-  const calls = new Map<number, AbortController>();
+  const calls = new Map<number, Call>();
   const advice = 'use the binary of the same release as this package (docs/guide/install.md)';
   let greeted = false;
+  let progress = false;
   let failure: Exit | undefined;
 
   function send(line: object): void {
@@ -61,42 +89,74 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
     child.stdin.write(`${JSON.stringify(line)}\n`);
   }
 
-  function abandon(error: string): void {
+  function kill(error: string): void {
     failure ??= { error, retryable: greeted };
     child.kill('SIGKILL');
+  }
+
+  function greet(hello: Extract<Line, { type: 'hello' }>): void {
+    const { version, features = [] } = hello;
+    if (hello.protocol !== protocol)
+      return kill(`${binary} ${version} uses worker protocol ${hello.protocol}, not ${protocol}: ${advice}`);
+    const missing = missingFeature(start, features);
+    if (missing) return kill(`${binary} ${version} cannot ${missing}: upgrade it, and ${advice}`);
+    greeted = true;
+    progress = Boolean(start.progress) && features.includes('progress');
+    const { handlers, ...rest } = start;
+    const served = handlers.length === 1 ? handlers[0] : { handlers };
+    send({ type: 'start', protocol, ...rest, ...served, progress: progress || undefined });
+  }
+
+  function deliver(line: Extract<Line, { type: 'deliver' }>): void {
+    const { id, topic, key, type, headers, payload, content_type: contentType } = line.message;
+    const message = { id, topic, key, type, headers, payload: Buffer.from(payload, 'base64'), contentType };
+    const handler = (start.handlers.find(({ name }) => name === line.handler) ?? start.handlers[0]) as HandlerStart;
+    const timed = progress && handler.timeout_ms !== undefined;
+    const call = new Call(timed ? () => sendAtOnce({ type: 'begin', call: line.call }) : undefined);
+    const finish = (result: Result): void => {
+      if (calls.delete(line.call)) send({ type: 'result', call: line.call, ...result });
+    };
+    // A waiting call will not run its handler. Without `progress` this may be its timeout, which must spend no attempt.
+    call.onCancel = () => {
+      if (call.begunAt !== undefined) return;
+      finish({ outcome: progress ? 'error' : 'unavailable', error: 'cancelled while waiting for a connection' });
+    };
+    calls.set(line.call, call);
+    void parent.deliver(handler.name, message, call).then(finish);
+  }
+
+  /** The handler that starts next may block the event loop. */
+  function sendAtOnce(line: object): void {
+    send(line);
+    child.stdin.uncork();
+  }
+
+  function cancel(call: Call | undefined, reason: string): void {
+    call?.cancel(new Error(reason));
+    if (call && !progress) setTimeout(() => call.onAbandon?.(false), graceMs);
+  }
+
+  function pong(): void {
+    const waiting = [...calls].filter(([, call]) => call.begunAt === undefined).map(([number]) => number);
+    send({ type: 'pong', waiting: progress ? waiting : undefined });
   }
 
   function receive(line: Line): void {
     switch (line.type) {
       case 'hello':
-        if (line.protocol !== protocol)
-          return abandon(`${binary} ${line.version} uses worker protocol ${line.protocol}, not ${protocol}: ${advice}`);
-        // An older binary would ignore the settings, and connect without verification.
-        if (start.tls && !line.features?.includes('tls'))
-          return abandon(`${binary} ${line.version} cannot use TLS settings: ${advice}`);
-        greeted = true;
-        return send({ type: 'start', protocol, ...start });
+        return greet(line);
       case 'ready':
         return parent.ready(line.owner);
-      case 'deliver': {
-        const {
-          call,
-          message: { id, topic, key, type, headers, payload, content_type: contentType },
-        } = line;
-        const controller = new AbortController();
-        calls.set(call, controller);
-        void parent
-          .deliver(
-            { id, topic, key, type, headers, payload: Buffer.from(payload, 'base64'), contentType },
-            controller.signal,
-          )
-          .then((result) => calls.delete(call) && send({ type: 'result', call, ...result }));
-        return;
-      }
+      case 'waiting':
+        return parent.waiting();
+      case 'deliver':
+        return deliver(line);
       case 'cancel':
-        return calls.get(line.call)?.abort(new Error('the relay cancelled the handler'));
+        return cancel(calls.get(line.call), 'the relay cancelled the handler');
+      case 'abandon':
+        return calls.get(line.call)?.onAbandon?.(line.terminated === true);
       case 'ping':
-        return send({ type: 'pong' });
+        return pong();
       case 'log':
         return parent.log({ level: line.level, message: line.message, fields: line.fields ?? {} });
       case 'fatal':
@@ -114,7 +174,7 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
       try {
         receive(JSON.parse(text) as Line);
       } catch {
-        abandon(
+        kill(
           greeted
             ? 'the relay sent an incomplete or invalid line'
             : `${binary} does not speak the worker protocol: ${advice}`,
@@ -124,8 +184,10 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
   }
   const exited = new Promise<Exit>((resolve) =>
     child.on('close', (code, signal) => {
-      for (const controller of calls.values()) controller.abort(new Error('the relay has exited'));
+      const orphans = [...calls.values()];
       calls.clear();
+      progress = false;
+      for (const call of orphans) cancel(call, 'the relay has exited');
       const hint = greeted || signal ? '' : ` before the handshake: ${advice}`;
       resolve(failure ?? { error: `${binary} exited with ${signal ?? `code ${code}`}${hint}`, retryable: true });
     }),

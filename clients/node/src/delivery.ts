@@ -1,117 +1,229 @@
 // Runs a handler for one message, in a transaction of its own.
 
-import { randomUUID } from 'node:crypto';
+import type { Place, Share } from './budget.js';
+import type { Call } from './call.js';
+import { chainedTransaction, type Opening } from './chain.js';
 import { databaseOf } from './database.js';
-import { errorCode, errorText, hasSqlState, isOutage } from './errors.js';
+import type { Options } from './drivers.js';
+import { errorText, hasSqlState, isOutage, isSocketError } from './errors.js';
 import { promised } from './inbox.js';
-import { type Message, refuse } from './message.js';
-import { codes } from './mysql-drivers.js';
+import { loanOf } from './loan.js';
+import type { Message } from './message.js';
 import { PermanentError, requestedBy, type Result } from './outcomes.js';
-import { disconnect } from './pool.js';
-import { clearTimeout, setTimeout } from './timers.js';
+import { type Pool, poolKind, transaction } from './pool.js';
+import { claimFrom, claimStatement } from './postgres.js';
+import { closeSession, connectionOf, expiredSetting, type IdleLimit } from './session.js';
 import type { Claim } from './transaction.js';
-import type { WorkOptions } from './work-options.js';
+import type { Subscription, TransactionFunction } from './work-options.js';
 
-/** How long a cancelled handler may keep its connection. */
-const graceMs = 1000;
+/** Where the handlers of one call of `work` get their transactions. */
+export interface Source extends Options {
+  /** Without it, the package lends the connections of `pool`. */
+  transaction?: TransactionFunction<unknown>;
+  pool?: object;
+  /** Whether a session may be terminated under a running handler. */
+  terminable?: boolean;
+  idleLimit?: IdleLimit;
+}
 
-/** Resolves when the transaction has ended, and never rejects. `cause` is what was thrown. */
-export async function deliver<Tx>(
-  options: WorkOptions<Tx>,
-  message: Message,
-  signal: AbortSignal,
-): Promise<Result & { cause?: unknown }> {
-  // Kept here, because the application's transaction function may retry, or swallow or replace an error.
-  let attempt: { claimed?: true; finished?: true; failure?: unknown } = {};
-  try {
-    await options.transaction(async (tx) => {
-      const own: typeof attempt = (attempt = {});
-      try {
-        const claim = await databaseOf(tx, options).claim(options.name, message.id);
-        own.claimed = true;
-        if (claim)
-          await cancellable(tx, signal, () => runHandler(claim, () => options.handler(tx, message, { signal })));
-        own.finished = true;
-      } catch (error) {
-        own.failure = error;
-        throw error;
-      }
-    });
-    if (attempt.finished) return { outcome: 'ok' };
-    throw new TypeError(
-      'postrider: the transaction option returned before its callback had finished: return the promise, as in (run) => db.transaction(run)',
-    );
-  } catch (error) {
-    const cause = attempt.failure ?? error;
-    const afterClaim = isOutage(cause) && !signal.aborted ? 'disconnected' : 'error';
-    return {
-      outcome: attempt.claimed ? afterClaim : 'unavailable',
-      ...requestedBy(cause),
-      error: errorText(cause),
-      cause,
+/** A handler at work. */
+export interface Consumer extends Pick<Subscription<unknown>, 'name' | 'handler'> {
+  share?: Share;
+  /** Gets each abandoned call, which settles when the handler returns. */
+  onAbandoned?(running: Promise<unknown>): void;
+  /** Runs when the handler has returned before a query that then succeeded. */
+  onUnawaitedQuery?(): void;
+}
+
+/** `cause` is what was thrown. */
+export type Delivered = Result & { cause?: unknown };
+
+/** Resolves when the transaction has ended, and never rejects. */
+export function deliver(source: Source, consumer: Consumer, message: Message, call: Call): Promise<Delivered> {
+  return new Delivery(source, consumer, message, call).run();
+}
+
+/** Kept apart from what the application's transaction function reports: it may retry, or swallow or replace an error. */
+interface Attempt {
+  stage: 'claiming' | 'handling' | 'finished';
+  failure?: unknown;
+  /** The first error that the connection has emitted. Later queries only say that it is broken. */
+  connectionError?: unknown;
+}
+
+class Delivery {
+  private attempt: Attempt = { stage: 'claiming' };
+
+  constructor(
+    private readonly source: Source,
+    private readonly consumer: Consumer,
+    private readonly message: Message,
+    private readonly call: Call,
+  ) {}
+
+  async run(): Promise<Delivered> {
+    const { source, consumer, message } = this;
+    const chained = !source.transaction && poolKind(source.pool) === 'pg';
+    const opening = chained ? { sql: claimStatement(source, consumer.name, message.id) } : undefined;
+    let place: Place | undefined;
+    try {
+      place = await consumer.share?.take(this.call, opening);
+      await this.transact(opening, place);
+      if (this.attempt.stage === 'finished') return { outcome: 'ok' };
+      throw new TypeError(
+        'postrider: the transaction option returned before its callback had finished: return the promise, as in (run) => db.transaction(run)',
+      );
+    } catch (error) {
+      return this.classify(this.attempt.failure ?? error);
+    } finally {
+      place?.release();
+    }
+  }
+
+  private transact(opening: Opening | undefined, place: Place | undefined): PromiseLike<unknown> {
+    const { source, consumer, message } = this;
+    if (opening) {
+      return chainedTransaction(source.pool as object, opening, place, (tx, value) =>
+        this.handle(tx, () => claimFrom(tx, source, consumer.name, message.id, value)),
+      );
+    }
+    return this.inTransaction((tx) => this.handle(tx, () => databaseOf(tx, source).claim(consumer.name, message.id)));
+  }
+
+  private inTransaction(run: (tx: unknown) => Promise<void>): PromiseLike<unknown> {
+    const { source } = this;
+    return source.transaction ? source.transaction(run) : transaction(source.pool as Pool<unknown>, run);
+  }
+
+  private async handle(tx: unknown, record: () => Promise<Claim | undefined>): Promise<void> {
+    const attempt: Attempt = { stage: 'claiming' };
+    this.attempt = attempt;
+    const connection = connectionOf(tx);
+    const onError = (error: unknown): void => {
+      attempt.connectionError ??= error;
     };
+    connection?.on('error', onError);
+    try {
+      const claim = await record();
+      if (claim) {
+        this.call.throwIfCancelled();
+        attempt.stage = 'handling';
+        this.call.begin();
+        await this.untilAbandoned(tx, claim, this.runHandler(tx, claim));
+        this.call.throwIfCancelled();
+      }
+      attempt.stage = 'finished';
+    } catch (error) {
+      attempt.failure = error;
+      throw error;
+    } finally {
+      this.call.onAbandon = undefined;
+      // A broken connection emits a second error when its socket closes.
+      if (!attempt.connectionError) connection?.off('error', onError);
+    }
+  }
+
+  private async runHandler(tx: unknown, claim: Claim): Promise<void> {
+    const loan = loanOf(tx);
+    if (loan && !this.source.transaction) loan.guarded = true;
+    try {
+      await promised(this.consumer.handler(tx, this.message, { signal: this.call.signal }));
+    } catch (error) {
+      const state = isOutage(error) ? undefined : await claim.state().catch(() => undefined);
+      throw state === 'committed' ? committedEarly(error) : error;
+    }
+    if (loan?.isBusy) {
+      // Beside the option transaction, programs rely on a last query that is not awaited.
+      const complete = await loan.finishOrphans();
+      if (!complete || loan.guarded) throw new Error(unawaitedQuery);
+      this.consumer.onUnawaitedQuery?.();
+      return checkOpen(claim, loan.connection);
+    }
+    await checkOpen(claim);
+  }
+
+  // A ROLLBACK under a running handler would let its later statements commit on their own. So this
+  // waits for the handler, unless its session has ended.
+  private untilAbandoned(tx: unknown, claim: Claim, running: Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const reason = (): Error => new Error('the handler did not return when it was cancelled, and was abandoned');
+      const abandon = async (terminated: boolean): Promise<void> => {
+        const closed = closeSession(tx, reason());
+        // Closing does not stop a running statement. The result need not wait for that: the pool may be exhausted.
+        const stopped = terminated || (this.source.terminable && this.terminate(claim));
+        if (!closed && !(await stopped)) return;
+        this.consumer.onAbandoned?.(running);
+        reject(reason());
+      };
+      this.call.onAbandon = (terminated) => {
+        this.call.onAbandon = undefined;
+        abandon(terminated).catch(reject);
+      };
+      running.then(resolve, reject);
+    });
+  }
+
+  /** Uses another of the application's connections, because the relay's role may not signal this session. */
+  private async terminate(claim: Claim): Promise<boolean> {
+    let terminated = false;
+    try {
+      await this.inTransaction(async (other) => {
+        terminated = await claim.terminate(other);
+      });
+    } catch {
+      // Until the session ends, the message is reported as held, with advice.
+    }
+    return terminated;
+  }
+
+  private classify(cause: unknown): Delivered {
+    const { stage, connectionError } = this.attempt;
+    const error = errorText(cause);
+    const requested = requestedBy(cause);
+    if (requested) return { ...requested, cause };
+    if (stage === 'claiming') return { outcome: 'unavailable', error, cause };
+    if (this.call.cancelled) return { outcome: 'error', error, cause };
+    const setting = expiredSetting(connectionError) ?? expiredSetting(cause) ?? this.exceededLimit(cause);
+    if (setting) {
+      const advice = `the server ended the transaction after ${setting}: make the handler faster, or raise that setting`;
+      return { outcome: 'error', error: `${advice} (${error})`, cause };
+    }
+    return { outcome: isOutage(cause) ? 'disconnected' : 'error', error, cause };
+  }
+
+  /** MariaDB gives no reason for closing a session, and some ORMs drop PostgreSQL's. Then the time decides. */
+  private exceededLimit(cause: unknown): string | undefined {
+    const { idleLimit } = this.source;
+    const { connectionError } = this.attempt;
+    const elapsed = performance.now() - (this.call.begunAt ?? Infinity);
+    if (!idleLimit || elapsed < idleLimit.ms) return undefined;
+    const shutdowns = ['57P01', '57P02'];
+    if (hasSqlState(connectionError, ...shutdowns) || hasSqlState(cause, ...shutdowns)) return undefined;
+    return isOutage(cause) || isSocketError(connectionError) ? idleLimit.setting : undefined;
   }
 }
 
-async function runHandler(claim: Claim, handler: () => PromiseLike<unknown>): Promise<void> {
-  // A retry would find the inbox record and report success, so this must fail the message.
-  const committed = (cause?: unknown): Error =>
-    new PermanentError(
-      'the handler committed its own transaction, so its work may be incomplete and a retry will skip it: remove the COMMIT (on MySQL, also DDL)',
-      { cause },
-    );
-  try {
-    await promised(handler());
-  } catch (error) {
-    throw !isOutage(error) && (await claim.state().catch(() => undefined)) === 'committed' ? committed(error) : error;
-  }
-  const state = await claim.state().catch((cause: unknown) => {
+export const unawaitedQuery =
+  'the handler returned while a query was unfinished: await each query, and use for…of or Promise.all instead of forEach';
+
+// A retry would find the inbox record and report success, so this must fail the message.
+const committedEarly = (cause?: unknown): Error =>
+  new PermanentError(
+    'the handler committed its own transaction, so its work may be incomplete and a retry will skip it: remove the COMMIT (on MySQL, also DDL)',
+    { cause },
+  );
+
+async function checkOpen(claim: Claim, connection?: unknown): Promise<void> {
+  const state = await claim.state(connection).catch((cause: unknown) => {
     if (!hasSqlState(cause, '25P02')) throw cause;
     throw new Error(
       'the handler caught or did not await a failed query; rethrow its error, or use ON CONFLICT or a savepoint',
       { cause },
     );
   });
-  if (state === 'committed') throw committed();
+  if (state === 'committed') throw committedEarly();
   if (state === 'rolled back')
     throw new Error(
       'the transaction was rolled back during the handler: do not catch a deadlock or run ROLLBACK in it',
     );
-}
-
-// A ROLLBACK under a running handler would let its later statements commit on their own. So this
-// waits for the handler, unless it can close the connection.
-async function cancellable(tx: unknown, signal: AbortSignal, work: () => Promise<void>): Promise<void> {
-  signal.throwIfAborted();
-  await new Promise<void>((resolve, reject) => {
-    let timer: NodeJS.Timeout | undefined;
-    const onAbort = (): void => {
-      timer = setTimeout(() => disconnect(tx) && resolve(), graceMs);
-    };
-    signal.addEventListener('abort', onAbort);
-    work()
-      .finally(() => {
-        clearTimeout(timer);
-        signal.removeEventListener('abort', onAbort);
-      })
-      .then(resolve, reject);
-  });
-  signal.throwIfAborted();
-}
-
-/** Records a random id and rolls back. A wrong transaction function, schema or privilege thus fails at startup. */
-export async function checkInbox<Tx>(options: WorkOptions<Tx>): Promise<void> {
-  const rollback = new Error('postrider: rolling back the startup check');
-  const message = { id: randomUUID() } as Message;
-  const probe = (): ReturnType<typeof deliver> =>
-    deliver({ ...options, handler: () => Promise.reject(rollback) }, message, new AbortController().signal);
-  const { cause } = await probe();
-  if (cause === rollback) {
-    if ((await probe()).outcome === 'ok') refuse('the transaction option must roll back when its callback throws');
-    return;
-  }
-  const missing = errorCode(cause) === codes.noTable || hasSqlState(cause, '3F000', '42P01', '42883');
-  throw missing
-    ? new Error('postrider: the inbox is missing or outdated: call migrate(pool) before work', { cause })
-    : cause;
 }

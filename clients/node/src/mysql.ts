@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { errorCode } from './errors.js';
 import { refuse, type Row, withDashes } from './message.js';
-import { codes, type MysqlDriver, type Params } from './mysql-drivers.js';
+import { codes, type MysqlDriver, mysqlDriverOf, type Params } from './mysql-drivers.js';
 import { type Claim, type Database, held, noTransaction, type Open } from './transaction.js';
 
 const keyBuckets = 16384;
@@ -139,18 +139,26 @@ async function claim(driver: MysqlDriver, consumer: string, id: string): Promise
   }
   await driver.run('SAVEPOINT postrider_claim');
   return {
-    state: () =>
-      driver.run('RELEASE SAVEPOINT postrider_claim').then(
-        () => 'open',
-        async (error) => {
-          if (errorCode(error) !== codes.noSavepoint) throw error;
-          const rows = (await driver.run(
-            'SELECT 1 FROM postrider_inbox WHERE consumer = FROM_BASE64(?) AND id = UNHEX(?)',
-            record,
-          )) as unknown[];
-          return rows.length > 0 ? 'committed' : 'rolled back';
-        },
-      ),
+    async state(connection) {
+      const own = mysqlDriverOf(connection) ?? driver;
+      try {
+        await own.run('RELEASE SAVEPOINT postrider_claim');
+        return 'open';
+      } catch (error) {
+        if (errorCode(error) !== codes.noSavepoint) throw error;
+      }
+      const rows = (await own.run(
+        'SELECT 1 FROM postrider_inbox WHERE consumer = FROM_BASE64(?) AND id = UNHEX(?)',
+        record,
+      )) as unknown[];
+      return rows.length > 0 ? 'committed' : 'rolled back';
+    },
+    async terminate(other) {
+      // Only the statement: the caller closes the connection, if it can.
+      const { threadId } = driver.scope as { threadId?: unknown }; // Prisma has none
+      if (typeof threadId === 'number') await mysqlDriverOf(other)?.run(`KILL QUERY ${threadId}`);
+      return false;
+    },
   };
 }
 

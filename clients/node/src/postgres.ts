@@ -19,7 +19,7 @@ export function postgres(db: unknown, options?: Options): Database {
   const forget = `SELECT ${schema}.inbox_forget($1::text, $2::text::float8 * interval '24 hours')::text AS v`;
   return {
     open: (caller) => open(driver, schema, caller),
-    claim: (consumer, id) => claim(driver, options, consumer, id),
+    claim: (consumer, id) => claim(db, options, consumer, id),
     forget: async (consumer, days) => Number(await driver.value(forget, consumer, String(days))),
   };
 }
@@ -92,38 +92,67 @@ async function allMessages(driver: Driver, schema: string): Promise<string> {
   return `(${Array.from({ length: shards }, (_, i) => `TABLE ${schema}.log_${i}`).join(' UNION ALL ')}) AS l ORDER BY created_at, seq`;
 }
 
+// The same as in store/pgstore.
+const lockName = (options: Options | undefined, consumer: string, id: string): string =>
+  `postrider inbox ${options?.schema || 'postrider'} ${consumer} ${id}`;
+
+const claimSql = (schema: string, lock: string, consumer: string, id: string): string =>
+  `SELECT CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended(${lock}::text, 0)) THEN 'held'
+    WHEN ${schema}.inbox_record(${consumer}::text, ${id}::text::uuid) THEN ${identity} ELSE 'duplicate' END AS v`;
+
+/** Writes a text as SQL, whatever standard_conforming_strings and the client's encoding are. */
+const literal = (text: string): string =>
+  /^[\w .-]*$/.test(text)
+    ? `'${text}'`
+    : `pg_catalog.convert_from(pg_catalog.decode('${Buffer.from(text).toString('hex')}', 'hex'), 'UTF8')`;
+
+/** Returns the statement of `claim` without parameters, so that it can share a round trip. Pass its value to `claimFrom`. */
+export function claimStatement(options: Options, consumer: string, id: string): string {
+  return claimSql(schemaOf(options), literal(lockName(options, consumer, id)), literal(consumer), literal(id));
+}
+
+const currentIdentity = (driver: Driver): Promise<string | undefined> => driver.value(`SELECT ${identity} AS v`);
+
 // This costs one round trip before the handler. Unless the driver tracks the transaction's status, it costs one after it.
 async function claim(
-  driver: Driver,
+  tx: unknown,
   options: Options | undefined,
   consumer: string,
   id: string,
 ): Promise<Claim | undefined> {
-  const schema = schemaOf(options);
-  const current = (): Promise<string | undefined> => driver.value(`SELECT ${identity} AS v`);
+  const driver = driverOf(tx);
+  const current = (): Promise<string | undefined> => currentIdentity(driver);
   if (driver.outside || (driver.surelyOpen?.() === false && (await current()) !== (await current())))
     throw noTransaction('work');
-  const lock = `postrider inbox ${options?.schema || 'postrider'} ${consumer} ${id}`; // the same as in store/pgstore
-  const claimed = await driver.value(
-    `SELECT CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended($1::text, 0)) THEN 'held'
-    WHEN ${schema}.inbox_record($2::text, $3::text::uuid) THEN ${identity} ELSE 'duplicate' END AS v`,
-    lock,
-    consumer,
-    id,
-  );
+  const sql = claimSql(schemaOf(options), '$1', '$2', '$3');
+  const claimed = await driver.value(sql, lockName(options, consumer, id), consumer, id);
+  return claimFrom(tx, options, consumer, id, String(claimed));
+}
+
+export async function claimFrom(
+  tx: unknown,
+  options: Options | undefined,
+  consumer: string,
+  id: string,
+  claimed: string,
+): Promise<Claim | undefined> {
   if (claimed === 'duplicate') return undefined;
-  if (claimed === 'held') throw held((await driver.value(holder, lock)) ?? '');
+  const own = driverOf(tx);
+  if (claimed === 'held') throw held((await own.value(holder, lockName(options, consumer, id))) ?? '');
   return {
-    async state() {
-      if (driver.surelyOpen?.() || (await current()) === claimed) return 'open';
-      const status = await driver.value(
-        `SELECT pg_xact_status(split_part($1::text, '/', 1)::xid8) AS v`,
-        String(claimed),
-      );
+    async state(connection) {
+      const driver = connection ? driverOf(connection) : own;
+      if (driver.surelyOpen?.() || (await currentIdentity(driver)) === claimed) return 'open';
+      const status = await driver.value(`SELECT pg_xact_status(split_part($1::text, '/', 1)::xid8) AS v`, claimed);
       return status === 'committed' ? status : 'rolled back';
     },
+    terminate: async (other) => (await driverOf(other).value(terminate, claimed)) === 'true',
   };
 }
+
+// Finds the session by its transaction's id, and waits up to five seconds for its end.
+const terminate = `SELECT pg_terminate_backend(pid, 5000)::text AS v
+  FROM pg_stat_activity, split_part($1::text, '/', 1) AS claimed(id) WHERE backend_xid = claimed.id::xid8::xid`;
 
 // The advice does nothing once that transaction has ended.
 const holder = `SELECT format(': session %s; if that process is frozen, resume or stop it, or run: '

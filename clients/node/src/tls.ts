@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
 import { has } from './drivers.js';
 import { refuse } from './message.js';
-import { transaction } from './pool.js';
+import { type Pool, poolKind, transaction } from './pool.js';
 
 type Pem = string | Uint8Array;
 
@@ -68,12 +68,26 @@ export async function relayTls({
     return translate(ssl === true ? {} : ssl, `ssl has the options ${supported.join(', ')}`);
   }
   if (pool === undefined) return undefined;
-  const ofPool = await transaction(pool as Parameters<typeof transaction>[0], (connection) =>
-    Promise.resolve(sslOfConnection(connection)),
-  );
+  const ofPool =
+    sslOfPool(pool) ??
+    (await transaction(pool as Pool<unknown>, (connection) => Promise.resolve(sslOfConnection(connection))));
   if (ofPool === undefined)
     refuse('pool must be a pool of pg or mysql2/promise: with another library, use the option ssl');
   return ofPool ? translate(ofPool, 'give work the option ssl, which replaces the settings of the pool') : undefined;
+}
+
+/** Returns the settings that the pool's connections will have. It does not connect, because the database may be down. */
+function sslOfPool(pool: object): DriverSsl | false | undefined {
+  const known = pool as {
+    Client?: new (options: object) => unknown;
+    options?: object;
+    escapeId?: unknown;
+    pool?: { config?: { connectionConfig?: object } };
+  };
+  if (poolKind(pool) === 'mysql2')
+    return sslOfConnection({ escapeId: known.escapeId, config: known.pool?.config?.connectionConfig });
+  // pg calls a function in `stream` at once, which may open a socket.
+  return known.Client && sslOfConnection(new known.Client({ ...known.options, stream: undefined }));
 }
 
 /** Returns what the driver behind a transaction verifies. If that is hidden, it guesses from the URL. */

@@ -16,8 +16,10 @@ export interface Database {
 }
 
 export interface Claim {
-  /** Tells what became of the transaction. Throws if it is open but cannot commit. */
-  state(): Promise<'open' | 'committed' | 'rolled back'>;
+  /** Tells what became of the transaction. Throws if it is open but cannot commit. `connection` replaces `tx`. */
+  state(connection?: unknown): Promise<'open' | 'committed' | 'rolled back'>;
+  /** Stops this transaction's statement from another transaction. Returns true if that has also ended its session. */
+  terminate(other: unknown): Promise<boolean>;
 }
 
 export const held = (advice: string): Error =>

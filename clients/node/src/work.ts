@@ -1,15 +1,25 @@
-// Keeps a relay running for one handler.
+// Starts a worker.
 
 import { findBinary } from './binary.js';
-import { type Child, type Start, startChild } from './child.js';
-import { checkInbox, deliver } from './delivery.js';
+import type { Start } from './child.js';
 import type { Transaction } from './drivers.js';
-import type { Message } from './message.js';
-import type { Result } from './outcomes.js';
+import { errorText } from './errors.js';
+import { Handlers } from './handlers.js';
+import { type Log, safeLog } from './log.js';
+import { registerNames } from './names.js';
 import { stopOn } from './signals.js';
+import { isMistake } from './startup.js';
+import { Supervisor } from './supervisor.js';
 import { sleep } from './timers.js';
-import { applicationVerifies, relayTls } from './tls.js';
-import { type LogRecord, startOf, type WorkOptions } from './work-options.js';
+import { relayTls } from './tls.js';
+import {
+  type AnyOptions,
+  checkOptions,
+  type PoolOptions,
+  type SeveralOptions,
+  sharedStart,
+  type WorkOptions,
+} from './work-options.js';
 
 export interface Worker {
   /** Takes no more messages, and lets running handlers finish within `drainSeconds`. Returns `done`. */
@@ -18,122 +28,80 @@ export interface Worker {
   done: Promise<void>;
 }
 
-const restartMs = { first: 100, longest: 5000 };
-
-/** How long a stop waits for cancelled handlers to roll back. They cannot commit afterwards either. */
-const rollbackMs = 5000;
+/** How long `waitForDatabase` lets the startup check delay the relay, which serves health checks meanwhile. */
+const firstCheckMs = 2000;
 
 /**
- * Runs the handler for each message of the topics. Its transaction commits once for each message,
- * in the order of the message's key. Resolves when the worker is running.
+ * Runs each handler for each message of its topics, on connections of `pool`. Its transaction commits once for
+ * each message, in the order of the message's key. Resolves when the worker is running, or waits for the database.
  */
-export async function work<Tx extends Transaction>(options: WorkOptions<Tx>): Promise<Worker> {
-  const checked = startOf(options);
-  const binary = options.binary || findBinary();
-  const verifies = await checkTransactions(options);
-  const start = { ...checked, tls: await relayTls(options), application_verifies: verifies };
+export function work<Tx extends Transaction>(options: PoolOptions<Tx>): Promise<Worker>;
+/** Runs several handlers, in the transactions of an ORM or another driver. */
+// eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would not infer Tx
+export function work<Tx extends Transaction>(options: SeveralOptions<Tx>): Promise<Worker>;
+/** Runs one handler, in the transactions of an ORM or another driver. */
+// eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would not infer Tx
+export function work<Tx extends Transaction>(options: WorkOptions<Tx>): Promise<Worker>;
+export async function work(given: object): Promise<Worker> {
+  const options = given as AnyOptions;
+  const checked = checkOptions(options);
+  const log = safeLog(options.log?.bind(options));
+  const handlers = new Handlers(options, checked, log);
+  const names = checked.map(({ start }) => start.name);
+  try {
+    const binary = options.binary || findBinary();
+    await (options.waitForDatabase ? tryCheck(handlers) : handlers.check());
+    const start = {
+      ...sharedStart(options),
+      handlers: checked.map(({ start }) => start),
+      wait: options.waitForDatabase || undefined,
+      tls: await relayTls(options),
+      application_verifies: handlers.findings?.verifies,
+    };
+    return await supervise(options, binary, start, handlers, log);
+  } catch (error) {
+    handlers.close();
+    // The caller may never look at the promise.
+    log({
+      level: 'error',
+      message: 'cannot start the worker',
+      fields: { route: names.join(), error: errorText(error) },
+    });
+    throw error;
+  }
+}
+
+/** Rejects only for a mistake in the program. The supervisor repeats a check that has not passed. */
+async function tryCheck(handlers: Handlers): Promise<void> {
+  try {
+    await Promise.race([handlers.check(), sleep(firstCheckMs, undefined, { ref: false })]);
+  } catch (error) {
+    if (isMistake(error)) throw error;
+  }
+}
+
+function supervise(options: AnyOptions, binary: string, start: Start, handlers: Handlers, log: Log): Promise<Worker> {
   return new Promise((resolve, reject) => {
-    const supervisor = new Supervisor(options);
+    let running = false;
+    const started = (): void => {
+      running = true;
+      resolve({ stop, done });
+    };
+    const supervisor = new Supervisor(handlers, log, started);
     const stop = (): Promise<void> => {
       supervisor.stop();
       return done;
     };
-    const unregister = stopOn(options.signals ?? ['SIGINT', 'SIGTERM'], stop);
-    const started = (): void => resolve({ stop, done });
+    const names = start.handlers.map(({ name }) => name);
+    const forgetNames = registerNames(options, names, log);
+    const forgetSignals = stopOn(options.signals ?? ['SIGINT', 'SIGTERM'], stop);
     const done: Promise<void> = supervisor
-      .run(binary, start, started)
-      .finally(unregister)
-      .then(started, (error) => (supervisor.owner === undefined ? reject(error) : Promise.reject(error)));
+      .run(binary, start)
+      .finally(() => {
+        forgetSignals();
+        forgetNames();
+        handlers.close();
+      })
+      .then(started, (error) => (running ? Promise.reject(error) : reject(error)));
   });
-}
-
-/** Runs the startup check, and returns what the application's driver verifies of the server. */
-async function checkTransactions<Tx>(options: WorkOptions<Tx>): Promise<string | undefined> {
-  let verifies: string | undefined;
-  await checkInbox<Tx>({
-    ...options,
-    transaction: (run) =>
-      options.transaction((tx) => {
-        verifies = applicationVerifies(tx, options.databaseUrl ?? '');
-        return run(tx);
-      }),
-  });
-  return verifies;
-}
-
-class Supervisor<Tx> {
-  /** Identifies the leases of the last child that became ready. */
-  owner?: string;
-  private child?: Child;
-  private readonly stopping = new AbortController();
-  private readonly deliveries = new Set<Promise<unknown>>();
-
-  constructor(private readonly options: WorkOptions<Tx>) {}
-
-  async run(binary: string, start: Start, onReady: () => void): Promise<void> {
-    const { signal } = this.stopping;
-    let delay = restartMs.first;
-    const ready = (owner: string): void => {
-      this.owner = owner;
-      onReady();
-    };
-    try {
-      while (!signal.aborted) {
-        const began = performance.now();
-        this.child = startChild(
-          binary,
-          { ...start, owner: this.owner },
-          { ready, deliver: this.deliver, log: this.log },
-        );
-        const { error, retryable } = await this.child.exited;
-        if (signal.aborted) return;
-        if (this.owner === undefined || !retryable) throw new Error(`postrider: ${error}`);
-        if (performance.now() - began > restartMs.longest) delay = restartMs.first;
-        this.log({
-          level: 'warn',
-          message: 'restarting the relay',
-          fields: { route: this.options.name, error, delay_ms: delay },
-        });
-        await sleep(delay, undefined, { signal }).catch(() => undefined);
-        delay = Math.min(2 * delay, restartMs.longest);
-      }
-    } finally {
-      await Promise.race([Promise.all(this.deliveries), sleep(rollbackMs, undefined, { ref: false })]);
-    }
-  }
-
-  stop(): void {
-    if (!this.stopping.signal.aborted) this.child?.stop();
-    this.stopping.abort();
-  }
-
-  private readonly deliver = async (message: Message, signal: AbortSignal): Promise<Result> => {
-    const delivery = deliver(this.options, message, signal);
-    this.deliveries.add(delivery);
-    const { cause, ...result } = await delivery;
-    this.deliveries.delete(delivery);
-    if (['error', 'permanent'].includes(result.outcome) && !signal.aborted) {
-      // Not the error itself: the properties of an HTTP client's error can hold credentials.
-      const fields = {
-        route: this.options.name,
-        message_id: message.id,
-        error: result.error,
-        stack: (cause as Error | undefined)?.stack,
-      };
-      this.log({ level: 'error', message: 'handler failed', fields });
-    }
-    return result;
-  };
-
-  private readonly log = (record: LogRecord): void => {
-    try {
-      (this.options.log ?? print)(record);
-    } catch {
-      print(record); // a broken logger must not stop deliveries
-    }
-  };
-}
-
-function print({ level, message, fields: { stack, ...fields } }: LogRecord): void {
-  console.error(`postrider: ${level}: ${message} ${JSON.stringify(fields)}${stack ? `\n${stack}` : ''}`);
 }

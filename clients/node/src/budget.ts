@@ -1,0 +1,132 @@
+// Divides a pool's connections among all handlers that use it, and leaves some to the application.
+
+import type { Call } from './call.js';
+import type { Opening } from './chain.js';
+
+/** The right to hold one connection. */
+export interface Place {
+  /** Does nothing if the place is released or passed on. */
+  release(): void;
+  /** Passes the place to the call whose turn it is, if that call can also take over the connection. */
+  passOn(): Opening | undefined;
+}
+
+/** One handler's part of a budget. */
+export interface Share {
+  /** Waits for a place. Rejects if the call is cancelled first. */
+  take(call: Call, opening?: Opening): Promise<Place>;
+  leave(): void;
+}
+
+interface Waiter {
+  turn: number;
+  opening?: Opening;
+  grant(place: Place): void;
+}
+
+interface Member {
+  running: number;
+  waiters: Waiter[];
+}
+
+const budgets = new WeakMap<object, Budget>();
+
+/** Adds a handler to the pool's budget. Returns undefined if the pool has no known limit. */
+export function joinBudget(pool: object): Share | undefined {
+  const size = sizeOf(pool);
+  if (!size) return undefined;
+  const budget = budgets.get(pool) ?? new Budget(Math.max(size - quarter(size), 1));
+  budgets.set(pool, budget);
+  return budget.join();
+}
+
+const quarter = (n: number): number => Math.max(Math.floor(n / 4), 1);
+
+function sizeOf(pool: object): number | undefined {
+  const known = pool as { options?: { max?: unknown }; pool?: { config?: { connectionLimit?: unknown } } };
+  const size = Number(known.options?.max ?? known.pool?.config?.connectionLimit); // pg, mysql2/promise
+  return Number.isFinite(size) && size > 0 ? size : undefined;
+}
+
+class Budget {
+  private readonly members = new Set<Member>();
+  private taken = 0;
+  private turns = 0;
+
+  constructor(private readonly places: number) {}
+
+  join(): Share {
+    const member: Member = { running: 0, waiters: [] };
+    this.members.add(member);
+    return {
+      take: (call, opening) => this.take(member, call, opening),
+      leave: () => {
+        this.members.delete(member);
+        this.dispatch();
+      },
+    };
+  }
+
+  private take(member: Member, call: Call, opening?: Opening): Promise<Place> {
+    return new Promise((grant, reject) => {
+      call.throwIfCancelled();
+      const waiter = { turn: this.turns++, opening, grant };
+      const notify = call.onCancel;
+      call.onCancel = (reason) => {
+        member.waiters = member.waiters.filter((other) => other !== waiter);
+        reject(reason);
+        notify?.(reason);
+      };
+      member.waiters.push(waiter);
+      this.dispatch();
+    });
+  }
+
+  private dispatch(): void {
+    for (let member = this.next(); member; member = this.next()) {
+      this.count(member, 1);
+      member.waiters.shift()?.grant(this.placeOf(member));
+    }
+  }
+
+  /** Returns the handler that gets a place now: the one with the fewest running, then the one that has waited longest. */
+  private next(): Member | undefined {
+    const free = this.places - this.taken;
+    const keptForIdle = Math.min(this.members.size - 1, quarter(this.places));
+    let best: Member | undefined;
+    for (const member of this.members) {
+      const needed = member.running > 0 ? keptForIdle + 1 : 1;
+      if (member.waiters.length === 0 || free < needed) continue;
+      if (!best || comesFirst(member, best)) best = member;
+    }
+    return best;
+  }
+
+  private count(member: Member, change: 1 | -1): void {
+    member.running += change;
+    this.taken += change;
+  }
+
+  private placeOf(member: Member): Place {
+    let held = true;
+    const release = (): void => {
+      if (!held) return;
+      held = false;
+      this.count(member, -1);
+      this.dispatch();
+    };
+    const passOn = (): Opening | undefined => {
+      this.count(member, -1);
+      const opening = this.next()?.waiters[0]?.opening;
+      this.count(member, 1);
+      if (opening) release();
+      return opening;
+    };
+    return { release, passOn };
+  }
+}
+
+function comesFirst(a: Member, b: Member): boolean {
+  if (a.running !== b.running) return a.running < b.running;
+  return Number(a.waiters[0]?.turn) < Number(b.waiters[0]?.turn);
+}

@@ -1,0 +1,38 @@
+// One delivery of the relay, from `deliver` to `result`. See "Progress" in docs/design/worker.md.
+
+/** The relay and the delivery each learn through it what the other has done. */
+export class Call {
+  /** When the handler started. Until then the call waits for a connection. */
+  begunAt?: number;
+  /** Runs when the call is cancelled. */
+  onCancel?: (reason: Error) => void;
+  /** Runs when a cancelled handler has had its time. `terminated`: the relay has ended its session. */
+  onAbandon?: (terminated: boolean) => void;
+  /** Why the call was cancelled. */
+  cancelled?: Error;
+  private readonly controller = new AbortController();
+
+  constructor(private readonly onBegin?: () => void) {}
+
+  get signal(): AbortSignal {
+    return this.controller.signal;
+  }
+
+  /** Starts the handler's clock. A transaction function that retries does not restart it. */
+  begin(): void {
+    if (this.begunAt !== undefined) return;
+    this.begunAt = performance.now();
+    this.onBegin?.();
+  }
+
+  cancel(reason: Error): void {
+    if (this.cancelled) return;
+    this.cancelled = reason;
+    this.onCancel?.(reason);
+    this.controller.abort(reason);
+  }
+
+  throwIfCancelled(): void {
+    if (this.cancelled) throw this.cancelled;
+  }
+}

@@ -1,0 +1,34 @@
+// Finds separate calls of `work` in this process that serve the same route.
+
+import type { Log } from './log.js';
+import { type AnyOptions, sameName } from './work-options.js';
+
+const inUse = new Map<string, number>();
+
+/** Warns of each name that is in use. Returns a function that undoes the registration. */
+export function registerNames(options: AnyOptions, names: string[], log: Log): () => void {
+  const database = withoutLogin(options.databaseUrl ?? '');
+  const keys = names.map((name) => {
+    const key = JSON.stringify([database, options.schema || 'postrider', name]);
+    const users = inUse.get(key) ?? 0;
+    if (users > 0) {
+      const fields = { route: name, problem: sameName(name) };
+      log({ level: 'warn', message: 'another worker of this process has a handler with the same name', fields });
+    }
+    inUse.set(key, users + 1);
+    return key;
+  });
+  return () => {
+    for (const key of keys) {
+      const users = (inUse.get(key) ?? 1) - 1;
+      if (users > 0) inUse.set(key, users);
+      else inUse.delete(key);
+    }
+  };
+}
+
+function withoutLogin(databaseUrl: string): string {
+  if (!URL.canParse(databaseUrl)) return databaseUrl;
+  const { host, pathname } = new URL(databaseUrl);
+  return host && pathname ? host + pathname : databaseUrl;
+}

@@ -1,0 +1,54 @@
+// Tries the application's transactions before the first message.
+
+import { randomUUID } from 'node:crypto';
+import { Call } from './call.js';
+import { deliver, type Delivered, type Source } from './delivery.js';
+import { errorCode, hasSqlState } from './errors.js';
+import { loanOf } from './loan.js';
+import { type Message, refuse } from './message.js';
+import { codes } from './mysql-drivers.js';
+import { type IdleLimit, idleLimitOf, prepareForTermination } from './session.js';
+import { applicationVerifies } from './tls.js';
+
+/** What a transaction reveals. */
+export interface Findings {
+  /** The pool that it came from, if that is known. */
+  pool?: object;
+  /** What the driver verifies of the server. */
+  verifies?: string;
+  idleLimit?: IdleLimit;
+  /** Set if a session must not be terminated under a handler. Says how to change that. */
+  terminationAdvice?: string;
+}
+
+/** Records a random id and rolls back. A wrong transaction function, schema or privilege thus fails at startup. */
+export async function checkTransactions(source: Source, name: string, databaseUrl: string): Promise<Findings> {
+  const rollback = new Error('postrider: rolling back the startup check');
+  const message = { id: randomUUID() } as Message;
+  let findings: Findings | undefined;
+  async function handler(tx: unknown): Promise<never> {
+    findings ??= {
+      pool: loanOf(tx)?.pool ?? source.pool,
+      verifies: applicationVerifies(tx, databaseUrl),
+      idleLimit: await idleLimitOf(tx),
+      terminationAdvice: prepareForTermination(tx, source.pool),
+    };
+    throw rollback;
+  }
+  const probe = (): Promise<Delivered> => deliver(source, { name, handler }, message, new Call());
+  const { cause } = await probe();
+  if (cause === rollback && findings) {
+    if ((await probe()).outcome === 'ok') refuse('the transaction option must roll back when its callback throws');
+    return findings;
+  }
+  const missing = errorCode(cause) === codes.noTable || hasSqlState(cause, '3F000', '42P01', '42883');
+  throw missing
+    ? new Error('postrider: the inbox is missing or outdated: call migrate(pool) before work', { cause })
+    : cause;
+}
+
+/** Reports whether the check has found a mistake in the program, which waiting cannot fix. */
+export function isMistake(error: unknown): boolean {
+  const { name, code } = (error ?? {}) as { name?: unknown; code?: unknown };
+  return name === 'TypeError' || name === 'ReferenceError' || code === 'POSTRIDER_NO_TRANSACTION';
+}

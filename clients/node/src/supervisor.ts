@@ -1,0 +1,107 @@
+// Keeps a relay running for the handlers of one call of `work`.
+
+import type { Call } from './call.js';
+import { type Child, type Start, startChild } from './child.js';
+import { errorText } from './errors.js';
+import type { Handlers } from './handlers.js';
+import type { Log } from './log.js';
+import type { Message } from './message.js';
+import type { Result } from './outcomes.js';
+import { isMistake } from './startup.js';
+import { sleep } from './timers.js';
+
+const restartMs = { first: 100, longest: 5000 };
+
+/** How long a stop waits for cancelled handlers to roll back. They cannot commit afterwards either. */
+const rollbackMs = 5000;
+
+export class Supervisor {
+  /** Whether a child has been ready, or has begun to wait for the database. */
+  private started = false;
+  /** Identifies the leases of the last child that became ready. */
+  private owner?: string;
+  private child?: Child;
+  private mistake?: unknown;
+  private readonly stopping = new AbortController();
+  private readonly deliveries = new Set<Promise<unknown>>();
+
+  constructor(
+    private readonly handlers: Handlers,
+    private readonly log: Log,
+    private readonly onStarted: () => void,
+  ) {}
+
+  /** Resolves after a stop. Rejects if the first child does not start, or a restart cannot help. */
+  async run(binary: string, start: Start): Promise<void> {
+    const { signal } = this.stopping;
+    const route = start.handlers.map(({ name }) => name).join();
+    const parent = { ready: this.ready, waiting: this.waiting, deliver: this.deliver, log: this.log };
+    let delay = restartMs.first;
+    try {
+      while (!signal.aborted) {
+        const began = performance.now();
+        // With `progress`, the relay terminates the sessions of abandoned handlers.
+        const progress = this.handlers.findings?.terminationAdvice === undefined;
+        this.child = startChild(binary, { ...start, progress, owner: this.owner }, parent);
+        const { error, retryable } = await this.child.exited;
+        if (signal.aborted) break;
+        if (!this.started || !retryable) throw new Error(`postrider: ${error}`);
+        if (performance.now() - began > restartMs.longest) delay = restartMs.first;
+        this.log({ level: 'warn', message: 'restarting the relay', fields: { route, error, delay_ms: delay } });
+        await sleep(delay, undefined, { signal }).catch(() => undefined);
+        delay = Math.min(2 * delay, restartMs.longest);
+      }
+      if (this.mistake) throw this.mistake;
+    } finally {
+      await Promise.race([Promise.all(this.deliveries), sleep(rollbackMs, undefined, { ref: false })]);
+    }
+  }
+
+  stop(): void {
+    if (!this.stopping.signal.aborted) this.child?.stop();
+    this.stopping.abort();
+  }
+
+  private readonly waiting = (): void => {
+    this.started = true;
+    this.onStarted();
+  };
+
+  private readonly ready = (owner: string): void => {
+    this.owner = owner;
+    this.started = true;
+    this.onStarted();
+    if (!this.handlers.findings) void this.checkLate();
+  };
+
+  /** Repeats the startup check of a worker that waits for its database, until it passes. */
+  private async checkLate(): Promise<void> {
+    const { child, stopping } = this;
+    while (!stopping.signal.aborted && child === this.child) {
+      try {
+        const { terminationAdvice } = await this.handlers.check();
+        if (terminationAdvice) child?.stop(); // the next child starts without `progress`
+        return;
+      } catch (error) {
+        if (isMistake(error)) {
+          this.mistake = error;
+          return this.stop();
+        }
+        this.log({
+          level: 'warn',
+          message: 'handlers are waiting for the database',
+          fields: { error: errorText(error) },
+        });
+        await sleep(restartMs.longest, undefined, { signal: stopping.signal }).catch(() => undefined);
+      }
+    }
+  }
+
+  private readonly deliver = async (name: string, message: Message, call: Call): Promise<Result> => {
+    const delivery = this.handlers.deliver(name, message, call);
+    this.deliveries.add(delivery);
+    const result = await delivery;
+    this.deliveries.delete(delivery);
+    return result;
+  };
+}
