@@ -160,6 +160,7 @@ const defined = (object: object): [string, unknown][] =>
 
 /** Like JSON.stringify, but it refuses values that would be lost or changed, and it writes a bigint's digits. */
 function json(value: unknown, path: string, parents: unknown[]): string {
+  if (isPlain(value, 0)) return JSON.stringify(value);
   if (ArrayBuffer.isView(value)) refuse(`${path} is bytes, which JSON cannot hold: encode them, for example in base64`);
   if (types.isDate(value)) time(value, path);
   const own = value as { toJSON?: () => unknown } | null | undefined;
@@ -174,9 +175,36 @@ function json(value: unknown, path: string, parents: unknown[]): string {
     refuse(
       `${path} is ${value === undefined || typeof value === 'number' ? value : `of type ${kindOf(value)}`}, which JSON cannot hold`,
     );
-  return `{${defined(value as object)
-    .map(
-      ([name, item]) => `${JSON.stringify(text(name, `a name in ${path}`))}:${json(item, `${path}.${name}`, inside)}`,
-    )
-    .join()}}`;
+  let members = '';
+  for (const name of Object.keys(value as object)) {
+    const item = (value as Record<string, unknown>)[name];
+    if (item === undefined) continue;
+    const quoted = JSON.stringify(text(name, `a name in ${path}`));
+    members += `${members && ','}${quoted}:${json(item, `${path}.${name}`, inside)}`;
+  }
+  return `{${members}}`;
+}
+
+/** Ends the search in a value that contains itself. */
+const maxPlainDepth = 32;
+
+/** Reports whether JSON.stringify writes the value exactly, which is several times faster. */
+function isPlain(value: unknown, depth: number): boolean {
+  if (typeof value === 'string') return value.isWellFormed();
+  if (typeof value === 'number') return Number.isFinite(value);
+  if (typeof value === 'boolean' || value === null) return true;
+  if (typeof value !== 'object' || depth > maxPlainDepth) return false;
+  const { toJSON } = value as { toJSON?: unknown };
+  if (toJSON !== undefined)
+    return toJSON === Date.prototype.toJSON && types.isDate(value) && !Number.isNaN(value.getTime());
+  if (Array.isArray(value)) {
+    for (const item of value) if (!isPlain(item, depth + 1)) return false;
+    return true;
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype && kindOf(value) !== 'Object') return false;
+  for (const name in value) {
+    const item = (value as Record<string, unknown>)[name];
+    if (item !== undefined && !(name.isWellFormed() && isPlain(item, depth + 1))) return false;
+  }
+  return true;
 }
