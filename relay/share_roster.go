@@ -38,6 +38,8 @@ type rosterWatch struct {
 	reports map[string]*Report    // by owner
 	readAt  time.Time
 	sending map[string]string // for Report.Sending
+
+	standby standbyLog
 }
 
 func newRosterWatch(r *Relay, shards int) *rosterWatch {
@@ -164,6 +166,7 @@ func (l *rosterWatch) apply(roster Roster) {
 		}
 		route.share.set(quota, paused, changed, now)
 	}
+	l.standby.note(l, now)
 	if news != nil && l.sharer != nil {
 		l.relay.config.Logger.Log(context.Background(), level, "this relay's share of the shards has changed", append(news, "other_routes", others)...)
 	}

@@ -168,7 +168,7 @@ func (o *office) printRoutes(s *admin.Status) error {
 		}
 		t.row(append(cells, texts.Safe(served(s, r)), destinations(r))...)
 	}
-	return cmp.Or(t.flush(), printLines(o.p.Stdout, append(trendLines(s), retentionLines(s)...)...))
+	return cmp.Or(t.flush(), printLines(o.p.Stdout, slices.Concat(trendLines(s), retentionLines(s), standbyLines(s))...))
 }
 
 // retentionLines names the routes whose relays have set retention.sent.

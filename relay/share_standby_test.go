@@ -1,0 +1,41 @@
+package relay_test
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/memstore"
+)
+
+func TestRelayWithoutAShardWarnsOnceButNotInARollingDeploy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, log := memstore.New(memstore.Options{Shards: 1}), &lines{}
+		join := func(owner string) (stop func() error) {
+			logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})).With("who", owner)
+			routes := []relay.Route{orders(&membroker.Publisher{Broker: membroker.New()})}
+			_, stop = start(t, relay.Config{Store: store, Owner: owner, Routes: routes, Logger: logger})
+			synctest.Wait()
+			return stop
+		}
+		stopOld, stopNew := join("old"), join("new")
+		time.Sleep(45 * time.Second)
+		if err := stopOld(); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Minute)
+		log.want(t)
+
+		stopSpare := join("spare")
+		time.Sleep(5 * time.Minute)
+		log.want(t, []string{"level=WARN", "shards limit the workers", "who=spare", "route=orders", "workers=2", "shards=1"})
+		for _, stop := range []func() error{stopSpare, stopNew} {
+			if err := stop(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
