@@ -1,22 +1,28 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/postrider/postrider/internal/db/mysqlurl"
+	"github.com/postrider/postrider/internal/text/caller"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 // Given contains the flags that Load got, ready for a shell and without passwords. Each text
-// is empty or begins with a blank. Config.Command uses them.
+// of flags is empty or begins with a blank. Config.Command uses them.
 type Given struct {
 	Database string // the settings file, the database and the schema, which every command but health takes
 	Direct   string // direct_database
 	Relay    string // all others but those for the log
+
+	// These are the commands of a program that has started postrider, such as Django's manage.py. Program
+	// replaces the word "postrider", Migrate creates the tables, and Work starts a worker. Usually all are empty.
+	Program, Migrate, Work string
 }
 
 // Command returns a command of postrider that works with the same settings. words are its
@@ -26,25 +32,40 @@ type Given struct {
 //
 // If a flag contains a password, the result names the environment variable with the same
 // value, such as --db "$DATABASE_URL". If there is none, PASSWORD stands in its place.
+//
+// If a program such as Django's manage.py has started postrider, the result is a command of that program.
 func (c *Config) Command(words string) string {
 	words, comment, found := strings.Cut(words, "    # ")
 	if found {
 		comment = "    # " + comment
 	}
-	command := "postrider " + words + c.Given.Database
-	switch name, _, _ := strings.Cut(words, " "); {
+	program := cmp.Or(c.Given.Program, "postrider")
+	command := program + " " + words + c.Given.Database
+	name, _, _ := strings.Cut(words, " ")
+	switch {
 	case name == "relay" || name == "doctor":
 		command += c.Given.Direct + c.Given.Relay
 	case name == "health": // it uses no database, and may run on another machine
-		command = "postrider " + words
+		command = program + " " + words
 	case words == "migrate up":
 		command += c.Given.Direct
+	}
+	if c.Given.Database+c.Given.Direct != "" { // the caller's own commands would ignore these flags
+		return command + comment
+	}
+	switch {
+	case words == "migrate up" && comment == "" && c.Given.Migrate != "":
+		return c.Given.Migrate + "    # if that changes nothing: " + command
+	case name == "relay" && len(c.Routes) == 0 && c.Given.Work != "":
+		return c.Given.Work + "    # or, for a broker: " + command
 	}
 	return command + comment
 }
 
 // remember stores the flags for Command.
 func (l *loader) remember(c *Config) {
+	by := caller.From(l.in.Environ)
+	c.Given.Program, c.Given.Migrate, c.Given.Work = by.Program, by.Migrate, by.Work
 	if file := clean.Trim(l.in.File); file != "" {
 		c.Given.Database = " --config " + shellword.Quote(file)
 	}

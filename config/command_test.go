@@ -34,3 +34,27 @@ func TestCommandHasTheFlags(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandsTakeTheCallersPrefix(t *testing.T) {
+	environ := []string{"POSTRIDER_CALLER_PROGRAM=app postrider", "POSTRIDER_CALLER_MIGRATE=app migrate", "POSTRIDER_CALLER_WORK=app work"}
+	for _, c := range []struct {
+		words, want string
+		flags       map[string]string
+	}{
+		{"retry --route a    # then", "app postrider retry --route a    # then", nil},
+		{"migrate up", "app migrate    # if that changes nothing: app postrider migrate up", nil},
+		{"migrate up    # after saving", "app postrider migrate up    # after saving", nil},
+		{"migrate up", "app postrider migrate up --schema other", map[string]string{"schema": "other"}},
+		{"relay --to DESTINATION    # or a file", "app work    # or, for a broker: app postrider relay --to DESTINATION", nil},
+		{"relay", "app postrider relay --to stdout:", map[string]string{"to": "stdout:"}},
+		{"health", "app postrider health", map[string]string{"schema": "other"}},
+	} {
+		loaded, err := Load(Input{Environ: environ, Flags: c.flags})
+		if err != nil || len(loaded.Warnings) > 0 {
+			t.Fatal(loaded, err)
+		}
+		if got := loaded.Command(c.words); got != c.want {
+			t.Errorf("got  %s\nwant %s", got, c.want)
+		}
+	}
+}

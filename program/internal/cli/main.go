@@ -14,6 +14,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/text/caller"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/publishers"
 	"github.com/postrider/postrider/program/internal/texts"
@@ -133,9 +134,10 @@ func report(p *process, err error) int {
 	if said, ok := errors.AsType[*advice.AlreadySaid](err); ok && said != nil {
 		return code
 	}
-	fmt.Fprintf(p.Stderr, "postrider: %s\n", texts.OneText(err))
+	reword := caller.From(p.Environ).Reword
+	fmt.Fprintf(p.Stderr, "postrider: %s\n", reword(texts.OneText(err)))
 	if next != "" {
-		fmt.Fprintf(p.Stderr, "  %s\n", next)
+		fmt.Fprintf(p.Stderr, "  %s\n", reword(next))
 	}
 	return code
 }

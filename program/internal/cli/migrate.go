@@ -156,7 +156,8 @@ func (m *migrateUp) apply(p *process, ctx context.Context, c *config.Config, sha
 		return databases.TablesError(c, err)
 	}
 	if shards != 0 && before.Shards != 0 && shards != before.Shards {
-		return advice.Usage(fmt.Errorf("--shards %d: the tables were created with %d shards, which cannot be changed", shards, before.Shards), "leave --shards out")
+		return advice.Usage(fmt.Errorf("--shards %d: the tables were created with %d shards, which cannot be changed", shards, before.Shards),
+			fmt.Sprintf("leave --shards out, or give --shards %d", before.Shards))
 	}
 	if m.Timeout < 0 {
 		return advice.Usage(fmt.Errorf("--timeout %s is negative", m.Timeout), "")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/login"
+	"github.com/postrider/postrider/internal/text/caller"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/program/internal/version"
 )
@@ -64,6 +65,9 @@ func (s start) config(environ []string) (*config.Config, error) {
 		return nil, err
 	}
 	c.File = ""
+	if c.Given.Program != "" { // that program supplies the database and the schema
+		c.Given.Database = ""
+	}
 	for i := range c.Routes {
 		r := &c.Routes[i]
 		if r.InboxRetention == time.Nanosecond { // how config represents 0s
@@ -139,7 +143,8 @@ func dropNulls(options map[string]any) {
 // isSetting reports whether a variable configures a standalone relay. The login command applies
 // only if the database URL asks for it.
 func isSetting(variable string) bool {
-	return strings.HasPrefix(variable, "POSTRIDER_") && !strings.HasPrefix(variable, login.CommandVariable+"=")
+	isKept := strings.HasPrefix(variable, login.CommandVariable+"=") || strings.HasPrefix(variable, caller.Prefix)
+	return strings.HasPrefix(variable, "POSTRIDER_") && !isKept
 }
 
 // nameOptions replaces flags and file positions, which the user never wrote, with option names.
