@@ -364,11 +364,17 @@ class Django(Driver):
         return any(not getattr(block, "_from_testcase", False) for block in self.tx.atomic_blocks)
 
     def run(self, statement: Statement) -> Any:
-        if self.tx.vendor in _MYSQL:
-            return statement.run_on_mysql(self.execute)
-        with self.tx.cursor() as cursor:
-            cursor.execute(*statement.unprepared())
-            return cursor.fetchone()[0]
+        try:
+            if self.tx.vendor in _MYSQL:
+                return statement.run_on_mysql(self.execute)
+            with self.tx.cursor() as cursor:
+                cursor.execute(*statement.unprepared())
+                return cursor.fetchone()[0]
+        except Exception as error:
+            from .django._advice import explain_missing_tables
+
+            explain_missing_tables(error, self.tx.alias)
+            raise
 
     def execute(self, sql: str, parameters: tuple[object, ...]) -> Any:
         with self.tx.cursor() as cursor:

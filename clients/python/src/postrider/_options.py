@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from typing import Any, TypedDict
 
+from . import _django_settings
 from ._message import check_text
 
 
@@ -90,6 +91,7 @@ def configure(
     topics: Iterable[str] | None,
     function: Callable[..., object] | None,
     database_url: str,
+    transaction: object,
     options: Options,
 ) -> Config:
     if unknown := sorted(options.keys() - Options.__optional_keys__):
@@ -97,6 +99,9 @@ def configure(
     settings = dict(options.get("settings", {}))
     if options.get("schema", "postrider") != "postrider":
         settings["schema"] = check_text("schema", options["schema"])
+    elif "schema" not in options and settings.get("schema") is None:
+        if schema := _django_settings.schema_of_worker(transaction, database_url):
+            settings["schema"] = schema
     return Config(
         handlers=[_handler(given, options) for given in handler_list(handlers, name, topics, function)],
         database_url=check_text("database_url", database_url),

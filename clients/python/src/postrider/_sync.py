@@ -1,12 +1,13 @@
 """The functions for sync connections. aio.py has the same for async ones."""
 
 import inspect
+import sys
 from collections.abc import Callable, Iterable
 from datetime import timedelta
 from typing import TypeVar, overload
 from uuid import UUID
 
-from . import _mysql, _sql
+from . import _django_settings, _mysql, _sql
 from ._drivers import Django, Driver, Tx, call, driver_of
 from ._json import Encoder
 from ._message import Key, Message, Received
@@ -24,12 +25,23 @@ def _open(tx: Tx, *, autobegin: bool = False) -> Driver:
     return driver
 
 
+def _schema(tx: Tx, given: str | None) -> str:
+    """Without an argument, a connection of Django uses the schema of Django's settings."""
+    if given is not None:
+        return given
+    if "django.db" in sys.modules and isinstance(driver := driver_of(tx, is_async=False), Django):
+        return _django_settings.schema(driver.tx) or _django_settings.DEFAULT_SCHEMA
+    return _django_settings.DEFAULT_SCHEMA
+
+
 @overload
-def enqueue(tx: Tx, message: Message, /, *, schema: str = ..., encoder: Encoder = ...) -> UUID: ...
+def enqueue(tx: Tx, message: Message, /, *, schema: str | None = ..., encoder: Encoder = ...) -> UUID: ...
 @overload
-def enqueue(tx: Tx, messages: Iterable[Message], /, *, schema: str = ..., encoder: Encoder = ...) -> list[UUID]: ...
 def enqueue(
-    tx: Tx, messages: Message | Iterable[Message], /, *, schema: str = "postrider", encoder: Encoder = None
+    tx: Tx, messages: Iterable[Message], /, *, schema: str | None = ..., encoder: Encoder = ...
+) -> list[UUID]: ...
+def enqueue(
+    tx: Tx, messages: Message | Iterable[Message], /, *, schema: str | None = None, encoder: Encoder = None
 ) -> UUID | list[UUID]:
     """Write a message, or several in their order, and return the id or ids. They are sent if tx commits.
 
@@ -37,20 +49,20 @@ def enqueue(
 
     After NoTransactionError, TypeError or ValueError nothing is written. After an error of the database, roll back.
     """
-    statement, ids = _sql.enqueue(messages, schema, encoder)
+    statement, ids = _sql.enqueue(messages, _schema(tx, schema), encoder)
     _open(tx).run(statement)
     return ids
 
 
-def lock_keys(tx: Tx, keys: Key | Iterable[Key], /, *, schema: str = "postrider") -> None:
+def lock_keys(tx: Tx, keys: Key | Iterable[Key], /, *, schema: str | None = None) -> None:
     """Wait for other transactions that have locked one of the keys, and hold the locks until tx ends.
 
     Call it once, with all keys, before you read what the order of the messages depends on.
     """
-    _open(tx, autobegin=True).run(_sql.lock_keys(keys, schema))
+    _open(tx, autobegin=True).run(_sql.lock_keys(keys, _schema(tx, schema)))
 
 
-def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *, schema: str = "postrider") -> bool:
+def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *, schema: str | None = None) -> bool:
     """Record the message in the consumer's inbox and call handler(tx, message). For a duplicate, return False.
 
     If the handler raises, its changes and the record are rolled back, even if you commit tx
@@ -58,7 +70,7 @@ def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *
     """
     if inspect.iscoroutinefunction(handler):
         raise TypeError("the handler is async: use postrider.aio.once, with an async connection")
-    statement, driver = _sql.record(consumer, message, schema), _open(tx)
+    statement, driver = _sql.record(consumer, message, _schema(tx, schema)), _open(tx)
     with _mysql.explain_lost_savepoint(), driver.block():
         if driver.run(statement) != "true":
             return False
@@ -71,12 +83,13 @@ def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *
     raise RuntimeError("the handler has rolled the transaction back")  # the block swallows psycopg.Rollback
 
 
-def forget(connection: Tx, consumer: str, older_than: timedelta, /, *, schema: str = "postrider") -> int:
+def forget(connection: Tx, consumer: str, older_than: timedelta, /, *, schema: str | None = None) -> int:
     """Delete the consumer's old inbox records, and return their number.
 
     This needs no open transaction. Without one, it commits each page of records by itself.
     """
-    statement, driver = _sql.forget(consumer, older_than, schema), driver_of(connection, is_async=False)
+    statement = _sql.forget(consumer, older_than, _schema(connection, schema))
+    driver = driver_of(connection, is_async=False)
     total = 0
     while True:
         with driver.block():
@@ -87,16 +100,21 @@ def forget(connection: Tx, consumer: str, older_than: timedelta, /, *, schema: s
 
 
 def migrate(
-    connection: Tx, /, *, schema: str = "postrider", shards: int | None = None, inbox_only: bool = False
+    connection: Tx, /, *, schema: str | None = None, shards: int | None = None, inbox_only: bool = False
 ) -> None:
     """Create or upgrade Postrider's tables. It is safe to run this repeatedly and concurrently.
 
     On PostgreSQL it joins an open transaction, or else commits its own. On MySQL it always commits, as DDL does.
     """
-    driver_of(connection, is_async=False).migrate(Migration(schema, shards, inbox_only))
+    driver, schema = driver_of(connection, is_async=False), _schema(connection, schema)
+    if isinstance(driver, Django) and shards is None and not inbox_only:
+        from .django._tables import shards_for_new_tables
+
+        shards = shards_for_new_tables(driver.tx, schema)
+    driver.migrate(Migration(schema, shards, inbox_only))
 
 
-def enqueued(tx: Tx, /, *, schema: str = "postrider") -> list[Received]:
+def enqueued(tx: Tx, /, *, schema: str | None = None) -> list[Received]:
     """Return what this transaction has enqueued. It is for tests, and also works in Django's TestCase.
 
     On MySQL it also returns committed messages that no relay has seen yet.
@@ -104,4 +122,4 @@ def enqueued(tx: Tx, /, *, schema: str = "postrider") -> list[Received]:
     driver = driver_of(tx, is_async=False)
     if not (driver.tx.in_atomic_block if isinstance(driver, Django) else driver.is_open()):
         raise driver.refusal("both this and the code that enqueues")
-    return _sql.parse_enqueued(driver.run(_sql.enqueued(schema)))
+    return _sql.parse_enqueued(driver.run(_sql.enqueued(_schema(tx, schema))))

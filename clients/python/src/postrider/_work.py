@@ -42,7 +42,7 @@ def work(
     This blocks until `stop` is set or, without `stop`, until SIGINT or SIGTERM. It then lets running
     handlers finish. It raises WorkerError if the worker cannot start or continue.
     """
-    config = configure(handlers, name, topics, handler, database_url, options)
+    config = configure(handlers, name, topics, handler, database_url, transaction, options)
     _ThreadWorker(config, transaction).run(stop)
 
 
@@ -61,7 +61,7 @@ def run(
 
     With `exit_when_stuck` it stops gracefully and raises WorkerError once a handler has too many abandoned calls.
     """
-    config = configure(handlers, name, topics, handler, database_url, options)
+    config = configure(handlers, name, topics, handler, database_url, transaction, options)
     _ThreadWorker(config, transaction, exit_when_stuck=exit_when_stuck).run(stop)
 
 

@@ -33,7 +33,7 @@ async def work(
     This runs until its task is cancelled or `stop` is set, and then lets running handlers finish. Without
     `stop` it also returns after SIGTERM, unless the application handles that signal.
     """
-    config = configure(handlers, name, topics, handler, database_url, options)
+    config = configure(handlers, name, topics, handler, database_url, transaction, options)
     await _TaskWorker(config, transaction).run(stop)
 
 

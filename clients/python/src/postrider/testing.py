@@ -27,7 +27,7 @@ def drain(
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], None] | None = None,
     now: datetime | None = None,
-    schema: str = "postrider",
+    schema: str | None = None,
     **ignored: object,
 ) -> int:
     """Run the handlers on the messages that the open transaction has enqueued, and return the number of calls.
@@ -60,10 +60,11 @@ async def adrain(
     """Like `drain`, for an async connection and handlers."""
     backlog = _Backlog(handler_list(handlers, name, topics, handler), now, schema, ignored)
     handled = 0
-    while deliveries := backlog.take(await aio.enqueued(tx, schema=backlog.schema)):
+    schema = backlog.schema or schema
+    while deliveries := backlog.take(await aio.enqueued(tx, schema=schema)):
         for consumer, message in deliveries:
             with continue_trace(message.headers):
-                handled += await aio.once(tx, consumer.name, message, consumer.function, schema=backlog.schema)
+                handled += await aio.once(tx, consumer.name, message, consumer.function, schema=schema)
     return handled
 
 
@@ -84,13 +85,13 @@ class _Consumer:
 
 class _Backlog:
     def __init__(
-        self, handlers: Sequence[Mapping[str, Any]], now: datetime | None, schema: str, ignored: Iterable[str]
+        self, handlers: Sequence[Mapping[str, Any]], now: datetime | None, schema: str | None, ignored: Iterable[str]
     ) -> None:
         _check_arguments(ignored)
         encode_time("now", now)
         self.consumers = [_Consumer(given) for given in handlers]
         # The mappings of postrider_work can have any argument of `work`.
-        self.schema: str = next((given["schema"] for given in handlers if "schema" in given), schema)
+        self.schema: str | None = next((given["schema"] for given in handlers if "schema" in given), schema)
         self.now = now
         self.seen: set[UUID] = set()
         self.rounds = 0

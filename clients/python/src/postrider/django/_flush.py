@@ -2,14 +2,13 @@
 
 import re
 import sys
+from typing import Any
 
 from django.db import connections, transaction
 
-_DATA_TABLES = re.compile(r"postrider[._](log_\d+|outbox|parked|receipt|inbox|cursor|gap|mark)")
-_LIST_TABLES = {
-    "postgresql": "SELECT 'postrider.' || tablename FROM pg_tables WHERE schemaname = 'postrider'",
-    "mysql": "SHOW TABLES",
-}
+from ._tables import VENDORS, own_schema
+
+_DATA_TABLES = r"log_\d+|outbox|parked|receipt|inbox|cursor|gap|mark"
 
 
 def flush_after_test(using: str, plan: object = None, **_: object) -> None:
@@ -17,10 +16,18 @@ def flush_after_test(using: str, plan: object = None, **_: object) -> None:
     state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
     is_test_run = hasattr(state, "saved_data")  # set by setup_test_environment
     connection = connections[using]
-    if not is_test_run or plan is not None or connection.in_atomic_block or connection.vendor not in _LIST_TABLES:
+    if not is_test_run or plan is not None or connection.in_atomic_block or connection.vendor not in VENDORS:
         return
     with transaction.atomic(using=using), connection.cursor() as cursor:
-        cursor.execute(_LIST_TABLES[connection.vendor])
-        for (table,) in cursor.fetchall():
-            if _DATA_TABLES.fullmatch(table):
-                cursor.execute(f"DELETE FROM {table}")
+        for table in _data_tables(connection, cursor):
+            cursor.execute(f"DELETE FROM {table}")
+
+
+def _data_tables(connection: Any, cursor: Any) -> list[str]:
+    if connection.vendor == "mysql":
+        cursor.execute("SHOW TABLES")
+        return [table for (table,) in cursor.fetchall() if re.fullmatch(f"postrider_({_DATA_TABLES})", table)]
+    cursor.execute(
+        "SELECT quote_ident(schemaname), tablename FROM pg_tables WHERE schemaname = %s", [own_schema(connection)]
+    )
+    return [f"{schema}.{table}" for schema, table in cursor.fetchall() if re.fullmatch(_DATA_TABLES, table)]

@@ -1,10 +1,14 @@
 from django.apps import AppConfig
+from django.core import checks
 from django.db import connections, router
 from django.db.backends.signals import connection_created
 from django.db.models.signals import post_migrate, pre_migrate
 
+from .. import _django_settings
 from .._deadlocks import watch_django
+from ._checks import check_settings, check_tables
 from ._flush import flush_after_test
+from ._tables import outboxes
 
 
 class PostriderConfig(AppConfig):
@@ -13,7 +17,10 @@ class PostriderConfig(AppConfig):
 
     def ready(self) -> None:
         connection_created.connect(watch_django)
+        checks.register(check_settings)
+        checks.register(check_tables, checks.Tags.database)
         pre_migrate.connect(self.migrate_if_disabled, sender=self)
+        pre_migrate.connect(self.migrate_if_moved, sender=self)
         post_migrate.connect(flush_after_test, sender=self)
 
     def migrate_if_disabled(self, using: str, **_: object) -> None:
@@ -24,3 +31,16 @@ class PostriderConfig(AppConfig):
 
         if MigrationLoader.migrations_module(self.label)[0] is None and router.allow_migrate(using, self.label):
             migrate_if_supported(connections[using])
+
+    def migrate_if_moved(self, using: str, **_: object) -> None:
+        """After a change of SCHEMA, Django takes the migrations for applied, but the new schema has no tables."""
+        from django.db.migrations.recorder import MigrationRecorder
+
+        from .._sync import migrate
+
+        connection = connections[using]
+        schema = _django_settings.schema(connection)
+        if schema is None or not router.allow_migrate(using, self.label) or schema in outboxes(connection):
+            return
+        if any(app == self.label for app, _ in MigrationRecorder(connection).applied_migrations()):
+            migrate(connection)

@@ -1,35 +1,104 @@
+import logging
+import os
+import threading
 from argparse import ArgumentParser
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
 from functools import partial
-from inspect import iscoroutinefunction
 from typing import Any
 
+from django.core.exceptions import ImproperlyConfigured
 from django.core.management.base import BaseCommand, CommandError
-from django.db import connections, transaction
-from django.utils.module_loading import import_string
+from django.db import Error, InterfaceError, OperationalError, ProgrammingError, connections, transaction
 
-from postrider import WorkerError, work
-from postrider.django import database_url
+from postrider import WorkerError, _work
+from postrider.django import _advice, _checks, _handlers, database_url
+
+log = logging.getLogger("postrider")
+
+_RECHECK_SECONDS = 5
 
 
 class Command(BaseCommand):
-    help = "Runs a Postrider handler until SIGINT or SIGTERM."
+    help = "Runs Postrider handlers until SIGINT or SIGTERM."
+    waits = False
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        parser.add_argument("worker", help="dotted path of a dict with name, topics, handler and any options of work()")
+        parser.add_argument(
+            "worker",
+            nargs="+",
+            help="dotted path of a dict with name, topics, handler and any options of work(), or of a list of them",
+        )
         parser.add_argument("--database", default="default", choices=tuple(connections), help="alias in DATABASES")
+        parser.add_argument("--wait", action="store_true", help="wait until the database is reachable and migrated")
 
-    def handle(self, *, worker: str, database: str, **_: object) -> None:
+    def execute(self, *args: Any, **options: Any) -> Any:
+        self.waits = options.get("wait", False)
+        return super().execute(*args, **options)
+
+    def check(self, *args: Any, **options: Any) -> None:
+        """The checks of some fields and apps use the database, and so can the import of a URLconf."""
         try:
-            given = import_string(worker)
-            if not isinstance(given, Mapping):
-                raise TypeError('expected a dict, such as {"name": "billing", "topics": ["orders"], "handler": bill}')
-            if iscoroutinefunction(given.get("handler")):
-                raise TypeError("Django's transactions need a sync handler: use `def`, and call async_to_sync in it")
-            arguments: dict[str, Any] = {"transaction": partial(transaction.atomic, using=database), **given}
-            if "database_url" not in arguments:
-                arguments["database_url"] = database_url(database)
-            self.stdout.write(f"Starting {worker}. Stop it with Ctrl-C.")
-            work(**arguments)
-        except (ImportError, TypeError, ValueError, WorkerError) as error:
-            raise CommandError(f"{worker}: {error}") from error
+            super().check(*args, **options)
+        except (InterfaceError, OperationalError, ProgrammingError) as error:
+            if not self.waits:
+                raise
+            self.stderr.write(f"Skipping the system checks, because the database is not ready: {error}")
+
+    def handle(self, *, worker: str | list[str], database: str, **flags: Any) -> None:
+        paths = [worker] if isinstance(worker, str) else worker
+        try:
+            handlers, options = _handlers.load(paths)
+            with ExitStack() as stack:
+                if "database_url" not in options and _handlers.own_schema(options) is None:
+                    stack.enter_context(_variables(_advice.environment(database, flags)))
+                    stack.enter_context(_comparing_tables(database))
+                options.setdefault("transaction", partial(transaction.atomic, using=database))
+                if "database_url" not in options:
+                    options["database_url"] = database_url(database)
+                if self.waits:
+                    options["wait_for_database"] = True
+                self.stdout.write(f"Starting {', '.join(paths)}. Stop it with Ctrl-C.")
+                _work.run(*handlers, **options, exit_when_stuck=True)
+        except (ImportError, ImproperlyConfigured, TypeError, ValueError, WorkerError) as error:
+            raise CommandError(f"{', '.join(paths)}: {error}") from error
+
+
+@contextmanager
+def _variables(values: Mapping[str, str]) -> Iterator[None]:
+    """Set environment variables for the relay, which is started again if it dies."""
+    added = values.keys() - os.environ.keys()
+    os.environ.update({name: values[name] for name in added})
+    try:
+        yield
+    finally:
+        for name in added:
+            os.environ.pop(name, None)
+
+
+@contextmanager
+def _comparing_tables(database: str) -> Iterator[None]:
+    """Log the warnings about the tables once. A thread does it, because the database may be down."""
+    ended = threading.Event()
+
+    def compare() -> None:
+        while True:
+            try:
+                for warning in _checks.compare_tables(connections[database]):
+                    if not warning.is_silenced():
+                        log.warning("%s %s (%s)", warning.msg, warning.hint, warning.id)
+                return
+            except (Error, ImproperlyConfigured):  # the worker reports these
+                pass
+            finally:
+                connections[database].close()
+            if ended.wait(_RECHECK_SECONDS):
+                return
+
+    thread = threading.Thread(target=compare, name="postrider-checks", daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join(_RECHECK_SECONDS)

@@ -1,0 +1,89 @@
+"""Reads POSTRIDER in Django's settings. Importing this does not import Django."""
+
+import re
+import sys
+from collections.abc import Mapping
+from functools import partial
+from typing import Any
+
+DEFAULT_SCHEMA = "postrider"
+KEYS = ("SCHEMA", "SHARDS")
+
+_MAX_SHARDS = 64
+_MAX_SCHEMA_BYTES = 63
+_DOLLAR_QUOTE = re.compile(r"[$][a-z]+[$]")
+
+
+def given() -> Mapping[str, Any]:
+    """Return the setting. Anything but a dict is ignored, because a project may use the name for its own purpose."""
+    conf = sys.modules.get("django.conf")
+    value = getattr(conf.settings, "POSTRIDER", None) if conf and conf.settings.configured else None
+    return value if isinstance(value, Mapping) else {}
+
+
+def problem(key: str) -> str | None:
+    """Say what is wrong with the value of a key."""
+    value = given().get(key)
+    if value is None:
+        return None
+    if key == "SHARDS" and (type(value) is not int or not 1 <= value <= _MAX_SHARDS):
+        return f'POSTRIDER["SHARDS"] is {value!r}, but must be an int from 1 to {_MAX_SHARDS}.'
+    if key == "SCHEMA" and not _is_schema_name(value):
+        return (
+            f'POSTRIDER["SCHEMA"] is {value!r}, but must be a name of 1 to {_MAX_SCHEMA_BYTES} bytes, '
+            "without the prefix pg_, a dollar-quote tag or surrounding whitespace."
+        )
+    return None
+
+
+def _is_schema_name(name: object) -> bool:
+    if not isinstance(name, str) or not name.isprintable() or name != name.strip():
+        return False
+    return (
+        1 <= len(name.encode()) <= _MAX_SCHEMA_BYTES and not name.startswith("pg_") and not _DOLLAR_QUOTE.search(name)
+    )
+
+
+def _valid(key: str) -> Any:
+    """Never fall back to the default: a message would go to tables that no worker reads."""
+    if text := problem(key):
+        from django.core.exceptions import ImproperlyConfigured
+
+        raise ImproperlyConfigured(text)
+    return given().get(key)
+
+
+def shards() -> int | None:
+    """Return the number of shards for new tables, if it is set."""
+    number: int | None = _valid("SHARDS")
+    return number
+
+
+def schema(connection: Any) -> str | None:
+    """Return the schema for a connection of Django, if it is set. Only PostgreSQL has schemas."""
+    return _valid("SCHEMA") if connection.vendor == "postgresql" else None
+
+
+def schema_of_worker(transaction: object, database_url: object) -> str | None:
+    """Return the setting's schema if a worker uses Django's transactions or one of its databases."""
+    if "django.db" not in sys.modules:
+        return None
+    from django.core.exceptions import ImproperlyConfigured
+    from django.db import connections
+    from django.db.transaction import atomic, get_connection
+
+    from .django import database_url as url_of
+
+    if transaction is atomic:
+        return schema(get_connection())
+    if isinstance(transaction, partial) and transaction.func is atomic:
+        return schema(get_connection(transaction.args[0] if transaction.args else transaction.keywords.get("using")))
+    if given().get("SCHEMA") is None:
+        return None
+    for alias in connections:
+        try:
+            if url_of(alias) == database_url:
+                return schema(connections[alias])
+        except (ImproperlyConfigured, TypeError, ValueError):  # this database has no URL
+            continue
+    return None

@@ -1,0 +1,56 @@
+"""Spells the commands that errors and the binary suggest."""
+
+import os
+import shlex
+import sys
+from collections.abc import Mapping
+from typing import Any
+
+from .. import _mysql
+
+# The schema, a function or a table does not exist.
+_MISSING_STATES = ("3F000", "42883", "42P01")
+_MYSQL_NO_SUCH_TABLE = 1146
+
+
+def command(name: str, using: str, options: Mapping[str, Any] | None = None) -> str:
+    """Return a management command for the same settings and database. `options` are those of the running command."""
+    words = [*_program(), name]
+    for option in ("settings", "pythonpath"):
+        if options and options.get(option):
+            words += [f"--{option}", options[option]]
+    if using != "default":
+        words += ["--database", using]
+    return shlex.join(words)
+
+
+def _program() -> list[str]:
+    script = sys.argv[0] if sys.argv else ""
+    if os.path.basename(script) == "manage.py":
+        return ["python", script]
+    if os.path.basename(script) == "django-admin" or script.endswith(os.path.join("django", "__main__.py")):
+        return ["python", "-m", "django"]
+    return ["python", "manage.py"]
+
+
+def environment(using: str, options: Mapping[str, Any]) -> dict[str, str]:
+    """Return the variables that make the binary suggest management commands. Older binaries ignore them."""
+    return {
+        "POSTRIDER_CALLER_PROGRAM": command("postrider", using, options),
+        "POSTRIDER_CALLER_MIGRATE": command("migrate", using, options),
+        "POSTRIDER_CALLER_WORK": command("postrider_work", using, options) + " DOTTED.PATH",
+    }
+
+
+def explain_missing_tables(error: Exception, using: str) -> None:
+    """Add the next step to the text of a database error. Its type and code stay, for those who catch it."""
+    from django.apps import apps
+
+    state = getattr(error.__cause__, "sqlstate", None) or getattr(error.__cause__, "pgcode", None)
+    if state not in _MISSING_STATES and _mysql.code(error) != _MYSQL_NO_SUCH_TABLE:
+        return
+    step = f"run `{command('migrate', using)}`"
+    if not apps.is_installed("postrider.django"):
+        step = f'add "postrider.django" to INSTALLED_APPS, and {step}'
+    if error.args:
+        error.args = (*error.args[:-1], f"{error.args[-1]}\nPostrider's tables are missing or outdated: {step}")

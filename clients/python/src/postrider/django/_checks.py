@@ -1,0 +1,109 @@
+"""System checks. SILENCED_SYSTEM_CHECKS takes their ids, so an id keeps its meaning."""
+
+import shlex
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from typing import Any
+
+from django.conf import settings
+from django.core import checks
+from django.core.exceptions import ImproperlyConfigured
+from django.db import OperationalError, connections, router
+
+from .. import _django_settings
+from . import _advice, _tables
+
+
+def check_settings(**_: object) -> list[checks.CheckMessage]:
+    """Report what needs no connection."""
+    return [*_check_routers(), *_check_vendors(), *_check_setting()]
+
+
+def _check_routers() -> Iterator[checks.CheckMessage]:
+    if settings.DATABASE_ROUTERS:
+        yield checks.Warning(
+            "DATABASE_ROUTERS can send writes to another database than that of Postrider's transaction. "
+            "Such a write repeats when a handler is retried, and survives the rollback of its enqueue.",
+            hint="Keep the models that a handler writes in the database of postrider_work --database, and enqueue on "
+            "connections[router.db_for_write(Model)]. Then add this id to SILENCED_SYSTEM_CHECKS.",
+            id="postrider.W001",
+        )
+
+
+def _check_vendors() -> Iterator[checks.CheckMessage]:
+    try:
+        vendors = {connections[alias].vendor for alias in connections}
+    except ImproperlyConfigured:  # a driver is missing, which Django reports if its database is used
+        return
+    if vendors.isdisjoint(_tables.VENDORS):
+        yield checks.Warning(
+            f"Postrider needs PostgreSQL, MySQL or MariaDB, but DATABASES has only {', '.join(sorted(vendors))}. "
+            "The migration does nothing, and enqueue and postrider_work fail.",
+            hint="Use the database of production also in development and tests.",
+            id="postrider.W002",
+        )
+    elif "postgresql" not in vendors and _django_settings.given().get("SCHEMA") is not None:
+        yield checks.Warning(
+            'POSTRIDER["SCHEMA"] has no effect: on MySQL and MariaDB the tables are in the connection\'s database.',
+            hint="Remove the key.",
+            id="postrider.W003",
+        )
+
+
+def _check_setting() -> Iterator[checks.CheckMessage]:
+    example = 'Write it like POSTRIDER = {"SHARDS": 8, "SCHEMA": "outbox"}. Both keys are optional.'
+    given = _django_settings.given()
+    if getattr(settings, "POSTRIDER", given) is not given:
+        yield checks.Warning("POSTRIDER is not a dict, and has no effect.", hint=example, id="postrider.W003")
+    for key in given:
+        if key not in _django_settings.KEYS:
+            yield checks.Warning(f"POSTRIDER[{key!r}] has no effect.", hint=example, id="postrider.W003")
+        elif problem := _django_settings.problem(key):
+            yield checks.Error(problem, hint=example, id="postrider.E001")
+
+
+def check_tables(databases: Iterable[str] | None = None, **_: object) -> list[checks.CheckMessage]:
+    """Compare the setting with the tables. Django passes `databases` in migrate, test and check --database."""
+    if any(_django_settings.problem(key) for key in _django_settings.KEYS):
+        return []
+    found: list[checks.CheckMessage] = []
+    for alias in databases or ():
+        if router.allow_migrate(alias, "postrider"):
+            with suppress(OperationalError):  # a command that needs the database reports that it is down
+                found += compare_tables(connections[alias])
+    return found
+
+
+def compare_tables(connection: Any) -> list[checks.CheckMessage]:
+    if connection.vendor not in _tables.VENDORS:
+        return []
+    found: list[checks.CheckMessage] = []
+    own, wanted = _tables.own_schema(connection), _django_settings.shards()
+    for schema, shards in _tables.outboxes(connection).items():
+        if schema == own:
+            if wanted not in (None, shards):
+                found.append(_other_shards(connection.alias, shards))
+        # Without the setting, another outbox is news only if nobody serves it, as after the setting's removal.
+        elif _django_settings.schema(connection) or _tables.is_deserted(connection, schema, shards):
+            found.append(_other_schema(connection.alias, own, schema))
+    return found
+
+
+def _other_shards(alias: str, shards: int) -> checks.CheckMessage:
+    return checks.Warning(
+        f'POSTRIDER["SHARDS"] is {_django_settings.shards()}, but the tables in database {alias!r} '
+        f"were created with {shards} shards, and keep them.",
+        hint=f"Set it to {shards}. Another number needs new tables: see Shards in docs/operate/postgresql.md.",
+        id="postrider.W004",
+    )
+
+
+def _other_schema(alias: str, own: str, other: str) -> checks.CheckMessage:
+    status = f"{_advice.command('postrider', alias)} status --schema {shlex.quote(other)}"
+    return checks.Warning(
+        f"This project uses schema {own!r}, but database {alias!r} has another outbox in schema {other!r}. "
+        "Its messages are not moved, and wait until a worker reads that schema.",
+        hint=f'Run workers with "schema": {other!r} in their dicts until `{status}` shows nothing unsent. '
+        "Then add this id to SILENCED_SYSTEM_CHECKS.",
+        id="postrider.W005",
+    )

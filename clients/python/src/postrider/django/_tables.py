@@ -1,0 +1,53 @@
+"""Finds Postrider's tables in a database."""
+
+from typing import Any
+
+from .. import _django_settings
+
+# Each outbox has this domain. Unlike its tables, every role can see it.
+_POSTGRESQL = """SELECT nspname, split_part(typname, '_', 3)::int
+    FROM pg_catalog.pg_type JOIN pg_catalog.pg_namespace AS n ON n.oid = typnamespace
+    WHERE typname ~ '^key_of_[0-9]+_shards$' ORDER BY 1"""
+_MYSQL = """SELECT count(*) FROM information_schema.tables
+    WHERE table_schema = DATABASE() AND table_name REGEXP '^postrider_log_[0-9]+$'"""
+
+VENDORS = ("postgresql", "mysql")
+
+
+def own_schema(connection: Any) -> str:
+    return _django_settings.schema(connection) or _django_settings.DEFAULT_SCHEMA
+
+
+def outboxes(connection: Any) -> dict[str, int]:
+    """Return the number of shards of each outbox, by schema."""
+    with connection.cursor() as cursor:
+        if connection.vendor == "postgresql":
+            cursor.execute(_POSTGRESQL)
+            return dict(cursor.fetchall())
+        cursor.execute(_MYSQL)
+        (shards,) = cursor.fetchone()
+        return {_django_settings.DEFAULT_SCHEMA: shards} if shards else {}
+
+
+def is_deserted(connection: Any, schema: str, shards: int) -> bool:
+    """Whether an outbox in PostgreSQL has messages, but no relay. It is False if the role may not read it."""
+    from django.db import ProgrammingError, transaction
+
+    quoted = '"' + schema.replace('"', '""') + '"'
+    tables = ["parked", *(f"log_{shard}" for shard in range(shards))]
+    has_messages = " OR ".join(f"EXISTS (SELECT FROM {quoted}.{table})" for table in tables)
+    has_relay = f"EXISTS (SELECT FROM {quoted}.member WHERE expires > now())"
+    try:
+        with transaction.atomic(using=connection.alias), connection.cursor() as cursor:
+            cursor.execute(f"SELECT ({has_messages}) AND NOT {has_relay}")
+            return bool(cursor.fetchone()[0])
+    except ProgrammingError:
+        return False
+
+
+def shards_for_new_tables(connection: Any, schema: str) -> int | None:
+    """Existing tables keep their number, so that the setting cannot block an upgrade. A check reports a difference."""
+    shards = _django_settings.shards()
+    if shards is None or schema != own_schema(connection) or schema in outboxes(connection):
+        return None
+    return shards
