@@ -38,7 +38,7 @@ type call struct {
 	late     bool      // it has run out of time
 	cut      bool      // it got less time than usual
 
-	connection func() // releases what was reserved for the handler; may be nil
+	reserved reservation // for a handler
 
 	credit    int  // so many of its messages need not wait for Route.Rate
 	round     int  // of the destination's pace when the call began
@@ -103,13 +103,13 @@ func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
 // messages may no longer be published.
 func (r *route) waitToStart(c *call) bool {
 	limited := r.limiter != nil && c.probe == nil
-	if !limited && r.pool.reserve == nil {
+	if !limited && r.pool.admission == nil {
 		return true
 	}
 	if limited && !r.waitForRate(c) {
 		return false
 	}
-	r.waitForConnection(c)
+	c.reserved = r.pool.take(c.outlet.w.ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w, d, now := c.outlet.w, c.outlet.to, time.Now()
@@ -123,7 +123,7 @@ func (r *route) waitToStart(c *call) bool {
 	if w.stamp(c); c.probe == nil {
 		d.stamp(c)
 	}
-	if c.connection != nil {
+	if c.reserved.ticket != nil {
 		c.began = now
 	}
 	return true

@@ -92,15 +92,13 @@ func (w *worker) callContext(c *call, left time.Duration) (ctx context.Context, 
 	}
 	ctx = contract.WithStepTimeout(r.relay.publishing, r.relay.config.Lease/2)
 	ctx = contract.WithStepCounter(ctx, &w.succession.steps)
-	if c.connection != nil {
-		ctx = contract.WithReservation(ctx)
-	}
 	var cancel context.CancelFunc
 	if r.PublishTimeout > 0 {
 		ctx, cancel = context.WithTimeout(ctx, r.PublishTimeout)
 	} else {
 		ctx, cancel = context.WithCancel(ctx)
 	}
+	ctx = c.reserved.inContext(ctx)
 	watch := w.watchCall(ctx, c, cancel, left)
 	return ctx, func() {
 		c.late = ctx.Err() != nil
@@ -130,6 +128,9 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 		c.lapsed = lapsed
 		w.r.mu.Unlock()
 		if left <= 0 || discarded {
+			if lapsed {
+				w.r.throttle(c) // before the first call ends, because it counts them
+			}
 			if cancel(); lapsed {
 				warn(saysLapsed)
 			}

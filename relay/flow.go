@@ -86,6 +86,10 @@ func (w *worker) receiveLoop() error {
 			}
 			continue
 		}
+		if !w.consultInbox(deliveries) {
+			b.received(room, 0, 0)
+			return nil
+		}
 		if w.cautious() && !w.recordRead() {
 			b.received(room, 0, 0)
 			return nil
@@ -170,7 +174,7 @@ func (w *worker) decide(it *item, now time.Time) {
 		w.recordGiven(it)
 	case w.dropped(d):
 		w.failDropped(it)
-	case w.trials != nil && d.Parked && d.Attempts >= w.r.Retry.MaxAttempts:
+	case w.isExhausted(d):
 		w.giveUpOn(it)
 	default:
 		switch w.order.admit(it) {
@@ -235,7 +239,7 @@ func (r *route) publish(c *call) {
 		timeout = r.publishTime(c.deadline, time.Now())
 	}
 	if timeout <= 0 {
-		c.releaseConnection()
+		c.reserved.end()
 		r.putBack(c)
 		return
 	}

@@ -2,93 +2,116 @@ package relay
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/relay/internal/admission"
 )
-
-// longPoolWait is the wait for a connection after which the relay logs a warning.
-const longPoolWait = 10 * time.Second
 
 // handlerPool is the connection pool of a route's handler. The relay reserves a connection before the
 // call begins, so the wait counts against no timeout and no message.
 type handlerPool struct {
 	contract.HandlerPool
-	reserve  func(context.Context) (release func(), err error) // nil: the route needs no reservation
-	routes   []string                                          // of this relay that use the pool
-	share    chan struct{}                                     // has a value for each connection of the route; nil: it may take all
-	warnedAt atomic.Int64                                      // in Unix seconds
+	admission *admission.Handler                                // nil: the route has no handler
+	reserve   func(context.Context) (release func(), err error) // shared with other relays of the process; may be nil
+	routes    []string                                          // of this relay that use the pool
 }
 
-// sharePools finds the routes whose handlers use the same pool, and limits each so that
-// none can take all of its connections.
-func sharePools(routes []*route) {
-	users := map[any][]string{}
+// reservation is what a handler's call holds until the handler returns. The zero value is none.
+type reservation struct {
+	ticket  *admission.Ticket
+	release func() // of handlerPool.reserve; may be nil
+}
+
+// sharePools gives the routes whose handlers use the same pool one gate. So do all whose pool is unknown.
+func sharePools(routes []*route, lease time.Duration) {
+	gates, users := map[any]*admission.Gate{}, map[any][]string{}
 	for _, r := range routes {
 		inbox, isHandler := r.can.inbox()
 		if !isHandler || !r.rules.each {
 			continue
 		}
-		if r.pool.reserve = inbox.Reserve; inbox.Pool != nil {
-			r.pool.HandlerPool = inbox.Pool()
+		p := &r.pool
+		p.reserve = inbox.Reserve
+		if inbox.Pool != nil {
+			p.HandlerPool = inbox.Pool()
 		}
-		if id := r.pool.ID; id != nil {
-			users[id] = append(users[id], r.Name)
+		if gates[p.ID] == nil {
+			gates[p.ID] = admission.NewGate(p.Handlers, lease)
 		}
+		p.admission = gates[p.ID].Add(r.Concurrency)
+		users[p.ID] = append(users[p.ID], r.Name)
 	}
 	for _, r := range routes {
-		p := &r.pool
-		if p.routes = users[p.ID]; len(p.routes) > 1 && p.Handlers > 1 {
-			forOthers := min(len(p.routes)-1, max(p.Handlers/4, 1))
-			p.share = make(chan struct{}, p.Handlers-forOthers)
+		r.pool.routes = users[r.pool.ID]
+	}
+}
+
+// take reserves a connection. If that fails although ctx goes on, the publisher tries again and
+// reports the error.
+func (p *handlerPool) take(ctx context.Context) (taken reservation) {
+	if p.admission == nil {
+		return taken
+	}
+	taken.ticket = p.admission.Enter(ctx)
+	if taken.ticket == nil {
+		return taken
+	}
+	if p.reserve != nil {
+		release, err := p.reserve(ctx)
+		if err != nil {
+			return taken
 		}
+		taken.release = release
+	}
+	taken.ticket.Progress.SetWaiting(false)
+	return taken
+}
+
+// inContext returns the context of the handler's call.
+func (res reservation) inContext(ctx context.Context) context.Context {
+	if res.release != nil {
+		ctx = contract.WithReservation(ctx)
+	}
+	if res.ticket == nil {
+		return ctx
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		res.ticket.Progress.SetDeadline(deadline)
+	}
+	return contract.WithProgress(ctx, &res.ticket.Progress)
+}
+
+// cancelled notes that the handler should return now.
+func (res reservation) cancelled() {
+	if res.ticket != nil {
+		res.ticket.Progress.SetDeadline(time.Now())
 	}
 }
 
-// waitForConnection reserves a connection for the call. If that fails although the worker goes on, the
-// publisher tries again and reports the error.
-func (r *route) waitForConnection(c *call) {
-	if r.pool.reserve == nil {
+// abandoned notes that the route no longer waits for the handler.
+func (res reservation) abandoned() {
+	if res.ticket != nil {
+		res.ticket.Abandon()
+	}
+}
+
+func (res reservation) end() {
+	if res.release != nil {
+		res.release()
+	}
+	if res.ticket != nil {
+		res.ticket.Leave()
+	}
+}
+
+// throttle lowers the handlers' concurrency if they may have kept the call's lease from being renewed.
+func (r *route) throttle(c *call) {
+	if c.reserved.ticket == nil || r.pool.Connections == 1 { // see chargeOverrun
 		return
 	}
-	defer time.AfterFunc(longPoolWait, r.warnOfFullPool).Stop()
-	if release, err := r.pool.take(c.outlet.w.ctx); err == nil {
-		c.connection = release
+	if limit := c.reserved.ticket.Lapsed(); limit > 0 {
+		r.log.Warn("a lease lapsed while long handlers held their connections, so fewer of them run for a while; "+
+			"behind a pooler such as PgBouncer, give it more server connections than all processes run handlers", "concurrency", limit)
 	}
-}
-
-// take reserves a connection within the route's share.
-func (p *handlerPool) take(ctx context.Context) (func(), error) {
-	if p.share == nil {
-		return p.reserve(ctx)
-	}
-	select {
-	case p.share <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	release, err := p.reserve(ctx)
-	if err != nil {
-		<-p.share
-		return nil, err
-	}
-	return func() { release(); <-p.share }, nil
-}
-
-// releaseConnection ends the call's reservation, if it has one.
-func (c *call) releaseConnection() {
-	if c.connection != nil {
-		c.connection()
-	}
-}
-
-func (r *route) warnOfFullPool() {
-	p := &r.pool
-	now, last := time.Now(), p.warnedAt.Load()
-	if now.Sub(time.Unix(last, 0)) < remindEvery || !p.warnedAt.CompareAndSwap(last, now.Unix()) {
-		return
-	}
-	r.log.Warn("messages are waiting because running handlers fill this route's share of the connection pool; look for a slow handler",
-		"pool_connections", p.Connections, "pool_handlers", p.Handlers, "pool_routes", p.routes)
 }

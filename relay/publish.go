@@ -29,7 +29,7 @@ func (w *worker) await(ctx context.Context, c *call, msgs []outbox.Message) []ou
 	go func() {
 		results := []outbox.Result{{Err: errGoexit}}
 		defer func() { done <- results }()
-		defer c.releaseConnection() // an abandoned handler keeps it until it returns
+		defer c.reserved.end() // an abandoned handler keeps it until it returns
 		results = r.callPublisher(ctx, w.publisher, msgs)
 	}()
 	select {
@@ -37,6 +37,7 @@ func (w *worker) await(ctx context.Context, c *call, msgs []outbox.Message) []ou
 		return results
 	case <-ctx.Done():
 	}
+	c.reserved.cancelled()
 	for warned := false; ; warned = true {
 		select {
 		case results := <-done:
@@ -47,6 +48,7 @@ func (w *worker) await(ctx context.Context, c *call, msgs []outbox.Message) []ou
 		}
 		if w.timeLeft() <= 0 {
 			r.log.Error("a handler or publisher has not returned after its context ended; the call is abandoned, and the message is sent again", "shard", w.shard, "id", id)
+			c.reserved.abandoned()
 			return []outbox.Result{{Err: outbox.Unavailable(ctx.Err())}}
 		}
 		if !warned {

@@ -32,7 +32,7 @@ type Relay struct {
 	run        context.Context   // ends when a stop begins
 	publishing context.Context   // the context of Publish calls
 	recording  context.Context   // the context of writes to the store; goes on after a stop has begun
-	alone      chan struct{}     // of capacity one; holds a value while a message is published alone
+	trialTurn  *trialTurn        // among the routes
 	janitor    *janitor          // nil: there are no old messages to delete
 	sources    sourceWatch       // which adopted tables make no messages
 	overdue    chan struct{}     // closed when a stop no longer waits for publishers
@@ -65,7 +65,7 @@ func New(config Config) (*Relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{config: config, explicit: explicit, overdue: make(chan struct{}), alone: make(chan struct{}, 1)}
+	r := &Relay{config: config, explicit: explicit, overdue: make(chan struct{}), trialTurn: newTrialTurn()}
 	r.backoff.open()
 	r.failing = stallLog{log: config.Logger, level: slog.LevelWarn, over: "all shards work again", gather: gatherFor}
 	r.held = stallLog{log: config.Logger, level: slog.LevelInfo, over: "another relay's leases are free", gather: 2 * gatherFor, brief: true}
@@ -172,7 +172,7 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 	for _, config := range r.config.Routes {
 		r.routes = append(r.routes, newRoute(r, config, shards))
 	}
-	sharePools(r.routes)
+	sharePools(r.routes, r.config.Lease)
 	r.mu.Unlock()
 	defer r.attachHandlers()()
 	var total struct {
@@ -240,6 +240,9 @@ func (r *Relay) maintain(ctx context.Context, others *sync.WaitGroup) {
 	}
 	for _, route := range r.routes {
 		route.background.Go(func() { route.health.Run(ctx) })
+		if route.pool.admission != nil {
+			route.background.Go(func() { route.watchHandler(ctx) })
+		}
 		if inbox, _ := route.can.inbox(); inbox.Forget != nil {
 			route.background.Go(func() { inbox.Forget(ctx) })
 		}

@@ -44,6 +44,8 @@ type route struct {
 	errors   destinationErrors
 	outages  outageLog
 
+	trialTurn *trialTurn // among the shards
+
 	settleWithin time.Duration // how long outcomes are collected if nobody waits for the commit
 
 	background sync.WaitGroup // publishing goroutines, and the check of the destination
@@ -95,7 +97,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 		limits: Limits{
 			InFlightMessages: messages, InFlightBytes: limits.InFlightBytes / int64(routes), ParkedPending: max(limits.ParkedPending/routes, 1),
 		},
-		share: newShare(shards),
+		share: newShare(shards), trialTurn: newTrialTurn(),
 	}
 	r.work.L = &r.mu
 	r.health = yield.NewHealth(r.checker())

@@ -134,6 +134,7 @@ func (r *Relay) Stats() Stats {
 	for _, route := range r.running() {
 		s := route.snapshot()
 		s.SourceBroken = r.sources.why(route.Name) != ""
+		s.Stalled = route.stalled()
 		out.Routes = append(out.Routes, s)
 	}
 	if r.janitor != nil {

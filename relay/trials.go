@@ -224,13 +224,19 @@ func (w *worker) tryNext() bool {
 	if none {
 		return false
 	}
-	alone := w.r.relay.alone
-	select {
-	case alone <- struct{}{}:
-		defer func() { <-alone }()
-	case <-w.ctx.Done():
+	if !w.r.trialTurn.take(w.ctx) {
 		return false
 	}
+	defer w.r.trialTurn.release()
+	hasTurn := w.r.relay.trialTurn.take(w.ctx)
+	if !hasTurn {
+		return false
+	}
+	defer func() {
+		if hasTurn {
+			w.r.relay.trialTurn.release()
+		}
+	}()
 	began := time.Now()
 	defer func() { w.spendOnTrials(time.Since(began)) }()
 	w.r.mu.Lock()
@@ -249,12 +255,8 @@ func (w *worker) tryNext() bool {
 	w.outletFor(&t.item.delivery.Message).pushSingle(t.item)
 	w.kick()
 	w.r.mu.Unlock()
-	select {
-	case <-t.over:
-		return true
-	case <-w.ended:
-		return false
-	}
+	hasTurn = w.awaitTrial(t)
+	return w.ctx.Err() == nil
 }
 
 // beginTrial takes the next dangerous message and records an attempt. Without a trial but
@@ -274,13 +276,23 @@ func (w *worker) beginTrial(now time.Time) (t *trial, more bool) {
 	}
 	t = w.trials.begin(it)
 	w.r.log.Info("message is sent alone", "shard", w.shard, "seq", d.Seq, "id", d.Message.ID, "deaths", w.trials.crashes, "attempts", d.Attempts)
-	closes := w.recordKept(it, Outcome{State: outbox.StateRetrying, Attempts: d.Attempts + 1,
+	w.recordTrialAttempt(it)
+	w.ledger.tell(t.recorded)
+	return t, true
+}
+
+// recordTrialAttempt records the attempt that counts if the process crashes now.
+func (w *worker) recordTrialAttempt(it *item) {
+	closes := w.recordKept(it, Outcome{State: outbox.StateRetrying, Attempts: it.delivery.Attempts + 1,
 		Error: fmt.Sprintf("sent alone, because the relay crashed %d times in a row; if it crashes again, this message is the cause", w.trials.crashes)})
 	if closes && w.order.leads(it) {
 		w.blockFollowers(it, nil)
 	}
-	w.ledger.tell(t.recorded)
-	return t, true
+}
+
+// isExhausted reports whether a crash has ended the message's last attempt.
+func (w *worker) isExhausted(d *Delivery) bool {
+	return w.trials != nil && d.Parked && d.Attempts >= w.r.Retry.MaxAttempts
 }
 
 // giveUpOn fails a message whose attempts were all recorded before they were made, and

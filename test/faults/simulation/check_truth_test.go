@@ -3,6 +3,7 @@ package simulation
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/admin"
@@ -46,6 +47,9 @@ func (c *checker) state(route int, m *message, s admin.Standing) {
 		c.replayed(route, m)
 	case outbox.StateFailed:
 		possible = c.mayHaveFailed(route, m, now) || c.mayBeAbandoned(route, m, now)
+		if c.plan.Routes[route].Mode == handler && strings.Contains(s.Error, "crashed while") && len(d.actions) == 0 {
+			possible = possible && !d.got(accepted, now) // its inbox has it
+		}
 	case outbox.StateExpired:
 		possible = m.mayHaveExpired(now)
 	case outbox.StateDiscarded:
@@ -121,8 +125,8 @@ func (c *checker) noFalseAlarms() {
 	}
 	for route, name := range c.served() {
 		for _, s := range c.statsOf(name) {
-			if s.Unfit != "" || s.Stuck || s.Yielded {
-				c.report(violation{rule: ruleFalseAlarm, route: route, kind: admin.KindAway}, "a relay is not ready at %v: %s", c.seen.to, cmp.Or(s.Unfit, s.LastError))
+			if s.Unfit != "" || s.Stuck || s.Yielded || s.Stalled != "" {
+				c.report(violation{rule: ruleFalseAlarm, route: route, kind: admin.KindAway}, "a relay is not ready at %v: %s", c.seen.to, cmp.Or(s.Unfit, s.Stalled, s.LastError))
 			}
 		}
 	}

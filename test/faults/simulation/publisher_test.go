@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
@@ -107,5 +109,15 @@ func (c callLimiter) CallLimits(concurrency int) (int, time.Duration) {
 }
 
 func (h inProcess) Inbox() contract.Inbox {
-	return contract.Inbox{Name: h.base.Settings.Name, Store: h.base.p}
+	return contract.Inbox{Name: h.base.Settings.Name, Store: h.base.p, Recorded: h.recorded}
+}
+
+// recorded answers as an inbox would.
+func (h inProcess) recorded(_ context.Context, id uuid.UUID) (recorded bool, err error) {
+	p := h.base.p
+	if !p.connected() {
+		return false, unreachable.err()
+	}
+	p.w.locked(func() { recorded = p.w.byID[id].on[h.base.index].got(accepted, forever) })
+	return recorded, nil
 }

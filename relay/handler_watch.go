@@ -1,0 +1,81 @@
+package relay
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/relay/internal/admission"
+)
+
+const (
+	// longPoolWait is the wait for a connection after which the relay logs a warning, unless a lease is shorter.
+	longPoolWait = 10 * time.Second
+	// reviewsPerLease is how often the relay looks at a handler's calls.
+	reviewsPerLease = 8
+)
+
+// watchHandler logs why the route's handler waits or makes no progress, until ctx ends.
+func (r *route) watchHandler(ctx context.Context) {
+	lease := r.relay.config.Lease
+	var warnedOfWait, warnedOfStall time.Time
+	var last admission.Report
+	for backoff.Pause(ctx, min(lease, longPoolWait)/reviewsPerLease) {
+		report := r.pool.admission.Review()
+		if report.LongestWait >= min(lease, longPoolWait) && time.Since(warnedOfWait) >= remindEvery {
+			warnedOfWait = time.Now()
+			r.warnOfWait(report)
+		}
+		isStalled := report.Stall != admission.NotStalled
+		if isStalled && time.Since(warnedOfStall) >= remindEvery {
+			warnedOfStall = time.Now()
+			r.log.Error("the handler makes no progress", "reason", describeStall(report))
+		}
+		if !isStalled && last.Stall != admission.NotStalled {
+			r.log.Info("the handler makes progress again")
+		}
+		if report.Limit == 0 && last.Limit > 0 {
+			r.log.Info("the handler runs with its full concurrency again")
+		}
+		last = report
+	}
+}
+
+func (r *route) warnOfWait(report admission.Report) {
+	p := &r.pool
+	switch {
+	case report.Queued && report.Limit > 0:
+		r.log.Warn("messages are waiting because fewer handlers run since a lease lapsed; behind a pooler, give it more server connections",
+			"concurrency", report.Limit)
+	case report.Queued:
+		r.log.Warn("messages are waiting because running handlers fill this route's share of the connection pool; look for a slow handler",
+			"pool_connections", p.Connections, "pool_handlers", p.Handlers, "pool_routes", p.routes)
+	default:
+		r.log.Warn("messages are waiting for a database connection; enlarge the pool or the pooler's, or look for what holds its connections",
+			"waiting", report.LongestWait.Round(time.Second))
+	}
+}
+
+// stalled returns RouteStats.Stalled.
+func (r *route) stalled() string {
+	if r.pool.admission == nil {
+		return ""
+	}
+	return describeStall(r.pool.admission.Review())
+}
+
+func describeStall(report admission.Report) string {
+	switch report.Stall {
+	case admission.Starved:
+		return fmt.Sprintf("the handler has got no database connection for %s; enlarge the pool or the pooler's, or look for what holds its connections",
+			report.LongestWait.Round(time.Second))
+	case admission.Overdue:
+		return fmt.Sprintf("no other message can be handled, because calls that were cancelled have not returned (%d); restart the process, and let the handler obey its cancellation",
+			report.Stuck)
+	case admission.Hung:
+		return fmt.Sprintf("no other message can be handled, because calls without a timeout have not returned (%d); give the handler a timeout",
+			report.Stuck)
+	}
+	return ""
+}

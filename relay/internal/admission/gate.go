@@ -1,0 +1,184 @@
+// Package admission decides when a handler's call may take a database connection, and notices handlers
+// that make no progress. It does no I/O. All its types are safe for concurrent use.
+package admission
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/postrider/postrider/internal/contract"
+)
+
+// reserveDivisor limits the places that are kept for idle handlers to a quarter.
+const reserveDivisor = 4
+
+// Gate divides the places of one connection pool among handlers. A free place goes to the waiting handler
+// with the fewest running calls. The last places are kept for handlers that have none, so that hung and
+// slow handlers cannot starve the others.
+type Gate struct {
+	places int // 0: unlimited
+	lease  time.Duration
+
+	mu       sync.Mutex // also guards the gate's handlers and tickets
+	handlers []*Handler
+	running  int
+	queue    []*Ticket // in the order of arrival
+	throttle throttle
+}
+
+// NewGate returns a gate with so many places, or without a limit for 0. Its times are multiples of the lease.
+func NewGate(places int, lease time.Duration) *Gate {
+	return &Gate{places: places, lease: lease}
+}
+
+// Handler is one route's use of a Gate.
+type Handler struct {
+	gate        *Gate
+	concurrency int
+
+	tickets   map[*Ticket]struct{}
+	running   int       // tickets that have a place
+	lastEnded time.Time // of a call that had its connection
+	lastLong  time.Time // when a long call was last seen
+	throttled bool
+}
+
+// Add registers a handler that makes at most concurrency calls at once.
+func (g *Gate) Add(concurrency int) *Handler {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	h := &Handler{gate: g, concurrency: concurrency, tickets: map[*Ticket]struct{}{}}
+	g.handlers = append(g.handlers, h)
+	return h
+}
+
+// Ticket stands for one call, from its wait for a place until its handler has returned.
+type Ticket struct {
+	Progress contract.Progress
+
+	handler   *Handler
+	arrived   time.Time
+	began     time.Time     // when the call was last seen waiting
+	admitted  chan struct{} // nil: it did not have to queue
+	hasPlace  bool
+	abandoned bool
+}
+
+// Enter waits for a place. It returns nil if ctx ends first. The ticket's Progress says that it is waiting.
+func (h *Handler) Enter(ctx context.Context) *Ticket {
+	now := time.Now()
+	t := &Ticket{handler: h, arrived: now, began: now}
+	t.Progress.SetWaiting(true)
+	if h.gate.arrive(t) {
+		return t
+	}
+	select {
+	case <-t.admitted:
+		return t
+	case <-ctx.Done():
+		t.Leave()
+		return nil
+	}
+}
+
+// arrive gives the ticket a place and returns true, or else queues it. No queued ticket could take that
+// place, because admitQueued runs after each change.
+func (g *Gate) arrive(t *Ticket) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	t.handler.tickets[t] = struct{}{}
+	if g.hasPlaceFor(t.handler) {
+		g.admit(t, t.arrived)
+		return true
+	}
+	t.admitted = make(chan struct{})
+	g.queue = append(g.queue, t)
+	return false
+}
+
+// Leave ends the ticket. Call it once.
+func (t *Ticket) Leave() {
+	h, g, now := t.handler, t.handler.gate, time.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(h.tickets, t)
+	if !t.hasPlace {
+		g.queue = slices.DeleteFunc(g.queue, func(other *Ticket) bool { return other == t })
+		return
+	}
+	h.running--
+	g.running--
+	if !t.Progress.Waiting() {
+		h.lastEnded = now
+		g.noteEnd(t, now)
+	}
+	g.admitQueued(now)
+}
+
+// Abandon notes that the route no longer waits for the call. It keeps its place until Leave.
+func (t *Ticket) Abandon() {
+	g := t.handler.gate
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	t.abandoned = true
+}
+
+// The following methods need the gate's mutex.
+
+func (g *Gate) admit(t *Ticket, now time.Time) {
+	t.hasPlace, t.began = true, now
+	t.handler.running++
+	g.running++
+}
+
+func (g *Gate) admitQueued(now time.Time) {
+	for {
+		next := g.nextInQueue()
+		if next < 0 {
+			return
+		}
+		t := g.queue[next]
+		g.queue = slices.Delete(g.queue, next, next+1)
+		g.admit(t, now)
+		close(t.admitted)
+	}
+}
+
+// nextInQueue returns the position of the ticket that gets the next place, or -1.
+func (g *Gate) nextInQueue() int {
+	best := -1
+	for i, t := range g.queue {
+		isBetter := best < 0 || t.handler.running < g.queue[best].handler.running
+		if isBetter && g.hasPlaceFor(t.handler) {
+			best = i
+		}
+	}
+	return best
+}
+
+func (g *Gate) hasPlaceFor(h *Handler) bool {
+	if h.throttled && g.throttledCalls() >= g.throttle.limit {
+		return false
+	}
+	if g.places == 0 {
+		return true
+	}
+	free := g.places - g.running
+	if h.running == 0 {
+		return free > 0
+	}
+	return free > g.reserve()
+}
+
+// reserve returns the number of places that are kept for handlers without a running call.
+func (g *Gate) reserve() int {
+	idle := 0
+	for _, h := range g.handlers {
+		if h.running == 0 {
+			idle++
+		}
+	}
+	return min(idle, max(g.places/reserveDivisor, 1))
+}

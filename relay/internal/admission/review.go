@@ -1,0 +1,86 @@
+package admission
+
+import "time"
+
+// Times in leases.
+const (
+	// starvedAfter is how long a handler may get no connection at all.
+	starvedAfter = 2
+	// HungAfter is how long a call without a timeout counts as working: ten minutes by default.
+	HungAfter = 40
+)
+
+// overdueAfter is the time after its deadline in which a call can still be rolled back or abandoned.
+const overdueAfter = 5 * time.Second
+
+// Stall is why a handler makes no progress.
+type Stall int
+
+// The values of Stall.
+const (
+	NotStalled Stall = iota
+	Starved          // its calls get no connection
+	Overdue          // its calls ignore their timeout or cancellation
+	Hung             // its calls have no timeout, and do not return
+)
+
+// Report describes a handler's calls.
+type Report struct {
+	Stall       Stall
+	Stuck       int           // calls that are overdue or hung
+	LongestWait time.Duration // of a call that has no connection yet
+	Queued      bool          // calls wait at the gate, and not only in a pool that it cannot see
+	Limit       int           // not 0: the handler is throttled
+}
+
+// Review returns the state of the handler's calls. Call it several times per lease, because it also
+// raises a lowered limit.
+func (h *Handler) Review() (r Report) {
+	g, now := h.gate, time.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.raise(now)
+	if h.throttled {
+		r.Limit = g.throttle.limit
+	}
+	working, blockedSlots, cause := 0, 0, Starved
+	for t := range h.tickets {
+		if t.Progress.Waiting() {
+			t.began = now
+			r.LongestWait = max(r.LongestWait, now.Sub(t.arrived))
+			r.Queued = r.Queued || !t.hasPlace
+			continue
+		}
+		if g.isLong(t, now) {
+			h.lastLong = now
+		}
+		stall := t.stall(now)
+		if stall == NotStalled {
+			working++
+			continue
+		}
+		r.Stuck++
+		cause = max(cause, stall)
+		if !t.abandoned {
+			blockedSlots++
+		}
+	}
+	patience := starvedAfter * g.lease
+	isStarved := r.LongestWait >= patience && now.Sub(h.lastEnded) >= patience
+	if working == 0 && (isStarved || blockedSlots >= h.concurrency) {
+		r.Stall = cause
+	}
+	return r
+}
+
+// stall judges a call that has its connection.
+func (t *Ticket) stall(now time.Time) Stall {
+	deadline, hasDeadline := t.Progress.Deadline()
+	switch {
+	case hasDeadline && now.Sub(deadline) >= overdueAfter:
+		return Overdue
+	case !hasDeadline && now.Sub(t.began) >= HungAfter*t.handler.gate.lease:
+		return Hung
+	}
+	return NotStalled
+}

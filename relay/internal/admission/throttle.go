@@ -1,0 +1,109 @@
+package admission
+
+import "time"
+
+// Behind a pooler, long handlers of several processes can take every server connection. No lease can be
+// renewed then, so all of them are cancelled, start again, and never commit. No process can see that pool.
+// So each halves the calls of its long handlers when a lease lapses under them, and then adds one at a time.
+// Brief calls are left alone, because a pooler's queue moves as long as they end.
+
+// Times in leases.
+const (
+	firstRaiseAfter   = 4
+	longestRaiseAfter = 64
+	// releaseAfter is how long a handler must have had only brief calls to be free of the limit. So a
+	// lapse with another cause, such as a network partition, does not slow it for long.
+	releaseAfter = 2
+)
+
+// throttle is the limit for the calls of all throttled handlers of a gate. The zero value is no limit.
+type throttle struct {
+	limit      int
+	lowered    time.Time
+	changed    time.Time
+	raiseAfter time.Duration // doubles with each lapse while there is a limit
+}
+
+// isLong reports whether a call has lasted long enough to delay a renewal, which is due three times per lease.
+func (g *Gate) isLong(t *Ticket, now time.Time) bool {
+	return t.hasPlace && now.Sub(t.began) >= g.lease/3
+}
+
+// Lapsed notes that the call is being cancelled because its lease was not renewed. If that lowers the limit,
+// it returns the new one, and otherwise 0.
+func (t *Ticket) Lapsed() (limit int) {
+	g, now := t.handler.gate, time.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	isSameLapse := now.Sub(g.throttle.lowered) < g.lease/2
+	if isSameLapse || !g.isLong(t, now) || t.Progress.Waiting() {
+		return 0
+	}
+	long := 0
+	for _, h := range g.handlers {
+		for other := range h.tickets {
+			if g.isLong(other, now) && !other.Progress.Waiting() {
+				long++
+				h.throttled, h.lastLong = true, now
+			}
+		}
+	}
+	limit = max(long/2, 1)
+	raiseAfter := firstRaiseAfter * g.lease
+	if g.throttle.limit > 0 {
+		limit = min(limit, g.throttle.limit)
+		raiseAfter = min(2*g.throttle.raiseAfter, longestRaiseAfter*g.lease)
+	}
+	g.throttle = throttle{limit: limit, lowered: now, changed: now, raiseAfter: raiseAfter}
+	return limit
+}
+
+// The following methods need the gate's mutex.
+
+func (g *Gate) throttledCalls() (n int) {
+	for _, h := range g.handlers {
+		if h.throttled {
+			n += h.running
+		}
+	}
+	return n
+}
+
+// noteEnd frees a handler whose calls have become brief.
+func (g *Gate) noteEnd(t *Ticket, now time.Time) {
+	h := t.handler
+	if g.isLong(t, now) {
+		h.lastLong = now
+	} else if now.Sub(h.lastLong) >= releaseAfter*g.lease {
+		h.throttled = false
+	}
+}
+
+// raise lets one more call run when it is time, and removes a limit that no longer limits.
+func (g *Gate) raise(now time.Time) {
+	if g.throttle.limit == 0 || now.Sub(g.throttle.changed) < g.throttle.raiseAfter {
+		return
+	}
+	g.throttle.limit++
+	g.throttle.changed = now
+	if g.throttle.limit > g.throttledDemand() {
+		g.throttle = throttle{}
+		for _, h := range g.handlers {
+			h.throttled = false
+		}
+	}
+	g.admitQueued(now)
+}
+
+// throttledDemand returns how many calls the throttled handlers could run without the limit.
+func (g *Gate) throttledDemand() (n int) {
+	for _, h := range g.handlers {
+		if h.throttled {
+			n += h.concurrency
+		}
+	}
+	if g.places > 0 {
+		return min(n, g.places)
+	}
+	return n
+}
