@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -36,16 +39,53 @@ func (i Inbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 	if i.DB == nil {
 		return errors.New("mysqlstore: inbox: DB is nil")
 	}
-	broke, err := runHandler(ctx, i.DB, fn)
+	var took time.Duration
+	broke, err := runHandler(ctx, i.DB, func(tx *sql.Tx) error {
+		began := time.Now()
+		err := fn(tx)
+		took = time.Since(began)
+		return err
+	})
 	if _, classified := errors.AsType[*outbox.Error](err); err == nil || classified {
 		return err
 	}
 	// The driver also closes the connection when a statement's context ends.
 	ended := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	if broke && !ended {
+		if setting := exceededLimit(ctx, i.DB, took); setting != "" { // it would happen again, so it is no outage
+			return fmt.Errorf("the transaction was ended because the handler exceeded %s; make it faster, or raise that setting: %w", setting, err)
+		}
+	}
 	if broke && !ended || hasCode(err, unavailableCodes...) {
 		return outbox.TimedOut(err) // one message may be the cause
 	}
 	return err
+}
+
+// idleLimitsSQL reads the settings that end an idle session, in seconds. Only MariaDB has those for transactions.
+const idleLimitsSQL = `SHOW SESSION VARIABLES WHERE Variable_name IN ('wait_timeout', 'idle_transaction_timeout', 'idle_write_transaction_timeout')`
+
+// limitLookupTimeout limits exceededLimit, because the server may be unavailable.
+const limitLookupTimeout = 2 * time.Second
+
+// exceededLimit returns the setting that explains why a handler of this duration has lost its connection, or "".
+// The error does not tell, because the server may close the connection without a message.
+func exceededLimit(ctx context.Context, db *sql.DB, took time.Duration) (setting string) {
+	if took < time.Second {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, limitLookupTimeout)
+	defer cancel()
+	_ = sqltx.EachRow(ctx, db, idleLimitsSQL, nil, func(scan func(...any) error) error {
+		var name string
+		var seconds float64
+		err := scan(&name, &seconds)
+		if seconds > 0 && seconds <= took.Seconds() {
+			setting = name
+		}
+		return err
+	})
+	return setting
 }
 
 // runHandler does the work of InTx. broke says that the transaction has lost its connection.
@@ -54,9 +94,20 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 	if err != nil {
 		return false, fmt.Errorf("mysqlstore: inbox: connect: %w", err)
 	}
-	defer discardConn(conn)
+	var lock sessionLock
+	message := contract.TransactionOf(ctx)
+	if message != nil && message.InRelay {
+		lock = newSessionLock()
+	}
+	defer func() {
+		discardConn(conn)
+		cancelled := ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+		if lock != "" && broke && cancelled {
+			lock.kill(ctx, db)
+		}
+	}()
 	var tx *sql.Tx
-	if _, err = conn.ExecContext(ctx, borrowSessionSQL); err == nil {
+	if _, err = conn.ExecContext(ctx, borrowSessionSQL+lock.takeSQL()); err == nil {
 		// database/sql would roll back when ctx ends, without telling when and whether that worked.
 		tx, err = conn.BeginTx(context.WithoutCancel(ctx), nil)
 	}
@@ -66,17 +117,38 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 	rollBack := sync.OnceValue(tx.Rollback)
 	defer func() { _ = rollBack() }() // for a panic
 	defer context.AfterFunc(ctx, func() { _ = rollBack() })()
+	if lock != "" {
+		message.Abandon = func() bool {
+			var closed sync.WaitGroup
+			closed.Go(func() { // meanwhile, because the KILL may need its place in the pool
+				_ = rollBack()
+				discardConn(conn)
+			})
+			lock.kill(ctx, db)
+			closed.Wait()
+			return true
+		}
+	}
 
 	var endErr error
-	if err = inOneTransaction(ctx, tx, "postrider_inbox", func() error { return fn(tx) }); err != nil {
+	handlerFailed := false
+	err = inOneTransaction(ctx, tx, "postrider_inbox", func() error {
+		err := fn(tx)
+		handlerFailed = err != nil
+		return err
+	})
+	if err != nil {
 		endErr = rollBack()
+		if sqltx.NoteEnded(ctx, endErr) && !handlerFailed {
+			err = contract.ErrRolledBack
+		}
 	} else if endErr = tx.Commit(); endErr != nil {
 		err = fmt.Errorf("mysqlstore: inbox: commit: %w", endErr)
 	}
 	// After an error of the end, turning autocommit on could commit. After a switchover, only a new
 	// connection reaches the new primary.
 	if endErr == nil && !hasCode(err, readOnlyCodes...) {
-		if _, err := conn.ExecContext(ctx, returnSessionSQL); err == nil {
+		if _, err := conn.ExecContext(ctx, returnSessionSQL+lock.releaseSQL()); err == nil {
 			_ = conn.Close()
 		}
 	}

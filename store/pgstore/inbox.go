@@ -64,6 +64,11 @@ func (i Inbox) PoolLimit() (pool any, connections, handlers int) {
 // server shuts down, it lacks connections, memory or disk, it is a standby and takes no writes,
 // or the connection breaks. Such an error has the class outbox.ClassUnavailable.
 func (i Inbox) InTx(ctx context.Context, fn func(pgx.Tx) error) error {
+	if message := contract.TransactionOf(ctx); message != nil {
+		var ended endedTx
+		ended.broke, ended.err = i.runHandler(ctx, message, timed(&ended.took, fn))
+		return ended.classify(ctx, i.DB.QueryRow)
+	}
 	done, closed := false, false
 	err := pgx.BeginFunc(ctx, i.DB, func(tx pgx.Tx) error {
 		conn := tx.Conn()
@@ -107,8 +112,14 @@ func isServers(code string) bool {
 // already. If another transaction is recording the same, Record waits until that one ends, except
 // in the handler of a route. The error wraps ErrNoSchema if the table is missing.
 func (i Inbox) Record(ctx context.Context, tx pgx.Tx, consumer string, id uuid.UUID) (bool, error) {
+	query := func(statement string, args ...any) pgx.Row { return tx.QueryRow(ctx, statement, args...) }
+	if own, ok := tx.(*handlerTx); ok && own.record != nil {
+		record := own.record
+		own.record = nil
+		return record.explain(i.Schema, consumer, id, query)
+	}
 	if contract.IsNoWait(ctx) {
-		return tryRecord(i.Schema, consumer, id, func(statement string, args ...any) pgx.Row { return tx.QueryRow(ctx, statement, args...) })
+		return tryRecord(i.Schema, consumer, id, query)
 	}
 	tag, err := tx.Exec(ctx, i.Schema.sql(recordHandledSQL), consumer, id)
 	return tag.RowsAffected() == 1, explainNoInbox(i.Schema, err)

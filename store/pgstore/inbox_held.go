@@ -27,9 +27,21 @@ const (
 
 // tryRecord is Record for contract.WithNoWait. query runs a statement in the handler's transaction.
 func tryRecord(schema Schema, consumer string, id uuid.UUID, query func(statement string, args ...any) pgx.Row) (first bool, err error) {
-	var free bool
-	if err := query(schema.sql(tryRecordSQL), consumer, id, schema.Name()).Scan(&free, &first); err != nil || free {
-		return first, explainNoInbox(schema, err)
+	var r recordResult
+	r.err = query(schema.sql(tryRecordSQL), consumer, id, schema.Name()).Scan(&r.free, &r.first)
+	return r.explain(schema, consumer, id, query)
+}
+
+// recordResult is the result of tryRecordSQL.
+type recordResult struct {
+	free, first bool
+	err         error
+}
+
+// explain turns the result into that of Record.
+func (r recordResult) explain(schema Schema, consumer string, id uuid.UUID, query func(statement string, args ...any) pgx.Row) (first bool, err error) {
+	if r.err != nil || r.free {
+		return r.first, explainNoInbox(schema, r.err)
 	}
 	var l locker
 	var began *time.Time

@@ -3,7 +3,8 @@ package pgstore
 import (
 	"context"
 	"database/sql"
-	"errors"
+	"database/sql/driver"
+	"fmt"
 	"time"
 
 	"github.com/google/uuid"
@@ -42,16 +43,33 @@ func (i SQLInbox) PoolLimit() (pool any, connections, handlers int) {
 
 // InTx runs fn in a transaction of its own; see Inbox.InTx.
 func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
-	done, closed := false, false
-	err := sqltx.Run(ctx, i.DB, "pgstore: inbox", func(tx *sql.Tx) error {
+	var ended endedTx
+	done := false
+	handler := sqltx.Handler{DB: i.DB, Who: "pgstore: inbox", Interrupter: pgxInterrupter}
+	rollbackErr, err := handler.Run(ctx, timed(&ended.took, func(tx *sql.Tx) error {
 		err := fn(tx)
-		if done = err == nil; !done {
-			undone := tx.Rollback()
-			closed = undone != nil && !errors.Is(undone, sql.ErrTxDone)
-		}
+		done = err == nil
 		return err
+	}))
+	if sqlState(rollbackErr) != "" { // the server says why it has ended the session
+		err = fmt.Errorf("%w; the handler returned: %w", rollbackErr, err)
+	}
+	ended.err, ended.broke = err, rollbackErr != nil || (done && isBroken(err))
+	return ended.classify(ctx, func(ctx context.Context, statement string, args ...any) pgx.Row {
+		return i.DB.QueryRowContext(ctx, statement, args...)
 	})
-	return classifyInboxError(ctx, err, closed || done && isBroken(err))
+}
+
+// pgxInterrupter implements sqltx.Handler.Interrupter for the driver of pgx.
+func pgxInterrupter(driverConn any) func() {
+	switch conn := driverConn.(type) {
+	case interface{ Conn() *pgx.Conn }:
+		pgConn := conn.Conn().PgConn()
+		return func() { severConn(pgConn) }
+	case interface{ Raw() driver.Conn }: // a wrapper such as that of github.com/XSAM/otelsql
+		return pgxInterrupter(conn.Raw())
+	}
+	return nil
 }
 
 // Record notes that the consumer has handled the message; see Inbox.Record.

@@ -51,7 +51,8 @@ func (i Inbox) PoolLimit() (pool any, connections, handlers int) {
 // InTx runs fn in a transaction. It commits the transaction if fn returns nil, and otherwise rolls
 // it back.
 func (i Inbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
-	return sqltx.Run(ctx, i.DB, "sqlitestore: inbox", fn)
+	_, err := sqltx.Handler{DB: i.DB, Who: "sqlitestore: inbox"}.Run(ctx, fn)
+	return err
 }
 
 // Record notes in tx that the consumer handles the message. first is false if that was noted

@@ -1,0 +1,101 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+
+	"github.com/postrider/postrider/internal/contract"
+)
+
+// badConnTries is how often database/sql tries a connection for a new transaction.
+const badConnTries = 3
+
+// Handler runs the transactions of an inbox.
+type Handler struct {
+	DB  *sql.DB
+	Who string // begins the errors
+	// Interrupter returns a function that ends the connection's statement from another goroutine and breaks
+	// the connection, or nil. Without one, an abandoned transaction ends after its statement.
+	Interrupter func(driverConn any) func()
+}
+
+// Run is like the function Run, and serves the contract.Transaction of ctx. rollbackErr is the error of a
+// rollback that failed.
+func (h Handler) Run(ctx context.Context, fn func(*sql.Tx) error) (rollbackErr, err error) {
+	if h.DB == nil {
+		return nil, fmt.Errorf("%s: DB is nil", h.Who)
+	}
+	conn, tx, err := h.begin(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("%s: begin: %w", h.Who, err)
+	}
+	defer conn.Close()
+	defer func() { _ = tx.Rollback() }() // for a panic
+	if err := fn(tx); err != nil {
+		rollbackErr = tx.Rollback()
+		if errors.Is(rollbackErr, sql.ErrTxDone) {
+			NoteEnded(ctx, rollbackErr)
+			rollbackErr = nil
+		}
+		return rollbackErr, err
+	}
+	if err = tx.Commit(); err == nil {
+		return nil, nil
+	}
+	if NoteEnded(ctx, err) {
+		return nil, contract.ErrRolledBack
+	}
+	return nil, fmt.Errorf("%s: commit: %w", h.Who, err)
+}
+
+func (h Handler) begin(ctx context.Context) (conn *sql.Conn, tx *sql.Tx, err error) {
+	for range badConnTries {
+		if conn, err = h.DB.Conn(ctx); err != nil {
+			break
+		}
+		if message := contract.TransactionOf(ctx); message != nil && message.InRelay {
+			message.Abandon = h.abandoner(conn)
+		}
+		if tx, err = conn.BeginTx(ctx, nil); err == nil {
+			break
+		}
+		_ = conn.Close()
+		if !errors.Is(err, driver.ErrBadConn) {
+			break
+		}
+	}
+	return conn, tx, err
+}
+
+// abandoner returns contract.Transaction.Abandon. database/sql begins the rollback when the context
+// ends, and closing the connection waits for it.
+func (h Handler) abandoner(conn *sql.Conn) func() bool {
+	var interrupt func()
+	if h.Interrupter != nil {
+		_ = conn.Raw(func(driverConn any) error {
+			interrupt = h.Interrupter(driverConn)
+			return nil
+		})
+	}
+	return func() bool {
+		if interrupt != nil {
+			interrupt()
+		}
+		_ = conn.Close()
+		return true
+	}
+}
+
+// NoteEnded reports whether the error of a Commit or Rollback means that the handler has called one of
+// them before. If so, it notes that in the contract.Transaction of ctx.
+func NoteEnded(ctx context.Context, endErr error) bool {
+	message := contract.TransactionOf(ctx)
+	if message == nil || !errors.Is(endErr, sql.ErrTxDone) || ctx.Err() != nil {
+		return false
+	}
+	message.EndedByHandler = true
+	return true
+}

@@ -1,0 +1,161 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/postrider/postrider/internal/contract"
+)
+
+// cancelTimeout limits the request that cancels an abandoned statement.
+const cancelTimeout = 5 * time.Second
+
+var errUnfinished = errors.New("the handler returned while a query of its transaction was unfinished: " +
+	"close all rows and batch results, and wait for goroutines that use the transaction")
+
+// handlerTx is the transaction that a handler gets. It defers a Commit, because the handler may fail after it.
+type handlerTx struct {
+	pgx.Tx
+	message    *contract.Transaction
+	pooled     *pgxpool.Conn // nil unless the inbox has acquired the connection itself
+	record     *recordResult // not nil if the record was sent with BEGIN, until Record has taken it
+	rolledBack bool
+	severed    bool
+}
+
+// Commit notes that the handler wants to commit. That happens if it returns nil.
+func (tx *handlerTx) Commit(context.Context) error {
+	if tx.rolledBack || tx.message.CommitDeferred {
+		return pgx.ErrTxClosed
+	}
+	if conn := tx.Conn(); conn != nil && conn.PgConn().TxStatus() == txFailed {
+		return pgx.ErrTxCommitRollback
+	}
+	tx.message.CommitDeferred = true
+	return nil
+}
+
+// Rollback does nothing after Commit, as in pgx, so that a handler may defer it.
+func (tx *handlerTx) Rollback(ctx context.Context) error {
+	if tx.message.CommitDeferred {
+		return pgx.ErrTxClosed
+	}
+	tx.rolledBack = true
+	return tx.Tx.Rollback(ctx)
+}
+
+// Values of pgconn.PgConn.TxStatus.
+const (
+	txNone   = 'I'
+	txFailed = 'E'
+)
+
+// runHandler is InTx for the transaction of a message. broke says that it has lost its connection.
+func (i Inbox) runHandler(ctx context.Context, message *contract.Transaction, fn func(pgx.Tx) error) (broke bool, err error) {
+	tx := &handlerTx{message: message}
+	defer tx.release(ctx)
+	if err := i.begin(ctx, tx); err != nil {
+		return false, err
+	}
+	conn := tx.Conn()
+	if conn != nil {
+		message.Abandon = func() bool { return tx.sever(conn) }
+	}
+	err = fn(tx)
+	if tx.severed {
+		return false, err
+	}
+	if conn != nil && conn.PgConn().IsBusy() {
+		tx.sever(conn)
+		return false, errors.Join(err, errUnfinished)
+	}
+	closed := conn != nil && conn.IsClosed()
+	if conn != nil && !closed && !tx.rolledBack { // by a statement such as COMMIT
+		message.EndedByHandler = conn.PgConn().TxStatus() == txNone
+	}
+	if err == nil && (tx.rolledBack || message.EndedByHandler) {
+		err = contract.ErrRolledBack
+	}
+	if err == nil {
+		err = tx.Tx.Commit(ctx)
+		return closed || isBroken(err), err
+	}
+	rollbackErr := tx.Tx.Rollback(ctx)
+	if sqlState(rollbackErr) != "" { // the server says why it has ended the session
+		err = fmt.Errorf("%w; the handler returned: %w", rollbackErr, err)
+	}
+	return closed || isBroken(rollbackErr), err
+}
+
+// begin begins the transaction. On a pool, a relay's handler gets its record in the same round trip.
+func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
+	pool, isPool := i.DB.(*pgxpool.Pool)
+	if !isPool {
+		tx.Tx, err = i.DB.Begin(ctx)
+		return err
+	}
+	if tx.pooled, err = pool.Acquire(ctx); err != nil {
+		return err
+	}
+	conn, message := tx.pooled.Conn(), tx.message
+	if store, ok := message.Store.(Inbox); !ok || store != i || !message.InRelay {
+		tx.Tx, err = conn.Begin(ctx)
+		return err
+	}
+	var record recordResult
+	var batch pgx.Batch
+	batch.BeginTx(pgx.TxOptions{})
+	batch.Queue(i.Schema.sql(tryRecordSQL), message.Consumer, message.ID, i.Schema.Name())
+	results := conn.SendBatch(ctx, &batch)
+	tx.Tx, tx.record = results.Tx(), &record
+	if _, err = results.Exec(); err == nil {
+		record.err = results.QueryRow().Scan(&record.free, &record.first)
+	}
+	if closeErr := results.Close(); record.err == nil {
+		record.err = closeErr
+	}
+	return explainNoInbox(i.Schema, err)
+}
+
+// sever ends the transaction from another goroutine. It reports whether the pool can replace the connection.
+func (tx *handlerTx) sever(conn *pgx.Conn) (freed bool) {
+	tx.severed = true
+	severConn(conn.PgConn())
+	if tx.pooled == nil {
+		return false
+	}
+	tx.pooled.Hijack()
+	return true
+}
+
+// release rolls back what is still open, as after a panic, and returns the connection.
+func (tx *handlerTx) release(ctx context.Context) {
+	if tx.severed && tx.pooled != nil {
+		return // the handler's goroutines may still use it
+	}
+	if tx.Tx != nil {
+		_ = tx.Tx.Rollback(ctx) // if it fails, pgx closes the connection
+	}
+	if tx.pooled != nil {
+		tx.pooled.Release()
+	}
+}
+
+// severConn cancels the running statement and closes the socket. Another goroutine may be using conn.
+//
+// A server notices a closed socket only after its statement. A pooler passes a cancel request on only
+// while the client is connected. So the request comes first, and no new statement can follow it.
+func severConn(conn *pgconn.PgConn) {
+	ctx, cancel := context.WithTimeout(context.Background(), cancelTimeout)
+	defer cancel()
+	socket := conn.Conn()
+	_ = socket.SetWriteDeadline(time.Now())
+	_ = conn.CancelRequest(ctx) // without it, the transaction still ends after the statement
+	_ = socket.Close()
+}
