@@ -102,7 +102,9 @@ func (w *worker) kill() {
 	<-w.exited
 }
 
-func (w *worker) terminate() { check(w.t, w.process.Process.Signal(syscall.SIGTERM)) }
+func (w *worker) terminate() {
+	_ = w.process.Process.Signal(syscall.SIGTERM) // exitCode tells if it had exited
+}
 
 // exitCode waits for the exit. The code is -1 after a signal.
 func (w *worker) exitCode() int {

@@ -1,0 +1,203 @@
+//go:build unix
+
+package contract
+
+import (
+	"fmt"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/mysqlstore"
+	"github.com/postrider/postrider/test/internal/pgbouncer"
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+func TestHealthyHandlersOutlastFaultsBehindPgBouncer(t *testing.T) {
+	in(t, everyLanguage, func(t *testing.T, lang language) {
+		server := pgtest.Server(t, "synchronous_commit=on")
+		db := openPostgres(t, server.URL("postgres"))
+		db.migrate()
+		pooler := pgbouncer.New(t, db.url, "default_pool_size=20", "server_login_retry=1")
+		d := description{DatabaseURL: pooler.URL(), Pooler: true, Pool: 10, Handlers: []handler{
+			{Name: "hangs", TimeoutMS: 1000},
+			{Name: "slow"},
+			{Name: "fails", MaxAttempts: 3},
+		}}
+		e := newEndurance(db, lang, d, 7)
+		e.trouble = func(key string) []outbox.Message {
+			return []outbox.Message{
+				message("hangs", key, insert, hangUntil("end"), fail("too late")),
+				message("slow", key, sleep(3*time.Second), insert),
+				message("fails", key, insert, fail("card declined")),
+			}
+		}
+		e.run(time.Duration(testsize.Pick(0, 5))*time.Minute, func() {
+			check(t, server.Kill())
+			time.Sleep(outage())
+			check(t, server.Restart(t.Context()))
+		})
+		check(t, db.has(0, "SELECT count(*) FROM effects WHERE handler IN ('hangs', 'fails')"))
+	})
+}
+
+// test/faults/kills does this for Go.
+func TestHandlersOutlastKillsOnMariaDB(t *testing.T) {
+	in(t, withChild, func(t *testing.T, lang language) {
+		server := mysqltest.Server(t, mysqltest.MariaDB)
+		login := server.Database(t)
+		db := &database{mysqltest.Open(t, login), t, mysqltest.URL(login), "postrider_", mysqlstore.SQL{}}
+		db.migrate()
+		newEndurance(db, lang, description{}, 2).run(time.Duration(testsize.Pick(0, 2))*time.Minute, func() {
+			server.Kill()
+			time.Sleep(outage())
+			check(t, server.Start(t.Context()))
+		})
+	})
+}
+
+// outage is how long the database stays down. At full size it outlasts the lease.
+func outage() time.Duration { return time.Duration(testsize.Pick(1, 20)) * time.Second }
+
+const (
+	enduranceKeys = 4
+	burstPerKey   = 2
+	// enduranceRound is the time from one kill to the next at full size.
+	enduranceRound = 10 * time.Second
+)
+
+// endurance kills two workers and their children in turn, while they handle messages. The healthy
+// handlers share a topic, which gets the numbers 0, 1, 2, … for each key.
+type endurance struct {
+	t       *testing.T
+	db      *database
+	lang    language
+	workers []*worker
+	healthy int                               // handlers
+	perKey  int                               // messages so far
+	trouble func(key string) []outbox.Message // for the other handlers, in each burst
+}
+
+func newEndurance(db *database, lang language, d description, healthy int) *endurance {
+	d.LeaseMS, d.Wait = testsize.Pick(2000, 5000), releasedSource == ""
+	for i := range healthy {
+		d.Handlers = append(d.Handlers, handler{Name: fmt.Sprint("healthy", i), Topic: "orders", Concurrency: 2})
+	}
+	workers := []*worker{startWorker(db, lang, d), startWorker(db, lang, d)}
+	return &endurance{t: db.t, db: db, lang: lang, workers: workers, healthy: healthy}
+}
+
+// run lasts for the duration, but at least for one kill of each kind and a crash of the database.
+func (e *endurance) run(duration time.Duration, crashDatabase func()) {
+	random := testsize.Rand(testsize.Seed(e.t), "victims")
+	rounds := max(2, int(duration/enduranceRound))
+	began := time.Now()
+	for round := range rounds {
+		if round == rounds/2 {
+			e.burst()
+			crashDatabase()
+			e.db.await(1, "SELECT 1") // replaces the test's own broken connection
+		}
+		e.queryAsTheApplication()
+		e.burst()
+		victim := e.workers[random.IntN(len(e.workers))]
+		if round%2 == 0 && e.lang != golang {
+			e.killChild(victim)
+		} else {
+			victim.kill()
+		}
+		e.await("the healthy handlers catch up", e.hasAllEffects)
+		end := began.Add(duration * time.Duration(round+1) / time.Duration(rounds))
+		e.await("the round ends", func() error { return programs.Unless(time.Now().After(end), "not yet") })
+	}
+	e.queryAsTheApplication()
+	e.await("the healthy routes settle", func() error {
+		return e.db.has(0, "SELECT count(*) FROM @parked WHERE route LIKE 'healthy%'")
+	})
+	e.stop()
+	check(e.t, e.hasAllEffects())
+	e.db.expectEffectsInOrder()
+}
+
+// await waits for a condition, and meanwhile restarts the workers that exit.
+func (e *endurance) await(what string, condition func() error) {
+	e.t.Helper()
+	eventually(e.t, what, func() error {
+		for _, w := range e.workers {
+			w.restartIfExited()
+		}
+		return condition()
+	})
+}
+
+// burst enqueues more messages, and returns while the workers are handling them.
+func (e *endurance) burst() {
+	first := e.perKey
+	var msgs []outbox.Message
+	if e.trouble != nil {
+		msgs = e.trouble(strconv.Itoa(first))
+	}
+	for ; e.perKey < first+burstPerKey; e.perKey++ {
+		for key := range enduranceKeys {
+			msgs = append(msgs, numbered("orders", strconv.Itoa(key), e.perKey, insert, sleep(50*time.Millisecond)))
+		}
+	}
+	e.db.enqueue(msgs...)
+	e.await("the burst begins", func() error {
+		return e.db.has(1, fmt.Sprintf("SELECT 1 FROM effects WHERE handler LIKE 'healthy%%' AND n = %d", first))
+	})
+}
+
+func (e *endurance) hasAllEffects() error {
+	return e.db.has(e.healthy*enduranceKeys*e.perKey, "SELECT count(*) FROM effects WHERE handler LIKE 'healthy%'")
+}
+
+func (e *endurance) killChild(w *worker) {
+	e.await("kill a child", func() error {
+		children := w.children()
+		if len(children) == 0 {
+			return fmt.Errorf("process %d has none", w.process.Process.Pid)
+		}
+		return syscall.Kill(children[0], syscall.SIGKILL)
+	})
+}
+
+// queryAsTheApplication repeats a query that fails, because a pool keeps broken connections after a crash.
+func (e *endurance) queryAsTheApplication() {
+	for _, w := range e.workers {
+		done := len(w.events.linesWith("done query"))
+		e.await("the application's query", func() error {
+			if len(w.events.linesWith("done query")) > done {
+				return nil
+			}
+			_, err := fmt.Fprintln(w.stdin, "query")
+			return fmt.Errorf("no result (%v)", err)
+		})
+	}
+}
+
+func (e *endurance) stop() {
+	for _, w := range e.workers {
+		w.open("end")
+		e.await("the worker listens for signals", func() error {
+			status, body := w.get("/readyz")
+			return programs.Unless(status != 0, "%s", body)
+		})
+	}
+	for _, w := range e.workers {
+		w.terminate()
+	}
+	for _, w := range e.workers {
+		code := w.exitCode()
+		exitedForHungCalls := e.lang == django && len(w.log.linesWith("have not returned")) > 0
+		if code != 0 && !exitedForHungCalls {
+			e.t.Errorf("exit code %d after SIGTERM", code)
+		}
+		w.awaitNoChildren()
+	}
+}
