@@ -37,8 +37,20 @@ func postgres(t *testing.T) *database {
 
 func openPostgres(t *testing.T, url string) *database {
 	db := &database{must(sql.Open("pgx", url)), t, url, "postrider.", pgstore.SQL{}}
-	t.Cleanup(func() { _ = db.Close() })
+	t.Cleanup(func() {
+		if t.Failed() {
+			db.logRows("SELECT route, key, state, attempts, error FROM postrider.messages WHERE state NOT IN ('sent', 'unknown')")
+		}
+		_ = db.Close()
+	})
 	return db
+}
+
+// logRows shows the first rows of a query, to explain a failure.
+func (db *database) logRows(query string) {
+	var rows sql.NullString
+	err := db.QueryRow(`SELECT string_agg(r::text, E'\n') FROM (` + query + ` LIMIT 20) AS r`).Scan(&rows)
+	db.t.Logf("%s (error: %v):\n%s", query, err, rows.String)
 }
 
 func (db *database) migrate() {

@@ -4,6 +4,7 @@ package contract
 
 import (
 	"fmt"
+	"os/exec"
 	"strconv"
 	"syscall"
 	"testing"
@@ -71,7 +72,7 @@ const (
 	enduranceRound = 10 * time.Second
 )
 
-// endurance kills two workers and their children in turn, while they handle messages. The healthy
+// endurance kills workers and their children in turn, while they handle messages. The healthy
 // handlers share a topic, which gets the numbers 0, 1, 2, … for each key.
 type endurance struct {
 	t       *testing.T
@@ -88,7 +89,10 @@ func newEndurance(db *database, lang language, d description, healthy int) *endu
 	for i := range healthy {
 		d.Handlers = append(d.Handlers, handler{Name: fmt.Sprint("healthy", i), Topic: "orders", Concurrency: 2})
 	}
-	workers := []*worker{startWorker(db, lang, d), startWorker(db, lang, d)}
+	var workers []*worker
+	for range testsize.Pick(1, 2) {
+		workers = append(workers, startWorker(db, lang, d))
+	}
 	return &endurance{t: db.t, db: db, lang: lang, workers: workers, healthy: healthy}
 }
 
@@ -171,12 +175,18 @@ func (e *endurance) killChild(w *worker) {
 func (e *endurance) queryAsTheApplication() {
 	for _, w := range e.workers {
 		done := len(w.events.linesWith("done query"))
+		var asked *exec.Cmd
+		var failures int
 		e.await("the application's query", func() error {
 			if len(w.events.linesWith("done query")) > done {
 				return nil
 			}
-			_, err := fmt.Fprintln(w.stdin, "query")
-			return fmt.Errorf("no result (%v)", err)
+			failed := len(w.events.linesWith("failed query"))
+			if asked != w.process || failed > failures {
+				asked, failures = w.process, failed
+				_, _ = fmt.Fprintln(w.stdin, "query") // if it has exited, its successor is asked
+			}
+			return fmt.Errorf("no result after %d failures", failed)
 		})
 	}
 }

@@ -40,7 +40,7 @@ func (t *transcript) linesWith(parts ...string) (found []string) {
 
 // excerpt returns the beginning and the end.
 func (t *transcript) excerpt() string {
-	const keep = 3000
+	const keep = 2000
 	text := t.String()
 	if len(text) <= 2*keep {
 		return text
