@@ -2,7 +2,6 @@ package database
 
 import (
 	"context"
-	"errors"
 
 	"github.com/google/uuid"
 
@@ -12,16 +11,6 @@ import (
 
 // RecordedIn implements Database.Recorded with a store's inbox.
 func RecordedIn[Tx any](ctx context.Context, store inbox.Store[Tx], consumer string, id uuid.UUID) (bool, error) {
-	rollback := errors.New("roll back")
-	var first bool
-	err := store.InTx(ctx, func(tx Tx) (err error) {
-		if first, err = store.Record(contract.WithNoWait(ctx), tx, consumer, id); err != nil {
-			return err
-		}
-		return rollback
-	})
-	if !errors.Is(err, rollback) {
-		return false, err
-	}
-	return !first, nil
+	publisher := inbox.New(store, consumer, inbox.Options{}).Publisher(nil) // it handles no message
+	return publisher.(contract.HandlerPublisher).Inbox().Recorded(ctx, id)
 }

@@ -22,10 +22,10 @@ type object = map[string]any
 
 // line is a line from the child.
 type line struct {
-	Type, Owner, Error string
-	Call               int
-	Retryable          bool
-	Message            any
+	Type, Owner, Error, Handler string
+	Call                        int
+	Retryable, Terminated       bool
+	Message                     any
 }
 
 func (l line) field(name string) any { return l.Message.(object)[name] }

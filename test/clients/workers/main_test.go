@@ -116,3 +116,12 @@ func (d *database) await(want any, query string) {
 		return programs.Unless(got == fmt.Sprint(want), "got %q (%v), want %v", got, err, want)
 	})
 }
+
+// idOne returns the literal of the UUID 1.
+func (d *database) idOne() string {
+	const literal = "'00000000000000000000000000000001'"
+	if d.prefix == "postrider." {
+		return literal
+	}
+	return "x" + literal
+}

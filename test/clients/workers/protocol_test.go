@@ -177,11 +177,7 @@ func TestBlockedParentLosesItsShardsAndResumes(t *testing.T) {
 
 func TestInboxRetention(t *testing.T) {
 	onEachDatabase(t, func(t *testing.T, d *database) {
-		id := "x'00000000000000000000000000000001'"
-		if d.prefix == "postrider." {
-			id = id[1:]
-		}
-		must(d.Exec(fmt.Sprintf("INSERT INTO %sinbox (consumer, id) VALUES ('billing', %s), ('shipping', %[2]s)", d.prefix, id)))
+		must(d.Exec(fmt.Sprintf("INSERT INTO %sinbox (consumer, id) VALUES ('billing', %s), ('shipping', %[2]s)", d.prefix, d.idOne())))
 		ready(t, d.url, object{"route": object{"inbox_retention": "1ms"}})
 		d.await("shipping", "SELECT min(consumer) FROM @inbox")
 	})
@@ -199,6 +195,8 @@ func TestInvalidOptionsAreFatal(t *testing.T) {
 		"database URL: ":                         {"database_url": "postgress://shop:hunter2@127.0.0.1/shop"},
 		"concurrency: ":                          {"route": object{"concurrency": 0}},
 		"could not detect duplicates":            {"route": object{"inbox_retention": "0s"}},
+		"the same name":                          {"handlers": []object{{"name": "a", "topics": []string{"x"}}, {"name": "a", "topics": []string{"y"}}}},
+		`handler "b": concurrency`:               {"wait": true, "handlers": []object{{"name": "a", "topics": []string{"x"}}, {"name": "b", "topics": []string{"x"}, "route": object{"concurrency": 0}}}},
 		`unknown option "to"`:                    {"route": object{"to": "stdout:"}},
 	} {
 		c := spawn(t, url, options)
