@@ -18,7 +18,7 @@
 //
 // Section fairness measures quiet traffic beside a hot key, a large tenant, a replay and refused messages.
 //
-// Section workers has handlers in Node.js and Python beside pg-boss and procrastinate.
+// Section workers has handlers in Node.js and Python beside pg-boss and procrastinate, and the cost of idle ones.
 //
 // Section mysql starts MySQL and MariaDB, and measures producers, a backlog and latency on each.
 //
