@@ -24,15 +24,23 @@ func TestMigrateAndWork(t *testing.T) {
 	t.Parallel()
 	python, dir := pyclient.Python(t), t.TempDir()
 	must(0, os.CopyFS(dir, os.DirFS("testdata")))
-	check := func(t *testing.T, urls, tests string) {
+	check := func(t *testing.T, urls string, tests ...string) {
 		env := []string{urls, searchPath(python), "VECTORS=" + must(filepath.Abs(vectors)), keepBytecode,
 			fmt.Sprintf("PATIENCE_SECONDS=%.0f", programs.Patience.Seconds())}
-		run(t, dir, env, python, "-m", "unittest", "test_migrate", tests)
+		run(t, dir, env, python, append([]string{"-m", "unittest"}, tests...)...)
 	}
-	t.Run("postgresql", func(t *testing.T) {
-		check(t, fmt.Sprintf(`URLS={"admin": %q, "writer": %[1]q}`, pgtest.Database(t)), "test_worker")
-	})
+	for name, tests := range map[string][]string{
+		"postgresql":  {"test_migrate", "test_worker"},
+		"hangs":       {"test_hangs"},
+		"application": {"test_application"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			check(t, fmt.Sprintf(`URLS={"admin": %q, "writer": %[1]q}`, pgtest.Database(t)), tests...)
+		})
+	}
 	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
-		check(t, fmt.Sprintf(`MYSQL={"admin": %q, "application": %[1]q}`, mysqltest.URL(mysqltest.Database(t, f))), "test_worker.Handlers")
+		urls := fmt.Sprintf(`MYSQL={"admin": %q, "application": %[1]q}`, mysqltest.URL(mysqltest.Database(t, f)))
+		check(t, urls, "test_migrate", "test_worker.Handlers", "test_hangs")
 	})
 }

@@ -10,14 +10,16 @@ from enum import Enum, auto
 from typing import Any
 
 from . import _mysql, _outcome, _sql
-from ._drivers import Driver, NoTransactionError, call, call_async, driver_of, is_instance
+from ._django_state import release_connections
+from ._drivers import Driver, NoTransactionError, call, call_async, driver_of
 from ._errors import WorkerError
 from ._failure_log import FailureLog
 from ._loans import Loan, loan_of
 from ._message import continue_trace
 from ._options import Handler
-from ._outage import is_outage
+from ._outage import is_outage, is_pool_timeout
 from ._relay import Call, Relay, log
+from ._transactions import ask, ask_async, enter
 
 _MAX_RECONNECTS = 2
 _HOOK_FAILED = "worker %s: message %s is committed, but an on_commit function failed and will not be retried"
@@ -40,6 +42,7 @@ class State(Enum):
     WAITING = auto()  # for a connection and the inbox record
     RUNNING = auto()  # the handler, or its on_commit functions
     ENDING = auto()  # the commit or rollback, which nothing interrupts
+    ASKING = auto()  # for the cause of a failure, in another transaction
     ABANDONED = auto()
 
 
@@ -60,16 +63,38 @@ class Attempt:
         self.error: BaseException | None = None
         self.reconnects = 0
         self.started_at = 0.0
+        self.handler_raised = False
+        self.lost_connection = False
+        self.is_mysql = False
+        self.result: _outcome.Result = _outcome.OK
         self.is_committed = False  # known only for Django, whose on_commit functions run afterwards
         self.loan: Loan | None = None
         self.stack: Any = None  # ends the transaction, and returns the connection
         self.seized_stack: Any = None
 
     def run(self) -> None:
+        self.transact()
+        while self.reconnect():
+            release_connections()
+            self.transact()
+        if question := self.conclude():
+            with self.asking():
+                self.correct(ask(self.transaction, question))
+        release_connections()
+
+    async def run_async(self) -> None:
+        await self.transact_async()
+        while self.reconnect():
+            await self.transact_async()
+        if question := self.conclude():
+            with self.asking():
+                self.correct(await ask_async(self.transaction, question))
+
+    def transact(self) -> None:
         message = self.call.message
         try:
             with ExitStack() as hooks, ExitStack() as self.stack, self.keeping_error():
-                tx = _enter(self.stack, self.transaction())
+                tx = enter(self.stack, self.transaction())
                 driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=False)))
                 if not driver.is_open():
                     self.stack.enter_context(driver.block())
@@ -91,7 +116,7 @@ class Attempt:
             else:
                 self.error = self.error or error
 
-    async def run_async(self) -> None:
+    async def transact_async(self) -> None:
         message = self.call.message
         try:
             async with AsyncExitStack() as self.stack:
@@ -142,9 +167,18 @@ class Attempt:
         try:
             with driver.forbid_commit(), continue_trace(self.call.message.headers), self.running(driver) as loan:
                 self.call.begin(has_timeout=self.handler.timeout_ms is not None)
-                yield
+                self.is_mysql = driver.is_mysql()
+                try:
+                    yield
+                except BaseException:
+                    self.handler_raised = True
+                    raise
+                finally:
+                    self.lost_connection = loan.is_closed()
+                if self.lost_connection:
+                    raise ConnectionError("the connection was closed while the handler was running")
                 if loan.is_busy():
-                    loan.revoke()  # or its next query would run in the transaction of the connection's next user
+                    loan.disconnect()  # or its next query would run in the transaction of the connection's next user
                     raise RuntimeError(_UNFINISHED)
         finally:
             _current.reset(token)
@@ -232,14 +266,13 @@ class Attempt:
     def end_session(self) -> None:
         """End the seized session from another one. A server notices a closed socket only between statements."""
         if self.may_have_session():
-            with self.logging_survivor(), ExitStack() as stack:
-                driver_of(_enter(stack, self.transaction()), is_async=False).run(self.termination())
+            with self.logging_survivor():
+                ask(self.transaction, self.termination())
 
     async def end_session_async(self) -> None:
         if self.may_have_session():
             with self.logging_survivor():
-                async with self.transaction() as tx:
-                    await driver_of(tx, is_async=True).run(self.termination())
+                await ask_async(self.transaction, self.termination())
 
     def may_have_session(self) -> bool:
         return not self.call.is_terminated and not self.is_committed
@@ -261,33 +294,57 @@ class Attempt:
         self.failures.write(self.call.message.id, _HOOK_HANGS if self.is_committed else _ABANDONED, stack=stack)
         self.call.finish(_outcome.OK if self.is_committed else {"outcome": "error", "error": _ABANDONED})
 
-    def report(self) -> None:
-        self.call.finish(_outcome.OK if self.error is None else self.failure(_outcome.unwrap(self.error)))
-
-    def failure(self, error: BaseException) -> _outcome.Result:
-        handler_started = not self.is_waiting()
+    def conclude(self) -> _sql.Statement | None:
+        """Set the result. If the database may know better, return the statement whose answer `correct` needs."""
+        if self.error is None:
+            return None
         if self.call.cancelled:
-            if handler_started and self.has_timed_out():
-                self.failures.write(self.call.message.id, "the handler took longer than its timeout", error)
-            return _outcome.CANCELLED
-        if not handler_started and isinstance(error, TypeError | NoTransactionError):
+            self.result = _outcome.CANCELLED
+            return None
+        error = self.error = _outcome.unwrap(self.error)
+        if self.is_waiting():
+            self.result = _outcome.before_handler(error)
+            self.stop_if_unusable(error)
+            return None
+        self.result = _outcome.after_handler(error, lost_connection=self.lost_connection)
+        if self.result["outcome"] == "disconnected":
+            # MariaDB closes an idle connection without an error. On PostgreSQL, the relay makes this comparison.
+            return _sql.exceeds_wait_timeout(time.monotonic() - self.started_at) if self.is_mysql else None
+        if self.handler_raised and not is_pool_timeout(error):
+            # No driver can refuse a COMMIT in SQL, or MySQL's implicit one. The next attempt would count as done.
+            return _sql.try_record(self.handler.name, self.call.message, self.schema)
+        return None
+
+    @contextmanager
+    def asking(self) -> Iterator[None]:
+        """The call waits for a connection again. If it gets no answer, its result stands."""
+        with self.lock:
+            self.state = State.ASKING
+        self.call.has_begun = False
+        with suppress(Exception, asyncio.CancelledError):
+            yield
+
+    def correct(self, answer: str) -> None:
+        if self.result["outcome"] == "disconnected":
+            if answer == "true":
+                self.result = _outcome.exceeded("wait_timeout", self.result["error"])
+        elif answer == "false":
+            self.result = _outcome.partly_committed(self.result["error"])
+
+    def stop_if_unusable(self, error: BaseException) -> None:
+        if isinstance(error, TypeError | NoTransactionError):
             fatal = WorkerError(f"worker {self.handler.name}: cannot use the argument `transaction`: {error}")
             fatal.__cause__ = error
             self.relay.stop(fatal)
-        result = _outcome.result_of(error, handler_started=handler_started)
-        if result["outcome"] in ("error", "disconnected"):  # the relay logs the others
-            self.failures.write(self.call.message.id, result["error"], error)
-        return result
+
+    def report(self) -> None:
+        if self.result is _outcome.CANCELLED:
+            if not self.is_waiting() and self.has_timed_out():
+                self.failures.write(self.call.message.id, "the handler took longer than its timeout", self.error)
+        elif self.result["outcome"] in ("error", "disconnected"):  # the relay logs the others
+            self.failures.write(self.call.message.id, self.result["error"], self.error)
+        self.call.finish(self.result)
 
     def has_timed_out(self) -> bool:
         elapsed_ms = (time.monotonic() - self.started_at) * 1000
         return self.handler.timeout_ms is not None and elapsed_ms >= self.handler.timeout_ms
-
-
-def _enter(stack: ExitStack, manager: Any) -> Any:
-    tx = stack.enter_context(manager)
-    if is_instance(manager, "django.db.transaction", "Atomic"):  # which yields nothing
-        from django.db.transaction import get_connection
-
-        return get_connection(manager.using)
-    return tx

@@ -91,6 +91,9 @@ class Driver:
     def on_commit(self, function: Callable[[], None]) -> None:
         """Call the function after the commit, if the application's code can run there too."""
 
+    def is_mysql(self) -> bool:
+        return False
+
     def refusal(self, what: str = "this") -> NoTransactionError:
         return NoTransactionError(f"no transaction is open: call {what} inside {self.advice}")
 
@@ -311,6 +314,9 @@ class SQLAlchemy(Driver):
     def needs_commit(self) -> bool:
         return getattr(self.sync, "_trans_context_manager", None) is None
 
+    def is_mysql(self) -> bool:
+        return self.used.dialect.name in _MYSQL
+
     @staticmethod
     def execute(connection: Any, sql: str, parameters: tuple[object, ...]) -> Any:
         result = connection.exec_driver_sql(sql, parameters)
@@ -402,6 +408,9 @@ class Django(Driver):
 
     def on_commit(self, function: Callable[[], None]) -> None:
         self.tx.on_commit(function)
+
+    def is_mysql(self) -> bool:
+        return self.tx.vendor in _MYSQL
 
     def is_known_intact(self) -> bool:
         return bool(

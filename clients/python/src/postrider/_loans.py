@@ -87,6 +87,13 @@ class Loan:
     async def discard_async(self) -> None:
         self.discard()
 
+    def is_closed(self) -> bool:
+        """Whether asyncpg has noticed a disconnection. Unlike other drivers, it then blames the next caller."""
+        try:
+            return hasattr(self.raw, "is_closed") and bool(self.raw.is_closed())
+        except Exception:  # its pool has taken the closed connection back
+            return True
+
     def is_busy(self) -> bool:
         """Whether a statement is running. asyncpg cannot tell, but then refuses the worker's next statement."""
         lock = getattr(self.raw, "lock", None)  # psycopg

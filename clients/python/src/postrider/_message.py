@@ -119,15 +119,16 @@ def trace_headers() -> dict[str, str]:
 
 @contextmanager
 def continue_trace(headers: Mapping[str, str]) -> Iterator[None]:
-    """Make the producer's span and baggage current, if the application uses OpenTelemetry."""
-    if not headers or "opentelemetry.context" not in sys.modules:
+    """Make the producer's span and baggage current instead of the caller's, if the application uses OpenTelemetry."""
+    if "opentelemetry.context" not in sys.modules:
         yield
         return
     from opentelemetry import context
     from opentelemetry.baggage.propagation import W3CBaggagePropagator
     from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator
 
-    token = context.attach(W3CBaggagePropagator().extract(headers, TraceContextTextMapPropagator().extract(headers)))
+    trace = TraceContextTextMapPropagator().extract(headers, context.Context())
+    token = context.attach(W3CBaggagePropagator().extract(headers, trace))
     try:
         yield
     finally:

@@ -132,6 +132,11 @@ def end_session(session: Session | None, execute: Execute) -> None:
                 raise
 
 
+def exceeds_wait_timeout(seconds: float, execute: Execute) -> str:
+    [(limit,)] = execute("SELECT @@wait_timeout", ())
+    return "true" if seconds >= limit else "false"
+
+
 def _insert_record(consumer: str, id: UUID, execute: Execute) -> str:
     insert = "INSERT INTO postrider_inbox (consumer, id) VALUES (FROM_BASE64(%s), UNHEX(%s))"
     try:

@@ -27,24 +27,38 @@ def unwrap(error: BaseException) -> BaseException:
     return error
 
 
-def result_of(error: BaseException, *, handler_started: bool) -> Result:
+def before_handler(error: BaseException) -> Result:
     if isinstance(error, Held):
         text = "another transaction holds its inbox record; if its process is frozen, resume or stop it"
         return _result("held", text)
+    return _result("unavailable", _describe(error))
+
+
+def after_handler(error: BaseException, *, lost_connection: bool) -> Result:
     if isinstance(error, Snooze):
         delay = min(max(error.delay, timedelta(0)), _MAX_SNOOZE) // timedelta(milliseconds=1)
         return {**_result("snooze", str(error)), "delay_ms": delay}
     text = _describe(error)
-    if not handler_started or isinstance(error, UnavailableError):
-        return _result("unavailable", text)
     if isinstance(error, PermanentError):
         return _result("permanent", text)
-    if is_pool_timeout(error):
+    if isinstance(error, UnavailableError) or is_pool_timeout(error):
         return _result("unavailable", text)
     if setting := exceeded_setting(error):
-        advice = "shorten the handler, or raise the setting"
-        return _result("error", f"the server ended the transaction because of {setting}: {advice} ({text})")
-    return _result("disconnected" if is_outage(error) else "error", text)
+        return exceeded(setting, text)
+    return _result("disconnected" if lost_connection or is_outage(error) else "error", text)
+
+
+def exceeded(setting: str, text: str) -> Result:
+    advice = "make the handler faster, or raise the setting"
+    return _result("error", f"the server ended the transaction because of {setting}: {advice} ({text})")
+
+
+def partly_committed(text: str) -> Result:
+    return _result(
+        "permanent",
+        "the handler committed with an SQL statement, and then failed. Complete its work by hand, "
+        f"because the inbox has the message and a retry will skip it ({text})",
+    )
 
 
 def _result(outcome: str, text: str) -> Result:

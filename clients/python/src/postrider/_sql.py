@@ -150,6 +150,11 @@ def end_session(
     return Statement(template, schema, value, partial(_mysql.end_session, session))
 
 
+def exceeds_wait_timeout(seconds: float) -> Statement:
+    """The result is "true" if MySQL would close a connection that is idle for so long."""
+    return Statement("SELECT 'false'", "postrider", None, partial(_mysql.exceeds_wait_timeout, seconds))
+
+
 def is_lost(record: Statement, mysql: Callable[[_mysql.Execute], str] = lambda _: "false") -> Statement:
     """The result is "false" if the record is still there. On MySQL, the release of the savepoint shows that."""
     return replace(record, mysql=mysql, needs_data=True)

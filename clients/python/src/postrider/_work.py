@@ -110,11 +110,7 @@ class _ThreadWorker(Worker):
     def serve(self, route: Route, attempt: Attempt) -> Callable[[], None] | None:
         self.thread_of[attempt] = threading.current_thread()
         with _django_state.thread_caches():
-            while True:
-                attempt.run()
-                _django_state.release_connections()
-                if not attempt.reconnect():
-                    break
+            attempt.run()
         del self.thread_of[attempt]
         if attempt.state is State.ABANDONED:
             route.abandoned.discard(attempt)

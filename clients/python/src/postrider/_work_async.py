@@ -90,8 +90,6 @@ class _TaskWorker(Worker):
 
     async def serve(self, route: Route, attempt: Attempt) -> None:
         await attempt.run_async()
-        while attempt.reconnect():
-            await attempt.run_async()
         if attempt.state is State.ABANDONED:
             route.abandoned.discard(attempt)
         else:

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any
 
 from . import _binary, _budget, _outcome
-from ._attempt import Attempt
+from ._attempt import Attempt, State
 from ._errors import WorkerError
 from ._failure_log import FailureLog
 from ._options import Config, Handler
@@ -101,6 +101,8 @@ class Worker:
         if attempt.is_waiting():
             route.lane.withdraw(start)
             attempt.call.finish(_outcome.CANCELLED)
+        elif attempt.state is State.ASKING:
+            attempt.call.finish(attempt.result)
         else:
             self.interrupt(attempt)
 

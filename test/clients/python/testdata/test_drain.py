@@ -28,6 +28,19 @@ class Drain(django.test.TestCase):
         self.assertEqual(self.drain(), (3, ["a.b.c", "axb", "c"]))
         self.assertEqual(self.drain(name="shipping", topics="c"), (1, ["c"]))
 
+    def test_several_handlers_get_their_topics_and_each_others_messages(self):
+        def bill(tx, message):
+            seen.append(("billing", message.topic))
+            postrider.enqueue(tx, Message("invoices", 0))
+
+        seen = []
+        mail = {"name": "mail", "topics": ["**"], "handler": lambda tx, m: seen.append(("mail", m.topic))}
+        billing = {"name": "billing", "topics": ["orders"], "handler": bill, "timeout": timedelta(1)}
+        with transaction.atomic(using="admin"):
+            postrider.enqueue(connections["admin"], Message("orders", 0))
+        self.assertEqual(drain(connections["admin"], mail, billing), 3)
+        self.assertEqual(seen, [("mail", "orders"), ("billing", "orders"), ("mail", "invoices")])
+
     def test_only_due_messages_are_handled(self):
         at = datetime.now(UTC) + timedelta(1)
         self.assertEqual(self.drain(Message("late", 0, not_before=at), Message("early", 0, expires=at)), (1, ["early"]))

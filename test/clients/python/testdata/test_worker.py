@@ -13,7 +13,7 @@ import time
 import unittest
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AsyncExitStack, ExitStack, closing, nullcontext, suppress
+from contextlib import AsyncExitStack, ExitStack, contextmanager, nullcontext, suppress
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -22,7 +22,7 @@ from uuid import uuid4
 
 import asyncpg
 import drivers
-import psycopg2
+import psycopg2.pool
 import psycopg_pool
 import sqlalchemy
 from django.db import connections, transaction
@@ -33,7 +33,8 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 import postrider
 import postrider.aio
-from postrider import Message, WorkerError
+from postrider import Message, WorkerError, _sql
+from postrider._drivers import driver_of
 from postrider.django import database_url
 
 URL = URLS["admin"]
@@ -41,11 +42,15 @@ PATIENCE = int(os.environ["PATIENCE_SECONDS"])
 SOON = timedelta(milliseconds=100)
 MAIN = ["django", "async session"]
 OTHERS = ["session"] if MYSQL else ["session", "psycopg", "psycopg2", "async psycopg", "asyncpg"]
+KINDS = MAIN + OTHERS + (["engine"] if MYSQL else ["engine", "django pool"])
+
+if not MYSQL:
+    connections.settings["pool"] = {**connections.settings["admin"], "OPTIONS": {"pool": {"min_size": 1}}}
 
 
 def setUpModule():
     postrider.migrate(connections["admin"], shards=1)
-    admin("CREATE TABLE handled (n serial, worker text, step text)")
+    admin("CREATE TABLE IF NOT EXISTS handled (n serial, worker text, step text)")
 
 
 def engine_url(postgresql, mysql):
@@ -53,13 +58,15 @@ def engine_url(postgresql, mysql):
 
 
 def execute(tx, sql):
-    if hasattr(tx, "get_bind"):
+    if hasattr(tx, "get_bind") or hasattr(tx, "exec_driver_sql"):
         return tx.execute(sqlalchemy.text(sql))
     return (tx if hasattr(tx, "execute") else tx.cursor()).execute(sql)
 
 
 class Worker(logging.Handler):
     """Runs in a thread. Its handler writes a row, and then does what the payload says, but only the first time."""
+
+    pool_size = 5
 
     def __init__(self, kind, steps, **options):
         super().__init__()
@@ -89,12 +96,15 @@ class Worker(logging.Handler):
 
     def emit(self, record):
         self.lines.append(record.getMessage())
-        if "relay pid" in record.msg:
+        if "relay pid" in record.msg and record.args[0] == self.name:
             self.pids.append(record.args[1])
+
+    def key(self, step):
+        return "k"
 
     def send(self, *steps):
         with transaction.atomic(using="admin"):
-            messages = [Message(self.name, step, key="k", headers={"baggage": "a=b"}) for step in steps]
+            messages = [Message(self.name, step, key=self.key(step), headers={"baggage": "a=b"}) for step in steps]
             postrider.enqueue(connections["admin"], messages)
 
     def handled(self):
@@ -114,18 +124,32 @@ class Worker(logging.Handler):
         with ExitStack() as stack:
             if self.kind == "django":
                 begin = partial(transaction.atomic, using="admin")
-            elif self.kind == "session":
-                engine = sqlalchemy.create_engine(engine_url("psycopg", "pymysql"))
+            elif self.kind == "django pool":
+                begin = partial(transaction.atomic, using="pool")
+                stack.callback(connections["pool"].close_pool)
+            elif self.kind in ("session", "engine"):
+                url = engine_url("psycopg", "pymysql")
+                engine = sqlalchemy.create_engine(url, pool_size=self.pool_size, max_overflow=0)
                 stack.callback(engine.dispose)
-                begin = partial(self.with_statement, orm.sessionmaker(engine))
+                sessions = orm.sessionmaker(engine)
+                begin = engine.begin if self.kind == "engine" else partial(self.with_statement, sessions)
             elif self.kind == "psycopg":
-                begin = stack.enter_context(psycopg_pool.ConnectionPool(URL, min_size=1)).connection
+                pool = psycopg_pool.ConnectionPool(URL, min_size=1, max_size=self.pool_size)
+                begin = stack.enter_context(pool).connection
             else:
-
-                def begin():
-                    return closing(psycopg2.connect(URL))
-
+                pool = psycopg2.pool.ThreadedConnectionPool(1, self.pool_size, URL)
+                stack.callback(pool.closeall)
+                begin = partial(self.lend, pool)
             postrider.work(**{"transaction": begin, "handler": self.handle_sync, "stop": self.stop, **given})
+
+    @staticmethod
+    @contextmanager
+    def lend(pool):
+        connection = pool.getconn()
+        try:
+            yield connection
+        finally:
+            pool.putconn(connection)
 
     @staticmethod
     def with_statement(sessions):
@@ -136,12 +160,15 @@ class Worker(logging.Handler):
     async def run_async(self, given):
         async with AsyncExitStack() as stack:
             if self.kind == "asyncpg":
-                begin = (await stack.enter_async_context(asyncpg.create_pool(URL, min_size=1))).acquire
+                pool = asyncpg.create_pool(URL, min_size=1, max_size=self.pool_size)
+                begin = (await stack.enter_async_context(pool)).acquire
             elif self.kind == "async psycopg":
-                pool = psycopg_pool.AsyncConnectionPool(URL, min_size=1, open=False)
+                pool = psycopg_pool.AsyncConnectionPool(URL, min_size=1, max_size=self.pool_size, open=False)
                 begin = (await stack.enter_async_context(pool)).connection
             else:
-                engine = create_async_engine(engine_url("asyncpg", "aiomysql"))
+                engine = create_async_engine(
+                    engine_url("asyncpg", "aiomysql"), pool_size=self.pool_size, max_overflow=0
+                )
                 stack.push_async_callback(engine.dispose)
                 begin = async_sessionmaker(engine).begin
             task = asyncio.create_task(postrider.aio.work(transaction=begin, handler=self.handle_async, **given))
@@ -215,16 +242,29 @@ class Handlers(unittest.TestCase):
                 self.assertEqual(w.handled(), ["first", *failures, "snooze"])
                 self.assertEqual(w.calls, {"first": 1, **dict.fromkeys(failures, 2), "snooze": 3, "permanent": 1})
 
-    def test_an_orphan_holds_its_key_and_rolls_back(self):
+    def test_an_orphan_is_abandoned_and_rolls_back(self):
         for kind in MAIN:
             with self.subTest(kind), Worker(kind, ["first", "ignore cancellation", "last"]) as w:
                 w.until(lambda: w.calls["ignore cancellation"] and w.pids)
                 os.kill(w.pids[0], signal.SIGKILL)
-                w.until(lambda: w.interrupted and any("inbox record" in line for line in w.lines))
-                self.assertEqual(w.handled(), ["first"])
+                w.until(lambda: w.interrupted and "last" in w.handled())
                 w.proceed.set()
-                w.until(lambda: "last" in w.handled())
-                self.assertEqual((w.handled(), list(w.calls.values()), len(w.pids)), (w.steps, [1, 2, 1], 2))
+            self.assertEqual((w.handled(), list(w.calls.values()), len(w.pids)), (w.steps, [1, 2, 1], 2))
+
+    def test_a_key_waits_while_another_transaction_has_its_record(self):
+        for kind in MAIN:
+            with self.subTest(kind), Worker(kind, []) as w:
+                message = Message(w.name, "held", key="k", headers={"baggage": "a=b"}, id=uuid4())
+                with transaction.atomic(using="writer"):
+                    record = _sql.try_record(w.name, message, "postrider")
+                    driver_of(connections["writer"], is_async=False).run(record)
+                    with transaction.atomic(using="admin"):
+                        postrider.enqueue(connections["admin"], message)
+                    w.send("last")
+                    w.until(lambda: any("inbox record" in line for line in w.lines))
+                    self.assertEqual(w.handled(), [])
+                    transaction.set_rollback(True, using="writer")
+                w.until(lambda: w.handled() == ["held", "last"])
 
 
 class Lifecycle(unittest.TestCase):
@@ -309,6 +349,23 @@ class Lifecycle(unittest.TestCase):
             with self.subTest(text), self.assertRaisesRegex((TypeError, ValueError, WorkerError), text):
                 with Worker("django", ["first"], **options) as w:
                     w.done.result(PATIENCE)
+
+    def test_mistakes_in_several_handlers_are_refused(self):
+        a, b = ({"name": name, "topics": ["t"], "handler": lambda tx, message: None} for name in "ab")
+        work = partial(postrider.work, database_url=URL, transaction=transaction.atomic)
+        self.assertRaisesRegex(TypeError, "b: unknown key 'timeot'", work, a, {**b, "timeot": SOON})
+        self.assertRaisesRegex(TypeError, "'topics' is missing", work, a, {"name": "b"})
+        self.assertRaisesRegex(TypeError, "is a mapping", work, [a, b])
+        self.assertRaisesRegex(TypeError, "either", work, a, **b)
+
+    def test_new_options_with_an_old_binary_say_what_to_upgrade(self):
+        binary = Path(self.enterContext(tempfile.TemporaryDirectory()), "old")
+        binary.write_text("""#!/bin/sh\necho '{"type":"hello","protocol":1,"version":"0.4.0"}'""")
+        binary.chmod(0o700)
+        a, b = ({"name": name, "topics": ["t"], "handler": lambda tx, message: None} for name in "ab")
+        work = partial(postrider.work, database_url=URL, transaction=transaction.atomic, binary=binary)
+        self.assertRaisesRegex(WorkerError, "0.4.0.*several handlers.*upgrade the binary", work, a, b)
+        self.assertRaisesRegex(WorkerError, "waiting.*upgrade the binary", work, a, wait_for_database=True)
 
     def test_the_bundled_binary_goes_before_the_path(self):
         scripts = self.enterContext(tempfile.TemporaryDirectory())
