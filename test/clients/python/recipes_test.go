@@ -44,6 +44,23 @@ func (p project) checkWebhooks(t *testing.T) {
 	}
 }
 
+// The server starts before the tables exist, and its worker begins once they do.
+func TestLifespanRecipeWaitsForTheDatabase(t *testing.T) {
+	t.Parallel()
+	p := newProject(t, pgtest.Database(t))
+	command := p.follow(t, section(t, "FastAPI and Starlette"))[0]
+	server := p.start(t, fmt.Sprintf("%s --host 127.0.0.1 --port %d", command, must(ports.Free(1))[0]))
+	server.Said("waiting for the database")
+	p.sh(t, `psql "$DATABASE_URL" -Xc "CREATE TABLE invoices (order_id int)"
+		postrider migrate up
+		psql "$DATABASE_URL" -Xc "SELECT postrider.enqueue_message('orders', '{\"order_id\": 4711}')"`)
+	server.Said("billed")
+	server.Terminate()
+	if got := p.invoices(t, "invoices"); got != "4711" {
+		t.Errorf("the invoices are %q", got)
+	}
+}
+
 // alembicCheck runs the revision twice. Autogenerate must drop our tables, but not with the recipe's argument.
 const alembicCheck = `
 import os, pathlib, sys, unittest
