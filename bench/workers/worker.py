@@ -13,6 +13,8 @@ import postrider
 import postrider.aio
 
 URL, TRANSACTIONS = os.environ["DATABASE_URL"], int(os.environ["TRANSACTIONS"])
+# The worker leaves a quarter of its pool to the application, so TRANSACTIONS of these connections are used.
+POOL_SIZE = TRANSACTIONS + max(TRANSACTIONS // 3, 1)
 INVOICE = "INSERT INTO invoices (order_id, n) VALUES (%(key)s, %(n)s)"
 RECORD = "INSERT INTO postrider.inbox (consumer, id) VALUES ('billing', %(id)s) ON CONFLICT DO NOTHING"
 OPTIONS: dict[str, Any] = {
@@ -41,7 +43,7 @@ def run_threads() -> None:
         tx.execute(INVOICE, message.json())
 
     fill_outbox()
-    with ConnectionPool(URL, min_size=TRANSACTIONS) as pool:
+    with ConnectionPool(URL, min_size=TRANSACTIONS, max_size=POOL_SIZE) as pool:
         postrider.work(transaction=pool.connection, handler=bill, **OPTIONS)
 
 
@@ -50,7 +52,7 @@ async def run_asyncio() -> None:
         await tx.execute(INVOICE, message.json())
 
     fill_outbox()
-    async with AsyncConnectionPool(URL, min_size=TRANSACTIONS, open=False) as pool:
+    async with AsyncConnectionPool(URL, min_size=TRANSACTIONS, max_size=POOL_SIZE, open=False) as pool:
         await postrider.aio.work(transaction=pool.connection, handler=bill, **OPTIONS)
 
 
