@@ -28,7 +28,7 @@ import (
 // the running calls. Nobody waits for a store, a broker or a channel while holding it.
 //
 // budget, ledger, failedLog, shardFailures, outageLog, destinationErrors, share, rateLimit, and the types of
-// package yield have a mutex of their own. It may be taken while holding the route's, never the other way
+// packages yield and admission have a mutex of their own. It may be taken while holding the route's, never the other way
 // round. outageLog takes those of destinationErrors and share while it holds its own, and
 // shardFailures takes that of stallLog.
 
