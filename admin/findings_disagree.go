@@ -25,7 +25,7 @@ type setting struct {
 func (s *Status) disagreements(r *RouteStatus) (all []Finding) {
 	var destinations, onFailure []setting
 	sends := func(relay, to string) {
-		if to != "" {
+		if to != "" && !strings.Contains(to, ":///") { // a publisher that was given a client records no host
 			destinations = append(destinations, setting{relay, target(to), "sends to " + to})
 		}
 	}

@@ -110,9 +110,9 @@ func (l *loader) typed(text string) string {
 func hidePassword(text string) string {
 	const password = "PASSWORD"
 	if brokerurl.IsWebhook(text) {
-		return secretPair.ReplaceAllStringFunc(brokerurl.TypedWebhook(text, password), func(pair string) string {
+		return brokerurl.SecretPair.ReplaceAllStringFunc(brokerurl.TypedWebhook(text, password), func(pair string) string {
 			if name, _, _ := strings.Cut(pair, "="); !strings.HasSuffix(name, "file") && !strings.Contains(pair, password) {
-				return secretPair.ReplaceAllString(pair, "${1}"+password) // a parameter that does not exist
+				return brokerurl.SecretPair.ReplaceAllString(pair, "${1}"+password) // a parameter that does not exist
 			}
 			return pair
 		})
@@ -124,11 +124,11 @@ func hidePassword(text string) string {
 	if at := strings.LastIndex(rest, "@"); at >= 0 {
 		user, _, both := strings.Cut(rest[:at], ":")
 		switch {
-		case both && user != "" && !userName.MatchString(user):
+		case both && user != "" && !brokerurl.IsUserName(user):
 			rest = "USER:" + password + rest[at:]
 		case both:
 			rest = user + ":" + password + rest[at:]
-		case !userName.MatchString(user) || !userAlone.MatchString(scheme) && !strings.Contains(rest, "password_file="):
+		case brokerurl.MayBeSecret(scheme, user, rest):
 			rest = password + rest[at:]
 		}
 	}
@@ -139,7 +139,7 @@ func hidePassword(text string) string {
 	pairs := strings.Split(query, "&")
 	for i, pair := range pairs {
 		name, value, _ := strings.Cut(pair, "=")
-		if value != "" && secretPair.MatchString(pair) && !strings.HasSuffix(name, "file") {
+		if value != "" && brokerurl.SecretPair.MatchString(pair) && !strings.HasSuffix(name, "file") {
 			pairs[i] = name + "=" + password
 		}
 	}

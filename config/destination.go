@@ -23,12 +23,7 @@ type Destination struct {
 }
 
 // String returns the destination without a password.
-func (d Destination) String() string {
-	if brokerurl.IsWebhook(d.URL()) {
-		return brokerurl.ShownWebhook(d.URL())
-	}
-	return Redact(d.URL())
-}
+func (d Destination) String() string { return brokerurl.Shown(d.URL()) }
 
 // URL returns the whole destination, with its password.
 func (d Destination) URL() string {

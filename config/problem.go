@@ -3,12 +3,11 @@ package config
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/postrider/postrider/internal/text/clean"
-	"github.com/postrider/postrider/internal/transport/scheme"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
 // Problem is one problem in the settings.
@@ -137,41 +136,11 @@ func (o origin) String() string {
 	return fmt.Sprintf("%s:%d:%d", o.file, o.line, o.column)
 }
 
-var secretPair = regexp.MustCompile(`(?i)((?:pass|pwd|secret|token)[a-z_-]*\s*[=:]\s*)('[^']*'|[^\s&;,]+)`)
-
-var webhookKey = regexp.MustCompile(`wh(sec|sk)_[A-Za-z0-9+/=]{16,}`)
-
-var userName = regexp.MustCompile(`^[A-Za-z0-9_.%-]{1,63}$`)
-
-// userAlone matches the schemes for which a single word before the host is a user. Others may
-// accept a token or a password there, without a user.
-var userAlone = regexp.MustCompile(`(?i)(postgres|postgresql|mysql|mariadb|trilogy|` + strings.Join(scheme.Where(func(f scheme.Facts) bool { return f.UserAlone }), "|") + `)$`)
-
-// example matches the examples of URLs in our own advice. They must stay readable.
-var example = regexp.MustCompile(`://(user:password|:TOKEN)@host([/?, ]|$)`)
-
 // Redact replaces possible passwords in s. These are the part of a URL before its host,
 // unless it is only a user name, and the values of words such as "password". It may hide
 // too much. An unencoded password can contain any character, so Redact removes everything
 // up to the last @. Use it for texts that this program did not write.
-func Redact(s string) string {
-	scheme, rest, found := strings.Cut(s, "://")
-	if at := strings.LastIndex(rest, "@"); found && at >= 0 && (strings.Count(s, "@") > 1 || !example.MatchString(s)) {
-		if user := rest[:at]; !userName.MatchString(user) || !userAlone.MatchString(scheme) && !strings.Contains(rest, "password_file=") {
-			rest = redacted + rest[at:]
-		}
-		s = scheme + "://" + rest
-	}
-	return secretPair.ReplaceAllStringFunc(webhookKey.ReplaceAllString(s, redacted), func(pair string) string {
-		if strings.HasPrefix(pair, "secret_file=") { // of a webhook; the advice about it must stay whole
-			return pair
-		}
-		if pair == "password: YES)" || pair == "password: NO)" { // MySQL says whether a refused login had one
-			return pair
-		}
-		return secretPair.ReplaceAllString(pair, "${1}"+redacted)
-	})
-}
+func Redact(s string) string { return brokerurl.Redact(s) }
 
 // quote returns a value of the operator's for a message, without possible passwords.
 func quote(s string) string {

@@ -4,9 +4,11 @@ import (
 	"encoding"
 	"fmt"
 	"log/slog"
+
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
-const redacted = "[redacted]"
+const redacted = brokerurl.Redacted
 
 // Secret contains a text that must not be printed. When it is formatted, logged or
 // marshalled, it shows "[redacted]", or nothing if it is empty.

@@ -23,7 +23,7 @@ type mysqlTables struct{ query queryFunc }
 
 // committed reads all tables in one statement, because a relay may be moving messages between them.
 // Messages without a number come last.
-func (t mysqlTables) committed(ctx context.Context) ([]outbox.Message, error) {
+func (t mysqlTables) committed(ctx context.Context, consumer string) ([]outbox.Message, error) {
 	shards, err := t.query.shards(ctx, "postrider_meta")
 	if err != nil {
 		return nil, err
@@ -32,12 +32,14 @@ func (t mysqlTables) committed(ctx context.Context) ([]outbox.Message, error) {
 	for shard := range shards {
 		union += fmt.Sprintf(numberedSQL, shard)
 	}
-	return t.query.messages(ctx, fmt.Sprintf(unionSQL, union, "postrider_inbox"))
+	return t.query.messages(ctx, fmt.Sprintf(unionSQL, union, "postrider_inbox", consumer))
 }
 
-func (t mysqlTables) enqueued(ctx context.Context) ([]outbox.Message, error) { return t.committed(ctx) }
+func (t mysqlTables) enqueued(ctx context.Context) ([]outbox.Message, error) {
+	return t.committed(ctx, drainConsumer)
+}
 
-func (t mysqlTables) take(ctx context.Context, id uuid.UUID) (first bool, err error) {
+func (t mysqlTables) take(ctx context.Context, consumer string, id uuid.UUID) (first bool, err error) {
 	record := fmt.Sprintf(`('%s', x'%x')`, consumer, id[:])
 	err = t.query(ctx, `SELECT count(*) = 0 FROM postrider_inbox WHERE (consumer, id) = `+record, func(r rows) error { return r.Scan(&first) })
 	if err != nil || !first {

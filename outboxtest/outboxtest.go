@@ -7,6 +7,9 @@
 //	// After it, give each message to a consumer's handler:
 //	outboxtest.Drain(t, db, handler)
 //
+//	// Or run the application's routes, each with the messages of its topics:
+//	outboxtest.Deliver(t, db, routes...)
+//
 // Its functions end the test with t.Fatalf. So call them in the test's own goroutine.
 package outboxtest
 
@@ -43,6 +46,7 @@ func RequireEnqueued(t testing.TB, tx any, want ...outbox.Message) {
 // Drain runs the committed messages through handle, one by one, and returns them. The messages of
 // a key keep their order. It also takes the messages that handle enqueues. It leaves out those
 // that have expired or are not due yet. An error of handle fails the test. handle may be nil.
+// Drain ignores topics; to test the handlers of routes, use Deliver.
 //
 // db is a pool or connection of pgx, a *memstore.Store, or a value with the method QueryContext
 // of *sql.DB.
@@ -78,7 +82,7 @@ func (s Schema) Drain(t testing.TB, db any, handle inbox.Handler) (drained []out
 		t.Fatalf("outboxtest: %v", err)
 	}
 	for range mostRounds {
-		taken := drainOnce(t, from, handle)
+		taken := reader{consumer: drainConsumer, handle: handle}.takeCommitted(t, from)
 		if len(taken) == 0 {
 			return drained
 		}
@@ -88,26 +92,33 @@ func (s Schema) Drain(t testing.TB, db any, handle inbox.Handler) (drained []out
 	return nil
 }
 
-// drainOnce takes the messages that are committed now.
-func drainOnce(t testing.TB, from store, handle inbox.Handler) (taken []outbox.Message) {
+// reader takes each message once.
+type reader struct {
+	consumer string                  // its name in the inbox
+	wants    func(topic string) bool // nil: all topics
+	handle   inbox.Handler           // may be nil
+}
+
+// takeCommitted takes the messages that are committed now.
+func (r reader) takeCommitted(t testing.TB, from store) (taken []outbox.Message) {
 	t.Helper()
-	messages, err := from.committed(t.Context())
+	messages, err := from.committed(t.Context(), r.consumer)
 	if err != nil {
 		t.Fatalf("outboxtest: %v", err)
 	}
 	for _, m := range messages {
-		if m.NotBefore.After(time.Now()) {
+		if m.NotBefore.After(time.Now()) || (r.wants != nil && !r.wants(m.Topic)) {
 			continue
 		}
-		first, err := from.take(t.Context(), m.ID)
+		first, err := from.take(t.Context(), r.consumer, m.ID)
 		if err != nil {
 			t.Fatalf("outboxtest: record message %s: %v", m.ID, err)
 		}
 		if expired := !m.Expires.IsZero() && !m.Expires.After(time.Now()); expired || !first {
 			continue
 		}
-		if handle != nil {
-			if err := handle(t.Context(), m); err != nil {
+		if r.handle != nil {
+			if err := r.handle(t.Context(), m); err != nil {
 				t.Fatalf("outboxtest: the handler failed: %v\nmessage: %s", err, describe(m))
 			}
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
@@ -64,11 +65,11 @@ func TestEveryStore(t *testing.T) {
 		_, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{Schema: schema})
 		check(t, err)
 	}
-	t.Run("pgx", func(t *testing.T) { testStore(t, "", pool, pgstore.Pgx{}, pgstore.Inbox{DB: pool}.InTx) })
+	t.Run("pgx", func(t *testing.T) { testStore(t, "", pool, pgstore.Pgx{}, pgstore.Inbox{DB: pool}) })
 	t.Run("sql", func(t *testing.T) {
 		db := stdlib.OpenDBFromPool(pool)
 		defer db.Close()
-		testStore(t, "My Events", db, pgstore.SQL{Schema: "My Events"}, pgstore.SQLInbox{DB: db}.InTx)
+		testStore(t, "My Events", db, pgstore.SQL{Schema: "My Events"}, pgstore.SQLInbox{DB: db, Schema: "My Events"})
 	})
 	t.Run("sqlite", func(t *testing.T) {
 		db, err := sqlitestore.OpenDB(sqlitestore.DSN(filepath.Join(t.TempDir(), "shop.db")))
@@ -76,11 +77,11 @@ func TestEveryStore(t *testing.T) {
 		defer db.Close()
 		db.SetMaxOpenConns(1) // Drain must not hold a connection while the handler runs
 		check(t, sqlitestore.Migrate(t.Context(), db, sqlitestore.Options{}))
-		testStore(t, "", db, sqlitestore.SQL{}, sqlitestore.Inbox{DB: db}.InTx)
+		testStore(t, "", db, sqlitestore.SQL{}, sqlitestore.Inbox{DB: db})
 	})
 	t.Run("memory", func(t *testing.T) {
 		store := memstore.New(memstore.Options{})
-		testStore(t, "", store, store, memstore.Inbox{Store: store}.InTx)
+		testStore(t, "", store, store, memstore.Inbox{Store: store})
 	})
 }
 
@@ -90,12 +91,13 @@ func TestOnMySQL(t *testing.T) {
 		db.SetMaxOpenConns(1)
 		wantFailure(t, "Migrate", func(t testing.TB) { outboxtest.Drain(t, db, nil) })
 		check(t, mysqlstore.Migrate(t.Context(), db, mysqlstore.Options{}))
-		testStore(t, "", db, mysqlstore.SQL{}, mysqlstore.Inbox{DB: db}.InTx)
+		testStore(t, "", db, mysqlstore.SQL{}, mysqlstore.Inbox{DB: db})
 	})
 }
 
-func testStore[Tx any](t *testing.T, s outboxtest.Schema, db any, inserter outbox.Inserter[Tx], inTx func(context.Context, func(Tx) error) error) {
-	ctx, writer := t.Context(), outbox.NewWriter(inserter)
+func testStore[Tx any](t *testing.T, s outboxtest.Schema, db any, inserter outbox.Inserter[Tx], store inbox.Store[Tx]) {
+	defer testDeliver(t, s, db, inserter, store)
+	ctx, writer, inTx := t.Context(), outbox.NewWriter(inserter), store.InTx
 	commit := func(msgs ...outbox.Message) error {
 		return inTx(ctx, func(tx Tx) error { return writer.Enqueue(ctx, tx, msgs...) })
 	}

@@ -12,14 +12,14 @@ import (
 )
 
 // consumer is the name under which Drain records messages in the inbox.
-const consumer = "outboxtest"
+const drainConsumer = "outboxtest"
 
-// store is what Drain needs from a store.
+// store is what Drain needs from a store. A consumer's name is put into SQL, so it must need no escaping.
 type store interface {
 	// committed returns messages by shard and then by number. It may leave out taken ones.
-	committed(ctx context.Context) ([]outbox.Message, error)
+	committed(ctx context.Context, consumer string) ([]outbox.Message, error)
 	// take records a message. first is false if it was recorded before.
-	take(ctx context.Context, id uuid.UUID) (first bool, err error)
+	take(ctx context.Context, consumer string, id uuid.UUID) (first bool, err error)
 }
 
 // database is a store in tables.
@@ -53,9 +53,11 @@ func (s Schema) enqueued(ctx context.Context, tx any) ([]outbox.Message, error) 
 
 type memory struct{ store *memstore.Store }
 
-func (m memory) committed(context.Context) ([]outbox.Message, error) { return m.store.Messages(), nil }
+func (m memory) committed(context.Context, string) ([]outbox.Message, error) {
+	return m.store.Messages(), nil
+}
 
-func (m memory) take(ctx context.Context, id uuid.UUID) (first bool, err error) {
+func (m memory) take(ctx context.Context, consumer string, id uuid.UUID) (first bool, err error) {
 	box := memstore.Inbox{Store: m.store}
 	err = box.InTx(ctx, func(tx *memstore.Tx) (err error) {
 		first, err = box.Record(ctx, tx, consumer, id)

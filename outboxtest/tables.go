@@ -16,8 +16,8 @@ import (
 const (
 	shardsSQL   = `SELECT CAST(value AS decimal) FROM %s WHERE name = 'shards'`
 	messagesSQL = `SELECT id, topic, key, type, content_type, CAST(headers AS text), payload, created_at, not_before, expires FROM %s WHERE %s ORDER BY seq`
-	notTakenSQL = `id NOT IN (SELECT id FROM %s WHERE consumer = '` + consumer + `')`
-	takeSQL     = `INSERT INTO %s (consumer, id) VALUES ('` + consumer + `', %s) ON CONFLICT DO NOTHING RETURNING 1`
+	notTakenSQL = `id NOT IN (SELECT id FROM %s WHERE consumer = '%s')`
+	takeSQL     = `INSERT INTO %s (consumer, id) VALUES ('%s', %s) ON CONFLICT DO NOTHING RETURNING 1`
 )
 
 // tables is a store in PostgreSQL or SQLite. The tables of both have the same columns.
@@ -42,7 +42,7 @@ func (s Schema) openTables(ctx context.Context, db any) (database, error) {
 	}
 	if query(ctx, `SELECT sqlite_version()`, ignore) == nil {
 		name := func(table string) string { return "postrider_" + table }
-		return &tables{query, name, `x'%x'`, fmt.Sprintf(notTakenSQL, name("inbox"))}, nil
+		return &tables{query, name, `x'%x'`, fmt.Sprintf(notTakenSQL, name("inbox"), drainConsumer)}, nil
 	}
 	if query(ctx, `SELECT @@version`, ignore) == nil {
 		return mysqlTables{query}, nil
@@ -50,16 +50,16 @@ func (s Schema) openTables(ctx context.Context, db any) (database, error) {
 	return nil, fmt.Errorf("ask which database this is: %w", err)
 }
 
-func (t *tables) committed(ctx context.Context) ([]outbox.Message, error) {
-	return t.read(ctx, fmt.Sprintf(notTakenSQL, t.name("inbox")))
+func (t *tables) committed(ctx context.Context, consumer string) ([]outbox.Message, error) {
+	return t.read(ctx, fmt.Sprintf(notTakenSQL, t.name("inbox"), consumer))
 }
 
 func (t *tables) enqueued(ctx context.Context) ([]outbox.Message, error) {
 	return t.read(ctx, t.ownRows)
 }
 
-func (t *tables) take(ctx context.Context, id uuid.UUID) (first bool, err error) {
-	err = t.query(ctx, fmt.Sprintf(takeSQL, t.name("inbox"), fmt.Sprintf(t.idLiteral, id[:])), func(rows) error {
+func (t *tables) take(ctx context.Context, consumer string, id uuid.UUID) (first bool, err error) {
+	err = t.query(ctx, fmt.Sprintf(takeSQL, t.name("inbox"), consumer, fmt.Sprintf(t.idLiteral, id[:])), func(rows) error {
 		first = true
 		return nil
 	})

@@ -81,6 +81,7 @@ type publisherCapabilities struct {
 	fencer   outbox.Fencer             // the broker refuses a relay that has lost its lease
 	reopener outbox.Reopener           // an operator's retry reopens a destination that was given up
 	handler  contract.HandlerPublisher // the route takes its defaults from the inbox
+	namer    contract.RouteNamer       // it gives the default of Route.To
 }
 
 func resolvePublisher(p outbox.Publisher) (can publisherCapabilities) {
@@ -89,6 +90,7 @@ func resolvePublisher(p outbox.Publisher) (can publisherCapabilities) {
 	can.limiter, _ = wrap.As[outbox.CallLimiter](p)
 	can.fencer, _ = wrap.As[outbox.Fencer](p)
 	can.reopener, _ = wrap.As[outbox.Reopener](p)
+	can.namer, _ = wrap.As[contract.RouteNamer](p)
 	can.handler, _ = wrap.As[contract.HandlerPublisher](p)
 	return can
 }

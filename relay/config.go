@@ -120,7 +120,8 @@ type Route struct {
 	// To says where the messages go, for people who read the log and the reports. It must
 	// not contain secrets. If the Publisher has several destinations, their own names are
 	// shown instead. The store records it, so that `postrider relay --to stdout:` does not
-	// take the route's messages. The default is empty.
+	// take the route's messages. The default comes from the publishers of the broker packages
+	// and of package inbox. With any other it is empty.
 	To string
 	// Start says where a new route begins. The default is StartBeginning.
 	Start Start
@@ -313,6 +314,9 @@ func (r *Route) setDefaults(can publisherCapabilities, lease time.Duration) erro
 		wrong("it has no publisher")
 	}
 	errs = append(errs, r.setHandlerDefaults(can))
+	if can.namer != nil {
+		orDefault(&r.To, can.namer.RouteTo())
+	}
 	orDefault(&r.Start, StartBeginning)
 	if r.Start != StartBeginning && r.Start != StartNow {
 		wrong("start %q is neither %q nor %q", r.Start, StartBeginning, StartNow)

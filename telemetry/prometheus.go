@@ -13,7 +13,8 @@ import (
 )
 
 // NewCollector returns a Prometheus collector that calls stats at every scrape. stats is
-// usually (*relay.Relay).Stats, and must be safe for concurrent use.
+// usually (*relay.Relay).Stats, and must be safe for concurrent use. The alerts about late and
+// failed messages also need NewStoreCollector.
 //
 // docs/reference/metrics.md lists the metrics.
 func NewCollector(stats func() relay.Stats) prometheus.Collector { return &collector{stats} }

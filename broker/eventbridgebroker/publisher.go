@@ -140,6 +140,9 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "aws.eventbridge", Destination: p.sender.Template.String()}
 }
 
+// RouteTo returns the default of relay.Route.To. It has no secrets.
+func (p *Publisher) RouteTo() string { return "eventbridge://" + p.sender.Template.String() }
+
 // detailType cuts off a type that is too long. The detail has all of it.
 func detailType(m *outbox.Message) string {
 	return fmt.Sprintf("%.*s", maxDetailType, cmp.Or(m.Type, m.Topic))

@@ -7,6 +7,9 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "kafka", Destination: p.template.String()}
 }
 
+// RouteTo returns the default of relay.Route.To. It has no secrets.
+func (p *Publisher) RouteTo() string { return p.to }
+
 // Endpoint implements outbox.Endpointer.
 func (c *Consumer) Endpoint() outbox.Endpoint {
 	e := outbox.Endpoint{System: "kafka", Group: c.cfg.Group}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/postrider/postrider/broker/internal/waves"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 	"github.com/postrider/postrider/internal/transport/debezium"
 	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
@@ -43,6 +44,7 @@ type PublisherConfig struct {
 // Publisher publishes messages to Kafka. It implements outbox.Publisher, outbox.Resolver,
 // outbox.Pipeliner and outbox.Fencer.
 type Publisher struct {
+	to         string // see RouteTo
 	client     *kgo.Client
 	template   *destination.Template
 	health     *health
@@ -77,6 +79,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	}
 	p := newPublisher(cfg.Client, h, template)
 	p.transactionalID, p.leaseClient = cfg.TransactionalID, slices.Clone(cfg.LeaseClient)
+	p.to = brokerurl.Hostless("kafka", cfg.Topic)
 	p.tombstones, p.binaryKeys = cfg.Tombstones, cfg.BinaryKeys
 	return p, nil
 }

@@ -98,6 +98,7 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 		client.Close()
 		return nil, nil, err
 	}
+	p.to = brokerurl.Shown(text)
 	return p, func() error { client.Close(); return nil }, nil
 }
 

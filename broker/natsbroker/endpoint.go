@@ -7,6 +7,9 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "nats", Destination: p.subject.String()}
 }
 
+// RouteTo returns the default of relay.Route.To. It has no secrets.
+func (p *Publisher) RouteTo() string { return p.to }
+
 // Endpoint implements outbox.Endpointer.
 func (c *Consumer) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "nats", Destination: c.cfg.Stream, Group: c.cfg.Group}

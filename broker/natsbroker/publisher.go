@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/postrider/postrider/broker/internal/waves"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
 )
@@ -45,6 +46,7 @@ const (
 
 // Publisher sends messages to JetStream. It implements outbox.Publisher.
 type Publisher struct {
+	to      string // see RouteTo
 	cfg     PublisherConfig
 	subject *destination.Template
 	link    *link
@@ -71,7 +73,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 		return nil, fmt.Errorf("natsbroker: publisher: %w", err)
 	}
 	l := newLink(cfg.Server, jetstream.WithPublishAsyncMaxPending(cfg.Window), jetstream.WithPublishAsyncTimeout(cfg.AckTimeout))
-	return &Publisher{cfg: cfg, subject: subject, link: l}, nil
+	return &Publisher{to: brokerurl.Hostless("nats", cfg.Subject, paramStream, cfg.Stream), cfg: cfg, subject: subject, link: l}, nil
 }
 
 // subjectRules are the rules of NATS

@@ -41,6 +41,7 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	if err := errors.Join(err, wrong); err != nil {
 		return nil, nil, err
 	}
+	p.to = brokerurl.Shown(text)
 	return p, p.Close, nil
 }
 

@@ -37,6 +37,7 @@ type PublisherConfig struct {
 
 // Publisher sends messages to Pub/Sub. It implements outbox.Publisher.
 type Publisher struct {
+	to    string // see RouteTo
 	cfg   PublisherConfig
 	topic *destination.Template
 }
@@ -60,7 +61,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("pubsubbroker: publisher: %w", err)
 	}
-	return &Publisher{cfg, topic}, nil
+	return &Publisher{to: scheme + "://" + cfg.Client.Project() + "/" + cfg.Topic, cfg: cfg, topic: topic}, nil
 }
 
 func topicTemplate(text string) (*destination.Template, error) {
@@ -76,6 +77,9 @@ func (p *Publisher) Destination(m *outbox.Message) string { return p.topic.Desti
 func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: system, Destination: p.topic.String()}
 }
+
+// RouteTo returns the default of relay.Route.To. It has no secrets.
+func (p *Publisher) RouteTo() string { return p.to }
 
 // system is the name of Pub/Sub in OpenTelemetry.
 const system = "gcp_pubsub"

@@ -12,6 +12,9 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "rabbitmq", Destination: cmp.Or(p.exchange.String(), p.key.String())}
 }
 
+// RouteTo returns the default of relay.Route.To. It has no secrets.
+func (p *Publisher) RouteTo() string { return p.to }
+
 // Endpoint implements outbox.Endpointer.
 func (c *Consumer) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "rabbitmq", Destination: c.cfg.Queue}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
 )
@@ -50,6 +51,7 @@ const (
 
 // Publisher sends messages to RabbitMQ. It implements outbox.Publisher.
 type Publisher struct {
+	to            string // see RouteTo
 	exchange, key *destination.Template
 	unrouted      bool
 	sender        *sender
@@ -71,6 +73,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 		errs[1] = errors.New("exchange and routing key are missing: give an exchange, or a queue's name as the routing key")
 	}
 	p := &Publisher{unrouted: cfg.Unrouted}
+	p.to = brokerurl.Hostless("amqp", "", paramExchange, cfg.Exchange, paramRoutingKey, cfg.RoutingKey)
 	p.exchange, errs[2] = destination.New(cfg.Exchange, rules("exchange"))
 	p.key, errs[3] = destination.New(cmp.Or(cfg.RoutingKey, defaultRoutingKey), rules("routing key"))
 	window, channels := cmp.Or(cfg.Window, defaultWindow), cmp.Or(cfg.Channels, defaultChannels)

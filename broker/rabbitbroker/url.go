@@ -57,6 +57,7 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	p.to = brokerurl.Shown(text)
 	return p, p.Close, nil
 }
 

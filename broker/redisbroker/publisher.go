@@ -11,6 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/postrider/postrider/broker/internal/waves"
+	"github.com/postrider/postrider/internal/transport/brokerurl"
 	"github.com/postrider/postrider/internal/transport/destination"
 	"github.com/postrider/postrider/outbox"
 )
@@ -49,6 +50,7 @@ const defaultWaitTimeout = time.Second
 
 // Publisher sends messages to Redis streams. It implements outbox.Publisher.
 type Publisher struct {
+	to     string // see RouteTo
 	cfg    PublisherConfig
 	stream *destination.Template
 
@@ -83,7 +85,7 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("redisbroker: publisher: %w", err)
 	}
-	return &Publisher{cfg: cfg, stream: stream}, nil
+	return &Publisher{to: brokerurl.Hostless("redis", "", paramStream, cfg.Stream), cfg: cfg, stream: stream}, nil
 }
 
 func (cfg *PublisherConfig) checkWait() error {

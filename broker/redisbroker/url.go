@@ -58,6 +58,7 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	if err := errors.Join(err, wrong); err != nil {
 		return nil, nil, errors.Join(err, client.Close())
 	}
+	p.to = brokerurl.Shown(text)
 	return p, client.Close, nil
 }
 

@@ -7,6 +7,9 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "aws_sqs", Destination: p.sender.Template.String()}
 }
 
+// RouteTo returns the default of relay.Route.To. It has no secrets.
+func (p *Publisher) RouteTo() string { return "sqs://" + p.sender.Template.String() }
+
 // Endpoint implements outbox.Endpointer.
 func (c *Consumer) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "aws_sqs", Destination: c.queue.name}

@@ -170,6 +170,9 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "webhook", Destination: p.path.shown.String()}
 }
 
+// RouteTo returns the default of relay.Route.To. It has no secrets.
+func (p *Publisher) RouteTo() string { return brokerurl.Shown(p.cfg.URL) }
+
 // Close closes the connections that are not in use. It always returns nil.
 func (p *Publisher) Close() error {
 	p.transport.CloseIdleConnections()

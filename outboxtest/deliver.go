@@ -1,0 +1,90 @@
+package outboxtest
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/memstore"
+)
+
+// Deliver gives the committed messages to the routes, until none is left. Pass the routes of your
+// production relay: each Publisher gets the messages of its Topics, one by one, with the same fields
+// as there. That includes the messages that handlers enqueue. The messages of a key keep their order.
+// Deliver returns what each route got in this call, by the route's name.
+//
+// It leaves out messages that have expired or are not due yet. It does not retry: any error fails
+// the test. Of a route it uses only Name, Topics and Publisher. db is as for Drain.
+//
+// A route gets each message once, also across calls. Deliver records that in the inbox, under names
+// that begin with "outboxtest". It does not affect Drain, but handlers commit as in production.
+func Deliver(t testing.TB, db any, routes ...relay.Route) map[string][]outbox.Message {
+	t.Helper()
+	return Schema("").Deliver(t, db, routes...)
+}
+
+// Deliver is the function Deliver for this schema.
+func (s Schema) Deliver(t testing.TB, db any, routes ...relay.Route) map[string][]outbox.Message {
+	t.Helper()
+	readers, err := readersOf(routes)
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	from, err := s.open(t.Context(), db)
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	delivered := map[string][]outbox.Message{}
+	for range mostRounds {
+		idle := true
+		for i, route := range routes {
+			if taken := readers[i].takeCommitted(t, from); len(taken) > 0 {
+				delivered[route.Name] = append(delivered[route.Name], taken...)
+				idle = false
+			}
+		}
+		if idle {
+			return delivered
+		}
+	}
+	t.Fatalf("outboxtest: new messages still come after %d rounds: do the handlers answer each other's messages?", mostRounds)
+	return nil
+}
+
+// longLease lets the check of the routes accept a long Route.PublishTimeout.
+const longLease = time.Hour
+
+// readersOf returns a reader for each route. It refuses the routes that a relay would refuse.
+func readersOf(routes []relay.Route) (readers []reader, err error) {
+	if _, err := relay.New(relay.Config{Store: memstore.New(memstore.Options{}), Routes: routes, Lease: longLease}); err != nil {
+		return nil, err
+	}
+	for _, route := range routes {
+		wants, err := relay.Matcher(route.Topics)
+		if err != nil {
+			return nil, err
+		}
+		hash := sha256.Sum256([]byte(route.Name))
+		readers = append(readers, reader{
+			consumer: fmt.Sprintf("%s %x", drainConsumer, hash[:8]),
+			wants:    wants,
+			handle:   func(ctx context.Context, m outbox.Message) error { return publish(ctx, route, m) },
+		})
+	}
+	return readers, nil
+}
+
+func publish(ctx context.Context, route relay.Route, m outbox.Message) error {
+	results := route.Publisher.Publish(ctx, []outbox.Message{m})
+	if len(results) != 1 {
+		return fmt.Errorf("route %s: the publisher returned %d results for one message", route.Name, len(results))
+	}
+	if err := results[0].Err; err != nil {
+		return fmt.Errorf("route %s: %w", route.Name, err)
+	}
+	return nil
+}
