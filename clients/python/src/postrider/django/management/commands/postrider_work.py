@@ -17,6 +17,7 @@ from postrider.django import _advice, _checks, _handlers, database_url
 log = logging.getLogger("postrider")
 
 _RECHECK_SECONDS = 5
+_JOIN_SECONDS = 1  # a connection attempt can hang, and must not delay the exit
 
 
 class Command(BaseCommand):
@@ -88,8 +89,11 @@ def _comparing_tables(database: str) -> Iterator[None]:
                     if not warning.is_silenced():
                         log.warning("%s %s (%s)", warning.msg, warning.hint, warning.id)
                 return
-            except (Error, ImproperlyConfigured):  # the worker reports these
+            except (InterfaceError, OperationalError):  # the worker reports the outage
                 pass
+            except (Error, ImproperlyConfigured) as error:
+                log.warning("cannot compare the setting POSTRIDER with the tables: %s", error)
+                return
             finally:
                 connections[database].close()
             if ended.wait(_RECHECK_SECONDS):
@@ -101,4 +105,4 @@ def _comparing_tables(database: str) -> Iterator[None]:
         yield
     finally:
         ended.set()
-        thread.join(_RECHECK_SECONDS)
+        thread.join(_JOIN_SECONDS)
