@@ -127,10 +127,10 @@ class _ThreadWorker(Worker):
             self.finish_abandoned(route, attempt, stack)
             attempt.end_session()
 
-    def stack_of(self, attempt: Attempt) -> str:
+    def stack_of(self, attempt: Attempt) -> traceback.StackSummary:
         thread = self.thread_of.get(attempt)
         frame = sys._current_frames().get(thread.ident or 0) if thread else None
-        return "".join(traceback.format_stack(frame)).rstrip() if frame else ""
+        return traceback.extract_stack(frame) if frame else traceback.StackSummary()
 
 
 def _limit_interpreter_exit(code: int) -> None:

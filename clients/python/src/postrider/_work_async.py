@@ -109,7 +109,7 @@ class _TaskWorker(Worker):
         if attempt.seize(route.abandoned):
             stack = traceback.StackSummary.extract(_frames(self.task_of[attempt].get_coro()))
             await attempt.return_connection_async()
-            self.finish_abandoned(route, attempt, "".join(stack.format()).rstrip())
+            self.finish_abandoned(route, attempt, stack)
             await attempt.end_session_async()
 
 

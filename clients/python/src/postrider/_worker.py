@@ -1,5 +1,6 @@
 """What the workers for threads and for asyncio share: which calls may start, and when a handler is stuck."""
 
+import os
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -7,6 +8,8 @@ from contextlib import ExitStack, contextmanager
 from contextvars import copy_context
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import dropwhile
+from traceback import FrameSummary, StackSummary, format_list
 from typing import Any
 
 from . import _binary, _budget, _outcome
@@ -110,10 +113,11 @@ class Worker:
         route.lane.release()
         attempt.report()
 
-    def finish_abandoned(self, route: Route, attempt: Attempt, stack: str) -> None:
+    def finish_abandoned(self, route: Route, attempt: Attempt, stack: StackSummary) -> None:
         route.lane.release()
-        attempt.report_abandoned(stack)
+        attempt.report_abandoned(_format_handler_stack(stack))
         if self.exit_when_stuck and (reason := route.stuck_reason()):
+            log.error("worker %s is stopping: %s", self.config.name, reason)
             self.relay.stop(WorkerError(reason))
 
     def raise_error(self) -> None:
@@ -121,6 +125,13 @@ class Worker:
         if self.relay.error:
             log.error("worker %s has stopped: %s", self.config.name, self.relay.error)
             raise self.relay.error
+
+
+def _format_handler_stack(stack: StackSummary) -> str:
+    """Leave out the frames of the thread and of this package that lead to the handler."""
+    own = (threading.__file__, os.path.dirname(__file__) + os.sep)
+    frames: list[FrameSummary] = list(dropwhile(lambda frame: frame.filename.startswith(own), stack))
+    return "".join(format_list(frames)).rstrip()
 
 
 @contextmanager

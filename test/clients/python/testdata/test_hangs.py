@@ -6,7 +6,6 @@ import signal
 import time
 import unittest
 from contextlib import ExitStack, suppress
-from datetime import timedelta
 
 from django.db import connections, transaction
 from drivers import MYSQL, admin
@@ -14,10 +13,15 @@ from test_worker import KINDS, Worker, execute, setUpModule  # noqa: F401 (unitt
 
 ONE_ATTEMPT = {"retry": {"max_attempts": 1}}
 SLOW = "SELECT BENCHMARK(1000000000000, MD5('a'))" if MYSQL else "SELECT pg_sleep(3600)"
+RUNNING_SLOW = (
+    "SELECT 1 FROM information_schema.PROCESSLIST WHERE DB = DATABASE() AND INFO LIKE 'SELECT BENCHMARK%'"
+    if MYSQL
+    else f"SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND query = '{SLOW}'"
+)
 
 
 class Misbehaving(Worker):
-    """Each step has its own key, and the pool has one connection."""
+    """Each step has its own key, and misbehaves only the first time. The pool has one connection."""
 
     pool_size = 1
 
@@ -28,6 +32,7 @@ class Misbehaving(Worker):
         return execute(tx, f"INSERT INTO handled (worker, step) VALUES ('{self.name}', '{step}')")
 
     def hang(self):
+        self.calls["hanging"] += 1
         while not self.proceed.is_set():
             with suppress(asyncio.CancelledError):
                 yield asyncio.sleep(0.05) if "async" in self.kind else time.sleep(0.05)
@@ -35,11 +40,9 @@ class Misbehaving(Worker):
     def actions(self, tx, message):
         step = message.payload.decode()
         self.calls[step] += 1
-        try:
-            yield self.insert(tx, step)
+        yield self.insert(tx, step)
+        if self.calls[step] == 1:
             yield from getattr(self, "step_" + step)(tx)
-        finally:
-            self.calls["returned"] += 1
 
     def step_next(self, tx):
         yield from ()
@@ -54,6 +57,7 @@ class Misbehaving(Worker):
                 yield self.insert(tx, "late")
                 self.calls["late"] += 1
                 yield execute(tx, "COMMIT")
+        self.calls["returned"] += 1
 
     def step_stream(self, tx):
         """psycopg holds the connection's lock meanwhile."""
@@ -62,8 +66,7 @@ class Misbehaving(Worker):
         yield from self.hang()
 
     def step_slow(self, tx):
-        with suppress(asyncio.CancelledError):
-            yield execute(tx, SLOW)
+        yield execute(tx, SLOW)
 
     def step_commit(self, tx):
         yield execute(tx, "COMMIT")
@@ -78,6 +81,15 @@ class Misbehaving(Worker):
         transaction.on_commit(lambda: list(self.hang()), using=tx.alias)
         yield from ()
 
+    def kill_relay(self):
+        """Cancel the handler. Unlike a timeout, this cannot come too early, and leaves the session to the package."""
+        self.until(lambda: self.pids)
+        os.kill(self.pids[0], signal.SIGKILL)
+
+    def cancel_when_hanging(self):
+        self.until(lambda: self.calls["hanging"])
+        self.kill_relay()
+
     def failed(self):
         return self.cli("list", "--state", "failed", "--wide")
 
@@ -86,7 +98,7 @@ class Drivers(unittest.TestCase):
     def start(self, kinds, step, **options):
         """Run the workers at the same time, because they mostly wait."""
         stack = self.enterContext(ExitStack())
-        workers = [stack.enter_context(Misbehaving(kind, [step], route=ONE_ATTEMPT, **options)) for kind in kinds]
+        workers = [stack.enter_context(Misbehaving(kind, [step], **options)) for kind in kinds]
         for w in workers:
             stack.callback(w.stop.set)
             stack.callback(w.proceed.set)
@@ -101,42 +113,38 @@ class Drivers(unittest.TestCase):
         self.assertEqual(w.handled(), [*before, "next"], w.kind)
 
     def test_an_abandoned_handler_frees_its_connection_and_cannot_commit(self):
-        workers = self.start(KINDS, "hang", timeout=timedelta(seconds=1), concurrency=1)
+        workers = self.start(KINDS, "hang", concurrency=1)
         for w in workers:
-            self.expect_failure(w, "abandoned")
-            self.expect_next(w)
+            w.cancel_when_hanging()
+        for w in workers:
+            w.until(w.handled)
             w.proceed.set()
-            w.until(lambda w=w: w.calls["returned"] == w.calls["hang"] + w.calls["next"])
-            self.assertEqual((w.handled(), w.calls["late"]), (["next"], 0), w.kind)
+            w.until(lambda w=w: w.calls["returned"])
+            self.assertEqual((w.handled(), w.calls["late"]), (["hang"], 0), w.kind)
         self.assertIn("in hang", "".join(workers[0].lines))  # the log has the handler's stack
+        self.assertNotIn("cannot end the session", "".join(workers[0].lines))
 
     @unittest.skipIf(MYSQL, "psycopg")
     def test_a_handler_that_hangs_inside_the_driver_frees_its_connection(self):
-        for w in self.start(["psycopg", "async psycopg"], "stream", timeout=timedelta(seconds=1)):
-            self.expect_failure(w, "abandoned")
-            self.expect_next(w)
+        workers = self.start(["psycopg", "async psycopg"], "stream")
+        for w in workers:
+            w.cancel_when_hanging()
+        for w in workers:
+            w.until(lambda w=w: w.handled() == ["stream"])
 
     def test_a_hung_commit_hook_frees_its_connection(self):
-        [w] = self.start(["django" if MYSQL else "django pool"], "hook", timeout=timedelta(seconds=1), concurrency=1)
-        w.until(lambda: any("on_commit function has not returned" in line for line in w.lines))
+        [w] = self.start(["django" if MYSQL else "django pool"], "hook", concurrency=1)
+        w.cancel_when_hanging()
         self.expect_next(w, ["hook"])
-        self.assertNotIn("abandoned", w.failed())
+        self.assertIn("on_commit function has not returned", "".join(w.lines))
 
-    @unittest.skipUnless(MYSQL, "on PostgreSQL, the relay ends the session")
-    def test_a_slow_statement_is_killed(self):
-        for w in self.start(["django", "session"], "slow", timeout=timedelta(seconds=1)):
-            self.expect_failure(w, "abandoned")
-            self.expect_next(w)
-        w.until(lambda: not admin("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT BENCH%'"))
-
-    @unittest.skipIf(MYSQL, "PostgreSQL's statement")
-    def test_a_slow_statement_is_ended_after_the_relay_has_died(self):
-        with Misbehaving("session", ["slow"], shutdown_timeout=timedelta(milliseconds=1)) as w:
-            sleeping = f"SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND query = '{SLOW}'"
-            w.until(lambda: w.pids and admin(sleeping))
-            [first] = admin(sleeping)
-            os.kill(w.pids[0], signal.SIGKILL)
-            w.until(lambda: first not in admin(sleeping))
+    def test_a_slow_statement_is_ended(self):
+        workers = self.start(["django", "session"], "slow")
+        workers[0].until(lambda: len(admin(RUNNING_SLOW)) == len(workers))
+        for w in workers:
+            w.kill_relay()
+        for w in workers:
+            w.until(lambda w=w: w.handled() == ["slow"] and not admin(RUNNING_SLOW))
 
     @unittest.skipUnless(MYSQL, "MySQL's setting")
     def test_wait_timeout_spends_an_attempt(self):
@@ -153,10 +161,10 @@ class Drivers(unittest.TestCase):
             self.expect_failure(w, "wait_timeout")
 
     def test_an_error_after_a_commit_in_sql_fails_the_message(self):
-        for w in self.start(["django", "async session"], "commit"):
+        for w in self.start(["django", "async session"], "commit", route=ONE_ATTEMPT):
             self.expect_failure(w, "committed with an SQL statement")
 
     def test_an_unfinished_query_fails_the_attempt(self):
-        for w in self.start([kind for kind in KINDS if "async" in kind], "forget"):
+        for w in self.start([kind for kind in KINDS if "async" in kind], "forget", route=ONE_ATTEMPT):
             self.expect_failure(w, "operation is in progress" if w.kind == "asyncpg" else "still running")
             self.expect_next(w)
