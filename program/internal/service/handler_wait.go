@@ -43,11 +43,16 @@ func (s *shared) relayWhenAvailable(ctx context.Context, c *config.Config) error
 		if err == nil || opened {
 			return err
 		}
-		reason := WithAdvice(err)
+		// The error and its advice can each have a URL. In one text, redaction would remove all between them.
+		reason := texts.OneText(err)
+		attributes := []any{"error", reason}
+		if failure, ok := errors.AsType[*advice.Failure](err); ok && failure.Next != "" {
+			attributes = append(attributes, "next", failure.Next)
+		}
 		s.answerNotReady("waiting for the database: " + config.Redact(reason))
 		if reason != logged || time.Since(loggedAt) >= repeatWaitingEvery {
 			logged, loggedAt = reason, time.Now()
-			s.Logger.Warn("waiting for the database; no handler runs until it is available", "error", reason)
+			s.Logger.Warn("waiting for the database; no handler runs until it is available", attributes...)
 		}
 		s.handlers.Waiting()
 		if !pause.Sleep(ctx) {
