@@ -49,7 +49,7 @@ func TestOneNameTwiceInACallIsAnError(t *testing.T) {
 }
 
 func TestOneNameInSeparateCallsWarns(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
+	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
 		db := postgres(t)
 		w := startWorker(db, lang, description{Separate: true, Handlers: oneNameTwice})
 		w.awaitLog("same name", "billing")

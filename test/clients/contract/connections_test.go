@@ -19,7 +19,7 @@ func TestHandlersShareThePool(t *testing.T) {
 }
 
 func TestSeparateCallsShareThePool(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) { testSharedPool(t, lang, true) })
+	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) { testSharedPool(t, lang, true) })
 }
 
 // Of four connections, one is the application's, and one is kept for the handler that is not running.
@@ -67,7 +67,7 @@ func TestExhaustedPoolIsReportedAndSpendsNoAttempt(t *testing.T) {
 
 // The handlers take every server connection for longer than a lease, so the lease cannot be renewed.
 func TestHandlersProgressBehindASmallPooler(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
+	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
 		db := postgres(t)
 		pooler := pgbouncer.New(t, db.url, "default_pool_size=3")
 		w := startWorker(db, lang, description{DatabaseURL: pooler.URL(), Pooler: true, LeaseMS: 2000, Handlers: []handler{

@@ -49,7 +49,7 @@ func TestHealthyHandlersOutlastFaultsBehindPgBouncer(t *testing.T) {
 
 // test/faults/kills does this for Go.
 func TestHandlersOutlastKillsOnMariaDB(t *testing.T) {
-	in(t, withChild, func(t *testing.T, lang language) {
+	in(t, djangoAtFullSize(withChild), func(t *testing.T, lang language) {
 		server := mysqltest.Server(t, mysqltest.MariaDB)
 		login := server.Database(t)
 		db := &database{mysqltest.Open(t, login), t, mysqltest.URL(login), "postrider_", mysqlstore.SQL{}}

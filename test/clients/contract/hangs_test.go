@@ -94,7 +94,7 @@ func TestTooManyAbandonedCallsPauseOnlyTheirHandler(t *testing.T) {
 // The second message waits for the only connection, which is no reason for an alarm either.
 func TestLongHandlerWithinItsTimeoutStaysReady(t *testing.T) {
 	const lease = 2 * time.Second
-	in(t, everyLanguage, func(t *testing.T, lang language) {
+	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
 		db := postgres(t)
 		w := startWorker(db, lang, description{Pool: 2, LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
 			{Name: "billing", Concurrency: 2, TimeoutMS: 600_000, MaxAttempts: 1},

@@ -8,9 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/npm"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/pyclient"
@@ -32,6 +34,15 @@ var (
 	// withChild are the languages whose relay is a child process.
 	withChild = []language{node, threads, asyncio, django}
 )
+
+// djangoAtFullSize is for scenarios in which Django runs only the code of threads. It is the
+// slowest worker to start.
+func djangoAtFullSize(languages []language) []language {
+	if testsize.Full() {
+		return languages
+	}
+	return slices.DeleteFunc(slices.Clone(languages), func(l language) bool { return l == django })
+}
 
 // releasedSource is empty unless a release is under test.
 var releasedSource = os.Getenv("POSTRIDER_TEST_SOURCE")

@@ -23,7 +23,7 @@ func TestCommitFollowedByAnErrorIsNotSent(t *testing.T) {
 
 func TestFirstErrorIsLoggedAndRepeatsAreLimited(t *testing.T) {
 	const linesPerMinute = 10
-	in(t, everyLanguage, func(t *testing.T, lang language) {
+	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
 		db := postgres(t)
 		began := time.Now()
 		first := message("billing", "first", fail("card declined"))
@@ -62,7 +62,7 @@ func TestIdleTransactionTimeoutSpendsAttempts(t *testing.T) {
 // While the process is blocked its child gives up the leases, and counts that as crashes.
 func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 	const lease = time.Second
-	in(t, withChild, func(t *testing.T, lang language) {
+	in(t, djangoAtFullSize(withChild), func(t *testing.T, lang language) {
 		db := postgres(t)
 		blocking := messages(4, "billing", block(2*lease), insert)
 		db.enqueue(blocking...)

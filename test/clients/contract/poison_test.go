@@ -10,7 +10,7 @@ import (
 
 // The hung message is running at every crash, so it is as much a suspect as the poison message.
 func TestMessageThatKillsTheProcessFailsAlone(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
+	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
 		db := postgres(t)
 		hung := message("reports", "hung", hangUntil("end"), insert)
 		db.enqueue(hung)

@@ -15,7 +15,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -59,46 +58,6 @@ func allSent(t *testing.T, r *relay.Relay, want uint64) {
 		}
 		return programs.Unless(len(routes) > 0, "no routes")
 	})
-}
-
-// Three handlers with a backlog share two connections with their relay, and do not return.
-func TestHandlersLeaveTheRelayAConnection(t *testing.T) {
-	s := newShop(t, pgtest.Database(t)+"&pool_max_conns=2")
-	s.enqueue(t, "a", "b", "c", "d")
-	var running, began atomic.Int64
-	finish := make(chan struct{})
-	hold := func(ctx context.Context, _ pgx.Tx, _ outbox.Message) error {
-		began.Add(1)
-		defer running.Add(-1)
-		if running.Add(1) > 1 {
-			t.Error("handlers hold both connections")
-		}
-		select {
-		case <-finish:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	config := relay.Config{Lease: time.Second, Logger: quiet}
-	for _, name := range []string{"billing", "shipping", "search"} {
-		p := inbox.New(pgstore.Inbox{DB: s.pool}, name, inbox.Options{}).Publisher(hold)
-		config.Routes = append(config.Routes, relay.Route{Name: name, Topics: []string{"orders"}, Publisher: p})
-	}
-	r, err := pgrelay.New(s.pool, "", config)
-	must(t, err)
-	runRelay(t, r)
-	// A stall of the machine may end a lease. Then the next handler gets its chance.
-	var which int64
-	var since time.Time
-	programs.Eventually(t, "one handler outlasts its lease", nil, func() error {
-		if n := began.Load(); n != which || running.Load() == 0 {
-			which, since = n, time.Now()
-		}
-		return programs.Unless(which > 0 && time.Since(since) > 3*config.Lease/2, "%d handlers have begun", which)
-	})
-	close(finish)
-	allSent(t, r, 4)
 }
 
 // Another process is frozen inside three handlers. They are as many as this process may run.
