@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -23,9 +24,11 @@ type reservation struct {
 	release func() // of handlerPool.reserve; may be nil
 }
 
-// sharePools gives the routes whose handlers use the same pool one gate. So do all whose pool is unknown.
-func sharePools(routes []*route, lease time.Duration) {
-	gates, users := map[any]*admission.Gate{}, map[any][]string{}
+// sharePools gives the routes whose handlers use the same pool one gate, also with other relays of the
+// process. This relay's routes whose pool is unknown share another. Call leave when the routes have ended.
+func sharePools(routes []*route, lease time.Duration) (leave func()) {
+	users, unknownPool := map[any][]string{}, any(new(int))
+	var leaves []func()
 	for _, r := range routes {
 		inbox, isHandler := r.can.inbox()
 		if !isHandler || !r.rules.each {
@@ -36,14 +39,17 @@ func sharePools(routes []*route, lease time.Duration) {
 		if inbox.Pool != nil {
 			p.HandlerPool = inbox.Pool()
 		}
-		if gates[p.ID] == nil {
-			gates[p.ID] = admission.NewGate(p.Handlers, lease)
-		}
-		p.admission = gates[p.ID].Add(r.Concurrency)
+		handler, leave := admission.Join(cmp.Or(p.ID, unknownPool), p.Handlers, lease, r.Concurrency)
+		p.admission, leaves = handler, append(leaves, leave)
 		users[p.ID] = append(users[p.ID], r.Name)
 	}
 	for _, r := range routes {
 		r.pool.routes = users[r.pool.ID]
+	}
+	return func() {
+		for _, leave := range leaves {
+			leave()
+		}
 	}
 }
 

@@ -172,7 +172,8 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 	for _, config := range r.config.Routes {
 		r.routes = append(r.routes, newRoute(r, config, shards))
 	}
-	sharePools(r.routes, r.config.Lease)
+	leavePools := sharePools(r.routes, r.config.Lease)
+	defer leavePools()
 	r.mu.Unlock()
 	defer r.attachHandlers()()
 	var total struct {

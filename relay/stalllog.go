@@ -71,6 +71,9 @@ func (l *stallLog) stops(at routeShard, text string, err error) {
 	_, away := errors.AsType[*UnreachableError](err)
 	if away {
 		at, text = routeShard{}, saysAway
+	} else if at == (routeShard{}) && l.away { // the database answers again, but the relay still cannot begin
+		l.away, l.text = false, ""
+		l.sayAt(now.Add(l.gather))
 	}
 	if l.replaces(text) {
 		l.text, l.last, l.err = text, at, err

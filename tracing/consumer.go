@@ -33,16 +33,18 @@ func (c *consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 // handler. Use it where there is no Consumer, as in AWS Lambda, and set Config.Endpoint.
 //
 // The span links to the message's context, and is its child. If the handler's context has a span
-// already, that is the parent instead. The handler gets the span and the message's baggage. A panic
-// of the handler becomes an error, as with inbox.Recover.
+// already, that is the parent instead, unless it comes from the context of a relay's Run. The handler
+// gets the span and the message's baggage. A panic of the handler becomes an error, as with inbox.Recover.
 func Process(c Config) inbox.Middleware { return newTracer[inbox.Consumer](c, nil).process }
 
 func (t *tracer) process(handle inbox.Handler) inbox.Handler {
 	handle = inbox.Recover(handle)
 	return func(ctx context.Context, m outbox.Message) error {
 		around := trace.SpanFromContext(ctx)
+		caller := contract.CallerOf(ctx)
+		isRelays := caller != nil && around.SpanContext().Equal(trace.SpanContextFromContext(caller))
 		ctx, created := t.extract(ctx, &m)
-		if around.SpanContext().IsValid() {
+		if around.SpanContext().IsValid() && !isRelays {
 			ctx = trace.ContextWithSpan(ctx, around)
 		}
 		var links []trace.Link

@@ -88,8 +88,15 @@ type handlerKey struct{}
 // WithHandler returns the context of a route's handler. Unlike the relay's own statements, those
 // of a handler may take any time.
 func WithHandler(ctx context.Context) context.Context {
-	return context.WithValue(ctx, handlerKey{}, true)
+	return context.WithValue(ctx, handlerKey{}, ctx)
 }
 
 // IsHandler reports whether ctx comes from WithHandler.
 func IsHandler(ctx context.Context) bool { return ctx.Value(handlerKey{}) != nil }
+
+// CallerOf returns the context that WithHandler was given, or nil. Its values come from the caller of the
+// relay's Run, and not from the message or a middleware.
+func CallerOf(ctx context.Context) context.Context {
+	caller, _ := ctx.Value(handlerKey{}).(context.Context)
+	return caller
+}

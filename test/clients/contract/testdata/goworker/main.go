@@ -145,7 +145,11 @@ func (h handler) route(pool *pgxpool.Pool) relay.Route {
 
 func readiness(relays []*relay.Relay) error {
 	for _, r := range relays {
-		for _, route := range r.Stats().Routes {
+		routes := r.Stats().Routes
+		if len(routes) == 0 {
+			return errors.New("the relay waits for its database")
+		}
+		for _, route := range routes {
 			stalled := reflect.ValueOf(route).FieldByName("Stalled") // this must also compile with 0.4.0
 			isStalled := stalled.IsValid() && !stalled.IsZero()
 			if isStalled || route.BreakerOpen || len(route.ShardsFailing) > 0 || !route.Begun {
