@@ -27,7 +27,7 @@ type workerContender struct {
 
 var workerContenders = []workerContender{
 	{"pg-boss 12.40", "no order; 8 workers, batches of 250, burst mode", 0, []string{"node", "worker.js", "pgboss"}},
-	{"postrider, Node.js", "order per key; default settings", 0, []string{"node", "worker.js", "node"}},
+	{"postrider, Node.js", "order per key; concurrency 32, limited by the pool", 0, []string{"node", "worker.js", "node"}},
 	{"procrastinate 3.10", "no order; async task, concurrency 30", 2, []string{"venv/bin/python", "worker.py", "procrastinate"}},
 	{"postrider, Python asyncio", "order per key; default settings", 2, []string{"venv/bin/python", "worker.py", "asyncio"}},
 	{"postrider, Python threads", "order per key; default settings", 2, []string{"venv/bin/python", "worker.py", "threads"}},

@@ -7,7 +7,13 @@ import { enqueue, transaction, work } from 'postrider';
 
 const { DATABASE_URL: databaseUrl, BINARY: binary } = process.env;
 const concurrency = Number(process.env.TRANSACTIONS);
-const pool = new pg.Pool({ connectionString: databaseUrl, max: concurrency });
+const contender = process.argv[2];
+
+// Both run `concurrency` transactions at once. Postrider leaves a quarter of its pool unused, so that pool is larger.
+const usable = (size) => size - Math.max(Math.floor(size / 4), 1);
+let max = concurrency;
+while (contender === 'node' && usable(max) < concurrency) max++;
+const pool = new pg.Pool({ connectionString: databaseUrl, max });
 
 const invoice = (tx, order) => tx.query('INSERT INTO invoices (order_id, n) VALUES ($1, $2)', [order.key, order.n]);
 
@@ -20,11 +26,9 @@ async function fill(add) {
 
 async function postrider() {
   await fill((orders) => transaction(pool, (tx) => enqueue(tx, orders.map((order) => ({ topic: 'orders', key: order.key, payload: order })))));
-  await work({
-    name: 'billing', topics: ['orders'], databaseUrl, binary, concurrency,
-    transaction: (run) => transaction(pool, run),
-    handler: (tx, message) => invoice(tx, JSON.parse(message.payload)),
-  });
+  const handler = (tx, message) => invoice(tx, JSON.parse(message.payload));
+  // Like pg-boss, it has more messages in hand than connections.
+  await work({ databaseUrl, binary, pool, handlers: [{ name: 'billing', topics: ['orders'], handler, concurrency: 4 * concurrency }] });
 }
 
 async function pgBoss() {
@@ -39,4 +43,4 @@ async function pgBoss() {
   }))));
 }
 
-await { node: postrider, pgboss: pgBoss }[process.argv[2]]();
+await { node: postrider, pgboss: pgBoss }[contender]();

@@ -10,11 +10,17 @@ export class Call {
   onAbandon?: (terminated: boolean) => void;
   /** Why the call was cancelled. */
   cancelled?: Error;
-  private readonly controller = new AbortController();
+  private controller?: AbortController;
 
-  constructor(private readonly onBegin?: () => void) {}
+  constructor(
+    readonly handler: string,
+    private readonly onBegin?: () => void,
+  ) {}
 
+  /** Is created on demand, because that is slow and most handlers ignore it. */
   get signal(): AbortSignal {
+    this.controller ??= new AbortController();
+    if (this.cancelled) this.controller.abort(this.cancelled);
     return this.controller.signal;
   }
 
@@ -29,7 +35,7 @@ export class Call {
     if (this.cancelled) return;
     this.cancelled = reason;
     this.onCancel?.(reason);
-    this.controller.abort(reason);
+    this.controller?.abort(reason);
   }
 
   throwIfCancelled(): void {

@@ -10,7 +10,7 @@ import { withOutcome } from './outcomes.js';
 import { borrow, checkCommit } from './pool.js';
 
 /** How long a chain may keep a connection. A pooler can give its server to another client only between chains. */
-const chainMs = 100;
+const chainMs = 250;
 
 /** How a call begins its transaction. */
 export interface Opening {

@@ -3,9 +3,10 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { Call } from './call.js';
+import { LineWriter } from './line-writer.js';
 import type { Message } from './message.js';
 import type { Result } from './outcomes.js';
-import { setImmediate, setTimeout } from './timers.js';
+import { setTimeout } from './timers.js';
 import type { LogRecord } from './work-options.js';
 
 const protocol = 1;
@@ -62,7 +63,7 @@ interface Exit {
 interface Parent {
   ready(owner: string): void;
   waiting(): void;
-  deliver(handler: string, message: Message, call: Call): Promise<Result>;
+  deliver(message: Message, call: Call): Promise<Result>;
   log(record: LogRecord): void;
 }
 
@@ -80,14 +81,8 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
   let progress = false;
   let failure: Exit | undefined;
 
-  function send(line: object): void {
-    if (!child.stdin.writableCorked) {
-      // one write for each turn of the event loop
-      child.stdin.cork();
-      setImmediate(() => child.stdin.uncork());
-    }
-    child.stdin.write(`${JSON.stringify(line)}\n`);
-  }
+  const writer = new LineWriter(child.stdin);
+  const send = (line: object): void => writer.send(line);
 
   function kill(error: string): void {
     failure ??= { error, retryable: greeted };
@@ -112,9 +107,14 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
     const message = { id, topic, key, type, headers, payload: Buffer.from(payload, 'base64'), contentType };
     const handler = (start.handlers.find(({ name }) => name === line.handler) ?? start.handlers[0]) as HandlerStart;
     const timed = progress && handler.timeout_ms !== undefined;
-    const call = new Call(timed ? () => sendAtOnce({ type: 'begin', call: line.call }) : undefined);
+    // `begin` goes out at once, because the handler may block the event loop.
+    const call = new Call(handler.name, timed ? () => writer.sendNow({ type: 'begin', call: line.call }) : undefined);
     const finish = (result: Result): void => {
-      if (calls.delete(line.call)) send({ type: 'result', call: line.call, ...result });
+      if (!calls.delete(line.call)) return;
+      const reply = { type: 'result', call: line.call, ...result };
+      // While the handler has enough to do, results travel together, and so do the next deliveries.
+      if (backlogOf(handler) > writer.held) writer.hold(reply);
+      else send(reply);
     };
     // A waiting call will not run its handler. Without `progress` this may be its timeout, which must spend no attempt.
     call.onCancel = () => {
@@ -122,13 +122,14 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
       finish({ outcome: progress ? 'error' : 'unavailable', error: 'cancelled while waiting for a connection' });
     };
     calls.set(line.call, call);
-    void parent.deliver(handler.name, message, call).then(finish);
+    void parent.deliver(message, call).then(finish);
   }
 
-  /** The handler that starts next may block the event loop. */
-  function sendAtOnce(line: object): void {
-    send(line);
-    child.stdin.uncork();
+  /** Counts the handler's calls that wait for a connection. */
+  function backlogOf(handler: HandlerStart): number {
+    let waiting = 0;
+    for (const call of calls.values()) if (call.handler === handler.name && call.begunAt === undefined) waiting++;
+    return waiting;
   }
 
   function cancel(call: Call | undefined, reason: string): void {

@@ -53,6 +53,8 @@ interface Attempt {
 
 class Delivery {
   private attempt: Attempt = { stage: 'claiming' };
+  /** Set until the handler returns, which may be after its transaction. */
+  private running?: Promise<void>;
 
   constructor(
     private readonly source: Source,
@@ -77,6 +79,7 @@ class Delivery {
       return this.classify(this.attempt.failure ?? error);
     } finally {
       place?.release();
+      if (this.running) consumer.onAbandoned?.(this.running);
     }
   }
 
@@ -115,6 +118,11 @@ class Delivery {
       attempt.stage = 'finished';
     } catch (error) {
       attempt.failure = error;
+      // The relay may be terminating the session. pg would pool the connection before it notices, and then emit an error.
+      if (this.call.cancelled && attempt.stage === 'handling' && this.source.terminable) {
+        attempt.connectionError ??= error;
+        closeSession(tx, error);
+      }
       throw error;
     } finally {
       this.call.onAbandon = undefined;
@@ -126,8 +134,14 @@ class Delivery {
   private async runHandler(tx: unknown, claim: Claim): Promise<void> {
     const loan = loanOf(tx);
     if (loan && !this.source.transaction) loan.guarded = true;
+    const { call } = this;
+    const context = {
+      get signal(): AbortSignal {
+        return call.signal;
+      },
+    };
     try {
-      await promised(this.consumer.handler(tx, this.message, { signal: this.call.signal }));
+      await promised(this.consumer.handler(tx, this.message, context));
     } catch (error) {
       const state = isOutage(error) ? undefined : await claim.state().catch(() => undefined);
       throw state === 'committed' ? committedEarly(error) : error;
@@ -147,19 +161,18 @@ class Delivery {
   private untilAbandoned(tx: unknown, claim: Claim, running: Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
       const reason = (): Error => new Error('the handler did not return when it was cancelled, and was abandoned');
+      let terminating: Promise<boolean> | undefined;
       const abandon = async (terminated: boolean): Promise<void> => {
         const closed = closeSession(tx, reason());
         // Closing does not stop a running statement. The result need not wait for that: the pool may be exhausted.
-        const stopped = terminated || (this.source.terminable && this.terminate(claim));
-        if (!closed && !(await stopped)) return;
-        this.consumer.onAbandoned?.(running);
-        reject(reason());
+        if (!terminated && this.source.terminable)
+          terminating ??= this.terminate(claim).finally(() => (terminating = undefined));
+        if (closed || terminated || (await terminating)) reject(reason());
       };
-      this.call.onAbandon = (terminated) => {
-        this.call.onAbandon = undefined;
-        abandon(terminated).catch(reject);
-      };
-      running.then(resolve, reject);
+      // The relay repeats it until there is a result.
+      this.call.onAbandon = (terminated) => void abandon(terminated).catch(reject);
+      this.running = running;
+      running.finally(() => (this.running = undefined)).then(resolve, reject);
     });
   }
 

@@ -50,13 +50,13 @@ export class Handlers {
   }
 
   /** Never rejects. No handler runs before the startup check has passed. */
-  async deliver(name: string, message: Message, call: Call): Promise<Result> {
+  async deliver(message: Message, call: Call): Promise<Result> {
     try {
       if (!this.findings) await this.check();
     } catch (error) {
       return { outcome: 'unavailable', error: errorText(error) };
     }
-    const route = this.routes.get(name) as Route;
+    const route = this.routes.get(call.handler) as Route;
     const run = (): Promise<Result> => inTraceOf(message.headers, () => route.deliver(this.source, message, call));
     // Each message has a scope of its own, so that `enterWith` cannot reach the next one.
     return this.caller.runInAsyncScope(() => new AsyncResource('postrider.message').runInAsyncScope(run));
@@ -109,9 +109,9 @@ class Route implements Consumer {
         error: `${this.abandoned} abandoned calls of the handler have not returned: pass its signal or a timeout to whatever it awaits, or restart the process`,
       };
     }
-    const { cause, ...result } = await deliver(source, this, message, call);
-    this.logFailure({ ...result, cause }, message, call);
-    return result;
+    const delivered = await deliver(source, this, message, call);
+    this.logFailure(delivered, message, call);
+    return { outcome: delivered.outcome, error: delivered.error, delay_ms: delivered.delay_ms };
   }
 
   onAbandoned(running: Promise<unknown>): void {

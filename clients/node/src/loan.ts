@@ -9,7 +9,7 @@ export interface Connection {
   release(): void;
   end(): Promise<void>;
   destroy?(): void; // mysql2
-  threadId?: number; // mysql2
+  connection?: { stream?: { destroy(): void } }; // pg
 }
 
 // A symbol, so that it is also found through an object that wraps `tx`.
@@ -21,8 +21,10 @@ const ignore = (): void => undefined;
 
 /** Closes the connection, which rolls it back. Its pool then replaces it. */
 export function disconnect(connection: Connection): void {
-  if (connection.destroy) connection.destroy();
-  else connection.end().catch(ignore);
+  if (connection.destroy) return connection.destroy();
+  connection.end().catch(ignore);
+  // Otherwise a last error from the server could still arrive, and pg would emit it on the pool.
+  connection.connection?.stream?.destroy();
 }
 
 type Method = (...args: unknown[]) => unknown;

@@ -96,9 +96,9 @@ async function allMessages(driver: Driver, schema: string): Promise<string> {
 const lockName = (options: Options | undefined, consumer: string, id: string): string =>
   `postrider inbox ${options?.schema || 'postrider'} ${consumer} ${id}`;
 
-const claimSql = (schema: string, lock: string, consumer: string, id: string): string =>
-  `SELECT CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended(${lock}::text, 0)) THEN 'held'
-    WHEN ${schema}.inbox_record(${consumer}::text, ${id}::text::uuid) THEN ${identity} ELSE 'duplicate' END AS v`;
+const claimSql = (schema: string, lock: string, consumer: string, id: string, result: string): string =>
+  `SELECT CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended(${lock}, 0)) THEN 'held'
+    WHEN ${schema}.inbox_record(${consumer}, ${id}) THEN ${result} ELSE 'duplicate' END AS v`;
 
 /** Writes a text as SQL, whatever standard_conforming_strings and the client's encoding are. */
 const literal = (text: string): string =>
@@ -108,7 +108,9 @@ const literal = (text: string): string =>
 
 /** Returns the statement of `claim` without parameters, so that it can share a round trip. Pass its value to `claimFrom`. */
 export function claimStatement(options: Options, consumer: string, id: string): string {
-  return claimSql(schemaOf(options), literal(lockName(options, consumer, id)), literal(consumer), literal(id));
+  const lock = literal(lockName(options, consumer, id));
+  // A lent connection stays on its server, so the id is enough. The time would cost a sixth more.
+  return claimSql(schemaOf(options), lock, literal(consumer), literal(id), 'pg_catalog.pg_current_xact_id()::text');
 }
 
 const currentIdentity = (driver: Driver): Promise<string | undefined> => driver.value(`SELECT ${identity} AS v`);
@@ -124,7 +126,7 @@ async function claim(
   const current = (): Promise<string | undefined> => currentIdentity(driver);
   if (driver.outside || (driver.surelyOpen?.() === false && (await current()) !== (await current())))
     throw noTransaction('work');
-  const sql = claimSql(schemaOf(options), '$1', '$2', '$3');
+  const sql = claimSql(schemaOf(options), '$1::text', '$2::text', '$3::text::uuid', identity);
   const claimed = await driver.value(sql, lockName(options, consumer, id), consumer, id);
   return claimFrom(tx, options, consumer, id, String(claimed));
 }
@@ -142,7 +144,9 @@ export async function claimFrom(
   return {
     async state(connection) {
       const driver = connection ? driverOf(connection) : own;
-      if (driver.surelyOpen?.() || (await currentIdentity(driver)) === claimed) return 'open';
+      if (driver.surelyOpen?.()) return 'open';
+      const current = await currentIdentity(driver);
+      if (current === claimed || current?.startsWith(`${claimed}/`)) return 'open';
       const status = await driver.value(`SELECT pg_xact_status(split_part($1::text, '/', 1)::xid8) AS v`, claimed);
       return status === 'committed' ? status : 'rolled back';
     },

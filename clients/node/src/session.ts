@@ -8,9 +8,10 @@ import { poolKind } from './pool.js';
 
 /** Returns the pooled connection of pg or mysql2 behind a transaction, if it is visible. */
 export function connectionOf(tx: unknown): Connection | undefined {
-  const drizzle = (tx as { session?: { client?: unknown } }).session?.client;
-  return [tx, drizzle].find(isPooledConnection) as Connection | undefined;
+  return [tx, behindDrizzle(tx)].find(isPooledConnection) as Connection | undefined;
 }
+
+const behindDrizzle = (tx: unknown): unknown => (tx as { session?: { client?: unknown } } | undefined)?.session?.client;
 
 function isPooledConnection(candidate: unknown): boolean {
   const { release, escapeLiteral, escapeId } = (candidate ?? {}) as Record<string, unknown>;
@@ -35,11 +36,18 @@ export function prepareForTermination(tx: unknown, pool: object | undefined): st
   const shape = tx as Record<string, unknown>;
   if (connectionOf(tx) || has(shape.$queryRawUnsafe)) return undefined;
   if (has(shape.escapeLiteral ?? shape.escapeId)) return 'take the connection from a pool';
+  if ([tx, behindDrizzle(tx)].some(isPostgresJs3)) return 'upgrade postgres.js to version 4';
   const isKysely = has(shape.executeQuery);
   if (!isKysely) return undefined;
   if (poolKind(pool) !== 'pg') return "give work the option pool, with Kysely's pool";
   ignoreConnectionErrors(pool as Emitter);
   return undefined;
+}
+
+// It reconnects, and then runs the old transaction's statements on the new session (`begin` in its src/index.js).
+function isPostgresJs3(candidate: unknown): boolean {
+  const { unsafe, savepoint, rollback } = (candidate ?? {}) as Record<string, unknown>;
+  return has(unsafe) && has(savepoint) && !has(rollback);
 }
 
 interface Emitter {

@@ -35,7 +35,7 @@ export async function checkTransactions(source: Source, name: string, databaseUr
     };
     throw rollback;
   }
-  const probe = (): Promise<Delivered> => deliver(source, { name, handler }, message, new Call());
+  const probe = (): Promise<Delivered> => deliver(source, { name, handler }, message, new Call(name));
   const { cause } = await probe();
   if (cause === rollback && findings) {
     if ((await probe()).outcome === 'ok') refuse('the transaction option must roll back when its callback throws');

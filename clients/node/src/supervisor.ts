@@ -97,8 +97,8 @@ export class Supervisor {
     }
   }
 
-  private readonly deliver = async (name: string, message: Message, call: Call): Promise<Result> => {
-    const delivery = this.handlers.deliver(name, message, call);
+  private readonly deliver = async (message: Message, call: Call): Promise<Result> => {
+    const delivery = this.handlers.deliver(message, call);
     this.deliveries.add(delivery);
     const result = await delivery;
     this.deliveries.delete(delivery);
