@@ -112,7 +112,7 @@ describe('recipes', () => {
     const { DATABASE_URL } = process.env;
     process.env.DATABASE_URL = databaseUrl;
     t.after(() => Object.assign(process.env, { DATABASE_URL }));
-    await installs(() => import('./prisma.mjs'));
+    await installs(async () => (await import('./prisma.mjs')).deploy());
     const { prisma, worker } = await import('./prisma.mjs');
     t.after(() => worker.stop().then(() => prisma.$disconnect()));
     await send({ topic: 'carts', key: '7' });

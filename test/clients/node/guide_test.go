@@ -62,13 +62,14 @@ func TestTheGuideForNode(t *testing.T) {
 	shell(t, dir, `sed s/3000/`+port+`/ app.mjs > main.mjs; mkdir node_modules/postrider/vendor; ln -s "$BINARY" node_modules/postrider/vendor/postrider`,
 		"BINARY="+programs.Path(programs.Postrider))
 	app := programs.Start(t, programs.Environment(t, env...), "/bin/sh", "-c", `cd "$0" && exec node main.mjs`, dir)
-	app.Said("listening")
-	if out := shell(t, dir, strings.ReplaceAll(scripts[1], "3000", port), env...); !strings.HasPrefix(out, "Created") {
+	app.Said("listening") // without tables, the worker waits
+	shell(t, dir, scripts[1], env...)
+	if out := shell(t, dir, strings.ReplaceAll(scripts[2], "3000", port), env...); !strings.HasPrefix(out, "Created") {
 		t.Errorf("the commands printed:\n%s", out)
 	}
-	programs.Eventually(t, "the invoice", nil, func() error {
-		got := shell(t, dir, `psql "$DATABASE_URL" -XAtc 'TABLE invoices'`, env...)
-		return programs.Unless(got == "4711\n", "the invoices are %q", got)
+	programs.Eventually(t, "the invoice and the shipment", nil, func() error {
+		got := shell(t, dir, `psql "$DATABASE_URL" -XAtc 'TABLE invoices UNION ALL TABLE shipments'`, env...)
+		return programs.Unless(got == "4711\n4711\n", "the invoices and shipments are %q", got)
 	})
 	if out := shell(t, dir, `POSTRIDER_DB="$DATABASE_URL" npx --offline --no postrider status`, env...); !strings.Contains(out, "billing") {
 		t.Errorf("status does not show the route:\n%s", out)
