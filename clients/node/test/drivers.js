@@ -1,6 +1,7 @@
 // Each driver, with plugins and codecs that change rows and parameters.
 //
 //   db          the pool
+//   pool        the pool of pg, if `work` needs it
 //   transaction runs a function, and commits unless it throws
 //   sql         runs a statement in a transaction
 //   others      runs a function with each further object that is no transaction
@@ -64,9 +65,10 @@ export const drivers = {
 
   kysely(url) {
     const { Kysely, PostgresDialect, CamelCasePlugin, ParseJSONResultsPlugin, sql } = require('kysely');
-    const db = new Kysely({ dialect: new PostgresDialect({ pool: pool(url, { types }) }), plugins: [new ParseJSONResultsPlugin(), new CamelCasePlugin()] });
+    const own = pool(url, { types });
+    const db = new Kysely({ dialect: new PostgresDialect({ pool: own }), plugins: [new ParseJSONResultsPlugin(), new CamelCasePlugin()] });
     return {
-      db, transaction: (work) => db.transaction().execute(work), sql: (tx, text) => sql.raw(text).execute(tx),
+      db, pool: own, transaction: (work) => db.transaction().execute(work), sql: (tx, text) => sql.raw(text).execute(tx),
       others: (work) => db.connection().execute(work), close: () => db.destroy(),
     };
   },

@@ -54,6 +54,13 @@ describe('in a transaction', () => {
     assert.deepEqual(await enqueued(tx), []);
   });
 
+  test('a payload is the same whether or not JSON.stringify can write all of it', async () => {
+    const plain = { a: [-0, 1e21, 'ä"\n', null, true], at: new Date(0), none: undefined, bare: Object.create(null) };
+    const deep = Array.from({ length: 40 }).reduce((inner) => [inner], plain);
+    await enqueue(tx, [plain, deep, [plain, 1n, { toJSON: () => 2n }]].map((payload) => ({ topic: 'a', key: 'k', payload })));
+    assert.deepEqual((await enqueued(tx)).map((m) => String(m.payload)), [plain, deep, [plain, 1, 2]].map((value) => JSON.stringify(value)));
+  });
+
   test('undefined properties are omitted', async () => {
     await enqueue(tx, { topic: 'a', payload: new (class { note; id = 1; items = [{ a: undefined, b: null }]; })(), headers: { tenant: undefined } });
     assert.deepEqual((await enqueued(tx)).map((m) => [String(m.payload), m.headers]), [['{"id":1,"items":[{"b":null}]}', {}]]);

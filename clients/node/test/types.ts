@@ -65,6 +65,23 @@ await work<Prisma.TransactionClient>({
   handler: (tx, m) => tx.order.create({ data: { id: m.key } }),
 });
 await work({ ...billing, transaction: (run) => knex.transaction(run), handler: (tx: Knex.Transaction) => tx.raw('') });
+const { databaseUrl } = billing;
+const shipping = { name: 'shipping', topics: ['orders'], concurrency: 2, handler: (tx: PoolClient) => tx.query('') };
+await work({
+  databaseUrl,
+  pool,
+  waitForDatabase: true,
+  handlers: [shipping, { name: 'mail', topics: ['orders'], handler: (tx, m) => tx.query('', [m.key]) }],
+});
+await work({ ...billing, pool: mysql, handler: (tx) => tx.execute('') });
+await work<Knex.Transaction>({
+  databaseUrl,
+  transaction: (run) => knex.transaction(run),
+  handlers: [{ name: 'mail', topics: ['orders'], handler: (tx) => tx.raw('') }],
+});
+await transaction(pool, (tx) => drain(tx, [shipping], { schema: 'shop' }));
+// @ts-expect-error neither pool nor transaction
+await work({ databaseUrl, handlers: [shipping] });
 
 // @ts-expect-error this is a pool
 await enqueue(pool, message);

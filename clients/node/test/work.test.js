@@ -63,8 +63,24 @@ test('drain follows patterns, follow-ups and times', async () => {
   assert.deepEqual(await effects('e.f.g'), ['a', 'later', 'b', 'c']);
 });
 
+test('drain gives the handlers of work the same messages as the relay does', async (t) => {
+  const seen = [];
+  const handlers = ['same-1', 'same-2'].map((name) => ({ name, topics: ['same'], concurrency: 1, handler: async (tx, m) => seen.push({ name, ...m }) }));
+  const sorted = () => seen.splice(0).sort((a, b) => a.name.localeCompare(b.name));
+  const message = { topic: 'same', key: 7, type: 'a', headers: { b: 'c' }, payload: {}, expires: new Date('2200-01-01') };
+  await transaction(pool, (tx) => enqueue(tx, [message, { topic: 'other', payload: '' }]));
+  await assert.rejects(transaction(pool, (tx) => drain(tx, handlers, { committed: true }).then(() => Promise.reject(failure))), failure);
+  const drained = sorted();
+  t.after((await work({ databaseUrl, pool, handlers })).stop);
+  await until(() => assert.equal(seen.length, 2));
+  assert.deepEqual(drained, sorted());
+});
+
 test('mistakes are reported at startup', async () => {
   const bare = await (isMysql ? pool.getConnection() : pool.connect());
+  const one = { name: 'one', topics: ['a'], handler: effect };
+  const listing = (...handlers) => ({ name: undefined, topics: undefined, handler: undefined, handlers });
+  const featureless = script('featureless', `echo '{"type":"hello","protocol":1,"version":"0.4.0"}'; exec cat`);
   try {
     for (const [wrong, says] of [
       [{ name: '' }, /name/], [{ topics: 'a' }, /array/], [{ databaseUrl: undefined }, /databaseUrl/], [{ concurency: 1 }, /no option concurency/],
@@ -72,6 +88,11 @@ test('mistakes are reported at startup', async () => {
       [{ timeoutSeconds: '1' }, /positive/], [{ route: { retry: { max_attempts: -1 } } }, /max_attempts/],
       [{ transaction: (run) => run(pool) }, refused], [{ transaction: (run) => run(bare) }, refused], [{ transaction() {} }, /return the promise/],
       [{ transaction: (run) => transaction(pool, (tx) => run(tx).catch(() => {})) }, /must roll back/],
+      [{ transaction: undefined }, /pass pool/], [{ handlers: [one] }, /move them into/], [listing(), /must be an array/],
+      [listing(one, one), /same name, one/], [listing({ ...one, timeout: 1 }), /handler one has no option timeout/],
+      [{ ...listing(one, { ...one, name: 'two' }), binary: featureless }, /cannot serve several handlers: upgrade/],
+      [{ waitForDatabase: true, binary: featureless }, /cannot wait for the database: upgrade/],
+      [{ waitForDatabase: true, transaction: (run) => run(pool) }, refused],
       [{ binary: './missing' }, /ENOENT/], [{ binary: script('old', 'exit 2') }, /same release/], [{ binary: script('other', 'echo hi; exec cat') }, /does not speak/],
       [{ binary: script('new', `echo '{"type":"hello","protocol":99}'; exec cat`) }, /protocol 99/],
     ]) await assert.rejects(work(optionsOf('wrong', wrong)), says);
@@ -116,6 +137,26 @@ test('a timeout rolls back a handler that never returns', async (t) => {
   await listed('stuck', 'failed', /"k"/);
   assert.deepEqual(await effects('stuck'), []);
   if (!isMysql) assert.equal(pool.idleCount, pool.totalCount);
+});
+
+test('a timeout stops a slow statement', async (t) => {
+  const slow = isMysql ? 'SELECT SLEEP(600)' : 'SELECT pg_sleep(600)';
+  await send('slow', 'a', 'b');
+  await start(t, 'slow', { timeoutSeconds: 2, handler: (tx, m) => (String(m.payload) === 'a' ? tx.query(slow) : effect(tx, m)) });
+  await expect('slow', ['b']);
+  const running = isMysql ? `SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND info = '${slow}'` : `SELECT FROM pg_stat_activity WHERE datname = current_database() AND query = '${slow}'`;
+  await until(async () => assert.deepEqual(await pool.query(running).then((r) => r.rows ?? r[0]), []));
+});
+
+test("a session's own idle limit spends an attempt", async (t) => {
+  const setting = isMysql ? 'wait_timeout' : 'idle_in_transaction_session_timeout';
+  const limited = (run) => transaction(pool, async (tx) => {
+    await tx.query(isMysql ? `SET ${setting} = 2` : `SET LOCAL ${setting} = '2s'`);
+    await run(tx).finally(() => isMysql && tx.query(`SET ${setting} = DEFAULT`));
+  });
+  await send('idle', 'a');
+  await start(t, 'idle', { transaction: limited, handler: (tx, m) => new Promise((resolve) => tx.on('error', resolve)).then(() => effect(tx, m)) });
+  await listed('idle', 'failed', new RegExp(setting));
 });
 
 test('after the relay dies, its handler rolls back, and the key waits until then', async (t) => {
@@ -195,6 +236,15 @@ if (!isMysql) {
 
   test('a signal that a launcher forwards counts once', async () =>
     assert.deepEqual(await application('twice', `process.emit('SIGTERM', 'SIGTERM'); ${terminate}`), [0, null, ['a']]));
+
+  // proper-lockfile has version 3 of signal-exit.
+  const signalExit = "require('proper-lockfile'); require('signal-exit').onExit(() => { process.exitCode = 7; })";
+
+  test('signal-exit neither kills the handler nor keeps the process', async () =>
+    assert.deepEqual(await application('watched', terminate, signalExit), [7, null, ['a']]));
+
+  test("signal-exit does not kill the handler after the application's listener has removed itself", async () =>
+    assert.deepEqual(await application('own', terminate, `process.once('SIGTERM', () => pool.on('release', () => process.exit())); ${signalExit}`), [7, null, ['a']]));
 
   test('a later signal ends the process at once', async () =>
     assert.deepEqual(await application('later', `await new Promise(() => setInterval(() => ${terminate}, 100))`), [null, 'SIGTERM', []]));

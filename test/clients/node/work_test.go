@@ -6,6 +6,7 @@ import (
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/test/internal/pgbouncer"
 )
 
 // runOn runs a file of clients/node/test on a database.
@@ -20,6 +21,38 @@ func TestHandlers(t *testing.T) {
 	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, installedProject(t), "work.test.js", pgtest.Database(t)) })
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		runOn(t, installedProject(t), "work.test.js", mysqltest.URL(mysqltest.Database(t, f)))
+	})
+}
+
+func TestLentConnections(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	url := pgtest.Database(t)
+	shell(t, installedProject(t), `exec node --test-reporter=spec pool.test.js`, "DATABASE_URL="+url, binaryOnPath(),
+		"POOLER_URL="+pgbouncer.New(t, url).URL(), "IMPATIENT_POOLER_URL="+pgbouncer.New(t, url, "idle_transaction_timeout=2").URL())
+}
+
+func TestAbandonedHandlersWithEachDriver(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	run := func(t *testing.T, application, relay, only string) {
+		shell(t, installedProject(t), `[ -n "$ONLY" ] || ../node_modules/.bin/prisma generate; exec node --test-reporter=spec abandon.test.js`,
+			"DATABASE_URL="+application, "RELAY_URL="+relay, "ONLY="+only, binaryOnPath())
+	}
+	// These stand for a visible connection, a pool without a listener for errors, and a hidden connection.
+	only := "drizzle-pg,kysely,knex"
+	if testsize.Full() {
+		only = ""
+	}
+	t.Run("the relay terminates the session", func(t *testing.T) {
+		t.Parallel()
+		admin, _, _ := leastRoles(t)
+		run(t, admin.Config().ConnString(), admin.Config().ConnString(), only)
+	})
+	t.Run("only the application may terminate it", func(t *testing.T) {
+		t.Parallel()
+		_, application, relay := leastRoles(t)
+		run(t, application, relay, only)
 	})
 }
 
