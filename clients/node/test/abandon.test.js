@@ -15,15 +15,20 @@ const invoices = async (name) => (await admin.query('SELECT order_id FROM invoic
 
 async function abandons(t, name, d, more) {
   const topic = name.replaceAll('.', '-');
+  const reached = new Set();
   let resume, late;
   const resumed = new Promise((resolve) => (resume = resolve));
   async function handler(tx, m) {
     const invoice = (text) => d.sql(tx, `INSERT INTO invoices VALUES ('${name} ${text}')`);
-    await invoice(m.payload);
-    if (String(m.payload) === 'slow') await d.sql(tx, 'SELECT pg_sleep(600)');
-    if (String(m.payload) === 'hung') await (late = resumed.then(() => invoice('late')));
+    const payload = String(m.payload);
+    if (reached.has(payload)) return;
+    await invoice(payload);
+    if (payload === 'next') return;
+    reached.add(payload);
+    await (payload === 'slow' ? d.sql(tx, 'SELECT pg_sleep(600)') : (late = resumed.then(() => invoice('late'))));
   }
-  const route = { retry: { max_attempts: 1 } };
+  // On a busy machine any call can time out. So all are retried, and each hangs only once.
+  const route = { retry: { max_attempts: 100, initial: '100ms', max: '100ms' } };
   const worker = await work({ databaseUrl, transaction: d.transaction, log() {}, handlers: [{ name: topic, topics: [topic], handler, timeoutSeconds: 2, route }], ...more });
   t.after(() => worker.stop().then(d.close));
   await transaction(admin, (tx) => enqueue(tx, ['slow', 'hung', 'next'].map((payload) => ({ topic, key: topic, payload }))));

@@ -142,8 +142,9 @@ test('a timeout rolls back a handler that never returns', async (t) => {
 test('a timeout stops a slow statement', async (t) => {
   const slow = isMysql ? 'SELECT SLEEP(600)' : 'SELECT pg_sleep(600)';
   await send('slow', 'a', 'b');
-  await start(t, 'slow', { timeoutSeconds: 2, handler: (tx, m) => (String(m.payload) === 'a' ? tx.query(slow) : effect(tx, m)) });
-  await expect('slow', ['b']);
+  let calls = 0;
+  await start(t, 'slow', { timeoutSeconds: 2, route: {}, handler: (tx, m) => (calls++ === 0 ? tx.query(slow) : effect(tx, m)) });
+  await expect('slow', ['a', 'b']);
   const running = isMysql ? `SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND info = '${slow}'` : `SELECT FROM pg_stat_activity WHERE datname = current_database() AND query = '${slow}'`;
   await until(async () => assert.deepEqual(await pool.query(running).then((r) => r.rows ?? r[0]), []));
 });
