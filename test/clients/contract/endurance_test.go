@@ -99,10 +99,11 @@ func newEndurance(db *database, lang language, d description, healthy int) *endu
 // run lasts for the duration, but at least for one kill of each kind and a crash of the database.
 func (e *endurance) run(duration time.Duration, crashDatabase func()) {
 	random := testsize.Rand(testsize.Seed(e.t), "victims")
-	rounds := max(2, int(duration/enduranceRound))
-	began := time.Now()
-	for round := range rounds {
-		if round == rounds/2 {
+	began, crashed := time.Now(), false
+	for round := 0; !crashed || time.Since(began) < duration; round++ {
+		end := time.Now().Add(min(enduranceRound, duration))
+		if !crashed && round > 0 && time.Since(began) >= duration/2 {
+			crashed = true
 			e.burst()
 			crashDatabase()
 			e.db.await(1, "SELECT 1") // replaces the test's own broken connection
@@ -116,7 +117,6 @@ func (e *endurance) run(duration time.Duration, crashDatabase func()) {
 			victim.kill()
 		}
 		e.await("the healthy handlers catch up", e.hasAllEffects)
-		end := began.Add(duration * time.Duration(round+1) / time.Duration(rounds))
 		e.await("the round ends", func() error { return programs.Unless(time.Now().After(end), "not yet") })
 	}
 	e.queryAsTheApplication()

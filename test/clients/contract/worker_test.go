@@ -25,7 +25,8 @@ import (
 )
 
 // worker is an application that runs handlers. It can be started again after its process has ended.
-// It prints events to stdout and the product's log to stderr, and reads commands from stdin.
+// It prints events to stdout and the product's log to stderr, and reads commands from stdin. It
+// exits at the end of stdin, so it does not outlive a test that crashes.
 type worker struct {
 	t           *testing.T
 	description description

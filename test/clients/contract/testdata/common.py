@@ -136,6 +136,7 @@ def on_command(obey: Callable[[str], object]) -> None:
                 say("done", command)
             except Exception as error:
                 say("failed", command, repr(error))
+        os._exit(1)  # the test is gone
 
     threading.Thread(target=read, daemon=True).start()
 

@@ -58,6 +58,7 @@ async function obeyCommands() {
       console.log('failed', command, error.message);
     }
   }
+  process.exit(1); // the test is gone
 }
 
 const handlers = description.handlers.map((h) => ({

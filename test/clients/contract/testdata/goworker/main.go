@@ -185,4 +185,5 @@ func obeyCommands(pool *pgxpool.Pool) {
 			fmt.Println("done", commands.Text())
 		}
 	}
+	os.Exit(1) // the test is gone
 }
