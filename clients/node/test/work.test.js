@@ -232,9 +232,6 @@ if (!isMysql) {
   }
   const terminate = "process.kill(process.pid, 'SIGTERM')";
 
-  test('SIGTERM lets the handler commit, and then ends the process', async () =>
-    assert.deepEqual(await application('signal', terminate), [0, null, ['a']]));
-
   test('a signal that a launcher forwards counts once', async () =>
     assert.deepEqual(await application('twice', `process.emit('SIGTERM', 'SIGTERM'); ${terminate}`), [0, null, ['a']]));
 

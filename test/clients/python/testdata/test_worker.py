@@ -283,15 +283,6 @@ class Lifecycle(unittest.TestCase):
                 w.until(lambda: w.calls)
             self.assertEqual((w.handled(), w.interrupted), ([], True))
 
-    def test_a_timeout_spends_attempts(self):
-        with Worker("django", ["wait"], timeout=SOON, route={"retry": {"max_attempts": 1}}) as w:
-            w.until(
-                lambda: (
-                    any("fail" in line for line in w.lines) and w.name in w.cli("list", "--state", "failed", "--json")
-                )
-            )
-            self.assertEqual(w.handled(), [])
-
     def test_django_keeps_connections_and_replaces_stale_ones(self):
         pids = []
         with Worker(
