@@ -27,10 +27,11 @@ type workerContender struct {
 
 var workerContenders = []workerContender{
 	{"pg-boss 12.40", "no order; 8 workers, batches of 250, burst mode", 0, []string{"node", "worker.js", "pgboss"}},
-	{"postrider, Node.js", "order per key; concurrency 32, limited by the pool", 0, []string{"node", "worker.js", "node"}},
-	{"procrastinate 3.10", "no order; async task, concurrency 30", 2, []string{"venv/bin/python", "worker.py", "procrastinate"}},
-	{"postrider, Python asyncio", "order per key; default settings", 2, []string{"venv/bin/python", "worker.py", "asyncio"}},
-	{"postrider, Python threads", "order per key; default settings", 2, []string{"venv/bin/python", "worker.py", "threads"}},
+	{"postrider, Node.js", "order per key; default settings", 0, []string{"node", "worker.js", "node"}},
+	{"postrider, Node.js, concurrency 32", "order per key; limited by the pool", 0, []string{"node", "worker.js", "queued"}},
+	{"procrastinate 3.10", "no order; async task, concurrency 30", 3, []string{"venv/bin/python", "worker.py", "procrastinate"}},
+	{"postrider, Python asyncio", "order per key; default settings", 3, []string{"venv/bin/python", "worker.py", "asyncio"}},
+	{"postrider, Python threads", "order per key; default settings", 3, []string{"venv/bin/python", "worker.py", "threads"}},
 }
 
 const workerTablesSQL = `CREATE TABLE invoices (order_id text NOT NULL, n integer NOT NULL, at timestamptz DEFAULT clock_timestamp());

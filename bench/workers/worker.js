@@ -12,7 +12,7 @@ const contender = process.argv[2];
 // Both run `concurrency` transactions at once. Postrider leaves a quarter of its pool unused, so that pool is larger.
 const usable = (size) => size - Math.max(Math.floor(size / 4), 1);
 let max = concurrency;
-while (contender === 'node' && usable(max) < concurrency) max++;
+while (contender !== 'pgboss' && usable(max) < concurrency) max++;
 const pool = new pg.Pool({ connectionString: databaseUrl, max });
 
 const invoice = (tx, order) => tx.query('INSERT INTO invoices (order_id, n) VALUES ($1, $2)', [order.key, order.n]);
@@ -24,11 +24,10 @@ async function fill(add) {
   await once(process.stdin, 'data');
 }
 
-async function postrider() {
+async function postrider(inHand) {
   await fill((orders) => transaction(pool, (tx) => enqueue(tx, orders.map((order) => ({ topic: 'orders', key: order.key, payload: order })))));
   const handler = (tx, message) => invoice(tx, JSON.parse(message.payload));
-  // Like pg-boss, it has more messages in hand than connections.
-  await work({ databaseUrl, binary, pool, handlers: [{ name: 'billing', topics: ['orders'], handler, concurrency: 4 * concurrency }] });
+  await work({ databaseUrl, binary, pool, handlers: [{ name: 'billing', topics: ['orders'], handler, concurrency: inHand }] });
 }
 
 async function pgBoss() {
@@ -43,4 +42,5 @@ async function pgBoss() {
   }))));
 }
 
-await { node: postrider, pgboss: pgBoss }[contender]();
+// Like pg-boss, queued has more messages in hand than connections.
+await { node: () => postrider(concurrency), queued: () => postrider(4 * concurrency), pgboss: pgBoss }[contender]();
