@@ -111,7 +111,8 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 	var record recordResult
 	var batch pgx.Batch
 	batch.BeginTx(pgx.TxOptions{})
-	batch.Queue(i.Schema.sql(tryRecordSQL), message.Consumer, message.ID, i.Schema.Name())
+	id := message.ID.String() // pgx encodes a uuid.UUID through driver.Valuer, which is much slower
+	batch.Queue(i.Schema.sql(tryRecordSQL), message.Consumer, id, i.Schema.Name())
 	results := conn.SendBatch(ctx, &batch)
 	tx.Tx, tx.record = results.Tx(), &record
 	if _, err = results.Exec(); err == nil {
