@@ -59,7 +59,8 @@ func TestIdleTransactionTimeoutSpendsAttempts(t *testing.T) {
 	})
 }
 
-// While the process is blocked its child gives up the leases, and counts that as crashes.
+// While the process is blocked its child gives up the leases, and counts that as crashes. After two, the
+// next message is a suspect, whose only attempt is recorded before its handler commits.
 func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 	const lease = time.Second
 	in(t, djangoAtFullSize(withChild), func(t *testing.T, lang language) {
@@ -67,7 +68,7 @@ func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 		blocking := messages(4, "billing", block(2*lease), insert)
 		db.enqueue(blocking...)
 		w := startWorker(db, lang, description{LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
-			{Name: "billing", Concurrency: 4, MaxAttempts: 2},
+			{Name: "billing", MaxAttempts: 1},
 		}})
 		db.await(len(blocking), "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
 		w.await("the handlers return", func() error {

@@ -42,6 +42,11 @@ def query() -> None:
         connection.close()
 
 
+def borrow() -> Any:
+    connection.pool.open()  # Django does so at its first connection
+    return connection.pool.connection()
+
+
 def report_context(message: postrider.Received) -> None:
     """Django keeps its language and time zone outside the context of sync code."""
     active = (translation.get_language(), timezone.get_current_timezone_name())
@@ -84,7 +89,7 @@ with common.application():
         pymysql.install_as_MySQLdb()
     settings.configure(INSTALLED_APPS=["postrider.django"], DATABASES={"default": database()}, TIME_ZONE="UTC")
     django.setup()
-    common.obey_commands(lambda: connection.pool.connection(), query)
+    common.obey_commands(borrow, query)
     handlers = list(enumerate(common.handlers(handle)))
     if DESCRIPTION["separate"]:
         common.run_separately([partial(work, {f"WORKER_{i}": h | common.options(i)}) for i, h in handlers])
