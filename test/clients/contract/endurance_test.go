@@ -4,6 +4,8 @@ package contract
 
 import (
 	"fmt"
+	"net"
+	"net/url"
 	"os/exec"
 	"strconv"
 	"syscall"
@@ -31,6 +33,7 @@ func TestHealthyHandlersOutlastFaultsBehindPgBouncer(t *testing.T) {
 			{Name: "fails", MaxAttempts: 3},
 		}}
 		e := newEndurance(db, lang, d, 7)
+		e.pooler = pooler
 		e.trouble = func(key string) []outbox.Message {
 			return []outbox.Message{
 				message("hangs", key, insert, hangUntil("end"), fail("too late")),
@@ -79,6 +82,7 @@ type endurance struct {
 	db      *database
 	lang    language
 	workers []*worker
+	pooler  *pgbouncer.Bouncer                // or nil
 	healthy int                               // handlers
 	perKey  int                               // messages so far
 	trouble func(key string) []outbox.Message // for the other handlers, in each burst
@@ -132,11 +136,27 @@ func (e *endurance) run(duration time.Duration, crashDatabase func()) {
 func (e *endurance) await(what string, condition func() error) {
 	e.t.Helper()
 	eventually(e.t, what, func() error {
+		e.restartPoolerIfExited()
 		for _, w := range e.workers {
 			w.restartIfExited()
 		}
 		return condition()
 	})
+}
+
+// PgBouncer 1.18.0 can exit with "bad client state" if a client is killed during its cancel request.
+func (e *endurance) restartPoolerIfExited() {
+	if e.pooler == nil {
+		return
+	}
+	conn, err := net.Dial("tcp", must(url.Parse(e.pooler.URL())).Host)
+	if err == nil {
+		_ = conn.Close()
+		return
+	}
+	e.t.Log("restarting PgBouncer:", err)
+	e.pooler.Stop()
+	e.pooler.Start()
 }
 
 // burst enqueues more messages, and returns while the workers are handling them.
