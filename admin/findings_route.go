@@ -24,7 +24,7 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		}
 		if kind == KindStuck && r.runsHandler() {
 			all[len(all)-1].Text += "; a handler may still be running"
-			all[len(all)-1].Next = "read the log of the program that runs the handler; if it may take that long, give status a larger --max-age\n" +
+			all[len(all)-1].Next = "read the log of the program that runs the handler, which names a hung call or a full pool; if it may take that long, give status a larger --max-age\n" +
 				"postrider list --route " + shellword.Quote(r.Name) + " --state pending --wide    # a message without an error is being handled, or waits for its turn"
 		}
 	}

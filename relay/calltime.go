@@ -136,7 +136,7 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 			}
 			return
 		}
-		if !told && now.Sub(began) > longCall {
+		if !told && now.Sub(began) > longCall && !contract.ProgressOf(ctx).Waiting() {
 			told = true
 			defer warn("a call has been running for a long time") // last, because a log may block
 		}

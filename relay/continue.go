@@ -120,9 +120,13 @@ func (r *route) warnOfRepeats(ctx context.Context, store Continuer) {
 		if other.Messages == 0 || r.relay.has(other.Route) {
 			continue
 		}
+		mend := fmt.Sprintf("to continue from the position of %s, stop this relay, run %s, and set continue: %[1]s in this route",
+			other.Route, r.relay.config.Command("route remove "+shellword.Quote(r.Name)))
+		if r.can.handler != nil { // several handlers of one topic are usual, and each needs every message
+			mend = fmt.Sprintf("nothing, if this is an additional handler. Only if it is %s under a new name: %s", other.Route, mend)
+		}
 		r.log.Warn("new route starts at the oldest message, and sends again what another route has sent", "other", other.Route, "messages", other.Messages,
-			"mend", fmt.Sprintf("to continue from the position of %s, stop this relay, run %s, and set continue: %[1]s in this route",
-				other.Route, r.relay.config.Command("route remove "+shellword.Quote(r.Name))))
+			"mend", mend)
 	}
 }
 

@@ -198,3 +198,23 @@ func TestLongHandlersThatFillAPoolerCommitInTheEnd(t *testing.T) {
 		}
 	})
 }
+
+func TestLogSpeaksOfHandlers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log logFixture
+		store := memstore.New(memstore.Options{})
+		numbers(t, store, 1, "")
+		for _, route := range []relay.Route{
+			handlerRoute("billing", taking(0)),
+			handlerRoute("mail", func(context.Context, outbox.Message) error { return outbox.Unavailable(errAway) }),
+		} {
+			_, stop := start(t, relay.Config{Store: store, Logger: log.logger(), Routes: []relay.Route{route}})
+			time.Sleep(2 * time.Minute)
+			_ = stop()
+		}
+		text := log.String()
+		if !strings.Contains(text, "nothing, if this is an additional handler") || !strings.Contains(text, "handler unavailable") || strings.Contains(text, "broker") {
+			t.Errorf("the log:\n%s", text)
+		}
+	})
+}

@@ -23,9 +23,10 @@ const (
 // While they are away it repeats this every minute. It is safe for concurrent use. Its mutex
 // may be taken while holding the route's.
 type outageLog struct {
-	log    *slog.Logger
-	errors *destinationErrors
-	share  *share
+	log     *slog.Logger
+	subject string // "broker" or "handler"
+	errors  *destinationErrors
+	share   *share
 
 	mu          sync.Mutex
 	gone, back  []errorRow // not logged yet
@@ -69,8 +70,8 @@ func (l *outageLog) end(destination string, now time.Time) {
 // say logs what is due, and sets a timer for the rest. The caller holds mu.
 func (l *outageLog) say(now time.Time) {
 	if !now.Before(l.gatherUntil) && len(l.gone)+len(l.back) > 0 {
-		l.write(slog.LevelWarn, "broker unavailable, messages are kept", l.gone)
-		l.write(slog.LevelInfo, "broker available again", l.back)
+		l.write(slog.LevelWarn, l.subject+" unavailable, messages are kept", l.gone)
+		l.write(slog.LevelInfo, l.subject+" available again", l.back)
 		l.gone, l.back = nil, nil
 		l.gatherUntil = now.Add(gatherFor)
 	}
@@ -109,7 +110,7 @@ func (l *outageLog) remind(now time.Time) {
 		}
 	}
 	if l.share.works() {
-		l.write(slog.LevelWarn, "broker still unavailable, messages are kept", away)
+		l.write(slog.LevelWarn, l.subject+" still unavailable, messages are kept", away)
 	}
 }
 

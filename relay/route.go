@@ -105,7 +105,10 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	r.rules = callRulesOf(&config, r.can.limiter, relay.config.Lease)
 	r.Concurrency = r.rules.places
 	r.errors = destinationErrors{to: r.To, byName: make(map[string]errorRow)}
-	r.outages = outageLog{log: r.log, errors: &r.errors, share: r.share}
+	r.outages = outageLog{log: r.log, errors: &r.errors, share: r.share, subject: "broker"}
+	if r.can.handler != nil {
+		r.outages.subject = "handler"
+	}
 	r.destinations, r.sweepAt, r.stuck = make(map[string]*destination), mostKnown, make(map[*destination]struct{})
 	r.recallable = make(map[*outlet]struct{})
 	r.budget.stalled = r.makeRoom

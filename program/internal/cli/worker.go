@@ -22,5 +22,5 @@ func (workerCommand) Run(p *process, ctx context.Context) error {
 	// The parent decides what a signal to the process group means. Unlike signal.Ignore, this is not
 	// inherited by a login command.
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
-	return worker.Run(ctx, worker.Process{Stdin: p.Stdin, Stdout: p.Stdout, Environ: p.Environ, Configured: func(c *config.Config) { limitMemory(c, 1) }})
+	return worker.Run(ctx, worker.Process{Stdin: p.Stdin, Stdout: p.Stdout, Stderr: p.Stderr, Environ: p.Environ, Configured: func(c *config.Config) { limitMemory(c, 1) }})
 }

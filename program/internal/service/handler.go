@@ -21,6 +21,8 @@ type Handlers struct {
 	Open func(database.Database, relay.Store) []outbox.Publisher
 	// Waiting is called after each failed check of the database. If it is nil, the first failure ends the relay.
 	Waiting func()
+	// Server gets the paths of the relay.
+	Server *HandlerServer
 	// Owner and Drain are the fields of relay.Config.
 	Owner string
 	Drain time.Duration
@@ -28,17 +30,11 @@ type Handlers struct {
 
 // RunHandlers is Run for routes that deliver to handlers. It exports no traces, because the
 // OpenTelemetry variables in its environment are the application's.
-func RunHandlers(ctx context.Context, c *config.Config, logger *slog.Logger, h Handlers) error {
+func RunHandlers(ctx context.Context, c *config.Config, logger *slog.Logger, h Handlers) (err error) {
 	defer login.LogTo(logger)()
-	listener, err := listen(c, logger)
-	if err != nil {
-		return err
-	}
-	if listener != nil {
-		defer func() { _ = listener.Close() }() // the monitor may have closed it already
-	}
-	s := &shared{Options: Options{Logger: logger}, handlers: h, listener: listener, registry: processRegistry(), consumers: consumers.New(c.Routes)}
+	s := &shared{Options: Options{Logger: logger}, handlers: h, listener: h.Server.listener, registry: processRegistry(), consumers: consumers.New(c.Routes)}
 	defer s.consumers.Close()
+	h.Server.notReady(s.registry, "starting")
 	if h.Waiting != nil {
 		err = s.relayWhenAvailable(ctx, c)
 	} else {

@@ -3,8 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/postrider/postrider/config"
@@ -26,10 +24,6 @@ const (
 // relayWhenAvailable is relayDatabase, but retries until the database is reachable and migrated.
 // Meanwhile the log and /readyz give the reason.
 func (s *shared) relayWhenAvailable(ctx context.Context, c *config.Config) error {
-	s.front = &front{}
-	s.answerNotReady("starting")
-	defer serve(s.listener, s.front, s.Logger).close(ctx)
-
 	opened, open := false, s.handlers.Open
 	s.handlers.Open = func(db database.Database, store relay.Store) []outbox.Publisher {
 		opened = true
@@ -49,7 +43,7 @@ func (s *shared) relayWhenAvailable(ctx context.Context, c *config.Config) error
 		if failure, ok := errors.AsType[*advice.Failure](err); ok && failure.Next != "" {
 			attributes = append(attributes, "next", failure.Next)
 		}
-		s.answerNotReady("waiting for the database: " + config.Redact(reason))
+		s.handlers.Server.notReady(s.registry, "waiting for the database: "+config.Redact(reason))
 		if reason != logged || time.Since(loggedAt) >= repeatWaitingEvery {
 			logged, loggedAt = reason, time.Now()
 			s.Logger.Warn("waiting for the database; no handler runs until it is available", attributes...)
@@ -69,13 +63,3 @@ func WithAdvice(err error) string {
 	}
 	return text
 }
-
-func (s *shared) answerNotReady(reason string) {
-	ready := func() (reasons, notes []string) { return []string{reason}, nil }
-	s.front.mux.Store(healthAndMetrics(s.registry, ready, s.Logger))
-}
-
-// front lets an HTTP server start before the paths that it will serve exist.
-type front struct{ mux atomic.Pointer[http.ServeMux] }
-
-func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) { f.mux.Load().ServeHTTP(w, r) }

@@ -52,7 +52,6 @@ type shared struct {
 	guard     guard
 	traces    *traces
 	listener  net.Listener // nil: there is no HTTP
-	front     *front       // not nil: the listener is served already
 	registry  *prometheus.Registry
 	consumers *consumers.Set
 }
@@ -151,8 +150,8 @@ func (s *shared) relayDatabase(ctx context.Context, c *config.Config) error {
 			return unlessStopped(ctx, err)
 		}
 		defer stopDashboard()
-		if s.front != nil {
-			s.front.mux.Store(mux)
+		if server := s.handlers.Server; server != nil {
+			server.paths.Store(mux)
 		} else {
 			defer serve(s.listener, mux, logger).close(ctx)
 		}

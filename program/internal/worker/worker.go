@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"strings"
@@ -33,12 +34,15 @@ const (
 	abandonTimeout = 3 * time.Second
 )
 
+const saysBlocked = "the worker process is blocked or frozen, so no handler runs; look for a blocking call in its event loop"
+
 var errUnresponsive = errors.New("the worker process does not respond")
 
 // Process is what a worker uses of its process.
 type Process struct {
 	Stdin   io.Reader
 	Stdout  io.Writer
+	Stderr  io.Writer
 	Environ []string
 	// Configured is called once, with the validated configuration.
 	Configured func(*config.Config)
@@ -67,12 +71,14 @@ type worker struct {
 	start   start
 	config  *config.Config
 	log     *slog.Logger
+	stderr  io.Writer
+	server  *service.HandlerServer
 	ready   sync.Once
 	waiting sync.Once
 }
 
 func serve(p *parent, process Process) (err error) {
-	w := &worker{parent: p}
+	w := &worker{parent: p, stderr: process.Stderr}
 	select {
 	case w.start = <-p.started:
 	case <-p.alive.Done():
@@ -88,6 +94,10 @@ func serve(p *parent, process Process) (err error) {
 	w.start.Owner = cmp.Or(w.start.Owner, owner.New())
 	w.log = newLogger(p, w.config.Log.Level)
 	service.Warn(w.log, w.config.Warnings)
+	if w.server, err = service.StartHandlerServer(w.config, w.log); err != nil {
+		return err
+	}
+	defer w.server.Close()
 	for {
 		if err := w.supervise(w.startRelay()); !errors.Is(err, errUnresponsive) {
 			return err
@@ -116,7 +126,7 @@ func (w *worker) startRelay() running {
 	ctx, cancel := context.WithCancel(w.parent.stopping)
 	detached := make(chan struct{})
 	r := running{opened: make(chan opened, 1), ended: make(chan error, 1), stop: func() { close(detached); cancel() }}
-	handlers := service.Handlers{Owner: w.start.Owner}
+	handlers := service.Handlers{Owner: w.start.Owner, Server: w.server}
 	if grace := w.start.Drain.duration(); grace > 0 {
 		handlers.Drain = grace + min(grace, 5*time.Second) // relay.Config.Drain includes the time to save outcomes
 	}
@@ -179,9 +189,13 @@ func (w *worker) supervise(r running) error {
 		w.parent.send(output{Type: "ping"})
 	}
 	w.log.Warn("the worker process was blocked or frozen for longer than the lease, so it released its shards; avoid blocking calls or raise the lease", "route", w.routeNames(), "lease", w.config.Lease)
+	// The parent writes that line only when it runs again.
+	_, _ = fmt.Fprintf(w.stderr, "postrider: %s (%s)\n", saysBlocked, w.routeNames())
+	w.server.Fail(saysBlocked)
 	w.abandon(r)
 	r.stop()
-	<-r.ended // without leases it cannot save outcomes, but the inbox has them
+	<-r.ended                  // without leases it cannot save outcomes, but the inbox has them
+	w.server.Fail(saysBlocked) // a relay that was still starting may have set its paths
 	return errUnresponsive
 }
 

@@ -5,6 +5,8 @@ package workers
 import (
 	"encoding/base64"
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/servers/ports"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -159,11 +162,23 @@ func TestBlockedParentLosesItsShardsAndResumes(t *testing.T) {
 	slow(t)
 	d := postgres(t)
 	d.enqueue(order("a", "1"))
-	blocked := ready(t, d.url, object{"settings": object{"lease": "8s"}})
+	address := fmt.Sprint("127.0.0.1:", must(ports.Free(1))[0])
+	blocked := ready(t, d.url, object{"settings": object{"lease": "8s", "http": address}})
 	blocked.expect("deliver")
 	blocked.blocked.Store(true)
 	d.await(0, "SELECT count(*) FROM @cursor WHERE lease_until > now()")
 	other := ready(t, d.url, nil)
+	for _, path := range []string{"/healthz", "/readyz"} {
+		programs.Eventually(t, path+" names the cause", nil, func() error {
+			response, err := http.Get("http://" + address + path)
+			if err != nil {
+				return err
+			}
+			defer response.Body.Close()
+			body := string(must(io.ReadAll(response.Body)))
+			return programs.Unless(response.StatusCode == http.StatusServiceUnavailable && strings.Contains(body, "blocked or frozen"), "%s", body)
+		})
+	}
 	other.respond(other.expect("deliver"), "ok")
 	other.stop()
 
