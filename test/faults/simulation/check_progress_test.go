@@ -181,7 +181,39 @@ func (c *checker) excuses(route int, topic string) []span {
 			}
 		}
 	}
-	return append(all, longer...)
+	return slices.Concat(all, longer, c.lowered(route))
+}
+
+// lowered returns when a handler may have run with less concurrency: during and after the long calls of a
+// relay that has lost a lease under one.
+func (c *checker) lowered(route int) (all []span) {
+	if c.plan.Routes[route].Mode != handler {
+		return nil
+	}
+	lease := c.scale(relay.DefaultLease)
+	var long []*attempt
+	lapsed := map[*lifetime]time.Duration{}
+	for _, m := range c.past.messages {
+		for i, r := range c.plan.Routes {
+			for _, a := range m.on[i].attempts {
+				if r.Mode != handler || a.to-a.from < lease/3 {
+					continue
+				}
+				long = append(long, a)
+				first, known := lapsed[a.by]
+				afterFault := a.by.faultIn(span{a.from - lease, a.to})
+				if afterFault && (!known || a.from < first) {
+					lapsed[a.by] = a.from
+				}
+			}
+		}
+	}
+	for _, a := range long {
+		if first, known := lapsed[a.by]; known && a.from >= first {
+			all = append(all, span{a.from, min(a.to, forever-3*lease) + 3*lease})
+		}
+	}
+	return all
 }
 
 // longestGap returns the longest part of a span that no other covers.

@@ -130,12 +130,15 @@ var directedPlans = []directed{
 	{name: "poison-message", long: true, plan: plan{Routes: oneRoute(relay.Route{Retry: relay.RetryPolicy{MaxAttempts: 1}}, batches, receiver{Crash: 30}), Steps: []step{
 		{Do: load{Name: "m", Topics: onlyA, Count: 20, PerTransaction: 20, Keys: 5}},
 	}}},
-	{name: "poison-message-beside-long-handlers", long: true, plan: plan{
+	{name: "poison-message-beside-a-long-handler", long: true, plan: plan{
 		Routes: []route{
-			{Settings: relay.Route{Name: "long", Topics: onlyA}, Mode: handler, Receiver: receiver{Long: 50}},
+			{Settings: relay.Route{Name: "long", Topics: []string{"b"}}, Mode: handler, Receiver: receiver{Latency: 20 * time.Second}},
 			{Settings: relay.Route{Name: "poisoned", Topics: onlyA, Retry: relay.RetryPolicy{MaxAttempts: 1}}, Mode: handler, Receiver: receiver{Crash: 30}},
 		},
-		Steps: []step{{Do: load{Name: "m", Topics: onlyA, Count: 10, PerTransaction: 10, Keys: 5}}},
+		Steps: []step{
+			{Do: load{Name: "slow", Topics: []string{"b"}, Count: 1, Keys: 1}}, // only one, because a route's trials do not overlap
+			{Do: load{Name: "m", Topics: onlyA, Count: 10, PerTransaction: 10, Keys: 5}},
+		},
 	}},
 	{name: "lease-lapses-under-long-handlers", long: true, plan: plan{Routes: oneRoute(relay.Route{}, handler, receiver{Long: 60}), Steps: []step{
 		{Do: load{Name: "m", Topics: onlyA, Count: 30, PerTransaction: 30, Keys: 15}},

@@ -19,7 +19,7 @@ from ._message import continue_trace
 from ._options import Handler
 from ._outage import is_outage, is_pool_timeout
 from ._relay import Call, Relay, log
-from ._transactions import ask, ask_async, enter
+from ._transactions import ask, ask_async, ask_when_free, enter
 
 _MAX_RECONNECTS = 2
 _HOOK_FAILED = "worker %s: message %s is committed, but an on_commit function failed and will not be retried"
@@ -267,7 +267,7 @@ class Attempt:
         """End the seized session from another one. A server notices a closed socket only between statements."""
         if self.may_have_session():
             with self.logging_survivor():
-                ask(self.transaction, self.termination())
+                ask_when_free(self.transaction, self.termination)
 
     async def end_session_async(self) -> None:
         if self.may_have_session():

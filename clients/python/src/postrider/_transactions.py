@@ -1,11 +1,15 @@
 """Opens the `transaction` of a worker."""
 
+import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from typing import Any
 
 from ._drivers import driver_of, is_instance
 from ._sql import Statement
+
+_POOL_WAIT_SECONDS = 30  # as long as the pools of psycopg and SQLAlchemy wait by default
+_POOL_POLL_SECONDS = 0.1
 
 
 class _RollBack(Exception):
@@ -30,6 +34,19 @@ def ask(transaction: Callable[[], Any], statement: Statement) -> Any:
             answer = driver.run(statement)
             raise _RollBack
     return answer
+
+
+def ask_when_free(transaction: Callable[[], Any], statement: Callable[[], Statement]) -> Any:
+    """Like `ask`, but also wait for a pool of psycopg2, which raises at once when it is exhausted."""
+    deadline = time.monotonic() + _POOL_WAIT_SECONDS
+    while True:
+        try:
+            return ask(transaction, statement())
+        except Exception as error:
+            is_exhausted = is_instance(error, "psycopg2.pool", "PoolError") and "exhausted" in str(error)
+            if not is_exhausted or time.monotonic() > deadline:
+                raise
+        time.sleep(_POOL_POLL_SECONDS)
 
 
 async def ask_async(transaction: Callable[[], Any], statement: Statement) -> Any:
