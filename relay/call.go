@@ -85,7 +85,7 @@ func (r *route) takeCall(now time.Time) *call {
 
 // newCall begins a call with messages that were taken out of an outlet.
 func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
-	c := &call{batch: b, outlet: o, began: now, credit: r.rateCredit.take(len(b.items), now)}
+	c := &call{batch: b, outlet: o, began: now, credit: r.rateCredit.Take(len(b.items), now)}
 	r.calls += r.weight(len(o.to.calls))
 	r.publishing += len(b.items)
 	if b.probe != nil {
@@ -93,7 +93,7 @@ func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
 	} else if r.limiter != nil {
 		r.awaitsRate = true
 	}
-	c.round = o.to.pace.began(now)
+	c.round = o.to.pace.Began(now)
 	o.w.callBegan(c)
 	o.to.callBegan(c, now)
 	return c
@@ -117,7 +117,7 @@ func (r *route) waitToStart(c *call) bool {
 		return false
 	}
 	if slices.ContainsFunc(c.items, func(it *item) bool { return w.expired(it, now) }) {
-		r.rateCredit.add(len(c.items), now)
+		r.rateCredit.Add(len(c.items), now)
 		return false
 	}
 	if w.stamp(c); c.probe == nil {
@@ -208,7 +208,7 @@ func (r *route) maxCalls() int {
 func (r *route) freeCalls() int { return r.maxCalls() - r.calls }
 
 // freeMessages returns how many more messages may be in running calls.
-func (r *route) freeMessages() int { return r.budget.maxMessages - r.publishing }
+func (r *route) freeMessages() int { return r.budget.MaxMessages() - r.publishing }
 
 // mayProbe reports whether another probe may begin. Probes leave most calls for destinations
 // that work.

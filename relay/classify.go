@@ -45,7 +45,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			w.shut(fmt.Errorf("publish: %w", err))
 			continue
 		}
-		r.errors.add(d.name, err, now)
+		r.errors.Add(d.name, err, now)
 		switch outbox.ClassOf(err) {
 		case outbox.ClassPermanent:
 			d.health.Answered()
@@ -84,7 +84,7 @@ func (d *destination) passed(c *call, it *item, now time.Time) {
 	d.r.rejected = 0
 	d.health.Passed(s, c.number, now)
 	if s.WasUnprepared() && !d.isAway() {
-		d.r.errors.end(d.name) // its alarm is over
+		d.r.errors.End(d.name) // its alarm is over
 	}
 }
 
@@ -126,7 +126,7 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 		keys[key], seen[f.Cause] = key != "", true
 		f.Doubted, f.Denied = it.doubted, contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
 		if f.Denied {
-			d.r.errors.noteDenied(d.name, err, now)
+			d.r.errors.NoteDenied(d.name, err, now)
 		}
 		r := d.rule(w, it, f, sent)
 		if r.Down {

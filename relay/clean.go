@@ -8,6 +8,7 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/pacing"
 )
 
 // Keep is a value for the fields of Retention and for Route.InboxRetention. It means: for
@@ -118,7 +119,7 @@ func (j *janitor) run(ctx context.Context) {
 	failures := 0
 	for backoff.Pause(ctx, backoff.Jittered(every)) {
 		for more := true; more; {
-			if j.relay.backoff.away() { // the calls for leases find out whether the store is back
+			if j.relay.backoff.Away() { // the calls for leases find out whether the store is back
 				break
 			}
 			begun := time.Now()
@@ -126,7 +127,7 @@ func (j *janitor) run(ctx context.Context) {
 			j.note(ctx, cleaned, err)
 			if err != nil {
 				failures++
-				backoff.Pause(ctx, pauseAfter(failures))
+				backoff.Pause(ctx, pacing.StorePause(failures))
 				break
 			}
 			failures = 0

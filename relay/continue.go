@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
 // Continuer is an optional interface of a Store. With it a new route can continue at the
@@ -61,11 +62,11 @@ func (r *route) begin(ctx context.Context) {
 }
 
 func (r *route) takeOver(ctx context.Context, store Continuer) {
-	said, here := "", routeShard{r.Name, -1}
-	defer r.relay.failing.goesOn(here)
+	said, here := "", trouble.Route(r.Name)
+	defer r.relay.failing.GoesOn(here)
 	for ctx.Err() == nil {
 		var moved bool
-		err := r.relay.backoff.do(ctx, func() (err error) {
+		err := r.relay.backoff.Do(ctx, func() (err error) {
 			ctx, cancel := context.WithTimeout(ctx, continueTimeout)
 			defer cancel()
 			moved, err = store.Continue(ctx, r.Name, r.Continue)
@@ -82,11 +83,11 @@ func (r *route) takeOver(ctx context.Context, store Continuer) {
 		}
 		if !errors.Is(err, ErrHeld) {
 			if ctx.Err() == nil {
-				r.relay.failing.stops(here, "route cannot continue from another route's position", err)
+				r.relay.failing.Stops(here, "route cannot continue from another route's position", err)
 			}
-			continue // storeBackoff makes the next try wait
+			continue // the backoff makes the next try wait
 		}
-		r.relay.failing.goesOn(here)
+		r.relay.failing.GoesOn(here)
 		if text := describe(err); text != said {
 			said = text
 			r.log.Warn("route waits to continue from another route's position", "continue", r.Continue, "error", text,
@@ -103,7 +104,7 @@ func (r *route) warnOfRepeats(ctx context.Context, store Continuer) {
 		return
 	}
 	var before []Predecessor
-	err := r.relay.backoff.do(ctx, func() (err error) {
+	err := r.relay.backoff.Do(ctx, func() (err error) {
 		ctx, cancel := context.WithTimeout(ctx, acquireTimeout)
 		defer cancel()
 		before, err = store.Before(ctx, r.Name, r.Topics)
@@ -111,8 +112,8 @@ func (r *route) warnOfRepeats(ctx context.Context, store Continuer) {
 	})
 	if err != nil {
 		if ctx.Err() == nil {
-			r.relay.failing.stops(routeShard{r.Name, -1}, "cannot check whether another route has already sent this route's messages", err)
-			r.relay.failing.goesOn(routeShard{r.Name, -1}) // the route begins in spite of the error
+			r.relay.failing.Stops(trouble.Route(r.Name), "cannot check whether another route has already sent this route's messages", err)
+			r.relay.failing.GoesOn(trouble.Route(r.Name)) // the route begins in spite of the error
 		}
 		return
 	}

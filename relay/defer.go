@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
@@ -69,7 +70,7 @@ func (w *worker) deferBehind(it *item) bool {
 	}
 	it = it.detach()
 	w.pinned[it.delivery.Seq] = it
-	w.pinnedSlots += w.r.budget.slots(it.size)
+	w.pinnedSlots += w.r.budget.Slots(it.size)
 	l.Parking = l.Parking || w.pinnedSlots > w.r.page/4
 	return true
 }
@@ -80,16 +81,16 @@ func (it *item) ref() schedule.Ref {
 
 // unload frees the memory of a deferred message. releaseUnloaded frees its room.
 func (w *worker) unload(it *item) {
-	w.unreleased.messages++
-	w.unreleased.bytes += it.size
+	w.unreleased.Messages++
+	w.unreleased.Bytes += it.size
 	it.ended()
 }
 
 func (w *worker) releaseUnloaded() {
-	if free := w.unreleased; free.messages > 0 {
-		w.unreleased = room{}
+	if free := w.unreleased; free.Messages > 0 {
+		w.unreleased = budget.Room{}
 		w.r.review(time.Now()) // a reader must not take the room that reloads need
-		w.inFlight.remove(free.messages, free.bytes)
-		w.r.budget.release(free.messages, free.bytes)
+		w.inFlight.remove(free.Messages, free.Bytes)
+		w.r.budget.Release(free.Messages, free.Bytes)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/relay/internal/health"
+	"github.com/postrider/postrider/relay/internal/pacing"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
@@ -32,7 +33,7 @@ type destination struct {
 	calls []*call   // the running Publish calls
 	used  time.Time // when it last got a message
 
-	pace   pace
+	pace   pacing.Pace
 	wakeAt time.Time // when the timer for the pace fires
 
 	batch       int // maximum messages per call; 0: the usual number
@@ -67,7 +68,7 @@ func (r *route) sweep() {
 			if d.inFlight() || d.stuck() && !alsoAway {
 				continue
 			}
-			r.errors.end(d.name)
+			r.errors.End(d.name)
 			delete(r.stuck, d)
 			delete(r.destinations, d.name)
 			d.forgotten()
@@ -219,12 +220,12 @@ func (d *destination) logger() *slog.Logger {
 // the first call of a destination always gets something.
 func (d *destination) batchLimit() (most int, bytes int64) {
 	r := d.r
-	most, bytes = largestBatch, r.budget.maxBytes
+	most, bytes = largestBatch, r.budget.MaxBytes()
 	if r.rules.each {
 		return 1, bytes
 	}
 	if r.limiter != nil {
-		most = min(most, r.limiter.burst())
+		most = min(most, r.limiter.Burst())
 	}
 	free := max(min(r.Concurrency-len(d.calls), r.freeCalls()), 1)
 	ready := d.ready()

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
 // mostListed is the maximum number of destinations in RouteStats.
@@ -41,19 +43,19 @@ func (r *route) destinationStats(out *RouteStats) {
 		}
 	}
 	// Messages that cannot be prepared raise an alarm although their destination works.
-	out.Alarm = slices.ContainsFunc(r.errors.list(time.Now()), func(row errorRow) bool { return row.alarm })
+	out.Alarm = slices.ContainsFunc(r.errors.List(time.Now()), func(row trouble.Series) bool { return row.Alarm })
 	deferred := r.deferredByDestination()
 	for _, d := range r.destinations {
 		if !d.isAway() && (d.name == "" || !d.stuck() && deferred[d.name] == 0) {
 			continue
 		}
 		s := DestinationStats{Name: describeName(d.name), Parked: d.parked() + deferred[d.name]}
-		if row := r.errors.row(d.name); !row.away.IsZero() {
-			s.Since, s.Alarm, s.Error = row.away, row.alarm, describe(row.err)
+		if row := r.errors.Of(d.name); row.Away() {
+			s.Since, s.Alarm, s.Error = row.AwaySince, row.Alarm, describe(row.Err)
 			out.DestinationsAway++
 			out.BreakerOpen = true
-			if out.BreakerSince.IsZero() || row.away.Before(out.BreakerSince) {
-				out.BreakerSince = row.away
+			if out.BreakerSince.IsZero() || row.AwaySince.Before(out.BreakerSince) {
+				out.BreakerSince = row.AwaySince
 			}
 		}
 		out.Destinations = append(out.Destinations, s)

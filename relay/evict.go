@@ -28,7 +28,7 @@ const (
 // sharedRoom returns the slots that slow keys divide among themselves. Slow flows get as many. With the
 // tolerance of exceeds, both take three eighths of the room. Readers reserve up to half, and leave an eighth
 // for reloads.
-func (r *route) sharedRoom() int { return max(r.budget.maxMessages/8, 1) }
+func (r *route) sharedRoom() int { return max(r.budget.MaxMessages()/8, 1) }
 
 // quota returns the slots of each key or flow that has evicted messages on a shard.
 func (r *route) quota() int {
@@ -43,7 +43,7 @@ func (r *route) quota() int {
 func (r *route) slotsOf(limit int, heads ...*item) (n int) {
 	for _, it := range heads {
 		for ; it != nil; it = it.turn.next {
-			if n += r.budget.slots(it.size); n >= limit {
+			if n += r.budget.Slots(it.size); n >= limit {
 				return n
 			}
 		}
@@ -64,7 +64,7 @@ func (r *route) evict(now time.Time) {
 	}
 	patience := minSlowAfter
 	if r.TenantHeader == "" {
-		patience = max(patience, slowAfter/DefaultInFlightMessages*time.Duration(min(r.budget.maxMessages, DefaultInFlightMessages)))
+		patience = max(patience, slowAfter/DefaultInFlightMessages*time.Duration(min(r.budget.MaxMessages(), DefaultInFlightMessages)))
 	}
 	slow, before := now.Add(-patience), r.evictable
 	r.parkUnavailable(now)
@@ -107,7 +107,7 @@ func (r *route) evictKeys(slow time.Time) {
 				continue
 			}
 			o, slots := w.outletFor(&head.delivery.Message), r.slotsOf(math.MaxInt, head)
-			d, room := o.to, r.budget.maxMessages
+			d, room := o.to, r.budget.MaxMessages()
 			if d.name == "" && d.isAway() && !d.health.InDoubt() {
 				continue
 			}
@@ -131,7 +131,7 @@ func (o *outlet) evictFollowers(head *item, share int) {
 	w, r := o.w, o.w.r
 	kept, last, slots := max(o.to.runningWith(head), head.lineLength()-r.evictable), head, 0
 	for n := 1; last.turn.next != nil; n++ {
-		if slots += r.budget.slots(last.size); n >= kept && slots >= share {
+		if slots += r.budget.Slots(last.size); n >= kept && slots >= share {
 			break
 		}
 		last = last.turn.next

@@ -3,6 +3,8 @@ package relay
 import (
 	"math"
 	"time"
+
+	"github.com/postrider/postrider/relay/internal/budget"
 )
 
 // Evicted messages cost memory and writes, too. At their limit the route stops reading, and reports that.
@@ -52,16 +54,16 @@ func (r *route) review(now time.Time) {
 	for _, w := range r.workers {
 		deferred, entries, fragments = deferred+w.deferred.Len(), entries+w.deferred.Entries(), max(fragments, w.fragments)
 	}
-	limit, maxEntries := r.limits.ParkedPending, max(deferredPerSlot*min(r.budget.maxMessages, math.MaxInt32/deferredPerSlot), r.limits.ParkedPending)
+	limit, maxEntries := r.limits.ParkedPending, max(deferredPerSlot*min(r.budget.MaxMessages(), math.MaxInt32/deferredPerSlot), r.limits.ParkedPending)
 	r.parkable, r.evictable = limit-parked, maxEntries-entries
 	load := max(float64(binding)/float64(limit), float64(entries)/float64(maxEntries))
 	if r.relay.explicit.parkedPending {
 		r.evictable, load = limit-parked-deferred, float64(binding+deferred)/float64(limit)
 	}
 	load = max(load, float64(fragments)/maxFragments)
-	if gate := (readGate{shut: load >= 1, spare: deferred > 0}); gate != r.gate {
+	if gate := (budget.Gate{Shut: load >= 1, Spare: deferred > 0}); gate != r.gate {
 		r.gate = gate
-		r.budget.setGate(gate)
+		r.budget.SetGate(gate)
 	}
 	switch stopped := !r.stopped.IsZero(); {
 	case load >= 1 && !stopped:

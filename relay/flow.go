@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
@@ -27,10 +28,9 @@ import (
 // The route's mutex guards what messages wait for: their keys, outlets and destinations, and
 // the running calls. Nobody waits for a store, a broker or a channel while holding it.
 //
-// budget, ledger, failedLog, shardFailures, outageLog, destinationErrors, share, rateLimit, and the types of
-// packages yield and admission have a mutex of their own. It may be taken while holding the route's, never the other way
-// round. outageLog takes those of destinationErrors and share while it holds its own, and
-// shardFailures takes that of stallLog.
+// ledger, failedLog, shardFailures, share, pacing.RateLimit, and the types of packages budget, trouble, yield and
+// admission have a mutex of their own. It may be taken while holding the route's, never the other way round.
+// trouble.OutageLog takes that of share while it holds its own, and shardFailures takes that of trouble.StallLog.
 
 const (
 	// firstPage is how many messages a new lease receives at once. The number grows by the
@@ -61,14 +61,14 @@ func (w *worker) receiveLoop() error {
 		if w.cautious() {
 			want = min(want, cautiousPage)
 		}
-		room := b.reserve(w.ctx, want, size)
-		if room.messages == 0 {
+		room := b.Reserve(w.ctx, want, size)
+		if room.Messages == 0 {
 			return nil
 		}
 		idle := w.idle()
-		deliveries, err := w.lease.Receive(ctx, room.messages)
+		deliveries, err := w.lease.Receive(ctx, room.Messages)
 		if err != nil || len(deliveries) == 0 {
-			b.received(room, 0, 0)
+			b.Received(room, 0, 0)
 			if w.ctx.Err() != nil || errors.Is(err, coverage.ErrOutdated) {
 				return nil
 			}
@@ -87,11 +87,11 @@ func (w *worker) receiveLoop() error {
 			continue
 		}
 		if !w.consultInbox(deliveries) {
-			b.received(room, 0, 0)
+			b.Received(room, 0, 0)
 			return nil
 		}
 		if w.cautious() && !w.recordRead() {
-			b.received(room, 0, 0)
+			b.Received(room, 0, 0)
 			return nil
 		}
 		w.r.mu.Lock()
@@ -107,10 +107,10 @@ func (w *worker) receiveLoop() error {
 }
 
 // admit takes in what one Receive returned, and returns its size in bytes.
-func (w *worker) admit(deliveries []Delivery, reserved room, now time.Time) (bytes int64) {
+func (w *worker) admit(deliveries []Delivery, reserved budget.Room, now time.Time) (bytes int64) {
 	w.r.checkTenantHeader(deliveries)
 	items, bytes := w.newItems(deliveries, now)
-	w.r.budget.received(reserved, len(items), bytes)
+	w.r.budget.Received(reserved, len(items), bytes)
 	w.r.figures.received.Add(uint64(len(items)))
 	for i := range items {
 		if !w.deferBehind(&items[i]) {

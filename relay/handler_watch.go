@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/relay/internal/admission"
+	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
 const (
@@ -23,12 +24,12 @@ func (r *route) watchHandler(ctx context.Context) {
 	var last admission.Report
 	for backoff.Pause(ctx, min(lease, longPoolWait)/reviewsPerLease) {
 		report := r.pool.admission.Review()
-		if report.LongestWait >= min(lease, longPoolWait) && time.Since(warnedOfWait) >= remindEvery {
+		if report.LongestWait >= min(lease, longPoolWait) && time.Since(warnedOfWait) >= trouble.RemindEvery {
 			warnedOfWait = time.Now()
 			r.warnOfWait(report)
 		}
 		isStalled := report.Stall != admission.NotStalled
-		if isStalled && time.Since(warnedOfStall) >= remindEvery {
+		if isStalled && time.Since(warnedOfStall) >= trouble.RemindEvery {
 			warnedOfStall = time.Now()
 			r.log.Error("the handler makes no progress", "reason", describeStall(report))
 		}

@@ -207,7 +207,7 @@ func (r *route) outage() error {
 	for _, name := range slices.Sorted(maps.Keys(r.destinations)) {
 		// A short run can end before the first attempt to connect has timed out.
 		if d := r.destinations[name]; d.isAway() || d.health.NeverReached() {
-			err := cmp.Or(r.errors.row(name).err, errors.New("no answer"))
+			err := cmp.Or(r.errors.Of(name).Err, errors.New("no answer"))
 			return fmt.Errorf("route %q: the destination is unavailable: %s", r.Name, describe(err))
 		}
 	}

@@ -43,14 +43,14 @@ func (r *route) crowdedByOutages(w *worker) bool {
 			}
 		}
 	}
-	return waiting > r.budget.maxMessages/4 || bytes > r.budget.maxBytes/4 || excess && len(w.back) > r.page/8
+	return waiting > r.budget.MaxMessages()/4 || bytes > r.budget.MaxBytes()/4 || excess && len(w.back) > r.page/8
 }
 
 // parkUnavailable parks the waiting messages of destinations that are away, except a few for probes.
 func (r *route) parkUnavailable(now time.Time) {
 	for d := range r.stuck {
-		if d.name != "" && d.isAway() && !r.gate.shut {
-			d.parkWaiting(min(r.budget.maxMessages/4/len(r.stuck), keptInHand), now)
+		if d.name != "" && d.isAway() && !r.gate.Shut {
+			d.parkWaiting(min(r.budget.MaxMessages()/4/len(r.stuck), keptInHand), now)
 		}
 	}
 }
@@ -61,7 +61,7 @@ func (d *destination) parkWaiting(keep int, now time.Time) {
 	if d.health.WantsProbe(now) {
 		keep = max(keep, 1)
 	}
-	why := fmt.Sprintf("waits for destination %s: %s", describeName(d.name), describe(d.r.errors.row(d.name).err))
+	why := fmt.Sprintf("waits for destination %s: %s", describeName(d.name), describe(d.r.errors.Of(d.name).Err))
 	for _, o := range d.outlets {
 		for _, it := range o.remove(func(it *item) bool {
 			if keep <= 0 || it.key != "" && !it.delivery.Parked {
@@ -93,7 +93,7 @@ func (o *outlet) parksOnArrival(it *item, f schedule.Flow) bool {
 
 func (o *outlet) parkOverShare(it *item, f schedule.Flow, now time.Time) {
 	why := "waits for its turn in a large backlog"
-	if err := o.w.r.errors.row(o.to.name).err; f == suspects && err != nil {
+	if err := o.w.r.errors.Of(o.to.name).Err; f == suspects && err != nil {
 		why = "waits for its turn among refused messages; the destination's last error: " + describe(err)
 	} else if o.to.name != "" {
 		why = fmt.Sprintf("waits for destination %s, which is slow", describeName(o.to.name))

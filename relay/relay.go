@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -12,14 +11,19 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/topics"
+	"github.com/postrider/postrider/relay/internal/pacing"
+	"github.com/postrider/postrider/relay/internal/trouble"
 )
+
+// acquireTimeout limits a request that prepares or takes a lease.
+const acquireTimeout = 30 * time.Second
 
 // Relay publishes committed messages. For each shard of each route it receives messages
 // from the store, publishes them, and settles them. Several relays may use the same store.
 // Only one relay at a time works on a shard of a route.
 type Relay struct {
 	config  Config
-	backoff storeBackoff
+	backoff *pacing.StoreBackoff
 
 	explicit      explicitSettings
 	subscriptions *subscriptionWatch // set when the routes begin
@@ -36,8 +40,8 @@ type Relay struct {
 	janitor    *janitor          // nil: there are no old messages to delete
 	sources    sourceWatch       // which adopted tables make no messages
 	overdue    chan struct{}     // closed when a stop no longer waits for publishers
-	failing    stallLog          // logs shards that the store gives no lease on, or whose lease was lost
-	held       stallLog          // logs shards of this relay's share that another relay still holds
+	failing    *trouble.StallLog // logs shards that the store gives no lease on, or whose lease was lost
+	held       *trouble.StallLog // logs shards of this relay's share that another relay still holds
 
 	mu      sync.Mutex
 	routes  []*route // set by Run
@@ -66,9 +70,9 @@ func New(config Config) (*Relay, error) {
 		return nil, err
 	}
 	r := &Relay{config: config, explicit: explicit, overdue: make(chan struct{}), trialTurn: newTrialTurn()}
-	r.backoff.open()
-	r.failing = stallLog{log: config.Logger, level: slog.LevelWarn, over: "all shards work again", gather: gatherFor}
-	r.held = stallLog{log: config.Logger, level: slog.LevelInfo, over: "another relay's leases are free", gather: 2 * gatherFor, brief: true}
+	r.backoff = pacing.NewStoreBackoff(ErrHeld)
+	r.failing = newFailingLog(config.Logger)
+	r.held = newHeldLog(config.Logger)
 	r.janitor = newJanitor(r, store.cleaner)
 	return r, nil
 }
@@ -121,8 +125,8 @@ func (r *Relay) relayUntil(ctx context.Context) error {
 		r.watchStop(ctx, finished, cutPublishing, cutRecording)
 	}()
 	unsettled := r.work(ctx)
-	r.failing.close()
-	r.held.close()
+	r.failing.Close()
+	r.held.Close()
 	close(finished)
 	<-watched
 	if unsettled > 0 {
@@ -254,12 +258,12 @@ func (r *Relay) maintain(ctx context.Context, others *sync.WaitGroup) {
 // ends first.
 func (r *Relay) shards(ctx context.Context) (n int, ok bool) {
 	for ctx.Err() == nil {
-		err := r.backoff.do(ctx, func() (err error) {
+		err := r.backoff.Do(ctx, func() (err error) {
 			n, err = r.config.Store.Shards(ctx)
 			return err
 		})
 		if err == nil && n > 0 {
-			r.failing.goesOn(routeShard{})
+			r.failing.GoesOn(trouble.Place{})
 			return n, true
 		}
 		none := err == nil
@@ -267,10 +271,10 @@ func (r *Relay) shards(ctx context.Context) (n int, ok bool) {
 			err = fmt.Errorf("it has %d", n)
 		}
 		if ctx.Err() == nil {
-			r.failing.stops(routeShard{}, "cannot read the number of shards", err)
+			r.failing.Stops(trouble.Place{}, "cannot read the number of shards", err)
 			r.once.cannotBegin(err)
 		}
-		if none && !backoff.Pause(ctx, retryMax) {
+		if none && !backoff.Pause(ctx, pacing.MaxStorePause) {
 			break
 		}
 	}
@@ -323,15 +327,15 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			continue
 		case err != nil:
 			if ctx.Err() == nil {
-				r.failing.add(shard, saysNoLease, err)
+				r.failing.add(shard, trouble.NoLease, err)
 			}
 			r.share.failed(shard)
 			claim.Alive = true // the store may have granted the lease although its answer was lost
-			continue           // storeBackoff makes the next try wait
+			continue           // the backoff makes the next try wait
 		}
 		r.log.Debug("lease taken", "shard", shard)
 		r.ended(shard, endOpen)
-		r.relay.held.goesOn(routeShard{r.Name, shard})
+		r.relay.held.GoesOn(trouble.Shard(r.Name, shard))
 		r.warnOfPassed(ctx, shard, can.passed, request.Reads)
 		held, done := r.share.hold(ctx, shard)
 		claim.Alive = true
@@ -375,7 +379,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			failures = 0
 		}
 		failures++
-		backoff.Pause(ctx, pauseAfter(failures))
+		backoff.Pause(ctx, pacing.StorePause(failures))
 	}
 	r.figures.duplicatesPossible.Add(uint64(len(acknowledged)))
 	revoked.endWithoutSuccessor(publishing)
@@ -407,7 +411,7 @@ func (r *Relay) acquire(ctx context.Context, claim Claim, request *coverage.Requ
 	if r.tables != nil {
 		ctx = contract.WithSubscription(ctx, request)
 	}
-	err = r.backoff.do(ctx, func() error {
+	err = r.backoff.Do(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, max(r.config.Lease, acquireTimeout))
 		defer cancel()
 		lease, err = r.config.Store.Acquire(ctx, claim)

@@ -9,6 +9,7 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
@@ -16,7 +17,7 @@ import (
 type reload struct {
 	lists  map[*schedule.List]int // how many of each
 	seqs   []int64                // without the pinned messages
-	room   room                   // reserved for seqs
+	room   budget.Room            // reserved for seqs
 	denied bool                   // there was no room for some
 }
 
@@ -33,14 +34,14 @@ func (w *worker) reloadLoop() error {
 		w.r.mu.Unlock()
 		if len(plan.lists) == 0 {
 			if backoff.Pause(w.ctx, settleSoon); plan.denied {
-				w.r.budget.awaitRelease(w.ctx)
+				w.r.budget.AwaitRelease(w.ctx)
 				signal(w.mayReload)
 			}
 			continue
 		}
 		deliveries, err := w.load(plan.seqs)
 		if err != nil {
-			w.r.budget.received(plan.room, 0, 0)
+			w.r.budget.Received(plan.room, 0, 0)
 			if w.ctx.Err() != nil || errors.Is(err, coverage.ErrOutdated) {
 				return nil
 			}
@@ -85,24 +86,24 @@ func (w *worker) planReload(now time.Time) reload {
 			plan.denied = plan.denied || slots <= 0
 		}
 		if l.Owner.Class == schedule.Doubted && w.wantsNewest {
-			w.deferred.PromoteNewest(l, 4*r.budget.maxMessages) // the latest evictions are at the front
+			w.deferred.PromoteNewest(l, 4*r.budget.MaxMessages()) // the latest evictions are at the front
 			slots = max(slots, 1)
 		}
 		for seq, size := range l.All() {
-			if slots <= 0 || len(plan.seqs) >= r.page || plan.room.bytes >= PageBytes {
+			if slots <= 0 || len(plan.seqs) >= r.page || plan.room.Bytes >= PageBytes {
 				break
 			}
 			if w.pinned[seq] == nil {
 				// Pinned messages could otherwise keep the room from the ones that they wait for.
 				force := len(plan.seqs) == 0 && w.inFlight.messages == len(w.pinned)
-				if !r.budget.tryReserve(&plan.room, size, force) {
+				if !r.budget.TryReserve(&plan.room, size, force) {
 					plan.denied = true
 					break
 				}
 				plan.seqs = append(plan.seqs, seq)
 			}
 			plan.lists[l]++
-			slots, spare = slots-r.budget.slots(size), spare-r.budget.slots(size)
+			slots, spare = slots-r.budget.Slots(size), spare-r.budget.Slots(size)
 		}
 	}
 	if len(plan.lists) > 0 {
@@ -119,7 +120,7 @@ func (r *route) spareSlots() int {
 	for _, w := range r.workers {
 		messages, bytes = messages+w.inFlight.messages, bytes+w.inFlight.bytes
 	}
-	return 3*r.sharedRoom() - max(messages, r.budget.slots(bytes))
+	return 3*r.sharedRoom() - max(messages, r.budget.Slots(bytes))
 }
 
 func (w *worker) oldestList() (oldest *schedule.List) {
@@ -175,14 +176,14 @@ func (o *outlet) followerSlots(f schedule.Flow, limit int) (n int) {
 // stay deferred.
 func (w *worker) readmit(plan reload, deliveries []Delivery, now time.Time) {
 	items, bytes := w.newItems(deliveries, now)
-	w.r.budget.received(plan.room, len(items), bytes)
+	w.r.budget.Received(plan.room, len(items), bytes)
 	admitted := make([]bool, len(items))
 	for l, n := range plan.lists {
 		for ; n > 0 && l.Len() > 0; n-- {
 			it := w.pinned[l.First()]
 			if it != nil {
 				delete(w.pinned, l.First())
-				w.pinnedSlots -= w.r.budget.slots(it.size)
+				w.pinnedSlots -= w.r.budget.Slots(it.size)
 			} else if i, found := slices.BinarySearch(plan.seqs, l.First()); found {
 				it, admitted[i] = &items[i], true
 			} else {

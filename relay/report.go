@@ -87,12 +87,12 @@ func (r *route) troubles(now time.Time) (all []Trouble) {
 		}
 		return all
 	}
-	for _, row := range r.errors.list(now) {
-		t := Trouble{Route: r.Name, Destination: row.label, Class: outbox.ClassOf(row.err).String(), Alarm: row.alarm, Error: describe(row.err), Since: row.since, Last: row.last, Count: row.count}
-		if !row.away.IsZero() {
-			t.Since = row.away
-		} else if !row.alarm && now.Sub(row.deniedAt) <= rowEnds {
-			t.Alarm, t.Error = true, describe(row.denied)
+	for _, row := range r.errors.List(now) {
+		t := Trouble{Route: r.Name, Destination: row.Label, Class: outbox.ClassOf(row.Err).String(), Alarm: row.Alarm, Error: describe(row.Err), Since: row.Since, Last: row.Last, Count: row.Count}
+		if row.Away() {
+			t.Since = row.AwaySince
+		} else if denied := row.Denied(now); denied != nil && !row.Alarm {
+			t.Alarm, t.Error = true, describe(denied)
 		}
 		all = append(all, t)
 	}
@@ -140,7 +140,7 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	switch age := now.Sub(p.said.At); {
 	case !slices.EqualFunc(troubles, p.said.Troubles, sameTrouble), !maps.Equal(sending, p.said.Sending):
 		p.next = now.Add(reportEvery)
-	case len(troubles) == 0 && p.relay.backoff.away(): // traffic is not worth another connect
+	case len(troubles) == 0 && p.relay.backoff.Away(): // traffic is not worth another connect
 		return
 	case !reflect.DeepEqual(report.Backlogs, p.said.Backlogs):
 	case slices.Equal(report.Traffic, p.said.Traffic) && (age < repeatEvery || len(troubles)+len(sending) == 0 && age < repeatQuiet):
@@ -151,7 +151,7 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	err := p.store.Report(ctx, p.relay.config.Owner, report)
 	if err != nil {
 		// After one failure the whole store may be away, and the log shows that anyway.
-		if p.fails++; p.fails > 1 && !p.noted && ctx.Err() == nil && !p.relay.backoff.away() {
+		if p.fails++; p.fails > 1 && !p.noted && ctx.Err() == nil && !p.relay.backoff.Away() {
 			p.relay.config.Logger.Warn("cannot save this relay's problems in the store, so status does not show them", "error", describe(err))
 			p.noted = true
 		}

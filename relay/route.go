@@ -8,8 +8,11 @@ import (
 
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/yield"
+	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/health"
+	"github.com/postrider/postrider/relay/internal/pacing"
 	"github.com/postrider/postrider/relay/internal/schedule"
+	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
 const (
@@ -18,6 +21,12 @@ const (
 	smallestBatch = 10
 	largestBatch  = 500
 )
+
+// routeShard is one shard of one route.
+type routeShard struct {
+	route string
+	shard int
+}
 
 // route is a Route that is running. It has a worker for each shard that this relay holds,
 // and goroutines that publish for all workers.
@@ -30,8 +39,8 @@ type route struct {
 	page     int  // maximum number of messages per Receive
 	settleAt int  // at this number, outcomes are committed without waiting for more
 	rules    callRules
-	budget   *budget
-	limiter  *rateLimit // nil: there is no limit
+	budget   *budget.Budget
+	limiter  *pacing.RateLimit // nil: there is no limit
 	pool     handlerPool
 	share    *share
 	health   *yield.Health
@@ -41,8 +50,8 @@ type route struct {
 	failing  shardFailures
 	failed   failedLog
 	passed   passedLog
-	errors   destinationErrors
-	outages  outageLog
+	errors   *trouble.DestinationErrors
+	outages  *trouble.OutageLog
 
 	trialTurn *trialTurn // among the shards
 
@@ -70,14 +79,14 @@ type route struct {
 	stuck        map[*destination]struct{}   // destinations that are away or slow
 	recallable   map[*outlet]struct{}        // outlets with parked messages that can be recalled
 	stopped      time.Time                   // when the route stopped reading, because too much is evicted; zero: it reads
-	gate         readGate                    // as the budget has it
+	gate         budget.Gate                 // as the budget has it
 	evictable    int                         // how many more messages may be deferred or parked
 	parkable     int                         // how many more may be parked
 	nextEviction time.Time
 	tenantChecks int  // see checkTenantHeader
 	awaitsRate   bool // a call waits for the rate limit
 	clock        storeClock
-	rateCredit   rateCredit
+	rateCredit   pacing.Credit
 	overruns     map[overrun]bool
 	sentSeen     uint64 // figures.sent at the last call of facts
 	rejected     health.Rejections
@@ -93,7 +102,6 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 		Route: config, can: resolvePublisher(config.Publisher), relay: relay, log: relay.config.Logger.With("route", config.Name),
 		keyed: config.Order == OrderKey,
 		page:  min(messages/(2*shards), largestPage), settleAt: max(min(messages/(2*shards), 2000), 1),
-		budget: newBudget(messages, limits.InFlightBytes/int64(routes), shards),
 		limits: Limits{
 			InFlightMessages: messages, InFlightBytes: limits.InFlightBytes / int64(routes), ParkedPending: max(limits.ParkedPending/routes, 1),
 		},
@@ -104,16 +112,17 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	r.settleWithin = r.collectTime(relay.config.Lease)
 	r.rules = callRulesOf(&config, r.can.limiter, relay.config.Lease)
 	r.Concurrency = r.rules.places
-	r.errors = destinationErrors{to: r.To, byName: make(map[string]errorRow)}
-	r.outages = outageLog{log: r.log, errors: &r.errors, share: r.share, subject: "broker"}
+	subject := "broker"
 	if r.can.handler != nil {
-		r.outages.subject = "handler"
+		subject = "handler"
 	}
+	r.errors = trouble.NewDestinationErrors(r.To)
+	r.outages = trouble.NewOutageLog(r.log, subject, r.errors, r.share.works)
 	r.destinations, r.sweepAt, r.stuck = make(map[string]*destination), mostKnown, make(map[*destination]struct{})
 	r.recallable = make(map[*outlet]struct{})
-	r.budget.stalled = r.makeRoom
+	r.budget = budget.New(messages, r.limits.InFlightBytes, shards, r.makeRoom)
 	r.failing = shardFailures{route: r.Name, relay: relay, log: r.log, figures: &r.figures}
-	r.limiter, r.overruns = newRateLimit(&config, shards), make(map[overrun]bool)
+	r.limiter, r.overruns = pacing.NewRateLimit(config.Rate, config.TotalRate, shards), make(map[overrun]bool)
 	return r
 }
 
@@ -122,7 +131,7 @@ func (r *route) enter(w *worker) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.workers = append(r.workers, w)
-	r.limiter.setShards(len(r.workers))
+	r.limiter.SetShards(len(r.workers))
 }
 
 // leave removes the worker's messages from the publishing goroutines. Running Publish calls
@@ -131,7 +140,7 @@ func (r *route) leave(w *worker) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.workers = slices.DeleteFunc(r.workers, func(other *worker) bool { return other == w })
-	r.limiter.setShards(len(r.workers))
+	r.limiter.SetShards(len(r.workers))
 	w.leave()
 	r.review(time.Now())
 }
@@ -141,7 +150,7 @@ func (r *route) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closed = true
-	r.outages.close()
+	r.outages.Close()
 	r.work.Broadcast()
 }
 

@@ -57,7 +57,7 @@ func (o *outlet) runLength(head *item, ready int, now time.Time) int {
 		return 0
 	}
 	if r.limiter != nil {
-		most = min(most, r.limiter.burst())
+		most = min(most, r.limiter.Burst())
 	}
 	if o.to.name != "" { // leave room for the calls to other destinations
 		most = min(most, r.freeMessages()/4)

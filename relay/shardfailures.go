@@ -7,7 +7,34 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/trouble"
 )
+
+// newFailingLog returns the log of shards that the store gives no lease on, or whose lease was lost.
+func newFailingLog(log *slog.Logger) *trouble.StallLog {
+	return trouble.NewStallLog(log, trouble.StallOptions{
+		Level:  slog.LevelWarn,
+		Over:   "all shards work again",
+		Gather: trouble.GatherFor,
+		Unreachable: func(err error) bool {
+			_, unreachable := errors.AsType[*UnreachableError](err)
+			return unreachable
+		},
+		Fenced: func(err error) bool { return errors.Is(err, ErrFenced) || outbox.IsFenced(err) },
+	})
+}
+
+// newHeldLog returns the log of shards of this relay's share that another relay still holds.
+func newHeldLog(log *slog.Logger) *trouble.StallLog {
+	return trouble.NewStallLog(log, trouble.StallOptions{
+		Level:  slog.LevelInfo,
+		Over:   "another relay's leases are free",
+		Gather: 2 * trouble.GatherFor,
+		Brief:  true,
+	})
+}
 
 // shardFailures knows the shards of a route that stand still because of the store, for Stats,
 // for the report in the store and for the log. It is safe for concurrent use. Its mutex may
@@ -32,13 +59,16 @@ func (f *shardFailures) add(shard int, text string, err error) {
 	if !ok {
 		failure = ShardFailure{Shard: shard, Since: now}
 	}
-	at := routeShard{f.route, shard}
-	f.relay.held.goesOn(at)
+	at := trouble.Shard(f.route, shard)
+	f.relay.held.GoesOn(at)
 	if _, alone := errors.AsType[*ShardError](err); !alone {
-		f.relay.failing.stops(at, text, err)
-	} else if f.relay.failing.movesOut(at); failure.Error != said || now.Sub(failure.said) >= remindEvery {
-		f.log.Warn(text, "shard", shard, "error", said)
-		failure.said = now
+		f.relay.failing.Stops(at, text, err)
+	} else {
+		f.relay.failing.MovesOut(at)
+		if failure.Error != said || now.Sub(failure.said) >= trouble.RemindEvery {
+			f.log.Warn(text, "shard", shard, "error", said)
+			failure.said = now
+		}
 	}
 	failure.Error, failure.last = said, now
 	failure.count++
@@ -53,20 +83,20 @@ func (f *shardFailures) end(shard int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.byShard, shard)
-	f.relay.failing.goesOn(routeShard{f.route, shard})
+	f.relay.failing.GoesOn(trouble.Shard(f.route, shard))
 }
 
 // notOurs notes that the shard does not belong to this relay's share.
 func (f *shardFailures) notOurs(shard int) {
 	f.end(shard)
-	f.relay.held.goesOn(routeShard{f.route, shard})
+	f.relay.held.GoesOn(trouble.Shard(f.route, shard))
 }
 
 // heldByOther notes that another relay holds the shard.
 func (f *shardFailures) heldByOther(shard int) {
 	f.end(shard)
 	if f.relay.once == nil && f.relay.seesOthers() { // otherwise the relay does not know whose share the shard belongs to
-		f.relay.held.stops(routeShard{f.route, shard}, "waiting for another relay's leases until it gives them up or they run out", nil)
+		f.relay.held.Stops(trouble.Shard(f.route, shard), "waiting for another relay's leases until it gives them up or they run out", nil)
 	}
 }
 

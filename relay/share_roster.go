@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/relay/internal/pacing"
 )
 
 const (
@@ -26,7 +27,7 @@ type rosterWatch struct {
 	shards int
 	self   Member
 
-	backoff  storeBackoff              // a separate one, so that a failing roster does not delay leases
+	backoff  *pacing.StoreBackoff      // a separate one, so that a failing roster does not delay leases
 	members  []Member                  // at the last look
 	division map[string]map[string]int // of the shards among them
 	seen     time.Time                 // when the last look succeeded; zero: never
@@ -44,7 +45,7 @@ type rosterWatch struct {
 
 func newRosterWatch(r *Relay, shards int) *rosterWatch {
 	l := &rosterWatch{relay: r, shards: shards, self: Member{Owner: r.config.Owner}}
-	l.backoff.open()
+	l.backoff = pacing.NewStoreBackoff(ErrHeld)
 	l.sharer = r.can.sharer
 	if r.once != nil {
 		l.self.Routes = []string{} // so that no relay hands shards over to it
@@ -83,7 +84,7 @@ func (l *rosterWatch) look(ctx context.Context) {
 		return
 	}
 	var roster Roster
-	err := l.backoff.do(ctx, func() (err error) {
+	err := l.backoff.Do(ctx, func() (err error) {
 		// A stop does not end this call. If it reached the store after Leave, it would put
 		// this relay on the roster again.
 		ctx, cancel := context.WithTimeout(l.relay.recording, l.relay.config.Lease)
@@ -103,12 +104,12 @@ func (l *rosterWatch) look(ctx context.Context) {
 	default:
 		// Log only the second failure in a row. By then it is known whether the whole store
 		// is away, and the log shows that anyway.
-		if l.failing && !l.said && !l.relay.backoff.away() {
+		if l.failing && !l.said && !l.relay.backoff.Away() {
 			l.relay.config.Logger.Warn("cannot read the roster of relays", "error", describe(err))
 			l.said = true
 		}
 		l.failing = true
-		if time.Since(l.seen) > l.relay.config.Lease && !l.relay.backoff.away() {
+		if time.Since(l.seen) > l.relay.config.Lease && !l.relay.backoff.Away() {
 			// The store works, but not its roster. A relay that cannot see the others must
 			// not leave their shards without a reader.
 			l.apply(Roster{Members: []Member{l.self}, Paused: l.relay.pausedRoutes()})

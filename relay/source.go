@@ -8,6 +8,11 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
+// PageBytes limits the size of what Receive returns at once. A store ends a page after the
+// message with which the page reaches this size. The limit matters when messages are
+// suddenly larger than the ones before.
+const PageBytes = 8 << 20
+
 // ErrHeld means that another relay holds the lease on this shard of the route.
 var ErrHeld = errors.New("another relay holds this shard of the route")
 

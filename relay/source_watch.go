@@ -27,7 +27,7 @@ func (w *sourceWatch) why(route string) string {
 func (r *Relay) watchSources(ctx context.Context) {
 	store := r.can.sources
 	for store != nil && backoff.Pause(ctx, sourceEvery) {
-		if r.backoff.away() {
+		if r.backoff.Away() {
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, sourceEvery)

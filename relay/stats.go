@@ -127,7 +127,7 @@ type ShardFailure struct {
 // Stats returns the relay's present figures. It is safe for concurrent use, before and
 // during Run and after it.
 func (r *Relay) Stats() Stats {
-	out := Stats{StoreFailures: r.backoff.count()}
+	out := Stats{StoreFailures: r.backoff.Failures()}
 	r.mu.Lock()
 	out.Members = r.members
 	r.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/relay/internal/pacing"
 )
 
 // subscribeTogether is how many cursors one transaction changes.
@@ -60,13 +61,13 @@ func (s *subscriptionWatch) run(ctx context.Context) {
 	defer time.AfterFunc(lease/3, join).Stop()
 	for ctx.Err() == nil {
 		began, pause := time.Now(), min(lookEvery, lease/3)
-		if !r.backoff.away() {
+		if !r.backoff.Away() {
 			switch calm, err := s.look(ctx); {
 			case err != nil:
-				if failures++; failures == 5 && ctx.Err() == nil && !r.backoff.away() {
+				if failures++; failures == 5 && ctx.Err() == nil && !r.backoff.Away() {
 					r.config.Logger.Warn("cannot record this relay's topics in the store", "error", describe(err))
 				}
-				pause = min(pauseAfter(failures), lease)
+				pause = min(pacing.StorePause(failures), lease)
 			case calm:
 				failures, pause = 0, lease
 			default:
@@ -145,7 +146,7 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 // update changes cursors. If that fails it tries each half, so that a locked row delays no other route.
 func (s *subscriptionWatch) update(ctx context.Context, shard int, routes []string, change func(*coverage.Cursor, int64)) error {
 	err := coverage.Update(ctx, s.relay.tables, shard, routes, change)
-	if half := len(routes) / 2; err != nil && half > 0 && ctx.Err() == nil && !s.relay.backoff.away() {
+	if half := len(routes) / 2; err != nil && half > 0 && ctx.Err() == nil && !s.relay.backoff.Away() {
 		return cmp.Or(s.update(ctx, shard, routes[:half], change), s.update(ctx, shard, routes[half:], change))
 	}
 	return err

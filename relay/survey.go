@@ -19,7 +19,7 @@ func (r *Relay) surveyLoop(ctx context.Context) {
 // Status shows if the index is far behind.
 func (r *Relay) survey(ctx context.Context) {
 	for shard := range r.subscriptions.shards {
-		for more := r.tables != nil; more && !r.backoff.away(); {
+		for more := r.tables != nil; more && !r.backoff.Away(); {
 			began := time.Now()
 			step, cancel := context.WithTimeout(ctx, cleanTimeout)
 			unfinished, err := coverage.Survey(step, r.tables, shard)

@@ -21,7 +21,7 @@ func (d *destination) trip(err error, certain bool, now time.Time) {
 		return
 	}
 	if d.health.Trip(health.Outage{Certain: certain, Throttled: contract.IsThrottled(err), Alarm: outbox.IsAlarm(err)}, now) {
-		d.r.outages.begin(d.name, err, now)
+		d.r.outages.Begin(d.name, err, now)
 		d.wakeForProbe(now)
 		if d.r.relay.once == nil && !d.watched { // a single run reports the outage at its end
 			d.watched = true
@@ -39,7 +39,7 @@ func (d *destination) recovered(c *call, now time.Time) {
 		d.doubt(0)
 		d.reloadNewest()
 	}
-	d.r.outages.end(d.name, now)
+	d.r.outages.End(d.name, now)
 	d.resume()
 }
 
@@ -64,7 +64,7 @@ func (d *destination) watchVerdict() {
 func (d *destination) expireVerdict(grace time.Duration) {
 	if !d.inFlight() && d.health.NoMessagesLeft(time.Now(), grace) {
 		d.logger().Info("no messages are left for the unavailable destination; the next one will show whether it is back")
-		d.r.errors.end(d.name)
+		d.r.errors.End(d.name)
 		d.resume()
 	}
 }

@@ -10,8 +10,10 @@ import (
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/health"
 	"github.com/postrider/postrider/relay/internal/schedule"
+	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
 // worker works on one lease. It receives messages, the route publishes them, and the
@@ -69,7 +71,7 @@ type worker struct {
 	deferred       schedule.Backlog
 	pinned         map[int64]*item // by number: messages in deferred that cannot be reloaded, and stay in memory
 	pinnedSlots    int
-	unreleased     room                // see unload
+	unreleased     budget.Room         // see unload
 	overflowing    map[string]struct{} // hot keys whose followers are to be parked
 	fragments      int                 // ranges of unsettled numbers, while messages are deferred
 	nextDefragment time.Time
@@ -221,7 +223,7 @@ func (w *worker) renewed() {
 // settled lets messages go on that waited for a commit, and frees the room of those that
 // ended with it.
 func (w *worker) settled(e *entries) {
-	w.r.budget.release(e.ended, e.bytes)
+	w.r.budget.Release(e.ended, e.bytes)
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	w.inFlight.remove(e.ended, e.bytes)
@@ -241,12 +243,12 @@ func (w *worker) giveUp(lost error) {
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease)
 	defer cancel()
 	if err := w.lease.Close(ctx); err != nil && lost == nil {
-		w.r.relay.failing.stops(routeShard{w.r.Name, w.shard}, saysNotUp, err)
+		w.r.relay.failing.Stops(trouble.Shard(w.r.Name, w.shard), trouble.LeaseNotGivenUp, err)
 	}
 	w.r.mu.Lock()
 	messages, bytes := w.inFlight.clear()
 	w.r.mu.Unlock()
-	w.r.budget.release(messages, bytes)
+	w.r.budget.Release(messages, bytes)
 }
 
 // mayBeRepeated returns the messages that may be published again. Call it after run.
@@ -272,7 +274,7 @@ func (w *worker) lost(err error) {
 	if w.settler.fenced || shutOut || errors.Is(err, ErrFenced) && !w.ledger.empty() {
 		w.r.figures.fenced.Add(1)
 	}
-	w.r.failing.add(w.shard, saysLost, err)
+	w.r.failing.add(w.shard, trouble.LeaseLost, err)
 }
 
 // addTo adds what is in flight to the figures of the route. The caller holds its mutex.

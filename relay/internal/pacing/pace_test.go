@@ -1,4 +1,4 @@
-package relay
+package pacing
 
 import (
 	"math"
@@ -29,16 +29,16 @@ func TestPace(t *testing.T) {
 		"it ends after a minute":        {[]step{{refused: 1}, {after: 60 * s}}, math.Inf(1)},
 		"it never falls below one call": {[]step{{refused: 1}, {refused: 1}, {refused: 1}, {refused: 1}, {refused: 1}, {refused: 1}, {refused: 1}, {refused: 1}, {refused: 1}, {refused: 1}}, 1},
 	} {
-		var p pace
+		var p Pace
 		now := time.Now()
 		for _, step := range c.steps {
 			now = now.Add(step.after)
 			for range step.accepted {
-				p.accepted(now)
+				p.Accepted(now)
 			}
-			round := p.began(now)
+			round := p.Began(now)
 			for range step.refused {
-				p.refused(round, now)
+				p.Refused(round, now)
 			}
 		}
 		if got := p.rate(now); got < 0.99*c.want || got > 1.01*c.want {
@@ -49,16 +49,17 @@ func TestPace(t *testing.T) {
 
 // Calls are spaced evenly. A quiet time saves none up.
 func TestPaceSpacesCalls(t *testing.T) {
-	var p pace
+	var p Pace
 	now := time.Now()
-	if p.began(now); p.wait(now) > 0 {
+	p.Began(now)
+	if p.Wait(now) > 0 {
 		t.Error("a call waits although none was refused")
 	}
-	p.refused(0, now)
+	p.Refused(0, now)
 	for _, pause := range []time.Duration{0, 10 * time.Second} {
 		now = now.Add(pause)
-		p.began(now)
-		if got, want := p.wait(now), time.Second/12-paceSlack; got != want {
+		p.Began(now)
+		if got, want := p.Wait(now), time.Second/12-paceSlack; got != want {
 			t.Errorf("after %v the next call waits %v, want %v", pause, got, want)
 		}
 	}

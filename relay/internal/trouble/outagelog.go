@@ -1,0 +1,156 @@
+package trouble
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/postrider/postrider/internal/text/errtext"
+	"github.com/postrider/postrider/outbox"
+)
+
+// OutageLog writes to the log when destinations of a route go away and when they are back.
+// While they are away it repeats this every minute.
+type OutageLog struct {
+	log       *slog.Logger
+	subject   string
+	errors    *DestinationErrors
+	publishes func() bool
+
+	mu          sync.Mutex
+	gone, back  []Series  // not logged yet
+	gatherUntil time.Time // new entries wait until then
+	remindAt    time.Time // when to repeat; zero: no destination is away
+	quietUntil  time.Time // a rate limit is not logged again until then
+	timer       *time.Timer
+	closed      bool
+}
+
+// NewOutageLog returns a log that calls destinations by subject, such as "broker", and also records
+// their outages in errors. publishes reports whether this relay publishes on the route.
+func NewOutageLog(log *slog.Logger, subject string, errors *DestinationErrors, publishes func() bool) *OutageLog {
+	return &OutageLog{log: log, subject: subject, errors: errors, publishes: publishes}
+}
+
+// Begin notes that a destination has gone away because of an error.
+func (l *OutageLog) Begin(destination string, err error, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.errors.begin(destination, err, now)
+	switch {
+	case !s.throttled:
+		l.gone = append(l.gone, s)
+	case !now.Before(l.quietUntil):
+		l.quietUntil = now.Add(RemindEvery)
+		l.write(slog.LevelWarn, "destination limits the rate, the relay slows down", []Series{s})
+	}
+	if l.remindAt.IsZero() {
+		l.remindAt = now.Add(RemindEvery)
+	}
+	l.say(now)
+}
+
+// End notes that a destination is back.
+func (l *OutageLog) End(destination string, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s := l.errors.End(destination)
+	if s.onlyThrottled(now) {
+		return
+	}
+	s.Last = now
+	l.back = append(l.back, s)
+	l.say(now)
+}
+
+// Close logs what is left, and stops the timer.
+func (l *OutageLog) Close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.closed = true
+	l.gatherUntil, l.remindAt = time.Time{}, time.Time{}
+	l.say(time.Now())
+}
+
+// say logs what is due, and sets a timer for the rest. The caller holds mu.
+func (l *OutageLog) say(now time.Time) {
+	if l.hasNews() && !now.Before(l.gatherUntil) {
+		l.write(slog.LevelWarn, l.subject+" unavailable, messages are kept", l.gone)
+		l.write(slog.LevelInfo, l.subject+" available again", l.back)
+		l.gone, l.back = nil, nil
+		l.gatherUntil = now.Add(GatherFor)
+	}
+	if !l.remindAt.IsZero() && !now.Before(l.remindAt) {
+		l.remind(now)
+	}
+	l.setTimer(now)
+}
+
+func (l *OutageLog) hasNews() bool { return len(l.gone) > 0 || len(l.back) > 0 }
+
+// setTimer plans the next line, if there is one to write. The caller holds mu.
+func (l *OutageLog) setTimer(now time.Time) {
+	if l.timer != nil {
+		l.timer.Stop()
+	}
+	next := l.remindAt
+	if l.hasNews() && (next.IsZero() || l.gatherUntil.Before(next)) {
+		next = l.gatherUntil
+	}
+	if next.IsZero() || l.closed {
+		return
+	}
+	l.timer = time.AfterFunc(next.Sub(now), func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.say(time.Now())
+	})
+}
+
+// remind logs which destinations are still away. It logs nothing while this relay publishes
+// nothing on the route, because then it cannot know.
+func (l *OutageLog) remind(now time.Time) {
+	l.remindAt = time.Time{}
+	var away []Series
+	for _, s := range l.errors.List(now) {
+		if !s.Away() {
+			continue
+		}
+		l.remindAt = now.Add(RemindEvery)
+		if !s.onlyThrottled(now) {
+			s.Last = now
+			away = append(away, s)
+		}
+	}
+	if l.publishes() {
+		l.write(slog.LevelWarn, l.subject+" still unavailable, messages are kept", away)
+	}
+}
+
+// write writes one line about all given outages. It has the details of the longest one.
+func (l *OutageLog) write(level slog.Level, text string, all []Series) {
+	if len(all) == 0 {
+		return
+	}
+	longest := slices.MinFunc(all, func(a, b Series) int {
+		return cmp.Or(a.AwaySince.Compare(b.AwaySince), cmp.Compare(a.Label, b.Label))
+	})
+	var attrs []any
+	if longest.Label != "" {
+		attrs = append(attrs, "destination", longest.Label)
+	}
+	if len(all) > 1 {
+		attrs = append(attrs, "destinations", len(all))
+	}
+	if down := longest.Last.Sub(longest.AwaySince); down > 0 {
+		attrs = append(attrs, "down", down.Round(time.Millisecond), "tries", longest.Count)
+	}
+	if level == slog.LevelWarn {
+		alarm := slices.ContainsFunc(all, func(s Series) bool { return outbox.IsAlarm(s.Err) })
+		attrs = append(attrs, "alarm", alarm, "error", errtext.Of(longest.Err))
+	}
+	l.log.Log(context.Background(), level, text, attrs...)
+}
