@@ -12,8 +12,8 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/internal/db/stride"
+	"github.com/postrider/postrider/internal/dueorder"
 	"github.com/postrider/postrider/internal/inflight"
-	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -55,7 +55,7 @@ type lease struct {
 
 	// Only Receive uses these fields.
 	ready           []relay.Delivery // read, but not handed out yet
-	queue           *schedule.Queue  // orders new and scheduled messages before they are ready
+	queue           *dueorder.Queue  // orders new and scheduled messages before they are ready
 	parkedNext      bool             // other parked messages get a turn, after scheduled ones or a step of a pass
 	pass            *pass            // a search for many missing numbers; nil if none is running
 	tail            int64            // the highest number that is known to be drawn

@@ -5,16 +5,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/dueorder"
 	"github.com/postrider/postrider/internal/inflight"
-	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
 // StoreTime implements contract.Clock.
 func (l *lease) StoreTime() time.Time { return l.watch.clock.Now() }
 
-func (l *lease) newQueue() *schedule.Queue {
-	q := schedule.NewQueue(schedule.Source{
+func (l *lease) newQueue() *dueorder.Queue {
+	q := dueorder.NewQueue(dueorder.Source{
 		Now: l.StoreTime, Read: l.readScheduled,
 		Unsettled: func(seq int64) bool {
 			l.mu.Lock()
@@ -29,7 +29,7 @@ func (l *lease) newQueue() *schedule.Queue {
 		},
 	})
 	if l.cursor.AnyParked {
-		q.Expect(schedule.Epoch)
+		q.Expect(dueorder.Epoch)
 	}
 	return q
 }
@@ -71,19 +71,19 @@ func (l *lease) wakeForScheduled() {
 	}
 }
 
-// readScheduled implements schedule.Source.Read.
-func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (schedule.Page, error) {
+// readScheduled implements dueorder.Source.Read.
+func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (dueorder.Page, error) {
 	if err := l.reader.takePlace(ctx); err != nil {
-		return schedule.Page{}, err
+		return dueorder.Page{}, err
 	}
 	defer l.reader.leavePlace()
 	l.mu.Lock()
 	except := slices.Collect(l.parked.All())
 	l.mu.Unlock()
 	got, err := l.readDue(ctx, pgstore.DueQuery{Limit: limit, Except: except, ScheduledUpTo: upTo})
-	page := schedule.Page{Rows: make([]schedule.Row, len(got.Rows)), Next: got.NextScheduled, Now: got.Now}
+	page := dueorder.Page{Rows: make([]dueorder.Row, len(got.Rows)), Next: got.NextScheduled, Now: got.Now}
 	for i, d := range got.Rows {
-		page.Rows[i] = schedule.Row{Delivery: d, Due: got.Scheduled[i]}
+		page.Rows[i] = dueorder.Row{Delivery: d, Due: got.Scheduled[i]}
 	}
 	return page, err
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/postrider/postrider/internal/schedule"
+	"github.com/postrider/postrider/internal/dueorder"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
@@ -36,7 +36,7 @@ type watch struct {
 	reads            []chan struct{} // by shard; see readsAtOnce
 	serverInspection inspection
 	firstOrigins     []int64        // by shard, from before all inspections; 0 if that poll failed
-	clock            schedule.Clock // the server's
+	clock            dueorder.Clock // the server's
 
 	// mu guards the fields of this block.
 	mu          sync.Mutex

@@ -11,9 +11,9 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/dueorder"
 	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/numset"
-	"github.com/postrider/postrider/internal/schedule"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -81,7 +81,7 @@ type lease struct {
 	parked    inflight.Parked
 	fragments atomic.Int64 // see Fragments
 
-	queue *schedule.Queue // orders new and scheduled messages
+	queue *dueorder.Queue // orders new and scheduled messages
 }
 
 // Acquire takes the lease on one shard of one route. The error is relay.ErrHeld if another owner

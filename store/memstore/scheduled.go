@@ -5,15 +5,15 @@ import (
 	"context"
 	"time"
 
-	"github.com/postrider/postrider/internal/schedule"
+	"github.com/postrider/postrider/internal/dueorder"
 	"github.com/postrider/postrider/relay"
 )
 
 // StoreTime implements contract.Clock.
 func (l *lease) StoreTime() time.Time { return time.Now() }
 
-func (l *lease) newQueue() *schedule.Queue {
-	return schedule.NewQueue(schedule.Source{
+func (l *lease) newQueue() *dueorder.Queue {
+	return dueorder.NewQueue(dueorder.Source{
 		Now: time.Now, Unsettled: l.unsettled.Has, Read: l.readScheduled,
 		Claim: func(seq int64) {
 			p := l.cursor.parked[seq]
@@ -55,15 +55,15 @@ func (l *lease) collectOrdered(out []relay.Delivery, max int, now time.Time) []r
 	return out
 }
 
-// readScheduled implements schedule.Source.Read.
-func (l *lease) readScheduled(_ context.Context, upTo time.Time, limit int) (schedule.Page, error) {
+// readScheduled implements dueorder.Source.Read.
+func (l *lease) readScheduled(_ context.Context, upTo time.Time, limit int) (dueorder.Page, error) {
 	q := &l.cursor.scheduled
-	page := schedule.Page{Next: q.first(), Now: time.Now()}
+	page := dueorder.Page{Next: q.first(), Now: time.Now()}
 	var read []dueEntry
 	for ; len(read) < limit && !page.Next.IsZero() && !page.Next.After(upTo); page.Next = q.first() {
 		e := heap.Pop(q).(dueEntry)
 		read = append(read, e)
-		page.Rows = append(page.Rows, schedule.Row{Delivery: fromParked(e.parked, l.takenAt, page.Now), Due: e.at})
+		page.Rows = append(page.Rows, dueorder.Row{Delivery: fromParked(e.parked, l.takenAt, page.Now), Due: e.at})
 	}
 	for _, e := range read {
 		heap.Push(q, e)

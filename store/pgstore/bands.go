@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/postrider/postrider/internal/dueorder"
 	"github.com/postrider/postrider/internal/inflight"
-	"github.com/postrider/postrider/internal/schedule"
 )
 
 const (
@@ -38,7 +38,7 @@ func bandRowsSQL(singleRun, skipScheduled bool) string {
 			rows += finiteSQL
 		}
 		if band == inflight.Timed && skipScheduled {
-			rows = fmt.Sprintf(`SELECT * FROM (%s%s + %d) AS due WHERE NOT %s`, rows, first, schedule.MaxSkipped, isScheduledSQL)
+			rows = fmt.Sprintf(`SELECT * FROM (%s%s + %d) AS due WHERE NOT %s`, rows, first, dueorder.MaxSkipped, isScheduledSQL)
 		}
 		parts = append(parts, fmt.Sprintf(`SELECT *, (%d - $7::integer) %% %d AS turn FROM (%s%s) AS band`, band+inflight.Bands, inflight.Bands, rows, first))
 	}

@@ -41,7 +41,7 @@ var parts = map[string]part{
 	"inbox":  {plain: true, ours: []string{"outbox", "internal"}},
 	"admin":  {plain: true, ours: []string{"outbox", "internal"}},
 
-	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal", "internal/contract/full", "internal/erasure", "internal/inflight", "internal/schedule", "store/internal"}},
+	"store/*":      {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "internal", "internal/contract/full", "internal/erasure", "internal/inflight", "internal/dueorder", "store/internal"}},
 	"source":       {ours: []string{"outbox", "relay"}},
 	"source/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal"}},
 	"broker/*":     {adapter: true, ours: []string{"outbox", "relay", "inbox", "internal", "broker/internal"}},
@@ -58,7 +58,7 @@ var parts = map[string]part{
 	"outboxtest": {tests: true, ours: []string{"outbox", "relay", "inbox", "internal", "store/memstore", "store/pgstore"}},
 
 	"broker/internal": {ours: []string{"outbox", "inbox", "internal"}},
-	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal", "internal/contract/full", "internal/erasure", "internal/inflight", "internal/schedule"}},
+	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal", "internal/contract/full", "internal/erasure", "internal/inflight", "internal/dueorder"}},
 
 	"program":                     {wires: true},
 	"program/internal/adopt":      {adapter: true, ours: []string{"admin", "outbox", "store/pgstore", "internal"}},
@@ -84,7 +84,7 @@ var parts = map[string]part{
 	"internal/text/admintext":     {adapter: true, ours: []string{"admin", "outbox", "internal/text/duration", "internal/text/timestamp", "internal/text/topics"}},
 	"internal/erasure":            {adapter: true, ours: []string{"admin", "outbox", "internal"}},
 	"internal/inflight":           {adapter: true, ours: []string{"outbox", "relay", "internal/numset"}},
-	"internal/schedule":           {adapter: true, ours: []string{"outbox", "relay"}},
+	"internal/dueorder":           {adapter: true, ours: []string{"outbox", "relay"}},
 	"internal/awsmsg":             {adapter: true, ours: []string{"outbox", "internal"}},
 	"internal/servers/condaforge": {ours: []string{"internal/servers/downloads"}},
 	"internal/servers/pgserver":   {ours: []string{"internal/servers/condaforge", "internal/servers/filelock", "internal/servers/ports"}},
@@ -108,7 +108,7 @@ var also = map[string][]string{
 	"broker/sqsbroker":         {"internal/awsmsg"},
 	"broker/snsbroker":         {"internal/awsmsg"},
 	"broker/eventbridgebroker": {"internal/awsmsg"},
-	"source/poll":              {"internal/contract/full", "internal/inflight", "internal/schedule", "source", "store/pgstore"},
+	"source/poll":              {"internal/contract/full", "internal/inflight", "internal/dueorder", "source", "store/pgstore"},
 	"source/wal":               {"source", "store/pgstore"},
 }
 

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/dueorder"
 	"github.com/postrider/postrider/internal/inflight"
 	"github.com/postrider/postrider/internal/numset"
-	"github.com/postrider/postrider/internal/schedule"
 )
 
 // These due times mean at once, as 0 does. They give the operators' bands their own ranges of the index.
@@ -57,7 +57,7 @@ func (l *lease) collectParked(ctx context.Context, limit int) (collected, error)
 	wait, firstDue, err := l.untilDue(ctx, firstDueSQL)
 	if err == nil && !l.parkedChecked {
 		if l.parkedChecked = true; wait >= 0 {
-			l.queue.Expect(schedule.Epoch)
+			l.queue.Expect(dueorder.Epoch)
 		}
 	}
 	if err != nil || wait != 0 {
@@ -143,7 +143,7 @@ func (l *lease) dueArrivals(ctx context.Context, band inflight.Band, max int) ([
 	limit := max + l.parked.Len()
 	l.mu.Unlock()
 	if band == inflight.Timed && l.queue.Due() {
-		limit += schedule.MaxSkipped
+		limit += dueorder.MaxSkipped
 	}
 	sent := time.Now()
 	rows, err := l.reads.QueryContext(ctx, dueSQL, l.claim.Route, l.claim.Shard, scheduledUntil, limit, bandRanges[band].First, bandRanges[band].Last)
@@ -152,7 +152,7 @@ func (l *lease) dueArrivals(ctx context.Context, band inflight.Band, max int) ([
 	}
 	defer rows.Close()
 	var arrivals []int64
-	for skipped := 0; len(arrivals) < max && skipped <= schedule.MaxSkipped && rows.Next(); {
+	for skipped := 0; len(arrivals) < max && skipped <= dueorder.MaxSkipped && rows.Next(); {
 		var arrival, seq, scheduled, now int64
 		if err := rows.Scan(&arrival, &seq, &scheduled, &now); err != nil {
 			return nil, fmt.Errorf("read the messages that are due: %w", err)

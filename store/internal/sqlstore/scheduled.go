@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/dueorder"
 	"github.com/postrider/postrider/internal/inflight"
-	"github.com/postrider/postrider/internal/schedule"
 )
 
 // scheduledSQL lists the scheduled messages in order. ?1 route, ?2 shard, ?3 limit.
@@ -17,8 +17,8 @@ const scheduledSQL = `SELECT arrival, seq, due, {now} FROM postrider_parked {ind
 
 // ordering is the state for merging new and scheduled messages. Apart from clock, only Receive uses it.
 type ordering struct {
-	clock         schedule.Clock
-	queue         *schedule.Queue
+	clock         dueorder.Clock
+	queue         *dueorder.Queue
 	parkedChecked bool // the queue knows whether earlier leases may have parked scheduled messages
 	// All messages that were committed before endTime have numbers up to endNumber. endTime is zero
 	// unless a scheduled message waits for them.
@@ -29,9 +29,9 @@ type ordering struct {
 // StoreTime implements contract.Clock.
 func (l *lease) StoreTime() time.Time { return l.clock.Now() }
 
-func (l *lease) newQueue() *schedule.Queue {
+func (l *lease) newQueue() *dueorder.Queue {
 	l.clock.Observe(time.UnixMicro(l.takenAt), time.Now())
-	return schedule.NewQueue(schedule.Source{
+	return dueorder.NewQueue(dueorder.Source{
 		Now: l.clock.Now, Read: l.readScheduled,
 		Unsettled: func(seq int64) bool {
 			l.mu.Lock()
@@ -109,8 +109,8 @@ func (l *lease) findEnd(ctx context.Context) error {
 	return nil
 }
 
-// readScheduled implements schedule.Source.Read.
-func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (schedule.Page, error) {
+// readScheduled implements dueorder.Source.Read.
+func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (dueorder.Page, error) {
 	page, err := l.listScheduled(ctx, upTo, min(limit, l.pageRows))
 	if err != nil {
 		return page, fmt.Errorf("read the scheduled messages: %w", err)
@@ -140,7 +140,7 @@ func (l *lease) readScheduled(ctx context.Context, upTo time.Time, limit int) (s
 }
 
 // listScheduled returns the page of readScheduled with only the numbers and times of its rows.
-func (l *lease) listScheduled(ctx context.Context, upTo time.Time, limit int) (page schedule.Page, err error) {
+func (l *lease) listScheduled(ctx context.Context, upTo time.Time, limit int) (page dueorder.Page, err error) {
 	l.mu.Lock()
 	inFlight := slices.Sorted(l.parked.All()) // the query may not see a settle that ends while it runs
 	l.mu.Unlock()
@@ -151,7 +151,7 @@ func (l *lease) listScheduled(ctx context.Context, upTo time.Time, limit int) (p
 	}
 	defer rows.Close()
 	for page.Next.IsZero() && rows.Next() {
-		var r schedule.Row
+		var r dueorder.Row
 		var due, now int64
 		if err := rows.Scan(&r.Arrival, &r.Seq, &due, &now); err != nil {
 			return page, err

@@ -1,10 +1,10 @@
-// Package schedule merges the scheduled messages of a shard with its new ones, for all stores.
+// Package dueorder merges the scheduled messages of a shard with its new ones, for all stores.
 //
 // A message that is scheduled for the time T follows all messages that were committed before T, and
 // precedes all that were created from T on. A lease reads the former before any of the latter. So the
 // scheduled message has its turn at the first row that was created from T on, or when a read that began
 // after T has reached the end of the message table.
-package schedule
+package dueorder
 
 import (
 	"context"
