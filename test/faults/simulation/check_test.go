@@ -16,24 +16,30 @@ type rule string
 
 const (
 	// Safety.
-	ruleAtomic    rule = "atomic"    // 1: nothing that was rolled back is published
-	ruleLost      rule = "lost"      // 1, 9: a message arrives, or an operator can see why not
-	ruleTopic     rule = "topic"     // 1: a relay sends only its own topics
-	ruleRepeated  rule = "repeated"  // 2, 6: only a fault repeats a message that was accepted or has failed
-	ruleOrder     rule = "order"     // 4
-	ruleEarly     rule = "early"     // nothing starts before its time
-	ruleLate      rule = "late"      // nothing starts after its expiry
-	ruleOperator  rule = "operator"  // 8: pause, discard, retry and erase take effect
-	ruleReplay    rule = "replay"    // 8: a replayed message is sent again
-	ruleRetention rule = "retention" // 9: nothing is deleted early
-	ruleUnchanged rule = "unchanged" // 10
+	ruleAtomic     rule = "atomic"      // 1: nothing that was rolled back is published
+	ruleLost       rule = "lost"        // 1, 9: a message arrives, or an operator can see why not
+	ruleOwed       rule = "owed"        // 1, 9: what a route owes stays stored, also when another route has sent it
+	ruleTopic      rule = "topic"       // 1: a relay sends only its own topics
+	ruleRepeated   rule = "repeated"    // 2, 6: only a fault repeats a message that was accepted or has failed
+	ruleOrder      rule = "order"       // 4
+	ruleRetryOrder rule = "retry order" // 4: retried messages of a key keep their order among themselves
+	ruleAttempts   rule = "attempts"    // 6: an outage spends no attempt
+	ruleEarly      rule = "early"       // nothing starts before its time
+	ruleLate       rule = "late"        // nothing starts after its expiry
+	ruleOperator   rule = "operator"    // 8: pause, discard, retry and erase take effect
+	ruleReplay     rule = "replay"      // 8: a replayed message is sent again
+	ruleRetention  rule = "retention"   // 9: nothing is deleted early
+	ruleUnchanged  rule = "unchanged"   // 10
 	// Progress.
 	ruleStalled rule = "stalled" // 1, 5: if one relay can send, everything arrives
 	ruleIdle    rule = "idle"    // 5, 6: a healthy key does not wait while calls are idle
+	ruleTurns   rule = "turns"   // 5: keys and tenants take turns, also when they outnumber the calls
+	ruleProbes  rule = "probes"  // 6: probes find a message that the destination would accept
 	ruleShares  rule = "shares"  // relays divide the shards evenly
 	// Truth.
 	ruleState      rule = "state"       // 2, 6, 8: a message's state and attempts are what has happened to it
 	ruleCount      rule = "count"       // Status counts these states
+	ruleRelayCount rule = "relay count" // so do the relays, at rest
 	ruleUnreported rule = "unreported"  // a stranded message is a finding
 	ruleFalseAlarm rule = "false alarm" // nothing else is, at rest
 
@@ -69,6 +75,7 @@ type checker struct {
 	seen       *observation // nil for the rules that need only the history
 	timed      bool
 	violations []violation
+	answered   map[int][]call // caches calls
 }
 
 // clockGrain covers SQLite's clock, which ticks in milliseconds.
@@ -92,11 +99,13 @@ func (c *checker) history() {
 	for route := range c.plan.Routes {
 		for _, m := range c.past.messages {
 			c.attempts(route, m)
+			c.charges(route, m)
 		}
 		keys := c.byKey()
 		c.order(route, keys)
+		c.retryOrder(route, keys)
 		if c.timed {
-			c.idle(route, keys)
+			c.waiting(route, keys)
 		}
 	}
 	c.cleanStops()
@@ -106,6 +115,7 @@ func (c *checker) history() {
 func (c *checker) atRest() {
 	c.progress()
 	c.truth()
+	c.relayCounts()
 	c.noFalseAlarms()
 	c.shares()
 }
@@ -173,17 +183,6 @@ func (d *delivery) got(want answer, by time.Duration) bool {
 }
 
 func (l *lifetime) faultIn(during span) bool { return slices.ContainsFunc(l.faults, during.overlaps) }
-
-// mostAttempts returns how many attempts the message may have spent. After crashes a relay records an attempt
-// before it makes it, so each further crash can cost one.
-func (c *checker) mostAttempts(route int, m *message, by time.Duration) (n int) {
-	for _, a := range m.on[route].attempts {
-		if a.from <= by && a.answer.costs() {
-			n++
-		}
-	}
-	return n + c.faults(by)
-}
 
 // faults counts the faults of all relays up to a time.
 func (c *checker) faults(by time.Duration) (n int) {

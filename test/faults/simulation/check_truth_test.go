@@ -21,6 +21,7 @@ func (c *checker) truth() {
 			counts[s.State]++
 			if m.tx.to < c.seen.from {
 				c.state(route, m, s)
+				c.kept(route, m)
 			}
 		}
 		c.counts(route, name, counts)
@@ -59,6 +60,20 @@ func (c *checker) state(route int, m *message, s admin.Standing) {
 	}
 	if !possible || s.Attempts > c.mostAttempts(route, m, now) {
 		c.report(violation{rule: ruleState, route: route, message: m, state: s.State}, "is listed at %v as %s after %d attempts: %s", now, s.State, s.Attempts, s.Error)
+	}
+}
+
+// kept checks that a message which the route has yet to send is listed: on the route, or as unrouted. Retention
+// deletes what is neither, once another route has sent it.
+func (c *checker) kept(route int, m *message) {
+	if !c.owed(route, m) || m.on[route].got(accepted, c.seen.to) || c.mayBeGivenUp(route, m) || m.discarded() {
+		return
+	}
+	state := c.seen.listed[listing{c.seen.config[route].Settings.Name, m.id}].State
+	onRoute := waits(state) || state == outbox.StateFailed
+	unrouted := c.seen.listed[listing{"", m.id}].State == admin.NoRoute
+	if !onRoute && !unrouted {
+		c.report(violation{rule: ruleOwed, route: route, message: m, state: state}, "is unsent at %v, and deleted or free to be deleted", c.seen.to)
 	}
 }
 

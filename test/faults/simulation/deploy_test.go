@@ -53,7 +53,7 @@ func (e restart) run(w *world) {
 	r := w.replica(e.Relay)
 	r.changing.do(func() {
 		r.Load().stop()
-		w.locked(func() { w.disturb(w.scale(e.Down)) })
+		w.locked(func() { w.handOver(w.scale(e.Down)) })
 		w.sleep(e.Down)
 		r.Store(w.start(lifetime{routes: r.Load().routes}))
 	})
@@ -100,7 +100,7 @@ func (d deploy) run(w *world) {
 func (w *world) roll(config []route, replicas []*replica, overlap time.Duration) {
 	for _, r := range replicas {
 		r.changing.do(func() {
-			w.locked(func() { w.disturb(w.scale(overlap)) })
+			w.locked(func() { w.handOver(w.scale(overlap)) })
 			old := r.Swap(w.start(lifetime{routes: config}))
 			w.sleep(overlap)
 			old.stop()
@@ -144,7 +144,7 @@ func (s shutdown) run(w *world) {
 				}
 			}
 		})
-		w.locked(func() { w.disturbances = append(w.disturbances, span{from, w.now()}) })
+		w.locked(func() { w.handovers = append(w.handovers, span{from, w.now()}) })
 	})
 }
 

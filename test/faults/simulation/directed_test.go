@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/admin"
@@ -12,7 +13,16 @@ type directed struct {
 	name string
 	plan plan
 	only []string // the backends that have the bug; nil: all
+	on   []string // the backends that run it; nil: all
 	long bool     // it waits for the relay's built-in times, so in real time only `make soak` runs it
+}
+
+// allDirected returns the plans of all files.
+func allDirected() []directed { return slices.Concat(directedPlans, fairnessPlans) }
+
+// runsOn reports whether the plan is for a backend.
+func (d directed) runsOn(b backend) bool {
+	return (d.on == nil || slices.Contains(d.on, b.name)) && (!d.long || optionsFor(b).timed)
 }
 
 var onlyA = []string{"a"}

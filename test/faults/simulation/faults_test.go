@@ -1,9 +1,6 @@
 package simulation
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // kill ends a relay without warning. Its supervisor restarts it.
 type kill struct{ Relay int }
@@ -51,30 +48,6 @@ type cut struct {
 }
 
 func (c cut) run(w *world) { w.replica(c.Relay).Load().nextCut.Store(&c) }
-
-// outage makes a receiver refuse all messages, or those of one destination or key.
-type outage struct {
-	Route      int
-	Topic, Key string
-	Answer     answer
-	For        time.Duration
-}
-
-func (o outage) run(w *world) {
-	s := &w.receivers[o.Route]
-	if !w.plan.Routes[o.Route].Receiver.PerTopic {
-		o.Topic = ""
-	}
-	w.locked(func() {
-		s.outages = append(s.outages, &o)
-		if o.Key == "" {
-			r := w.routes[o.Route]
-			r.outages[o.Topic] = append(r.outages[o.Topic], span{w.now(), w.now() + w.scale(o.For)})
-		}
-	})
-	w.sleep(o.For)
-	w.locked(func() { s.outages = slices.DeleteFunc(s.outages, func(other *outage) bool { return other == &o }) })
-}
 
 // misconfigured adds a relay with a wrong address or secret. Without For it stays until the next deploy,
 // or until the other relays have sent everything.

@@ -1,35 +1,30 @@
 package simulation
 
 import (
-	"math"
 	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
 )
 
 // history is what applications, receivers and operators have seen in a run. Its times count from the
 // start of the run, and are not scaled.
 type history struct {
-	messages     []*message
-	byID         map[uuid.UUID]*message
-	routes       []*routeHistory
-	relays       []*lifetime
-	disturbances []span // faults and handovers, which may delay any message
+	messages  []*message
+	byID      map[uuid.UUID]*message
+	routes    []*routeHistory
+	relays    []*lifetime
+	handovers []span // from when a relay starts or is told to stop, or a route is paused, until that is over
 }
-
-const forever = time.Duration(math.MaxInt64 / 2)
-
-type span struct{ from, to time.Duration }
-
-func (s span) overlaps(other span) bool { return s.from <= other.to && other.from <= s.to }
-
-func (s span) contains(at time.Duration) bool { return s.from <= at && at <= s.to }
 
 type message struct {
 	id                 uuid.UUID
 	name, topic, key   string
+	load, tenant       string
+	shard              int           // known once a lease has handed it out
 	notBefore, expires time.Duration // 0: not set
 	tx                 *transaction
 	index              int        // in its transaction
@@ -48,6 +43,7 @@ func (m *message) committed() bool { return !m.tx.rollback && m.tx.to != forever
 type delivery struct {
 	attempts []*attempt
 	actions  []*action
+	charges  []charge
 	first    *attempt      // the first that arrived, apart from replays
 	readAt   time.Duration // when a lease last handed it out
 }
@@ -55,18 +51,25 @@ type delivery struct {
 // attempt is one message in one call to a receiver.
 type attempt struct {
 	span
-	by      *lifetime
-	answer  answer
-	replay  int64
-	arrival int           // counts the arrivals of the run from 1; 0: it has not arrived
-	readAt  time.Duration // of the delivery, when the attempt began
+	by        *lifetime
+	answer    answer
+	blameless bool // any message would have got this refusal
+	replay    int64
+	arrival   int           // counts the arrivals of the run from 1; 0: it has not arrived
+	readAt    time.Duration // of the delivery, when the attempt began
+}
+
+// charge is a number of spent attempts that a relay has recorded for a message.
+type charge struct {
+	at       time.Duration
+	attempts int
 }
 
 // action is an operator's action that has changed a message.
 type action struct {
 	span
 	kind admin.Action
-	undo bool // the message was discarded, so a retry restores its schedule
+	was  outbox.State
 }
 
 type routeHistory struct {
@@ -77,7 +80,14 @@ type routeHistory struct {
 	leasedAt  map[string]time.Duration // last, by name
 	recreated bool                     // a relay took a lease under a former name
 	pauses    map[string][]span        // by name
-	outages   map[string][]span        // by topic; "" stands for all
+	outages   []*refusing
+}
+
+// refusing is an outage with its time.
+type refusing struct {
+	outage
+	span
+	crash bool // a message has caused it
 }
 
 // lifetime is one relay process.
@@ -91,7 +101,8 @@ type lifetime struct {
 	faults   []span          // when it may have lost a lease, or an outcome
 	acquired []time.Duration // when it took leases
 	exitErr  error
-	busy     [][]span // by route: calls that used up its concurrency or its memory
+	backlogs []relay.Backlog // of its last report
+	busy     [][]span        // by route: calls that used up its concurrency or its memory
 }
 
 // answer is a receiver's response to one message.
@@ -121,9 +132,14 @@ const snoozeDelay = 5 * time.Second
 // ambiguous reports whether either the message or the destination may be at fault.
 func (a answer) ambiguous() bool { return a == gateway || a == forbidden || a == hang }
 
-// costs reports whether guarantee 6 lets the answer count as an attempt.
+// refusal reports whether the answer may open a circuit breaker.
+func (a answer) refusal() bool {
+	return a.ambiguous() || a == unavailable || a == throttled || a == unreachable
+}
+
+// costs reports whether guarantee 6 lets the answer count as an attempt, whatever other messages get.
 func (a answer) costs() bool {
-	return a.ambiguous() || a == retryable || a == permanent || a == lostAck || a == panicked || a == crashed
+	return a == retryable || a == permanent || a == lostAck || a == panicked || a == crashed
 }
 
 func (m *message) String() string { return m.name + "(" + m.topic + "," + m.key + ")" }

@@ -18,10 +18,11 @@ type load struct {
 	Count  int
 	Over   time.Duration // 0: a burst
 
-	Keys    int // k0, k1, …
-	Hot     int // percent of the messages that have k0
-	Keyless int // percent
-	Tenants int // of this load alone; they share the keys
+	Keys    int  // k0, k1, …
+	OwnKeys bool // no other load has its keys, and its messages go to them in turn
+	Hot     int  // percent of the messages that have k0
+	Keyless int  // percent
+	Tenants int  // of this load alone; they share the keys, or with OwnKeys get the messages in turn
 
 	PerTransaction int
 	Open           time.Duration // a tenth of the transactions, and the first, stay open this long while others commit
@@ -63,7 +64,10 @@ func (l load) message(w *world, tx *transaction, i int, random *rand.Rand) outbo
 	chance := func(percent int) bool { return random.IntN(100) < percent }
 	m := &message{
 		id: uuid.New(), name: fmt.Sprint(l.Name, ".", i), topic: pick(random, l.Topics...), key: fmt.Sprint("k", random.IntN(max(l.Keys, 1))),
-		tx: tx, index: i, on: make([]delivery, len(w.plan.Routes)),
+		load: l.Name, tx: tx, index: i, on: make([]delivery, len(w.plan.Routes)),
+	}
+	if l.OwnKeys {
+		m.key = fmt.Sprint(l.Name, "-k", i%max(l.Keys, 1))
 	}
 	if chance(l.Hot) {
 		m.key = "k0"
@@ -81,7 +85,12 @@ func (l load) message(w *world, tx *transaction, i int, random *rand.Rand) outbo
 		out.Expires = w.epoch.Add(m.expires)
 	}
 	if l.Tenants > 0 {
-		out.Headers = map[string]string{tenantHeader: fmt.Sprint(l.Name, random.IntN(l.Tenants))}
+		tenant := random.IntN(l.Tenants)
+		if l.OwnKeys {
+			tenant = i % l.Tenants
+		}
+		m.tenant = fmt.Sprint(l.Name, tenant)
+		out.Headers = map[string]string{tenantHeader: m.tenant}
 	}
 	w.locked(func() { w.messages, w.byID[m.id] = append(w.messages, m), m })
 	return out

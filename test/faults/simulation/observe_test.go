@@ -21,6 +21,7 @@ type observation struct {
 	status   admin.Status
 	listed   map[listing]admin.Standing
 	replicas []relay.Stats
+	backlogs []relay.Backlog // that the replicas have reported
 }
 
 // listing names a message on a route. The route is empty if none takes the message.
@@ -43,6 +44,7 @@ func (w *world) observe() *observation {
 		for _, running := range r.Load().relays {
 			o.replicas = append(o.replicas, running.Stats())
 		}
+		w.locked(func() { o.backlogs = append(o.backlogs, r.Load().backlogs...) })
 	}
 	o.status, o.to = status, w.now()
 	return o

@@ -47,7 +47,7 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 					if !m.on[route].did(kind, always) {
 						w.acted = w.now()
 					}
-					done := &action{span{from, w.now()}, kind, t.State == outbox.StateDiscarded}
+					done := &action{span{from, w.now()}, kind, t.State}
 					if t.State == outbox.StatePending && t.ChangedAt.IsZero() {
 						awaited = append(awaited, done)
 					}
@@ -94,7 +94,7 @@ func (p pause) run(w *world) {
 	w.locked(func() {
 		r := w.routes[p.Route]
 		r.pauses[name] = append(r.pauses[name], span{w.now(), w.now() + w.scale(p.For)})
-		w.disturb(w.scale(p.For))
+		w.handOver(w.scale(p.For))
 	})
 	w.sleep(p.For)
 	_, err = w.admin.Resume(w.ctx, name, "operator", "")

@@ -52,7 +52,7 @@ func (w *world) start(life lifetime) *process {
 		w.locked(func() {
 			p.to, p.serving.to = w.now(), min(p.serving.to, w.now())
 			p.exitErr = err
-			w.disturbances = append(w.disturbances, span{p.serving.to, p.to})
+			w.handovers = append(w.handovers, span{p.serving.to, p.to})
 		})
 	}()
 	return p
@@ -127,7 +127,6 @@ func (p *process) kill() {
 // fault records that the process may lose its leases in the given time. It needs the world's mutex.
 func (p *process) fault(length time.Duration) {
 	p.faults = append(p.faults, span{p.w.now(), p.w.now() + length})
-	p.w.disturb(length)
 }
 
 // alive waits while the process is frozen. It returns false if the process is dead.

@@ -81,7 +81,11 @@ func (resolver) Destination(m *outbox.Message) string { return m.Topic }
 func (c checkable) Check(context.Context) (_ outbox.Checked, err error) {
 	c.base.p.alive()
 	c.base.p.w.locked(func() {
-		if c.base.refusal(&message{}) == unreachable {
+		refusal := c.base.p.refused
+		if o := c.base.p.w.outageFor(c.base.index, &message{}); o != nil && refusal == unanswered {
+			refusal = o.Answer
+		}
+		if refusal == unreachable {
 			err = unreachable.err()
 		}
 	})

@@ -16,9 +16,8 @@ import (
 
 // receiverState is what all relays meet at the receiver of a route. The world's mutex guards it.
 type receiverState struct {
-	outages []*outage
-	recent  []time.Duration // when it took the messages of the last second
-	epochs  map[int]int     // of the newest producer, by shard
+	recent []time.Duration // when it took the messages of the last second
+	epochs map[int]int     // of the newest producer, by shard
 }
 
 // request is a message in a running call.
@@ -71,7 +70,8 @@ func (p *publisher) begin(msgs []outbox.Message, run bool) (requests []request, 
 			w.errors = append(w.errors, violation{rule: ruleUnchanged, route: p.index, message: m, text: fmt.Sprintf("is published as %+v", sent)})
 		}
 		d := &m.on[p.index]
-		r := request{&attempt{span: span{w.now(), forever}, by: p.p.lifetime, replay: sent.Replay, readAt: d.readAt}, m, p.decide(m)}
+		r := request{attempt: &attempt{span: span{w.now(), forever}, by: p.p.lifetime, replay: sent.Replay, readAt: d.readAt}, message: m}
+		r.planned, r.blameless = p.decide(m)
 		d.attempts, requests = append(d.attempts, r.attempt), append(requests, r)
 		switch {
 		case r.planned == hang:
@@ -152,12 +152,16 @@ func (p *publisher) occupy(msgs []outbox.Message) (release func()) {
 
 // decide returns the answer to the next attempt. Apart from outages and the rate limit, it depends only
 // on the seed, the message and the number of the attempt.
-func (p *publisher) decide(m *message) answer {
-	if refusal := p.refusal(m); refusal != unanswered {
-		return refusal
+func (p *publisher) decide(m *message) (_ answer, blameless bool) {
+	if p.p.refused != unanswered {
+		return p.p.refused, true
+	}
+	if o := p.p.w.outageFor(p.index, m); o != nil {
+		p.p.w.crashReceiver(o)
+		return o.Answer, !o.selective()
 	}
 	if p.overLimit() {
-		return throttled
+		return throttled, true
 	}
 	r, random := p.Receiver, p.p.w.random("fault", p.index, m.name)
 	number := len(m.on[p.index].attempts)
@@ -174,20 +178,10 @@ func (p *publisher) decide(m *message) answer {
 			continue
 		}
 		if number -= times; number < 0 {
-			return f.answer
+			return f.answer, false
 		}
 	}
-	return accepted
-}
-
-// refusal returns what a wrong configuration or an outage answers to the message.
-func (p *publisher) refusal(m *message) answer {
-	for _, o := range p.p.w.receivers[p.index].outages {
-		if cmp.Or(o.Topic, m.topic) == m.topic && cmp.Or(o.Key, m.key) == m.key {
-			return cmp.Or(p.p.refused, o.Answer)
-		}
-	}
-	return p.p.refused
+	return accepted, false
 }
 
 func (p *publisher) overLimit() bool {

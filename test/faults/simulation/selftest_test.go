@@ -57,7 +57,7 @@ func TestEachRouteSettingHasAChange(t *testing.T) {
 
 func TestEachKnownBugHasAPlan(t *testing.T) {
 	for _, bug := range knownBugs {
-		if !slices.ContainsFunc(directedPlans, func(d directed) bool { return d.name == bug.name }) {
+		if !slices.ContainsFunc(allDirected(), func(d directed) bool { return d.name == bug.name }) {
 			t.Errorf("add %s to directedPlans", bug.name)
 		}
 	}
@@ -95,6 +95,6 @@ func TestFailurePrintsAShrunkPlanAndItsLog(t *testing.T) {
 type refuseForever struct{ Load load }
 
 func (r refuseForever) run(w *world) {
-	w.locked(func() { w.receivers[0].outages = []*outage{{Answer: unavailable}} })
+	w.locked(func() { w.beginOutage(outage{Answer: unavailable}, forever) })
 	r.Load.run(w)
 }

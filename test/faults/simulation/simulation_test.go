@@ -125,13 +125,14 @@ func TestDirectedPlans(t *testing.T) {
 			testsize.Slow(t)
 		}
 		o := optionsFor(b)
-		plans := slices.DeleteFunc(slices.Clone(directedPlans), func(d directed) bool { return d.long && !o.timed })
+		plans := slices.DeleteFunc(allDirected(), func(d directed) bool { return !d.runsOn(b) })
 		var names []string
 		for _, d := range plans {
 			names = append(names, d.name)
 		}
 		together(t, b, names, func(t *testing.T, i int) {
 			d := plans[i]
+			d.plan.Name = d.name
 			w := verify(t, b, d.plan, options{timed: o.timed, patient: o.patient || d.long && testsize.Full()})
 			known := slices.ContainsFunc(knownBugs, func(bug knownBug) bool { return bug.name == d.name })
 			if v, found := w.bugs()[d.name]; found {

@@ -9,6 +9,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/contract/full"
 	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -60,7 +61,7 @@ func (s *store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		if err != nil {
 			return nil, err
 		}
-		l := &lease{store: s, inner: inner.(full.CommonLease), route: s.routeIndex(claim.Route)}
+		l := &lease{store: s, inner: inner.(full.CommonLease), route: s.routeIndex(claim.Route), shard: claim.Shard}
 		w.logf("%s takes shard %d of %s", s.p.name, claim.Shard, claim.Route)
 		w.locked(func() {
 			w.openLeases[l], s.p.acquired = true, append(s.p.acquired, w.now())
@@ -111,7 +112,11 @@ func (s *store) Continue(ctx context.Context, route, from string) (bool, error) 
 }
 
 func (s *store) Report(ctx context.Context, owner string, r relay.Report) error {
-	return exec(s.p, func() error { return s.inner.Report(ctx, owner, r) })
+	err := exec(s.p, func() error { return s.inner.Report(ctx, owner, r) })
+	if err == nil && owner == s.p.name {
+		s.p.w.locked(func() { s.p.backlogs = r.Backlogs })
+	}
+	return err
 }
 
 func (s *store) Reports(ctx context.Context) (map[string][]byte, error) {
@@ -151,6 +156,7 @@ type lease struct {
 	store *store
 	inner full.CommonLease
 	route int
+	shard int
 }
 
 // failed records an error that ends the lease. An overloaded machine can cause one, too. Without overload,
@@ -172,7 +178,7 @@ func (l *lease) Receive(ctx context.Context, most int) ([]relay.Delivery, error)
 	w.locked(func() {
 		for _, d := range page {
 			if m := w.byID[d.Message.ID]; m != nil {
-				m.on[l.route].readAt = w.now()
+				m.on[l.route].readAt, m.shard = w.now(), l.shard
 			}
 		}
 	})
@@ -182,6 +188,7 @@ func (l *lease) Receive(ctx context.Context, most int) ([]relay.Delivery, error)
 func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	p := l.store.p
 	return l.failed(exec(p, func() error {
+		l.noteCharges(outcomes)
 		c := p.nextCut.Load()
 		if c == nil || len(outcomes) == 0 || !p.nextCut.CompareAndSwap(c, nil) {
 			return l.inner.Settle(ctx, outcomes)
@@ -191,6 +198,20 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 		}
 		return errNoConnection
 	}))
+}
+
+// noteCharges records the attempts that the relay counts against unsent messages.
+func (l *lease) noteCharges(outcomes []relay.Outcome) {
+	w := l.store.p.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, o := range outcomes {
+		m := w.byID[o.Delivery.Message.ID]
+		if m != nil && o.State != outbox.StateSent && o.Attempts > 0 {
+			d := &m.on[l.route]
+			d.charges = append(d.charges, charge{w.now(), o.Attempts})
+		}
+	}
 }
 
 func (l *lease) Close(ctx context.Context) error {

@@ -80,7 +80,7 @@ func newWorld(t *testing.T, b backend, p plan, o options) *world {
 		w.receivers = append(w.receivers, receiverState{epochs: map[int]int{}})
 		w.routes = append(w.routes, &routeHistory{
 			began: forever, shards: map[int]bool{}, renamed: map[string]bool{}, leasedAt: map[string]time.Duration{},
-			pauses: map[string][]span{}, outages: map[string][]span{},
+			pauses: map[string][]span{},
 		})
 	}
 	for range p.Relays {
@@ -169,9 +169,9 @@ func (w *world) random(subject ...any) *rand.Rand {
 	return testsize.Rand(w.plan.Seed, fmt.Sprintln(subject...))
 }
 
-// disturb records a disturbance that begins now. It needs the mutex.
-func (w *world) disturb(length time.Duration) {
-	w.disturbances = append(w.disturbances, span{w.now(), w.now() + length})
+// handOver records a handover that begins now. It needs the mutex.
+func (w *world) handOver(length time.Duration) {
+	w.handovers = append(w.handovers, span{w.now(), w.now() + length})
 }
 
 // ok records the error of a call that must succeed.

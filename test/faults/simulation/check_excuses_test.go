@@ -1,0 +1,169 @@
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/relay"
+)
+
+// How long each kind of fault may go on delaying messages. The numbers are from docs/design/relay.md, and include
+// the relay's jitter of a fifth. They do not shrink in real time.
+const (
+	// probeInterval is the longest wait between two probes of an open circuit breaker.
+	probeInterval = 12 * time.Second
+	// storeBackoff is the longest wait between two requests to a store that fails.
+	storeBackoff = 5 * time.Second
+	// handoverTime covers the looks at the roster and at the leases, by the old and the new holder.
+	handoverTime = 2 * time.Second
+	// suspectWait is how long a message stays parked after an outage has refused it.
+	suspectWait = 36 * time.Second
+	// trialTime is how long a relay tries messages one at a time after two crashes. Each further crash doubles it.
+	trialTime, maxTrialDoublings = 2 * time.Second, 5
+	// After a 429, calls are spaced by up to slowestPace, until paceLasts has passed.
+	slowestPace, paceLasts = time.Second, time.Minute
+)
+
+// excuses returns the times in which guarantee 5 lets the messages of a destination wait.
+func (t *timeline) excuses(destination string) cover {
+	excused, known := t.excusedBy[destination]
+	if !known {
+		excused = union(t.outageTimes(destination), t.faultTimes(), t.handoverTimes(), t.limitedTimes())
+		t.excusedBy[destination] = excused
+	}
+	return excused
+}
+
+// outageTimes covers each outage of the whole destination, and each 429, until the next probe has ended. With an
+// explicit limit, the messages of any destination can stop the route's reading.
+func (t *timeline) outageTimes(destination string) []span {
+	shared := t.plan.Limits.ParkedPending > 0
+	var all []span
+	for _, o := range t.past.routes[t.route].outages {
+		if !o.selective() && !o.crash && (o.Topic == "" || o.Topic == destination || shared) {
+			all = append(all, o.span)
+		}
+	}
+	for _, a := range t.calls(t.route) {
+		if a.answer == throttled && (t.destination(t.route, a.message) == destination || shared) {
+			all = append(all, a.span)
+		}
+	}
+	return t.untilCallsEnd(later(t.untilCallsEnd(all), probeInterval))
+}
+
+// faultTimes covers each fault of a relay until its leases have expired, the store's backoff has passed, and the
+// next holder has ended its trials.
+func (t *timeline) faultTimes() (all []span) {
+	for _, l := range t.past.relays {
+		for _, f := range l.faults {
+			f.to = max(f.from+t.scale(relay.DefaultLease), f.to+storeBackoff)
+			if crashes := t.faults(f.from); crashes > 1 {
+				f.to += trialTime << min(crashes-2, maxTrialDoublings)
+			}
+			all = append(all, f.plus(handoverTime))
+		}
+	}
+	return t.untilCallsEnd(all)
+}
+
+// handoverTimes covers each handover, which waits for running calls.
+func (t *timeline) handoverTimes() []span {
+	all := slices.Clone(t.past.handovers)
+	for _, l := range t.past.relays {
+		if l.once || l.refused != unanswered { // it keeps shards from relays that would send
+			all = append(all, l.span)
+		}
+	}
+	return later(t.untilCallsEnd(later(all, handoverTime)), handoverTime)
+}
+
+// limitedTimes covers the relays that have a rate limit.
+func (t *timeline) limitedTimes() (all []span) {
+	for _, l := range t.past.relays {
+		if s := l.routes[t.route].Settings; s.Rate+s.TotalRate > 0 {
+			all = append(all, l.span)
+		}
+	}
+	return all
+}
+
+func later(all []span, by time.Duration) (extended []span) {
+	for _, s := range all {
+		extended = append(extended, s.plus(by))
+	}
+	return extended
+}
+
+// untilCallsEnd adds the calls that run in some spans.
+func (t *timeline) untilCallsEnd(all []span) cover {
+	covered := union(all)
+	var running []span
+	for _, a := range t.calls(t.route) {
+		if len(covered.overlapping(a.span)) > 0 {
+			running = append(running, a.span)
+		}
+	}
+	return union(covered, running)
+}
+
+// paced returns when a relay may have spaced its calls because of a 429.
+func (t *timeline) paced(l *lifetime) (all []span) {
+	if !l.routes[t.route].Mode.perMessage() {
+		return nil
+	}
+	var until time.Duration
+	for _, a := range t.calls(t.route) {
+		if a.by == l && a.answer == throttled {
+			until = a.to + paceLasts
+		}
+		if a.by == l && a.from < until {
+			all = append(all, span{a.from, a.from + slowestPace})
+		}
+	}
+	return all
+}
+
+// lowered returns when a relay may have had no call for a handler, because a lease has lapsed under a long one. The
+// limit is at least one, and holds for all handlers of the relay. So this is the time in which one of them runs,
+// from the lapse until a brief call of this handler ends two leases after its last long one.
+func (t *timeline) lowered(l *lifetime) (all []span) {
+	if l.routes[t.route].Mode != handler {
+		return nil
+	}
+	var handlers []call
+	for i, r := range l.routes {
+		for _, a := range t.calls(i) {
+			if r.Mode == handler && a.by == l {
+				handlers = append(handlers, a)
+			}
+		}
+	}
+	lease := t.scale(relay.DefaultLease)
+	for _, lapse := range handlers {
+		cancelled := lapse.answer == hang && lapse.length() >= lease/3
+		if !cancelled || !l.faultIn(span{lapse.to - lease, lapse.to}) {
+			continue
+		}
+		limited := span{lapse.to, t.freedAt(l, lapse.to)}
+		for _, a := range handlers {
+			all = append(all, a.within(limited))
+		}
+	}
+	return all
+}
+
+// freedAt returns when the route's handler is certainly free of a limit that was set at the given time.
+func (t *timeline) freedAt(l *lifetime, lowered time.Duration) time.Duration {
+	lease, lastLong := t.scale(relay.DefaultLease), lowered
+	for _, a := range t.calls(t.route) {
+		switch {
+		case a.by != l:
+		case a.length() >= lease/3:
+			lastLong = max(lastLong, a.to)
+		case a.to >= lastLong+2*lease:
+			return a.to
+		}
+	}
+	return forever
+}

@@ -1,0 +1,63 @@
+package simulation
+
+import (
+	"slices"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// revival is a failed or discarded message that an operator has retried, and that has then arrived.
+type revival struct {
+	message *message
+	retry   *action
+	arrived *attempt
+}
+
+// retryOrder checks that the messages of a key that one command has retried arrive in their order.
+func (c *checker) retryOrder(route int, keys map[string][]*message) {
+	if c.anyRelay(route, always, keepsNoOrder) {
+		return
+	}
+	for _, messages := range keys {
+		var revivals []revival
+		for _, m := range messages {
+			if r, ok := c.revived(route, m); ok {
+				revivals = append(revivals, r)
+			}
+		}
+		for _, r := range revivals {
+			for _, later := range revivals {
+				together := r.retry.from == later.retry.from
+				if together && r.message.precedes(later.message) && later.arrived.arrival < r.arrived.arrival {
+					c.report(violation{rule: ruleRetryOrder, route: route, message: r.message, other: later.message},
+						"is overtaken at %v by %s, which was retried with it", later.arrived.to, later.message)
+				}
+			}
+		}
+	}
+}
+
+// revived returns the last retry of a message, if the message has then arrived with its next attempt. One that is
+// refused again blocks nothing, and a scheduled one has lost its time.
+func (c *checker) revived(route int, m *message) (revival, bool) {
+	d := &m.on[route]
+	if len(d.actions) == 0 || d.first == nil || m.notBefore != 0 {
+		return revival{}, false
+	}
+	last := d.actions[len(d.actions)-1]
+	givenUp := last.was == outbox.StateFailed || last.was == outbox.StateDiscarded
+	if last.kind != admin.Retry || !givenUp || d.first.from < last.from {
+		return revival{}, false
+	}
+	refusedAgain := slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.to >= last.from && a.from < d.first.from })
+	// A relay may not have noticed a discard that was undone at once. Then the message never lost its place.
+	unnoticed := slices.ContainsFunc(d.actions, func(a *action) bool {
+		return a.kind == admin.Discard && last.from < a.to+actionDelay
+	})
+	stale := d.first.by.faultIn(d.first.span)
+	return revival{m, last, d.first}, !refusedAgain && !unnoticed && !stale
+}
+
+func keepsNoOrder(r route) bool { return r.Settings.Order == relay.OrderNone }

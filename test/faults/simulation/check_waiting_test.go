@@ -1,0 +1,158 @@
+package simulation
+
+import (
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+)
+
+// longestIdle is how long a healthy message may wait for a relay that has a free call.
+const longestIdle = 4 * time.Second
+
+// wait is the time in which a message is at the head of its key, until the call that it has waited for.
+type wait struct {
+	span
+	call call
+}
+
+// timeline has what the rules about waiting need to know of one route. It computes each part once.
+type timeline struct {
+	*checker
+	route int
+	waits []wait
+
+	excusedBy map[string]cover      // by destination
+	busyOf    map[*lifetime]cover   // nil stands for any relay
+	silentAt  map[breaker][]silence // see silences
+}
+
+// waiting checks how long healthy messages wait. Time that no fault excuses is explained by a search for an
+// acceptable message, or by calls for others in their turn.
+func (c *checker) waiting(route int, keys map[string][]*message) {
+	t := &timeline{checker: c, route: route, excusedBy: map[string]cover{}, busyOf: map[*lifetime]cover{}, silentAt: map[breaker][]silence{}}
+	for _, m := range c.past.messages {
+		if w, healthy := t.waitOf(m, keys[m.key]); healthy {
+			t.waits = append(t.waits, w)
+		}
+	}
+	for _, w := range t.waits {
+		if w.length() <= longestIdle {
+			continue
+		}
+		unexcused := t.excuses(c.destination(route, w.call.message)).gaps(w.span)
+		rest := t.probes(w, unexcused)
+		t.idle(w, rest)
+		t.turns(w, rest)
+	}
+}
+
+// waitOf returns the wait for the first attempt that no outage of the whole destination has refused.
+func (t *timeline) waitOf(m *message, key []*message) (w wait, healthy bool) {
+	d := &m.on[t.route]
+	i := slices.IndexFunc(d.attempts, func(a *attempt) bool { return !a.blameless })
+	if i < 0 || len(d.actions) > 0 || !t.owed(t.route, m) {
+		return w, false
+	}
+	a := d.attempts[i]
+	w = wait{span{max(m.joins().to, t.past.routes[t.route].began), a.from}, call{a, m}}
+	if i > 0 {
+		w.from = min(d.attempts[i-1].to+suspectWait, forever)
+	}
+	if w.length() <= longestIdle {
+		return w, w.length() >= 0
+	}
+	waitsForGrace := slices.ContainsFunc(key, func(other *message) bool {
+		return other.tx.from < w.to && t.mayBeAbandoned(t.route, other, w.to+t.grace())
+	})
+	w.from = max(w.from, keyFreeAt(t.route, w.call, key))
+	return w, !waitsForGrace && w.length() >= 0
+}
+
+// keyFreeAt returns when the other messages of its key stopped holding a call up, or forever if the key is not healthy.
+func keyFreeAt(route int, next call, key []*message) (free time.Duration) {
+	start := next.from
+	for _, other := range key {
+		d := &other.on[route]
+		if other == next.message || other.tx.from > start {
+			continue
+		}
+		sent := false
+		for _, a := range d.attempts {
+			if a.from <= start && a.replay == 0 {
+				free, sent = max(free, a.to), a.answer == accepted
+			}
+		}
+		tried := len(d.attempts) > 0 && d.attempts[0].from <= start
+		if !sent && (tried || other.mayHaveExpired(start) || d.did(admin.Discard, always)) {
+			return forever
+		}
+	}
+	return free
+}
+
+// holder returns the relay that had a waiting message. If the sender has taken a shard meanwhile, that may have
+// been any relay, and the result is nil.
+func (w wait) holder() *lifetime {
+	if slices.ContainsFunc(w.call.by.acquired, w.contains) {
+		return nil
+	}
+	return w.call.by
+}
+
+// idle checks that no call was free for long in these parts of a wait.
+func (t *timeline) idle(w wait, parts []span) {
+	gap := longest(t.busy(w.holder()).gaps(parts...))
+	if gap.length() > longestIdle && !t.atLimit(gap) {
+		t.report(violation{rule: ruleIdle, route: t.route, message: w.call.message, during: gap},
+			"waits from %v to %v, while %s has a free call", gap.from, gap.to, w.call.by.name)
+	}
+}
+
+// busy returns when a relay had no free call. nil stands for any relay.
+func (t *timeline) busy(holder *lifetime) cover {
+	busy, known := t.busyOf[holder]
+	if known {
+		return busy
+	}
+	for _, l := range t.past.relays {
+		if holder == nil || l == holder {
+			busy = union(busy, l.busy[t.route], t.lowered(l), t.paced(l))
+		}
+	}
+	t.busyOf[holder] = busy
+	return busy
+}
+
+// atLimit reports whether a route's backlog exceeded what the plan lets a relay set aside. That takes an
+// explicit limit, or a store that can neither reload messages nor limit the parked ones.
+func (t *timeline) atLimit(during span) bool {
+	limit := t.plan.Limits.ParkedPending
+	if limit == 0 && !t.plan.Minimal {
+		return false
+	}
+	backlog := len(t.backlogAt(during.from + longestIdle/2))
+	if limit > 0 && backlog >= limit/len(t.plan.Routes) {
+		return true
+	}
+	return t.plan.Minimal && backlog > t.plan.window()
+}
+
+// backlogAt returns the messages that are due at a time, and whose last attempt has not ended.
+func (t *timeline) backlogAt(at time.Duration) (backlog []*message) {
+	for _, m := range t.past.messages {
+		tried := m.on[t.route].attempts
+		if m.joins().to <= at && len(tried) > 0 && tried[len(tried)-1].to >= at {
+			backlog = append(backlog, m)
+		}
+	}
+	return backlog
+}
+
+// tenantOf returns a message's tenant as a relay sees it.
+func (t *timeline) tenantOf(m *message, l *lifetime) string {
+	if l.routes[t.route].Settings.TenantHeader == "" {
+		return ""
+	}
+	return m.tenant
+}

@@ -1,0 +1,114 @@
+package simulation
+
+import (
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/relay"
+)
+
+// These plans need large backlogs, or minutes of probes. So they run in fake time, and on one store.
+var onMemory, onSQLite = []string{inMemory.name}, []string{sqliteFakeTime.name}
+
+var (
+	plainWebhook  = oneRoute(relay.Route{}, webhook, receiver{})
+	tenantWebhook = oneRoute(relay.Route{TenantHeader: tenantHeader}, webhook, receiver{Latency: 20 * time.Millisecond})
+)
+
+// burst returns a load of one tenant, in one transaction, with keys of its own.
+func burst(name string, count, keys int) load {
+	return load{Name: name, Topics: onlyA, Count: count, PerTransaction: count, Keys: keys, OwnKeys: true, Tenants: 1}
+}
+
+// trickle returns a load of one tenant in which each message has its own key.
+func trickle(name string, count int, over time.Duration) load {
+	return load{Name: name, Topics: onlyA, Count: count, Keys: count, OwnKeys: true, Tenants: 1, Over: over}
+}
+
+// refusedAfter has a short outage, in which messages come that are always refused, and then good ones.
+func refusedAfter(first answer) plan {
+	return plan{Routes: plainWebhook, Steps: []step{
+		{Do: outage{Answer: first, For: 5 * time.Second}},
+		{Do: outage{Load: "bad", Answer: forbidden, Until: "good", For: 3 * time.Minute}},
+		{time.Second, burst("bad", 60, 60)},
+		{2 * time.Second, burst("good", 10, 10)},
+	}}
+}
+
+// parkedForTheirTurn has a tenant's scheduled messages parked, and then ends the lease.
+func parkedForTheirTurn(count int, end step) plan {
+	scheduled := burst("scheduled", count, count)
+	scheduled.Scheduled, scheduled.Delay = 100, 5*time.Second
+	return plan{Limits: relay.Limits{InFlightMessages: 400}, Routes: tenantWebhook, Steps: []step{{Do: scheduled}, end}}
+}
+
+// retriedTogether has many messages of each key retried at once, in little memory.
+func retriedTogether(settings relay.Route, giveUp ...step) plan {
+	settings.TenantHeader, settings.Concurrency = tenantHeader, 2
+	return plan{
+		Limits: relay.Limits{InFlightMessages: 200}, Routes: oneRoute(settings, webhook, receiver{Latency: 50 * time.Millisecond}),
+		Steps: append(giveUp, step{time.Second, burst("m", 400, 80)}, step{25 * time.Second, act{Action: admin.Retry, Percent: 100}}),
+	}
+}
+
+// fairnessPlans have healthy messages beside others that are refused, parked or many.
+var fairnessPlans = []directed{
+	{name: "refused-messages-after-an-outage", on: onMemory, plan: refusedAfter(unreachable)},
+	{name: "refused-messages-after-a-429", on: onMemory, plan: refusedAfter(throttled)},
+	{name: "messages-that-crash-the-receiver", on: onMemory, plan: plan{Routes: plainWebhook, Steps: []step{
+		{Do: outage{Load: "bad", Answer: gateway, Crashes: time.Second, Until: "good", For: 3 * time.Minute}},
+		{time.Second, burst("bad", 60, 60)},
+		{2 * time.Second, burst("good", 10, 10)},
+	}}},
+	// The good messages come between two timed probes, so none meets them while they are the newest.
+	{name: "refused-messages-at-both-ends", on: onMemory, plan: plan{Limits: relay.Limits{InFlightMessages: 400}, Routes: plainWebhook, Steps: []step{
+		{Do: outage{Load: "oldest", Answer: forbidden, Until: "good", For: 20 * time.Minute}},
+		{Do: outage{Load: "older", Answer: forbidden, Until: "good", For: 20 * time.Minute}},
+		{Do: outage{Load: "newest", Answer: forbidden, Until: "good", For: 20 * time.Minute}},
+		{100 * time.Millisecond, burst("oldest", 400, 400)},
+		{15500 * time.Millisecond, trickle("older", 20, 400*time.Millisecond)},
+		{16000 * time.Millisecond, burst("good", 800, 800)},
+		{16001 * time.Millisecond, burst("newest", 400, 400)},
+	}}},
+	{name: "one-tenant-gets-502", on: onMemory, plan: plan{Routes: tenantWebhook, Steps: []step{
+		{Do: outage{Load: "bad", Answer: gateway, For: 40 * time.Second}},
+		{Do: trickle("bad", 800, 40*time.Second)},
+		{15 * time.Second, trickle("quiet", 6, 24*time.Second)},
+	}}},
+
+	{name: "parked-turns-after-a-kill", on: onMemory, plan: parkedForTheirTurn(3500, step{7 * time.Second, kill{}})},
+	{name: "parked-turns-after-a-cut", on: onMemory, plan: parkedForTheirTurn(3500, step{7 * time.Second, cut{}})},
+	{name: "parked-turns-after-an-erasure", on: onSQLite, plan: parkedForTheirTurn(1200, step{6500 * time.Millisecond, erase{Key: "scheduled-k1199"}})},
+
+	{name: "hot-keys-outnumber-the-calls", on: onMemory, plan: plan{
+		Limits: relay.Limits{InFlightMessages: 600}, Routes: oneRoute(relay.Route{}, webhook, receiver{Latency: 250 * time.Millisecond}),
+		Steps: []step{
+			{Do: burst("hot", 1600, 32)},
+			{2 * time.Second, trickle("quiet", 5, 5*time.Second)},
+		},
+	}},
+	{name: "tenants-outnumber-the-calls", on: onMemory, plan: plan{
+		Limits: relay.Limits{InFlightMessages: 250}, Routes: oneRoute(relay.Route{TenantHeader: tenantHeader}, webhook, receiver{Latency: 500 * time.Millisecond}),
+		Steps: []step{
+			{Do: load{Name: "many", Topics: onlyA, Count: 1200, PerTransaction: 1200, Keys: 1200, OwnKeys: true, Tenants: 100}},
+			{2 * time.Second, trickle("quiet", 5, 5*time.Second)},
+		},
+	}},
+
+	{name: "retried-messages-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{},
+		step{Do: outage{Load: "m", Answer: permanent, For: 20 * time.Second}},
+	)},
+	{name: "undone-discards-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{OnFailure: relay.Hold},
+		step{Do: pause{For: 15 * time.Second}},
+		step{5 * time.Second, act{Action: admin.Discard, Percent: 100}},
+	)},
+
+	{name: "discarding-a-destination-that-is-gone", on: onMemory, plan: plan{
+		Limits: relay.Limits{InFlightMessages: 100},
+		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{PerTopic: true}}},
+		Steps: []step{
+			{Do: gone{Topic: "a", DiscardAfter: 4 * time.Minute}},
+			{time.Second, load{Name: "m", Topics: topics, Count: 900, PerTransaction: 100, Keyless: 100, Over: 5 * time.Second}},
+		},
+	}},
+}
