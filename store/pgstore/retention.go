@@ -3,7 +3,6 @@ package pgstore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -114,13 +113,13 @@ type Cleaner struct {
 	db     DB
 	schema Schema
 	shards []cleanedShard
-	parked sweep.Lines[parkedLine]
+	parked sweep.Parked
 }
 
 // cleanedShard is what a Cleaner remembers about a shard.
 type cleanedShard struct {
 	pageSize int
-	sweep    sweep.Sweep
+	log      sweep.Log
 	origin   int64 // where the last page was cleaned; see Cursor.Origin
 }
 
@@ -136,25 +135,7 @@ func NewCleaner(db DB, schema Schema, shards int) *Cleaner {
 // Clean deletes messages that are older than the retention: one page of each shard's message table,
 // and one page of parked messages. See relay.Cleaner.
 func (c *Cleaner) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned, error) {
-	var total relay.Cleaned
-	for shard := range c.shards {
-		if keep.Sent < 0 {
-			break
-		}
-		n, more, err := c.cleanLog(ctx, shard, keep)
-		if err != nil {
-			return total, fmt.Errorf("delete old messages of shard %d: %w", shard, err)
-		}
-		total.Log += n
-		total.More = total.More || more
-	}
-	n, more, err := c.cleanParked(ctx, keep)
-	if err != nil {
-		return total, fmt.Errorf("delete old parked messages: %w", err)
-	}
-	total.Parked = n
-	total.More = total.More || more
-	return total, nil
+	return sweep.Clean(ctx, sweep.Tables{Shards: len(c.shards), CleanLog: c.cleanLog, CleanParked: c.cleanParked}, keep)
 }
 
 // cleanLog deletes one page of a shard's message table, in a transaction of its own.
@@ -166,53 +147,38 @@ func (c *Cleaner) cleanLog(ctx context.Context, shard int, keep relay.Retention)
 		if err := tx.QueryRow(ctx, cleanLockSQL, c.schema.Name(), shard).Scan(&mine); err != nil || !mine {
 			return err
 		}
-		var low, done, origin int64
-		if err := tx.QueryRow(ctx, c.schema.LogSQL(cleanedSQL, shard), shard).Scan(&low, &done, &origin); errors.Is(err, pgx.ErrNoRows) {
-			_, err := tx.Exec(ctx, c.schema.sql(forgetCleanedSQL), shard)
+		var progress sweep.Progress
+		var origin int64
+		err := tx.QueryRow(ctx, c.schema.LogSQL(cleanedSQL, shard), shard).Scan(&progress.Low, &progress.Done, &origin)
+		if errors.Is(err, pgx.ErrNoRows) {
+			_, err = tx.Exec(ctx, c.schema.sql(forgetCleanedSQL), shard)
 			return err
-		} else if err != nil {
-			return err
 		}
-		if origin != s.origin { // rows that the earlier pages deleted may still be here
-			s.sweep, s.origin = sweep.Sweep{}, origin
-		}
-		from, upto := done, int64(maxNumber)
-		sweeping := s.sweep.GoesOn() || low < done && s.sweep.Begin(low)
-		if sweeping {
-			from, upto = s.sweep.Page(), done
-		}
-		page, err := c.deletePage(ctx, tx, shard, coverage.Range{from + 1, upto}, keep, sweeping)
 		if err != nil {
 			return err
 		}
-		full, last, first := page.rows == s.pageSize, page.last, page.firstNeeded
-		deleted = page.deleted
-		newLow, newDone := low, done
-		switch {
-		case sweeping:
-			newLow = max(low, s.sweep.Step(last, first, full))
-			more = true // the next page of the sweep, or new messages
-		case last > done:
-			more = full
-			if low == done { // nothing was left behind before
-				newLow = last
-				if first > 0 {
-					newLow = first - 1
-				}
-			}
-			newDone = last
+		if origin != s.origin { // rows that the earlier pages deleted may still be here
+			s.log, s.origin = sweep.Log{}, origin
 		}
-		if newLow == low && newDone == done {
+		page, err := c.deletePage(ctx, tx, shard, s.log.Next(progress), keep)
+		if err != nil {
+			return err
+		}
+		deleted = page.deleted
+		found := sweep.Found{Last: page.last, FirstNeeded: page.firstNeeded, Full: page.rows == s.pageSize}
+		var next sweep.Progress
+		next, more = s.log.Step(progress, found)
+		if next == progress {
 			return nil
 		}
-		_, err = tx.Exec(ctx, c.schema.sql(setCleanedSQL), shard, newLow, newDone)
+		_, err = tx.Exec(ctx, c.schema.sql(setCleanedSQL), shard, next.Low, next.Done)
 		return err
 	})
 	if errors.Is(err, errSentLate) {
 		return 0, true, nil
 	}
 	if err != nil {
-		s.sweep.Fail()
+		s.log.Fail()
 		s.pageSize = max(s.pageSize/2, minCleanPage) // the page may have taken too long
 		return 0, false, err
 	}

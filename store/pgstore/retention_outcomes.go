@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/sweep"
 )
 
 // errSentLate rolls a page back, because a relay has marked some of its messages meanwhile.
@@ -22,14 +23,14 @@ type cleanedPage struct {
 	last, deleted, firstNeeded int64
 }
 
-// deletePage deletes those of the first messages in the range that have an outcome and are old enough.
-func (c *Cleaner) deletePage(ctx context.Context, tx pgx.Tx, shard int, in coverage.Range, keep relay.Retention, sweeping bool) (p cleanedPage, err error) {
+// deletePage deletes those of the first messages of the page that have an outcome and are old enough.
+func (c *Cleaner) deletePage(ctx context.Context, tx pgx.Tx, shard int, page sweep.Page, keep relay.Retention) (p cleanedPage, err error) {
 	reader, limit := c.schema.coverage(tx), c.shards[shard].pageSize
 	s, err := coverage.ReadShard(ctx, reader, shard)
 	if err != nil {
 		return p, err
 	}
-	in[1] = min(in[1], s.ReadByAll())
+	in := coverage.Range{page.After + 1, min(page.UpTo, s.ReadByAll())}
 	outcomes, err := deletable(ctx, reader, s, in, limit, keep.Sent)
 	if err != nil {
 		return p, err
@@ -38,7 +39,7 @@ func (c *Cleaner) deletePage(ctx context.Context, tx pgx.Tx, shard int, in cover
 	if keep.Failed < 0 {
 		failed = -1
 	}
-	err = tx.QueryRow(ctx, c.schema.cleanSQL(cleanLogSQL, shard), shard, in[0]-1, in[1], limit, keep.Sent.Microseconds(), sweeping, outcomes, failed).
+	err = tx.QueryRow(ctx, c.schema.cleanSQL(cleanLogSQL, shard), shard, in[0]-1, in[1], limit, keep.Sent.Microseconds(), page.Again, outcomes, failed).
 		Scan(&p.rows, &p.last, &p.deleted, &p.firstNeeded)
 	if err != nil || p.deleted == 0 || !keepLate {
 		return p, err

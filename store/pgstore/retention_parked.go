@@ -6,8 +6,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/db/coverage"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/sweep"
 )
 
 const (
@@ -32,22 +32,15 @@ const (
 		SELECT count(*), coalesce(max(seq), 0), (SELECT count(*) FROM gone) FROM page`
 )
 
-// parkedLine is the messages of one state on one shard of one route.
-type parkedLine struct {
-	route string
-	shard int
-	state outbox.State
-}
-
 // cleanParked deletes one page of parked messages.
 func (c *Cleaner) cleanParked(ctx context.Context, keep relay.Retention) (deleted int64, more bool, err error) {
-	line, after, ok, err := c.parked.Next(func() ([]parkedLine, error) { return c.parkedLines(ctx, keep) })
+	line, after, ok, err := c.parked.Next(func() ([]sweep.Line, error) { return c.parkedLines(ctx, keep) })
 	if err != nil || !ok {
 		return 0, false, err
 	}
 	var rows int
 	var last int64
-	err = c.db.QueryRow(ctx, c.schema.cleanSQL(cleanParkedSQL, line.shard), line.route, line.state, line.shard, after, cleanPage, keep.Of(line.state).Microseconds()).
+	err = c.db.QueryRow(ctx, c.schema.cleanSQL(cleanParkedSQL, line.Shard), line.Route, line.State, line.Shard, after, cleanPage, keep.Of(line.State).Microseconds()).
 		Scan(&rows, &last, &deleted)
 	if err != nil {
 		c.parked.Fail()
@@ -56,18 +49,11 @@ func (c *Cleaner) cleanParked(ctx context.Context, keep relay.Retention) (delete
 	return deleted, c.parked.Step(last, rows == cleanPage), nil
 }
 
-func (c *Cleaner) parkedLines(ctx context.Context, keep relay.Retention) (lines []parkedLine, err error) {
+func (c *Cleaner) parkedLines(ctx context.Context, keep relay.Retention) ([]sweep.Line, error) {
 	rows, err := c.db.Query(ctx, c.schema.sql(cleanRoutesSQL))
 	if err != nil {
 		return nil, err
 	}
 	routes, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	for _, route := range routes {
-		for shard := range c.shards {
-			for _, state := range keep.Ends() {
-				lines = append(lines, parkedLine{route, shard, state})
-			}
-		}
-	}
-	return lines, err
+	return sweep.Lines(routes, len(c.shards), keep), err
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/sqltx"
-	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/internal/sweep"
 )
@@ -39,20 +38,12 @@ const cleanPage = 500
 type cleaner struct {
 	origin int64 // that the rest is about
 	shards []cleanedShard
-	parked sweep.Lines[parkedLine]
+	parked sweep.Parked
 }
 
 type cleanedShard struct {
-	cleanedUpTo  int64 // up to this number, all that is left was still needed
-	hasLeftovers bool  // something is left there
-	sweep        sweep.Sweep
-}
-
-// parkedLine is the messages of one state on one shard of one route.
-type parkedLine struct {
-	route string
-	shard int
-	state outbox.State
+	progress sweep.Progress
+	log      sweep.Log
 }
 
 // Clean deletes messages that are older than the retention: one page of each shard's message table,
@@ -67,23 +58,10 @@ func (s *Store) Clean(ctx context.Context, keep relay.Retention) (total relay.Cl
 	if s.cleaner.shards == nil || s.cleaner.origin != origin {
 		s.cleaner = cleaner{origin: origin, shards: make([]cleanedShard, s.shards)}
 	}
-	for shard := range s.cleaner.shards {
-		if keep.Sent < 0 {
-			break
-		}
-		n, more, err := s.cleanLog(ctx, shard, keep)
-		if err != nil {
-			return total, s.dialect.errorf("delete old messages of shard %d: %w", shard, err)
-		}
-		total.Log += n
-		total.More = total.More || more
-	}
-	n, more, err := s.cleanParked(ctx, keep)
+	total, err = sweep.Clean(ctx, sweep.Tables{Shards: s.shards, CleanLog: s.cleanLog, CleanParked: s.cleanParked}, keep)
 	if err != nil {
-		return total, s.dialect.errorf("delete old parked messages: %w", err)
+		return total, s.dialect.errorf("%w", err)
 	}
-	total.Parked = n
-	total.More = total.More || more
 	return total, nil
 }
 
@@ -91,18 +69,14 @@ func (s *Store) Clean(ctx context.Context, keep relay.Retention) (total relay.Cl
 // is something to delete.
 func (s *Store) cleanLog(ctx context.Context, shard int, keep relay.Retention) (deleted int64, more bool, err error) {
 	c := &s.cleaner.shards[shard]
-	sweeping := c.sweep.GoesOn() || c.hasLeftovers && c.sweep.Begin(0)
-	from, upto := c.cleanedUpTo, int64(1<<62)
-	if sweeping {
-		from, upto = c.sweep.Page(), c.cleanedUpTo
-	}
-	page, err := readCleanPage(ctx, s.reads, shard, from, upto, keep)
+	in := c.log.Next(c.progress)
+	page, err := readCleanPage(ctx, s.reads, shard, in, keep)
 	if err == nil && len(page.deletable) > 0 {
 		err = s.writes.inTx(ctx, func(tx *transaction) error {
 			if err := tx.lock(ctx, lockRoutesSQL); err != nil {
 				return err
 			}
-			if page, err = readCleanPage(ctx, tx, shard, from, upto, keep); err != nil || len(page.deletable) == 0 {
+			if page, err = readCleanPage(ctx, tx, shard, in, keep); err != nil || len(page.deletable) == 0 {
 				return err
 			}
 			deleted, err = sqltx.Affected(tx.ExecContext(ctx, logSQL(deleteLogSQL, shard), numbers(page.deletable)))
@@ -110,19 +84,18 @@ func (s *Store) cleanLog(ctx context.Context, shard int, keep relay.Retention) (
 		})
 	}
 	if err != nil {
-		c.sweep.Fail()
+		c.log.Fail()
 		return 0, false, err
 	}
-	switch {
-	case sweeping:
-		free := c.sweep.Step(page.lookedUpTo, page.firstNeeded, page.full)
-		c.hasLeftovers = c.sweep.GoesOn() || free < c.cleanedUpTo
-		return deleted, true, nil
-	case page.lastOld > c.cleanedUpTo:
-		c.cleanedUpTo, c.hasLeftovers = page.lastOld, c.hasLeftovers || page.firstNeeded > 0 && page.firstNeeded <= page.lastOld
-		return deleted, page.full, nil
+	found := sweep.Found{Last: page.lastOld, FirstNeeded: page.firstNeeded, Full: page.full}
+	if in.Again {
+		found.Last = page.lookedUpTo
 	}
-	return deleted, false, nil
+	c.progress, more = c.log.Step(c.progress, found)
+	if c.progress.HasLeftovers() {
+		c.progress.Low = 0 // the search for leftovers begins at the table's first row
+	}
+	return deleted, more, nil
 }
 
 // logPage is a part of a message table, as one statement saw it.
@@ -142,15 +115,15 @@ type cleanRow struct {
 }
 
 // readCleanPage follows a message's way: open, parked, marked as late. So it misses none that moves on.
-func readCleanPage(ctx context.Context, q querier, shard int, from, upto int64, keep relay.Retention) (p logPage, err error) {
+func readCleanPage(ctx context.Context, q querier, shard int, in sweep.Page, keep relay.Retention) (p logPage, err error) {
 	s, err := readRoutes(ctx, q, shard)
 	if s == nil {
 		return p, err
 	}
-	p.lookedUpTo = min(upto, s.ReadByAll())
+	p.lookedUpTo = min(in.UpTo, s.ReadByAll())
 	rows, err := collect(ctx, q, func(scan func(...any) error, r *cleanRow) error {
 		return scan(&r.seq, &r.topic, &r.old, &r.recentlyDue, &r.expired)
-	}, logSQL(cleanPageSQL, shard), from, p.lookedUpTo, cleanPage, keep.Sent.Microseconds())
+	}, logSQL(cleanPageSQL, shard), in.After, p.lookedUpTo, cleanPage, keep.Sent.Microseconds())
 	if err != nil || len(rows) == 0 {
 		return p, err
 	}
@@ -161,7 +134,7 @@ func readCleanPage(ctx context.Context, q querier, shard int, from, upto int64, 
 		err := scan(&r[0])
 		r[1] = r[0]
 		return err
-	}, logSQL(parkedNeedsSQL, shard), shard, from, p.lookedUpTo, coverage.DroppedError, keep.Sent.Microseconds(), keep.Failed.Microseconds(), keep.Failed < 0)
+	}, logSQL(parkedNeedsSQL, shard), shard, in.After, p.lookedUpTo, coverage.DroppedError, keep.Sent.Microseconds(), keep.Failed.Microseconds(), keep.Failed < 0)
 	needed := s.Open().Union(parked)
 	if tx, deletes := q.(*transaction); err == nil && keep.Sent >= coverage.MinRetention && deletes && tx.mysql { // SQLite has one writer
 		s, err = coverage.ReadShard(ctx, tx.coverage(), shard)

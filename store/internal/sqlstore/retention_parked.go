@@ -6,6 +6,7 @@ import (
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/internal/sweep"
 )
 
 // The queries have the same parameters: ?1 route, ?2 state, ?3 shard, ?4 after which number, ?5
@@ -26,21 +27,21 @@ const (
 // because the route lost its topic.
 func (s *Store) cleanParked(ctx context.Context, keep relay.Retention) (deleted int64, more bool, err error) {
 	c := &s.cleaner
-	line, after, ok, err := c.parked.Next(func() ([]parkedLine, error) { return s.parkedLines(ctx, keep) })
+	line, after, ok, err := c.parked.Next(func() ([]sweep.Line, error) { return s.parkedLines(ctx, keep) })
 	if err != nil || !ok {
 		return 0, false, err
 	}
-	args := []any{line.route, line.state, line.shard, after, cleanPage, keep.Of(line.state).Microseconds()}
+	args := []any{line.Route, line.State, line.Shard, after, cleanPage, keep.Of(line.State).Microseconds()}
 	var rows, last, free int64
-	err = s.reads.QueryRowContext(ctx, logSQL(countOldParkedSQL, line.shard), args...).Scan(&rows, &last, &free)
+	err = s.reads.QueryRowContext(ctx, logSQL(countOldParkedSQL, line.Shard), args...).Scan(&rows, &last, &free)
 	if err == nil && free > 0 {
 		err = s.writes.inTx(ctx, func(tx *transaction) error {
-			if err := tx.lock(ctx, lockCursorSQL, line.route, line.shard); err != nil {
+			if err := tx.lock(ctx, lockCursorSQL, line.Route, line.Shard); err != nil {
 				return err
 			}
-			old, err := collect(ctx, tx, scanValue[int64], logSQL(oldParkedSQL, line.shard), args...)
+			old, err := collect(ctx, tx, scanValue[int64], logSQL(oldParkedSQL, line.Shard), args...)
 			if err == nil {
-				deleted, err = sqltx.Affected(tx.ExecContext(ctx, deleteParkedSQL, line.route, line.shard, numbers(old)))
+				deleted, err = sqltx.Affected(tx.ExecContext(ctx, deleteParkedSQL, line.Route, line.Shard, numbers(old)))
 			}
 			return err
 		})
@@ -52,16 +53,7 @@ func (s *Store) cleanParked(ctx context.Context, keep relay.Retention) (deleted 
 	return deleted, c.parked.Step(last, rows == cleanPage), nil
 }
 
-func (s *Store) parkedLines(ctx context.Context, keep relay.Retention) (lines []parkedLine, err error) {
-	err = sqltx.EachRow(ctx, s.reads, cleanRoutesSQL, nil, func(scan func(...any) error) error {
-		var route string
-		err := scan(&route)
-		for shard := range s.shards {
-			for _, state := range keep.Ends() {
-				lines = append(lines, parkedLine{route, shard, state})
-			}
-		}
-		return err
-	})
-	return lines, err
+func (s *Store) parkedLines(ctx context.Context, keep relay.Retention) ([]sweep.Line, error) {
+	routes, err := collect(ctx, s.reads, scanValue[string], cleanRoutesSQL)
+	return sweep.Lines(routes, s.shards, keep), err
 }

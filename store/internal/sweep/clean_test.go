@@ -1,0 +1,58 @@
+package sweep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+func TestCleanAddsUpThePagesOfAllTables(t *testing.T) {
+	broken := errors.New("broken")
+	for name, c := range map[string]struct {
+		keep        relay.Retention
+		more, fails string // a table
+		want        relay.Cleaned
+		err         string
+	}{
+		"all tables":               {want: relay.Cleaned{Log: 11, Parked: 100}},
+		"a shard has more":         {more: "shard 0", want: relay.Cleaned{Log: 11, Parked: 100, More: true}},
+		"parked has more":          {more: "parked", want: relay.Cleaned{Log: 11, Parked: 100, More: true}},
+		"sent ones stay for ever":  {keep: relay.Retention{Sent: -1}, want: relay.Cleaned{Parked: 100}},
+		"a shard fails":            {fails: "shard 1", want: relay.Cleaned{Log: 1}, err: "delete old messages of shard 1: broken"},
+		"the parked messages fail": {fails: "parked", want: relay.Cleaned{Log: 11}, err: "delete old parked messages: broken"},
+	} {
+		page := func(table string) (int64, bool, error) {
+			if table == c.fails {
+				return 0, false, broken
+			}
+			return map[string]int64{"shard 0": 1, "shard 1": 10, "parked": 100}[table], table == c.more, nil
+		}
+		got, err := Clean(t.Context(), Tables{
+			Shards: 2,
+			CleanLog: func(_ context.Context, shard int, _ relay.Retention) (int64, bool, error) {
+				return page(fmt.Sprint("shard ", shard))
+			},
+			CleanParked: func(context.Context, relay.Retention) (int64, bool, error) { return page("parked") },
+		}, c.keep)
+		text := ""
+		if err != nil {
+			text = err.Error()
+		}
+		if got != c.want || text != c.err || errors.Is(err, broken) != (c.fails != "") {
+			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+}
+
+func TestLinesLeaveOutWhatIsKeptForEver(t *testing.T) {
+	got := Lines([]string{"a", "b"}, 2, relay.Retention{Sent: -1})
+	want := []Line{{"a", 0, outbox.StateFailed}, {"a", 1, outbox.StateFailed}, {"b", 0, outbox.StateFailed}, {"b", 1, outbox.StateFailed}}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
