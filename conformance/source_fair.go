@@ -21,6 +21,7 @@ func fairTests[Tx any]() []storeTest[Tx] {
 		{name: "a replay delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Replay, outbox.StateSent) }},
 		{name: "a bulk retry delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Retry, outbox.StateFailed) }},
 		{name: "hot keys leave room for another key", run: (*storeRig[Tx]).passHotKeys},
+		{name: "a new lease lists the parked messages", run: (*storeRig[Tx]).listParked},
 		{name: "other topics do not fragment the cursor", run: (*storeRig[Tx]).interleaveTopics},
 	}
 }
@@ -149,4 +150,36 @@ func (r *storeRig[Tx]) interleaveTopics() {
 	lease := r.acquire(topics("orders"))
 	r.settle(lease, sent(r.expect(lease, want...)...)...)
 	r.quiet(r.acquire(topics("orders")))
+}
+
+func (r *storeRig[Tx]) listParked() {
+	r.enqueue(message("k", "head"), message("k", "follower"), message("", "keyless"), message("other", "retried"))
+	first := r.acquireLimited()
+	got := r.take(first, 4)
+	head, keyless := pending(got[0], time.Hour), pending(got[2], time.Hour)
+	head.Error, keyless.Error = "waits for a destination", "waits for its turn"
+	r.settle(first, head, blocked(got[1])[0], keyless, retrying(got[3], time.Hour))
+	r.ok("close", first.Close(r.ctx))
+
+	lister, ok := wrap.As[contract.ParkedLister](r.acquire())
+	if !ok || !lister.HadParked() {
+		r.tb.Fatal("the lease does not know that messages are parked")
+	}
+	want := func(state outbox.State, after int64, limit int, want ...contract.ParkedRow) {
+		r.tb.Helper()
+		rows, err := lister.ListParked(r.ctx, string(state), after, limit)
+		r.ok("list", err)
+		for i := range rows {
+			rows[i].Arrival = min(rows[i].Arrival, 1)
+		}
+		if !slices.Equal(rows, want) {
+			r.tb.Errorf("%s after %d: got %+v, want %+v", state, after, rows, want)
+		}
+	}
+	headRow := contract.ParkedRow{Seq: got[0].Seq, Arrival: 1, Key: "k", Closes: true, Error: head.Error}
+	keylessRow := contract.ParkedRow{Seq: got[2].Seq, Arrival: 1, Error: keyless.Error}
+	want(outbox.StatePending, 0, 10, headRow, keylessRow)
+	want(outbox.StatePending, 0, 1, headRow)
+	want(outbox.StatePending, headRow.Seq, 10, keylessRow)
+	want(outbox.StateBlocked, 0, 10, contract.ParkedRow{Seq: got[1].Seq, Arrival: 1, Key: "k", Closes: true})
 }

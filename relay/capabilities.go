@@ -53,6 +53,7 @@ type leaseCapabilities struct {
 	receipts ReceiptKeeper
 	discards contract.DiscardFinder
 	parked   contract.ParkedLimiter
+	lister   contract.ParkedLister
 	clock    contract.Clock
 	finisher contract.Finisher
 	reloader contract.Reloader[Delivery]
@@ -66,6 +67,7 @@ func resolveLease(l Lease) (can leaseCapabilities) {
 	can.receipts, _ = wrap.As[ReceiptKeeper](l)
 	can.discards, _ = wrap.As[contract.DiscardFinder](l)
 	can.parked, _ = wrap.As[contract.ParkedLimiter](l)
+	can.lister, _ = wrap.As[contract.ParkedLister](l)
 	can.clock, _ = wrap.As[contract.Clock](l)
 	can.reloader, _ = l.(contract.Reloader[Delivery]) // deliberately without Unwrap
 	can.finisher, _ = wrap.As[contract.Finisher](l)

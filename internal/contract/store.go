@@ -40,6 +40,24 @@ type DiscardFinder interface {
 	Discarded(ctx context.Context, seqs []int64) (map[int64]string, error)
 }
 
+// ParkedLister is an optional interface of a relay.Lease. With it, a new lease learns why messages are
+// parked, and the relay notices rows that an operator has removed.
+type ParkedLister interface {
+	// HadParked returns false only if no message was parked when the lease was taken. It does no I/O.
+	HadParked() bool
+	// ListParked returns up to limit parked messages of an outbox.State whose numbers follow after, in the
+	// order of their numbers. It only reads, and may run at the same time as the other methods.
+	ListParked(ctx context.Context, state string, after int64, limit int) ([]ParkedRow, error)
+}
+
+// ParkedRow describes a parked message.
+type ParkedRow struct {
+	Seq, Arrival int64
+	Key          string
+	Closes       bool   // later messages of its key wait for it
+	Error        string // the first 400 characters, or more
+}
+
 // ParkedLimiter is an optional interface of a relay.Lease. Without it, parked messages that are due can
 // fill the relay's memory.
 type ParkedLimiter interface {

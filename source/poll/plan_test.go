@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -61,6 +62,9 @@ func TestPlansOnLargeTables(t *testing.T) {
 	if _, err := lease.(interface {
 		Discarded(context.Context, []int64) (map[int64]string, error)
 	}).Discarded(t.Context(), []int64{5, 6, 7}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := lease.(contract.ParkedLister).ListParked(t.Context(), "blocked", 5, 1000); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := pgstore.DueSoon(t.Context(), rewriting{w.pool, w.rewrite}, "", []pgstore.RouteShard{{Route: "route"}}, time.Second); err != nil {

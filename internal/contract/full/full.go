@@ -44,6 +44,7 @@ type CommonLease interface {
 	relay.PassedCounter    // the relay reports messages that a route had passed before it got their topic
 	contract.DiscardFinder // a discard stops a message that already waits in the relay's memory
 	contract.ParkedLimiter // parked messages leave room for new ones
+	contract.ParkedLister  // a new lease knows why messages are parked
 	contract.Clock         // a message that waits in the relay's memory expires on time
 	contract.Finisher      // relay.Relay.RunOnce
 

@@ -241,6 +241,12 @@ func (l *lease) Discarded(ctx context.Context, seqs []int64) (map[int64]string, 
 	return query(l.store.p, func() (map[int64]string, error) { return l.inner.Discarded(ctx, seqs) })
 }
 
+func (l *lease) HadParked() bool { return l.inner.HadParked() }
+
+func (l *lease) ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
+	return query(l.store.p, func() ([]contract.ParkedRow, error) { return l.inner.ListParked(ctx, state, after, limit) })
+}
+
 func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
 	return query(l.store.p, func() (contract.NextDue, error) { return l.inner.Finish(ctx) })
 }
