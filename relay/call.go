@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/health"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
@@ -167,7 +168,7 @@ func (d *destination) withdraw(c *call, err error) {
 	if c.lapsed {
 		why = saysLapsed
 	}
-	w.parkFor(it, &c.outlet.refused, why, time.Millisecond) // the next owner of the shard need not wait
+	w.parkFor(it, c.outlet.reason(aside.Refusal, aside.AnyFlow), why, time.Millisecond) // the next owner of the shard need not wait
 }
 
 // publishTime returns how long a Publish call that begins now may take if the lease is not

@@ -8,6 +8,7 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/proof/planted"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/health"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
@@ -74,7 +75,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 	case probe:
 		d.health.ProbeFailed(c.probe, seen, now)
 		d.wakeForProbe(now)
-		d.reloadNewest()
+		d.sample(samples{newest: true})
 	}
 }
 
@@ -124,7 +125,7 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 			continue
 		}
 		keys[key], seen[f.Cause] = key != "", true
-		f.Doubted, f.Denied = it.doubted, contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
+		f.Doubted, f.Denied = it.isDoubted(), contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
 		if f.Denied {
 			d.r.errors.NoteDenied(d.name, err, now)
 		}
@@ -197,8 +198,8 @@ func (d *destination) busy(c *call) bool {
 // parkSuspect parks a message as pending. An operator can now discard or retry it. The more suspects
 // there are, the longer each one waits.
 func (w *worker) parkSuspect(it *item, o *outlet, err error, wait time.Duration) {
-	wait = max(wait, min(time.Duration(len(w.suspects))*time.Second/backPerSecond, waitAtMost))
-	w.parkFor(it, &o.refused, describe(err), backoff.Jittered(wait))
+	wait = max(wait, aside.Wait(len(w.suspects), false))
+	w.parkFor(it, o.reason(aside.Refusal, aside.AnyFlow), describe(err), backoff.Jittered(wait))
 }
 
 // forgetSuspect forgets the refusals of a message that will not come again.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/budget"
-	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // A deferred message leaves the memory without an outcome. It stays unsettled in its lease, so the next
@@ -15,16 +15,35 @@ import (
 // reloads it when its key or flow has room (reload.go).
 //
 // The messages of a key keep this order: parked, in memory, deferred, unread.
-//
-// Everything in this file needs the route's mutex.
 
-// minLists is the least number of keys and flows that a worker can defer messages for.
-const minLists = 32
+// pinned has the deferred messages that cannot be reloaded, and therefore stay in memory.
+type pinned struct {
+	items map[int64]*item // by number
+	slots int
+}
+
+func (w *worker) pin(it *item) {
+	w.aside.pinned.items[it.delivery.Seq] = it
+	w.aside.pinned.slots += w.r.budget.Slots(it.size)
+}
+
+// unpin returns nil if the message is not pinned.
+func (w *worker) unpin(seq int64) *item {
+	it := w.aside.pinned.items[seq]
+	if it != nil {
+		delete(w.aside.pinned.items, seq)
+		w.aside.pinned.slots -= w.r.budget.Slots(it.size)
+	}
+	return it
+}
 
 // mayDefer reports whether the worker can have a list for the owner.
-func (w *worker) mayDefer(o schedule.Owner) bool {
-	lists := w.deferred.Lists()
-	return w.can.reloader != nil && (lists[o] != nil || o == schedule.Owner{Flow: pooled} || len(lists) < max(w.r.page, minLists))
+func (w *worker) mayDefer(o aside.Owner) bool {
+	if w.can.reloader == nil {
+		return false
+	}
+	lists := w.aside.Deferred.Lists()
+	return lists[o] != nil || o == aside.Owner{Flow: pooled} || len(lists) < w.r.asideLimits.MaxLists()
 }
 
 // deferrable reports whether a message and its followers can be reloaded without loss of information.
@@ -38,59 +57,74 @@ func (w *worker) deferrable(it *item) bool {
 }
 
 // deferAll defers messages that have left their outlets and keys. Each key's messages are in order.
-func (w *worker) deferAll(o schedule.Owner, items []*item) {
+func (w *worker) deferAll(o aside.Owner, items []*item) {
 	// The list gets the order of receipt, so that a part of it has many keys.
 	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.admitted, b.admitted) })
-	refs := make([]schedule.Ref, len(items))
+	refs := make([]aside.Ref, len(items))
+	var freed budget.Room
 	for i, it := range items {
 		refs[i] = it.ref()
-		w.unload(it)
+		it.unload(&freed)
 	}
-	w.deferred.Prepend(o, refs)
-	w.r.evictable -= len(items)
-	w.releaseUnloaded()
+	w.aside.Deferred.Prepend(o, refs)
+	w.r.aside.Use(aside.Deferred, len(items))
+	w.release(freed)
 }
 
-// deferBehind defers a new message if its key or flow has deferred ones. It returns false otherwise.
-func (w *worker) deferBehind(it *item) bool {
-	d := it.delivery
-	if w.deferred.Len() == 0 || d.Place != PlaceNext || d.State != outbox.StatePending && d.State != outbox.StateFailed || w.ledger.hasAcknowledged(d) {
-		return false
-	}
-	l, deferrable := w.deferred.ListOf(it.key), w.deferrable(it)
-	if l == nil && deferrable && !w.hasInheritedCall(it) {
-		l = w.deferred.Lists()[schedule.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)}]
-	}
+// deferBehind defers a new message if its key or flow has deferred ones, and adds its room to freed. It returns
+// false otherwise.
+func (w *worker) deferBehind(it *item, freed *budget.Room) bool {
+	l := w.listFor(it)
 	if l == nil {
 		return false
 	}
-	if w.deferred.Append(l, it.ref()); deferrable {
-		w.unload(it)
+	w.aside.Deferred.Append(l, it.ref())
+	if w.deferrable(it) {
+		it.unload(freed)
 		return true
 	}
-	it = it.detach()
-	w.pinned[it.delivery.Seq] = it
-	w.pinnedSlots += w.r.budget.Slots(it.size)
-	l.Parking = l.Parking || w.pinnedSlots > w.r.page/4
+	w.pin(it.detach())
+	if w.aside.pinned.slots > w.r.page/4 {
+		l.Parking = true
+	}
 	return true
 }
 
-func (it *item) ref() schedule.Ref {
-	return schedule.Ref{Seq: it.delivery.Seq, Key: it.key, Size: it.size}
+// listFor returns the list that a new message must join, or nil.
+func (w *worker) listFor(it *item) *aside.List {
+	d, deferred := it.delivery, &w.aside.Deferred
+	if deferred.Len() == 0 || d.Place != PlaceNext {
+		return nil
+	}
+	takesTurn := d.State == outbox.StatePending || d.State == outbox.StateFailed
+	if !takesTurn || w.ledger.hasAcknowledged(d) {
+		return nil
+	}
+	if l := deferred.ListOf(it.key); l != nil {
+		return l
+	}
+	if !w.deferrable(it) || w.hasInheritedCall(it) {
+		return nil
+	}
+	return deferred.Lists()[aside.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)}]
 }
 
-// unload frees the memory of a deferred message. releaseUnloaded frees its room.
-func (w *worker) unload(it *item) {
-	w.unreleased.Messages++
-	w.unreleased.Bytes += it.size
+func (it *item) ref() aside.Ref {
+	return aside.Ref{Seq: it.delivery.Seq, Key: it.key, Size: it.size}
+}
+
+// unload frees the memory of a deferred message, and adds its room to freed.
+func (it *item) unload(freed *budget.Room) {
+	freed.Messages++
+	freed.Bytes += it.size
 	it.ended()
 }
 
-func (w *worker) releaseUnloaded() {
-	if free := w.unreleased; free.Messages > 0 {
-		w.unreleased = budget.Room{}
+// release gives the room of unloaded messages back.
+func (w *worker) release(freed budget.Room) {
+	if freed.Messages > 0 {
 		w.r.review(time.Now()) // a reader must not take the room that reloads need
-		w.inFlight.remove(free.Messages, free.Bytes)
-		w.r.budget.Release(free.Messages, free.Bytes)
+		w.inFlight.remove(freed.Messages, freed.Bytes)
+		w.r.budget.Release(freed.Messages, freed.Bytes)
 	}
 }

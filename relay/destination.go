@@ -69,7 +69,7 @@ func (r *route) sweep() {
 				continue
 			}
 			r.errors.End(d.name)
-			delete(r.stuck, d)
+			delete(r.aside.stuck, d)
 			delete(r.destinations, d.name)
 			d.forgotten()
 		}
@@ -143,6 +143,14 @@ func (d *destination) callLimit() int {
 // underused reports whether the destination works, and no message waits for a call that it could get.
 func (d *destination) underused() bool {
 	return !d.isAway() && d.ready() == 0 && len(d.calls) < d.callLimit()
+}
+
+// lines returns the lines of all outlets.
+func (d *destination) lines() (lines []*line) {
+	for _, o := range d.outlets {
+		lines = append(lines, o.queue.Lines()...)
+	}
+	return lines
 }
 
 // waiting counts the messages that wait for the destination in all outlets.
@@ -240,7 +248,7 @@ func (d *destination) batchLimit() (most int, bytes int64) {
 	if d.name != "" {
 		bytes /= 16
 		room := r.freeMessages()/2 - publishing
-		if room < min(smallestBatch, r.sharedRoom()) && len(d.calls) > 0 {
+		if room < min(smallestBatch, r.asideLimits.Shared()) && len(d.calls) > 0 {
 			return 0, 0
 		}
 		part = min(part, max(room, smallestBatch))

@@ -37,9 +37,9 @@ func (r *route) destinationStats(out *RouteStats) {
 	if out.Paused || len(r.workers) == 0 {
 		return
 	}
-	for d := range r.stuck { // a backlog that flows is no reason to fail a readiness check
+	for d := range r.aside.stuck { // a backlog that flows is no reason to fail a readiness check
 		if d.name != "" && (d.isAway() || r.TenantHeader == "" && len(r.destinations) > 1) {
-			out.ReadingStopped = r.stopped
+			out.ReadingStopped = r.aside.StoppedAt()
 		}
 	}
 	// Messages that cannot be prepared raise an alarm although their destination works.
@@ -78,7 +78,7 @@ func (r *route) destinationStats(out *RouteStats) {
 func (r *route) deferredByDestination() map[string]int {
 	counts := map[string]int{}
 	for _, w := range r.workers {
-		for owner, l := range w.deferred.Lists() {
+		for owner, l := range w.aside.Deferred.Lists() {
 			if head := w.order.heads[owner.Key]; head != nil && head.delivery != &noDelivery {
 				owner.Destination = r.destinationOf(&head.delivery.Message)
 			}

@@ -2,8 +2,6 @@ package relay
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
@@ -27,7 +25,7 @@ func (w *worker) discardLoop() {
 		case <-w.ctx.Done():
 		}
 		w.r.mu.Lock()
-		inherited, parked := w.inheritedSeqs(), slices.Collect(maps.Keys(w.back))
+		inherited, parked := w.inheritedSeqs(), w.aside.InMemory()
 		w.r.mu.Unlock()
 		if w.ctx.Err() != nil {
 			if w.usable() { // a stop must not report discarded messages as unsettled
@@ -60,9 +58,7 @@ func (w *worker) dropDiscarded(found map[int64]string) {
 	defer w.r.mu.Unlock()
 	w.dropInherited(found)
 	for seq, lastError := range found {
-		if _, ok := w.back[seq]; ok {
-			w.back[seq] = &lastError
-		}
+		w.aside.Discard(seq, lastError)
 	}
 	for _, o := range w.outlets {
 		for _, it := range o.remove(w.discarded, o.queue.Lines()...) {
@@ -73,14 +69,17 @@ func (w *worker) dropDiscarded(found map[int64]string) {
 }
 
 // discarded reports whether an operator has discarded the message. The caller holds the route's mutex.
-func (w *worker) discarded(it *item) bool { return w.back[it.delivery.Seq] != nil }
+func (w *worker) discarded(it *item) bool {
+	_, discarded := w.aside.Discarded(it.delivery.Seq)
+	return discarded
+}
 
 // drop parks a discarded message again, and returns false for any other. The store decides what
 // follows: the message stays discarded, or comes back at once if it was retried in the meantime.
 func (w *worker) drop(it *item) bool {
-	lastError := w.back[it.delivery.Seq]
-	if lastError != nil {
-		w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: time.Millisecond, Error: *lastError}, nil)
+	lastError, discarded := w.aside.Discarded(it.delivery.Seq)
+	if discarded {
+		w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: time.Millisecond, Error: lastError})
 	}
-	return lastError != nil
+	return discarded
 }

@@ -42,7 +42,7 @@ func (d *destination) doubt(slots int) {
 	}
 	for i, l := range lines {
 		for _, it := range l.Shard().remove(func(*item) bool { doubted[i]--; return doubted[i] >= 0 }, l) {
-			it.doubted = true
+			it.standing = asDoubted
 			l.Shard().push(it)
 		}
 	}
@@ -54,19 +54,17 @@ func (d *destination) poolDoubted() {
 	for _, o := range d.outlets {
 		lines := slices.DeleteFunc(o.queue.Lines(), func(l *line) bool { return !isDoubted(l) || l.Flow() == pooled })
 		slices.SortStableFunc(lines, func(a, b *line) int { return cmp.Compare(len(a.Items()), len(b.Items())) })
-		excess := max(len(lines)-d.r.sharedRoom()/minEvicted/len(d.outlets), 0)
+		excess := max(len(lines)-d.r.asideLimits.MaxLines()/len(d.outlets), 0)
 		for _, it := range o.remove(func(*item) bool { return true }, lines[:excess]...) {
-			it.pooled = true
+			it.standing = asPooled
 			o.push(it)
 		}
 	}
 }
 
-// staysPooled reports whether an evicted message of the flow returns into the pool. After a real outage,
-// tenants take turns again.
-func (d *destination) staysPooled(f schedule.Flow) bool {
-	return f == pooled && (d.isAway() || d.health.Selective())
-}
+// keepsPool reports whether an evicted message returns into the pool. After a real outage, tenants take
+// turns again.
+func (d *destination) keepsPool() bool { return d.isAway() || d.health.Selective() }
 
 func isDoubted(l *line) bool { return l.Flow().Class == schedule.Doubted }
 
@@ -77,16 +75,32 @@ func (d *destination) triedDoubted(c *call, refused bool) {
 		d.health.TriedDoubted(refused)
 	}
 	if !refused && d.health.Selective() {
-		d.reloadNewest()
+		d.sample(samples{newest: true})
 	}
 }
 
-// reloadNewest has each shard reload its newest doubted message, so that probes and the scout also reach
-// the deferred ones.
-func (d *destination) reloadNewest() {
+// samples says which of the deferred messages a probe may want next.
+type samples struct{ newest, random bool }
+
+func (s samples) count() (n int) {
+	if s.newest {
+		n++
+	}
+	if s.random {
+		n++
+	}
+	return n
+}
+
+// sample has each shard reload some doubted messages, so that probes and the scout also reach the deferred ones.
+func (d *destination) sample(want samples) {
 	for _, o := range d.outlets {
-		if o.w.wantsNewest = o.w.deferred.Len() > 0; o.w.wantsNewest {
-			signal(o.w.mayReload)
+		w := o.w
+		if w.aside.Deferred.Len() == 0 {
+			continue
 		}
+		w.aside.wanted.newest = w.aside.wanted.newest || want.newest
+		w.aside.wanted.random = w.aside.wanted.random || want.random
+		signal(w.mayReload)
 	}
 }

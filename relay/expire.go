@@ -20,7 +20,7 @@ func (w *worker) expire(it *item, now time.Time) bool {
 }
 
 func (w *worker) endExpired(it *item) {
-	w.refused(it, Outcome{State: outbox.StateExpired, Attempts: it.delivery.Attempts}, nil)
+	w.refused(it, Outcome{State: outbox.StateExpired, Attempts: it.delivery.Attempts})
 }
 
 func (w *worker) expired(it *item, now time.Time) bool {

@@ -134,6 +134,15 @@ func (l *faultyLease) Finish(ctx context.Context) (contract.NextDue, error) {
 	return l.Lease.(contract.Finisher).Finish(ctx)
 }
 
+func (l *recallingLease) HadParked() bool { return l.Lease.(contract.ParkedLister).HadParked() }
+
+func (l *recallingLease) ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
+	if err := l.store.check(false); err != nil {
+		return nil, err
+	}
+	return l.Lease.(contract.ParkedLister).ListParked(ctx, state, after, limit)
+}
+
 func (l *faultyLease) LimitParked(messages, calls int) {
 	l.Lease.(contract.ParkedLimiter).LimitParked(messages, calls)
 }

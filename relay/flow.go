@@ -10,8 +10,8 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/budget"
-	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // This file shows the way of a message through the relay, from top to bottom:
@@ -112,12 +112,13 @@ func (w *worker) admit(deliveries []Delivery, reserved budget.Room, now time.Tim
 	items, bytes := w.newItems(deliveries, now)
 	w.r.budget.Received(reserved, len(items), bytes)
 	w.r.figures.received.Add(uint64(len(items)))
+	var freed budget.Room
 	for i := range items {
-		if !w.deferBehind(&items[i]) {
+		if !w.deferBehind(&items[i], &freed) {
 			w.decide(&items[i], now)
 		}
 	}
-	w.releaseUnloaded()
+	w.release(freed)
 	return bytes
 }
 
@@ -133,26 +134,12 @@ func (w *worker) newItems(deliveries []Delivery, now time.Time) (items []item, b
 			newest = created
 		}
 		if deliveries[i].Parked {
-			w.noteParked(&items[i])
+			w.noteReturned(&items[i])
 		}
 	}
 	w.r.clock.see(newest, now)
 	w.inFlight.add(p, len(items), bytes)
 	return items, bytes
-}
-
-// noteParked notes that a parked message is in flight again.
-func (w *worker) noteParked(it *item) {
-	d := it.delivery
-	if s := w.recallSets[d.Seq]; s != nil {
-		it.recalled = s.cameBack(d.Seq)
-		it.doubted, it.retry = s.flow.Class == schedule.Doubted, s.flow.Class == schedule.Retry
-		it.pooled = s.outlet.to.staysPooled(s.flow)
-	}
-	if d.State == outbox.StatePending {
-		w.back[d.Seq] = nil
-		signal(w.cameBack)
-	}
 }
 
 // decide says what happens to a message that has come in.
@@ -169,7 +156,7 @@ func (w *worker) decide(it *item, now time.Time) {
 	w.order.enter(it)
 	switch {
 	case w.ledger.takeAcknowledged(d):
-		w.record(it, Outcome{State: outbox.StateSent, Attempts: d.Attempts + 1}, nil)
+		w.record(it, Outcome{State: outbox.StateSent, Attempts: d.Attempts + 1})
 	case d.State != outbox.StatePending:
 		w.recordGiven(it)
 	case w.dropped(d):
@@ -181,7 +168,7 @@ func (w *worker) decide(it *item, now time.Time) {
 		case goes:
 			w.offer(it)
 		case blocked:
-			w.block(it, nil)
+			w.block(it)
 		case follows: // the head of its key lets it go on
 		}
 	}
@@ -210,11 +197,14 @@ func (w *worker) offer(it *item) {
 
 // enqueue lets a message wait for a call.
 func (w *worker) enqueue(it *item) {
-	switch o, f := w.outletFor(&it.delivery.Message), w.r.flowOf(it); {
+	o, f := w.outletFor(&it.delivery.Message), w.r.flowOf(it)
+	switch {
+	case w.overtakesRetried(it):
+		o.parkForTurn(it, f, time.Now())
 	case w.suspects[it.delivery.Seq] != nil:
 		o.pushSingle(it)
 	case o.parksOnArrival(it, f):
-		o.parkOverShare(it, f, time.Now())
+		o.parkForTurn(it, f, time.Now())
 	default:
 		o.pushTo(f, it)
 	}
@@ -266,13 +256,13 @@ func (w *worker) sent(it *item, brokerID string) {
 
 func (w *worker) recordSent(it *item, brokerID string) {
 	w.r.figures.sent.Add(1)
-	w.record(it, Outcome{State: outbox.StateSent, Attempts: it.delivery.Attempts + 1, BrokerID: brokerID}, nil)
+	w.record(it, Outcome{State: outbox.StateSent, Attempts: it.delivery.Attempts + 1, BrokerID: brokerID})
 }
 
 // follow lets the next message of a key go on.
 func (w *worker) follow(head *item) {
-	_, overflows := w.overflowing[head.key]
-	delete(w.overflowing, head.key)
+	_, overflows := w.aside.overflowing[head.key]
+	delete(w.aside.overflowing, head.key)
 	switch next := w.order.next(head); {
 	case next == nil:
 	case overflows && next.delivery.Place == PlaceNext:
@@ -283,28 +273,30 @@ func (w *worker) follow(head *item) {
 	}
 }
 
-// refused ends a message that was not sent: it is tried again, parked, failed or expired.
-// cause counts it, and may be nil.
-func (w *worker) refused(it *item, o Outcome, cause *parkedCount) {
-	closes := w.record(it, o, cause)
+// refused ends a message that was not sent: it is tried again, failed or expired.
+func (w *worker) refused(it *item, o Outcome) { w.refusedFor(it, o, aside.Reason{}) }
+
+// refusedFor is like refused, for a message that is parked for a reason which the relay counts.
+func (w *worker) refusedFor(it *item, o Outcome, why aside.Reason) {
+	closes := w.recordFor(it, o, why)
 	switch {
 	case !w.order.leads(it):
 	case closes:
-		w.blockFollowers(it, cause)
+		w.blockFollowers(it)
 	default:
 		w.ledger.goOnAfter(it)
 	}
 }
 
-func (w *worker) blockFollowers(head *item, cause *parkedCount) {
-	delete(w.overflowing, head.key)
+func (w *worker) blockFollowers(head *item) {
+	delete(w.aside.overflowing, head.key)
 	for _, f := range w.order.split(head) {
-		w.block(f, cause)
+		w.block(f)
 	}
 }
 
-func (w *worker) block(it *item, cause *parkedCount) {
-	w.record(it, Outcome{State: outbox.StateBlocked, Attempts: it.delivery.Attempts}, cause)
+func (w *worker) block(it *item) {
+	w.record(it, Outcome{State: outbox.StateBlocked, Attempts: it.delivery.Attempts})
 }
 
 // recordGiven records the outcome that a message was handed out with.
@@ -314,19 +306,19 @@ func (w *worker) recordGiven(it *item) {
 	if d.State == outbox.StateFailed && !d.Released {
 		w.r.failed.add(w.shard, d, o)
 	}
-	w.record(it, o, nil)
+	w.record(it, o)
 }
 
-// record puts an outcome into the ledger. It reports whether the message blocks its key
-// from now on.
-func (w *worker) record(it *item, o Outcome, cause *parkedCount) (closes bool) {
+// record puts an outcome into the ledger.
+func (w *worker) record(it *item, o Outcome) { w.recordFor(it, o, aside.Reason{}) }
+
+// recordFor also reports whether the message blocks its key from now on.
+func (w *worker) recordFor(it *item, o Outcome, why aside.Reason) (closes bool) {
 	o.Delivery = *it.delivery
 	closes = w.order.record(it, &o)
 	w.r.figures.count(&o)
-	w.noteParkedFor(it.key, &o, cause)
+	w.noteOutcome(it, &o, closes, why)
 	w.forgetSuspect(&o)
-	delete(w.back, o.Delivery.Seq)
-	delete(w.unloaded, o.Delivery.Seq)
 	it.ended()
 	w.ledger.add(&o, it.size)
 	if over := w.trials.record(it, &o); over != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/relay/internal/aside"
 )
 
 // item is one message in flight: it was received and is not settled yet.
@@ -20,15 +21,12 @@ type item struct {
 
 	admitted   uint64 // its place in the order in which the worker has admitted messages
 	turn       turn   // belongs to keyOrder
-	unanswered bool   // a publish ended without an answer, so the message may have arrived
-	doubted    bool   // it has the class schedule.Doubted
-	pooled     bool   // it is doubted, and in the flow pooled instead of its tenant's
-	retry      bool   // it had the class schedule.Retry before it was parked as pending
-	recalled   bool   // its flow has asked for it
-	overShare  bool   // it was reloaded only to be parked
-	leading    bool   // it is among the first dangerous messages of its flow
-	followed   bool   // it has waited for another message of its key
-	detached   bool   // delivery is not in the page
+	standing   standing
+	origin     aside.Origin
+	unanswered bool // a publish ended without an answer, so the message may have arrived
+	leading    bool // it is among the first dangerous messages of its flow
+	followed   bool // it has waited for another message of its key
+	detached   bool // delivery is not in the page
 }
 
 // noDelivery is the delivery of all items that have ended or moved. It never changes.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/relay/internal/aside"
 )
 
 // Result says what RunOnce has done, and what is left. A message counts once for each of its routes.
@@ -248,12 +249,12 @@ func (w *worker) idle() bool {
 	}
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	return w.inFlight.messages == 0 && w.deferred.Len() == 0 && len(w.unloaded) == 0
+	return w.inFlight.messages == 0 && w.aside.Evicted() == 0
 }
 
 // awaitCommit waits until outcomes are committed, or until parked messages may have become due.
 func (w *worker) awaitCommit() {
-	timer := time.NewTimer(waitAtLeast / 4)
+	timer := time.NewTimer(aside.MinWait / 4)
 	defer timer.Stop()
 	select {
 	case <-w.committed:

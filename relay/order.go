@@ -21,9 +21,8 @@ type keyOrder struct {
 
 // closedKey is a key with parked messages in its way.
 type closedKey struct {
-	parked int          // how many
-	again  returning    // those of them that come again
-	cause  *parkedCount // counts them, if they wait for a destination or for their turn
+	parked int       // how many
+	again  returning // those of them that come again
 }
 
 // turn is the part of an item that belongs to keyOrder.
@@ -237,21 +236,6 @@ func (o *keyOrder) keysWith(length int) map[string]struct{} {
 
 // leads reports whether others of its key wait for the item.
 func (o *keyOrder) leads(it *item) bool { return it.turn.head }
-
-// blame notes why a closed key waits.
-func (o *keyOrder) blame(key string, cause *parkedCount) {
-	if c := o.closed[key]; c != nil {
-		c.cause = cause
-	}
-}
-
-// cause returns what blame has noted, or nil.
-func (o *keyOrder) cause(key string) *parkedCount {
-	if c := o.closed[key]; c != nil {
-		return c.cause
-	}
-	return nil
-}
 
 // lineLength counts the message and, if it is a head, its followers.
 func (it *item) lineLength() int { return 1 + int(it.turn.behind) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/health"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
@@ -16,12 +17,9 @@ type outlet struct {
 
 	// The route's mutex guards what follows.
 
-	queue *schedule.Queue[*outlet, *item]
-	bytes int64 // size of the messages in queue
-
-	refused   parkedCount // messages parked because the destination is away or refuses them
-	overShare parkedCount // messages parked because their key or flow has used its share
-	recalls   map[schedule.Flow]*recallSet
+	queue  *schedule.Queue[*outlet, *item]
+	bytes  int64 // size of the messages in queue
+	parked *aside.Account
 }
 
 // line holds the waiting messages of one flow in an outlet.
@@ -36,7 +34,7 @@ func (w *worker) outletFor(m *outbox.Message) *outlet { return w.outlet(w.r.dest
 func (w *worker) outlet(name string) *outlet {
 	o := w.outlets[name]
 	if o == nil {
-		o = &outlet{w: w, to: w.r.destination(name)}
+		o = &outlet{w: w, to: w.r.destination(name), parked: w.aside.Account(name)}
 		o.queue = o.to.turns.NewQueue(o)
 		w.outlets[name] = o
 		if w.ending {

@@ -1,56 +1,44 @@
 package relay
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // An evicted message is parked if it cannot be deferred, or if its destination is away, so that operators
 // see the error. It spends no attempt, and later messages of its key are blocked. recall.go brings it back.
-//
-// Everything in this file needs the route's mutex.
 
-const (
-	// keptInHand is how many messages of a destination that is away stay in flight, if
-	// there is room.
-	keptInHand = 10
-	// Parked messages come back by themselves. The relay chooses their waits so that about
-	// backPerSecond messages come back per second and destination. A wait is at least
-	// waitAtLeast and at most waitAtMost. If the store can recall messages, it is at most
-	// waitForAtMost.
-	backPerSecond = 100
-	waitAtLeast   = time.Second
-	waitAtMost    = time.Minute
-	waitForAtMost = 10 * time.Minute
-)
-
-// parkedCount counts the messages that are parked for one reason, and those behind them in their keys.
-type parkedCount int
-
-// crowdedByOutages reports whether messages for destinations that are away take more than a quarter of the room,
-// or much of what the worker's lease hands out of the parked messages.
-func (r *route) crowdedByOutages(w *worker) bool {
-	waiting, bytes, excess := 0, int64(0), false
-	for d := range r.stuck {
-		if d.name != "" && d.isAway() {
-			waiting, excess = waiting+d.waiting(), excess || d.waiting() > keptInHand
-			for _, o := range d.outlets {
-				bytes += o.bytes
-			}
-		}
-	}
-	return waiting > r.budget.MaxMessages()/4 || bytes > r.budget.MaxBytes()/4 || excess && len(w.back) > r.page/8
+// reason returns why a message of this outlet is parked.
+func (o *outlet) reason(cause aside.Cause, f schedule.Flow) aside.Reason {
+	return aside.Reason{Cause: cause, Destination: o.to.name, Flow: f}
 }
 
-// parkUnavailable parks the waiting messages of destinations that are away, except a few for probes.
-func (r *route) parkUnavailable(now time.Time) {
-	for d := range r.stuck {
-		if d.name != "" && d.isAway() && !r.gate.Shut {
-			d.parkWaiting(min(r.budget.MaxMessages()/4/len(r.stuck), keptInHand), now)
+// parkUnavailable parks the waiting messages of destinations that are away, if they take too much room. It
+// completes the usage.
+func (r *route) parkUnavailable(usage aside.Outages, now time.Time) {
+	if len(r.aside.stuck) == 0 || r.aside.Full() {
+		return
+	}
+	var away []*destination
+	usage.Troubled = len(r.aside.stuck)
+	for d := range r.aside.stuck {
+		if d.name == "" || !d.isAway() || d.waiting() == 0 {
+			continue
+		}
+		away = append(away, d)
+		usage.Waiting += d.waiting()
+		usage.Longest = max(usage.Longest, d.waiting())
+		for _, o := range d.outlets {
+			usage.Bytes += o.bytes
+		}
+	}
+	for _, move := range r.plan(usage, now) {
+		for _, d := range away {
+			d.parkWaiting(move.Slots, now)
 		}
 	}
 }
@@ -61,120 +49,142 @@ func (d *destination) parkWaiting(keep int, now time.Time) {
 	if d.health.WantsProbe(now) {
 		keep = max(keep, 1)
 	}
-	why := fmt.Sprintf("waits for destination %s: %s", describeName(d.name), describe(d.r.errors.Of(d.name).Err))
 	for _, o := range d.outlets {
-		for _, it := range o.remove(func(it *item) bool {
-			if keep <= 0 || it.key != "" && !it.delivery.Parked {
+		excess := o.remove(func(it *item) bool {
+			opensKey := it.key != "" && !it.delivery.Parked
+			if keep <= 0 || opensKey {
 				return true
 			}
 			keep -= it.lineLength()
 			return false
-		}, o.queue.Lines()...) {
-			o.park(it, allFlows, &o.refused, why, now)
+		}, o.queue.Lines()...)
+		if len(excess) == 0 {
+			continue
+		}
+		why := o.reason(aside.Outage, aside.AnyFlow)
+		text := o.explain(why)
+		for _, it := range excess {
+			o.park(it, why, text, now)
 		}
 	}
 }
 
 // parksOnArrival reports whether a message joins the parked ones of its flow.
 func (o *outlet) parksOnArrival(it *item, f schedule.Flow) bool {
-	if !it.overShare && o.overShare == 0 || o.w.r.parkable <= 0 {
+	w := o.w
+	nothingParked := it.origin != aside.ForParking && o.parked.Count(aside.Turn) == 0
+	if nothingParked || w.r.aside.Parkable() <= 0 {
 		return false
 	}
-	if it.wasParked() {
-		waiting := o.queue.Line(f).Items()
-		at := len(waiting) - 1 - o.w.parkedQuota()
-		return !it.recalled && o.recalls[f] != nil && at >= 0 && waiting[at].wasParked()
-	}
-	if it.doubted && !it.delivery.Parked { // it was reloaded, perhaps for a probe
-		return it.overShare
-	}
-	return it.overShare || o.recalls[f] != nil && o.w.deferred.Lists()[schedule.Owner{Destination: o.to.name, Flow: f}] == nil
+	return aside.Arrival{
+		Origin:       it.origin,
+		WasParked:    it.wasParked(),
+		MayProbe:     it.isDoubted() && !it.delivery.Parked,
+		FlowParked:   w.can.recaller != nil && w.aside.Waits(o.reason(aside.Turn, f)),
+		FlowDeferred: w.aside.Deferred.Lists()[aside.Owner{Destination: o.to.name, Flow: f}] != nil,
+		Groups:       w.aside.RecallableLen(),
+		ReturnedAt: func(back int) bool {
+			waiting := o.queue.Line(f).Items()
+			return back < len(waiting) && waiting[len(waiting)-1-back].wasParked()
+		},
+	}.Parks(w.r.asideLimits)
 }
 
-func (o *outlet) parkOverShare(it *item, f schedule.Flow, now time.Time) {
-	why := "waits for its turn in a large backlog"
-	if err := o.w.r.errors.Of(o.to.name).Err; f == suspects && err != nil {
-		why = "waits for its turn among refused messages; the destination's last error: " + describe(err)
-	} else if o.to.name != "" {
-		why = fmt.Sprintf("waits for destination %s, which is slow", describeName(o.to.name))
-	}
-	o.park(it, f, &o.overShare, why, now)
+// parkForTurn parks a message until its flow has room.
+func (o *outlet) parkForTurn(it *item, f schedule.Flow, now time.Time) {
+	why := o.reason(aside.Turn, f)
+	o.park(it, why, o.explain(why), now)
 	o.w.r.noteStuck(o.to)
+}
+
+func (o *outlet) explain(why aside.Reason) string {
+	name, lastError := "", ""
+	if o.to.name != "" {
+		name = describeName(o.to.name)
+	}
+	if err := o.w.r.errors.Of(o.to.name).Err; err != nil {
+		lastError = describe(err)
+	}
+	return why.Explain(name, lastError)
 }
 
 // parkOverflow blocks the next message of a hot key and its followers. Nothing is in their way, so the
 // store hands them out again at once, a page at a time.
 func (w *worker) parkOverflow(next *item) {
-	var cause *parkedCount
+	var why aside.Reason
 	o := w.outletFor(&next.delivery.Message)
-	if w.r.relay.explicit.parkedPending {
-		cause = &o.overShare
+	if w.r.asideLimits.ParkedIncludesDeferred {
+		why = o.reason(aside.Turn, aside.AnyFlow)
 	}
-	w.refused(next, Outcome{State: outbox.StateBlocked, Attempts: next.delivery.Attempts}, cause)
-	w.order.blame(next.key, cause)
+	w.refusedFor(next, Outcome{State: outbox.StateBlocked, Attempts: next.delivery.Attempts}, why)
 	w.r.noteStuck(o.to)
 }
 
-// park parks a message until the flow f has room.
-func (o *outlet) park(it *item, f schedule.Flow, cause *parkedCount, why string, now time.Time) {
-	w, seq := o.w, it.delivery.Seq
-	w.r.parkable -= it.lineLength()
-	w.r.evictable -= it.lineLength()
-	w.parkFor(it, cause, why, o.to.comeBack(w.can.recaller != nil, now))
-	if w.r.relay.once != nil {
-		w.unloaded[seq] = struct{}{}
+// park parks a message and its followers until they are recalled.
+func (o *outlet) park(it *item, why aside.Reason, text string, now time.Time) {
+	w := o.w
+	w.r.aside.Use(aside.Parked, it.lineLength())
+	var followers []*item
+	if w.keepsOrderAside(it) { // they are not blocked, and would otherwise come one at a time
+		followers = w.order.cutAfter(it, it)
 	}
-	if w.can.recaller != nil {
-		o.mayRecall(f, seq)
+	w.parkFor(it, why, text, o.comeBack(now))
+	for _, f := range followers {
+		f.turn.end()
+		w.parkFor(f, why, text, o.comeBack(now))
 	}
 }
 
 // parkFor gives a message the outcome that parks it as pending.
-func (w *worker) parkFor(it *item, cause *parkedCount, why string, wait time.Duration) {
+func (w *worker) parkFor(it *item, why aside.Reason, text string, wait time.Duration) {
 	w.r.figures.pending.Add(1)
-	w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: why}, cause)
-	w.order.blame(it.key, cause)
+	w.refusedFor(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: text}, why)
 }
 
-// comeBack returns how long a message that is parked now stays in the store. The time grows
-// with the number of parked messages. So only a few come back at a time. recalls says that the
-// store can recall messages.
-func (d *destination) comeBack(recalls bool, now time.Time) time.Duration {
-	most := waitAtMost
-	if recalls {
-		most = waitForAtMost
+// comeBack returns how long a message that is parked now stays in the store if nobody recalls it.
+func (o *outlet) comeBack(now time.Time) time.Duration {
+	wait := aside.Wait(o.to.parked(), o.w.can.recaller != nil)
+	return backoff.Jittered(max(wait, o.to.health.WakeAt().Sub(now)))
+}
+
+// keepsOrderAside reports whether the worker's record keeps the message's order while it is parked. That holds
+// for retried messages, if the worker can recall them and notices their discard.
+func (w *worker) keepsOrderAside(it *item) bool {
+	retried := it.turn.free && it.key != "" && it.delivery.Message.Replay == 0
+	return retried && w.can.recaller != nil && w.can.lister != nil
+}
+
+// overtakesRetried reports whether a retried message must be parked behind an earlier one of its key.
+func (w *worker) overtakesRetried(it *item) bool {
+	return it.turn.free && w.aside.Overtakes(w.asideMessage(it, false))
+}
+
+func (w *worker) asideMessage(it *item, closes bool) aside.Message {
+	m := aside.Message{Seq: it.delivery.Seq, Key: it.key, Closes: closes}
+	if w.keepsOrderAside(it) {
+		m.Arrival = it.delivery.Arrival
 	}
-	wait := time.Duration(d.parked()) * time.Second / backPerSecond
-	wait = min(max(wait, waitAtLeast), most)
-	return backoff.Jittered(max(wait, d.health.WakeAt().Sub(now)))
+	return m
 }
 
-// parked counts the messages that are parked because the destination is away or slow.
-func (d *destination) parked() (n int) {
-	for _, o := range d.outlets {
-		if n += int(o.overShare); d.isAway() {
-			n += int(o.refused)
-		}
-	}
-	return n
-}
-
-// noteParkedFor keeps the counts of parked messages. cause is nil if it is not known.
-func (w *worker) noteParkedFor(key string, o *Outcome, cause *parkedCount) {
+// noteOutcome tells the record what an outcome does to its message.
+func (w *worker) noteOutcome(it *item, o *Outcome, closes bool, why aside.Reason) {
 	switch {
-	case o.State == outbox.StateBlocked && cause == nil:
-		cause = w.order.cause(key)
-	case o.State == outbox.StatePending && !o.Returned(), o.State == outbox.StateBlocked:
+	case o.State == outbox.StateBlocked:
+		w.aside.Block(w.asideMessage(it, closes), why)
+	case why.Cause != aside.NoCause:
+		w.aside.Park(w.asideMessage(it, closes), why)
 	default:
-		cause = nil
+		w.aside.End(o.Delivery.Seq)
 	}
-	seq := o.Delivery.Seq
-	if was := w.parkedFor[seq]; was != nil {
-		*was--
-		delete(w.parkedFor, seq)
+}
+
+// noteReturned notes that a parked message is in flight again. It gets the class that it had.
+func (w *worker) noteReturned(it *item) {
+	if it.delivery.State != outbox.StatePending {
+		return // its outcome follows at once
 	}
-	if cause != nil {
-		*cause++
-		w.parkedFor[seq] = cause
-	}
+	why, origin := w.aside.Return(it.delivery.Seq)
+	it.origin, it.standing = origin, w.standingOf(why.Destination, why.Flow)
+	signal(w.cameBack)
 }

@@ -46,7 +46,7 @@ func (d *destination) pickers(kind health.ProbeKind) []picker {
 	case kind == health.ProbeFresh:
 		refused := d.refusedKeys()
 		return []picker{pickNewest(func(it *item) bool {
-			return !it.doubted && d.health.IsFresh(it.page.at) && !refused[it.delivery.Message.Key]
+			return !it.isDoubted() && d.health.IsFresh(it.page.at) && !refused[it.delivery.Message.Key]
 		})}
 	case kind == health.ProbeCheck && even:
 		return []picker{pickNewest(func(*item) bool { return true })}

@@ -115,7 +115,7 @@ func (w *worker) retry(it *item, err error) {
 	w.refused(it, Outcome{
 		State: outbox.StateRetrying, Attempts: attempts, Error: describe(err), Class: outbox.ClassOf(err).String(),
 		RetryAfter: w.beforeExpiry(it.delivery, w.r.Retry.wait(attempts, rand.Float64())),
-	}, nil)
+	})
 }
 
 // fail ends a message as failed.
@@ -123,5 +123,5 @@ func (w *worker) fail(it *item, err error) {
 	d := it.delivery
 	o := Outcome{State: outbox.StateFailed, Attempts: d.Attempts + 1, Error: describe(err), Class: outbox.ClassOf(err).String()}
 	w.r.failed.add(w.shard, d, o)
-	w.refused(it, o, nil)
+	w.refused(it, o)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
@@ -24,95 +25,50 @@ type Recaller interface {
 	Recall(ctx context.Context, seqs []int64) error
 }
 
-// mostRecalled is the maximum number of messages that are recalled at once.
-const mostRecalled = 1000
-
-// allFlows stands for the whole outlet, whose messages were parked because the destination was away.
-var allFlows = schedule.Flow{Class: schedule.Classes}
-
-// recallSet has the numbers of one flow's parked messages.
-type recallSet struct {
-	outlet *outlet
-	flow   schedule.Flow
-	seqs   map[int64]struct{}
-	asked  int       // recalled, and not back yet
-	at     time.Time // of the last recall
-}
-
-// mayRecall notes that the message with this number is parked as pending, until its flow has room.
-func (o *outlet) mayRecall(f schedule.Flow, seq int64) {
-	if o.recalls == nil {
-		o.recalls = map[schedule.Flow]*recallSet{}
-	}
-	s := o.recalls[f]
-	if s == nil {
-		o.w.parkedFlows++
-		s = &recallSet{outlet: o, flow: f, seqs: map[int64]struct{}{}}
-		o.recalls[f] = s
-	}
-	s.seqs[seq], o.w.recallSets[seq], o.w.r.recallable[o] = struct{}{}, s, struct{}{}
-}
-
-// cameBack notes that a message is in flight again. It may also have become due by itself.
-func (s *recallSet) cameBack(seq int64) (recalled bool) {
-	delete(s.outlet.w.recallSets, seq)
-	if _, waits := s.seqs[seq]; waits {
-		s.remove(seq)
-		return false
-	}
-	s.asked--
-	return true
-}
-
-func (s *recallSet) remove(seq int64) {
-	if delete(s.seqs, seq); len(s.seqs) == 0 {
-		delete(s.outlet.recalls, s.flow)
-		s.outlet.w.parkedFlows--
-	}
-}
-
-// callBack recalls parked messages of flows that have less than half of their quota in flight. It runs
-// after each settle. A flow that has less to do always has an outcome to settle. The caller holds mu.
+// callBack recalls parked messages of flows that have room. It runs after each settle. A flow that has less to
+// do always has an outcome to settle.
 func (r *route) callBack(now time.Time) {
-	if len(r.recallable) == 0 {
-		return
-	}
-	quota := r.quota()
-	for o := range r.recallable {
-		switch {
-		case len(o.recalls) == 0 || o.w.ending || r.destinations[o.to.name] != o.to:
-			delete(r.recallable, o)
-		case !o.to.isAway() && len(o.w.recalled) == 0:
-			if seqs := o.chooseRecalls(quota, now); len(seqs) > 0 {
-				o.w.recalled <- seqs // has room: only callers that hold the route's mutex send to it
-			}
-		}
-	}
-}
-
-func (o *outlet) chooseRecalls(share int, now time.Time) (seqs []int64) {
-	for f, s := range o.recalls {
-		quota, used := min(share, o.w.parkedQuota()), len(o.queue.Line(f).Items())
-		if f == allFlows {
-			quota, used = share, o.queue.Len(schedule.Live)+o.queue.Len(schedule.Doubted)
-		} else if r := o.w.r; o.to.waiting() < r.Concurrency { // calls are about to be idle
-			quota = max(quota, min(2*share, 4*o.w.parkedQuota()))
-		}
-		if now.Sub(s.at) > waitAtLeast { // an operator may have discarded them
-			s.asked = 0
-		}
-		if used += max(s.asked, 0); used > quota/2 {
+	for _, w := range r.workers {
+		if w.aside.RecallableLen() == 0 || w.can.recaller == nil || len(w.recalled) > 0 {
 			continue
 		}
-		for seq := range s.seqs {
-			if used++; used > quota || len(seqs) == mostRecalled {
-				break
-			}
-			s.remove(seq)
-			seqs, s.asked, s.at = append(seqs, seq), s.asked+1, now
+		seqs := w.chooseRecalls(now)
+		if len(seqs) > 0 {
+			w.recalled <- seqs // has room: only callers that hold the route's mutex send to it
 		}
 	}
+}
+
+func (w *worker) chooseRecalls(now time.Time) (seqs []int64) {
+	usage := aside.Groups{Owners: w.r.owners()}
+	var groups []*aside.Group
+	targets := targets{}
+	for g := range w.aside.Recallable() {
+		o := w.outlets[g.Destination]
+		if o == nil || o.to.isAway() { // a forgotten destination comes back with its next message
+			continue
+		}
+		groups = append(groups, g)
+		usage.Rows = append(usage.Rows, aside.GroupUse{
+			Reason:   g.Reason,
+			To:       targets.of(o.to),
+			InLine:   o.waitingOf(g.Flow),
+			Returned: g.Count(aside.Returned),
+			Expected: g.Expected(now),
+		})
+	}
+	for _, move := range w.r.plan(usage, now) {
+		seqs = w.aside.Recall(seqs, groups[move.Row], move.Slots, now)
+	}
 	return seqs
+}
+
+// waitingOf counts the waiting messages of a flow, which may be aside.AnyFlow.
+func (o *outlet) waitingOf(f schedule.Flow) int {
+	if f == aside.AnyFlow {
+		return o.queue.Len(schedule.Live) + o.queue.Len(schedule.Retry) + o.queue.Len(schedule.Doubted)
+	}
+	return len(o.queue.Line(f).Items())
 }
 
 // recall sends a request to the store.
@@ -135,25 +91,35 @@ func (w *worker) recall(seqs []int64) error {
 }
 
 // recallForNext makes the parked messages due that only wait for their turn, or all if this relay hands the
-// shard over while it cannot send. The next relay does not know why they wait. Call it after the last settle.
+// shard over while it cannot send. The next relay may be of a version that does not know why they wait. Call it
+// after the last settle.
 func (w *worker) recallForNext() error {
-	r := w.r
-	_, paused := r.share.state()
-	yielded := r.choice.Status().Yielded || contract.HasYielded(w.ctx)
-	var seqs []int64
-	r.mu.Lock()
-	_, stuck := r.awayState()
-	all := yielded || stuck && !paused && !r.relay.stopping() && r.relay.once == nil
-	for seq, s := range w.recallSets {
-		if all || s.flow != allFlows || !s.outlet.to.isAway() {
-			seqs = append(seqs, seq)
-		}
+	if w.can.recaller == nil {
+		return nil
 	}
-	r.mu.Unlock()
-	for part := range slices.Chunk(seqs, mostRecalled) {
+	for part := range slices.Chunk(w.dueForNext(), aside.MaxRecall) {
 		if err := w.recall(part); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (w *worker) dueForNext() (seqs []int64) {
+	r := w.r
+	_, paused := r.share.state()
+	yielded := r.choice.Status().Yielded || contract.HasYielded(w.ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	_, stuck := r.awayState()
+	handsOver := !paused && !r.relay.stopping() && r.relay.once == nil
+	all := yielded || (stuck && handsOver)
+	for seq, why := range w.aside.Awaited() {
+		o := w.outlets[why.Destination]
+		stillAway := why.Cause == aside.Outage && (o == nil || o.to.isAway())
+		if all || !stillAway {
+			seqs = append(seqs, seq)
+		}
+	}
+	return seqs
 }

@@ -9,16 +9,23 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // reload is a plan to bring deferred messages back.
 type reload struct {
-	lists  map[*schedule.List]int // how many of each
-	seqs   []int64                // without the pinned messages
-	room   budget.Room            // reserved for seqs
-	denied bool                   // there was no room for some
+	lists  map[*aside.List]listReload
+	seqs   []int64     // without the pinned messages
+	room   budget.Room // reserved for seqs
+	denied bool        // there was no room for some
+}
+
+// listReload is the part of a reload that comes from the front of one list.
+type listReload struct {
+	messages int
+	sampled  int64 // the number of the one that was chosen at random; 0: none was
 }
 
 // reloadLoop brings deferred messages back until the worker ends. The error is the lease's.
@@ -33,7 +40,8 @@ func (w *worker) reloadLoop() error {
 		plan := w.planReload(time.Now())
 		w.r.mu.Unlock()
 		if len(plan.lists) == 0 {
-			if backoff.Pause(w.ctx, settleSoon); plan.denied {
+			backoff.Pause(w.ctx, settleSoon)
+			if plan.denied {
 				w.r.budget.AwaitRelease(w.ctx)
 				signal(w.mayReload)
 			}
@@ -58,7 +66,8 @@ func (w *worker) reloadLoop() error {
 // load reads messages in the order of their numbers. If one is gone, the lease ends, and the next one
 // deals with it as with any unsettled number that has no row.
 func (w *worker) load(seqs []int64) (all []Delivery, err error) {
-	for slices.Sort(seqs); len(all) < len(seqs); {
+	slices.Sort(seqs)
+	for len(all) < len(seqs) {
 		part, err := w.can.reloader.Reload(w.ctx, seqs[len(all):])
 		if err != nil {
 			return nil, err
@@ -71,93 +80,101 @@ func (w *worker) load(seqs []int64) (all []Delivery, err error) {
 	return all, nil
 }
 
-// planReload chooses up to a page of messages, and reserves their room. The caller holds the route's mutex.
+// planReload chooses up to a page of messages, and reserves their room.
 func (w *worker) planReload(now time.Time) reload {
-	r := w.r
-	plan := reload{lists: map[*schedule.List]int{}}
-	quota, spare, oldest := r.quota(), r.spareSlots(), w.oldestList()
-	for _, l := range w.deferred.Lists() {
-		if w.fragments >= maxFragments && l != oldest && !l.Parking {
-			continue
-		}
-		slots, more := w.demand(l, quota)
-		if more {
-			slots = max(slots, min(spare, r.page))
-			plan.denied = plan.denied || slots <= 0
-		}
-		if l.Owner.Class == schedule.Doubted && w.wantsNewest {
-			w.deferred.PromoteNewest(l, 4*r.budget.MaxMessages()) // the latest evictions are at the front
-			slots = max(slots, 1)
-		}
-		for seq, size := range l.All() {
-			if slots <= 0 || len(plan.seqs) >= r.page || plan.room.Bytes >= PageBytes {
-				break
-			}
-			if w.pinned[seq] == nil {
-				// Pinned messages could otherwise keep the room from the ones that they wait for.
-				force := len(plan.seqs) == 0 && w.inFlight.messages == len(w.pinned)
-				if !r.budget.TryReserve(&plan.room, size, force) {
-					plan.denied = true
-					break
-				}
-				plan.seqs = append(plan.seqs, seq)
-			}
-			plan.lists[l]++
-			slots, spare = slots-r.budget.Slots(size), spare-r.budget.Slots(size)
+	plan := reload{lists: map[*aside.List]listReload{}}
+	usage := w.listUsage()
+	for _, move := range w.r.plan(usage, now) {
+		w.addToReload(&plan, usage.Rows[move.Row].List, move.Slots)
+		plan.denied = plan.denied || move.Slots == 0
+	}
+	for _, row := range usage.Rows {
+		if row.Parking && row.Owner.Key != "" && !row.Closed {
+			w.aside.overflowing[row.Owner.Key] = struct{}{}
 		}
 	}
 	if len(plan.lists) > 0 {
-		w.wantsNewest = false
+		w.aside.wanted = samples{}
 	} else if plan.denied {
-		r.evict(now) // only before a pause, or reloads and evictions could undo each other in a busy loop
+		w.r.evict(now) // only before a pause, or reloads and evictions could undo each other in a busy loop
 	}
 	return plan
 }
 
-// spareSlots returns how many more slots messages can take before a shard may have to stop reading.
-func (r *route) spareSlots() int {
+func (w *worker) listUsage() aside.Lists {
+	r, lists := w.r, w.aside.Deferred.Lists()
+	usage := aside.Lists{
+		Rows:        make([]aside.ListUse, 0, len(lists)),
+		Owners:      r.owners(),
+		Spare:       r.asideLimits.Spare(r.slotsInFlight()),
+		Fragments:   w.aside.fragments,
+		MayPark:     r.aside.Parkable() > 0,
+		Pinned:      w.aside.pinned.slots > 0,
+		Uncommitted: !w.ledger.empty(),
+		Samples:     w.aside.wanted.count(),
+	}
+	quota, targets := r.asideLimits.Quota(usage.Owners), targets{}
+	for owner, l := range lists {
+		row := aside.ListUse{List: l, Slots: l.Len() * r.budget.Slots(l.FirstSize())}
+		if owner.Key != "" {
+			row.Closed = w.order.isClosed(owner.Key)
+			row.Used = r.slotsOf(quota, w.order.heads[owner.Key])
+		} else {
+			o := w.outlet(owner.Destination)
+			waiting := o.queue.Line(owner.Flow).Items()
+			row.To, row.InLine = targets.of(o.to), len(waiting) > 0
+			row.Used = r.slotsOf(quota, waiting...) + o.followerSlots(owner.Flow, quota)
+		}
+		usage.Rows = append(usage.Rows, row)
+	}
+	return usage
+}
+
+func (r *route) slotsInFlight() int {
 	messages, bytes := 0, int64(0)
 	for _, w := range r.workers {
-		messages, bytes = messages+w.inFlight.messages, bytes+w.inFlight.bytes
+		messages += w.inFlight.messages
+		bytes += w.inFlight.bytes
 	}
-	return 3*r.sharedRoom() - max(messages, r.budget.Slots(bytes))
+	return max(messages, r.budget.Slots(bytes))
 }
 
-func (w *worker) oldestList() (oldest *schedule.List) {
-	for _, l := range w.deferred.Lists() {
-		if oldest == nil || l.First() < oldest.First() {
-			oldest = l
-		}
+// addToReload adds the first messages of a list to the plan, as far as there is room.
+func (w *worker) addToReload(plan *reload, l *aside.List, slots int) {
+	r, part := w.r, listReload{}
+	if l.Owner.Class == schedule.Doubted {
+		part.sampled = w.promoteSamples(l)
 	}
-	return oldest
+	for seq, size := range l.All() {
+		if slots <= 0 || len(plan.seqs) >= r.page || plan.room.Bytes >= PageBytes {
+			break
+		}
+		if w.aside.pinned.items[seq] == nil {
+			// Pinned messages could otherwise keep the room from the ones that they wait for.
+			force := len(plan.seqs) == 0 && w.inFlight.messages == len(w.aside.pinned.items)
+			if !r.budget.TryReserve(&plan.room, size, force) {
+				plan.denied = true
+				break
+			}
+			plan.seqs = append(plan.seqs, seq)
+		}
+		part.messages++
+		plan.lists[l] = part
+		slots -= r.budget.Slots(size)
+	}
 }
 
-// demand returns how many slots the owner of a list needs, once it has less than half of its quota. more
-// means that it has a use for spare room, too.
-func (w *worker) demand(l *schedule.List, quota int) (slots int, more bool) {
-	r, used := w.r, 0
-	if key := l.Owner.Key; key == "" {
-		o := w.outlet(l.Owner.Destination)
-		used = r.slotsOf(quota, o.queue.Line(l.Owner.Flow).Items()...)
-		if used == 0 && o.to.isAway() && o.to.inFlight() {
-			return 0, false
-		}
-		used += o.followerSlots(l.Owner.Flow, quota)
-		if l.Parking && r.parkable > 0 && w.pinnedSlots > 0 && w.ledger.empty() {
-			used = 0
-		}
-		more = l.Parking && r.parkable > 0 || o.to.underused()
-	} else if !w.order.isClosed(key) { // otherwise they are parked as blocked
-		if used = r.slotsOf(quota, w.order.heads[key]); l.Parking {
-			w.overflowing[key] = struct{}{}
-		}
-	} else if !w.ledger.empty() {
-		return 0, false
+// promoteSamples moves the messages that probes want to the front of a list. It returns the number of the
+// random one, or 0.
+func (w *worker) promoteSamples(l *aside.List) (random int64) {
+	if w.aside.wanted.random {
+		w.aside.Deferred.PromoteRandom(l)
+		random = l.First()
 	}
-	if used > quota/2 {
-		return 0, more
+	if w.aside.wanted.newest {
+		w.aside.Deferred.PromoteNewest(l, 4*w.r.budget.MaxMessages()) // the latest evictions are at the front
 	}
-	return quota - used, more
+	return random
 }
 
 // followerSlots counts, up to about limit, the slots of the messages that wait for a flow's running calls.
@@ -178,30 +195,41 @@ func (w *worker) readmit(plan reload, deliveries []Delivery, now time.Time) {
 	items, bytes := w.newItems(deliveries, now)
 	w.r.budget.Received(plan.room, len(items), bytes)
 	admitted := make([]bool, len(items))
-	for l, n := range plan.lists {
-		for ; n > 0 && l.Len() > 0; n-- {
-			it := w.pinned[l.First()]
-			if it != nil {
-				delete(w.pinned, l.First())
-				w.pinnedSlots -= w.r.budget.Slots(it.size)
-			} else if i, found := slices.BinarySearch(plan.seqs, l.First()); found {
+	for l, part := range plan.lists {
+		for n := 0; n < part.messages && l.Len() > 0; n++ {
+			seq := l.First()
+			it := w.unpin(seq)
+			if it == nil {
+				i, loaded := slices.BinarySearch(plan.seqs, seq)
+				if !loaded {
+					break
+				}
 				it, admitted[i] = &items[i], true
-			} else {
-				break
 			}
-			w.deferred.Pop(l)
-			if it.delivery.State == outbox.StateScheduled { // the store's clock was set back
-				it.delivery.State = outbox.StatePending
-			}
-			it.doubted, it.overShare = l.Owner.Class == schedule.Doubted, l.Parking && l.Owner.Key == ""
-			it.pooled = it.doubted && w.outlet(l.Owner.Destination).to.staysPooled(l.Owner.Flow)
+			w.aside.Deferred.Pop(l)
+			w.restore(it, l, seq == part.sampled)
 			w.decide(it, now)
 		}
 	}
+	var freed budget.Room
 	for i := range items {
 		if !admitted[i] {
-			w.unload(&items[i])
+			items[i].unload(&freed)
 		}
 	}
-	w.releaseUnloaded()
+	w.release(freed)
+}
+
+// restore gives a reloaded message what its list knows of it.
+func (w *worker) restore(it *item, l *aside.List, sampled bool) {
+	if it.delivery.State == outbox.StateScheduled { // the store's clock was set back
+		it.delivery.State = outbox.StatePending
+	}
+	it.standing = w.standingOf(l.Owner.Destination, l.Owner.Flow)
+	switch {
+	case l.Parking && l.Owner.Key == "":
+		it.origin = aside.ForParking
+	case sampled:
+		it.origin = aside.AsSample
+	}
 }

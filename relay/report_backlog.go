@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/postrider/postrider/relay/internal/schedule"
+	"github.com/postrider/postrider/relay/internal/aside"
 )
 
 // Backlog names the keys and tenants of a route that have the most unsent messages. It counts what one
@@ -52,19 +52,19 @@ func (r *route) backlog() Backlog {
 			w.countTenants(tenants)
 		}
 	}
-	return Backlog{Route: r.Name, Keys: largest(keys), Tenants: largest(tenants), LimitReached: !r.stopped.IsZero() && len(r.workers) > 0}
+	return Backlog{Route: r.Name, Keys: largest(keys), Tenants: largest(tenants), LimitReached: !r.aside.StoppedAt().IsZero() && len(r.workers) > 0}
 }
 
 // backlogOf counts the messages of a key, except those that are deferred with their flow.
 func (w *worker) backlogOf(key string) int {
-	return w.order.length(key) + w.deferred.Lists()[schedule.Owner{Key: key}].Len()
+	return w.order.length(key) + w.aside.Deferred.Lists()[aside.Owner{Key: key}].Len()
 }
 
 func (w *worker) countKeys(into map[string]int) {
 	for key := range w.order.keysWith(minBacklog) {
 		into[key] = w.backlogOf(key)
 	}
-	for owner := range w.deferred.Lists() {
+	for owner := range w.aside.Deferred.Lists() {
 		if owner.Key != "" {
 			into[owner.Key] = w.backlogOf(owner.Key)
 		}
@@ -91,13 +91,13 @@ func (w *worker) countTenants(into map[string]int) {
 				count(c.heads())
 			}
 		}
-		for f, set := range o.recalls {
-			if f != allFlows && f != suspects {
-				into[f.Tenant] += len(set.seqs)
-			}
+	}
+	for g := range w.aside.Recallable() {
+		if g.Flow != aside.AnyFlow && g.Flow != suspects {
+			into[g.Flow.Tenant] += g.Count(aside.Parked)
 		}
 	}
-	for owner, l := range w.deferred.Lists() {
+	for owner, l := range w.aside.Deferred.Lists() {
 		if owner.Key == "" && owner.Flow != suspects {
 			into[owner.Tenant] += l.Len()
 		}

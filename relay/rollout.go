@@ -72,7 +72,7 @@ func (w *worker) dropped(d *Delivery) bool {
 // parkForOthers leaves a message to a relay that takes its topic. It keeps its place in its key.
 func (w *worker) parkForOthers(it *item) {
 	wait := coverage.GraceLeases * w.r.relay.config.Lease // a new lease makes it due earlier
-	w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: coverage.WaitsError}, nil)
+	w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: coverage.WaitsError})
 }
 
 // failDropped fails a message without blocking its key, whatever on_failure says.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/yield"
+	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/health"
 	"github.com/postrider/postrider/relay/internal/pacing"
@@ -32,26 +33,27 @@ type routeShard struct {
 // and goroutines that publish for all workers.
 type route struct {
 	Route
-	can      publisherCapabilities
-	relay    *Relay
-	log      *slog.Logger
-	keyed    bool // messages of a key keep their order
-	page     int  // maximum number of messages per Receive
-	settleAt int  // at this number, outcomes are committed without waiting for more
-	rules    callRules
-	budget   *budget.Budget
-	limiter  *pacing.RateLimit // nil: there is no limit
-	pool     handlerPool
-	share    *share
-	health   *yield.Health
-	choice   yield.Choice
-	limits   Limits // the route's part of Config.Limits
-	figures  figures
-	failing  shardFailures
-	failed   failedLog
-	passed   passedLog
-	errors   *trouble.DestinationErrors
-	outages  *trouble.OutageLog
+	can         publisherCapabilities
+	relay       *Relay
+	log         *slog.Logger
+	keyed       bool // messages of a key keep their order
+	page        int  // maximum number of messages per Receive
+	settleAt    int  // at this number, outcomes are committed without waiting for more
+	rules       callRules
+	budget      *budget.Budget
+	limiter     *pacing.RateLimit // nil: there is no limit
+	pool        handlerPool
+	share       *share
+	health      *yield.Health
+	choice      yield.Choice
+	limits      Limits // the route's part of Config.Limits
+	asideLimits aside.Limits
+	figures     figures
+	failing     shardFailures
+	failed      failedLog
+	passed      passedLog
+	errors      *trouble.DestinationErrors
+	outages     *trouble.OutageLog
 
 	trialTurn *trialTurn // among the shards
 
@@ -76,13 +78,7 @@ type route struct {
 	callsBegun   uint64                      // since the route began
 	publishing   int                         // messages in running calls
 	probing      int                         // running calls that are probes
-	stuck        map[*destination]struct{}   // destinations that are away or slow
-	recallable   map[*outlet]struct{}        // outlets with parked messages that can be recalled
-	stopped      time.Time                   // when the route stopped reading, because too much is evicted; zero: it reads
-	gate         budget.Gate                 // as the budget has it
-	evictable    int                         // how many more messages may be deferred or parked
-	parkable     int                         // how many more may be parked
-	nextEviction time.Time
+	aside        routeAside
 	tenantChecks int  // see checkTenantHeader
 	awaitsRate   bool // a call waits for the rate limit
 	clock        storeClock
@@ -118,9 +114,9 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	}
 	r.errors = trouble.NewDestinationErrors(r.To)
 	r.outages = trouble.NewOutageLog(r.log, subject, r.errors, r.share.works)
-	r.destinations, r.sweepAt, r.stuck = make(map[string]*destination), mostKnown, make(map[*destination]struct{})
-	r.recallable = make(map[*outlet]struct{})
+	r.destinations, r.sweepAt, r.aside.stuck = make(map[string]*destination), mostKnown, make(map[*destination]struct{})
 	r.budget = budget.New(messages, r.limits.InFlightBytes, shards, r.makeRoom)
+	r.asideLimits = r.newAsideLimits()
 	r.failing = shardFailures{route: r.Name, relay: relay, log: r.log, figures: &r.figures}
 	r.limiter, r.overruns = pacing.NewRateLimit(config.Rate, config.TotalRate, shards), make(map[overrun]bool)
 	return r
@@ -158,10 +154,9 @@ func (r *route) close() {
 func (r *route) kick(w *worker) {
 	now := time.Now()
 	w.resume(now)
-	if r.review(now); r.crowdedByOutages(w) {
-		r.parkUnavailable(now)
-	}
-	if w.deferred.Len() > 0 {
+	r.review(now)
+	r.parkUnavailable(aside.Outages{Returned: w.aside.InMemoryLen()}, now)
+	if w.aside.Deferred.Len() > 0 {
 		signal(w.mayReload)
 	}
 	r.wakePublisher()

@@ -20,7 +20,7 @@ func (w *worker) snooze(it *item, err error) {
 	w.refused(it, Outcome{
 		State: outbox.StateRetrying, Attempts: d.Attempts, Error: describe(err),
 		RetryAfter: w.beforeExpiry(d, outbox.SnoozeDelay(err)),
-	}, nil)
+	})
 }
 
 // retriedByOperator corrects Delivery.Retried, which stores set for any retry without attempts. Call

@@ -183,14 +183,14 @@ func (w *worker) applyInherited(it *item) bool {
 		return true
 	}
 	if w.ledger.takeAcknowledged(d) {
-		w.record(it, Outcome{State: outbox.StateSent, Attempts: d.Attempts + 1}, nil)
+		w.record(it, Outcome{State: outbox.StateSent, Attempts: d.Attempts + 1})
 		w.follow(it)
 		return true
 	}
 	o, refused := s.refusals[attemptOf(d)]
 	if refused {
 		delete(s.refusals, attemptOf(d))
-		w.refused(it, o, nil)
+		w.refused(it, o)
 	}
 	return refused || s.draining
 }

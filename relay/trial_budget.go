@@ -3,7 +3,7 @@ package relay
 import (
 	"time"
 
-	"github.com/postrider/postrider/relay/internal/schedule"
+	"github.com/postrider/postrider/relay/internal/aside"
 )
 
 // After a crash, a whole backlog counts as read. But the cause was being published, so it is among the first
@@ -24,11 +24,11 @@ const (
 type trialBudget struct {
 	scale int
 	spent time.Duration
-	flows map[schedule.Owner]int // dangerous messages so far
+	flows map[aside.Owner]int // dangerous messages so far
 }
 
 func newTrialBudget(crashes int) trialBudget {
-	return trialBudget{scale: 1 << min(max(crashes-trialsAfter, 0), maxTrialDoublings), flows: map[schedule.Owner]int{}}
+	return trialBudget{scale: 1 << min(max(crashes-trialsAfter, 0), maxTrialDoublings), flows: map[aside.Owner]int{}}
 }
 
 // covers reports whether there is time left for the trial of a message.
@@ -41,7 +41,7 @@ func (b *trialBudget) covers(d *Delivery) bool {
 }
 
 // amongFirst counts a message, and reports whether it is one of the first of its flow.
-func (b *trialBudget) amongFirst(flow schedule.Owner) bool {
+func (b *trialBudget) amongFirst(flow aside.Owner) bool {
 	if b.flows[flow] == 0 && len(b.flows) >= firstTrialFlows*b.scale {
 		return false
 	}
@@ -55,7 +55,7 @@ func (t *trials) holds(d *Delivery) bool { return t.needed(d) && t.budget.covers
 // needsTrial decides about a dangerous message whose turn has come in its key. The caller holds the route's mutex.
 func (w *worker) needsTrial(it *item) bool {
 	b, d := &w.trials.budget, it.delivery
-	it.leading = !it.followed && b.amongFirst(schedule.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)})
+	it.leading = !it.followed && b.amongFirst(aside.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)})
 	return it.leading || b.covers(d)
 }
 

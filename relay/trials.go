@@ -286,7 +286,7 @@ func (w *worker) recordTrialAttempt(it *item) {
 	closes := w.recordKept(it, Outcome{State: outbox.StateRetrying, Attempts: it.delivery.Attempts + 1,
 		Error: fmt.Sprintf("sent alone, because the relay crashed %d times in a row; if it crashes again, this message is the cause", w.trials.crashes)})
 	if closes && w.order.leads(it) {
-		w.blockFollowers(it, nil)
+		w.blockFollowers(it)
 	}
 }
 
@@ -301,7 +301,7 @@ func (w *worker) giveUpOn(it *item) {
 	o := Outcome{State: outbox.StateFailed, Attempts: it.delivery.Attempts,
 		Error: fmt.Sprintf("the relay crashed while it sent this message, in the last of %d attempts", it.delivery.Attempts)}
 	w.r.failed.add(w.shard, it.delivery, o)
-	w.refused(it, o, nil)
+	w.refused(it, o)
 }
 
 // recordKept records something about a message that stays in flight. It reports whether the

@@ -9,17 +9,42 @@ import (
 // This file chooses the messages of the next call to a destination that works. Everything in it needs
 // the route's mutex.
 
+// standing is what the relay knows of a message's class beyond what the store does.
+type standing int8
+
+const (
+	asStored  standing = iota
+	asRetry            // it had the class schedule.Retry before it was parked as pending
+	asDoubted          // it has the class schedule.Doubted
+	asPooled           // the same, in the flow pooled instead of its tenant's
+)
+
+func (it *item) isDoubted() bool { return it.standing == asDoubted || it.standing == asPooled }
+
+// standingOf returns the standing of a message that comes back after an eviction from the flow.
+func (w *worker) standingOf(destination string, f schedule.Flow) standing {
+	switch {
+	case f == pooled && w.outlet(destination).to.keepsPool():
+		return asPooled
+	case f.Class == schedule.Doubted:
+		return asDoubted
+	case f.Class == schedule.Retry:
+		return asRetry
+	}
+	return asStored
+}
+
 // flowOf returns the flow of a message that is no suspect.
 func (r *route) flowOf(it *item) schedule.Flow {
 	d, class := it.delivery, schedule.Live
 	switch {
-	case it.pooled:
+	case it.standing == asPooled:
 		return pooled
-	case it.doubted:
+	case it.standing == asDoubted:
 		class = schedule.Doubted
 	case d.Message.Replay != 0:
 		return schedule.Flow{Class: schedule.Replay}
-	case d.Attempts > 0 || d.Retried || it.retry:
+	case d.Attempts > 0 || d.Retried || it.standing == asRetry:
 		class = schedule.Retry
 	}
 	return schedule.Flow{Tenant: r.tenantOf(&d.Message), Class: class}

@@ -37,7 +37,7 @@ func (d *destination) recovered(c *call, now time.Time) {
 	if d.health.Recovered(c.flow == suspects); d.health.Selective() {
 		d.scoutRefused = false
 		d.doubt(0)
-		d.reloadNewest()
+		d.sample(samples{newest: true})
 	}
 	d.r.outages.End(d.name, now)
 	d.resume()

@@ -10,9 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/batching"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/health"
-	"github.com/postrider/postrider/relay/internal/schedule"
 	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
@@ -47,6 +45,7 @@ type worker struct {
 	cameBack  chan struct{} // of capacity one: parked messages are in flight
 	committed chan struct{} // of capacity one: outcomes were committed
 	mayReload chan struct{} // of capacity one: there may be room for deferred messages
+	mayAudit  chan struct{} // of capacity one: parked messages may disappear unnoticed
 	recalled  chan []int64  // of capacity one: parked messages that the store must make due
 
 	quiet chan struct{} // closed when the worker ends and nothing is being published
@@ -55,29 +54,15 @@ type worker struct {
 
 	// The route's mutex guards what follows.
 
-	order      keyOrder
-	clock      callClock
-	trials     *trials // nil: the lease before this one did not end in a crash
-	inFlight   inFlight
-	parkedFor  map[int64]*parkedCount    // by number of the message: why it is parked
-	recallSets map[int64]*recallSet      // by number
-	outlets    map[string]*outlet        // by name of the destination
-	suspects   map[int64]*health.Suspect // by number: messages that were refused, and will be tried again
-	unloaded   map[int64]struct{}        // in a single run: messages that were due, and were parked to make room
-	snoozed    map[int64]struct{}        // by number; see retriedByOperator
-	back       map[int64]*string         // by number: parked messages in flight; once discarded, with their last error
-
-	admitted       uint64 // messages so far
-	deferred       schedule.Backlog
-	pinned         map[int64]*item // by number: messages in deferred that cannot be reloaded, and stay in memory
-	pinnedSlots    int
-	unreleased     budget.Room         // see unload
-	overflowing    map[string]struct{} // hot keys whose followers are to be parked
-	fragments      int                 // ranges of unsettled numbers, while messages are deferred
-	nextDefragment time.Time
-	wantsNewest    bool      // see reloadNewest
-	parkedFlows    int       // sets in the recalls of all outlets
-	nextEviction   time.Time // see evictParked
+	order    keyOrder
+	clock    callClock
+	trials   *trials // nil: the lease before this one did not end in a crash
+	inFlight inFlight
+	aside    workerAside
+	outlets  map[string]*outlet        // by name of the destination
+	suspects map[int64]*health.Suspect // by number: messages that were refused, and will be tried again
+	snoozed  map[int64]struct{}        // by number; see retriedByOperator
+	admitted uint64                    // messages so far
 
 	deadline   time.Time // of the lease; zero: the lease must not be used any more
 	publishing int       // messages
@@ -91,13 +76,23 @@ func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can lease
 	now := time.Now()
 	w := &worker{
 		r: r, shard: shard, lease: lease, can: can, began: now, publisher: r.Publisher,
-		ledger: newLedger(r.settleAt, acknowledged), danger: make(chan struct{}, 1), recalled: make(chan []int64, 1),
-		quiet: make(chan struct{}), done: make(chan struct{}), ended: make(chan struct{}),
-		outlets: make(map[string]*outlet), parkedFor: make(map[int64]*parkedCount), deadline: lease.Deadline(),
-		suspects: make(map[int64]*health.Suspect), back: make(map[int64]*string), cameBack: make(chan struct{}, 1),
-		unloaded: make(map[int64]struct{}), snoozed: make(map[int64]struct{}), committed: make(chan struct{}, 1),
-		recallSets: make(map[int64]*recallSet), pinned: make(map[int64]*item), overflowing: make(map[string]struct{}), mayReload: make(chan struct{}, 1),
+		deadline:  lease.Deadline(),
+		ledger:    newLedger(r.settleAt, acknowledged),
+		danger:    make(chan struct{}, 1),
+		cameBack:  make(chan struct{}, 1),
+		committed: make(chan struct{}, 1),
+		mayReload: make(chan struct{}, 1),
+		mayAudit:  make(chan struct{}, 1),
+		recalled:  make(chan []int64, 1),
+		quiet:     make(chan struct{}),
+		done:      make(chan struct{}),
+		ended:     make(chan struct{}),
+		outlets:   map[string]*outlet{},
+		suspects:  map[int64]*health.Suspect{},
+		snoozed:   map[int64]struct{}{},
 	}
+	w.aside.pinned.items = map[int64]*item{}
+	w.aside.overflowing = map[string]struct{}{}
 	w.succession.revoked, w.succession.own = make(chan struct{}, 1), map[*call]runningCall{}
 	w.clock = callClock{margin: leaseMargin(r.relay.config.Lease), leaseEnd: w.deadline}
 	if can.parked != nil {
@@ -141,6 +136,7 @@ func (w *worker) run() error {
 	}()
 	var helpers sync.WaitGroup
 	helpers.Go(w.discardLoop)
+	helpers.Go(w.auditLoop)
 	if w.trials != nil && w.trials.crashes >= trialsAfter {
 		helpers.Go(w.tryLoop)
 	}
@@ -178,6 +174,7 @@ func (w *worker) run() error {
 
 // read receives new messages and reloads deferred ones, until the worker ends or one of the two fails.
 func (w *worker) read() error {
+	w.inheritParked()
 	reloaded := make(chan error)
 	go func() {
 		err := w.reloadLoop()
@@ -232,10 +229,13 @@ func (w *worker) settled(e *entries) {
 	}
 	now := time.Now()
 	w.noteFragments(now)
-	w.evictParked(now)
+	w.evictReturned(now)
 	w.r.callBack(now)
 	w.kick()
 	signal(w.committed)
+	if w.aside.NeedsAudit() {
+		signal(w.mayAudit)
+	}
 }
 
 // giveUp closes the lease, and frees the room that the worker's messages took.
@@ -320,7 +320,10 @@ func (w *worker) callBegan(c *call) {
 func (w *worker) stamp(c *call) { c.deadline = w.deadline }
 
 // forget removes the outlet for a destination that the route forgets.
-func (w *worker) forget(d *destination) { delete(w.outlets, d.name) }
+func (w *worker) forget(d *destination) {
+	delete(w.outlets, d.name)
+	w.aside.Forget(d.name)
+}
 
 func (w *worker) callEnded(c *call) {
 	w.publishing -= len(c.items)

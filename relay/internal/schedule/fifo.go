@@ -27,10 +27,10 @@ func (q *FIFO[T]) Pop() T {
 	return v
 }
 
-// pushFront puts values at the front, in their order.
-func (q *FIFO[T]) pushFront(values ...T) {
+// PushFront puts values at the front, in their order.
+func (q *FIFO[T]) PushFront(values ...T) {
 	if q.head < len(values) {
-		rest := q.all()
+		rest := q.All()
 		q.head = len(values) + len(rest)/8
 		q.values = append(make([]T, q.head, q.head+len(rest)), rest...)
 	}
@@ -38,8 +38,8 @@ func (q *FIFO[T]) pushFront(values ...T) {
 	copy(q.values[q.head:], values)
 }
 
-// all returns the values in order. The slice is valid until the next change.
-func (q *FIFO[T]) all() []T { return q.values[q.head:] }
+// All returns the values in order. The slice is valid until the next change.
+func (q *FIFO[T]) All() []T { return q.values[q.head:] }
 
-// truncate keeps the first n values.
-func (q *FIFO[T]) truncate(n int) { q.values = q.values[:q.head+n] }
+// Truncate keeps the first n values.
+func (q *FIFO[T]) Truncate(n int) { q.values = q.values[:q.head+n] }

@@ -1,6 +1,5 @@
-// Package schedule decides whose turn it is among the messages of a route. Turns divides the calls,
-// FairShare divides the memory, and Backlog remembers the messages that have left it. The package reads
-// no clock, starts no goroutine and has no lock.
+// Package schedule decides whose turn it is among the messages of a route. Turns divides the calls, and
+// FairShare divides the memory. The package reads no clock, starts no goroutine and has no lock.
 package schedule
 
 import "slices"

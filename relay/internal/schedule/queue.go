@@ -43,7 +43,7 @@ func (q *Queue[S, T]) Withdraw() {
 func (q *Queue[S, T]) Push(f Flow, v T) { q.grow(f).items.Push(v) }
 
 // PushFront puts a message at the front of its flow.
-func (q *Queue[S, T]) PushFront(f Flow, v T) { q.grow(f).items.pushFront(v) }
+func (q *Queue[S, T]) PushFront(f Flow, v T) { q.grow(f).items.PushFront(v) }
 
 // grow returns the line for one more message.
 func (q *Queue[S, T]) grow(f Flow) *Line[S, T] {
@@ -96,7 +96,7 @@ func (l *Line[S, T]) Items() []T {
 	if l == nil {
 		return nil
 	}
-	return l.items.all()
+	return l.items.All()
 }
 
 // Take removes the message at an index of Items. That uses up the turn of the line and of its flow.
@@ -105,7 +105,7 @@ func (l *Line[S, T]) Take(i int) T {
 	if i == 0 {
 		l.items.Pop()
 	} else {
-		l.items.truncate(len(slices.Delete(l.Items(), i, i+1)))
+		l.items.Truncate(len(slices.Delete(l.Items(), i, i+1)))
 	}
 	l.queue.order[l.flow.Class].MoveToBack(l.inQueue)
 	l.flow.lines.MoveToBack(l.inFlow)
@@ -116,7 +116,7 @@ func (l *Line[S, T]) Take(i int) T {
 
 // Remove removes and returns the messages that match. match must not change the Queue.
 func (l *Line[S, T]) Remove(match func(T) bool) (removed []T) {
-	l.items.truncate(len(slices.DeleteFunc(l.Items(), func(v T) bool {
+	l.items.Truncate(len(slices.DeleteFunc(l.Items(), func(v T) bool {
 		matches := match(v)
 		if matches {
 			removed = append(removed, v)

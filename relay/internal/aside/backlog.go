@@ -1,17 +1,20 @@
-package schedule
+package aside
 
 import (
 	"hash/maphash"
 	"iter"
 	"math"
+	"math/rand/v2"
 	"slices"
+
+	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
 // Owner names whose share of the memory is used up: a key, or else a flow to a destination.
 type Owner struct {
 	Key         string
 	Destination string
-	Flow
+	schedule.Flow
 }
 
 // Ref refers to a message in the store.
@@ -29,9 +32,11 @@ type Backlog struct {
 	lists    map[Owner]*List
 	byID     map[uint32]*List
 	lastID   uint32
+	lastTurn uint64
 	keys     map[uint64]keyState
 	messages int
 	runs     int
+	keyLists int
 }
 
 type keyState struct{ list, runs uint32 }
@@ -43,7 +48,8 @@ type List struct {
 	Parking bool
 
 	id       uint32
-	runs     FIFO[run]
+	turn     uint64 // lists with a lower one were served longer ago
+	runs     schedule.FIFO[run]
 	messages int
 }
 
@@ -69,6 +75,9 @@ func (b *Backlog) Len() int { return b.messages }
 // Entries returns a measure of the memory in use. An entry takes about 60 bytes.
 func (b *Backlog) Entries() int { return b.runs }
 
+// Keys returns how many keys have a list of their own.
+func (b *Backlog) Keys() int { return b.keyLists }
+
 // Lists returns the lists by owner. Do not change the map.
 func (b *Backlog) Lists() map[Owner]*List { return b.lists }
 
@@ -78,26 +87,30 @@ func (b *Backlog) ListOf(key string) *List { return b.byID[b.keys[hashOf(key)].l
 // Append adds a message to the end of a list. That must be ListOf its key, if there is one.
 func (b *Backlog) Append(l *List, m Ref) { b.add(l, &l.runs, m) }
 
-func (b *Backlog) add(l *List, to *FIFO[run], m Ref) {
+func (b *Backlog) add(l *List, to *schedule.FIFO[run], m Ref) {
 	l.messages++
 	b.messages++
 	next := run{first: m.Seq, key: hashOf(m.Key), count: 1, size: int32(min(m.Size, math.MaxInt32))}
-	if n := to.Len(); n > 0 && to.all()[n-1].extend(next) {
-		return
+	if to.Len() > 0 {
+		last := &to.All()[to.Len()-1]
+		if last.continuesWith(next) {
+			last.count++
+			last.size = max(last.size, next.size)
+			return
+		}
 	}
 	to.Push(next)
-	if b.runs++; next.key != 0 {
+	b.runs++
+	if next.key != 0 {
 		b.keys[next.key] = keyState{l.id, b.keys[next.key].runs + 1}
 	}
 }
 
-func (r *run) extend(next run) bool {
+func (r *run) continuesWith(next run) bool {
 	const maxCount, sizeTolerance = 1 << 10, 1 << 10
-	if r.key != next.key || r.first+int64(r.count) != next.first || r.count == maxCount || r.size/sizeTolerance != next.size/sizeTolerance {
-		return false
-	}
-	r.count, r.size = r.count+1, max(r.size, next.size)
-	return true
+	consecutive := r.first+int64(r.count) == next.first
+	similarSize := r.size/sizeTolerance == next.size/sizeTolerance
+	return r.key == next.key && consecutive && similarSize && r.count < maxCount
 }
 
 // Prepend adds messages that precede all deferred ones of their keys to the front of an owner's list.
@@ -107,7 +120,7 @@ func (b *Backlog) Prepend(o Owner, messages []Ref) {
 		return
 	}
 	l := b.open(o)
-	var front FIFO[run]
+	var front schedule.FIFO[run]
 	others := map[*List]bool{}
 	for _, m := range messages {
 		if other := b.ListOf(m.Key); other != nil && other != l {
@@ -116,7 +129,7 @@ func (b *Backlog) Prepend(o Owner, messages []Ref) {
 		b.add(l, &front, m)
 	}
 	for other := range others {
-		other.runs.truncate(len(slices.DeleteFunc(other.runs.all(), func(r run) bool {
+		other.runs.Truncate(len(slices.DeleteFunc(other.runs.All(), func(r run) bool {
 			moves := b.keys[r.key].list == l.id
 			if moves {
 				front.Push(r)
@@ -126,7 +139,7 @@ func (b *Backlog) Prepend(o Owner, messages []Ref) {
 		})))
 		b.closeEmpty(other)
 	}
-	l.runs.pushFront(front.all()...)
+	l.runs.PushFront(front.All()...)
 }
 
 func (b *Backlog) open(o Owner) *List {
@@ -134,11 +147,16 @@ func (b *Backlog) open(o Owner) *List {
 		b.lists, b.byID, b.keys = map[Owner]*List{}, map[uint32]*List{}, map[uint64]keyState{}
 	}
 	if b.lists[o] == nil {
-		for b.lastID++; b.lastID == 0 || b.byID[b.lastID] != nil; {
+		b.lastID++
+		for b.lastID == 0 || b.byID[b.lastID] != nil {
 			b.lastID++
 		}
-		l := &List{Owner: o, id: b.lastID}
+		b.lastTurn++
+		l := &List{Owner: o, id: b.lastID, turn: b.lastTurn}
 		b.lists[o], b.byID[l.id] = l, l
+		if o.Key != "" {
+			b.keyLists++
+		}
 	}
 	return b.lists[o]
 }
@@ -147,6 +165,9 @@ func (b *Backlog) closeEmpty(l *List) {
 	if l.messages == 0 {
 		delete(b.lists, l.Owner)
 		delete(b.byID, l.id)
+		if l.Owner.Key != "" {
+			b.keyLists--
+		}
 	}
 	if b.messages == 0 {
 		*b = Backlog{} // maps do not shrink
@@ -156,31 +177,48 @@ func (b *Backlog) closeEmpty(l *List) {
 // PromoteNewest moves the message with the highest number among the first entries of a list to its front.
 // If earlier messages of its key are deferred, the first of those moves instead.
 func (b *Backlog) PromoteNewest(l *List, entries int) {
-	runs, at := l.runs.all(), 0
+	runs, at := l.runs.All(), 0
 	for i, r := range runs[:min(entries, len(runs))] {
 		if r.first > runs[at].first {
 			at = i
 		}
 	}
-	newest := runs[at]
-	if newest.key != 0 {
-		at = slices.IndexFunc(runs, func(r run) bool { return r.key == newest.key })
-	} else if newest.count > 1 {
-		runs[at].count--
-		l.runs.pushFront(run{first: newest.first + int64(newest.count) - 1, count: 1, size: newest.size})
+	b.promote(l, at, runs[at].count-1)
+}
+
+// PromoteRandom does the same for a message anywhere in the list.
+func (b *Backlog) PromoteRandom(l *List) {
+	runs := l.runs.All()
+	at := rand.IntN(len(runs))
+	b.promote(l, at, rand.Int32N(runs[at].count))
+}
+
+// promote moves the first message of a run's key to the front. Without a key, that is the one at the offset.
+func (b *Backlog) promote(l *List, at int, offset int32) {
+	runs := l.runs.All()
+	chosen := runs[at]
+	if chosen.key != 0 {
+		at = slices.IndexFunc(runs, func(r run) bool { return r.key == chosen.key })
+		chosen, offset = runs[at], 0
+	}
+	if offset > 0 { // the run keeps its beginning
+		runs[at].count = offset
+		chosen.first, chosen.count = chosen.first+int64(offset), chosen.count-offset
+		l.runs.PushFront(chosen)
 		b.runs++
 		return
 	}
-	moved := runs[at]
 	copy(runs[1:], runs[:at])
-	runs[0] = moved
+	runs[0] = chosen
 }
 
-// Pop removes the first message of a list.
+// Pop removes the first message of a list. That uses up the list's turn.
 func (b *Backlog) Pop(l *List) {
+	b.lastTurn++
+	l.turn = b.lastTurn
 	l.messages--
 	b.messages--
-	if r := &l.runs.all()[0]; r.count > 1 {
+	if r := &l.runs.All()[0]; r.count > 1 {
 		r.first, r.count = r.first+1, r.count-1
 		return
 	}
@@ -203,12 +241,15 @@ func (l *List) Len() int {
 }
 
 // First returns the number of the first message.
-func (l *List) First() int64 { return l.runs.all()[0].first }
+func (l *List) First() int64 { return l.runs.All()[0].first }
+
+// FirstSize returns an upper bound of the first message's size.
+func (l *List) FirstSize() int64 { return int64(l.runs.All()[0].size) }
 
 // All yields the number of each message, in order, and an upper bound of its size.
 func (l *List) All() iter.Seq2[int64, int64] {
 	return func(yield func(seq, size int64) bool) {
-		for _, r := range l.runs.all() {
+		for _, r := range l.runs.All() {
 			for i := range int64(r.count) {
 				if !yield(r.first+i, int64(r.size)) {
 					return
@@ -221,7 +262,7 @@ func (l *List) All() iter.Seq2[int64, int64] {
 // Ranges counts the ranges of consecutive numbers.
 func (l *List) Ranges() (n int) {
 	next := int64(0)
-	for _, r := range l.runs.all() {
+	for _, r := range l.runs.All() {
 		if r.first != next {
 			n++
 		}

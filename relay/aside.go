@@ -1,0 +1,93 @@
+package relay
+
+import (
+	"time"
+
+	"github.com/postrider/postrider/relay/internal/aside"
+	"github.com/postrider/postrider/relay/internal/budget"
+)
+
+// Package aside decides which messages leave the memory and when they come back. These files describe the route
+// to its planner, and carry out the moves:
+//
+//	evict.go        chooses the messages that exceed a share
+//	defer.go        drops them without an outcome; reload.go brings them back
+//	parking.go      writes them to the store; recall.go brings them back
+//	parked_rows.go  compares the record with the store
+//	evict_limit.go  stops the reading if too much is set aside
+//
+// All need the route's mutex, except for the loops and what they call on the lease.
+
+// routeAside is a route's part of that.
+type routeAside struct {
+	aside.Capacity
+	stuck        map[*destination]struct{} // destinations that are away or slow
+	gate         budget.Gate               // as the budget has it
+	nextEviction time.Time
+}
+
+// workerAside is a worker's part.
+type workerAside struct {
+	aside.Record
+	pinned      pinned
+	overflowing map[string]struct{} // hot keys whose followers are to be parked
+	wanted      samples             // see destination.sample
+	fragments   int                 // ranges of unsettled numbers, while messages are deferred
+
+	nextDefragment, nextEviction time.Time
+}
+
+func (r *route) newAsideLimits() aside.Limits {
+	return aside.Limits{
+		Slots:                  r.budget.MaxMessages(),
+		Bytes:                  r.budget.MaxBytes(),
+		Page:                   r.page,
+		Calls:                  r.Concurrency,
+		Tenants:                r.TenantHeader != "",
+		Parked:                 r.limits.ParkedPending,
+		ParkedIncludesDeferred: r.relay.explicit.parkedPending,
+	}
+}
+
+func (r *route) plan(u aside.Usage, now time.Time) []aside.Move {
+	return aside.Plan(u, r.asideLimits, now)
+}
+
+// owners counts the keys and flows that have evicted messages, once for each shard.
+func (r *route) owners() (n int) {
+	for _, w := range r.workers {
+		n += w.aside.Owners()
+	}
+	return n
+}
+
+// slotsOf counts the slots of some heads and their followers, up to about limit.
+func (r *route) slotsOf(limit int, heads ...*item) (n int) {
+	for _, head := range heads {
+		for it := head; it != nil && n < limit; it = it.turn.next {
+			n += r.budget.Slots(it.size)
+		}
+		if n >= limit {
+			break
+		}
+	}
+	return n
+}
+
+// targets describes each destination once for a plan.
+type targets map[*destination]*aside.Target
+
+func (t targets) of(d *destination) *aside.Target {
+	if t[d] == nil {
+		t[d] = &aside.Target{
+			Siblings:    d.name != "",
+			Unavailable: d.isAway(),
+			Searching:   d.searching(),
+			Selective:   d.health.Selective(),
+			Underused:   d.underused(),
+			InFlight:    d.inFlight(),
+			Waiting:     d.waiting(),
+		}
+	}
+	return t[d]
+}

@@ -1,0 +1,141 @@
+package relay
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
+)
+
+// This file keeps a worker's record equal to the store's rows. An error only delays that: parked messages also
+// come back by themselves, and Receive or Settle reports a store that fails.
+
+const (
+	// listPage is how many parked messages one statement lists.
+	listPage = 1000
+	// An audit waits for auditEvery, or for auditPauseFactor times as long as the last one took.
+	auditEvery, auditPauseFactor = 2 * time.Second, 50
+)
+
+// inheritParked enters the messages into the record that earlier leases have parked for their turn or for an
+// outage. Call it before the first Receive, so that none of them is in flight.
+func (w *worker) inheritParked() {
+	if w.can.lister == nil || w.can.recaller == nil || !w.can.lister.HadParked() {
+		return
+	}
+	limit := w.r.limits.ParkedPending
+	closesKeys := false
+	w.listParked(outbox.StatePending, limit, func(row contract.ParkedRow) {
+		why, ok := aside.Parse(row.Error)
+		if ok {
+			w.aside.Park(w.inheritedMessage(row), why)
+			w.r.noteStuck(w.outlet(why.Destination).to)
+			closesKeys = closesKeys || row.Closes
+		}
+	})
+	if closesKeys {
+		w.listParked(outbox.StateBlocked, limit, func(row contract.ParkedRow) {
+			w.aside.Block(w.inheritedMessage(row), aside.Reason{})
+		})
+	}
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	w.r.callBack(time.Now())
+}
+
+func (w *worker) inheritedMessage(row contract.ParkedRow) aside.Message {
+	m := aside.Message{Seq: row.Seq}
+	if w.r.keyed {
+		m.Key, m.Closes = row.Key, row.Closes
+	}
+	if !row.Closes {
+		m.Arrival = row.Arrival
+	}
+	return m
+}
+
+// listParked calls each for about limit rows at most, with the route's mutex. It reports whether these were all.
+func (w *worker) listParked(state outbox.State, limit int, each func(contract.ParkedRow)) (complete bool) {
+	after := int64(0)
+	for listed := 0; listed < limit; listed += listPage {
+		ctx, cancel := context.WithTimeout(w.ctx, w.r.relay.config.Lease/3)
+		rows, err := w.can.lister.ListParked(ctx, string(state), after, listPage)
+		cancel()
+		if err != nil {
+			w.r.log.Debug("cannot list parked messages", "shard", w.shard, "error", describe(err))
+			return false
+		}
+		w.r.mu.Lock()
+		for _, row := range rows {
+			each(row)
+			after = row.Seq
+		}
+		w.r.mu.Unlock()
+		if len(rows) < listPage {
+			return true
+		}
+	}
+	return false
+}
+
+// auditLoop looks for parked messages that have disappeared, until the worker ends.
+func (w *worker) auditLoop() {
+	pause := auditEvery
+	for w.can.lister != nil {
+		select {
+		case <-w.mayAudit:
+		case <-w.ctx.Done():
+		}
+		if !backoff.Pause(w.ctx, pause) {
+			return
+		}
+		began := time.Now()
+		w.audit()
+		pause = max(auditEvery, auditPauseFactor*time.Since(began))
+	}
+}
+
+func (w *worker) audit() {
+	w.r.mu.Lock()
+	needed := w.aside.NeedsAudit()
+	w.aside.BeginAudit()
+	w.r.mu.Unlock()
+	if !needed || !w.commit() {
+		return
+	}
+	if !w.listParked(outbox.StatePending, math.MaxInt, func(row contract.ParkedRow) { w.aside.Confirm(row.Seq) }) {
+		return
+	}
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	gone := w.aside.EndAudit()
+	if len(gone) == 0 || w.ending {
+		return
+	}
+	for _, seq := range gone {
+		delete(w.suspects, seq)
+	}
+	for _, o := range w.outlets {
+		if o.to.isAway() && !o.to.hasMessages() {
+			o.to.expireVerdict(0)
+		}
+	}
+	w.r.callBack(time.Now())
+	w.kick()
+}
+
+// commit waits until the outcomes so far are committed. It returns false if the worker ends first.
+func (w *worker) commit() bool {
+	committed := make(chan struct{})
+	w.ledger.tell(committed)
+	select {
+	case <-committed:
+		return true
+	case <-w.ctx.Done():
+		return false
+	}
+}
