@@ -211,6 +211,37 @@ var directedPlans = []directed{
 			{2 * time.Second, deploy{Route: 1, Change: "DeletePrinted", Overlap: 2 * time.Second, RollbackAfter: 1}},
 		},
 	}},
+	{name: "ambiguous-outage-after-a-success", long: true, plan: plan{
+		Routes: oneRoute(relay.Route{Retry: relay.RetryPolicy{MaxAttempts: 1}}, webhook, receiver{}),
+		Steps: []step{
+			{Do: burst("before", 1, 1)},
+			{time.Second, outage{Answer: gateway, For: 3 * time.Minute}},
+			{2 * time.Second, burst("m", 2, 2)},
+		},
+	}},
+	// The paused route reads the messages only after its grace period, without their topic.
+	{name: "owed-by-one-route-and-sent-by-another", long: true, plan: plan{
+		Retention: relay.Retention{Sent: time.Nanosecond},
+		Routes:    []route{plain[0], {Settings: relay.Route{Name: "owing", Topics: topics}}},
+		Steps: []step{
+			{Do: pause{Route: 1, For: 100 * time.Second}},
+			{4 * time.Second, burst("m", 5, 5)},
+			{6 * time.Second, deploy{Route: 1, Change: "Topics/remove"}},
+			{110 * time.Second, restart{}}, // retention gets time
+		},
+	}},
+	{name: "retention-begins-after-an-outage", on: onSQLite, plan: plan{Retention: relay.Retention{Sent: 20 * time.Second}, Routes: plain, Steps: []step{
+		{Do: outage{Answer: unavailable, For: 25 * time.Second}},
+		{time.Second, burst("late", 5, 5)},
+		{40 * time.Second, shutdown{For: time.Second}}, // for a look at the store
+	}}},
+	{name: "deferred-keys-of-several-tenants", plan: plan{
+		Limits: relay.Limits{InFlightMessages: 60},
+		Routes: oneRoute(relay.Route{TenantHeader: tenantHeader, Concurrency: 2}, webhook, receiver{Latency: 100 * time.Millisecond}),
+		Steps: []step{
+			{Do: load{Name: "m", Topics: onlyA, Count: 400, PerTransaction: 10, Keys: 40, Hot: 20, Tenants: 3, Over: 5 * time.Second}},
+		},
+	}},
 	{name: "failing-cron", plan: plan{Retention: relay.Retention{Sent: time.Nanosecond}, Routes: plain, Steps: []step{
 		{Do: shutdown{For: 6 * time.Second, Runs: 2}},
 		{Do: load{Name: "m", Topics: onlyA, Count: 30, Keys: 5, Over: 5 * time.Second}},

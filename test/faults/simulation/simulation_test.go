@@ -121,7 +121,7 @@ func (b backend) plans() int {
 
 func TestDirectedPlans(t *testing.T) {
 	onEachBackend(t, func(t *testing.T, b backend) {
-		if b.name != inMemory.name {
+		if !b.fakeTime {
 			testsize.Slow(t)
 		}
 		o := optionsFor(b)
@@ -132,6 +132,9 @@ func TestDirectedPlans(t *testing.T) {
 		}
 		together(t, b, names, func(t *testing.T, i int) {
 			d := plans[i]
+			if b.name != inMemory.name && d.on == nil {
+				testsize.Slow(t) // the first tier runs each plan on one backend
+			}
 			d.plan.Name = d.name
 			w := verify(t, b, d.plan, options{timed: o.timed, patient: o.patient || d.long && testsize.Full()})
 			known := slices.ContainsFunc(knownBugs, func(bug knownBug) bool { return bug.name == d.name })
