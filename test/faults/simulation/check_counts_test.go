@@ -7,12 +7,13 @@ import (
 )
 
 // relayCounts checks what the relays say of themselves at rest. The only messages that still wait then are blocked
-// behind a failed one, so none is in flight or set aside, and no destination is known to be away or slow.
+// behind a failed one, so none is in flight, and no destination is known to be away.
 func (c *checker) relayCounts() {
 	for route, name := range c.served() {
 		wrong := func(format string, args ...any) {
 			c.report(violation{rule: ruleRelayCount, route: route}, "at %v, a relay reports %s", c.seen.to, fmt.Sprintf(format, args...))
 		}
+		byKey, waiting := c.waitingOn(name)
 		for _, s := range c.statsOf(name) {
 			if s.InFlight != 0 || s.InFlightBytes != 0 || !s.OldestInFlight.IsZero() {
 				wrong("%d messages and %d bytes in flight", s.InFlight, s.InFlightBytes)
@@ -24,27 +25,51 @@ func (c *checker) relayCounts() {
 				wrong("an open circuit breaker")
 			}
 			for _, d := range s.Destinations {
-				wrong("destination %q as away or slow, with %d parked messages", d.Name, d.Parked)
+				if waiting == 0 || d.Parked > waiting {
+					wrong("destination %q as away or slow, with %d parked messages, but %d wait", d.Name, d.Parked, waiting)
+				}
 			}
 		}
 		for _, b := range c.seen.backlogs {
 			if b.Route == name {
-				c.backlog(b, wrong)
+				checkBacklog(b, byKey, waiting, wrong)
 			}
 		}
 	}
 }
 
-// backlog checks a reported backlog, whose numbers are lower bounds. A key's messages count for the tenant of
-// its first one, so a tenant is compared with the whole route.
-func (c *checker) backlog(b relay.Backlog, wrong func(string, ...any)) {
-	byKey, all := map[string]int{}, 0
+// parkedCounts checks the relays' counts while all that waits is for one destination that is away. A parked message
+// that has come back for a probe is also in flight.
+func (c *checker) parkedCounts(route int) {
+	name := c.seen.config[route].Settings.Name
+	parked, inFlight := 0, 0
+	for _, s := range c.statsOf(name) {
+		inFlight += s.InFlight
+		for _, d := range s.Destinations {
+			parked += d.Parked
+		}
+	}
+	_, waiting := c.waitingOn(name)
+	if parked > waiting || parked+inFlight < waiting {
+		c.report(violation{rule: ruleRelayCount, route: route}, "at %v, the relays report %d parked messages and %d in flight, but %d wait", c.seen.to, parked, inFlight, waiting)
+	}
+}
+
+// waitingOn counts the messages that the store lists as waiting on a route.
+func (c *checker) waitingOn(name string) (byKey map[string]int, all int) {
+	byKey = map[string]int{}
 	for _, m := range c.past.messages {
-		if waits(c.seen.listed[listing{b.Route, m.id}].State) {
+		if waits(c.seen.listed[listing{name, m.id}].State) {
 			byKey[m.key]++
 			all++
 		}
 	}
+	return byKey, all
+}
+
+// checkBacklog checks a reported backlog, whose numbers are lower bounds. A key's messages count for the tenant of
+// its first one, so a tenant is compared with the whole route.
+func checkBacklog(b relay.Backlog, byKey map[string]int, all int, wrong func(string, ...any)) {
 	const holder = 1 // the failed message that blocks the others
 	for _, key := range b.Keys {
 		if key.Messages > byKey[key.Name]+holder {

@@ -138,11 +138,14 @@ func (t *timeline) searchIn(during span, of call) *search {
 
 // isRefused reports whether the destination may refuse this message in the given time, although it accepts others.
 func (t *timeline) isRefused(m *message, during span) bool {
-	byOutage := slices.ContainsFunc(t.past.routes[t.route].outages, func(o *refusing) bool {
-		return o.selective() && o.overlaps(during) && o.hits(m)
-	})
-	return byOutage || slices.ContainsFunc(m.on[t.route].attempts, func(a *attempt) bool {
+	return t.refusedByOutage(m, during) || slices.ContainsFunc(m.on[t.route].attempts, func(a *attempt) bool {
 		return a.answer.refusal() && !a.blameless && a.to >= during.from
+	})
+}
+
+func (t *timeline) refusedByOutage(m *message, during span) bool {
+	return slices.ContainsFunc(t.past.routes[t.route].outages, func(o *refusing) bool {
+		return o.selective() && o.Answer.refusal() && o.overlaps(during) && o.hits(m)
 	})
 }
 

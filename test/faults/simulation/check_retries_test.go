@@ -15,7 +15,8 @@ type revival struct {
 	arrived *attempt
 }
 
-// retryOrder checks that the messages of a key that one command has retried arrive in their order.
+// retryOrder checks that the messages of a key that one command has retried arrive in their order. Those that
+// still hold their key have an order of their own.
 func (c *checker) retryOrder(route int, keys map[string][]*message) {
 	if c.anyRelay(route, always, keepsNoOrder) {
 		return
@@ -29,7 +30,7 @@ func (c *checker) retryOrder(route int, keys map[string][]*message) {
 		}
 		for _, r := range revivals {
 			for _, later := range revivals {
-				together := r.retry.from == later.retry.from
+				together := r.retry.from == later.retry.from && r.retry.held == later.retry.held
 				if together && r.message.precedes(later.message) && later.arrived.arrival < r.arrived.arrival {
 					c.report(violation{rule: ruleRetryOrder, route: route, message: r.message, other: later.message},
 						"is overtaken at %v by %s, which was retried with it", later.arrived.to, later.message)

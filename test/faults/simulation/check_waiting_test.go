@@ -56,6 +56,9 @@ func (t *timeline) waitOf(m *message, key []*message) (w wait, healthy bool) {
 	}
 	a := d.attempts[i]
 	w = wait{span{max(m.joins().to, t.past.routes[t.route].began), a.from}, call{a, m}}
+	if t.refusedByOutage(m, w.span) {
+		return w, false
+	}
 	if i > 0 {
 		w.from = min(d.attempts[i-1].to+suspectWait, forever)
 	}

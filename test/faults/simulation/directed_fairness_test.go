@@ -75,6 +75,14 @@ var fairnessPlans = []directed{
 		{Do: trickle("bad", 800, 40*time.Second)},
 		{15 * time.Second, trickle("quiet", 6, 24*time.Second)},
 	}}},
+	{name: "good-messages-behind-slow-refusals", on: onMemory, plan: plan{
+		Routes: oneRoute(relay.Route{}, webhook, receiver{Latency: 300 * time.Millisecond}),
+		Steps: []step{
+			{Do: outage{Load: "bad", Answer: gateway, Until: "good", For: time.Minute}},
+			{time.Second, burst("bad", 200, 200)},
+			{time.Second + time.Millisecond, burst("good", 5, 5)},
+		},
+	}},
 
 	{name: "parked-turns-after-a-kill", on: onMemory, plan: parkedForTheirTurn(3500, step{7 * time.Second, kill{}})},
 	{name: "parked-turns-after-a-cut", on: onMemory, plan: parkedForTheirTurn(3500, step{7 * time.Second, cut{}})},

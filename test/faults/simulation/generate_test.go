@@ -79,8 +79,31 @@ func generate(seed int64) plan {
 			p.Steps[i].Do = l
 		}
 	}
+	p.Steps = append(p.Steps, generateNeighbour(r, len(p.Routes))...)
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
+}
+
+// generateNeighbour sometimes returns a tenant with keys of its own that could take the others' turns: it has a
+// backlog, or a route refuses it for a while.
+func generateNeighbour(r *rand.Rand, routes int) []step {
+	at, route, length := upTo(r, horizon), r.IntN(routes), 2*upTo(r, horizon)
+	neighbour := load{
+		Name: "neighbour", Topics: pick(r, topics, topics[2:]), Count: pick(r, 30, 150), PerTransaction: pick(r, 1, 50),
+		Over: rarely(r, 2, upTo(r, horizon)), Keys: pick(r, 12, 150), OwnKeys: true, Tenants: pick(r, 1, 12),
+	}
+	refusal := outage{Route: route, Load: neighbour.Name, For: length}
+	switch r.IntN(12) {
+	case 0:
+		return []step{{at, neighbour}}
+	case 1, 2:
+		refusal.Answer, refusal.Crashes = pick(r, forbidden, gateway), rarely(r, 4, time.Second)
+		return []step{{at, refusal}, {at, neighbour}}
+	case 3:
+		refusal.Answer = permanent
+		return []step{{at, refusal}, {at, neighbour}, {at + length, act{Route: route, Action: admin.Retry, Percent: 100}}}
+	}
+	return nil
 }
 
 func generateRoute(r *rand.Rand, i int) route {

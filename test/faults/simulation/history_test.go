@@ -70,6 +70,7 @@ type action struct {
 	span
 	kind admin.Action
 	was  outbox.State
+	held bool // the message was in its key's way
 }
 
 type routeHistory struct {

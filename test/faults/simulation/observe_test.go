@@ -94,6 +94,19 @@ func (w *world) patienceFor(violations []violation) time.Duration {
 	return w.scale(5 * time.Second)
 }
 
+// audit checks rules now. Relays go on, and outcomes take a moment to commit, so it may need several tries.
+func (w *world) audit(rules func(*checker)) {
+	var violations []violation
+	for range 5 {
+		violations = w.check(w.observe(), rules)
+		if len(violations) == 0 {
+			return
+		}
+		time.Sleep(300 * time.Millisecond)
+	}
+	w.locked(func() { w.errors = append(w.errors, violations...) })
+}
+
 // auditStopped checks Status while no relay runs. Writers go on, so it may need several tries.
 func (w *world) auditStopped() {
 	w.operating.do(func() {

@@ -47,7 +47,7 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 					if !m.on[route].did(kind, always) {
 						w.acted = w.now()
 					}
-					done := &action{span{from, w.now()}, kind, t.State}
+					done := &action{span{from, w.now()}, kind, t.State, t.Holds}
 					if t.State == outbox.StatePending && t.ChangedAt.IsZero() {
 						awaited = append(awaited, done)
 					}

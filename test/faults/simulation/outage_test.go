@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/postrider/postrider/admin"
@@ -91,18 +90,30 @@ func (w *world) hasArrived(route int, name string) bool {
 	return missing == 0
 }
 
-// gone takes one destination of a route away for good. Later, an operator discards its messages. No load may
-// have its topic after that.
+// gone takes one destination of a route away for good. Later, an operator discards half of its messages, and then
+// the rest. The relays' counts must follow each time, so the route must be at rest by then.
 type gone struct {
 	Route        int
 	Topic        string
 	DiscardAfter time.Duration
 }
 
+// verdictLifetime is how long a relay may report an outage without a message to probe with. It covers the relay's
+// 45 s, and a probe that is under way.
+const verdictLifetime = 45*time.Second + probeInterval
+
 func (g gone) run(w *world) {
 	var r *refusing
 	w.locked(func() { r = w.beginOutage(outage{Route: g.Route, Topic: g.Topic, Answer: unavailable}, forever) })
+	unsent := []outbox.State{outbox.StatePending, outbox.StateBlocked}
+	parkedCounts := func(c *checker) { c.parkedCounts(g.Route) }
+
 	w.sleep(g.DiscardAfter)
-	unsent := slices.DeleteFunc(slices.Clone(admin.Discard.Takes()), func(s outbox.State) bool { return !waits(s) })
+	w.audit(parkedCounts)
+	w.act(g.Route, admin.Discard, unsent, func(m *message) bool { return r.hits(m) && m.index%2 == 0 })
+	time.Sleep(verdictLifetime)
+	w.audit(parkedCounts)
 	w.act(g.Route, admin.Discard, unsent, r.hits)
+	time.Sleep(verdictLifetime)
+	w.audit((*checker).relayCounts)
 }

@@ -19,8 +19,19 @@ func TestCheckerNotices(t *testing.T) {
 		o.listed[listing{"r", m.id}] = admin.Standing{State: s}
 	}
 	for want, falsify := range map[rule]func(m *message, d *delivery, o *observation){
-		ruleAtomic:     func(m *message, _ *delivery, _ *observation) { m.tx.rollback = true },
-		ruleLost:       func(m *message, d *delivery, o *observation) { *d = delivery{}; list(o, m, "") },
+		ruleAtomic: func(m *message, _ *delivery, _ *observation) { m.tx.rollback = true },
+		ruleLost:   func(m *message, d *delivery, o *observation) { *d = delivery{}; list(o, m, "") },
+		ruleOwed:   func(m *message, d *delivery, o *observation) { *d = delivery{}; list(o, m, admin.Skipped) },
+		ruleAttempts: func(_ *message, d *delivery, _ *observation) {
+			for i := range 2 * freeStrikes {
+				at := time.Duration(i) * time.Millisecond
+				d.attempts = slices.Insert(d.attempts, i, &attempt{span: span{at, at}, by: d.first.by, answer: gateway})
+			}
+			d.charges = []charge{{at: time.Second, attempts: 1}}
+		},
+		ruleRelayCount: func(_ *message, _ *delivery, o *observation) {
+			o.replicas[0].Routes[0].Destinations = []relay.DestinationStats{{Parked: 1}}
+		},
 		ruleRepeated:   func(_ *message, d *delivery, _ *observation) { d.attempts = append(d.attempts, d.first) },
 		ruleOrder:      func(_ *message, d *delivery, _ *observation) { d.first.arrival += 10 },
 		ruleEarly:      func(m *message, d *delivery, _ *observation) { m.notBefore = d.first.from + time.Second },
@@ -39,13 +50,56 @@ func TestCheckerNotices(t *testing.T) {
 		t.Run(string(want), func(t *testing.T) {
 			w := verify(t, inMemory, plan{Routes: plain, Steps: []step{{Do: load{Name: "m", Topics: onlyA, Count: 2, Over: time.Minute}}}}, options{timed: true})
 			falsify(w.messages[0], &w.messages[0].on[0], w.observed)
-			got := w.check(w.observed, func(c *checker) { c.history(); c.atRest() })
-			if !slices.ContainsFunc(unexplained(got), func(v violation) bool { return v.rule == want }) {
-				t.Errorf("got only %v", got)
-			}
+			mustNotice(t, w, want)
+		})
+	}
+	for _, c := range falsifiedBacklogs {
+		t.Run(c.name, func(t *testing.T) {
+			w := verify(t, inMemory, c.plan, options{timed: true})
+			c.falsify(w.messages[0], w.messages[len(w.messages)-1])
+			mustNotice(t, w, c.want)
 		})
 	}
 }
+
+func mustNotice(t *testing.T, w *world, want rule) {
+	t.Helper()
+	got := w.check(w.observed, func(c *checker) { c.history(); c.atRest() })
+	if !slices.ContainsFunc(unexplained(got), func(v violation) bool { return v.rule == want }) {
+		t.Errorf("got only %v", got)
+	}
+}
+
+// falsifiedBacklogs are the cases for rules that compare messages. falsify gets the first and the last one.
+var falsifiedBacklogs = []struct {
+	name    string
+	want    rule
+	plan    plan
+	falsify func(first, last *message)
+}{
+	{"turns of keys", ruleTurns, behindABacklog(relay.Route{}, burst("hot", 30, 1)), enqueuedTogether},
+	{"turns of tenants", ruleTurns, behindABacklog(relay.Route{TenantHeader: tenantHeader}, burst("busy", 30, 30)), enqueuedTogether},
+	{"probes", ruleProbes, plan{Routes: plainWebhook, Steps: []step{
+		{Do: outage{Load: "bad", Answer: unavailable, For: 2 * time.Minute}},
+		{time.Second, burst("bad", 1, 1)},
+		{3 * time.Minute, burst("good", 1, 1)},
+	}}, func(first, last *message) { last.tx.span = first.tx.plus(time.Second); last.tx.from = last.tx.to }},
+	{"retry order", ruleRetryOrder, plan{Routes: plain, Steps: []step{
+		{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
+		{time.Second, burst("m", 2, 1)},
+	}}, func(first, _ *message) { first.on[0].first.arrival += 10 }},
+}
+
+// behindABacklog has a message come after a backlog has been sent, one call at a time.
+func behindABacklog(settings relay.Route, backlog load) plan {
+	settings.Concurrency = 1
+	return plan{Routes: oneRoute(settings, webhook, receiver{Latency: 500 * time.Millisecond}), Steps: []step{
+		{Do: backlog},
+		{15 * time.Second, burst("quiet", 1, 1)},
+	}}
+}
+
+func enqueuedTogether(first, last *message) { last.tx.span = first.tx.span }
 
 func TestEachRouteSettingHasAChange(t *testing.T) {
 	for field := range reflect.TypeFor[relay.Route]().Fields() {
