@@ -75,6 +75,16 @@ var fairnessPlans = []directed{
 		{Do: trickle("bad", 800, 40*time.Second)},
 		{15 * time.Second, trickle("quiet", 6, 24*time.Second)},
 	}}},
+	{name: "refusals-stop-crash-trials", on: onMemory, plan: plan{Routes: tenantWebhook, Steps: []step{
+		{Do: outage{Answer: gateway, For: 25 * time.Second}},
+		{Do: outage{Load: "older", Answer: gateway, Until: "good", For: 2 * time.Minute}},
+		{Do: outage{Load: "newer", Answer: gateway, Until: "good", For: 2 * time.Minute}},
+		{500 * time.Millisecond, burst("older", 30, 30)},
+		{time.Second, burst("good", 2, 2)}, // a tenant's first two always get a trial
+		{1500 * time.Millisecond, trickle("newer", 100, 100*time.Second)},
+		{2 * time.Second, kill{}},
+		{19 * time.Second, kill{}},
+	}}},
 	{name: "good-messages-behind-slow-refusals", on: onMemory, plan: plan{
 		Routes: oneRoute(relay.Route{}, webhook, receiver{Latency: 300 * time.Millisecond}),
 		Steps: []step{
