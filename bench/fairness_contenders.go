@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -85,10 +86,13 @@ func (r *fairRun) startOnPostgres(ctx context.Context) error {
 		return err
 	}
 	r.commitQuiet = func(m contender.Message) error {
-		_, err := db.Exec(ctx, `SELECT postrider.enqueue('orders', $1::bytea, $2, 'order.created', $3)`, m.Payload, m.Key, fmt.Sprintf(`{"tenant":"quiet-%d"}`, m.N%quietRate))
-		return err
+		return enqueueFor(ctx, db, fmt.Sprint("quiet-", m.N%quietTenants), m)
 	}
 	r.addNeighbour = func() error {
+		if r.neighbour.kind == refusedTenant {
+			r.startStream(ctx, db)
+			return nil
+		}
 		r.receiver.instant.Store(r.neighbour.kind == replayed)
 		if err := r.commitBacklog(ctx, db); err != nil || r.neighbour.kind != replayed {
 			return err
@@ -108,17 +112,40 @@ func (r *fairRun) startOnPostgres(ctx context.Context) error {
 	return r.startRelay(ctx, url)
 }
 
+func enqueueFor(ctx context.Context, db *pgxpool.Pool, tenant string, m contender.Message) error {
+	_, err := db.Exec(ctx, `SELECT postrider.enqueue('orders', $1::bytea, $2, 'order.created', $3)`, m.Payload, m.Key, fmt.Sprintf(`{"tenant":%q}`, tenant))
+	return err
+}
+
+// startStream commits the neighbour's messages steadily in the background, each with its own key.
+func (r *fairRun) startStream(ctx context.Context, db *pgxpool.Pool) {
+	var stream sync.WaitGroup
+	r.atEnd(stream.Wait)
+	stream.Go(func() {
+		_, err := commitSteadily(ctx, firstOfNeighbour, r.neighbour.messages, refusedRate, func(m contender.Message) error {
+			m.Key = fmt.Sprint("import-", m.N)
+			return enqueueFor(ctx, db, "refused", m)
+		})
+		if err != nil {
+			r.abort(err)
+		}
+	})
+}
+
 // commitBacklog commits the neighbour's messages in one transaction.
 func (r *fairRun) commitBacklog(ctx context.Context, db *pgxpool.Pool) error {
-	keys := r.neighbour.messages
-	if r.neighbour.kind == hotKey {
-		keys = 1
+	keys, tenants := r.neighbour.messages, 1
+	switch r.neighbour.kind {
+	case hotKeys:
+		keys = r.neighbour.owners
+	case busyTenants:
+		tenants = r.neighbour.owners
 	}
-	script := fmt.Sprintf(`CREATE TEMPORARY TABLE backlog ON COMMIT DROP AS SELECT key, postrider.shard_of(key) AS shard
-		FROM (SELECT 'import-' || n %% %d AS key FROM generate_series(1, %d) AS n) AS keys;`, keys, r.neighbour.messages)
+	script := fmt.Sprintf(`CREATE TEMPORARY TABLE backlog ON COMMIT DROP AS SELECT key, tenant, postrider.shard_of(key) AS shard
+		FROM (SELECT 'import-' || n %% %d AS key, 'large-' || n %% %d AS tenant FROM generate_series(1, %d) AS n) AS keys;`, keys, tenants, r.neighbour.messages)
 	for shard := range pgstore.DefaultShards {
 		script += fmt.Sprintf(`INSERT INTO %s (id, topic, key, type, headers, payload)
-			SELECT gen_random_uuid(), 'orders', key, 'order.imported', '{"tenant":"large"}', '\x%x' FROM backlog WHERE shard = %d;`,
+			SELECT gen_random_uuid(), 'orders', key, 'order.imported', ('{"tenant":"' || tenant || '"}')::json, '\x%x' FROM backlog WHERE shard = %d;`,
 			pgstore.Schema("").Log(shard), contender.NewMessage(firstOfNeighbour).Payload, shard)
 	}
 	_, err := db.Exec(ctx, script)
@@ -167,7 +194,7 @@ func (r *fairRun) passBehindSnapshot(ctx context.Context, db *sql.DB) error {
 	return err
 }
 
-// startRelay migrates the database, and starts a relay with default limits.
+// startRelay migrates the database, and starts a relay.
 func (r *fairRun) startRelay(ctx context.Context, url string) error {
 	folder, err := os.MkdirTemp("", "bench-fairness-")
 	if err != nil {
@@ -177,8 +204,11 @@ func (r *fairRun) startRelay(ctx context.Context, url string) error {
 	r.configFile = filepath.Join(folder, "postrider.yaml")
 	secretFile := filepath.Join(folder, "hook.key")
 	config := fmt.Sprintf("database: %q\nhttp: \"off\"\nroutes:\n  - name: hook\n    topics: [orders]\n    to: %q\n", url, r.webhook+"#allow=127.0.0.1&secret_file="+secretFile)
-	if r.neighbour.kind == largeTenant && !r.contender.peer {
+	if r.neighbour.tenantHeader || r.neighbour.kind == busyTenants {
 		config += "    tenant_header: tenant\n"
+	}
+	if r.neighbour.inFlight > 0 {
+		config += fmt.Sprintf("limits:\n  in_flight_messages: %d\n", r.neighbour.inFlight)
 	}
 	if err := errors.Join(os.WriteFile(secretFile, []byte(webhookSecret), 0o600), os.WriteFile(r.configFile, []byte(config), 0o600)); err != nil {
 		return err

@@ -16,7 +16,7 @@
 //
 // Section receivers has a relay in front of webhooks that answer late, or refuse some messages.
 //
-// Section fairness measures quiet traffic beside a hot key, a large tenant, a replay and refused messages.
+// Section fairness measures quiet traffic beside hot keys, busy tenants, a replay and refused messages.
 //
 // Section workers has handlers in Node.js and Python beside pg-boss and procrastinate, and the cost of idle ones.
 //
@@ -133,8 +133,8 @@ func parse(args []string) (options, error) {
 	flags.DurationVar(&o.idle, "idle", 8*time.Second, "how long an idle contender is measured; section routes takes a quarter more")
 	flags.BoolVar(&o.verify, "verify", false, "fail when not all messages come, or one overtakes another of its key where the contender promises an order")
 	flags.DurationVar(&o.limit, "limit", 5*time.Second, "after which a slow contender's run is cut off")
-	flags.StringVar(&o.before, "before", "", "an earlier build of this `program`; its relay runs in the same rounds")
-	flags.StringVar(&o.release, "release", "", "an earlier build of the `program` postrider, for section fairness")
+	flags.StringVar(&o.before, "before", "", "an earlier build of this `program`; its relay runs in the same rounds, where contenders are processes")
+	flags.StringVar(&o.release, "release", "", "an earlier build of the `program` postrider, for section fairness; cases with tenants need tenant_header")
 	flags.Func("cases", "only these `names` of section fairness, with commas between: "+strings.Join(neighbourNames(), ", "), func(text string) error {
 		o.cases = strings.Split(text, ",")
 		for _, name := range o.cases {
