@@ -73,9 +73,9 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 	case len(unavailable) == 0 && (probe || d.health.InDoubt() && d.health.Answers() != c.answers):
 		d.recovered(c, now)
 	case probe:
-		d.health.ProbeFailed(c.probe, seen, now)
+		d.health.ProbeFailed(c.probe, health.Failure{Causes: seen, Unsent: outbox.IsUnsent(results[0].Err)}, now)
 		d.wakeForProbe(now)
-		d.sample(samples{newest: true})
+		d.sample(health.Newest, health.Random)
 	}
 }
 
@@ -125,6 +125,7 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 			continue
 		}
 		keys[key], seen[f.Cause] = key != "", true
+		f.Tenant = d.r.tenantOf(&it.delivery.Message)
 		f.Doubted, f.Denied = it.isDoubted(), contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
 		if f.Denied {
 			d.r.errors.NoteDenied(d.name, err, now)

@@ -39,8 +39,7 @@ type destination struct {
 	batch       int // maximum messages per call; 0: the usual number
 	runRefusals int // how often in a row it has refused the shortest run
 
-	turns        schedule.Turns[*outlet, *item]
-	scoutRefused bool // see triedDoubted
+	turns schedule.Turns[*outlet, *item]
 
 	health  health.Destination
 	watched bool // watchVerdict is scheduled

@@ -18,16 +18,12 @@ var pooled = schedule.Flow{Class: schedule.Doubted}
 
 // searching reports whether the route must read on although its only destination accepts nothing, because
 // an unread message may get through.
-func (d *destination) searching() bool { return d.name == "" && d.health.InDoubt() }
+func (d *destination) searching() bool { return d.name == "" && d.health.Searching() }
 
 // doubt moves the waiting messages into the class schedule.Doubted. The newest are spared, up to about
 // the given number of slots.
 func (d *destination) doubt(slots int) {
-	var lines []*line
-	for _, o := range d.outlets {
-		lines = append(lines, o.queue.Lines()...)
-	}
-	lines = slices.DeleteFunc(lines, func(l *line) bool { return isDoubted(l) || isSuspects(l) })
+	lines := slices.DeleteFunc(d.lines(), func(l *line) bool { return isDoubted(l) || l.Flow() == suspects })
 	slices.SortStableFunc(lines, func(a, b *line) int {
 		return lastOf(a).delivery.Message.CreatedAt.Compare(lastOf(b).delivery.Message.CreatedAt)
 	})
@@ -68,39 +64,17 @@ func (d *destination) keepsPool() bool { return d.isAway() || d.health.Selective
 
 func isDoubted(l *line) bool { return l.Flow().Class == schedule.Doubted }
 
-// triedDoubted records the result of a call with doubted messages. After a refusal, the scout waits for a
-// result from the other end.
+// triedDoubted records the result of a call with doubted messages.
 func (d *destination) triedDoubted(c *call, refused bool) {
-	if d.scoutRefused = c.scout && refused; !c.scout {
+	if !c.scout {
 		d.health.TriedDoubted(refused)
+		return
 	}
-	if !refused && d.health.Selective() {
-		d.sample(samples{newest: true})
+	d.health.Scouted(refused)
+	if d.health.Selective() {
+		next, _ := d.health.Scout()
+		d.sample(next)
 	}
 }
 
-// samples says which of the deferred messages a probe may want next.
-type samples struct{ newest, random bool }
-
-func (s samples) count() (n int) {
-	if s.newest {
-		n++
-	}
-	if s.random {
-		n++
-	}
-	return n
-}
-
-// sample has each shard reload some doubted messages, so that probes and the scout also reach the deferred ones.
-func (d *destination) sample(want samples) {
-	for _, o := range d.outlets {
-		w := o.w
-		if w.aside.Deferred.Len() == 0 {
-			continue
-		}
-		w.aside.wanted.newest = w.aside.wanted.newest || want.newest
-		w.aside.wanted.random = w.aside.wanted.random || want.random
-		signal(w.mayReload)
-	}
-}
+func lastOf(l *line) *item { return l.Items()[len(l.Items())-1] }

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -8,11 +9,11 @@ import (
 	"github.com/postrider/postrider/relay/internal/health"
 )
 
-// This file chooses the messages that probe a destination whose circuit breaker is open. Everything in it
-// needs the route's mutex.
-
-// picker returns the place of a waiting message among some lines, or a nil line.
-type picker func([]*line) (*line, int)
+// This file chooses the messages that probe a destination whose circuit breaker is open. The breaker decides only
+// when. One rule decides which: the tenant that was tried longest ago, at the next position of its rotation. Only
+// the first message of a key waits in a line, so a probe overtakes nothing.
+//
+// Everything in this file needs the route's mutex.
 
 // takeProbe returns the next probe, or nil if it is not time for one.
 func (d *destination) takeProbe(now time.Time) *call {
@@ -25,73 +26,30 @@ func (d *destination) takeProbe(now time.Time) *call {
 			d.wakeForProbe(now)
 			break
 		}
-		for _, pick := range d.pickers(kind) {
-			if o, b := d.pickProbe(pick, now); o != nil {
-				b.probe = d.health.ProbeBegan(kind, now)
-				return d.r.newCall(o, b, now)
-			}
+		o, b := d.pullProbe(kind, now)
+		if o == nil {
+			continue
 		}
+		b.probe = d.health.ProbeBegan(kind, now)
+		if kind == health.ProbeTimed {
+			time.AfterFunc(health.ProbeOverdue, d.wake)
+		}
+		return d.r.newCall(o, b, now)
 	}
 	return nil
 }
 
-// pickers returns where to look for the next probe. Bad messages come in bursts, so probes come from
-// both ends and from in between. Suspects get every second timed probe.
-func (d *destination) pickers(kind health.ProbeKind) []picker {
-	even, other := d.health.Probes(kind)%2 == 0, pickFirst
-	if d.health.InDoubt() {
-		other = pickRandom
-	}
-	switch {
-	case kind == health.ProbeFresh:
-		refused := d.refusedKeys()
-		return []picker{pickNewest(func(it *item) bool {
-			return !it.isDoubted() && d.health.IsFresh(it.page.at) && !refused[it.delivery.Message.Key]
-		})}
-	case kind == health.ProbeCheck && even:
-		return []picker{pickNewest(func(*item) bool { return true })}
-	case kind == health.ProbeCheck:
-		return []picker{pickOtherKey(d.refusedKeys()), pickFirst}
-	case even:
-		return []picker{pickTrial, other, pickSuspect}
-	}
-	return []picker{pickTrial, pickSuspect, other}
-}
-
-// refusedKeys returns the keys of the waiting suspects. Without key order, their other messages could use
-// up all probes.
-func (d *destination) refusedKeys() map[string]bool {
-	if d.r.keyed {
-		return nil
-	}
-	refused := map[string]bool{}
-	for _, o := range d.outlets {
-		for _, it := range o.queue.Line(suspects).Items() {
-			refused[it.delivery.Message.Key] = true
-		}
-	}
-	delete(refused, "")
-	return refused
-}
-
-// pickProbe takes a message that has not expired. The outlet is nil if there is none.
-func (d *destination) pickProbe(pick picker, now time.Time) (*outlet, batch) {
+// pullProbe takes a message that has not expired. The outlet is nil if there is none.
+func (d *destination) pullProbe(kind health.ProbeKind, now time.Time) (*outlet, batch) {
 	for {
-		var lines []*line
-		for _, o := range d.outlets {
-			if o.w.mayCall(now) {
-				lines = append(lines, o.queue.Lines()...)
-			}
-		}
-		l, i := pick(lines)
-		if l == nil {
+		at := d.chooseProbe(kind, now)
+		if at.line == nil {
 			return nil, batch{}
 		}
-		o := l.Shard()
-		if items := o.pullAt(l, i, now); len(items) > 0 {
-			at := slices.Index(d.outlets, o)
-			d.outlets = append(slices.Delete(d.outlets, at, at+1), o) // the next probe prefers another shard
-			return o, batch{items: items, flow: l.Flow()}
+		o, flow := at.line.Shard(), at.line.Flow()
+		items := o.pullAt(at.line, at.index, now)
+		if len(items) > 0 {
+			return o, batch{items: items, flow: flow}
 		}
 		for _, it := range o.remove(func(it *item) bool { return o.w.expired(it, now) }, o.queue.Lines()...) {
 			o.w.endExpired(it)
@@ -99,54 +57,96 @@ func (d *destination) pickProbe(pick picker, now time.Time) (*outlet, batch) {
 	}
 }
 
-func isSuspects(l *line) bool { return l.Flow() == suspects }
-
-func pickWhere(lines []*line, match func(*line) bool) (*line, int) {
-	if at := slices.IndexFunc(lines, match); at >= 0 {
-		return lines[at], 0
+// chooseProbe returns the message for a probe of this kind, if there is one.
+func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
+	var lines, suspectLines []*line
+	for _, l := range d.lines() {
+		switch {
+		case !l.Shard().w.mayCall(now):
+		case l.Flow() == suspects:
+			suspectLines = append(suspectLines, l)
+		default:
+			lines = append(lines, l)
+		}
 	}
-	return nil, 0
+	untried := d.untried(suspectLines)
+	switch kind {
+	case health.ProbeTenant:
+		return d.rotate(slices.DeleteFunc(lines, d.wasTried), untried)
+	case health.ProbeFresh:
+		return d.chooseFresh(lines, untried)
+	case health.ProbeCheck:
+		return d.rotate(lines, untried)
+	}
+
+	if at := slices.IndexFunc(suspectLines, hasTrial); at >= 0 { // other messages wait for its end
+		return spot{line: suspectLines[at]}
+	}
+	if len(suspectLines) > 0 && (len(lines) == 0 || d.health.RetriesSuspect()) {
+		return spot{line: suspectLines[rand.IntN(len(suspectLines))]}
+	}
+	if at := d.rotate(lines, untried); at.line != nil {
+		return at
+	}
+	return d.rotate(lines, anyItem)
 }
 
-func pickFirst(lines []*line) (*line, int) {
-	return pickWhere(lines, func(l *line) bool { return !isSuspects(l) })
-}
+func hasTrial(l *line) bool { return slices.Contains(l.Items(), l.Shard().w.trials.running()) }
 
-func pickOtherKey(refused map[string]bool) picker {
-	return func(lines []*line) (*line, int) {
-		for _, l := range slices.DeleteFunc(lines, isSuspects) {
-			if at := slices.IndexFunc(l.Items(), func(it *item) bool { return !refused[it.delivery.Message.Key] }); at >= 0 {
-				return l, at
+func (d *destination) wasTried(l *line) bool { return d.health.LastTried(l.Flow().Tenant) > 0 }
+
+// untried returns a filter for the messages that were not refused. Without key order, it also leaves out the
+// other messages of a suspect's key, which could use up all probes.
+func (d *destination) untried(suspectLines []*line) filter {
+	refusedKeys := map[string]bool{}
+	if !d.r.keyed {
+		for _, l := range suspectLines {
+			for _, it := range l.Items() {
+				refusedKeys[it.delivery.Message.Key] = true
 			}
 		}
-		return nil, 0
+		delete(refusedKeys, "")
+	}
+	return func(w *worker, it *item) bool {
+		return w.suspects[it.delivery.Seq] == nil && !refusedKeys[it.delivery.Message.Key]
 	}
 }
 
-func pickSuspect(lines []*line) (*line, int) { return pickWhere(lines, isSuspects) }
-
-// pickTrial prefers the line with the running trial, because other messages wait for its end.
-func pickTrial(lines []*line) (*line, int) {
-	return pickWhere(lines, func(l *line) bool { return isSuspects(l) && slices.Contains(l.Items(), l.Shard().w.trials.running()) })
-}
-
-func pickRandom(lines []*line) (*line, int) {
-	l, _ := pickFirst(lines)
-	if l == nil {
-		return nil, 0
+// rotate chooses a message by the rule, and advances the rotation.
+func (d *destination) rotate(lines []*line, eligible filter) spot {
+	lines = d.nextTenants(lines, eligible)
+	if len(lines) == 0 {
+		return spot{}
 	}
-	return l, rand.IntN(len(l.Items()))
+	at := choose(lines, d.health.Position(lines[0].Flow().Tenant), eligible)
+	d.health.Rotate(at.line.Flow().Tenant, true)
+	return at
 }
 
-func pickNewest(eligible func(*item) bool) picker {
-	return func(lines []*line) (newest *line, at int) {
-		for _, l := range slices.DeleteFunc(lines, isSuspects) {
-			for i, it := range l.Items() {
-				if eligible(it) && (newest == nil || !it.olderThan(newest.Items()[at])) {
-					newest, at = l, i
-				}
-			}
+// chooseFresh chooses the newest message of the next tenant, among those that have just arrived.
+func (d *destination) chooseFresh(lines []*line, untried filter) spot {
+	fresh := func(w *worker, it *item) bool { return d.health.IsFresh(it.page.at) && untried(w, it) }
+	lines = slices.DeleteFunc(lines, isDoubted)
+	at := choose(d.nextTenants(lines, fresh), health.Newest, fresh)
+	if at.line != nil {
+		d.health.Rotate(at.line.Flow().Tenant, false)
+	}
+	return at
+}
+
+// nextTenants returns the lines with an eligible message whose tenants were tried longest ago. These are the lines
+// of one tenant, or of all that were not tried.
+func (d *destination) nextTenants(lines []*line, eligible filter) (next []*line) {
+	earliest := uint64(math.MaxUint64)
+	for _, l := range lines {
+		tried := d.health.LastTried(l.Flow().Tenant)
+		if tried > earliest || firstEligible(l, 0, eligible).line == nil {
+			continue
 		}
-		return newest, at
+		if tried < earliest {
+			earliest, next = tried, next[:0]
+		}
+		next = append(next, l)
 	}
+	return next
 }

@@ -53,13 +53,14 @@ func (r *route) flowOf(it *item) schedule.Flow {
 // openings says what the next call to a destination may carry.
 type openings struct {
 	class [schedule.Classes]bool
-	scout bool // the newest doubted message
+	scout bool // a doubted message that is not the oldest
 }
 
 // openings gives messages that are likely to be refused at most half of all calls, because they may hang.
-// One more call, the scout, works through the doubted messages from their end, where good ones are most likely.
+// One more call, the scout, looks for good messages among the doubted ones, as a probe does.
 func (d *destination) openings() openings {
-	risky, scout := 0, d.health.Selective() && !d.scoutRefused
+	_, scout := d.health.Scout()
+	risky := 0
 	for _, b := range d.calls {
 		if b.scout {
 			scout = false
@@ -100,9 +101,9 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 		case b.flow == suspects:
 			b.items = o.pullAt(l, 0, now)
 		case b.flow.Class == schedule.Doubted && open.scout:
-			l = d.newestLine(l, now)
-			o, b.scout = l.Shard(), true
-			b.items = o.pullAt(l, len(l.Items())-1, now)
+			at := d.scoutSpot(b.flow, now)
+			o, b.scout = at.line.Shard(), true
+			b.items = o.pullAt(at.line, at.index, now)
 		default:
 			b.items = o.pullRun(l, now)
 			if b.run = len(b.items) > 0; !b.run {
@@ -115,18 +116,15 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 	}
 }
 
-// newestLine returns the line of l's flow that ends with the newest message.
-func (d *destination) newestLine(l *line, now time.Time) *line {
+// scoutSpot returns the scout's message, among the lines of a flow.
+func (d *destination) scoutSpot(f schedule.Flow, now time.Time) spot {
+	var lines []*line
 	for _, o := range d.outlets {
-		if other := o.queue.Line(l.Flow()); other != nil && o.w.mayCall(now) && lastOf(l).olderThan(lastOf(other)) {
-			l = other
+		l := o.queue.Line(f)
+		if l != nil && o.w.mayCall(now) {
+			lines = append(lines, l)
 		}
 	}
-	return l
-}
-
-func lastOf(l *line) *item { return l.Items()[len(l.Items())-1] }
-
-func (it *item) olderThan(other *item) bool {
-	return it.delivery.Message.CreatedAt.Before(other.delivery.Message.CreatedAt)
+	at, _ := d.health.Scout()
+	return choose(lines, at, anyItem)
 }

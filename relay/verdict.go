@@ -34,10 +34,10 @@ func (d *destination) trip(err error, certain bool, now time.Time) {
 
 // recovered closes the breaker after a clear answer in the call.
 func (d *destination) recovered(c *call, now time.Time) {
-	if d.health.Recovered(c.flow == suspects); d.health.Selective() {
-		d.scoutRefused = false
+	d.health.Recovered(c.flow == suspects)
+	if d.health.Selective() {
 		d.doubt(0)
-		d.sample(samples{newest: true})
+		d.sample(health.Newest)
 	}
 	d.r.outages.End(d.name, now)
 	d.resume()

@@ -9,23 +9,27 @@ import (
 const (
 	probeInitial = 100 * time.Millisecond
 	probeMax     = 10 * time.Second
+	// ProbeOverdue is how long a timed probe may run before the next one begins beside it. It exceeds the usual
+	// timeouts, but a handler may have none.
+	ProbeOverdue = 3 * probeMax
 )
 
-// ProbeKind says why a message is published while the breaker is open. One probe of each kind may run
+// ProbeKind says why a probe may begin now. The rotation chooses its message. One probe of each kind may run
 // at a time.
 type ProbeKind int8
 
-// Only a breaker that is InDoubt has the first two kinds.
+// All kinds but the last begin without a wait, and only while the breaker is InDoubt.
 const (
-	ProbeFresh ProbeKind = iota // a message that has just arrived, without a wait
-	ProbeCheck                  // a message that was not tried yet, without a wait
-	ProbeTimed                  // any message, after a growing wait
+	ProbeTenant ProbeKind = iota // a tenant that was not refused has messages
+	ProbeFresh                   // a message has just arrived
+	ProbeCheck                   // other messages were not tried yet
+	ProbeTimed                   // a growing wait is over
 	ProbeKinds
 )
 
-// maxTokens is how many probes without a wait may fail. Each timed probe allows one more. Fresh messages
-// have their own tokens, so that a backlog of bad messages cannot use them up.
-var maxTokens = [ProbeTimed]int{ProbeFresh: 4, ProbeCheck: 16}
+// maxTokens is how many probes without a wait may fail. Each kind has its own tokens, so that a backlog of bad
+// messages cannot use up those for new ones, nor a tenant those for the others.
+var maxTokens = [ProbeTimed]int{ProbeTenant: 4, ProbeFresh: 4, ProbeCheck: 16}
 
 // Probe identifies a running probe.
 type Probe struct {
@@ -40,14 +44,23 @@ type Outage struct {
 	Alarm     bool // an operator must act
 }
 
+// Failure describes a probe that was refused.
+type Failure struct {
+	Causes Causes
+	Unsent bool // it has not reached the destination
+}
+
 // breaker is a circuit breaker. The zero value is closed.
 type breaker struct {
-	Outage
+	Outage     // by the latest answer
 	open       bool
+	wasCertain bool // at some time in this outage
+	reached    bool // a probe has reached the destination
 	tokens     [ProbeTimed]int
 	running    [ProbeKinds]bool
-	begun      [ProbeKinds]int
-	wait       time.Duration // before the next timed probe
+	timed      int           // probes so far
+	timedAt    time.Time     // when the last one began
+	wait       time.Duration // before the next one
 	probeAt    time.Time
 	freshAfter time.Time
 }
@@ -55,13 +68,24 @@ type breaker struct {
 // InDoubt reports whether the breaker is open only because of errors that messages can cause.
 func (d *Destination) InDoubt() bool { return d.breaker.open && !d.breaker.Certain }
 
+// Searching reports whether probes need a choice among all waiting messages. A destination that claims to be
+// unavailable may be wrong, but a short outage is not worth reading a backlog twice.
+func (d *Destination) Searching() bool {
+	b := &d.breaker
+	return d.InDoubt() || (b.reached && b.wait == probeMax)
+}
+
 // Trip opens the breaker. It returns false if it was open already.
 func (d *Destination) Trip(o Outage, now time.Time) (opened bool) {
-	if b := &d.breaker; b.open {
-		b.Certain, b.Alarm = b.Certain || o.Certain, b.Alarm || o.Alarm
+	b := &d.breaker
+	if b.open {
+		b.Alarm = b.Alarm || o.Alarm
+		if o.Certain {
+			b.Certain, b.Throttled, b.wasCertain = true, o.Throttled, true
+		}
 		return false
 	}
-	d.breaker = breaker{Outage: o, open: true, tokens: maxTokens, wait: probeInitial, freshAfter: now}
+	*b = breaker{Outage: o, open: true, wasCertain: o.Certain, tokens: maxTokens, wait: probeInitial, freshAfter: now}
 	d.HasMessages()
 	d.Postpone(now)
 	return true
@@ -77,33 +101,47 @@ func (d *Destination) Postpone(now time.Time) {
 
 // Wants reports whether a probe of this kind may begin.
 func (d *Destination) Wants(kind ProbeKind, now time.Time) bool {
-	switch b := &d.breaker; {
-	case !b.open || b.running[kind]:
+	b := &d.breaker
+	switch {
+	case !b.open:
 		return false
-	case kind == ProbeTimed:
-		return !now.Before(b.probeAt)
-	default:
-		return !b.Certain && b.tokens[kind] > 0
+	case kind != ProbeTimed:
+		return !b.running[kind] && !b.Certain && b.tokens[kind] > 0
+	case b.running[kind]:
+		return now.Sub(b.timedAt) >= ProbeOverdue
 	}
+	return !now.Before(b.probeAt)
 }
 
 // WantsProbe reports whether a probe of any kind may begin.
 func (d *Destination) WantsProbe(now time.Time) bool {
-	return d.Wants(ProbeFresh, now) || d.Wants(ProbeCheck, now) || d.Wants(ProbeTimed, now)
+	for kind := range ProbeKinds {
+		if d.Wants(kind, now) {
+			return true
+		}
+	}
+	return false
 }
 
-// IsFresh reports whether a message that arrived at the given time may be a ProbeFresh.
+// IsFresh reports whether a message that arrived at the given time allows a ProbeFresh.
 func (d *Destination) IsFresh(arrived time.Time) bool { return arrived.After(d.breaker.freshAfter) }
 
-// Probes counts the probes of a kind in the present outage.
-func (d *Destination) Probes(kind ProbeKind) int { return d.breaker.begun[kind] }
+// RetriesSuspect reports whether the next timed probe should be a message that was refused before. Only such
+// a probe can show that the messages were not the cause. It follows each round of positions.
+func (d *Destination) RetriesSuspect() bool {
+	return d.breaker.timed%(int(positions)+1) == int(positions)
+}
 
 // ProbeBegan records that a probe is being published.
 func (d *Destination) ProbeBegan(kind ProbeKind, now time.Time) *Probe {
 	b := &d.breaker
 	b.running[kind] = true
-	if b.begun[kind]++; kind == ProbeFresh {
+	switch kind {
+	case ProbeFresh:
 		b.freshAfter = now
+	case ProbeTimed:
+		b.timed++
+		b.timedAt = now
 	}
 	return &Probe{kind, d.outages}
 }
@@ -118,20 +156,39 @@ func (d *Destination) ProbeCancelled(p *Probe) {
 	}
 }
 
-// ProbeFailed records that a current probe was refused.
-func (d *Destination) ProbeFailed(p *Probe, seen Causes, now time.Time) {
+// ProbeFailed records that a current probe was refused. If its message may be the cause, the outage is no
+// longer certain.
+func (d *Destination) ProbeFailed(p *Probe, f Failure, now time.Time) {
 	d.ProbeCancelled(p)
-	switch b := &d.breaker; {
-	case seen[CauseUnprepared]: // the destination did not see it
-	case p.kind == ProbeTimed:
-		for kind, limit := range maxTokens {
-			b.tokens[kind] = min(b.tokens[kind]+1, limit)
+	b := &d.breaker
+	if f.Causes[CauseUnprepared] { // the destination did not see it
+		return
+	}
+	if !f.Unsent {
+		b.reached = true
+		if !f.Causes[CauseDestination] {
+			b.Certain, b.Throttled = false, false
 		}
+	}
+	switch {
+	case p.kind == ProbeTimed:
+		b.refill()
 		b.wait = min(2*b.wait, probeMax)
 		d.Postpone(now)
-	case seen[CauseSilence] && p.kind == ProbeCheck:
+	case p.kind == ProbeCheck && f.Causes[CauseSilence]:
 		b.tokens[p.kind] = 0
 	default:
 		b.tokens[p.kind]--
+	}
+}
+
+// refill allows more probes without a wait, after a timed one has failed. An outage that the destination has
+// confirmed is more likely real, and gets few.
+func (b *breaker) refill() {
+	for kind := range ProbeTimed {
+		rationed := kind == ProbeFresh && b.timed%2 == 0
+		if !b.wasCertain || rationed {
+			b.tokens[kind] = min(b.tokens[kind]+1, maxTokens[kind])
+		}
 	}
 }

@@ -5,15 +5,9 @@ package health
 
 import "time"
 
-const (
-	// VerdictLifetime is how long an outage is reported without a message to probe with. It exceeds
-	// suspectWaitMax with its jitter, so a parked suspect comes back in time.
-	VerdictLifetime = 40 * time.Second
-	// selectiveLifetime is how long one accepted message shows that refusals are no outage.
-	selectiveLifetime = time.Minute
-	// maxDistrust is how many doubted messages in a row must get through to end the doubt.
-	maxDistrust = 4
-)
+// VerdictLifetime is how long an outage is reported without a message to probe with. It exceeds
+// suspectWaitMax with its jitter, so a parked suspect comes back in time.
+const VerdictLifetime = 40 * time.Second
 
 // Verdict says whether a destination can be sent to.
 type Verdict int8
@@ -30,6 +24,8 @@ const (
 type Destination struct {
 	breaker   breaker
 	evidence  evidence
+	rotation  rotation
+	scout     scout
 	outages   uint64 // how many have ended
 	answers   uint64
 	passedAt  time.Time
@@ -60,6 +56,7 @@ func (d *Destination) Answers() uint64 { return d.answers }
 // Answered records a clear answer: a message was accepted, or rejected for its own fault.
 func (d *Destination) Answered() {
 	d.answers++
+	d.rotation.tenants = nil
 	d.evidence.answered()
 }
 
@@ -72,26 +69,10 @@ func (d *Destination) Passed(s *Suspect, call uint64, now time.Time) {
 
 // Refused records a refusal in s, and decides what happens to the message.
 func (d *Destination) Refused(s *Suspect, f Refusal) Ruling {
+	d.rotation.refused(f.Tenant)
 	s.doubted = s.doubted || f.Doubted
 	f.Doubted = s.doubted && d.Selective() && f.At.Sub(d.passedAt) < selectiveLifetime
 	return d.evidence.refused(s, f)
-}
-
-// Selective reports whether the destination seems to refuse a burst of messages and accept others. The
-// messages that waited when this showed are doubted: they get only some of the calls, and their refusals
-// do not open the breaker.
-func (d *Destination) Selective() bool { return d.distrust > 0 }
-
-// TriedDoubted records the result of a call with the oldest doubted messages. After a real outage, the
-// first one ends the doubt.
-func (d *Destination) TriedDoubted(refused bool) {
-	switch {
-	case !d.Selective():
-	case refused:
-		d.distrust = min(d.distrust+1, maxDistrust)
-	default:
-		d.distrust--
-	}
 }
 
 // Recovered closes the breaker after a clear answer. wasSuspect says that the destination has refused that
@@ -123,7 +104,7 @@ func (d *Destination) NoMessagesLeft(now time.Time, grace time.Duration) (expire
 }
 
 func (d *Destination) close() {
-	d.breaker = breaker{}
+	d.breaker, d.rotation, d.scout = breaker{}, rotation{}, scout{}
 	d.outages++
 }
 

@@ -56,13 +56,14 @@ type Causes [CauseUnprepared + 1]bool
 
 // Refusal is one try of a message that ended with such an error.
 type Refusal struct {
-	Cause Cause
-	At    time.Time
-	Calls uint64 // how many calls the route had begun by then
-	Alone bool   // its call had no other message
-	Heard bool   // the destination gave a clear answer about another message during the call
-	Busy  bool   // messages that are no suspects wait, or are being published
-	Down  bool   // the destination already counts as down
+	Cause  Cause
+	At     time.Time
+	Tenant string
+	Calls  uint64 // how many calls the route had begun by then
+	Alone  bool   // its call had no other message
+	Heard  bool   // the destination gave a clear answer about another message during the call
+	Busy   bool   // messages that are no suspects wait, or are being published
+	Down   bool   // the destination already counts as down
 
 	// Denied marks a 401 or 403 that costs no attempt during deniedGrace.
 	Denied bool
