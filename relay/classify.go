@@ -125,12 +125,12 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 			continue
 		}
 		keys[key], seen[f.Cause] = key != "", true
-		f.Tenant = d.r.tenantOf(&it.delivery.Message)
+		f.Tenant, f.Unsent = d.r.tenantOf(&it.delivery.Message), !sent
 		f.Doubted, f.Denied = it.isDoubted(), contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
 		if f.Denied {
 			d.r.errors.NoteDenied(d.name, err, now)
 		}
-		r := d.rule(w, it, f, sent)
+		r := d.rule(w, it, f)
 		if r.Down {
 			down = err
 		}
@@ -158,10 +158,10 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 
 // rule asks the evidence about a refusal. An error that a whole call has makes no suspect. One that
 // came before the message was sent never counts against it.
-func (d *destination) rule(w *worker, it *item, f health.Refusal, sent bool) health.Ruling {
+func (d *destination) rule(w *worker, it *item, f health.Refusal) health.Ruling {
 	s := w.suspects[it.delivery.Seq]
 	switch {
-	case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseUnprepared, f.Alone && sent:
+	case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseUnprepared, f.Alone && !f.Unsent:
 	case s.WasParked(), f.Alone && (f.Cause == health.CauseDestination || !f.Heard): // an operator may want to discard it
 		f.Cause = health.CauseDestination
 	default:

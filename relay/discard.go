@@ -65,6 +65,7 @@ func (w *worker) dropDiscarded(found map[int64]string) {
 			w.drop(it)
 		}
 	}
+	w.expireVerdicts()
 	w.kick()
 }
 
@@ -79,6 +80,7 @@ func (w *worker) discarded(it *item) bool {
 func (w *worker) drop(it *item) bool {
 	lastError, discarded := w.aside.Discarded(it.delivery.Seq)
 	if discarded {
+		delete(w.suspects, it.delivery.Seq)
 		w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: time.Millisecond, Error: lastError})
 	}
 	return discarded

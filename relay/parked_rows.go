@@ -119,11 +119,7 @@ func (w *worker) audit() {
 	for _, seq := range gone {
 		delete(w.suspects, seq)
 	}
-	for _, o := range w.outlets {
-		if o.to.isAway() && !o.to.hasMessages() {
-			o.to.expireVerdict(0)
-		}
-	}
+	w.expireVerdicts()
 	w.r.callBack(time.Now())
 	w.kick()
 }

@@ -30,7 +30,7 @@ func (d *destination) takeProbe(now time.Time) *call {
 		if o == nil {
 			continue
 		}
-		b.probe = d.health.ProbeBegan(kind, now)
+		b.probe = d.health.ProbeBegan(kind, health.Choice{Tenant: b.flow.Tenant, Suspect: b.flow == suspects}, now)
 		if kind == health.ProbeTimed {
 			time.AfterFunc(health.ProbeOverdue, d.wake)
 		}
@@ -72,11 +72,11 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
 	untried := d.untried(suspectLines)
 	switch kind {
 	case health.ProbeTenant:
-		return d.rotate(slices.DeleteFunc(lines, d.wasTried), untried)
+		return d.chooseNext(slices.DeleteFunc(lines, d.wasTried), untried)
 	case health.ProbeFresh:
 		return d.chooseFresh(lines, untried)
 	case health.ProbeCheck:
-		return d.rotate(lines, untried)
+		return d.chooseNext(lines, untried)
 	}
 
 	if at := slices.IndexFunc(suspectLines, hasTrial); at >= 0 { // other messages wait for its end
@@ -85,10 +85,10 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
 	if len(suspectLines) > 0 && (len(lines) == 0 || d.health.RetriesSuspect()) {
 		return spot{line: suspectLines[rand.IntN(len(suspectLines))]}
 	}
-	if at := d.rotate(lines, untried); at.line != nil {
+	if at := d.chooseNext(lines, untried); at.line != nil {
 		return at
 	}
-	return d.rotate(lines, anyItem)
+	return d.chooseNext(lines, anyItem)
 }
 
 func hasTrial(l *line) bool { return slices.Contains(l.Items(), l.Shard().w.trials.running()) }
@@ -108,30 +108,24 @@ func (d *destination) untried(suspectLines []*line) filter {
 		delete(refusedKeys, "")
 	}
 	return func(w *worker, it *item) bool {
-		return w.suspects[it.delivery.Seq] == nil && !refusedKeys[it.delivery.Message.Key]
+		return !w.suspects[it.delivery.Seq].WasRejected() && !refusedKeys[it.delivery.Message.Key]
 	}
 }
 
-// rotate chooses a message by the rule, and advances the rotation.
-func (d *destination) rotate(lines []*line, eligible filter) spot {
+// chooseNext applies the rule.
+func (d *destination) chooseNext(lines []*line, eligible filter) spot {
 	lines = d.nextTenants(lines, eligible)
 	if len(lines) == 0 {
 		return spot{}
 	}
-	at := choose(lines, d.health.Position(lines[0].Flow().Tenant), eligible)
-	d.health.Rotate(at.line.Flow().Tenant, true)
-	return at
+	return choose(lines, d.health.Position(lines[0].Flow().Tenant), eligible)
 }
 
 // chooseFresh chooses the newest message of the next tenant, among those that have just arrived.
 func (d *destination) chooseFresh(lines []*line, untried filter) spot {
 	fresh := func(w *worker, it *item) bool { return d.health.IsFresh(it.page.at) && untried(w, it) }
 	lines = slices.DeleteFunc(lines, isDoubted)
-	at := choose(d.nextTenants(lines, fresh), health.Newest, fresh)
-	if at.line != nil {
-		d.health.Rotate(at.line.Flow().Tenant, false)
-	}
-	return at
+	return choose(d.nextTenants(lines, fresh), health.Newest, fresh)
 }
 
 // nextTenants returns the lines with an eligible message whose tenants were tried longest ago. These are the lines

@@ -69,6 +69,15 @@ func (d *destination) expireVerdict(grace time.Duration) {
 	}
 }
 
+// expireVerdicts ends the outages whose last messages an operator has discarded.
+func (w *worker) expireVerdicts() {
+	for _, o := range w.outlets {
+		if o.to.isAway() && !o.to.hasMessages() {
+			o.to.expireVerdict(0)
+		}
+	}
+}
+
 // resume publishes what has waited for the breaker.
 func (d *destination) resume() {
 	d.r.noteStuck(d)

@@ -9,6 +9,9 @@ import (
 const (
 	probeInitial = 100 * time.Millisecond
 	probeMax     = 10 * time.Second
+	// restartWait is the longest wait after which a destination without a connection may just be restarting. A bad
+	// message may have crashed it, so the rotation waits, and the first probe to arrive is the most promising one.
+	restartWait = 1600 * time.Millisecond
 	// ProbeOverdue is how long a timed probe may run before the next one begins beside it. It exceeds the usual
 	// timeouts, but a handler may have none.
 	ProbeOverdue = 3 * probeMax
@@ -31,8 +34,15 @@ const (
 // messages cannot use up those for new ones, nor a tenant those for the others.
 var maxTokens = [ProbeTimed]int{ProbeTenant: 4, ProbeFresh: 4, ProbeCheck: 16}
 
+// Choice says where a probe was taken.
+type Choice struct {
+	Tenant  string
+	Suspect bool // it was refused before
+}
+
 // Probe identifies a running probe.
 type Probe struct {
+	Choice
 	kind   ProbeKind
 	outage uint64
 }
@@ -58,7 +68,7 @@ type breaker struct {
 	reached    bool // a probe has reached the destination
 	tokens     [ProbeTimed]int
 	running    [ProbeKinds]bool
-	timed      int           // probes so far
+	timed      int           // probes that have failed
 	timedAt    time.Time     // when the last one began
 	wait       time.Duration // before the next one
 	probeAt    time.Time
@@ -133,17 +143,16 @@ func (d *Destination) RetriesSuspect() bool {
 }
 
 // ProbeBegan records that a probe is being published.
-func (d *Destination) ProbeBegan(kind ProbeKind, now time.Time) *Probe {
+func (d *Destination) ProbeBegan(kind ProbeKind, c Choice, now time.Time) *Probe {
 	b := &d.breaker
 	b.running[kind] = true
 	switch kind {
 	case ProbeFresh:
 		b.freshAfter = now
 	case ProbeTimed:
-		b.timed++
 		b.timedAt = now
 	}
-	return &Probe{kind, d.outages}
+	return &Probe{c, kind, d.outages}
 }
 
 // IsCurrent reports whether p probes the present outage. p may be nil.
@@ -170,6 +179,10 @@ func (d *Destination) ProbeFailed(p *Probe, f Failure, now time.Time) {
 			b.Certain, b.Throttled = false, false
 		}
 	}
+	restarting := f.Unsent && b.wait <= restartWait
+	if !restarting {
+		d.rotate(p)
+	}
 	switch {
 	case p.kind == ProbeTimed:
 		b.refill()
@@ -179,6 +192,20 @@ func (d *Destination) ProbeFailed(p *Probe, f Failure, now time.Time) {
 		b.tokens[p.kind] = 0
 	default:
 		b.tokens[p.kind]--
+	}
+}
+
+// rotate lets the next probe be another one than p.
+func (d *Destination) rotate(p *Probe) {
+	if p.kind == ProbeTimed {
+		d.breaker.timed++
+	}
+	switch {
+	case p.Suspect:
+	case p.kind == ProbeFresh: // always the newest
+		d.rotation.refused(p.Tenant)
+	default:
+		d.rotation.advance(p.Tenant)
 	}
 }
 

@@ -60,6 +60,7 @@ type Refusal struct {
 	At     time.Time
 	Tenant string
 	Calls  uint64 // how many calls the route had begun by then
+	Unsent bool   // it has not reached the destination
 	Alone  bool   // its call had no other message
 	Heard  bool   // the destination gave a clear answer about another message during the call
 	Busy   bool   // messages that are no suspects wait, or are being published
@@ -76,6 +77,7 @@ type Suspect struct {
 	first, last time.Time // of its refusals
 	since       time.Time // when its refusals began, as far as is known
 	calls       uint64    // Refusal.Calls of the last one
+	reached     bool      // one of them came from the destination itself
 	ambiguous   bool      // one of them could mean the message
 	doubted     bool      // one of them was Doubted
 	unprepared  bool      // the last one had CauseUnprepared
@@ -95,6 +97,9 @@ func Inherit(due time.Time, singleRun bool) *Suspect {
 
 // WasParked reports whether the message was parked because of its refusals. s may be nil.
 func (s *Suspect) WasParked() bool { return s != nil && s.parked }
+
+// WasRejected reports whether the message has reached the destination, and was refused there. s may be nil.
+func (s *Suspect) WasRejected() bool { return s != nil && s.reached }
 
 // WasUnprepared reports whether its last refusal had CauseUnprepared. s may be nil.
 func (s *Suspect) WasUnprepared() bool { return s != nil && s.unprepared }
@@ -158,6 +163,7 @@ func (e *evidence) refused(s *Suspect, f Refusal) Ruling {
 		e.inARow++
 	}
 	s.last, s.calls, s.unprepared = f.At, f.Calls, f.Cause == CauseUnprepared
+	s.reached = s.reached || !f.Unsent
 	s.ambiguous, s.passedOver = s.ambiguous || ambiguous, s.passedOver || witnessed
 	if strike && e.strike(s, f.At) {
 		return Ruling{Step: StepAttempt}

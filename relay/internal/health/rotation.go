@@ -49,24 +49,21 @@ func (r *rotation) refused(tenant string) { r.put(tenant, r.tenants[tenant]) }
 func (d *Destination) LastTried(tenant string) uint64 { return d.rotation.tenants[tenant].last }
 
 // Position returns where the next probe of a tenant is taken.
-func (d *Destination) Position(tenant string) Position {
-	t := d.rotation.tenants[tenant]
+func (d *Destination) Position(tenant string) Position { return d.rotation.position(tenant) }
+
+func (r *rotation) position(tenant string) Position {
+	t := r.tenants[tenant]
 	if t.probed {
 		return t.next
 	}
-	return d.rotation.first
+	return r.first
 }
 
-// Rotate records that a probe was taken from a tenant. With atPosition, it has used up that tenant's Position.
-func (d *Destination) Rotate(tenant string, atPosition bool) {
-	r := &d.rotation
-	t := r.tenants[tenant]
-	if atPosition {
-		t.next = d.Position(tenant).next()
-		if !t.probed {
-			r.first = t.next
-		}
-		t.probed = true
+// advance records that the probe at a tenant's position has failed.
+func (r *rotation) advance(tenant string) {
+	next := r.position(tenant).next()
+	if !r.tenants[tenant].probed {
+		r.first = next
 	}
-	r.put(tenant, t)
+	r.put(tenant, tenantTurn{probed: true, next: next})
 }
