@@ -104,9 +104,11 @@ func (d *destination) hasMessages() bool { return d.inFlight() || d.parked() > 0
 // isAway reports whether the destination is away, or may be.
 func (d *destination) isAway() bool { return d.health.Verdict() != health.Up }
 
-// needsMessage reports whether a message should be published now: the destination works, as
-// far as is known, or nothing else is in flight that shows whether it is back.
-func (d *destination) needsMessage() bool { return !d.isAway() || !d.inFlight() }
+// takesTrial reports whether a trial would be published soon: the destination works, as far as is known, or
+// needs a message for a probe.
+func (d *destination) takesTrial(now time.Time) bool {
+	return !d.isAway() || !d.inFlight() || d.health.WakeAt().Sub(now) < trialTick
+}
 
 // enqueue puts the destination into the route's runnable queue if it has something to
 // publish.

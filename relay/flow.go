@@ -90,7 +90,7 @@ func (w *worker) receiveLoop() error {
 			b.Received(room, 0, 0)
 			return nil
 		}
-		if w.cautious() && !w.recordRead() {
+		if w.cautious() && !w.commit() {
 			b.Received(room, 0, 0)
 			return nil
 		}

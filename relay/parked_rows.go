@@ -123,15 +123,3 @@ func (w *worker) audit() {
 	w.r.callBack(time.Now())
 	w.kick()
 }
-
-// commit waits until the outcomes so far are committed. It returns false if the worker ends first.
-func (w *worker) commit() bool {
-	committed := make(chan struct{})
-	w.ledger.tell(committed)
-	select {
-	case <-committed:
-		return true
-	case <-w.ctx.Done():
-		return false
-	}
-}

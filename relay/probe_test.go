@@ -181,7 +181,7 @@ func TestLongOutageGetsFewRequests(t *testing.T) {
 		{"502 and 503 in turn", func(i int64) error { return []error{errGateway, errUnavailable}[i%2] }, 160},
 		{"502 after a refused connection", func(i int64) error { return []error{errRefusedConnection, errGateway}[min(i, 1)] }, 160},
 	} {
-		for _, tenants := range testsize.Pick([]int{100}, []int{1, 100, 10_000}) {
+		for _, tenants := range []int{100, 1, 10_000}[:testsize.Pick(1, 3)] {
 			withTenants(t, fmt.Sprint(c.name, ", tenants: ", tenants), func(n *neighbourhood) {
 				backlog := testsize.Pick(300, 100_000)
 				n.config.Limits.InFlightMessages = backlog / 10

@@ -140,7 +140,7 @@ func (t *trials) abandoned() *item {
 func (t *trials) next(destinationOf func(*item) *destination) *item {
 	for range t.waiting.Len() {
 		it := t.waiting.Pop()
-		if destinationOf(it).needsMessage() {
+		if destinationOf(it).takesTrial(time.Now()) {
 			return it
 		}
 		t.waiting.Push(it)
@@ -151,19 +151,6 @@ func (t *trials) next(destinationOf func(*item) *destination) *item {
 // cautious reports whether the process may crash by what it publishes next.
 func (w *worker) cautious() bool {
 	return w.trials != nil && time.Since(w.began) < w.r.relay.config.Lease
-}
-
-// recordRead waits until the store has recorded what was read. It returns false if the
-// worker has ended before.
-func (w *worker) recordRead() bool {
-	recorded := make(chan struct{})
-	w.ledger.tell(recorded)
-	select {
-	case <-recorded:
-		return true
-	case <-w.ctx.Done():
-		return false
-	}
 }
 
 // survive has the store count crashes from zero again, once nothing dangerous has been in
@@ -198,10 +185,12 @@ func (w *worker) mayCrashLate() bool {
 	return w.r.rules.each && !oldest.IsZero() && oldest.Sub(w.began) < w.r.relay.config.Lease
 }
 
-// tryLoop publishes the dangerous messages. Every second it looks again for messages that
-// wait for a destination that is away.
+// trialTick is how often a worker looks again for dangerous messages whose destination is away.
+const trialTick = time.Second
+
+// tryLoop publishes the dangerous messages.
 func (w *worker) tryLoop() {
-	again := time.NewTicker(time.Second)
+	again := time.NewTicker(trialTick)
 	defer again.Stop()
 	for {
 		select {

@@ -217,6 +217,18 @@ func (w *worker) renewed() {
 	}
 }
 
+// commit waits until the outcomes and the position so far are committed. It returns false if the worker ends first.
+func (w *worker) commit() bool {
+	committed := make(chan struct{})
+	w.ledger.tell(committed)
+	select {
+	case <-committed:
+		return true
+	case <-w.ctx.Done():
+		return false
+	}
+}
+
 // settled lets messages go on that waited for a commit, and frees the room of those that
 // ended with it.
 func (w *worker) settled(e *entries) {
