@@ -80,7 +80,9 @@ func (w *worker) discarded(it *item) bool {
 func (w *worker) drop(it *item) bool {
 	lastError, discarded := w.aside.Discarded(it.delivery.Seq)
 	if discarded {
-		delete(w.suspects, it.delivery.Seq)
+		if it.key == "" || it.turn.free { // the store hands out only discarded messages that close a key
+			delete(w.suspects, it.delivery.Seq)
+		}
 		w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: time.Millisecond, Error: lastError})
 	}
 	return discarded

@@ -79,8 +79,11 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
 		return d.chooseNext(lines, untried)
 	}
 
-	if at := slices.IndexFunc(suspectLines, hasTrial); at >= 0 { // other messages wait for its end
-		return spot{line: suspectLines[at]}
+	for _, l := range suspectLines {
+		at := slices.Index(l.Items(), l.Shard().w.trials.running())
+		if at >= 0 { // other messages wait for the end of its trial
+			return spot{l, at}
+		}
 	}
 	if len(suspectLines) > 0 && (len(lines) == 0 || d.health.RetriesSuspect()) {
 		return spot{line: suspectLines[rand.IntN(len(suspectLines))]}
@@ -90,8 +93,6 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
 	}
 	return d.chooseNext(lines, anyItem)
 }
-
-func hasTrial(l *line) bool { return slices.Contains(l.Items(), l.Shard().w.trials.running()) }
 
 func (d *destination) wasTried(l *line) bool { return d.health.LastTried(l.Flow().Tenant) > 0 }
 

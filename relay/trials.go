@@ -134,9 +134,7 @@ func (t *trials) abandoned() *item {
 	}
 }
 
-// next takes the first waiting message whose destination is there, as far as is known. One
-// that is away has a message only if nothing else is in flight for it, so that somebody
-// finds out whether it is back.
+// next takes the first waiting message whose destination takes a trial now.
 func (t *trials) next(destinationOf func(*item) *destination) *item {
 	for range t.waiting.Len() {
 		it := t.waiting.Pop()

@@ -12,8 +12,7 @@ import (
 // case: printing and shrinking rely on both. Times are those of production. A backend in real time
 // scales them down.
 type plan struct {
-	Name      string // of a directed plan
-	Seed      int64  // of the messages and their faults
+	Seed      int64 // of the messages and their faults
 	Shards    int
 	Relays    int
 	Limits    relay.Limits

@@ -135,7 +135,6 @@ func TestDirectedPlans(t *testing.T) {
 			if b.name != inMemory.name && d.on == nil {
 				testsize.Slow(t) // the first tier runs each plan on one backend
 			}
-			d.plan.Name = d.name
 			w := verify(t, b, d.plan, options{timed: o.timed, patient: o.patient || d.long && testsize.Full()})
 			known := slices.ContainsFunc(knownBugs, func(bug knownBug) bool { return bug.name == d.name })
 			if v, found := w.bugs()[d.name]; found {
