@@ -24,6 +24,9 @@ const (
 	// filled it. The planner would then scan a whole shard in each statement. parkedPlansSQL rules that out for
 	// the rest of its transaction. jit is off because a sort that remains now looks expensive.
 	parkedPlansSQL = byIndexSQL + `, set_config('enable_sort', 'off', true)`
+	// settlePlansSQL also keeps the plans. They do not depend on the values, but the planner would make them
+	// again for each settle, which costs as much as running them.
+	settlePlansSQL = parkedPlansSQL + `, set_config('plan_cache_mode', 'force_generic_plan', true)`
 	// rowOfSQL looks up the row of the number u.seq, and numberedSQL selects the rows of the numbers $3. The
 	// planner may use "seq = ANY" only as a filter, and ORDER BY leaves it only the primary key.
 	// The rows do not move while the cursor's row is locked.
@@ -132,7 +135,7 @@ func (c *Cursor) queueParkedChanges(batch *pgx.Batch, p *parkedChanges, pages in
 	queue := func(sql string, args ...any) *pgx.QueuedQuery {
 		return batch.Queue(c.schema.LogSQL(sql, c.claim.Shard), append([]any{c.claim.Route, c.claim.Shard}, args...)...)
 	}
-	batch.Queue(parkedPlansSQL)
+	batch.Queue(settlePlansSQL)
 	sequence := c.schema.Table("parked_arrival_seq")
 	if r := &p.fromLog; r.seqs != nil {
 		queue(parkFromLogSQL, r.seqs, r.states, r.closesKey, r.delays, r.attempts, r.errors, r.operatorSettled, goneFromLogText, r.keys, r.ids, r.topics, sequence, c.lastState.lastArrival, r.classes).
