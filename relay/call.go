@@ -47,31 +47,29 @@ type call struct {
 	lapsed    bool // it was because of its lease. The route's mutex guards it
 }
 
-// nextCall waits for something to publish. It returns nil if the goroutine is no longer
-// needed.
-func (r *route) nextCall() *call {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for !r.closed {
-		if c := r.takeCall(time.Now()); c != nil {
-			r.wakePublisher()
-			return c
-		}
-		if r.idle >= r.Concurrency {
-			break
-		}
-		r.idle++
-		r.work.Wait()
-		r.idle--
-	}
-	r.publishers--
-	return nil
+// callCounts describes the Publish calls of a route. The route's mutex guards it.
+type callCounts struct {
+	begun    uint64 // since the route began
+	running  int    // by their weight
+	messages int    // in running calls
+	probes   int    // running calls that are probes
 }
+
+// add counts a call as running. A delta of -1 ends it.
+func (n *callCounts) add(c *call, weight, delta int) {
+	n.running += delta * weight
+	n.messages += delta * len(c.items)
+	if c.probe != nil {
+		n.probes += delta
+	}
+}
+
+func (r *route) mayBeginCall() bool { return !r.awaitsRate && r.freeCalls() > 0 }
 
 // takeCall returns the next call, or nil if nothing may be published now. The destinations
 // take turns.
 func (r *route) takeCall(now time.Time) *call {
-	if r.awaitsRate || r.calls >= r.maxCalls() {
+	if !r.mayBeginCall() {
 		return nil
 	}
 	for range r.runnable.Len() {
@@ -87,11 +85,10 @@ func (r *route) takeCall(now time.Time) *call {
 // newCall begins a call with messages that were taken out of an outlet.
 func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
 	c := &call{batch: b, outlet: o, began: now, credit: r.rateCredit.Take(len(b.items), now)}
-	r.calls += r.weight(len(o.to.calls))
-	r.publishing += len(b.items)
-	if b.probe != nil {
-		r.probing++
-	} else if r.limiter != nil {
+	r.calls.begun++
+	c.number = r.calls.begun
+	r.calls.add(c, r.weight(len(o.to.calls)), +1)
+	if b.probe == nil && r.limiter != nil {
 		r.awaitsRate = true
 	}
 	c.round = o.to.pace.Began(now)
@@ -132,11 +129,7 @@ func (r *route) waitToStart(c *call) bool {
 
 // callEnded notes that the messages of the call are no longer being published.
 func (r *route) callEnded(c *call) {
-	r.calls -= r.weight(len(c.outlet.to.calls) - 1)
-	r.publishing -= len(c.items)
-	if c.probe != nil {
-		r.probing--
-	}
+	r.calls.add(c, r.weight(len(c.outlet.to.calls)-1), -1)
 	c.outlet.to.callEnded(c)
 	c.outlet.w.callEnded(c)
 }
@@ -190,14 +183,6 @@ func (r *route) weight(others int) int {
 	return 1
 }
 
-// maxPublishers returns the maximum number of publishing goroutines.
-func (r *route) maxPublishers() int {
-	if r.rules.each && r.can.resolver != nil {
-		return r.maxCalls() * r.Concurrency
-	}
-	return r.maxCalls()
-}
-
 // maxCalls returns the maximum number of Publish calls that run at the same time.
 func (r *route) maxCalls() int {
 	if r.can.resolver == nil {
@@ -206,14 +191,14 @@ func (r *route) maxCalls() int {
 	return max(8*r.Concurrency, mostCalls)
 }
 
-func (r *route) freeCalls() int { return r.maxCalls() - r.calls }
+func (r *route) freeCalls() int { return r.maxCalls() - r.calls.running }
 
 // freeMessages returns how many more messages may be in running calls.
-func (r *route) freeMessages() int { return r.budget.MaxMessages() - r.publishing }
+func (r *route) freeMessages() int { return r.budget.MaxMessages() - r.calls.messages }
 
 // mayProbe reports whether another probe may begin. Probes leave most calls for destinations
 // that work.
-func (r *route) mayProbe() bool { return r.probing < r.maxCalls()/4 }
+func (r *route) mayProbe() bool { return r.calls.probes < r.maxCalls()/4 }
 
 // addRunnable gives a destination its turn when the others have had theirs.
 func (r *route) addRunnable(d *destination) { r.runnable.Push(d) }

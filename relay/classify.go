@@ -110,7 +110,7 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 		return seen
 	}
 	o, w := c.outlet, c.outlet.w
-	f := health.Refusal{At: now, Calls: d.r.callsBegun, Alone: len(c.items) == 1, Heard: d.health.Answers() != c.answers, Busy: d.busy(c), Down: d.isAway()}
+	f := health.Refusal{At: now, Calls: d.r.calls.begun, Alone: len(c.items) == 1, Heard: d.health.Answers() != c.answers, Busy: d.busy(c), Down: d.isAway()}
 	var again []*item
 	var down error
 	keys := map[string]bool{} // a key repeats in a call if the route keeps no order

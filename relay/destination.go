@@ -196,8 +196,7 @@ func (d *destination) take(now time.Time) *call {
 func (d *destination) callBegan(c *call, now time.Time) {
 	d.calls = append(d.calls, c)
 	d.turns.CallBegan(c.flow, len(c.items))
-	d.r.callsBegun++
-	d.used, c.number = now, d.r.callsBegun
+	d.used = now
 	d.stamp(c)
 }
 

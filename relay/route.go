@@ -64,20 +64,14 @@ type route struct {
 	// mu guards the fields below. In other types it guards what follows a comment that says
 	// so. flow.go says what a goroutine may do while it holds mu.
 	mu         sync.Mutex
-	work       sync.Cond // uses mu; signalled when there may be something to publish
-	publishers int       // number of publishing goroutines
-	idle       int       // publishing goroutines that wait for work
-	closed     bool      // no more workers will come
+	publishers publishers
 	workers    []*worker
 	rivals     []*coverage.Subscription // the topics of all its relays
 
 	destinations map[string]*destination
 	sweepAt      int                         // the number of destinations at which sweep runs
 	runnable     schedule.FIFO[*destination] // destinations with something to publish
-	calls        int                         // running Publish calls, by their weight
-	callsBegun   uint64                      // since the route began
-	publishing   int                         // messages in running calls
-	probing      int                         // running calls that are probes
+	calls        callCounts
 	aside        routeAside
 	tenantChecks int  // see checkTenantHeader
 	awaitsRate   bool // a call waits for the rate limit
@@ -103,7 +97,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 		},
 		share: newShare(shards), trialTurn: newTrialTurn(),
 	}
-	r.work.L = &r.mu
+	r.publishers.work.L = &r.mu
 	r.health = yield.NewHealth(r.checker())
 	r.settleWithin = r.collectTime(relay.config.Lease)
 	r.rules = callRulesOf(&config, r.can.limiter, relay.config.Lease)
@@ -145,9 +139,8 @@ func (r *route) leave(w *worker) {
 func (r *route) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.closed = true
 	r.outages.Close()
-	r.work.Broadcast()
+	r.publishers.close()
 }
 
 // kick publishes messages of a worker that may be published now. The caller holds mu.
@@ -160,17 +153,4 @@ func (r *route) kick(w *worker) {
 		signal(w.mayReload)
 	}
 	r.wakePublisher()
-}
-
-// wakePublisher wakes or starts a goroutine for the next batch. That goroutine wakes
-// another one for the batch after it. The caller holds mu.
-func (r *route) wakePublisher() {
-	switch {
-	case r.runnable.Len() == 0 || r.closed || r.awaitsRate || r.calls >= r.maxCalls():
-	case r.idle > 0:
-		r.work.Signal()
-	case r.publishers < r.maxPublishers():
-		r.publishers++
-		r.background.Go(r.publishLoop)
-	}
 }

@@ -49,7 +49,8 @@ func (d *destination) watchVerdict() {
 	r := d.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if d.watched = !r.closed && d.isAway() && r.destinations[d.name] == d; !d.watched {
+	d.watched = !r.publishers.closed && d.isAway() && r.destinations[d.name] == d
+	if !d.watched {
 		return
 	}
 	if d.hasMessages() || time.Since(d.used) <= verdictTick || r.choice.Yielded() {
