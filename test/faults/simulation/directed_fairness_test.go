@@ -51,6 +51,11 @@ func retriedTogether(settings relay.Route, giveUp ...step) plan {
 	}
 }
 
+func minimal(p plan) plan {
+	p.Minimal = true
+	return p
+}
+
 // fairnessPlans have healthy messages beside others that are refused, parked or many.
 var fairnessPlans = []directed{
 	{name: "refused-messages-after-an-outage", on: onMemory, plan: refusedAfter(unreachable)},
@@ -116,6 +121,9 @@ var fairnessPlans = []directed{
 	{name: "retried-messages-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{},
 		step{Do: outage{Load: "m", Answer: permanent, For: 20 * time.Second}},
 	)},
+	{name: "retried-messages-on-a-minimal-store", on: onMemory, plan: minimal(retriedTogether(relay.Route{},
+		step{Do: outage{Load: "m", Answer: permanent, For: 20 * time.Second}},
+	))},
 	{name: "undone-discards-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{OnFailure: relay.Hold},
 		step{Do: pause{For: 15 * time.Second}},
 		step{5 * time.Second, act{Action: admin.Discard, Percent: 100}},
