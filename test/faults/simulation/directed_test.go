@@ -154,6 +154,13 @@ var directedPlans = []directed{
 		{Do: load{Name: "m", Topics: onlyA, Count: 30, PerTransaction: 30, Keys: 15}},
 		{2 * time.Second, partition{All: true, For: 20 * time.Second}},
 	}}},
+	// A renewal that hangs, unlike one that fails, makes the relay lower the handlers' concurrency.
+	{name: "renewal-hangs-under-long-handlers", long: true, plan: plan{Routes: oneRoute(relay.Route{}, handler, receiver{Long: 60}), Steps: []step{
+		{Do: burst("m", 20, 20)},
+		{2 * time.Second, freeze{For: 20 * time.Second}},
+		{50 * time.Second, burst("at-a-lower-limit", 20, 20)},
+		{4 * time.Minute, burst("later", 20, 20)},
+	}}},
 	{name: "slow-destination", long: true, plan: plan{
 		Limits: relay.Limits{InFlightMessages: 100, ParkedPending: 100},
 		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{PerTopic: true, SlowTopic: "a"}}},
