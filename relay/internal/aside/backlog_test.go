@@ -2,7 +2,10 @@ package aside
 
 import (
 	"fmt"
+	"maps"
+	"math"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 )
@@ -65,4 +68,131 @@ func TestHotKeyTakesFewEntries(t *testing.T) {
 	if b.Entries() > 100 || b.ListOf("hot").Ranges() != 1 {
 		t.Errorf("%d entries, %d ranges", b.Entries(), b.ListOf("hot").Ranges())
 	}
+}
+
+func numbersOf(l *List) (seqs []int64) {
+	for seq := range l.All() {
+		seqs = append(seqs, seq)
+	}
+	return seqs
+}
+
+func backlogOf(messages ...[]Ref) (*Backlog, *List) {
+	b := &Backlog{}
+	b.Prepend(Owner{}, slices.Concat(messages...))
+	return b, b.Lists()[Owner{}]
+}
+
+func TestEntryHoldsConsecutiveSimilarMessagesOfOneKey(t *testing.T) {
+	long := make([]Ref, 1025)
+	for i := range long {
+		long[i].Seq = int64(i + 1)
+	}
+	for _, c := range []struct {
+		name            string
+		messages        []Ref
+		entries, ranges int
+	}{
+		{"consecutive", refs("a", 1, 2, 3), 1, 1},
+		{"a gap", refs("a", 1, 2, 4), 2, 2},
+		{"another key", slices.Concat(refs("a", 1, 2), refs("b", 3), refs("", 4)), 3, 1},
+		{"another size", []Ref{{Seq: 1, Size: 1023}, {Seq: 2, Size: 1024}}, 2, 1},
+		{"the most", long[:1024], 1, 1},
+		{"one more", long, 2, 1},
+	} {
+		b, l := backlogOf(c.messages)
+		check(t, c.name+": messages", b.Len(), len(c.messages))
+		check(t, c.name+": entries", b.Entries(), c.entries)
+		check(t, c.name+": ranges", l.Ranges(), c.ranges)
+	}
+}
+
+func TestSizeOfADeferredMessageIsNeverUnderestimated(t *testing.T) {
+	_, l := backlogOf([]Ref{{Seq: 1, Size: 10}, {Seq: 2, Size: 30}, {Seq: 3, Size: 20}, {Seq: 4, Size: 1 << 40}})
+	check(t, "first size", l.FirstSize(), 30)
+	for seq, size := range l.All() {
+		if seq == 4 {
+			check(t, "a huge size", size, math.MaxInt32)
+			break
+		}
+		check(t, "size", size, 30)
+	}
+}
+
+func TestEvictedKeyTakesItsDeferredMessagesAlong(t *testing.T) {
+	b, flow := backlogOf(refs("a", 3, 4), refs("b", 5), refs("", 6), refs("a", 7))
+	b.Prepend(Owner{Key: "a"}, refs("a", 2))
+	b.Prepend(Owner{Key: "a"}, refs("a", 1))
+	checkSlice(t, "the key's list", numbersOf(b.ListOf("a")), []int64{1, 2, 3, 4, 7})
+	checkSlice(t, "the flow's list", numbersOf(flow), []int64{5, 6})
+	check(t, "length of the key's list", b.ListOf("a").Len(), 5)
+	check(t, "length of the flow's list", flow.Len(), 2)
+	check(t, "list without a key", b.ListOf(""), nil)
+}
+
+func TestListEndsWithItsLastMessage(t *testing.T) {
+	b, flow := backlogOf(refs("a", 1), refs("b", 2))
+	b.Prepend(Owner{Key: "c"}, refs("c", 4))
+	b.Prepend(Owner{Key: "d"}, refs("d", 6))
+	b.Prepend(Owner{Key: "e"}, nil)
+	check(t, "keys", b.Keys(), 2)
+
+	b.Pop(flow)
+	check(t, "list of a reloaded key", b.ListOf("a"), nil)
+	b.Prepend(Owner{}, refs("c", 3))
+	check(t, "keys after a move", b.Keys(), 1)
+	for range 3 {
+		b.Pop(flow)
+	}
+	check(t, "length of the ended list", b.Lists()[Owner{}].Len(), 0)
+	check(t, "keys after the flow's end", b.Keys(), 1)
+	check(t, "lists", len(b.Lists()), 1)
+	check(t, "numbered lists", len(b.byID), 1)
+	check(t, "entries", b.Entries(), 1)
+
+	b.Pop(b.ListOf("d"))
+	if !reflect.ValueOf(*b).IsZero() {
+		t.Errorf("the empty backlog keeps %+v", *b)
+	}
+}
+
+func TestListsStayApartWhenTheirNumbersWrapAround(t *testing.T) {
+	b, first := backlogOf(refs("a", 1))
+	b.lastID = math.MaxUint32
+	b.Prepend(Owner{Key: "b"}, refs("b", 2))
+	check(t, "list of the first key", b.ListOf("a"), first)
+	check(t, "list of an unknown key", b.ListOf("c"), nil)
+}
+
+func TestNewestMessageIsPromotedWithoutPassingItsKey(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		messages []Ref
+		among    int
+		want     []int64
+		entries  int
+	}{
+		{"the only message", refs("", 1), 9, []int64{1}, 1},
+		{"a single message", refs("", 1, 9, 5), 9, []int64{9, 1, 5}, 3},
+		{"among the first entries", refs("", 1, 5, 9), 2, []int64{5, 1, 9}, 3},
+		{"the end of an entry", refs("", 1, 5, 6, 7), 9, []int64{7, 1, 5, 6}, 3},
+		{"the first of its key", slices.Concat(refs("a", 1), refs("b", 2, 3), refs("a", 4), refs("b", 5, 6)), 9, []int64{2, 3, 1, 4, 5, 6}, 4},
+	} {
+		b, l := backlogOf(c.messages)
+		b.PromoteNewest(l, c.among)
+		checkSlice(t, c.name, numbersOf(l), c.want)
+		check(t, c.name+": entries", b.Entries(), c.entries)
+	}
+}
+
+func TestRandomPromotionReachesEachMessageThatIsFirstInItsKey(t *testing.T) {
+	const tries = 500 // the rarest message is missed with a chance of (11/12)^500, about 1e-19
+	promoted := map[int64]bool{}
+	for range tries {
+		b, l := backlogOf(refs("", 1, 2, 3), refs("a", 4, 5), refs("b", 6), refs("a", 7))
+		b.PromoteRandom(l)
+		promoted[l.First()] = true
+		checkSlice(t, "messages", slices.Sorted(slices.Values(numbersOf(l))), []int64{1, 2, 3, 4, 5, 6, 7})
+	}
+	checkSlice(t, "promoted", slices.Sorted(maps.Keys(promoted)), []int64{1, 2, 3, 4, 6})
 }
