@@ -196,3 +196,11 @@ func TestRandomPromotionReachesEachMessageThatIsFirstInItsKey(t *testing.T) {
 	}
 	checkSlice(t, "promoted", slices.Sorted(maps.Keys(promoted)), []int64{1, 2, 3, 4, 6})
 }
+
+func TestKeyLeavesItsListWithItsLastMessage(t *testing.T) {
+	b, l := backlogOf(refs("a", 1, 3), refs("b", 4))
+	b.Pop(l)
+	check(t, "with a message left", b.ListOf("a"), l)
+	b.Pop(l)
+	check(t, "with none left", b.ListOf("a"), nil)
+}

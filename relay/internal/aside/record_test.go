@@ -114,3 +114,9 @@ func TestAwaitedMessagesCanBeReadInPart(t *testing.T) {
 		break
 	}
 }
+
+func TestEmptyRecordTakesAMessageThatAnEarlierLeaseHasParked(t *testing.T) {
+	var r Record
+	r.Return(1)
+	checkSlice(t, "in memory", r.InMemory(), []int64{1})
+}
