@@ -93,7 +93,7 @@ func (t *timeline) allowedProbes(w wait, s *silence, part span) int {
 	refused := s.search.refused[tenant]
 	newestIsAcceptable := refused == nil || refused.newest < m.joins().from
 	switch {
-	case newestIsAcceptable && !s.certain:
+	case newestIsAcceptable && !s.certain && !t.mayNeedTrial(m, part.from):
 		return 0 // some probes do not wait
 	case newestIsAcceptable:
 		return s.search.tenants * fewProbes
@@ -107,6 +107,13 @@ func (t *timeline) allowedProbes(w wait, s *silence, part span) int {
 		}
 	}
 	return s.search.tenants * probesPerRatio * (len(refused.keys) + len(acceptable)) / len(acceptable)
+}
+
+// mayNeedTrial reports whether a message may have been in flight when a relay crashed again. Trials come one at a
+// time, so they wait for timed probes.
+func (t *timeline) mayNeedTrial(m *message, at time.Duration) bool {
+	crashes := t.faults(at)
+	return crashes >= 2 && t.faults(m.tx.from) < crashes
 }
 
 // searchIn collects the messages that wait for the destination of a call at any time of a silence.

@@ -82,11 +82,11 @@ var fairnessPlans = []directed{
 	}}},
 	{name: "refusals-stop-crash-trials", on: onMemory, plan: plan{Routes: tenantWebhook, Steps: []step{
 		{Do: outage{Answer: gateway, For: 25 * time.Second}},
-		{Do: outage{Load: "older", Answer: gateway, Until: "good", For: 2 * time.Minute}},
-		{Do: outage{Load: "newer", Answer: gateway, Until: "good", For: 2 * time.Minute}},
+		{Do: outage{Load: "older", Answer: gateway, Until: "good", For: 6 * time.Minute}},
+		{Do: outage{Load: "newer", Answer: gateway, Until: "good", For: 6 * time.Minute}},
 		{500 * time.Millisecond, burst("older", 30, 30)},
 		{time.Second, burst("good", 2, 2)}, // a tenant's first two always get a trial
-		{1500 * time.Millisecond, trickle("newer", 100, 100*time.Second)},
+		{1500 * time.Millisecond, trickle("newer", 100, 5*time.Minute)},
 		{2 * time.Second, kill{}},
 		{19 * time.Second, kill{}},
 	}}},
