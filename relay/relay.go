@@ -10,7 +10,6 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
-	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/relay/internal/pacing"
 	"github.com/postrider/postrider/relay/internal/trouble"
 )
@@ -309,7 +308,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		}
 	}
 	for r.share.ask(asking, shard, idle) {
-		request := &coverage.Request{Subscriber: r.subscriber()}
+		request := r.request()
 		lease, can, err := r.relay.acquire(asking, claim, request) // with ctx, this loop would spin until a stop has reached asking
 		switch {
 		case errors.Is(err, ErrHeld):
@@ -340,9 +339,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		held, done := r.share.hold(ctx, shard)
 		claim.Alive = true
 		w := r.newWorker(held, shard, lease, can, acknowledged)
-		if w.reads, w.readsMore = request.Reads, !topics.Covers(r.Topics, request.Reads); w.readsMore {
-			signal(r.relay.subscriptions.wake)
-		}
+		w.setTopics(request)
 		w.inherit(revoked)
 		revoked, err = nil, w.run()
 		if held.Err() != nil {

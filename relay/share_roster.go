@@ -139,6 +139,7 @@ func (l *rosterWatch) apply(roster Roster) {
 		l.eager = now.Add(l.relay.config.Lease + time.Second)
 	}
 	l.relay.noteRoster(l, len(roster.Members))
+	l.relay.subscriptions.noteMembers(roster.Members, l.sharer != nil && !l.failing)
 	isPaused := setOf(roster.Paused)
 	l.chooseRoutes(roster.Members, isPaused)
 	var news []any // of the first route whose share has changed

@@ -200,6 +200,8 @@ type Outcome struct {
 	Class string
 	// BrokerID is the ID that the broker gave the message, for Sent.
 	BrokerID string
+
+	overtaken bool // it is parked as pending, and its key goes on
 }
 
 // Returned reports whether the outcome only gives the message back. In that case nothing is
@@ -223,7 +225,7 @@ func (o *Outcome) Closes(hold bool) bool {
 	case outbox.StateRetrying, outbox.StateBlocked:
 		return true
 	case outbox.StatePending:
-		return !o.Returned()
+		return !o.Returned() && !o.overtaken
 	case outbox.StateFailed:
 		return hold && !d.Released
 	default:

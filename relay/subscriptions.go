@@ -25,9 +25,12 @@ type subscriptionWatch struct {
 
 	retention atomic.Int64 // of sent messages, with the other routes' settings
 
+	members atomic.Pointer[[]Member] // of the roster; nil: it cannot be read
+
 	// Only run uses these fields.
 	steadySince time.Time // since when all looks have succeeded; zero: none has
 	lastLook    time.Time
+	announced   bool
 	configured  bool
 }
 
@@ -48,6 +51,33 @@ func (r *route) subscriber() coverage.Subscriber {
 		Debug:         !sends(r.Route) && (!namesTopics || !slices.ContainsFunc(c.Routes, sends)),
 		DeletePrinted: r.DeletePrinted && namesTopics,
 	}
+}
+
+// request returns what a new lease of the route needs to choose its topics.
+func (r *route) request() *coverage.Request {
+	return &coverage.Request{Subscriber: r.subscriber(), Live: r.relay.subscriptions.live(r.Name), KeepsKeys: r.keepsKeys()}
+}
+
+// noteMembers stores the roster. complete is false if it may lack other relays.
+func (s *subscriptionWatch) noteMembers(members []Member, complete bool) {
+	if complete {
+		s.members.Store(&members)
+	} else {
+		s.members.Store(nil)
+	}
+}
+
+// live returns the roster as the route sees it.
+func (s *subscriptionWatch) live(route string) coverage.Live {
+	members := s.members.Load()
+	if members == nil {
+		return nil
+	}
+	live := coverage.Live{}
+	for _, m := range *members {
+		live[m.Owner] = slices.Contains(m.Routes, route)
+	}
+	return live
 }
 
 // run looks once in each lease until ctx ends, and more often during a rollout.
@@ -104,6 +134,9 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 	renew := func(c *coverage.Cursor, tail int64) {
 		route := routes[c.Route]
 		c.Subscribe(route.subscriber(), tail)
+		if !s.announced {
+			c.Announce(route.subscriber())
+		}
 		// After an outage of the store, the other relays get time to renew theirs.
 		if settledIn || r.once != nil {
 			c.Expire(tail)
@@ -132,7 +165,7 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	s.configured = s.configured || settledIn
+	s.announced, s.configured = true, s.configured || settledIn
 	calm = settledIn || len(own) >= s.shards*len(r.config.Routes) // other relays may be creating cursors
 	for at, c := range own {
 		calm = calm && len(c.Subscriptions()) == 1

@@ -32,8 +32,7 @@ type worker struct {
 	ctx    context.Context // ends when the worker begins nothing new
 	cancel context.CancelFunc
 
-	reads     []string // the topics of the lease; nil: the store does not tell
-	readsMore bool     // they include some that this relay lacks
+	topics leaseTopics
 
 	succession succession
 

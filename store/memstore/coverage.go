@@ -65,7 +65,11 @@ func (c *cursor) takesTopic(topic string) bool { return topics.Match(c.topics, t
 func (s *Store) chooseTopics(ctx context.Context, c *cursor, claim relay.Claim) (passed relay.Passed, err error) {
 	v := c.covered(cursorKey{claim.Route, claim.Shard})
 	v.To = claim.To
-	if _, err := v.Acquire(coverage.RequestOf(ctx), slices.Clone(claim.Topics)); err != nil {
+	request := coverage.RequestOf(ctx)
+	if _, err := v.Acquire(request, slices.Clone(claim.Topics)); err != nil {
+		return passed, err
+	}
+	if _, err := v.ArrangeKeys(ctx, request, parkedKeys{c}); err != nil {
 		return passed, err
 	}
 	if !slices.Equal(c.topics, v.Topics) {
@@ -73,7 +77,7 @@ func (s *Store) chooseTopics(ctx context.Context, c *cursor, claim relay.Claim) 
 	}
 	c.topics, c.topicsFrom, c.coverage, c.outdated = v.Topics, v.TopicsFrom, v.Stored, false
 	for _, p := range c.parked {
-		if p.state == outbox.StatePending && p.err == coverage.WaitsError {
+		if p.waitsForTopic() {
 			c.recall(p)
 		}
 	}

@@ -68,7 +68,8 @@ type parkedOfKey struct {
 // setState gives p a new state and a new due time. If due is the zero time, p is not due.
 func (c *cursor) setState(p *parked, state outbox.State, closes bool, due time.Time) {
 	c.removeFromKey(p)
-	if p.arrival == 0 || p.state == outbox.StateScheduled && state == outbox.StateBlocked {
+	waits := state == outbox.StateBlocked || state == outbox.StatePending
+	if p.arrival == 0 || (p.state == outbox.StateScheduled && waits) {
 		// The message is new here. Or it was scheduled, has become due, and takes its place only now.
 		c.lastArrival++
 		p.arrival = c.lastArrival

@@ -44,6 +44,9 @@ func (t taker) setTopics(ctx context.Context, tx pgx.Tx, taken map[string]*Curso
 		c.claim.Topics, c.lastState.topicsFrom = v.Topics, v.TopicsFrom
 		c.notePassed(before)
 		c.noteGaps(c.Gaps)
+		if err := c.arrangeKeys(ctx, tx, wanted[route].subscriber); err != nil {
+			return err
+		}
 		if c.AnyParked && (changed || len(v.Subscriptions()) > 1) {
 			if _, err := tx.Exec(ctx, t.schema.sql(recallWaitingSQL), route, t.shard, coverage.WaitsError); err != nil {
 				return err

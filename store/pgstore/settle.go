@@ -197,7 +197,7 @@ type parkedChanges struct {
 	refusedKeys         []string   // touchedKeys that have one more message in their way
 	// parkedTwice is set if a message from the message table was parked already.
 	parkedTwice bool
-	// newlyBlocked are the blocked messages that take their place in their key now, in order.
+	// newlyBlocked are the blocked and pending messages that take their place in their key now, in order.
 	// scheduledBlocked is set if one of them was scheduled.
 	newlyBlocked     []int64
 	scheduledBlocked bool
@@ -255,7 +255,8 @@ func parkedChangesOf(outcomes []relay.Outcome, hold bool) *parkedChanges {
 		if key == "" {
 			continue
 		}
-		if o.State == outbox.StateBlocked && d.Place == relay.PlaceNext {
+		waits := o.State == outbox.StateBlocked || o.State == outbox.StatePending
+		if waits && d.Place == relay.PlaceNext {
 			p.newlyBlocked, p.scheduledBlocked = append(p.newlyBlocked, d.Seq), p.scheduledBlocked || d.Parked
 		}
 		if !touched[key] {

@@ -106,7 +106,7 @@ func (c *Cursor) Expire(tail int64) {
 	})
 }
 
-// Subscriptions returns the route's subscriptions. There are several only during a rollout.
+// Subscriptions returns the route's subscriptions, the latest last. There are several only during a rollout.
 func (c *Cursor) Subscriptions() []*Subscription { return c.record.Subscriptions }
 
 // Retention returns Subscriber.Retention of the route's newest relay.
@@ -129,7 +129,11 @@ func (c *Cursor) Outdated() bool { return !topics.Same(c.Topics, c.Wanted()) }
 // Request goes with a relay.Claim, from a relay that can handle topics that it lacks.
 type Request struct {
 	Subscriber
-	Reads []string // set by the store: the topics of the lease
+	Live      Live
+	KeepsKeys bool // a removed topic's messages stay in their keys' order
+
+	Reads   []string // set by the store: the topics of the lease
+	Ordered []string // set by the store: those of them that are not removed
 }
 
 // RequestOf returns the value of contract.WithSubscription, or nil.
@@ -150,7 +154,7 @@ func (c *Cursor) Acquire(r *Request, claimed []string) (changed bool, err error)
 	} else {
 		c.Subscribe(r.Subscriber, c.Pos)
 		c.Configure(r.Subscriber)
-		claimed = c.Wanted()
+		claimed, r.Ordered = c.Wanted(), c.Ordered(r.Live)
 	}
 	c.setTopics(claimed)
 	return c.Encode(), nil

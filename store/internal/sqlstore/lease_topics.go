@@ -30,6 +30,9 @@ func (l *lease) chooseTopics(ctx context.Context, tx *transaction) (*coverage.Cu
 	if err != nil {
 		return nil, &relay.ShardError{Err: err}
 	}
+	if _, err := c.ArrangeKeys(ctx, l.subscriber, parkedKeys{tx, l.claim.Route, l.claim.Shard}); err != nil {
+		return nil, err
+	}
 	if l.claim.Topics = c.Topics; changed || len(c.Subscriptions()) > 1 {
 		_, err = tx.ExecContext(ctx, recallWaitingSQL, l.claim.Route, l.claim.Shard, coverage.WaitsError)
 	}

@@ -37,7 +37,7 @@ const (
 	// attemptSQL is an attempt in a message's history. It has the parameters of parkAgainSQL.
 	attemptSQL = `json_object('number', ?6, 'at', {sqlite}strftime('%Y-%m-%dT%H:%M:%fZ'){mysql}date_format(utc_timestamp(6), '%Y-%m-%dT%H:%i:%s.%fZ'){end},
 		'class', {utf8 ?9}, 'error', substr({utf8 ?7}, 1, 400))`
-	// arriveAgainSQL is for a scheduled message that finds its key closed. It takes its place only now.
+	// arriveAgainSQL is for a scheduled message that is due, and is blocked or pending. It takes its place only now.
 	arriveAgainSQL = `{sqlite}UPDATE postrider_parked SET arrival = (SELECT max(arrival) + 1 FROM postrider_parked)
 	{mysql}REPLACE INTO postrider_parked (` + parkedColumns + `) SELECT ` + parkedColumns + ` FROM postrider_parked{end}` + oneParkedSQL + ` AND state = 'scheduled'`
 	parkedColumns = `route, shard, seq, key, state, closes, due, replay, attempts, error, error_class, history, changed_at,
@@ -197,6 +197,9 @@ func (l *lease) recordOutcome(ctx context.Context, each *batch, o *relay.Outcome
 		exec(arriveAgainSQL)
 		exec(parkAgainSQL, outcome...)
 	case where == inParked:
+		if o.State == outbox.StatePending && d.Place == relay.PlaceNext {
+			exec(arriveAgainSQL)
+		}
 		exec(parkAgainSQL, outcome...)
 		if !noCopy {
 			exec(l.queries.fillCopy)
