@@ -242,7 +242,8 @@ func (a *Admin) change(ctx context.Context, r *Request, result *Result, freed fr
 			left = "it expired " + Short(Age(items[i].Expires, layout.Now)) + " ago"
 			result.SkippedExpired++
 		}
-		if left == "" && r.Action == Replay && !r.Force && items[i].State != NoRoute {
+		neverSent := items[i].State == NoRoute || items[i].Dropped == FateUnsent
+		if left == "" && r.Action == Replay && !r.Force && !neverSent {
 			if left = layout.forgotten(&items[i]); left != "" {
 				result.Forgotten++
 			}

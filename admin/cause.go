@@ -125,6 +125,9 @@ var (
 
 // Title returns the Text for people, with the reason first. For a webhook that is the HTTP status.
 func (g *Group) Title() string {
+	if fate := fateTexts[g.Dropped]; fate != "" {
+		return fate
+	}
 	text := errorSource.ReplaceAllString(g.Text, "")
 	switch parts := httpAnswer.FindStringSubmatch(text); {
 	case parts == nil:

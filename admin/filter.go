@@ -98,6 +98,9 @@ type Filter struct {
 	// Payload is a part of the payload. Upper and lower case count as the same. The audit does not
 	// record it. Header and Payload read each message that fits the other fields.
 	Payload string `json:"payload,omitempty"`
+	// Dropped selects the messages that a route has dropped, by their Fate. They fit on that route, and
+	// where they are skipped or unrouted. A message that start: now has left out is then skipped, too.
+	Dropped Fate `json:"dropped,omitempty"`
 
 	onRoutes bool // NoRoute selects messages on their routes, as if Route were set
 }
@@ -111,6 +114,9 @@ func (f *Filter) Validate() error {
 	}
 	if f.Cause != "" && !isCause(f.Cause) {
 		return fmt.Errorf("%q is not a cause: take one from the groups of failures, such as 3f9a1c07be52", f.Cause)
+	}
+	if f.Dropped != "" && !slices.Contains(fates, f.Dropped) {
+		return fmt.Errorf("%q does not describe dropped messages: write one of %s", f.Dropped, join(fates))
 	}
 	if strings.HasPrefix(f.Header, "=") {
 		return errors.New("the header has no name: write NAME=VALUE, or only NAME")
@@ -136,7 +142,7 @@ func (f *Filter) Validate() error {
 // byAdmin reports whether the filter has fields that Admin applies, and not the store. Otherwise a
 // store that does not know these fields would let an action change too many messages.
 func (f *Filter) byAdmin() bool {
-	return f.byError() || f.KeyPrefix != "" || len(f.Topics) > 0 || f.byContent()
+	return f.byError() || f.KeyPrefix != "" || len(f.Topics) > 0 || f.Dropped != "" || f.byContent()
 }
 
 func (f *Filter) byError() bool { return f.Error != "" || f.Cause != "" }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/outbox"
 )
@@ -74,12 +73,12 @@ func (r *RouteStatus) findings(now time.Time, maxAge time.Duration) (all []Findi
 		if b, more := r.Count(outbox.StateBlocked); b > 0 {
 			text += ", " + messages(b, more) + " blocked"
 		}
+		if r.Dropped != nil {
+			text += r.Dropped.text()
+		}
 		add(KindFailed, true, "%s; the latest error: %s", text, orUnknown(lastError))
 		all[len(all)-1].Error = lastError
-		if route := shellword.Quote(r.Name); lastError == coverage.DroppedError {
-			all[len(all)-1].Next = "postrider retry --route " + route + "    # after you have added the topic again\n" +
-				"postrider discard --route " + route + " --state failed --cause " + (&Standing{Error: lastError}).Cause() + "    # if nobody needs them, or another route has sent them"
-		}
+		all[len(all)-1].Next = r.droppedSteps(n, lastError)
 	}
 	if n, more := r.Count(outbox.StateRetrying); n > 0 {
 		text, lastError := messages(n, more)+" refused", r.lastErrorOf(outbox.StateRetrying)

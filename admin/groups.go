@@ -20,6 +20,8 @@ type Group struct {
 	// Cause is the value for Filter.Cause. See Standing.Cause.
 	Cause string `json:"cause"`
 	Class string `json:"class,omitempty"`
+	// Dropped divides the messages that have failed because the route lost their topic.
+	Dropped Fate `json:"dropped,omitempty"`
 	// Text is the error, with "#" for ids, numbers and other values. An HTTP status stays.
 	Text  string `json:"text"`
 	Count int64  `json:"count"`
@@ -33,7 +35,7 @@ type Group struct {
 
 // Filter returns the filter that selects the group's messages.
 func (g *Group) Filter() Filter {
-	return Filter{Route: g.Route, States: []outbox.State{g.State}, Cause: g.Cause}
+	return Filter{Route: g.Route, States: []outbox.State{g.State}, Cause: g.Cause, Dropped: g.Dropped}
 }
 
 // Groups are messages by cause.
@@ -80,6 +82,7 @@ type groupKey struct {
 	route       string
 	state       outbox.State
 	class, text string
+	dropped     Fate
 }
 
 type groupCounter struct {
@@ -89,7 +92,7 @@ type groupCounter struct {
 
 func (c *groupCounter) add(m *Item) {
 	c.all.Messages++
-	key := groupKey{m.Route, m.State, m.Class, withoutValues(m.Error)}
+	key := groupKey{m.Route, m.State, m.Class, withoutValues(m.Error), m.Dropped}
 	i, known := c.index[key]
 	if !known {
 		if i = len(c.index); i == MaxGroups {
@@ -97,7 +100,7 @@ func (c *groupCounter) add(m *Item) {
 			return
 		}
 		c.index[key] = i
-		c.all.Groups = append(c.all.Groups, Group{Route: m.Route, State: m.State, Cause: m.Cause(), Class: m.Class, Text: groupText(m.Error), First: m.ChangedAt})
+		c.all.Groups = append(c.all.Groups, Group{Route: m.Route, State: m.State, Cause: m.Cause(), Class: m.Class, Dropped: m.Dropped, Text: groupText(m.Error), First: m.ChangedAt})
 	}
 	g := &c.all.Groups[i]
 	g.Count++

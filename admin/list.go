@@ -166,6 +166,9 @@ func (a *Admin) scan(ctx context.Context, s Scan) (Window, error) {
 		return w, err
 	}
 	w.Items = slices.DeleteFunc(w.Items, func(m Item) bool { return !f.fitsError(&m.Standing) || !strings.HasPrefix(m.Key, f.KeyPrefix) })
+	if f.Dropped != "" {
+		w.Items = slices.DeleteFunc(w.Items, func(m Item) bool { return m.Dropped != f.Dropped })
+	}
 	if len(f.Topics) > 0 {
 		matches, err := topics.Matcher(f.Topics)
 		if err != nil {

@@ -46,7 +46,7 @@ type Scan struct {
 	// If UpTo is 0, the scan goes to the end.
 	After, UpTo int64
 	// Filter selects messages by States, Topic, Key, Type, Since and Until. Scan may also
-	// use KeyPrefix. It ignores the other fields.
+	// use KeyPrefix. If Dropped is set, it sets Item.Dropped. It ignores the other fields.
 	Filter Filter
 	// Look is the maximum number of messages to look at. Limit is the maximum number to
 	// return. Both must be positive.
@@ -77,6 +77,8 @@ type Item struct {
 	NotBefore time.Time `json:"not_before,omitzero"`
 	Expires   time.Time `json:"expires,omitzero"`
 	Standing            // its state on Route
+	// Dropped is set if the message has failed because Route lost its topic, or if Filter.Dropped selects it.
+	Dropped Fate `json:"dropped,omitempty"`
 	// Preview is a short part of the payload, or "(binary)". Only Admin.Preview sets it.
 	Preview string `json:"preview,omitempty"`
 }

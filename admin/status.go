@@ -185,6 +185,8 @@ type RouteStatus struct {
 	OldestDue time.Time `json:"oldest_due_at,omitzero"`
 	// Parked counts the parked messages by state.
 	Parked []StateCount `json:"parked"`
+	// Dropped divides those that have failed because the route lost their topic. It is nil if there are none.
+	Dropped *Dropped `json:"dropped,omitempty"`
 	// LastError is the error of the parked message with the highest number.
 	LastError   string    `json:"last_error,omitempty"`
 	LastErrorAt time.Time `json:"last_error_at,omitzero"`

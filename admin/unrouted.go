@@ -127,7 +127,12 @@ func (s *Status) unroutedFinding(u Unrouted) Finding {
 		f.Next = replay + "    # sends them in key order\n" + discard
 	default:
 		f.Text = "topic " + u.Topic + " was removed from it before it had sent " + count
-		f.Next = discard + ", or another route has sent them\n" + replay + "    # otherwise, after you have added the topic again"
+		f.Next = replay + "    # after you have added the topic again\n" + discard
+		if heir := s.heir(u.Topic); heir != nil {
+			f.Next = replayDropped(heir.Name) + " --topic " + topic + "    # sends those that no route has sent\n" +
+				"postrider discard --state unrouted --topic " + topic + " --dropped sent    # only those that another route has sent\n" +
+				replay + "    # instead, if this route must send them: after you have added the topic again"
+		}
 	}
 	return f
 }

@@ -41,6 +41,7 @@ paths:
         - $ref: "#/components/parameters/until"
         - $ref: "#/components/parameters/error"
         - $ref: "#/components/parameters/cause"
+        - $ref: "#/components/parameters/dropped"
         - $ref: "#/components/parameters/message"
         - $ref: "#/components/parameters/key_prefix"
         - $ref: "#/components/parameters/header"
@@ -74,6 +75,7 @@ paths:
         - $ref: "#/components/parameters/until"
         - $ref: "#/components/parameters/error"
         - $ref: "#/components/parameters/cause"
+        - $ref: "#/components/parameters/dropped"
         - $ref: "#/components/parameters/message"
         - $ref: "#/components/parameters/key_prefix"
         - $ref: "#/components/parameters/header"
@@ -224,6 +226,7 @@ components:
     error: {name: error, in: query, description: "A part of the last error", schema: {type: string}}
     cause: {name: cause, in: query, description: "The cause of a group", schema: {type: string}}
     message: {name: message, in: query, description: "Ids or places", schema: {type: array, items: {type: string}}}
+    dropped: {name: dropped, in: query, description: "Messages whose topic was removed from a route, by what other routes have done with them", schema: {$ref: "#/components/schemas/Fate"}}
     key_prefix: {name: key_prefix, in: query, description: "The beginning of the key", schema: {type: string}}
     header: {name: header, in: query, description: "NAME=VALUE, or NAME for any value. Hidden messages never match", schema: {type: string}}
     payload: {name: payload, in: query, description: "A part of the payload. Hidden messages never match", schema: {type: string}}
@@ -236,6 +239,7 @@ components:
     action: {name: id, in: path, required: true, schema: {type: string}}
     name: {name: name, in: path, required: true, schema: {type: string}}
   schemas:
+    Fate: {type: string, enum: [sent, waiting, unsent]}
     State: {type: string, enum: [pending, retrying, blocked, scheduled, failed, expired, discarded, sent, unknown, skipped, unrouted], description: "If a filter names unrouted and no route, such messages have an empty route"}
     Error:
       type: object
@@ -310,6 +314,18 @@ components:
         oldest_pending_at: {type: string, format: date-time}
         oldest_due_at: {type: string, format: date-time}
         parked: {type: array, items: {$ref: "#/components/schemas/StateCount"}}
+        dropped:
+          type: object
+          description: "The failed messages whose topic was removed from the route"
+          required: [sent, waiting, unsent, skipped]
+          properties:
+            sent: {type: integer, format: int64, description: "By another route"}
+            waiting: {type: integer, format: int64, description: "On another route"}
+            unsent: {type: integer, format: int64, description: "No route has sent them"}
+            sent_by: {type: array, items: {type: string}}
+            skipped: {type: integer, format: int64, description: "The part of unsent that other routes can replay"}
+            skipped_by: {type: array, items: {type: string}}
+            at_least: {type: boolean}
         last_error: {type: string}
         last_error_at: {type: string, format: date-time}
         troubles: {type: array, items: {$ref: "#/components/schemas/Trouble"}}
@@ -449,6 +465,7 @@ components:
         route: {type: string}
         state: {$ref: "#/components/schemas/State"}
         cause: {type: string}
+        dropped: {$ref: "#/components/schemas/Fate"}
         class: {type: string}
         text: {type: string, description: "The error without ids and numbers"}
         count: {type: integer, format: int64}
@@ -490,6 +507,7 @@ components:
       type: object
       required: [route, shard, seq, id, topic, key, type, created_at, state, attempts]
       properties:
+        dropped: {$ref: "#/components/schemas/Fate"}
         preview: {type: string, description: "A short part of the payload, on request. Missing if it is hidden"}
         route: {type: string}
         shard: {type: integer, format: int64}
@@ -633,6 +651,7 @@ components:
         cause: {type: string}
         cause_text: {type: string, description: "The cause in words, in actions and in the audit. It selects nothing"}
         key_prefix: {type: string}
+        dropped: {$ref: "#/components/schemas/Fate"}
         header: {type: string, description: "NAME=VALUE, or NAME. The audit has … for the value"}
         payload: {type: string, description: "A part of the payload. The audit has … instead"}
     Order:

@@ -40,7 +40,7 @@ func (d *Dashboard) filter(ctx context.Context, q url.Values, more ...string) (a
 	get := func(name string) string { return clean.Trim(q.Get(name)) }
 	text := admintext.Filter{
 		States: q["state"], Messages: admintext.Words(q["message"]), Route: get("route"), Topics: q["topic"], Type: q.Get("type"),
-		Since: get("since"), Until: get("until"), Error: get("error"), Cause: get("cause"),
+		Since: get("since"), Until: get("until"), Error: get("error"), Cause: get("cause"), Dropped: get("dropped"),
 		KeyPrefix: q.Get("key_prefix"), Header: get("header"), Payload: get("payload"), NoKey: get("no_key") != "",
 	}
 	if text.NoKey && get("no_key") != "true" {
@@ -64,7 +64,7 @@ func (d *Dashboard) filter(ctx context.Context, q url.Values, more ...string) (a
 func parameters(f admin.Filter) url.Values {
 	q := url.Values{
 		"route": {f.Route}, "type": {f.Type}, "error": {f.Error}, "cause": {f.Cause},
-		"key_prefix": {f.KeyPrefix}, "header": {f.Header}, "payload": {f.Payload},
+		"key_prefix": {f.KeyPrefix}, "header": {f.Header}, "payload": {f.Payload}, "dropped": {string(f.Dropped)},
 	}
 	for _, topic := range admintext.Topics(&f) {
 		q.Add("topic", topics.Escape(topic))

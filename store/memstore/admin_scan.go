@@ -52,7 +52,7 @@ func (a *Admin) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error)
 			break
 		}
 	}
-	return w, nil
+	return w, unrouted.SetFates(ctx, a.store.coverage(), scan, w.Items)
 }
 
 // ScanUnrouted returns the next messages of a shard that no route takes. It implements

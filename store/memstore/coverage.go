@@ -138,6 +138,40 @@ func (t coverageTables) Scheduled(_ context.Context, shard int, route string, li
 	return groups, nil
 }
 
+// eachParked calls each for a route's parked messages in the order of their numbers, until it returns false.
+func (t coverageTables) eachParked(shard int, route string, each func(coverage.Parked) bool) {
+	defer t.lock()()
+	rows := cmp.Or(t.store.cursors[cursorKey{route, shard}], &cursor{}).parked
+	for _, seq := range slices.Sorted(maps.Keys(rows)) {
+		p := rows[seq]
+		dropped := p.state == outbox.StateFailed && p.err == coverage.DroppedError
+		if !each(coverage.Parked{Seq: seq, Topic: p.message.Topic, State: p.state, Dropped: dropped, Replay: p.message.Replay != 0}) {
+			return
+		}
+	}
+}
+
+func (t coverageTables) Parked(_ context.Context, shard int, route string, in coverage.Range, each func(coverage.Parked)) error {
+	t.eachParked(shard, route, func(p coverage.Parked) bool {
+		if in[0] <= p.Seq && p.Seq <= in[1] {
+			each(p)
+		}
+		return p.Seq < in[1]
+	})
+	return nil
+}
+
+func (t coverageTables) Failed(_ context.Context, shard int, route string, limit int, each func(coverage.Parked)) error {
+	t.eachParked(shard, route, func(p coverage.Parked) bool {
+		if p.State == outbox.StateFailed {
+			each(p)
+			limit--
+		}
+		return limit > 0
+	})
+	return nil
+}
+
 func (coverageTables) LockCursors(context.Context, int, []string) error { return nil }
 func (coverageTables) LockShard(context.Context, int) error             { return nil }
 

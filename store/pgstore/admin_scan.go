@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
 // scanParkedSQL and scanLogSQL look at up to $5 numbers, after $3 and up to $4. They return
@@ -88,9 +89,14 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (admin.Window, error) {
 			return err
 		}
 		if s.Filter.ParkedOnly() && s.Route != "" {
-			return a.scan(ctx, tx, a.schema.LogSQL(scanParkedSQL, s.Shard), s, from, to, &w)
+			err = a.scan(ctx, tx, a.schema.LogSQL(scanParkedSQL, s.Shard), s, from, to, &w)
+		} else {
+			err = a.scanStates(ctx, tx, s, from, to, &w)
 		}
-		return a.scanStates(ctx, tx, s, from, to, &w)
+		if err != nil {
+			return err
+		}
+		return unrouted.SetFates(ctx, a.schema.coverage(tx), s, w.Items)
 	})
 	if err != nil {
 		return admin.Window{}, fmt.Errorf("list messages of shard %d of route %s: %w", s.Shard, s.Route, err)

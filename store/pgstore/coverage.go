@@ -29,6 +29,13 @@ const (
 	topicMessagesSQL   = `SELECT seq, created_at::timestamptz, coalesce(expires <= statement_timestamp(), false) FROM {log} WHERE seq BETWEEN $1 AND $2 AND topic = $3::text ORDER BY seq`
 	scheduledTopicsSQL = `SELECT topic::text, count(*) FROM (SELECT topic FROM {s}.parked WHERE route = $1 AND state = 'scheduled' AND shard = $2 ORDER BY seq LIMIT $3) AS p GROUP BY 1`
 
+	parkedFactsSQL = `SELECT seq, topic::text, state::text, state = 'failed' AND error = '` + coverage.DroppedError + `', replay <> 0,
+			CASE WHEN state IN ('failed', 'scheduled') THEN NOT EXISTS (SELECT FROM {log} AS l WHERE l.seq = p.seq OFFSET 0) ELSE false END
+		FROM {s}.parked AS p WHERE route = $1 AND shard = $2`
+	parkedInRangeSQL = parkedFactsSQL + ` AND seq BETWEEN $3 AND $4 ORDER BY seq`
+	// parkedOfStateSQL explains "= ANY".
+	firstFailedSQL = parkedFactsSQL + ` AND state = ANY (ARRAY['failed']) ORDER BY p.state, seq LIMIT $3`
+
 	// lockCoverageSQL updates seen, as each update of a relay must; see seenHereSQL.
 	lockCoverageSQL = `UPDATE {s}.cursor AS c SET seen = ` + seenHereSQL + ` WHERE shard = $1
 		AND route = ANY (ARRAY(SELECT route FROM {s}.cursor WHERE shard = $1 AND route = ANY ($2::text[]) ORDER BY route FOR NO KEY UPDATE))`
@@ -127,6 +134,27 @@ func (r coverageReader) Scheduled(ctx context.Context, shard int, route string, 
 		err = row.Scan(&g.Topic, &g.All)
 		return g, err
 	})
+}
+
+func (r coverageReader) Parked(ctx context.Context, shard int, route string, in coverage.Range, each func(coverage.Parked)) error {
+	return r.eachParked(ctx, r.schema.LogSQL(parkedInRangeSQL, shard), each, route, shard, in[0], in[1])
+}
+
+func (r coverageReader) Failed(ctx context.Context, shard int, route string, limit int, each func(coverage.Parked)) error {
+	return r.eachParked(ctx, r.schema.LogSQL(firstFailedSQL, shard), each, route, shard, limit)
+}
+
+func (r coverageReader) eachParked(ctx context.Context, statement string, each func(coverage.Parked), args ...any) error {
+	rows, err := r.db.Query(ctx, statement, args...)
+	if err != nil {
+		return err
+	}
+	var p coverage.Parked
+	_, err = pgx.ForEachRow(rows, []any{&p.Seq, &p.Topic, (*string)(&p.State), &p.Dropped, &p.Replay, &p.Deleted}, func() error {
+		each(p)
+		return nil
+	})
+	return err
 }
 
 // coverageWriter implements coverage.Writer.

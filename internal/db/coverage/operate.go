@@ -47,6 +47,7 @@ func spanOf(ctx context.Context, r Reader, shard int, topic string, seqs []int64
 
 // Replay divides messages that are not parked into those that the route sends again, and those that it
 // has passed over. It records the latter as read, so the store must park them in the same transaction.
+// Of the messages that start: now has left out, it takes only those that another route has dropped.
 // The transaction has locked the cursor.
 func Replay(ctx context.Context, w Writer, shard int, route string, selected Selection) (again, first []int64, err error) {
 	c, err := ReadCursor(ctx, w, shard, route)
@@ -57,15 +58,26 @@ func Replay(ctx context.Context, w Writer, shard int, route string, selected Sel
 		if !c.Takes(topic) {
 			continue
 		}
-		states, n := c.States(topic), len(first)
+		states, leftOut, n := c.States(topic), c.LeftOut(topic), len(first)
+		var older []int64
 		for _, seq := range seqs {
 			switch states.At(seq) {
 			case Sent, Unknown:
 				again = append(again, seq)
 			case Skipped:
 				first = append(first, seq)
+			case Unlisted:
+				if leftOut.Has(seq) {
+					older = append(older, seq)
+				}
 			}
 		}
+		inherited, err := droppedAmong(ctx, w, shard, topic, older)
+		if err != nil {
+			return nil, nil, err
+		}
+		first = append(first, inherited...)
+		slices.Sort(first[n:])
 		s, err := spanOf(ctx, w, shard, topic, first[n:], Between(0, End).Minus(c.open))
 		if err != nil {
 			return nil, nil, err

@@ -46,10 +46,12 @@ func (s *Shard) addPrinting() {
 
 // delivers reports whether a counted route takes the topic, and its outcomes count for that topic.
 func (s *Shard) delivers(c *Cursor, topic string) bool {
-	if c.record.Debug && s.sends && !topics.Match(c.record.DeletePrinted, topic) {
-		return false
-	}
-	return c.Takes(topic)
+	return s.outcomesCount(c, topic) && c.Takes(topic)
+}
+
+// outcomesCount reports whether the topic's messages are sent when the route has settled them.
+func (s *Shard) outcomesCount(c *Cursor, topic string) bool {
+	return !c.record.Debug || !s.sends || topics.Match(c.record.DeletePrinted, topic)
 }
 
 // printed returns the numbers at which a route that names the topic prints its messages, and no

@@ -29,6 +29,10 @@ type Reader interface {
 	Messages(ctx context.Context, shard int, in Range, topic string, each func(Message)) error
 	// Scheduled counts the first limit scheduled messages of a route by topic.
 	Scheduled(ctx context.Context, shard int, route string, limit int) ([]Group, error)
+	// Parked calls each for a route's parked messages in the range, in any order.
+	Parked(ctx context.Context, shard int, route string, in Range, each func(Parked)) error
+	// Failed calls each for the first limit failed messages of a route, in any order.
+	Failed(ctx context.Context, shard int, route string, limit int, each func(Parked)) error
 }
 
 // Writer is a transaction.

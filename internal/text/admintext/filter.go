@@ -20,7 +20,7 @@ import (
 )
 
 // FilterNames are the names of the filters as URL parameters. Flags have a hyphen for the underscore.
-var FilterNames = []string{"state", "route", "topic", "key", "no_key", "type", "since", "until", "error", "cause", "message", "key_prefix", "header", "payload"}
+var FilterNames = []string{"state", "route", "topic", "key", "no_key", "type", "since", "until", "error", "cause", "message", "key_prefix", "header", "payload", "dropped"}
 
 // CheckRepeated rejects a parameter that is given n times and takes only one value.
 func CheckRepeated(name string, n int) error {
@@ -43,7 +43,7 @@ type Filter struct {
 	Key                                     *string
 	NoKey                                   bool
 	Route, Type, Since, Until, Error, Cause string
-	KeyPrefix, Header, Payload              string
+	KeyPrefix, Header, Payload, Dropped     string
 }
 
 // Words splits values at commas and spaces, and converts them to lower case.
@@ -64,7 +64,7 @@ func Topics(f *admin.Filter) []string {
 func (f *Filter) Parse(now time.Time, prefix string) (admin.Filter, error) {
 	out := admin.Filter{
 		Route: f.Route, Key: f.Key, Type: f.Type, Error: f.Error, Cause: f.Cause,
-		KeyPrefix: f.KeyPrefix, Header: f.Header, Payload: f.Payload,
+		KeyPrefix: f.KeyPrefix, Header: f.Header, Payload: f.Payload, Dropped: admin.Fate(f.Dropped),
 	}
 	var errs []error
 	if f.NoKey {

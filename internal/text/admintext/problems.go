@@ -173,6 +173,7 @@ func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time
 	if len(groups) == 0 {
 		return time.Time{}
 	}
+	groups = byCause(groups)
 	if facts, _, ok := strings.Cut(p.Text, "; the latest error: "); ok && groups[0].Error != "" {
 		which := "the error"
 		if all.Partial {
@@ -186,6 +187,23 @@ func (p *Problem) quoteLargest(all admin.Groups, state outbox.State) (first time
 		p.Text = facts + "; " + which + ": " + p.Error
 	}
 	return slices.MinFunc(groups, func(a, b admin.Group) int { return a.First.Compare(b.First) }).First
+}
+
+// byCause joins the groups that differ only in their fate. The largest comes first.
+func byCause(groups []admin.Group) (joined []admin.Group) {
+	for _, g := range groups {
+		i := slices.IndexFunc(joined, func(other admin.Group) bool { return g.Dropped != "" && other.Cause == g.Cause })
+		if i < 0 {
+			joined = append(joined, g)
+			continue
+		}
+		joined[i].Count += g.Count
+		if g.First.Before(joined[i].First) {
+			joined[i].First = g.First
+		}
+	}
+	slices.SortStableFunc(joined, func(a, b admin.Group) int { return cmp.Compare(b.Count, a.Count) })
+	return joined
 }
 
 // Waiting says how many messages a route would try to send if nothing stopped it. It is empty if

@@ -37,8 +37,9 @@ type stateFlags struct {
 type filterFlags struct {
 	Route string `placeholder:"NAME" help:"Select this route."`
 	stateFlags
-	Error string `placeholder:"TEXT" help:"Select messages whose last error contains this text, ignoring case."`
-	Cause string `placeholder:"CAUSE" help:"Select this failure cause, as printed by list --group."`
+	Error   string `placeholder:"TEXT" help:"Select messages whose last error contains this text, ignoring case."`
+	Cause   string `placeholder:"CAUSE" help:"Select this failure cause, as printed by list --group."`
+	Dropped string `type:"filled" placeholder:"FATE" help:"Select messages whose topic was removed from a route before it sent them: sent (by another route), waiting (on another route) or unsent."`
 }
 
 func (f *messageFlags) text() admintext.Filter {
@@ -61,7 +62,7 @@ func (f *stateFlags) text() admintext.Filter {
 
 func (f *filterFlags) text() admintext.Filter {
 	text := f.stateFlags.text()
-	text.Route, text.Error, text.Cause = f.Route, f.Error, f.Cause
+	text.Route, text.Error, text.Cause, text.Dropped = f.Route, f.Error, f.Cause, f.Dropped
 	return text
 }
 

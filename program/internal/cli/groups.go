@@ -53,7 +53,7 @@ func (o *office) printGroups(all admin.Groups, most int, wide bool, now time.Tim
 	if all.Partial {
 		lines = append(lines, "to count all: "+o.config.Command("list --group"))
 	}
-	if g := all.Groups[0]; g.State == outbox.StateFailed {
+	if g := all.Groups[0]; g.State == outbox.StateFailed && g.Dropped == "" { // status has the steps for dropped messages
 		lines = append(lines, texts.Safe("after you have fixed the first cause: "+o.config.Command("retry --route "+shellword.Quote(g.Route)+" --cause "+g.Cause)))
 	}
 	return printLines(o.p.Stdout, lines...)

@@ -269,6 +269,7 @@ func (l *listCommand) next(after *admin.Ref) string {
 	add("--until", l.Until)
 	add("--error", l.Error)
 	add("--cause", l.Cause)
+	add("--dropped", l.Dropped)
 	if l.Limit != defaultLimit {
 		add("--limit", strconv.Itoa(l.Limit))
 	}

@@ -236,6 +236,7 @@ func which(f *admin.Filter) string {
 	add("payload", f.Payload)
 	add("error", f.Error)
 	add("cause", strings.TrimSpace(f.Cause+" "+f.CauseText))
+	add("dropped", string(f.Dropped))
 	if !f.Since.IsZero() {
 		add("since", stamp(f.Since))
 	}

@@ -70,7 +70,10 @@ func (a *Admin) Scan(ctx context.Context, s admin.Scan) (w admin.Window, err err
 			if l == nil {
 				return err
 			}
-			return scanWindow(ctx, tx, s, l, fits, &w)
+			if err := scanWindow(ctx, tx, s, l, fits, &w); err != nil {
+				return err
+			}
+			return unrouted.SetFates(ctx, tx.coverage(), s, w.Items)
 		})
 	}
 	if err != nil {

@@ -25,6 +25,11 @@ const (
 	scheduledTopicsSQL = `SELECT coalesce(topic, ''), count(*)
 	FROM (SELECT topic FROM postrider_parked {index by_state} WHERE route = ? AND state = 'scheduled' AND shard = ? ORDER BY seq LIMIT ?) AS p GROUP BY topic`
 
+	parkedFactsSQL = `SELECT seq, coalesce(topic, ''), state, state = 'failed' AND error = '` + coverage.DroppedError + `', replay <> 0,
+	CASE WHEN state IN ('failed', 'scheduled') THEN (SELECT l.seq FROM {log} AS l WHERE l.seq = p.seq) IS NULL ELSE 0 END FROM postrider_parked AS p `
+	parkedInRangeSQL = parkedFactsSQL + `{index PRIMARY} WHERE route = ?1 AND shard = ?2 AND seq BETWEEN ?3 AND ?4`
+	firstFailedSQL   = parkedFactsSQL + `{index by_state} WHERE route = ?1 AND shard = ?2 AND state = 'failed' ORDER BY seq LIMIT ?3`
+
 	oneCursorSQL    = ` WHERE route = ?1 AND shard = ?2`
 	lockCoverageSQL = `SELECT 1 FROM postrider_cursor` + oneCursorSQL + ` FOR UPDATE`
 	saveCoverageSQL = `UPDATE postrider_cursor SET coverage = ?3` + oneCursorSQL
@@ -100,6 +105,25 @@ func (r coverageReader) Messages(ctx context.Context, shard int, in coverage.Ran
 
 func (r coverageReader) Scheduled(ctx context.Context, shard int, route string, limit int) ([]coverage.Group, error) {
 	return collect(ctx, r.q, func(scan func(...any) error, g *coverage.Group) error { return scan(&g.Topic, &g.All) }, scheduledTopicsSQL, route, shard, limit)
+}
+
+func (r coverageReader) Parked(ctx context.Context, shard int, route string, in coverage.Range, each func(coverage.Parked)) error {
+	return r.eachParked(ctx, logSQL(parkedInRangeSQL, shard), each, route, shard, in[0], in[1])
+}
+
+func (r coverageReader) Failed(ctx context.Context, shard int, route string, limit int, each func(coverage.Parked)) error {
+	return r.eachParked(ctx, logSQL(firstFailedSQL, shard), each, route, shard, limit)
+}
+
+func (r coverageReader) eachParked(ctx context.Context, statement string, each func(coverage.Parked), args ...any) error {
+	return sqltx.EachRow(ctx, r.q, statement, args, func(scan func(...any) error) error {
+		var p coverage.Parked
+		err := scan(&p.Seq, &p.Topic, (*string)(&p.State), &p.Dropped, &p.Replay, &p.Deleted)
+		if err == nil {
+			each(p)
+		}
+		return err
+	})
 }
 
 // coverageWriter implements coverage.Writer.

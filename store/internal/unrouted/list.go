@@ -23,11 +23,14 @@ type Lister struct {
 	shard    *coverage.Shard // read only if it is needed, because it has all routes
 	states   map[string]coverage.States
 	unrouted map[string]coverage.Set
+
+	listsLeftOut bool // what start: now has left out is skipped, so that the route can replay it for another
 }
 
 // NewLister returns nil if the route has not begun to read the shard.
 func NewLister(ctx context.Context, r coverage.Reader, s admin.Scan) (l *Lister, err error) {
 	l = &Lister{reader: r, states: map[string]coverage.States{}, unrouted: map[string]coverage.Set{}}
+	l.listsLeftOut = s.Route != "" && s.Filter.Dropped != ""
 	if s.Route == "" {
 		l.shard, err = coverage.ReadShard(ctx, r, s.Shard)
 	} else {
@@ -74,6 +77,9 @@ func (l *Lister) Narrow(f *admin.Filter, after, last int64) (int64, int64) {
 // SetState sets the message's state. It is empty if the message is not listed. SetState may run a query.
 func (l *Lister) SetState(ctx context.Context, m *admin.Item) (err error) {
 	state := l.States(m.Topic).At(m.Seq)
+	if state == coverage.Unlisted && l.listsLeftOut && l.Cursor.LeftOut(m.Topic).Has(m.Seq) {
+		state = coverage.Skipped
+	}
 	m.State = stateNames[state]
 	switch state {
 	case coverage.StartNow:

@@ -35,7 +35,10 @@ func AddStatus(ctx context.Context, r coverage.Reader, o admin.StatusOptions, s 
 			if err := describe(ctx, r, s.Route(c.Route), c); err != nil {
 				return err
 			}
-			if err := scheduled.count(ctx, r, c, o.CountUpTo); err != nil {
+			if err := scheduled.count(ctx, r, shard, c, o.CountUpTo); err != nil {
+				return err
+			}
+			if err := countFates(ctx, r, s.Route(c.Route), shard, c, o.CountUpTo); err != nil {
 				return err
 			}
 			if len(c.Subscriptions()) > 1 {
@@ -116,11 +119,25 @@ func rollout(s *admin.Status, c *coverage.Cursor) []admin.Finding {
 		f.Text = fmt.Sprintf("for %s its relays take different topics, so messages may wait for the right one: %s", admin.Short(age), strings.Join(parts, ", "))
 		f.Bad, f.Next = age > longestRollout, "finish the rollout, or give all its relays the same topics"
 	case len(parts) == 1 && len(dropped) > 0:
-		f.Text = fmt.Sprintf("its relays no longer take %s: such messages wait for a rollback, block their keys, and fail in about %s",
-			strings.Join(dropped, ","), admin.Short(admin.Age(s.At, time.UnixMicro(until))))
+		f.Text = fmt.Sprintf("its relays no longer take %s: such messages wait for a rollback, %s, and fail in about %s",
+			strings.Join(dropped, ","), effectOnKeys(s, c, dropped), admin.Short(admin.Age(s.At, time.UnixMicro(until))))
 		f.Next = "wait, if you removed the topics on purpose"
 	default:
 		return nil
 	}
 	return []admin.Finding{f}
+}
+
+// effectOnKeys says whether the messages of topics that no running relay takes block their keys.
+func effectOnKeys(s *admin.Status, c *coverage.Cursor, patterns []string) string {
+	live := coverage.Live{}
+	for _, r := range s.Relays {
+		live[r.Owner] = slices.Contains(r.Routes, c.Route)
+	}
+	route := s.Route(c.Route)
+	holds := route != nil && route.OnFailure == "hold"
+	if holds || topics.Covers(c.Ordered(live), patterns) {
+		return "block their keys"
+	}
+	return "let their keys go on"
 }

@@ -34,6 +34,14 @@ func (t tables) Scheduled(ctx context.Context, shard int, route string, limit in
 	return query(t.p, func() ([]coverage.Group, error) { return t.inner.Scheduled(ctx, shard, route, limit) })
 }
 
+func (t tables) Parked(ctx context.Context, shard int, route string, in coverage.Range, each func(coverage.Parked)) error {
+	return exec(t.p, func() error { return t.inner.Parked(ctx, shard, route, in, each) })
+}
+
+func (t tables) Failed(ctx context.Context, shard int, route string, limit int, each func(coverage.Parked)) error {
+	return exec(t.p, func() error { return t.inner.Failed(ctx, shard, route, limit, each) })
+}
+
 func (t tables) Write(ctx context.Context, fn func(coverage.Writer) error) error {
 	return exec(t.p, func() error { return t.inner.Write(ctx, fn) })
 }
