@@ -107,6 +107,9 @@ func (d *Dashboard) problem(s *admin.Status, f admin.Finding) problem {
 	if f.Kind == admin.KindUnrouted && f.Route != "" {
 		p.Title, p.Advice = "Route "+f.Route+" has not sent messages of topic "+f.Topic, "Replay or discard them."
 	}
+	if f.Kind == admin.KindFailed && f.Next != "" {
+		p.Advice = "Their topic was removed from the route. Send those that no route has sent, before you discard the others."
+	}
 	if f.CatchingUp {
 		p.Title, p.Advice, p.Steps = "Route "+f.Route+" is catching up", "Nothing, if you can wait that long. Its relays are sending the backlog.", nil
 	}

@@ -32,7 +32,7 @@ func (c *checker) attempts(route int, m *message) {
 			broken(ruleOperator, "as a replay that nobody asked for")
 		case !hastened && a.from < m.notBefore-clockGrain:
 			broken(ruleEarly, "before its time "+m.notBefore.String())
-		case !asked && i > 0 && c.cutsSnoozeShort(d.attempts[i-1], a):
+		case !asked && i > 0 && c.cutsSnoozeShort(d.attempts[i-1], a) && !c.mayBeRemoved(route, m.topic, span{d.attempts[i-1].to, a.from}):
 			broken(ruleEarly, "before the end of its snooze")
 		case c.timed && !asked && m.expires > 0 && a.from > m.expires+c.slack()+c.clockLag(m, a):
 			broken(ruleLate, "after its expiry at "+m.expires.String())
@@ -158,7 +158,7 @@ func (c *checker) mayOvertake(index int, later, m *message) bool {
 	if c.anyRelay(index, waited, func(r route) bool { return r.Settings.Order == relay.OrderNone }) {
 		return true
 	}
-	if c.mayBeAbandoned(index, m, at) || len(later.on[index].actions) > 0 && c.mayBeAbandoned(index, later, at) {
+	if c.mayOvertakeForTopic(index, later, m, at) {
 		return true
 	}
 	if later.on[index].did(admin.Retry, span{0, at}) && (later.mayBeDropped(index, at) || c.mayHaveFailed(index, later, at)) {

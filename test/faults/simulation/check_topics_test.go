@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -18,19 +19,108 @@ func (c *checker) mayBeAbandoned(route int, m *message, by time.Duration) bool {
 	if !c.topicChanged(route, m.topic) {
 		return false
 	}
-	var taken []span
+	taken := c.taken(route, m.topic)
+	gap := longestGap(span{m.tx.from, by}, taken)
+	return !c.owed(route, m) || !slices.ContainsFunc(taken, func(s span) bool { return s.contains(m.tx.from) }) || gap.to-gap.from >= c.grace()-time.Second
+}
+
+// taken returns when relays certainly served the route with the topic.
+func (c *checker) taken(route int, topic string) (all []span) {
 	for _, l := range c.past.relays {
-		if healthy := l.serving; l.routes[route].takes(m.topic) {
+		if healthy := l.serving; l.routes[route].takes(topic) {
 			for _, f := range l.faults {
 				if f.to > f.from {
 					healthy.to = min(healthy.to, f.from)
 				}
 			}
-			taken = append(taken, healthy)
+			all = append(all, healthy)
 		}
 	}
-	gap := longestGap(span{m.tx.from, by}, taken)
-	return !c.owed(route, m) || !slices.ContainsFunc(taken, func(s span) bool { return s.contains(m.tx.from) }) || gap.to-gap.from >= c.grace()-time.Second
+	return all
+}
+
+func holdsKeys(r route) bool { return r.Settings.OnFailure == relay.Hold }
+
+// mayBeRemoved reports whether, at some moment, no live relay had the topic, the latest one lacked it, and
+// the route did not hold its keys.
+func (c *checker) mayBeRemoved(index int, topic string, during span) bool {
+	if !c.anyRelay(index, during, func(r route) bool { return !r.takes(topic) && !holdsKeys(r) }) {
+		return false
+	}
+	taken := c.taken(index, topic)
+	for _, l := range c.past.relays {
+		if l.routes[index].Off || l.routes[index].takes(topic) {
+			continue
+		}
+		// A relay acts on a change with its next look, and after a fault only when that is over.
+		latest := span{max(l.from, during.from-actionDelay), during.to}
+		for _, other := range c.past.relays {
+			if other.routes[index].takes(topic) && other.from > l.serving.from && len(other.faults)+len(l.faults) == 0 {
+				latest.to = min(latest.to, other.serving.from)
+			}
+		}
+		if gap := longestGap(latest, taken); gap.to > gap.from {
+			return true
+		}
+	}
+	return false
+}
+
+// mustBeRemoved reports whether the topic is removed for all of the time. The relays of a route that is
+// renamed or added meanwhile need not agree on the latest subscription.
+func (c *checker) mustBeRemoved(index int, topic string, during span) bool {
+	if c.anyRelay(index, during, holdsKeys) || len(c.past.routes[index].renamed) > 0 || c.plan.Routes[index].Off {
+		return false
+	}
+	var gone, lastStart time.Duration // of the relays with the topic
+	for _, l := range c.past.relays {
+		if !l.routes[index].takes(topic) || l.from > during.to {
+			continue
+		}
+		gone, lastStart = max(gone, l.to), max(lastStart, l.serving.from)
+		if len(l.faults) > 0 { // it may stay on the roster
+			gone = max(gone, l.to+c.scale(relay.DefaultLease))
+		}
+	}
+	return gone <= during.from && slices.ContainsFunc(c.past.relays, func(l *lifetime) bool {
+		return !l.routes[index].Off && l.from > lastStart && l.serving.from <= during.from
+	})
+}
+
+// mayBlockForTopic reports whether the message's key may wait for the end of a grace period. The start
+// of the wait does not count, because the topic's last relay may have gone only then.
+func (c *checker) mayBlockForTopic(route int, m *message, wait span) bool {
+	later := span{min(wait.from+c.scale(relay.DefaultLease), wait.to), wait.to}
+	return m.tx.from < wait.to && c.mayBeAbandoned(route, m, wait.to+c.grace()) && !c.mustBeRemoved(route, m.topic, later)
+}
+
+// mayOvertakeForTopic has the exceptions of guarantee 4 for a change of topics. A rollback keeps the order
+// within a topic, and only an operator brings back what was abandoned.
+func (c *checker) mayOvertakeForTopic(route int, later, m *message, at time.Duration) bool {
+	d := &m.on[route]
+	switch {
+	case (d.first == nil || len(d.actions) > 0) && c.mayBeAbandoned(route, m, at):
+		return true
+	case len(later.on[route].actions) > 0 && c.mayBeAbandoned(route, later, at):
+		return true
+	}
+	return later.topic != m.topic && c.mayBeRemoved(route, m.topic, span{m.tx.from, at})
+}
+
+// fates checks the first route's dropped messages against what the second has sent. A plan has both kinds.
+func (c *checker) fates(sent, unsent []admin.Item) {
+	for _, item := range slices.Concat(sent, unsent) {
+		m := c.past.byID[item.ID]
+		if arrived := m.on[1].first != nil; arrived != (item.Dropped == admin.FateSent) {
+			c.report(violation{rule: ruleState, message: m}, "is listed as %s, but has arrived on another route: %t", item.Dropped, arrived)
+		}
+	}
+	status := c.seen.status.Route(c.seen.config[0].Settings.Name)
+	failed, _ := status.Count(outbox.StateFailed)
+	d := status.Dropped
+	if d == nil || d.Sent == 0 || d.Unsent == 0 || d.Sent != int64(len(sent)) || d.Skipped != int64(len(unsent)) || d.Sent+d.Unsent != failed {
+		c.report(violation{rule: ruleCount, state: outbox.StateFailed}, "Status divides %d failed messages into %+v, but %d are sent and %d unsent", failed, d, len(sent), len(unsent))
+	}
 }
 
 // discarded reports whether an operator has discarded the message on some route. For an unrouted message,

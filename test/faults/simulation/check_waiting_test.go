@@ -66,7 +66,7 @@ func (t *timeline) waitOf(m *message, key []*message) (w wait, healthy bool) {
 		return w, w.length() >= 0
 	}
 	waitsForGrace := slices.ContainsFunc(key, func(other *message) bool {
-		return other.tx.from < w.to && t.mayBeAbandoned(t.route, other, w.to+t.grace())
+		return t.mayBlockForTopic(t.route, other, span{w.from, w.to})
 	})
 	w.from = max(w.from, keyFreeAt(t.route, w.call, key))
 	return w, !waitsForGrace && w.length() >= 0

@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -89,7 +88,7 @@ func TestRemovingATopic(t *testing.T) {
 		d.Run(0, once+wide)
 		d.Enqueue(n, plain, "sms", "mail")
 		narrow := d.Start(flags + d.Config("notify: mail", "audit: sms"))
-		d.AwaitInOrder("notify", "mail") // after the grace period
+		d.AwaitInOrder("notify", "mail")
 		d.Await("they are reported", func() bool { return d.Count("--route notify --state failed,unrouted") == n })
 		narrow.Stop()
 		d.Run(0, once+flags+d.Config("notify: mail", "audit: sms"))
@@ -97,9 +96,8 @@ func TestRemovingATopic(t *testing.T) {
 
 		next := d.Start(wide)
 		if d.Count("--state failed") > 0 {
-			advised := regexp.MustCompile(`discard --route notify --state failed --cause \S+`).FindString(d.Run(0, "status"))
-			d.Run(0, advised+" --dry-run", "would change")
-			follow(d, "retry --route notify")
+			d.Run(0, advice(d, "discard --route", "")+" --dry-run", "would change")
+			follow(d, "retry --route notify --state failed --dropped sent")
 			d.Await("they are sent", func() bool { return d.Count("--state retrying") == 0 })
 		}
 		if d.Count("--state unrouted") > 0 { // a slow relay had not read them within the grace period
@@ -192,8 +190,8 @@ func TestMovingATopicOffAPausedRoute(t *testing.T) {
 		expect(d, "sent", d.Count("--route notify --state sent"), n)
 		d.Run(1, "replay --route notify --key 3 --yes", "no longer takes its topic")
 		d.Run(1, "status --check", "topic sms was removed from it before it had sent 4 messages")
-		follow(d, "discard --state unrouted --topic sms")
-		follow(d, "discard --route notify --state scheduled --topic sms")
+		follow(d, "discard --state unrouted --topic sms --dropped sent")
+		follow(d, "discard --route notify --state scheduled --topic sms --dropped waiting")
 		d.Await("no problem is left", func() bool { return strings.Contains(d.Run(0, "status"), "No problems") })
 		next.Stop()
 		d.Run(0, before, `which it has skipped" route=notify messages=4 `)
