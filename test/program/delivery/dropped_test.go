@@ -3,12 +3,14 @@ package delivery
 import (
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/deployment"
 )
@@ -47,6 +49,19 @@ func TestARemovedTopicBlocksNoKey(t *testing.T) {
 	})
 }
 
+// onSQLite is for variants that wait for a grace period. Only `make soak` runs them on all databases.
+func onSQLite(t *testing.T, test func(*deployment.Deployment)) {
+	if testsize.Full() {
+		each(t, test)
+		return
+	}
+	testsize.Slow(t)
+	t.Parallel()
+	d := deployment.New(t, "sqlite:"+filepath.Join(t.TempDir(), "outbox.db"))
+	d.Run(0, "migrate up --shards 2")
+	test(d)
+}
+
 // advice returns the only command of this kind that status prints for these messages, without its database.
 func advice(d *deployment.Deployment, verb, comment string) string {
 	d.T.Helper()
@@ -61,14 +76,13 @@ func advice(d *deployment.Deployment, verb, comment string) string {
 // dropOnNotify leaves sms messages failed on the route notify, as the end of a grace period does. The route
 // texts has sent the newer 2n of them, and has read past the older n.
 func dropOnNotify(d *deployment.Deployment, startsNow bool) (after string) {
-	d.RouteSettings = ", start: now"
+	d.RouteSettings = ", start: now, retry: {max_attempts: 1}"
 	before := []string{"notify: mail, sms", "texts: push"}
 	if startsNow {
 		before = before[:1]
 	}
 	// Only a parked message is certain to fail, and not to be passed over.
 	d.Answer(func(outbox.Message) int { return http.StatusBadRequest })
-	d.Run(0, once+"--lease 2s "+d.Config(before...))
 	old := d.Start("--lease 2s " + d.Config(before...))
 	d.Enqueue(n, plain, "sms")
 	d.Await("the older ones are parked", func() bool { return d.Count("--route notify --state failed") == n })
@@ -91,9 +105,10 @@ func dropOnNotify(d *deployment.Deployment, startsNow bool) (after string) {
 }
 
 func TestAdviceAfterMovingATopic(t *testing.T) {
-	for _, startsNow := range []bool{false, true} {
+	t.Parallel()
+	for startsNow, on := range map[bool]func(*testing.T, func(*deployment.Deployment)){true: each, false: onSQLite} {
 		t.Run(fmt.Sprint("starts now: ", startsNow), func(t *testing.T) {
-			each(t, func(d *deployment.Deployment) {
+			on(t, func(d *deployment.Deployment) {
 				after := dropOnNotify(d, startsNow)
 				d.Run(0, advice(d, "discard", "")+" --yes")
 				expect(d, "failed after the discard", d.Count("--state failed"), n)
@@ -118,7 +133,7 @@ func TestAdviceAfterMovingATopic(t *testing.T) {
 
 // The new route has failed them, so only the old one can send them.
 func TestAdviceForMessagesThatNoRouteCanReplay(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	onSQLite(t, func(d *deployment.Deployment) {
 		after := dropOnNotify(d, false)
 		d.Run(0, advice(d, "replay", "no route has sent")+" --yes")
 		d.Answer(func(outbox.Message) int { return http.StatusBadRequest })
@@ -134,7 +149,7 @@ func TestAdviceForMessagesThatNoRouteCanReplay(t *testing.T) {
 }
 
 func TestAdviceForScheduledAndUnreadMessagesOfAMovedTopic(t *testing.T) {
-	each(t, func(d *deployment.Deployment) {
+	onSQLite(t, func(d *deployment.Deployment) {
 		later := outbox.Message{NotBefore: time.Now().Add(time.Hour)}
 		before := once + "--lease 2s " + d.Config("notify: mail, sms", "texts: push")
 		d.Enqueue(3, later, "sms")
