@@ -113,7 +113,7 @@ func TestAdviceAfterMovingATopic(t *testing.T) {
 				d.Run(0, advice(d, "discard", "")+" --yes")
 				expect(d, "failed after the discard", d.Count("--state failed"), n)
 				d.Run(0, "retry --route notify --state discarded --yes")
-				d.Run(0, once+after)
+				d.Run(1, once+after, fmt.Sprint("failed ", 2*n))
 
 				d.Run(1, "status --check", fmt.Sprintf("no route has sent %d, route texts has sent %d", n, 2*n), "and no route has sent it")
 				d.Run(0, "status --json", fmt.Sprintf(`"unsent": %d`, n), `"dropped": "unsent"`)
@@ -165,9 +165,8 @@ func TestAdviceForScheduledAndUnreadMessagesOfAMovedTopic(t *testing.T) {
 		d.Await("the old route reads on", func() bool { return d.Count("--route notify --state unrouted") == 4 })
 
 		discardScheduled := advice(d, "discard --route", "is going to send")
-		d.Run(0, discardScheduled+" --yes")
-		d.Run(0, advice(d, "discard --state", "")+" --yes")
-		expect(d, "discarded before another route has them", d.Count("--state discarded"), 0)
+		d.Run(1, discardScheduled+" --yes", "no messages match")
+		d.Run(1, advice(d, "discard --state", "")+" --yes", "no messages match")
 		d.Run(0, advice(d, "replay", "schedules those")+" --yes")
 		d.Await("the new route has sent the unread ones", func() bool { return d.Count("--route texts --state sent") == 4 })
 		expect(d, "scheduled on the new route", d.Count("--route texts --state scheduled"), 3)
