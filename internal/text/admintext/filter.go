@@ -20,7 +20,7 @@ import (
 )
 
 // FilterNames are the names of the filters as URL parameters. Flags have a hyphen for the underscore.
-var FilterNames = []string{"state", "route", "topic", "key", "no_key", "type", "since", "until", "error", "cause", "message", "key_prefix", "header", "payload", "dropped"}
+var FilterNames = []string{"state", "route", "topic", "key", "no_key", "type", "since", "until", "error", "cause", "dropped", "message", "key_prefix", "header", "payload"}
 
 // CheckRepeated rejects a parameter that is given n times and takes only one value.
 func CheckRepeated(name string, n int) error {
