@@ -94,7 +94,7 @@ func (r *RouteStatus) droppedSteps(failed int64, lastError string) string {
 
 // replayDropped returns the command that makes a route send what others have dropped.
 func replayDropped(route string) string {
-	return "postrider replay --route " + shellword.Quote(route) + " --state skipped --dropped unsent"
+	return "postrider replay --route " + shellword.Quote(route) + " --state skipped,unrouted --dropped unsent"
 }
 
 // heir returns a route that takes the topic and does more than print it, or nil.

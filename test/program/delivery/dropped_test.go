@@ -166,11 +166,13 @@ func TestAdviceForScheduledAndUnreadMessagesOfAMovedTopic(t *testing.T) {
 
 		discardScheduled := advice(d, "discard --route", "is going to send")
 		d.Run(1, discardScheduled+" --yes", "no messages match")
-		d.Run(1, advice(d, "discard --state", "")+" --yes", "no messages match")
+		d.Run(1, "discard --route notify --state failed,unrouted --dropped sent --yes", "no messages match") // as in the manual
+		d.Run(0, advice(d, "replay", "sends them in key order")+" --yes")
 		d.Run(0, advice(d, "replay", "schedules those")+" --yes")
 		d.Await("the new route has sent the unread ones", func() bool { return d.Count("--route texts --state sent") == 4 })
 		expect(d, "scheduled on the new route", d.Count("--route texts --state scheduled"), 3)
-		d.Run(0, discardScheduled+" --yes")
+		d.Run(0, discardScheduled+" --yes", "changed 3 messages")
+		d.Run(1, advice(d, "replay", "no route has sent")+" --yes", "no messages match")
 		d.Run(0, advice(d, "discard --state", "another route has sent")+" --yes")
 		d.Await("no problem is left", func() bool { return strings.Contains(d.Run(0, "status"), "No problems") })
 		next.Stop()
