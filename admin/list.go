@@ -145,6 +145,9 @@ func (a *Admin) walk(ctx context.Context, f Filter, after *Ref, limit func() int
 				if w.More && len(w.Items) < want {
 					look = min(4*look, window)
 				}
+				if f.byAdmin() && len(w.Items) == want { // the next scan reads the rest of the window again
+					look = max(look/4, want)
+				}
 				if w.work > 0 { // sift would leave most of a larger window unread
 					look = min(look, windowWork/contentWork*3/4)
 				}
