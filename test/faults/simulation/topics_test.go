@@ -37,16 +37,19 @@ var topicPlans = []directed{
 	{name: "removed-topic-blocks-keys", plan: plan{Routes: twoTopics(relay.Route{}, receiver{}), Steps: []step{
 		{Do: sharedKeys(30*time.Second, bothTopics...)},
 		{5 * time.Second, deploy{Change: "Topics/remove"}},
+		{45 * time.Second, auditArrived{Topic: "b"}},
 	}}},
 	{name: "removed-topic-after-a-crash", plan: plan{Routes: twoTopics(relay.Route{}, receiver{}), Steps: []step{
 		{Do: sharedKeys(30*time.Second, bothTopics...)},
 		{time.Second, deploy{Change: "Topics/remove"}},
 		{3 * time.Second, kill{}},
+		{45 * time.Second, auditArrived{Topic: "b"}},
 	}}},
 	// The old relays park the new topic, which closes its keys. Then its only relay is rolled back.
 	{name: "rolled-back-topic-has-closed-keys", plan: plan{Relays: 2, Routes: twoTopics(relay.Route{}, receiver{}), Steps: []step{
 		{Do: sharedKeys(30*time.Second, "b", newTopic)},
 		{time.Second, deploy{Change: "Topics/swap", Overlap: 2 * time.Second, RollbackAfter: 1}},
+		{45 * time.Second, auditArrived{Topic: "b"}},
 	}}},
 	{name: "rollback-keeps-a-topics-order", plan: plan{Routes: twoTopics(relay.Route{}, receiver{Retry: 20}), Steps: []step{
 		{Do: sharedKeys(40*time.Second, bothTopics...)},
@@ -94,6 +97,21 @@ func (moveTopic) run(w *world) {
 		w.roll(after, w.replicas, time.Second)
 		w.deployed.Store(&after)
 	})
+}
+
+// auditArrived requires that the first route has sent all messages of a topic, before a grace period can
+// have ended. The rules for waiting leave out keys with a message that an operator discards later.
+type auditArrived struct{ Topic string }
+
+func (a auditArrived) run(w *world) {
+	violations := w.check(nil, func(c *checker) {
+		for _, m := range c.past.messages {
+			if c.timed && m.topic == a.Topic && m.on[0].first == nil {
+				c.report(violation{rule: ruleIdle, message: m}, "waits for a removed topic")
+			}
+		}
+	})
+	w.locked(func() { w.errors = append(w.errors, violations...) })
 }
 
 // auditDropped checks what an operator learns about the first route's dropped messages, at rest.
