@@ -1,6 +1,10 @@
 package relay
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -15,6 +19,12 @@ import (
 //	sent a1: a2         the broker has acknowledged it, and a2 may be published
 //	retrying a1: a2 a3  it is to be parked, and so are a2 and a3 behind it
 //	failed a1: a2       as retrying; "open" if the key goes on
+//	cut a2: a3 a4       the followers behind a2 are evicted
+//	removed a1: a1 a2   the head is evicted with its followers
+//	leads a1: true      others of its key wait for it
+//	closed a: true      parked messages block key a
+//	length a: 3         its messages in flight or parked
+//	longer 2: a b       the keys with more than two of them
 func TestKeyOrder(t *testing.T) {
 	for name, test := range map[string]struct {
 		hold   bool
@@ -84,6 +94,102 @@ func TestKeyOrder(t *testing.T) {
 			in a3: blocked
 			retrying a1: open
 			sent a1: a2`},
+		"replayed messages have their own line": {script: `
+			in a1: goes
+			replayed a2: goes
+			replayed a3: follows
+			sent a2: a3
+			in a4: follows
+			sent a3:
+			replayed a5: goes
+			sent a1: a4`},
+		"only the head leads": {script: `
+			in a1: goes
+			in a2: follows
+			in a3: follows
+			leads a1: true
+			leads a2: false
+			sent a1: a2
+			leads a1: false
+			leads a2: true
+			retrying a2: a3
+			leads a2: false`},
+		"a key is closed until its last parked message is sent": {script: `
+			in a1: goes
+			in a2: follows
+			closed a: false
+			retrying a1: a2
+			parked a1: goes
+			retrying a1:
+			length a: 2
+			parked a1: goes
+			sent a1:
+			closed a: true
+			parked a2: goes
+			sent a2:
+			closed a: false`},
+		"a message that was never parked does not open its key": {closed: map[string]int{"a": 1}, script: `
+			replayed a2: goes
+			sent a2:
+			closed a: true`},
+		"a parked message of an open key goes": {closed: map[string]int{"b": 1}, script: `
+			parked a1: goes
+			sent a1:
+			in a2: goes`},
+		"parked followers come back in their order": {closed: map[string]int{"a": 3}, script: `
+			parked a1: goes
+			parked a2: follows
+			parked a3: follows
+			retrying a1: a2 a3
+			parked a1: goes
+			sent a1:
+			parked a3: blocked
+			parked a2: goes
+			parked a3: follows`},
+		"nobody waits for a parked message that has ended": {closed: map[string]int{"a": 2}, script: `
+			parked a1: goes
+			retrying a1:
+			failed a1: open
+			parked a2: goes`},
+		"new followers join behind a cut": {script: `
+			in a1: goes
+			in a2: follows
+			in a3: follows
+			in a4: follows
+			cut a2: a3 a4
+			length a: 2
+			in a5: follows
+			sent a1: a2
+			sent a2: a5
+			sent a5:`},
+		"a cut behind the head leaves it alone": {script: `
+			in a1: goes
+			in a2: follows
+			cut a1: a2
+			in a3: follows
+			sent a1: a3`},
+		"a removed head frees its key": {script: `
+			in a1: goes
+			in a2: follows
+			removed a1: a1 a2
+			length a: 0
+			in a1: goes`},
+		"a key's length has its line, its parked and its replayed messages": {closed: map[string]int{"b": 2}, script: `
+			in a1: goes
+			in a2: follows
+			in a3: follows
+			length a: 3
+			longer 2: a
+			sent a1: a2
+			length a: 2
+			parked b1: goes
+			length b: 2
+			replayed c1: goes
+			replayed c2: follows
+			longer 1: a b c
+			longer 2:
+			replayed a4: goes
+			length a: 3`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newKeyOrder(test.hold, test.closed)
@@ -110,7 +216,6 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		for _, it := range list {
 			if it != nil {
 				all = append(all, it.delivery.Message.Topic)
-				items[it.delivery.Message.Topic] = it // it has moved
 			}
 		}
 		return strings.Join(all, " ")
@@ -140,6 +245,20 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 		return refuse(outbox.StateRetrying)
 	case "failed":
 		return refuse(outbox.StateFailed)
+	case "cut":
+		last := items[name]
+		return names(o.cutAfter(cmp.Or(o.heads[last.key], last), last)...)
+	case "removed":
+		return names(o.remove(items[name], nil)...)
+	case "leads":
+		return strconv.FormatBool(o.leads(items[name]))
+	case "closed":
+		return strconv.FormatBool(o.isClosed(name))
+	case "length":
+		return strconv.Itoa(o.length(name))
+	case "longer":
+		than, _ := strconv.Atoi(name)
+		return strings.Join(slices.Sorted(maps.Keys(o.keysWith(than+1))), " ")
 	}
 	key := strings.TrimRight(name, "0123456789")
 	it := &item{key: key, detached: true, delivery: &Delivery{Seq: arrivals[name], Arrival: arrivals[name], Parked: parked, Place: place,
@@ -147,6 +266,9 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 	items[name] = it
 	o.enter(it)
 	may := o.admit(it)
+	if may == follows { // it has moved
+		items[name] = o.headsOf(it)[key].turn.last
+	}
 	if may == blocked {
 		o.record(it, &Outcome{Delivery: *it.delivery, State: outbox.StateBlocked})
 	}
