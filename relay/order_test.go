@@ -128,6 +128,13 @@ func TestKeyOrder(t *testing.T) {
 			parked a2: goes
 			sent a2:
 			closed a: false`},
+		"a message that stays in flight after its attempt is recorded counts once": {script: `
+			in a1: goes
+			retrying a1:
+			retrying a1:
+			length a: 1
+			sent a1:
+			closed a: false`},
 		"a message that was never parked does not open its key": {closed: map[string]int{"a": 1}, script: `
 			replayed a2: goes
 			sent a2:
@@ -205,6 +212,47 @@ func TestKeyOrder(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A follower may wait long, so it must not keep its page in memory.
+func TestKeyOrderDetachesFollowers(t *testing.T) {
+	o := newKeyOrder(false, nil)
+	head, follower := itemOfKey("a", 1), itemOfKey("a", 2)
+	o.admit(head)
+	o.admit(follower)
+	if next := o.next(head); next.delivery.Seq != 2 || follower.delivery != &noDelivery {
+		t.Errorf("the follower has not moved: %+v", next)
+	}
+}
+
+func TestKeyOrderLetsRunsGrowWithSentMessages(t *testing.T) {
+	o := newKeyOrder(false, nil)
+	head := itemOfKey("a", 0)
+	o.admit(head)
+	for seq := range int64(runGrowth) {
+		o.admit(itemOfKey("a", seq+1))
+		head = o.next(head)
+	}
+	if got := head.turn.window.size(); got != firstRun+1 {
+		t.Errorf("a run may have %d messages, want %d", got, firstRun+1)
+	}
+}
+
+func TestKeyOrderUnlinksBlockedFollowers(t *testing.T) {
+	o := newKeyOrder(false, nil)
+	head := itemOfKey("a", 1)
+	for _, it := range []*item{head, itemOfKey("a", 2), itemOfKey("a", 3)} {
+		o.admit(it)
+	}
+	for _, it := range append(o.split(head), head) {
+		if it.turn != (turn{}) {
+			t.Errorf("message %d is still in the line: %+v", it.delivery.Seq, it.turn)
+		}
+	}
+}
+
+func itemOfKey(key string, seq int64) *item {
+	return &item{key: key, detached: true, delivery: &Delivery{Seq: seq, Place: PlaceNext}}
 }
 
 func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals map[string]int64) string {

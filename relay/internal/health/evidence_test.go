@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -13,10 +14,14 @@ import (
 //	u  not prepared             +  another message gets through
 //	<  another message gets through, in a call that began before all refusals
 //	f  another message gets through that was refused once
+//	=  another message gets through, in the last call that began before the last refusal
+//	p  the message gets through, and the story goes on with another one
+//	i  the story is about a message that an earlier single run has parked
 //	3s time passes
 //
 // These letters may follow a refusal: b (other messages wait), h (one got through during the
-// call), d (the destination already counts as down), c (the call had other messages).
+// call), d (the destination already counts as down), c (the call had other messages),
+// x (it is a 401 or 403).
 func TestEvidence(t *testing.T) {
 	for _, c := range []struct{ name, story, want string }{
 		{"one refusal says nothing", "?", "again"},
@@ -34,6 +39,18 @@ func TestEvidence(t *testing.T) {
 		{"flukes are forgotten", "f 1h ? + 1s ? + 1s ? + 1s ?", "again 1s 2s attempt"},
 		{"unavailable spends nothing", "! + 1s ! + 1m ! + 1s ! + 1s !", "down down down+1s down+2s down+4s"},
 		{"not prepared spends nothing", "u + 1s u + 1s u + 1s u 1s u", "1s 2s 4s 8s 16s"},
+		{"a call from before the refusal is no witness", "? = 1s ?", "again down"},
+		{"a message that was parked is parked again at once", "?b ?b !", "again 1s down+1s"},
+		{"a refused message that gets through is a fluke", "? p ?" + strings.Repeat(" + 1s ?", 3), "again again 1s 2s 4s"},
+		{"not after the destination was unavailable", "! p ?" + strings.Repeat(" + 1s ?", 3), "down again 1s 2s attempt"},
+		{"another fluke is remembered anew", "f 40m f 40m ?" + strings.Repeat(" + 1s ?", 3), "again 1s 2s 4s"},
+		{"denied spends nothing at first", "?x" + strings.Repeat(" + 1s ?x", 3), "again 1s 2s 4s"},
+		{"denied for a day", "?x + 24h ?x + 1s ?x + 1s ?x", "again 1s 2s attempt"},
+		{"inherited: one strike, once", "i + ? 1s ? 1s ?", "later attempt 1s"},
+		{"inherited: the strike is spaced", "i + ? ? 1s ?", "later later attempt"},
+		{"inherited: it waits for a witness", "i ?b 1s ?b + 1s ?", "later later attempt"},
+		{"inherited: no witness is left", "i ? 1s ?", "later down"},
+		{"inherited: denied gets no strike", "i + ?x 1s ?x", "again down"},
 	} {
 		var e evidence
 		var s Suspect
@@ -50,13 +67,20 @@ func TestEvidence(t *testing.T) {
 				e.passed(nil, calls, now)
 			case "<":
 				e.passed(nil, 1, now)
+			case "=":
+				e.passed(nil, s.calls, now)
+			case "p":
+				e.passed(&s, calls, now)
+				s = Suspect{}
+			case "i":
+				s = *Inherit(now, true)
 			case "f":
 				e.passed(&Suspect{ambiguous: true}, calls, now)
 			default:
 				has := func(letter string) bool { return strings.Contains(word[1:], letter) }
 				got = append(got, describeRuling(e.refused(&s, Refusal{
 					Cause: map[byte]Cause{'?': CauseAmbiguous, 't': CauseSilence, '!': CauseDestination, 'u': CauseUnprepared}[word[0]],
-					At:    now, Calls: calls, Alone: !has("c"), Heard: has("h"), Busy: has("b"), Down: has("d"),
+					At:    now, Calls: calls, Alone: !has("c"), Heard: has("h"), Busy: has("b"), Down: has("d"), Denied: has("x"),
 				})))
 			}
 		}
@@ -70,6 +94,8 @@ func describeRuling(r Ruling) string {
 	switch {
 	case r.Step == StepAttempt:
 		return "attempt"
+	case r.Step == StepLater:
+		return "later"
 	case r.Step == StepPark && r.Down:
 		return fmt.Sprint("down+", r.Wait)
 	case r.Step == StepPark:
@@ -89,5 +115,46 @@ func TestManyRefusalsInARowMeanAnOutage(t *testing.T) {
 			}
 		}
 		e.answered()
+	}
+}
+
+func TestOnlyFirstAmbiguousRefusalsCountInARow(t *testing.T) {
+	var e evidence
+	var s Suspect
+	now := time.Now()
+	e.refused(&s, Refusal{Cause: CauseAmbiguous, At: now})
+	e.refused(&s, Refusal{Cause: CauseAmbiguous, At: now})
+	e.refused(&Suspect{}, Refusal{Cause: CauseAmbiguous, At: now, Doubted: true})
+	e.refused(&Suspect{}, Refusal{Cause: CauseUnprepared, At: now})
+	if e.inARow != 1 {
+		t.Errorf("%d refusals count, want 1", e.inARow)
+	}
+}
+
+func TestSuspectRemembersItsRefusals(t *testing.T) {
+	type history struct{ parked, rejected, unprepared bool }
+	answered := Refusal{Cause: CauseDestination}
+	unsent := Refusal{Cause: CauseDestination, Unsent: true}
+	notPrepared := Refusal{Cause: CauseUnprepared, Unsent: true}
+	for _, c := range []struct {
+		name     string
+		refusals []Refusal
+		want     history
+	}{
+		{"no suspect", nil, history{}},
+		{"no connection", []Refusal{unsent}, history{}},
+		{"an answer, then no connection", []Refusal{answered, unsent}, history{rejected: true}},
+		{"not prepared", []Refusal{notPrepared}, history{parked: true, unprepared: true}},
+		{"prepared the second time", []Refusal{notPrepared, answered}, history{parked: true, rejected: true}},
+	} {
+		var e evidence
+		var s *Suspect
+		for _, f := range c.refusals {
+			s, f.At = cmp.Or(s, &Suspect{}), time.Unix(1, 0)
+			e.refused(s, f)
+		}
+		if got := (history{s.WasParked(), s.WasRejected(), s.WasUnprepared()}); got != c.want {
+			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
+		}
 	}
 }
