@@ -147,6 +147,19 @@ func TestRetriedMessagesKeepTheirOrder(t *testing.T) {
 		n.act(admin.Retry, outbox.StateDiscarded)
 		n.wantAllAfter(time.Minute)
 	})
+	withNeighbour(t, "a single run does not wait for those behind a refused one", func(n *neighbourhood) {
+		n.noisy = refuseWith(outbox.Permanent(errAway))
+		n.burst(3, ofKey("k"))
+		runOnce(n.T, n.store, *n.route)
+		n.noisy = refuseWith(errGateway)
+		n.act(admin.Retry, outbox.StateFailed)
+		n.burst(20, isQuiet, ofKey("other"))
+		began := time.Now()
+		result, _, _ := runOnce(n.T, n.store, *n.route)
+		if took := time.Since(began); result.Sent != 20 || took > 10*time.Second {
+			n.Errorf("%+v after %v", result, took)
+		}
+	})
 	for _, err := range []error{errUnavailable, errGateway} {
 		withNeighbour(t, fmt.Sprint("parked in an outage with ", err, ", across a restart"), func(n *neighbourhood) {
 			var outage outageSwitch

@@ -249,7 +249,15 @@ func (w *worker) idle() bool {
 	}
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	return w.inFlight.messages == 0 && w.aside.Evicted() == 0
+	if w.inFlight.messages > 0 || w.aside.Deferred.Len() > 0 {
+		return false
+	}
+	for _, why := range w.aside.Awaited() {
+		if w.outlets[why.Destination] != nil { // nobody recalls those of a forgotten destination
+			return false
+		}
+	}
+	return true
 }
 
 // awaitCommit waits until outcomes are committed, or until parked messages may have become due.

@@ -147,11 +147,15 @@ func (o *outlet) comeBack(now time.Time) time.Duration {
 	return backoff.Jittered(max(wait, o.to.health.WakeAt().Sub(now)))
 }
 
+// isRetried reports whether an operator has retried the message, and it waits only for others like it of its key.
+func (it *item) isRetried() bool {
+	return it.turn.free && it.key != "" && it.delivery.Message.Replay == 0
+}
+
 // keepsOrderAside reports whether the worker's record keeps the message's order while it is parked. That holds
 // for retried messages, if the worker can recall them and notices their discard.
 func (w *worker) keepsOrderAside(it *item) bool {
-	retried := it.turn.free && it.key != "" && it.delivery.Message.Replay == 0
-	return retried && w.can.recaller != nil && w.can.lister != nil
+	return it.isRetried() && w.can.recaller != nil && w.can.lister != nil
 }
 
 // overtakesRetried reports whether a retried message must be parked behind an earlier one of its key.

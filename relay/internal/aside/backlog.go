@@ -199,17 +199,25 @@ func (b *Backlog) promote(l *List, at int, offset int32) {
 	chosen := runs[at]
 	if chosen.key != 0 {
 		at = slices.IndexFunc(runs, func(r run) bool { return r.key == chosen.key })
-		chosen, offset = runs[at], 0
+		chosen = runs[at]
 	}
-	if offset > 0 { // the run keeps its beginning
+	switch {
+	case chosen.key != 0 && chosen.count > 1: // its followers stay
+		runs[at].first++
+		runs[at].count--
+		chosen.count = 1
+		b.keys[chosen.key] = keyState{l.id, b.keys[chosen.key].runs + 1}
+	case chosen.key == 0 && offset > 0: // the run keeps its beginning
 		runs[at].count = offset
-		chosen.first, chosen.count = chosen.first+int64(offset), chosen.count-offset
-		l.runs.PushFront(chosen)
-		b.runs++
+		chosen.first += int64(offset)
+		chosen.count -= offset
+	default:
+		copy(runs[1:], runs[:at])
+		runs[0] = chosen
 		return
 	}
-	copy(runs[1:], runs[:at])
-	runs[0] = chosen
+	l.runs.PushFront(chosen)
+	b.runs++
 }
 
 // Pop removes the first message of a list. That uses up the list's turn.

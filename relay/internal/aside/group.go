@@ -9,6 +9,8 @@ import (
 const (
 	// MaxRecall is the number of messages that one request to the store recalls at most.
 	MaxRecall = 1000
+	// maxSeen limits the search for them. Each begins at a random place.
+	maxSeen = 2 * MaxRecall
 	// recallTimeout is how long a recalled message counts as being on its way. An operator may have discarded it.
 	recallTimeout = time.Second
 )
@@ -66,10 +68,12 @@ func (r *Record) Waits(why Reason) bool {
 func (r *Record) Recall(seqs []int64, g *Group, n int, now time.Time) []int64 {
 	limit := min(len(seqs)+n, MaxRecall)
 	visited := map[*parkedKey]bool{}
+	seen := 0
 	for seq := range g.waiting {
-		if len(seqs) >= limit || len(visited) >= MaxRecall {
+		if len(seqs) >= limit || seen == maxSeen {
 			break
 		}
+		seen++
 		e := r.entries[seq]
 		switch {
 		case e.arrival == 0:
@@ -106,11 +110,13 @@ func (r *Record) recall(seqs []int64, seq int64, now time.Time) []int64 {
 }
 
 // Awaited yields the parked messages that only a recall brings back soon. It includes those in the state
-// Recalled, because the request may not have reached the store.
+// Recalled, because the request may not have reached the store. It leaves out retried messages that wait for a
+// refused one of their key.
 func (r *Record) Awaited() iter.Seq2[int64, Reason] {
 	return func(yield func(int64, Reason) bool) {
 		for seq, e := range r.entries {
-			if e.state.pending() && e.group.Cause.recallable() && !yield(seq, e.group.Reason) {
+			awaited := e.state.pending() && e.group.Cause.recallable() && !r.behindRefusal(e)
+			if awaited && !yield(seq, e.group.Reason) {
 				return
 			}
 		}

@@ -50,12 +50,21 @@ func (r *Record) leaveKey(e entry, seq int64) {
 	}
 	if e.arrival != 0 {
 		at, _ := slices.BinarySearchFunc(k.retried, position{e.arrival, seq}, position.compare)
-		k.retried = slices.Delete(k.retried, at, at+1)
+		if at == 0 { // the usual case moves none of the others
+			k.retried = k.retried[1:]
+		} else {
+			k.retried = slices.Delete(k.retried, at, at+1)
+		}
 	}
 	k.entries--
 	if k.entries == 0 {
 		delete(r.keys, k.name)
 	}
+}
+
+// behindRefusal reports whether the first retried message of the entry's key waits for a time.
+func (r *Record) behindRefusal(e entry) bool {
+	return e.arrival != 0 && !r.entries[e.key.retried[0].seq].group.Cause.recallable()
 }
 
 // Overtakes reports whether a retried message would pass an earlier one of its key that is parked.

@@ -43,9 +43,10 @@ func (u Lists) plan(l Limits, _ time.Time) (moves []Move) {
 	for _, i := range rows {
 		row := u.Rows[i]
 		slots, wantsSpare := u.demand(row, quota)
-		if crowded && row.To != nil && slots > 0 {
+		if crowded && row.To != nil && !row.To.Underused {
+			empty := slots == quota
 			slots = 0
-			if row.Used == 0 && turns > 0 {
+			if empty && turns > 0 {
 				slots = 1
 				turns--
 			}

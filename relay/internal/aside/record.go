@@ -23,7 +23,6 @@ type Record struct {
 	keys       map[string]*parkedKey
 	recallable map[*Group]struct{} // with messages that wait for a recall
 	inMemory   map[int64]string    // the returned messages; the discarded ones with their last error
-	awaited    int                 // entries with a recallable cause
 	silent     int                 // entries for which needsAudit is true
 	audit      uint32              // the number of the latest audit
 }
@@ -167,9 +166,6 @@ func (r *Record) count(seq int64, e entry, delta int) {
 	if e.needsAudit() {
 		r.silent += delta
 	}
-	if g.Cause.recallable() && e.state != Blocked {
-		r.awaited += delta
-	}
 	if e.state.inMemory() {
 		setMember(r.inMemory, seq, delta > 0)
 	}
@@ -201,9 +197,6 @@ func (r *Record) InMemory() []int64 { return slices.Collect(maps.Keys(r.inMemory
 
 // InMemoryLen counts them.
 func (r *Record) InMemoryLen() int { return len(r.inMemory) }
-
-// Evicted counts the messages that are due, and were set aside only to make room.
-func (r *Record) Evicted() int { return r.Deferred.Len() + r.awaited }
 
 // Owners counts the keys and flows that have evicted messages.
 func (r *Record) Owners() int { return len(r.Deferred.Lists()) + len(r.recallable) }

@@ -199,7 +199,7 @@ func (m *model) checkMessages() {
 	t, r := m.t, &m.record
 	check(t, "entries", len(r.entries), len(m.rows))
 	check(t, "needs an audit", r.NeedsAudit(), m.count((*modelRow).mayVanish) > 0)
-	check(t, "evicted", r.Evicted(), m.count(func(row *modelRow) bool { return row.isEvicted() && row.state != Blocked }))
+
 	check(t, "count in memory", r.InMemoryLen(), m.count((*modelRow).isInMemory))
 	checkSlice(t, "in memory", slices.Sorted(slices.Values(r.InMemory())), m.numbers((*modelRow).isInMemory))
 	awaited := maps.Collect(r.Awaited())
@@ -258,6 +258,6 @@ func (m *model) checkNothingIsLeft() {
 	for _, name := range modelDestinations {
 		r.Forget(name)
 	}
-	left := []int{len(r.entries), len(r.groups), len(r.accounts), len(r.keys), len(r.recallable), len(r.inMemory), r.awaited, r.silent}
+	left := []int{len(r.entries), len(r.groups), len(r.accounts), len(r.keys), len(r.recallable), len(r.inMemory), r.silent}
 	checkSlice(m.t, "left at the end", left, make([]int, len(left)))
 }
