@@ -176,7 +176,7 @@ func TestNewestMessageIsPromotedWithoutPassingItsKey(t *testing.T) {
 		{"a single message", refs("", 1, 9, 5), 9, []int64{9, 1, 5}, 3},
 		{"among the first entries", refs("", 1, 5, 9), 2, []int64{5, 1, 9}, 3},
 		{"the end of an entry", refs("", 1, 5, 6, 7), 9, []int64{7, 1, 5, 6}, 3},
-		{"the first of its key", slices.Concat(refs("a", 1), refs("b", 2, 3), refs("a", 4), refs("b", 5, 6)), 9, []int64{2, 3, 1, 4, 5, 6}, 4},
+		{"the first of its key", slices.Concat(refs("a", 1), refs("b", 2, 3), refs("a", 4), refs("b", 5, 6)), 9, []int64{2, 1, 3, 4, 5, 6}, 5},
 	} {
 		b, l := backlogOf(c.messages)
 		b.PromoteNewest(l, c.among)

@@ -97,6 +97,7 @@ func TestFlowsTakeTurnsIfTheyOutnumberTheSharedSlots(t *testing.T) {
 		{"not in an outage", Lists{Owners: 400, Rows: rows(unavailable, empty, empty, empty)}, []Move{{Reload, 1, 1}, {Reload, 2, 1}}},
 		{"a flow without a demand takes none", Lists{Owners: 400, Rows: rows(ListUse{To: down}, empty)}, []Move{{Reload, 1, 1}}},
 		{"each shard has a turn", Lists{Owners: 9999, Rows: rows(empty, empty)}, reloads(1)},
+		{"idle calls need none", Lists{Owners: 9999, Rows: rows(holdsOne, ListUse{To: &Target{Underused: true}})}, []Move{{Reload, 1, 2}}},
 		{"keys keep their quota", Lists{Owners: 9999, Rows: rows(ListUse{Used: 1}, empty)}, []Move{{Reload, 0, 1}, {Reload, 1, 1}}},
 	})
 }

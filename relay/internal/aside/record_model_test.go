@@ -193,18 +193,29 @@ func (m *model) numbers(matches func(*modelRow) bool) (seqs []int64) {
 	return seqs
 }
 
+// behindRefusal reports whether a retried message's key begins with one that waits for a time.
+func (m *model) behindRefusal(row *modelRow) bool {
+	first := row
+	for _, other := range m.rows {
+		earlier := other.Arrival < first.Arrival || (other.Arrival == first.Arrival && other.Seq < first.Seq)
+		if other.Key == row.Key && other.Arrival != 0 && earlier {
+			first = other
+		}
+	}
+	return row.Arrival != 0 && !first.isEvicted()
+}
+
 func (m *model) count(matches func(*modelRow) bool) int { return len(m.numbers(matches)) }
 
 func (m *model) checkMessages() {
 	t, r := m.t, &m.record
 	check(t, "entries", len(r.entries), len(m.rows))
 	check(t, "needs an audit", r.NeedsAudit(), m.count((*modelRow).mayVanish) > 0)
-
 	check(t, "count in memory", r.InMemoryLen(), m.count((*modelRow).isInMemory))
 	checkSlice(t, "in memory", slices.Sorted(slices.Values(r.InMemory())), m.numbers((*modelRow).isInMemory))
 	awaited := maps.Collect(r.Awaited())
 	checkSlice(t, "awaited", slices.Sorted(maps.Keys(awaited)), m.numbers(func(row *modelRow) bool {
-		return row.isEvicted() && row.isPending()
+		return row.isEvicted() && row.isPending() && !m.behindRefusal(row)
 	}))
 	for seq, row := range m.rows {
 		lastError, discarded := r.Discarded(seq)

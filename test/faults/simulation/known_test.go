@@ -13,8 +13,6 @@ type knownBug struct {
 // knownBugs is the only list of exclusions. Each needs a directed plan that shows it, so TestDirectedPlans
 // fails until the entry of a fixed bug is deleted. Its plan stays as a regression test.
 var knownBugs = []knownBug{
-	// Retried messages that are parked for their turn come back in any order if the lease cannot recall them.
-	{"retried-messages-on-a-minimal-store", func(c *checker, v violation) bool { return v.rule == ruleRetryOrder && c.plan.Minimal }},
 	// A relay that returns after its route was renamed creates the old route again, and repeats all messages.
 	// The checker cannot tell the two routes apart.
 	{"rename-recreates-old-route", func(c *checker, v violation) bool { return c.past.routes[v.route].recreated && v.rule != ruleError }},
