@@ -21,6 +21,7 @@ import (
 // routeAside is a route's part of that.
 type routeAside struct {
 	aside.Capacity
+	turns        aside.Turns
 	stuck        map[*destination]struct{} // destinations that are away or slow
 	gate         budget.Gate               // as the budget has it
 	nextEviction time.Time

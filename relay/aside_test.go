@@ -117,6 +117,24 @@ func TestOwnersThatOutnumberTheCallsTakeTurns(t *testing.T) {
 	}
 }
 
+func TestTenantOnFewShardsGetsAsManyTurns(t *testing.T) {
+	withTenants(t, "eight shards", func(n *neighbourhood) {
+		const tenants, latency = 60, 250 * time.Millisecond
+		n.store = memstore.New(memstore.Options{Shards: 8})
+		n.latency, n.config.Store, n.config.Limits.InFlightMessages = latency, n.store, 250
+		n.burst(3*tenants, func(m *outbox.Message) { ofTenant(fmt.Sprint(n.enqueued % tenants))(m) })
+		n.burst(4, isQuiet, ofTenant("quiet"))
+		n.burst(30*tenants, func(m *outbox.Message) { ofTenant(fmt.Sprint(n.enqueued % tenants))(m) })
+		n.start()
+		time.Sleep(8 * tenants * latency / 16) // two rounds for each of its messages
+		arrived := 0
+		n.arrivals.Range(func(_, _ any) bool { arrived++; return true })
+		if arrived != 4 {
+			n.Errorf("%d of 4 quiet messages have arrived", arrived)
+		}
+	})
+}
+
 func TestRetriedMessagesKeepTheirOrder(t *testing.T) {
 	// fail lets 400 messages of 40 keys fail, and then has the receiver ask answer.
 	fail := func(n *neighbourhood, topic string, answer func() error) {

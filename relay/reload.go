@@ -85,7 +85,11 @@ func (w *worker) planReload(now time.Time) reload {
 	plan := reload{lists: map[*aside.List]listReload{}}
 	usage := w.listUsage()
 	for _, move := range w.r.plan(usage, now) {
-		w.addToReload(&plan, usage.Rows[move.Row].List, move.Slots)
+		l := usage.Rows[move.Row].List
+		w.addToReload(&plan, l, move.Slots)
+		if l.Owner.Key == "" && plan.lists[l].messages > 0 {
+			w.r.aside.turns.Use(l.Owner, usage.Owners)
+		}
 		plan.denied = plan.denied || move.Slots == 0
 	}
 	for _, row := range usage.Rows {
@@ -122,6 +126,7 @@ func (w *worker) listUsage() aside.Lists {
 		} else {
 			o := w.outlet(owner.Destination)
 			waiting := o.queue.Line(owner.Flow).Items()
+			row.Turn = r.aside.turns.Last(owner)
 			row.To, row.InLine = targets.of(o.to), len(waiting) > 0
 			row.Used = r.slotsOf(quota, waiting...) + o.followerSlots(owner.Flow, quota)
 		}

@@ -32,7 +32,6 @@ type Backlog struct {
 	lists    map[Owner]*List
 	byID     map[uint32]*List
 	lastID   uint32
-	lastTurn uint64
 	keys     map[uint64]keyState
 	messages int
 	runs     int
@@ -48,7 +47,6 @@ type List struct {
 	Parking bool
 
 	id       uint32
-	turn     uint64 // lists with a lower one were served longer ago
 	runs     schedule.FIFO[run]
 	messages int
 }
@@ -151,8 +149,7 @@ func (b *Backlog) open(o Owner) *List {
 		for b.lastID == 0 || b.byID[b.lastID] != nil {
 			b.lastID++
 		}
-		b.lastTurn++
-		l := &List{Owner: o, id: b.lastID, turn: b.lastTurn}
+		l := &List{Owner: o, id: b.lastID}
 		b.lists[o], b.byID[l.id] = l, l
 		if o.Key != "" {
 			b.keyLists++
@@ -220,10 +217,8 @@ func (b *Backlog) promote(l *List, at int, offset int32) {
 	b.runs++
 }
 
-// Pop removes the first message of a list. That uses up the list's turn.
+// Pop removes the first message of a list.
 func (b *Backlog) Pop(l *List) {
-	b.lastTurn++
-	l.turn = b.lastTurn
 	l.messages--
 	b.messages--
 	if r := &l.runs.All()[0]; r.count > 1 {

@@ -27,6 +27,7 @@ type ListUse struct {
 	To     *Target // nil for a key
 	Slots  int     // of the whole list, about
 	Used   int     // slots in memory, up to about the quota
+	Turn   uint64  // see Turns.Last
 	InLine bool    // some of them wait for a call
 	Closed bool    // parked messages close the key
 }
@@ -38,7 +39,7 @@ func (u Lists) plan(l Limits, _ time.Time) (moves []Move) {
 	turns := 0
 	if crowded {
 		turns = u.freeTurns(l)
-		slices.SortFunc(rows, func(a, b int) int { return cmp.Compare(u.Rows[a].turn, u.Rows[b].turn) })
+		slices.SortStableFunc(rows, func(a, b int) int { return cmp.Compare(u.Rows[a].Turn, u.Rows[b].Turn) })
 	}
 	for _, i := range rows {
 		row := u.Rows[i]

@@ -105,23 +105,10 @@ func TestFlowsTakeTurnsIfTheyOutnumberTheSharedSlots(t *testing.T) {
 func TestFlowThatWasServedLongestAgoIsNext(t *testing.T) {
 	var b Backlog
 	usage := Lists{Owners: 9999}
-	add := func(destination string) {
-		o := Owner{Destination: destination}
-		b.Prepend(o, refs("", 1, 2, 3, 4, 5))
-		usage.Rows = append([]ListUse{{List: b.Lists()[o], To: sole}}, usage.Rows...)
+	for i, turn := range []uint64{5, 2, 7} {
+		o := Owner{Destination: string(rune('a' + i))}
+		b.Prepend(o, refs("", 1, 2))
+		usage.Rows = append(usage.Rows, ListUse{List: b.Lists()[o], To: sole, Turn: turn})
 	}
-	served := ""
-	serve := func(turns int) {
-		for range turns {
-			l := usage.Rows[Plan(usage, limits, now)[0].Row].List
-			served += l.Owner.Destination
-			b.Pop(l)
-		}
-	}
-	add("a")
-	add("b")
-	serve(3)
-	add("c")
-	serve(6)
-	check(t, "turns", served, "aba"+"bacbac")
+	checkPlans(t, limits, []planCase{{"one turn", usage, []Move{{Reload, 1, 1}}}})
 }
