@@ -158,3 +158,12 @@ func TestSuspectRemembersItsRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestSuspectWaitDoesNotOverflow(t *testing.T) {
+	s := Suspect{passedOver: true}
+	for i := range 100 {
+		if wait := s.park(); wait < suspectWait || wait > suspectWaitMax {
+			t.Fatalf("wait %d is %v", i, wait)
+		}
+	}
+}
