@@ -32,7 +32,7 @@ func TestBytesInHandAreBounded(t *testing.T) {
 		for i := range n {
 			enqueue(t, store, outbox.Message{Topic: "orders", Key: strconv.Itoa(i % 20), Payload: payload})
 		}
-		time.Sleep(time.Minute)
+		time.Sleep(5 * time.Second) // a longer outage would evict messages
 		// Beyond it may be the first page for each of the four shards, asked for
 		// before it was known how large messages are.
 		if s := r.Stats().Routes[0]; s.InFlightBytes < 1<<19 || s.InFlightBytes > 1<<20+4*4*size {

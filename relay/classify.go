@@ -143,8 +143,10 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 			o.pushLater(it)
 		case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseSilence && sent && (f.Alone || !f.Down):
 			o.pushSingle(it)
-		case c.probe != nil:
-			o.push(it) // at the end: the next probe is another message
+		case c.probe != nil && (sent || c.flow == suspects):
+			o.pushSingle(it)
+		case c.probe != nil: // the destination has not seen it
+			o.push(it)
 		default:
 			again = append(again, it)
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // This file chooses the messages that probe a destination whose circuit breaker is open. The breaker decides only
-// when. One rule decides which: the tenant that was tried longest ago, at the next position of its rotation. Only
+// when. One rule decides which: the next position of the rotation, in the tenant that was tried longest ago. Only
 // the first message of a key waits in a line, so a probe overtakes nothing.
 //
 // Everything in this file needs the route's mutex.
@@ -26,33 +26,34 @@ func (d *destination) takeProbe(now time.Time) *call {
 			d.wakeForProbe(now)
 			break
 		}
-		o, b := d.pullProbe(kind, now)
-		if o == nil {
+		at := d.nextProbe(kind, now)
+		if at.line == nil {
 			continue
 		}
-		b.probe = d.health.ProbeBegan(kind, health.Choice{Tenant: b.flow.Tenant, Suspect: b.flow == suspects}, now)
+		o, flow := at.line.Shard(), at.line.Flow()
+		probe := d.health.ProbeBegan(kind, health.Choice{Tenant: flow.Tenant, At: at.position, Suspect: flow == suspects}, now)
 		if kind == health.ProbeTimed {
-			time.AfterFunc(health.ProbeOverdue, d.wake)
+			time.AfterFunc(d.health.OverdueAt().Sub(now), d.wake)
 		}
-		return d.r.newCall(o, b, now)
+		return d.r.newCall(o, batch{items: []*item{o.take(at.line, at.index)}, flow: flow, probe: probe}, now)
 	}
 	return nil
 }
 
-// pullProbe takes a message that has not expired. The outlet is nil if there is none.
-func (d *destination) pullProbe(kind health.ProbeKind, now time.Time) (*outlet, batch) {
+// nextProbe chooses a message that has neither expired nor been discarded. It ends those that it meets.
+func (d *destination) nextProbe(kind health.ProbeKind, now time.Time) spot {
 	for {
 		at := d.chooseProbe(kind, now)
 		if at.line == nil {
-			return nil, batch{}
+			return at
 		}
-		o, flow := at.line.Shard(), at.line.Flow()
-		items := o.pullAt(at.line, at.index, now)
-		if len(items) > 0 {
-			return o, batch{items: items, flow: flow}
+		o := at.line.Shard()
+		isOver := func(it *item) bool { return o.w.discarded(it) || o.w.expired(it, now) }
+		if !isOver(at.item()) {
+			return at
 		}
-		for _, it := range o.remove(func(it *item) bool { return o.w.expired(it, now) }, o.queue.Lines()...) {
-			o.w.endExpired(it)
+		for _, it := range o.remove(isOver, o.queue.Lines()...) {
+			o.w.expire(it, now)
 		}
 	}
 }
@@ -82,11 +83,11 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
 	for _, l := range suspectLines {
 		at := slices.Index(l.Items(), l.Shard().w.trials.running())
 		if at >= 0 { // other messages wait for the end of its trial
-			return spot{l, at}
+			return spot{line: l, index: at, position: health.Oldest}
 		}
 	}
 	if len(suspectLines) > 0 && (len(lines) == 0 || d.health.RetriesSuspect()) {
-		return spot{line: suspectLines[rand.IntN(len(suspectLines))]}
+		return d.chooseSuspect(suspectLines)
 	}
 	if at := d.chooseNext(lines, untried); at.line != nil {
 		return at
@@ -96,35 +97,59 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
 
 func (d *destination) wasTried(l *line) bool { return d.health.LastTried(l.Flow().Tenant) > 0 }
 
-// untried returns a filter for the messages that were not refused. Without key order, it also leaves out the
-// other messages of a suspect's key, which could use up all probes.
+// untried returns a filter that leaves out the other messages of a suspect's key. Without key order, they could
+// use up all probes.
 func (d *destination) untried(suspectLines []*line) filter {
+	if d.r.keyed {
+		return anyItem
+	}
 	refusedKeys := map[string]bool{}
-	if !d.r.keyed {
-		for _, l := range suspectLines {
-			for _, it := range l.Items() {
-				refusedKeys[it.delivery.Message.Key] = true
+	for _, l := range suspectLines {
+		for _, it := range l.Items() {
+			refusedKeys[it.delivery.Message.Key] = true
+		}
+	}
+	delete(refusedKeys, "")
+	return func(it *item) bool { return !refusedKeys[it.delivery.Message.Key] }
+}
+
+// chooseSuspect chooses the suspect that has waited longest, or the newest of the next tenant.
+func (d *destination) chooseSuspect(lines []*line) spot {
+	if d.health.SuspectPosition() == health.Oldest {
+		return spot{line: lines[rand.IntN(len(lines))], position: health.Oldest}
+	}
+	var best spot
+	earliest := uint64(math.MaxUint64)
+	for _, l := range lines {
+		for i, it := range l.Items() {
+			tried := d.health.LastTried(d.r.tenantOf(&it.delivery.Message))
+			if tried < earliest {
+				earliest, best = tried, spot{}
+			}
+			if tried == earliest {
+				best = newer(best, spot{line: l, index: i})
 			}
 		}
-		delete(refusedKeys, "")
 	}
-	return func(w *worker, it *item) bool {
-		return !w.suspects[it.delivery.Seq].WasRejected() && !refusedKeys[it.delivery.Message.Key]
-	}
+	return best
 }
 
 // chooseNext applies the rule.
 func (d *destination) chooseNext(lines []*line, eligible filter) spot {
-	lines = d.nextTenants(lines, eligible)
-	if len(lines) == 0 {
+	next := d.nextTenants(lines, eligible)
+	if len(next) == 0 {
 		return spot{}
 	}
-	return choose(lines, d.health.Position(lines[0].Flow().Tenant), eligible)
+	at := d.health.Position(next[0].Flow().Tenant)
+	if at == health.Random {
+		next = slices.DeleteFunc(lines, func(l *line) bool { return firstEligible(l, 0, eligible).line == nil })
+	}
+	return choose(next, at, eligible)
 }
 
 // chooseFresh chooses the newest message of the next tenant, among those that have just arrived.
 func (d *destination) chooseFresh(lines []*line, untried filter) spot {
-	fresh := func(w *worker, it *item) bool { return d.health.IsFresh(it.page.at) && untried(w, it) }
+	fresh := func(it *item) bool { return d.health.IsFresh(it.page.at) && untried(it) }
 	lines = slices.DeleteFunc(lines, isDoubted)
 	return choose(d.nextTenants(lines, fresh), health.Newest, fresh)
 }

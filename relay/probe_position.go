@@ -17,29 +17,36 @@ const tailLength = 32
 
 // spot is where a message waits. The zero value means that there is none.
 type spot struct {
-	line  *line
-	index int
+	line     *line
+	index    int
+	position health.Position // that has led to it
 }
 
 func (s spot) item() *item { return s.line.Items()[s.index] }
 
 // filter says which messages may be chosen.
-type filter func(*worker, *item) bool
+type filter func(*item) bool
 
-func anyItem(*worker, *item) bool { return true }
+func anyItem(*item) bool { return true }
 
 // choose returns the eligible message at a position. Each line must have an eligible one.
 func choose(lines []*line, at health.Position, eligible filter) (best spot) {
-	if at == health.Random {
-		return chooseRandom(lines, eligible)
-	}
-	for _, l := range lines {
-		if at == health.Newest {
+	switch at {
+	case health.Random:
+		best = chooseRandom(lines, eligible)
+	case health.Newest:
+		for _, l := range lines {
 			best = newer(best, newestEligible(l, eligible))
-		} else if first := firstEligible(l, 0, eligible); best.line == nil || first.item().olderThan(best.item()) {
-			best = first
+		}
+	case health.Oldest:
+		for _, l := range lines {
+			first := firstEligible(l, 0, eligible)
+			if best.line == nil || first.item().olderThan(best.item()) {
+				best = first
+			}
 		}
 	}
+	best.position = at
 	return best
 }
 
@@ -48,8 +55,8 @@ func firstEligible(l *line, from int, eligible filter) spot {
 	items := l.Items()
 	for n := range items {
 		i := (from + n) % len(items)
-		if eligible(l.Shard().w, items[i]) {
-			return spot{l, i}
+		if eligible(items[i]) {
+			return spot{line: l, index: i}
 		}
 	}
 	return spot{}
@@ -58,10 +65,10 @@ func firstEligible(l *line, from int, eligible filter) spot {
 func newestEligible(l *line, eligible filter) (best spot) {
 	seen := 0
 	for i, it := range slices.Backward(l.Items()) {
-		if !eligible(l.Shard().w, it) {
+		if !eligible(it) {
 			continue
 		}
-		best = newer(best, spot{l, i})
+		best = newer(best, spot{line: l, index: i})
 		seen++
 		if seen == tailLength {
 			break
@@ -119,8 +126,8 @@ func deferredOf(l *line) int {
 func lastSample(l *line, eligible filter) spot {
 	items := l.Items()
 	for i := len(items) - 1; i >= max(len(items)-tailLength, 0); i-- {
-		if items[i].origin == aside.AsSample && eligible(l.Shard().w, items[i]) {
-			return spot{l, i}
+		if items[i].origin == aside.AsSample && eligible(items[i]) {
+			return spot{line: l, index: i}
 		}
 	}
 	return spot{}

@@ -103,6 +103,29 @@ func TestGoodMessagesPassBadOnesAfterAnOutage(t *testing.T) {
 	})
 }
 
+func TestProbesFindMessagesThatAnOutageHasRefused(t *testing.T) {
+	for _, during := range []error{errRefusedConnection, errUnavailable, errGateway} {
+		withNeighbour(t, fmt.Sprint("the newest, after ", during), func(n *neighbourhood) {
+			n.noisy = refuseWith(errForbidden)
+			n.burst(200)
+			n.burst(1, isQuiet, func(*outbox.Message) { time.Sleep(time.Second) })
+			n.withOutages().begin(during, 30*time.Second)
+			n.start()
+			time.Sleep(4 * time.Minute)
+			n.wantSent(1)
+		})
+	}
+	withTenants(t, "one large tenant among small bad ones", func(n *neighbourhood) {
+		n.noisy, n.config.Limits.InFlightMessages = refuseWith(errForbidden), 2000
+		n.burst(100, func(m *outbox.Message) { ofTenant(fmt.Sprint(n.enqueued))(m) })
+		n.burst(500, isQuiet, ofTenant("good"))
+		n.withOutages().begin(errUnavailable, 5*time.Second)
+		n.start()
+		time.Sleep(5 * time.Minute)
+		n.wantSent(500)
+	})
+}
+
 func TestProbesReachTheMiddleOfABacklog(t *testing.T) {
 	for name, room := range map[string]int{"in memory": 20_000, "deferred": 400} {
 		withNeighbour(t, name, func(n *neighbourhood) {

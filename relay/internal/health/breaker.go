@@ -12,9 +12,9 @@ const (
 	// restartWait is the longest wait after which a destination without a connection may just be restarting. A bad
 	// message may have crashed it, so the rotation waits, and the first probe to arrive is the most promising one.
 	restartWait = 1600 * time.Millisecond
-	// ProbeOverdue is how long a timed probe may run before the next one begins beside it. It exceeds the usual
-	// timeouts, but a handler may have none.
-	ProbeOverdue = 3 * probeMax
+	// probeOverdue is how long a timed probe may run before the next one begins beside it, because a handler may
+	// have no timeout. That time doubles whenever it has passed, so that long timeouts cause few requests.
+	probeOverdue = 3 * probeMax
 )
 
 // ProbeKind says why a probe may begin now. The rotation chooses its message. One probe of each kind may run
@@ -34,17 +34,12 @@ const (
 // messages cannot use up those for new ones, nor a tenant those for the others.
 var maxTokens = [ProbeTimed]int{ProbeTenant: 4, ProbeFresh: 4, ProbeCheck: 16}
 
-// Choice says where a probe was taken.
-type Choice struct {
-	Tenant  string
-	Suspect bool // it was refused before
-}
-
 // Probe identifies a running probe.
 type Probe struct {
 	Choice
 	kind   ProbeKind
 	outage uint64
+	began  time.Time
 }
 
 // Outage describes the error that opens a breaker.
@@ -70,6 +65,7 @@ type breaker struct {
 	running    [ProbeKinds]bool
 	timed      int           // probes that have failed
 	timedAt    time.Time     // when the last one began
+	patience   time.Duration // with it; see probeOverdue
 	wait       time.Duration // before the next one
 	probeAt    time.Time
 	freshAfter time.Time
@@ -95,7 +91,7 @@ func (d *Destination) Trip(o Outage, now time.Time) (opened bool) {
 		}
 		return false
 	}
-	*b = breaker{Outage: o, open: true, wasCertain: o.Certain, tokens: maxTokens, wait: probeInitial, freshAfter: now}
+	*b = breaker{Outage: o, open: true, wasCertain: o.Certain, tokens: maxTokens, patience: probeOverdue, wait: probeInitial, freshAfter: now}
 	d.HasMessages()
 	d.Postpone(now)
 	return true
@@ -117,11 +113,14 @@ func (d *Destination) Wants(kind ProbeKind, now time.Time) bool {
 		return false
 	case kind != ProbeTimed:
 		return !b.running[kind] && !b.Certain && b.tokens[kind] > 0
-	case b.running[kind]:
-		return now.Sub(b.timedAt) >= ProbeOverdue
+	case b.running[kind] && now.Before(d.OverdueAt()):
+		return false
 	}
 	return !now.Before(b.probeAt)
 }
+
+// OverdueAt returns when the running timed probe no longer delays the next.
+func (d *Destination) OverdueAt() time.Time { return d.breaker.timedAt.Add(d.breaker.patience) }
 
 // WantsProbe reports whether a probe of any kind may begin.
 func (d *Destination) WantsProbe(now time.Time) bool {
@@ -136,31 +135,33 @@ func (d *Destination) WantsProbe(now time.Time) bool {
 // IsFresh reports whether a message that arrived at the given time allows a ProbeFresh.
 func (d *Destination) IsFresh(arrived time.Time) bool { return arrived.After(d.breaker.freshAfter) }
 
-// RetriesSuspect reports whether the next timed probe should be a message that was refused before. Only such
-// a probe can show that the messages were not the cause. It follows each round of positions.
-func (d *Destination) RetriesSuspect() bool {
-	return d.breaker.timed%(int(positions)+1) == int(positions)
-}
-
 // ProbeBegan records that a probe is being published.
 func (d *Destination) ProbeBegan(kind ProbeKind, c Choice, now time.Time) *Probe {
 	b := &d.breaker
-	b.running[kind] = true
 	switch kind {
 	case ProbeFresh:
 		b.freshAfter = now
 	case ProbeTimed:
+		if b.running[kind] {
+			b.patience *= 2
+		}
 		b.timedAt = now
 	}
-	return &Probe{c, kind, d.outages}
+	b.running[kind] = true
+	return &Probe{c, kind, d.outages, now}
 }
 
 // IsCurrent reports whether p probes the present outage. p may be nil.
 func (d *Destination) IsCurrent(p *Probe) bool { return p != nil && p.outage == d.outages }
 
+// isReplaced reports whether another timed probe has begun because p was overdue.
+func (d *Destination) isReplaced(p *Probe) bool {
+	return p.kind == ProbeTimed && p.began.Before(d.breaker.timedAt)
+}
+
 // ProbeCancelled records that a probe has ended without a result. p may be nil.
 func (d *Destination) ProbeCancelled(p *Probe) {
-	if d.IsCurrent(p) {
+	if d.IsCurrent(p) && !d.isReplaced(p) {
 		d.breaker.running[p.kind] = false
 	}
 }
@@ -184,6 +185,7 @@ func (d *Destination) ProbeFailed(p *Probe, f Failure, now time.Time) {
 		d.rotate(p)
 	}
 	switch {
+	case d.isReplaced(p):
 	case p.kind == ProbeTimed:
 		b.refill()
 		b.wait = min(2*b.wait, probeMax)
@@ -202,10 +204,11 @@ func (d *Destination) rotate(p *Probe) {
 	}
 	switch {
 	case p.Suspect:
+		d.rotation.retry = p.At.otherEnd()
 	case p.kind == ProbeFresh: // always the newest
 		d.rotation.refused(p.Tenant)
 	default:
-		d.rotation.advance(p.Tenant)
+		d.rotation.advance(p.Choice)
 	}
 }
 

@@ -177,12 +177,22 @@ func TestOneProbeOfEachKindRunsAtATime(t *testing.T) {
 func TestOverdueProbeGetsASuccessor(t *testing.T) {
 	f := tripped(certain)
 	f.now = f.WakeAt()
-	for range 2 {
-		f.ProbeBegan(ProbeTimed, Choice{}, f.now)
-		f.now = f.now.Add(ProbeOverdue)
+	var hung []*Probe
+	for _, patience := range []time.Duration{probeOverdue, 2 * probeOverdue} {
+		hung = append(hung, f.ProbeBegan(ProbeTimed, Choice{}, f.now))
+		f.now = f.now.Add(patience)
 		if f.WantsProbe(f.now.Add(-1)) || !f.WantsProbe(f.now) {
-			t.Fatalf("the next probe is not due after %v", ProbeOverdue)
+			t.Fatalf("the next probe is not due after %v", patience)
 		}
+	}
+	f.Postpone(f.now)
+	if f.WantsProbe(f.now) {
+		t.Error("it is due although it was postponed")
+	}
+	f.ProbeBegan(ProbeTimed, Choice{}, f.now)
+	f.ProbeFailed(hung[0], unavailable, f.now)
+	if f.WantsProbe(f.now.Add(2 * probeMax)) {
+		t.Error("the end of a replaced probe allows another")
 	}
 }
 
@@ -244,9 +254,9 @@ func TestBacklogIsSearchedIfMessagesMayBeTheCause(t *testing.T) {
 	}
 }
 
-func TestSuspectFollowsEachRoundOfTimedProbes(t *testing.T) {
+func TestEveryThirdTimedProbeIsASuspect(t *testing.T) {
 	f := tripped(doubtful)
-	for i, want := range []bool{false, false, false, true, false, false, false, true} {
+	for i, want := range []bool{false, false, true, false, false, true} {
 		if f.RetriesSuspect() != want {
 			t.Errorf("probe %d should be a suspect: %t", i, want)
 		}

@@ -69,7 +69,9 @@ func (d *Destination) Passed(s *Suspect, call uint64, now time.Time) {
 
 // Refused records a refusal in s, and decides what happens to the message.
 func (d *Destination) Refused(s *Suspect, f Refusal) Ruling {
-	d.rotation.refused(f.Tenant)
+	if !f.Unsent {
+		d.rotation.refused(f.Tenant)
+	}
 	s.doubted = s.doubted || f.Doubted
 	f.Doubted = s.doubted && d.Selective() && f.At.Sub(d.passedAt) < selectiveLifetime
 	return d.evidence.refused(s, f)

@@ -77,7 +77,6 @@ type Suspect struct {
 	first, last time.Time // of its refusals
 	since       time.Time // when its refusals began, as far as is known
 	calls       uint64    // Refusal.Calls of the last one
-	reached     bool      // one of them came from the destination itself
 	ambiguous   bool      // one of them could mean the message
 	doubted     bool      // one of them was Doubted
 	unprepared  bool      // the last one had CauseUnprepared
@@ -97,9 +96,6 @@ func Inherit(due time.Time, singleRun bool) *Suspect {
 
 // WasParked reports whether the message was parked because of its refusals. s may be nil.
 func (s *Suspect) WasParked() bool { return s != nil && s.parked }
-
-// WasRejected reports whether the message has reached the destination, and was refused there. s may be nil.
-func (s *Suspect) WasRejected() bool { return s != nil && s.reached }
 
 // WasUnprepared reports whether its last refusal had CauseUnprepared. s may be nil.
 func (s *Suspect) WasUnprepared() bool { return s != nil && s.unprepared }
@@ -163,7 +159,6 @@ func (e *evidence) refused(s *Suspect, f Refusal) Ruling {
 		e.inARow++
 	}
 	s.last, s.calls, s.unprepared = f.At, f.Calls, f.Cause == CauseUnprepared
-	s.reached = s.reached || !f.Unsent
 	s.ambiguous, s.passedOver = s.ambiguous || ambiguous, s.passedOver || witnessed
 	if strike && e.strike(s, f.At) {
 		return Ruling{Step: StepAttempt}

@@ -132,7 +132,7 @@ func TestOnlyFirstAmbiguousRefusalsCountInARow(t *testing.T) {
 }
 
 func TestSuspectRemembersItsRefusals(t *testing.T) {
-	type history struct{ parked, rejected, unprepared bool }
+	type history struct{ parked, unprepared bool }
 	answered := Refusal{Cause: CauseDestination}
 	unsent := Refusal{Cause: CauseDestination, Unsent: true}
 	notPrepared := Refusal{Cause: CauseUnprepared, Unsent: true}
@@ -143,9 +143,8 @@ func TestSuspectRemembersItsRefusals(t *testing.T) {
 	}{
 		{"no suspect", nil, history{}},
 		{"no connection", []Refusal{unsent}, history{}},
-		{"an answer, then no connection", []Refusal{answered, unsent}, history{rejected: true}},
 		{"not prepared", []Refusal{notPrepared}, history{parked: true, unprepared: true}},
-		{"prepared the second time", []Refusal{notPrepared, answered}, history{parked: true, rejected: true}},
+		{"prepared the second time", []Refusal{notPrepared, answered}, history{parked: true}},
 	} {
 		var e evidence
 		var s *Suspect
@@ -153,7 +152,7 @@ func TestSuspectRemembersItsRefusals(t *testing.T) {
 			s, f.At = cmp.Or(s, &Suspect{}), time.Unix(1, 0)
 			e.refused(s, f)
 		}
-		if got := (history{s.WasParked(), s.WasRejected(), s.WasUnprepared()}); got != c.want {
+		if got := (history{s.WasParked(), s.WasUnprepared()}); got != c.want {
 			t.Errorf("%s: %+v, want %+v", c.name, got, c.want)
 		}
 	}

@@ -1,30 +1,47 @@
 package health
 
-// Bad messages come in bursts and from single tenants. So probes rotate over the tenants, and within each over
-// both ends of its backlog and a random key. The number of probes until one gets through is then proportional to
-// refused ÷ acceptable keys.
+// Bad messages come in bursts and from single tenants. So probes rotate over the tenants, and over both ends of
+// each one's backlog. Every third is a random key of any tenant. The number of probes until one gets through is
+// then proportional to refused ÷ acceptable keys.
 
-// maxTenants limits the memory of a rotation. Beyond it, the rotation starts again.
-const maxTenants = 10_000
+const (
+	// maxTenants limits the memory of a rotation. Beyond it, the rotation starts again.
+	maxTenants = 10_000
+	// randomEvery and retryEvery give the random keys and the refused messages their part of the turns.
+	randomEvery, retryEvery = 3, 3
+)
 
 // Position says where in a backlog a probe is taken.
 type Position int8
 
-// The positions, in the order of their turns.
+// The positions.
 const (
 	Newest Position = iota
-	Random
 	Oldest
-	positions
+	Random
 )
 
-func (p Position) next() Position { return (p + 1) % positions }
+func (p Position) otherEnd() Position {
+	if p == Newest {
+		return Oldest
+	}
+	return Newest
+}
+
+// Choice says where a probe was taken.
+type Choice struct {
+	Tenant  string
+	At      Position
+	Suspect bool // it was refused before
+}
 
 // rotation remembers the tenants that were refused since the destination's last clear answer.
 type rotation struct {
 	tenants map[string]tenantTurn
 	events  uint64
+	steps   int      // of the positions
 	first   Position // for the next tenant without a probe
+	retry   Position // for the next suspect
 }
 
 type tenantTurn struct {
@@ -44,26 +61,43 @@ func (r *rotation) put(tenant string, t tenantTurn) {
 
 func (r *rotation) refused(tenant string) { r.put(tenant, r.tenants[tenant]) }
 
+func (r *rotation) atRandom() bool { return r.steps%randomEvery == 1 }
+
+// advance records that the probe at a position has failed. Another one may have moved the rotation meanwhile.
+func (r *rotation) advance(c Choice) {
+	if r.atRandom() == (c.At == Random) {
+		r.steps++
+	}
+	t := r.tenants[c.Tenant]
+	if c.At != Random {
+		if !t.probed {
+			r.first = c.At.otherEnd()
+		}
+		t.probed, t.next = true, c.At.otherEnd()
+	}
+	r.put(c.Tenant, t)
+}
+
 // LastTried orders tenants for the next probe: the lowest number goes first. It is 0 if the tenant was not
 // refused since the last clear answer.
 func (d *Destination) LastTried(tenant string) uint64 { return d.rotation.tenants[tenant].last }
 
-// Position returns where the next probe of a tenant is taken.
-func (d *Destination) Position(tenant string) Position { return d.rotation.position(tenant) }
-
-func (r *rotation) position(tenant string) Position {
+// Position returns where the next probe is taken, if it is this tenant's turn. Random holds for all tenants.
+func (d *Destination) Position(tenant string) Position {
+	r := &d.rotation
 	t := r.tenants[tenant]
-	if t.probed {
+	switch {
+	case r.atRandom():
+		return Random
+	case t.probed:
 		return t.next
 	}
 	return r.first
 }
 
-// advance records that the probe at a tenant's position has failed.
-func (r *rotation) advance(tenant string) {
-	next := r.position(tenant).next()
-	if !r.tenants[tenant].probed {
-		r.first = next
-	}
-	r.put(tenant, tenantTurn{probed: true, next: next})
-}
+// RetriesSuspect reports whether the next timed probe should be a message that was refused before. The
+// destination may have been at fault then.
+func (d *Destination) RetriesSuspect() bool { return d.breaker.timed%retryEvery == retryEvery-1 }
+
+// SuspectPosition returns which of the suspects is retried next. Oldest means the one that was tried longest ago.
+func (d *Destination) SuspectPosition() Position { return d.rotation.retry }

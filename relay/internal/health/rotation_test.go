@@ -18,12 +18,13 @@ func TestProbesRotateOverTenantsAndPositions(t *testing.T) {
 	for _, c := range []struct{ name, story, want string }{
 		{"the newest goes first", "", "a:newest b:newest c:newest"},
 		{"then a random one", "a", "b:random c:random a:random"},
-		{"then the oldest", "a a", "b:random c:random a:oldest"},
-		{"then the newest again", "a a a", "b:random c:random a:newest"},
-		{"first probes rotate across tenants", "a b", "c:oldest a:random b:oldest"},
-		{"the tenant that was tried longest ago is next", "c a b c", "a:oldest b:newest c:oldest"},
+		{"of any tenant, which costs it the turn", "a b", "c:oldest a:oldest b:oldest"},
+		{"then the oldest", "a a", "b:oldest c:oldest a:oldest"},
+		{"then the newest again", "a a a", "b:oldest c:oldest a:newest"},
+		{"first probes alternate across tenants", "a a b", "c:newest a:oldest b:newest"},
+		{"every third is random", "a a a a", "b:random c:random a:random"},
 		{"a refusal costs the turn", "rb ra", "c:newest b:newest a:newest"},
-		{"a refusal keeps the position", "a a b ra", "c:oldest b:oldest a:oldest"},
+		{"a refusal keeps the position", "a a b ra", "c:newest b:newest a:oldest"},
 		{"a fresh probe costs only the turn", "fa", "b:newest c:newest a:newest"},
 		{"a suspect costs nothing", "sa", "a:newest b:newest c:newest"},
 		{"a clear answer makes all tenants equal", "rb ra +", "a:newest b:newest c:newest"},
@@ -42,7 +43,7 @@ func TestProbesRotateOverTenantsAndPositions(t *testing.T) {
 			case event == "f":
 				f.ProbeFailed(f.begin(ProbeFresh, Choice{Tenant: tenant}), ambiguous, f.now)
 			default:
-				f.ProbeFailed(f.begin(ProbeCheck, Choice{Tenant: tenant, Suspect: event == "s"}), ambiguous, f.now)
+				f.ProbeFailed(f.begin(ProbeCheck, Choice{Tenant: tenant, At: f.Position(tenant), Suspect: event == "s"}), ambiguous, f.now)
 			}
 		}
 		if got := describeTurns(&f.Destination); got != c.want {
@@ -60,6 +61,34 @@ func describeTurns(d *Destination) string {
 		tenants[i] += ":" + positionNames[d.Position(tenant)]
 	}
 	return strings.Join(tenants, " ")
+}
+
+func TestOverlappingProbesSkipNoPosition(t *testing.T) {
+	f := tripped(doubtful)
+	first, second := f.begin(ProbeTenant, Choice{At: Newest}), f.begin(ProbeCheck, Choice{At: Newest})
+	f.ProbeFailed(first, ambiguous, f.now)
+	f.ProbeFailed(second, ambiguous, f.now)
+	if got := f.Position(""); got != Random {
+		t.Errorf("the next one is %s", positionNames[got])
+	}
+}
+
+func TestTenantKeepsItsTurnIfTheDestinationHasNotSeenItsMessage(t *testing.T) {
+	f := working()
+	f.Refused(&Suspect{}, Refusal{Cause: CauseDestination, Unsent: true, At: f.now, Tenant: "a"})
+	if f.LastTried("a") != 0 {
+		t.Error("it counts as tried")
+	}
+}
+
+func TestSuspectsAreRetriedFromBothEnds(t *testing.T) {
+	f := tripped(doubtful)
+	for _, want := range []Position{Newest, Oldest, Newest} {
+		if got := f.SuspectPosition(); got != want {
+			t.Fatalf("%s, want %s", positionNames[got], positionNames[want])
+		}
+		f.ProbeFailed(f.begin(ProbeTimed, Choice{At: want, Suspect: true}), ambiguous, f.now)
+	}
 }
 
 func TestRotationWaitsForARestart(t *testing.T) {
