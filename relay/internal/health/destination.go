@@ -31,6 +31,7 @@ type Destination struct {
 	passedAt  time.Time
 	idleSince time.Time // zero: it has messages
 	distrust  int       // see Selective
+	sawBurst  bool      // a doubted message was refused since the breaker closed
 	unreached bool
 }
 
@@ -73,7 +74,7 @@ func (d *Destination) Refused(s *Suspect, f Refusal) Ruling {
 		d.rotation.refused(f.Tenant)
 	}
 	s.doubted = s.doubted || f.Doubted
-	f.Doubted = s.doubted && d.Selective() && f.At.Sub(d.passedAt) < selectiveLifetime
+	f.Doubted = s.doubted && d.expectsRefusals() && f.At.Sub(d.passedAt) < selectiveLifetime
 	return d.evidence.refused(s, f)
 }
 
@@ -107,6 +108,7 @@ func (d *Destination) NoMessagesLeft(now time.Time, grace time.Duration) (expire
 
 func (d *Destination) close() {
 	d.breaker, d.rotation, d.scout = breaker{}, rotation{}, scout{}
+	d.sawBurst = false
 	d.outages++
 }
 

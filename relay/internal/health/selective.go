@@ -22,17 +22,21 @@ type scout struct {
 func (d *Destination) Selective() bool { return d.distrust > 0 }
 
 // TriedDoubted records the result of a call with the oldest doubted messages. After a real outage, the
-// first one ends the doubt.
+// first one ends the doubt. If one was refused, each later refusal brings the doubt back, because the backlog
+// may have several bursts.
 func (d *Destination) TriedDoubted(refused bool) {
 	d.scout.refused = false
 	switch {
-	case !d.Selective():
-	case refused:
+	case refused && d.expectsRefusals():
 		d.distrust = min(d.distrust+1, maxDistrust)
-	default:
+		d.sawBurst = true
+	case !refused && d.Selective():
 		d.distrust--
 	}
 }
+
+// expectsRefusals reports whether the refusal of a doubted message is no sign of an outage.
+func (d *Destination) expectsRefusals() bool { return d.Selective() || d.sawBurst }
 
 // Scout returns where the scout takes its next message, and whether it may.
 func (d *Destination) Scout() (at Position, ready bool) {

@@ -91,3 +91,22 @@ func TestDoubtedMessagesDoNotOpenTheBreaker(t *testing.T) {
 		}
 	}
 }
+
+func TestSecondBurstBringsTheDoubtBack(t *testing.T) {
+	f := tripped(doubtful)
+	f.Recovered(false)
+	f.TriedDoubted(true)
+	for f.Selective() {
+		f.TriedDoubted(false)
+	}
+	f.TriedDoubted(true)
+	if !f.Selective() {
+		t.Error("the second burst counts as an outage")
+	}
+	f.Trip(certain, f.now)
+	f.Recovered(false)
+	f.TriedDoubted(true)
+	if f.Selective() {
+		t.Error("the burst is remembered after a later outage")
+	}
+}
