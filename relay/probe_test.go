@@ -132,14 +132,18 @@ func TestProbesReachTheMiddleOfABacklog(t *testing.T) {
 	for name, room := range map[string]int{"in memory": 20_000, "deferred": 400} {
 		withNeighbour(t, name, func(n *neighbourhood) {
 			n.noisy, n.config.Limits.InFlightMessages = refuseWith(errForbidden), room
-			n.burst(500)
-			time.Sleep(time.Second)
-			n.burst(500, isQuiet)
-			time.Sleep(time.Second)
-			n.burst(500)
 			n.start()
+			n.burst(400)
+			for range 160 { // these use up the probes for new arrivals
+				time.Sleep(100 * time.Millisecond)
+				n.burst(1)
+			}
+			n.burst(500, isQuiet)
+			time.Sleep(time.Millisecond)
+			n.burst(440)
+			before := n.calls.Load()
 			// A quarter of the probes is random, and a third of those gets through. So 200 all fail once in 10^8 runs.
-			for len(n.broker.Messages("orders")) == 0 && n.calls.Load() < 32+200 {
+			for len(n.broker.Messages("orders")) == 0 && n.calls.Load() < before+200 {
 				time.Sleep(time.Second)
 			}
 			if len(n.broker.Messages("orders")) == 0 {
