@@ -26,11 +26,15 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// onEachBackend runs a test in fake time, and from the second tier on also in real time.
-func onEachBackend(t *testing.T, test func(*testing.T, backend)) {
+func inFakeTime(t *testing.T, test func(*testing.T, backend)) {
 	for _, b := range []backend{inMemory, sqliteFakeTime} {
 		t.Run(b.name, func(t *testing.T) { test(t, b) })
 	}
+}
+
+// onEachBackend runs a test in fake time, and from the second tier on also in real time.
+func onEachBackend(t *testing.T, test func(*testing.T, backend)) {
+	inFakeTime(t, test)
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, b := range []backend{sqliteRealTime, postgres} {

@@ -74,10 +74,11 @@ func TestRemovedTopics(t *testing.T) {
 	for _, d := range topicPlans {
 		names = append(names, d.name)
 	}
-	onEachBackend(t, func(t *testing.T, b backend) {
-		if !b.fakeTime && !testsize.Full() {
-			t.Skip("these plans wait for the grace period")
-		}
+	backends := inFakeTime // these plans wait for the grace period
+	if testsize.Full() {
+		backends = onEachBackend
+	}
+	backends(t, func(t *testing.T, b backend) {
 		if b.name != inMemory.name {
 			testsize.Slow(t)
 		}
