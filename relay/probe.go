@@ -31,7 +31,8 @@ func (d *destination) takeProbe(now time.Time) *call {
 			continue
 		}
 		o, flow := at.line.Shard(), at.line.Flow()
-		probe := d.health.ProbeBegan(kind, health.Choice{Tenant: flow.Tenant, At: at.position, Suspect: flow == suspects}, now)
+		tenant := d.r.tenantOf(&at.item().delivery.Message) // the flow may be the pool of many
+		probe := d.health.ProbeBegan(kind, health.Choice{Tenant: tenant, At: at.position, Suspect: flow == suspects}, now)
 		if kind == health.ProbeTimed {
 			time.AfterFunc(d.health.OverdueAt().Sub(now), d.wake)
 		}
