@@ -111,6 +111,8 @@ func (r *route) evictLines(now time.Time) {
 		if d.searching() {
 			d.doubt(r.asideLimits.Shared()/2 + 1)
 			d.poolDoubted()
+		} else if d.isAway() { // no plan would move its messages, and describing them all is costly
+			continue
 		}
 		for _, l := range d.lines() {
 			lines = append(lines, l)
