@@ -7,6 +7,9 @@ import (
 	"github.com/postrider/postrider/relay/internal/aside"
 )
 
+// pausePerLine spaces the evictions of many lines, so that they take a small part of the time.
+const pausePerLine = 50 * time.Microsecond
+
 // makeRoom runs while there is no room to receive messages.
 func (r *route) makeRoom() {
 	r.mu.Lock()
@@ -21,16 +24,18 @@ func (r *route) evict(now time.Time) {
 	if before <= 0 || now.Before(r.aside.nextEviction) {
 		return
 	}
-	patience := r.asideLimits.Patience()
+	patience, pause := r.asideLimits.Patience(), time.Duration(0)
 	r.parkUnavailable(aside.Outages{MemoryFull: true}, now)
 	if r.hasOlder(now.Add(-patience)) || r.hasDeferred() {
 		r.evictKeys(now)
-		r.evictLines(now)
+		lines := r.evictLines(now)
+		pause = time.Duration(lines) * pausePerLine
 	}
 	if r.aside.Evictable() == before {
-		r.aside.nextEviction = now.Add(patience / 4)
+		r.aside.nextEviction = now.Add(max(pause, patience/4))
 		return
 	}
+	r.aside.nextEviction = now.Add(pause)
 	for _, w := range r.workers {
 		w.kick()
 	}
@@ -102,8 +107,8 @@ func (o *outlet) evictFollowers(head *item, share int) {
 	}
 }
 
-// evictLines shortens the lines of flows.
-func (r *route) evictLines(now time.Time) {
+// evictLines shortens the lines of flows. It returns how many it has looked at.
+func (r *route) evictLines(now time.Time) int {
 	var usage aside.Lines
 	var lines []*line
 	targets := targets{}
@@ -123,6 +128,7 @@ func (r *route) evictLines(now time.Time) {
 		l := lines[move.Row]
 		l.Shard().evictLine(l, move.Slots, now)
 	}
+	return len(lines)
 }
 
 func describeLine(l *line, targets targets, slots int) aside.Line {
