@@ -20,6 +20,10 @@ type HandlerPublisher interface {
 type Inbox struct {
 	Name  string
 	Store any
+	// BatchSize, if above 1, is the most messages that one Publish call may have. They commit together, so all
+	// get the same result. A key's messages come in their order. The relay splits a batch that fails, and an
+	// error counts against a message only when that was alone in its call.
+	BatchSize int
 	// Keep is how long it remembers a message. 0 means for ever.
 	Keep time.Duration
 	// Forget deletes old records until ctx ends. It is nil if Keep is 0.
@@ -38,6 +42,13 @@ type Inbox struct {
 	// Err says why the inbox cannot work.
 	Err error
 }
+
+const (
+	// DefaultBatchSize is the Inbox.BatchSize of a batch handler that sets none.
+	DefaultBatchSize = 100
+	// MaxBatchSize is the largest Inbox.BatchSize.
+	MaxBatchSize = 1000
+)
 
 // HandlerRoute is what a handler's publisher knows about its route.
 type HandlerRoute struct {
