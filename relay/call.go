@@ -21,10 +21,7 @@ type batch struct {
 
 // heads returns the messages that were taken out of the outlet.
 func (b *batch) heads() []*item {
-	if b.run {
-		return b.items[:1]
-	}
-	return b.items
+	return slices.DeleteFunc(slices.Clone(b.items), func(it *item) bool { return it.accompanies })
 }
 
 // call is a Publish call. All of its messages belong to one worker and go to one
@@ -129,6 +126,9 @@ func (r *route) waitToStart(c *call) bool {
 
 // callEnded notes that the messages of the call are no longer being published.
 func (r *route) callEnded(c *call) {
+	for _, it := range c.items {
+		it.accompanies = false
+	}
 	r.calls.add(c, r.weight(len(c.outlet.to.calls)-1), -1)
 	c.outlet.to.callEnded(c)
 	c.outlet.w.callEnded(c)

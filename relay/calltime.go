@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
@@ -19,12 +20,14 @@ const saysLapsed = "the relay cancelled the call: it could not renew its lease i
 
 // callRules say how a route calls its publisher. They never change.
 type callRules struct {
-	// each means that the publisher is an outbox.CallLimiter. Each message has its own call, and a
-	// call may take longer than a lease.
+	// each means that the publisher is an outbox.CallLimiter. Each message or handler's batch has its
+	// own call, and a call may take longer than a lease.
 	each    bool
 	places  int           // calls to one destination at a time
 	grace   time.Duration // how long a stop or a handover waits for a running call
 	endless bool          // a call has no time limit, so a discard cancels it
+
+	batchSize int // of a handler; see contract.Inbox
 }
 
 // callRulesOf returns the rules of a route whose defaults are filled in. limiter may be nil.
@@ -124,7 +127,7 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 		w.r.mu.Lock()
 		now, current := time.Now(), w.current()
 		left, lapsed := current.clock.left(now), current.clock.lapsed(now)
-		discarded := w.r.rules.endless && w.discarded(it) || current.succession.inherited[c].cancel
+		discarded := (w.r.rules.endless && slices.ContainsFunc(c.items, w.discarded)) || current.succession.inherited[c].cancel
 		c.lapsed = lapsed
 		w.r.mu.Unlock()
 		if left <= 0 || discarded {

@@ -18,6 +18,10 @@ import (
 // classify decides what each result means for its message, and for the destination.
 func (d *destination) classify(c *call, results []outbox.Result, now time.Time) {
 	r, o, w := d.r, c.outlet, c.outlet.w
+	if err := r.batchError(c, results); err != nil {
+		d.split(c, err)
+		return
+	}
 	probe := d.health.IsCurrent(c.probe)
 	var unavailable []int
 	first := 0

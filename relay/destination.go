@@ -165,16 +165,6 @@ func (d *destination) ready() (n int) {
 	return n
 }
 
-// runningWith returns the length of the running run that a message begins, or 1.
-func (d *destination) runningWith(head *item) int {
-	for _, c := range d.calls {
-		if c.run && c.items[0] == head {
-			return len(c.items)
-		}
-	}
-	return 1
-}
-
 // take returns the next call, or nil if nothing may be published now. The route calls it when
 // it has taken the destination out of its queue.
 func (d *destination) take(now time.Time) *call {

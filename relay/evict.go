@@ -89,7 +89,7 @@ func (r *route) evictKeys(now time.Time) {
 // evictFollowers defers the followers beyond a key's share. If it cannot, they are parked once the head is sent.
 func (o *outlet) evictFollowers(head *item, share int) {
 	w, r := o.w, o.w.r
-	minKept := max(o.to.runningWith(head), head.lineLength()-r.aside.Evictable())
+	minKept := max(head.runningLength(), head.lineLength()-r.aside.Evictable())
 	last, kept, slots := head, 1, r.budget.Slots(head.size)
 	for last.turn.next != nil && (kept < minKept || slots < share) {
 		last = last.turn.next

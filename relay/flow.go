@@ -234,6 +234,9 @@ func (r *route) publish(c *call) {
 		return
 	}
 	ctx, end := w.callContext(c, timeout)
+	if r.can.handler != nil {
+		ctx = contract.WithAttempts(ctx, r.attemptsOf(c))
+	}
 	results := w.await(ctx, c, msgs)
 	end()
 
@@ -251,6 +254,10 @@ func (r *route) publish(c *call) {
 // sent ends a message that the broker has acknowledged. The next one of its key follows.
 func (w *worker) sent(it *item, brokerID string) {
 	w.recordSent(it, brokerID)
+	if next := it.turn.next; next != nil && next.accompanies {
+		w.order.next(it) // its result comes next
+		return
+	}
 	w.follow(it)
 }
 

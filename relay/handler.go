@@ -26,6 +26,16 @@ func (r *Route) setHandlerDefaults(can publisherCapabilities) error {
 	return inbox.Err
 }
 
+// attemptsOf returns what a handler may know about the messages of its call.
+func (r *route) attemptsOf(c *call) []contract.Attempt {
+	attempts := make([]contract.Attempt, len(c.items))
+	for i, it := range c.items {
+		number := it.delivery.Attempts + 1
+		attempts[i] = contract.Attempt{Number: number, Last: number >= r.Retry.MaxAttempts, EnqueuedAt: it.delivery.Message.CreatedAt}
+	}
+	return attempts
+}
+
 // settleHandled is settleLater for a handler. Its inbox has recorded each message already, so a
 // crash repeats no effect. Frequent commits would only take the database's time from the handler.
 const settleHandled = 250 * time.Millisecond

@@ -5,7 +5,7 @@ import "github.com/postrider/postrider/outbox"
 // keyOrder decides whose turn it is among the messages of each key on one shard.
 //
 // Only the first message of a key may be published: its head. It may take followers along in a
-// run; see run.go. When the broker has acknowledged the head, the next one follows. Any other
+// run or a handler's batch. When the broker has acknowledged the head, the next one follows. Any other
 // outcome blocks the followers, or lets them go on once it is committed.
 //
 // keyOrder does no I/O and has no lock.
@@ -239,3 +239,12 @@ func (o *keyOrder) leads(it *item) bool { return it.turn.head }
 
 // lineLength counts the message and, if it is a head, its followers.
 func (it *item) lineLength() int { return 1 + int(it.turn.behind) }
+
+// runningLength counts a head and the followers that are in its call.
+func (it *item) runningLength() int {
+	n := 1
+	for f := it.turn.next; f != nil && f.accompanies; f = f.turn.next {
+		n++
+	}
+	return n
+}

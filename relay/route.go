@@ -101,6 +101,9 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	r.health = yield.NewHealth(r.checker())
 	r.settleWithin = r.collectTime(relay.config.Lease)
 	r.rules = callRulesOf(&config, r.can.limiter, relay.config.Lease)
+	if inbox, isHandler := r.can.inbox(); isHandler && r.rules.each {
+		r.rules.batchSize = inbox.BatchSize
+	}
 	r.Concurrency = r.rules.places
 	subject := "broker"
 	if r.can.handler != nil {

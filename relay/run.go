@@ -87,6 +87,7 @@ func (o *outlet) pullRun(l *line, now time.Time) []*item {
 	it := l.Items()[0]
 	items := make([]*item, o.runLength(it, o.queue.Len(l.Flow().Class), now))
 	for i := range items {
+		it.accompanies = i > 0
 		items[i], it = it, it.turn.next
 	}
 	if len(items) > 0 {
@@ -100,6 +101,9 @@ func (o *outlet) pullRun(l *line, now time.Time) []*item {
 func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (last int) {
 	w := c.outlet.w
 	last = max(len(results)-1, 0)
+	for _, it := range c.items[last+1:] {
+		it.accompanies = false // it has no result
+	}
 	for i, it := range c.items[:last] {
 		d.passed(c, it, now)
 		w.recordSent(it, results[i].BrokerID)
@@ -111,7 +115,7 @@ func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (l
 		if head.turn.window.size() < shortestRun {
 			head.turn.window = d.refusedRuns()
 		}
-		c.outlet.putBack(&c.batch)
+		c.outlet.unpop(c.items[:1])
 		return last
 	}
 	d.runRefusals = 0

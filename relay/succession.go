@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -25,17 +26,17 @@ type succession struct {
 	successor   *worker
 	isSuccessor bool
 	draining    bool                  // it starts no call; see drainRevoked
-	own         map[*call]runningCall // only if each message has its own call
+	own         map[*call]runningCall // only if calls may outlast a lease
 	inherited   map[*call]runningCall
 	refusals    map[attempt]Outcome // inherited retries and failures
 	sent        map[int64]Outcome   // by number: inherited acknowledgements of messages that were not parked
 	waiting     []*item             // for inherited calls
 }
 
-// runningCall describes a call with one message.
+// runningCall describes a call with one message or a handler's batch.
 type runningCall struct {
-	seq    int64
-	key    string
+	seqs   []int64
+	keys   []string
 	cancel bool
 }
 
@@ -79,6 +80,7 @@ func (w *worker) inherit(revoked *worker) {
 		for c, running := range calls {
 			running.cancel = running.cancel || lapsed
 			s.inherited[c] = running
+			w.publishing += len(running.seqs)
 		}
 	}
 	w.ledger.acknowledged = revoked.ledger.allAcknowledged()
@@ -88,7 +90,6 @@ func (w *worker) inherit(revoked *worker) {
 			s.sent[seq] = o
 		}
 	}
-	w.publishing += len(s.inherited)
 	old.successor, old.isSuccessor, old.refusals = w, false, nil
 	if w.inheritOutcomes(revoked); lapsed {
 		clear(s.refusals)
@@ -143,9 +144,14 @@ func (w *worker) inheritOutcomes(earlier *worker) {
 
 // trackCall notes a call that a successor could inherit.
 func (w *worker) trackCall(c *call) {
-	if w.r.rules.each {
-		w.succession.own[c] = runningCall{seq: c.items[0].delivery.Seq, key: c.items[0].key}
+	if !w.r.rules.each {
+		return
 	}
+	running := runningCall{seqs: make([]int64, len(c.items)), keys: make([]string, len(c.items))}
+	for i, it := range c.items {
+		running.seqs[i], running.keys[i] = it.delivery.Seq, it.key
+	}
+	w.succession.own[c] = running
 }
 
 // untrackCall passes the result of a call to the worker that has inherited it, if any.
@@ -157,7 +163,7 @@ func (w *worker) untrackCall(c *call) {
 		return
 	}
 	if heir.ending && c.withdrawn && !s.inherited[c].cancel {
-		heir.cutOff++
+		heir.cutOff += len(c.items)
 	}
 	delete(s.inherited, c)
 	heir.inheritOutcomes(w)
@@ -166,7 +172,7 @@ func (w *worker) untrackCall(c *call) {
 	for _, it := range waiting {
 		heir.offer(it)
 	}
-	heir.publishing--
+	heir.publishing -= len(c.items)
 	heir.checkQuiet()
 	heir.kick()
 }
@@ -198,7 +204,7 @@ func (w *worker) applyInherited(it *item) bool {
 // hasInheritedCall reports whether an inherited call has the same message or key.
 func (w *worker) hasInheritedCall(it *item) bool {
 	for _, running := range w.succession.inherited {
-		if running.seq == it.delivery.Seq || it.key != "" && running.key == it.key {
+		if slices.Contains(running.seqs, it.delivery.Seq) || (it.key != "" && slices.Contains(running.keys, it.key)) {
 			return true
 		}
 	}
@@ -212,7 +218,7 @@ func (w *worker) inheritedSeqs() []int64 {
 	}
 	seqs := w.ledger.acknowledgedSeqs()
 	for _, running := range w.succession.inherited {
-		seqs = append(seqs, running.seq)
+		seqs = append(seqs, running.seqs...)
 	}
 	return seqs
 }
@@ -221,7 +227,7 @@ func (w *worker) inheritedSeqs() []int64 {
 func (w *worker) dropInherited(discarded map[int64]string) {
 	isDiscarded := func(seq int64) bool { _, ok := discarded[seq]; return ok }
 	for c, running := range w.succession.inherited {
-		running.cancel = running.cancel || isDiscarded(running.seq)
+		running.cancel = running.cancel || slices.ContainsFunc(running.seqs, isDiscarded)
 		w.succession.inherited[c] = running
 	}
 	for seq, o := range w.succession.sent {

@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/doctor"
 	"github.com/postrider/postrider/program/internal/fleet"
@@ -69,8 +70,8 @@ type Database interface {
 	Start(ctx context.Context) (stop func(), err error)
 	// Inbox returns the inbox in this database.
 	Inbox() inbox.Forgetter
-	// Recorded is contract.Inbox.Recorded for the inbox in this database.
-	Recorded(ctx context.Context, consumer string, id uuid.UUID) (bool, error)
+	// InboxOf returns one consumer's part of that inbox.
+	InboxOf(consumer string) sideeffect.Inbox
 	// ExpireLeases fences an owner's leases and makes them expire now. Unlike after Lease.Close, the
 	// next owner counts a crash.
 	ExpireLeases(ctx context.Context, route, owner string) error

@@ -30,9 +30,24 @@ type Handlers struct {
 
 // RunHandlers is Run for routes that deliver to handlers. It exports no traces, because the
 // OpenTelemetry variables in its environment are the application's.
-func RunHandlers(ctx context.Context, c *config.Config, logger *slog.Logger, h Handlers) (err error) {
+func RunHandlers(ctx context.Context, c *config.Config, logger *slog.Logger, h Handlers) error {
+	return runHandlers(ctx, c, Options{Logger: logger}, h)
+}
+
+// RunHandlersOnce is RunHandlers for a single run; see relay.Relay.RunOnce.
+func RunHandlersOnce(ctx context.Context, c *config.Config, logger *slog.Logger, h Handlers) (relay.Result, error) {
+	once := &singleRun{}
+	err := runHandlers(ctx, c, Options{Logger: logger, once: once}, h)
+	if ended := once.ended.Load(); ended != nil {
+		return ended.result, ended.err
+	}
+	return relay.Result{More: true}, err
+}
+
+func runHandlers(ctx context.Context, c *config.Config, o Options, h Handlers) (err error) {
+	logger := o.Logger
 	defer login.LogTo(logger)()
-	s := &shared{Options: Options{Logger: logger}, handlers: h, listener: h.Server.listener, registry: processRegistry(), consumers: consumers.New(c.Routes)}
+	s := &shared{Options: o, handlers: h, listener: h.Server.listener, registry: processRegistry(), consumers: consumers.New(c.Routes)}
 	defer s.consumers.Close()
 	h.Server.notReady(s.registry, "starting")
 	if h.Waiting != nil {

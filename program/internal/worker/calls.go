@@ -10,11 +10,11 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 )
 
-// call is one delivery of a message to the parent.
+// call is one delivery of a message or a batch to the parent.
 type call struct {
 	number   int64
 	handler  string
-	message  uuid.UUID
+	messages []uuid.UUID
 	progress *contract.Progress
 	began    chan time.Time // gets a value when the parent reports that the handler has begun
 	result   chan input
@@ -26,10 +26,14 @@ type calls struct {
 	mu      sync.Mutex
 	last    int64
 	running map[int64]*call
+	// detached are the calls without a transaction that the previous run of the relay left behind. Only this
+	// process learns their results.
+	detached []*call
+	answered time.Time // when a handler last returned without reporting an outage
 }
 
-func (cs *calls) add(handler string, message uuid.UUID, progress *contract.Progress) *call {
-	c := &call{handler: handler, message: message, progress: progress, began: make(chan time.Time, 1), result: make(chan input, 1)}
+func (cs *calls) add(handler string, messages []uuid.UUID, progress *contract.Progress) *call {
+	c := &call{handler: handler, messages: messages, progress: progress, began: make(chan time.Time, 1), result: make(chan input, 1)}
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.running == nil {
@@ -75,6 +79,47 @@ func (cs *calls) end(result input) {
 		delete(cs.running, c.number)
 		c.result <- result
 	}
+	if result.Outcome != "unavailable" && result.Outcome != "disconnected" && result.Outcome != "held" {
+		cs.answered = time.Now()
+	}
+}
+
+// maxDetached bounds calls.detached, because other workers may take over their messages.
+const maxDetached = 10_000
+
+// detach keeps a call whose result nobody awaits, for the next delivery of its message.
+func (cs *calls) detach(c *call) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	cs.detached = append(cs.detached, c)
+	if len(cs.detached) > maxDetached {
+		cs.detached = cs.detached[1:]
+	}
+}
+
+// reattach returns the detached call of a message, or nil.
+func (cs *calls) reattach(handler string, message uuid.UUID, progress *contract.Progress) *call {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	for i, c := range cs.detached {
+		if c.has(handler, message) {
+			cs.detached = slices.Delete(cs.detached, i, i+1)
+			c.progress = progress
+			return c
+		}
+	}
+	return nil
+}
+
+func (c *call) has(handler string, message uuid.UUID) bool {
+	return c.handler == handler && slices.Contains(c.messages, message)
+}
+
+// activeSince reports whether a handler is running, or has returned since then without reporting an outage.
+func (cs *calls) activeSince(t time.Time) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return len(cs.running) > 0 || cs.answered.After(t)
 }
 
 // has reports whether the parent may still be handling a message.
@@ -82,7 +127,7 @@ func (cs *calls) has(handler string, message uuid.UUID) bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	for _, c := range cs.running {
-		if c.handler == handler && c.message == message {
+		if c.has(handler, message) {
 			return true
 		}
 	}

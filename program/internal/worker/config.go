@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/text/caller"
 	"github.com/postrider/postrider/internal/text/clean"
@@ -65,6 +66,9 @@ func (s start) config(environ []string) (*config.Config, error) {
 		return nil, err
 	}
 	c.File = ""
+	if s.Once {
+		c.Source = config.SourcePoll // between runs, a replication slot would make the server keep its log
+	}
 	if c.Given.Program != "" { // that program supplies the database and the schema
 		c.Given.Database = ""
 	}
@@ -104,6 +108,10 @@ func (s start) check() error {
 			return errors.New("timeout and drain must not be negative")
 		case h.Name != clean.Trim(h.Name): // config would trim it, but the parent's inbox records would not
 			return fmt.Errorf("name: %q has surrounding whitespace; remove it", h.Name)
+		case h.BatchSize != nil && (*h.BatchSize < 1 || *h.BatchSize > contract.MaxBatchSize):
+			return fmt.Errorf("handler %q: the batch size is %d; use 1 to %d", h.Name, *h.BatchSize, contract.MaxBatchSize)
+		case h.BatchSize != nil && !h.hasTransaction():
+			return fmt.Errorf("handler %q: a batch needs a transaction", h.Name)
 		case seen[h.Name]:
 			return fmt.Errorf("two handlers have the same name, %q, so each would get only some of the messages; rename one", h.Name)
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
@@ -27,10 +29,14 @@ type delivery struct {
 	detached bool // there is no result
 }
 
-// deliver has the parent handle a message. It waits for the result even after ctx has ended, because
-// the transaction may still commit.
-func (p *publisher) deliver(ctx context.Context, m outbox.Message) (d delivery) {
-	c := p.parent.calls.add(p.route.Name, m.ID, contract.ProgressOf(ctx))
+// deliver has the parent handle the messages. It waits for the result even after ctx has ended, because
+// the handler may still succeed.
+func (p *publisher) deliver(ctx context.Context, msgs []outbox.Message) (d delivery) {
+	c := p.parent.calls.reattach(p.route.Name, msgs[0].ID, contract.ProgressOf(ctx))
+	isNew := c == nil
+	if isNew {
+		c = p.parent.calls.add(p.route.Name, idsOf(msgs), contract.ProgressOf(ctx))
+	}
 	var timeout <-chan time.Time
 	startClock := func(now time.Time) {
 		d.began = now
@@ -39,13 +45,15 @@ func (p *publisher) deliver(ctx context.Context, m outbox.Message) (d delivery) 
 			timeout = time.After(p.timeout)
 		}
 	}
-	if p.hasProgress && p.timeout > 0 {
+	if isNew && p.hasProgress && p.timeout > 0 {
 		d.began = time.Now()
 		c.progress.SetWaiting(true)
 	} else {
 		startClock(time.Now())
 	}
-	p.parent.send(output{Type: "deliver", Call: c.number, Handler: c.handler, Message: messageOf(m)})
+	if isNew {
+		p.parent.send(p.deliveryLine(ctx, c, msgs))
+	}
 	for {
 		select {
 		case now := <-c.began:
@@ -59,18 +67,42 @@ func (p *publisher) deliver(ctx context.Context, m outbox.Message) (d delivery) 
 		case <-p.detached:
 		}
 		d.result, d.detached = p.cancel(c)
+		if d.detached && !p.hasTransaction {
+			p.parent.calls.detach(c)
+		}
 		return d
 	}
 }
 
+func idsOf(msgs []outbox.Message) []uuid.UUID {
+	ids := make([]uuid.UUID, len(msgs))
+	for i := range msgs {
+		ids[i] = msgs[i].ID
+	}
+	return ids
+}
+
+func (p *publisher) deliveryLine(ctx context.Context, c *call, msgs []outbox.Message) output {
+	line := output{Type: "deliver", Call: c.number, Handler: c.handler}
+	if p.batchSize == 0 {
+		line.Message = messageOf(msgs[0], contract.AttemptOf(ctx, 0))
+		return line
+	}
+	for i, m := range msgs {
+		line.Messages = append(line.Messages, messageOf(m, contract.AttemptOf(ctx, i)))
+	}
+	return line
+}
+
 // cancel tells the parent to roll a call back, and waits for its result. A detached publisher cancels nothing.
+// A handler without a transaction is never abandoned, because nothing could stop its effect.
 func (p *publisher) cancel(c *call) (result input, detached bool) {
 	if p.isDetached() {
 		return result, true
 	}
 	p.parent.send(output{Type: "cancel", Call: c.number})
 	var overdue <-chan time.Time
-	if p.hasProgress {
+	if p.hasProgress && p.hasTransaction {
 		overdue = time.After(cancelGrace)
 	}
 	for {
@@ -97,10 +129,11 @@ func (p *publisher) terminate(c *call) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), terminateTimeout)
 	defer cancel()
+	// The transaction of a batch is known by its first message.
 	// A transaction that began after the cancellation belongs to another worker.
-	terminated, err := sessions.TerminateHandler(ctx, c.handler, c.message, cancelGrace)
+	terminated, err := sessions.TerminateHandler(ctx, c.handler, c.messages[0], cancelGrace)
 	if err != nil {
-		p.log.Warn("cannot terminate the session of a cancelled handler, so its statement may go on", "route", c.handler, "message_id", c.message, "error", err)
+		p.log.Warn("cannot terminate the session of a cancelled handler, so its statement may go on", "route", c.handler, "message_id", c.messages[0], "error", err)
 	}
 	return terminated
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -13,7 +14,7 @@ import (
 const protocolVersion = 1
 
 // features are the optional parts of the protocol that this binary has.
-var features = []string{featureTLS, "handlers", "progress", "wait"}
+var features = []string{featureTLS, "attempts", "batches", "calls", "handlers", "once", "progress", "wait"}
 
 // start is the parent's first line.
 type start struct {
@@ -25,6 +26,7 @@ type start struct {
 	Owner       string         `json:"owner"`
 	Wait        bool           `json:"wait"`
 	Progress    bool           `json:"progress"`
+	Once        bool           `json:"once"`
 
 	handler            // the only one, unless Handlers is set
 	Handlers []handler `json:"handlers"`
@@ -40,7 +42,12 @@ type handler struct {
 	Topics  []string       `json:"topics"`
 	Route   map[string]any `json:"route"`
 	Timeout millis         `json:"timeout_ms"`
+
+	BatchSize   *int  `json:"batch_size"`  // nil: it takes one message
+	Transaction *bool `json:"transaction"` // nil: true
 }
+
+func (h handler) hasTransaction() bool { return h.Transaction == nil || *h.Transaction }
 
 // allHandlers returns the handlers in the order of their routes.
 func (s start) allHandlers() []handler {
@@ -62,20 +69,21 @@ type input struct {
 
 // output is any line to the parent, except a log record.
 type output struct {
-	Type       string   `json:"type"`
-	Protocol   int      `json:"protocol,omitempty"`
-	Version    string   `json:"version,omitempty"`
-	Features   []string `json:"features,omitempty"`
-	Owner      string   `json:"owner,omitempty"`
-	Call       int64    `json:"call,omitempty"`
-	Handler    string   `json:"handler,omitempty"`
-	Message    *message `json:"message,omitempty"`
-	Terminated bool     `json:"terminated,omitempty"`
-	Error      string   `json:"error,omitempty"`
-	Retryable  *bool    `json:"retryable,omitempty"`
+	Type       string     `json:"type"`
+	Protocol   int        `json:"protocol,omitempty"`
+	Version    string     `json:"version,omitempty"`
+	Features   []string   `json:"features,omitempty"`
+	Owner      string     `json:"owner,omitempty"`
+	Call       int64      `json:"call,omitempty"`
+	Handler    string     `json:"handler,omitempty"`
+	Message    *message   `json:"message,omitempty"`
+	Messages   []*message `json:"messages,omitempty"`
+	Terminated bool       `json:"terminated,omitempty"`
+	Error      string     `json:"error,omitempty"`
+	Retryable  *bool      `json:"retryable,omitempty"`
 }
 
-// message has the fields that a consumer would get from a broker.
+// message has the fields that a consumer would get from a broker, and those of its attempt.
 type message struct {
 	ID          uuid.UUID         `json:"id"`
 	Topic       string            `json:"topic"`
@@ -85,17 +93,27 @@ type message struct {
 	Headers     map[string]string `json:"headers"`
 	Payload     []byte            `json:"payload"`
 	Replay      int64             `json:"replay"`
+
+	Attempt     int    `json:"attempt"`
+	LastAttempt bool   `json:"last_attempt"`
+	EnqueuedAt  string `json:"enqueued_at"`
 }
 
+// timeLayout always has six fractional digits, because Python before 3.11 parses only three or six.
+const timeLayout = "2006-01-02T15:04:05.000000Z"
+
 // messageOf converts m so that no field is encoded as null.
-func messageOf(m outbox.Message) *message {
+func messageOf(m outbox.Message, attempt contract.Attempt) *message {
 	if m.Headers == nil {
 		m.Headers = map[string]string{}
 	}
 	if m.Payload == nil {
 		m.Payload = []byte{}
 	}
-	return &message{m.ID, m.Topic, m.Key, m.Type, m.ContentType, m.Headers, m.Payload, m.Replay}
+	return &message{
+		ID: m.ID, Topic: m.Topic, Key: m.Key, Type: m.Type, ContentType: m.ContentType, Headers: m.Headers, Payload: m.Payload, Replay: m.Replay,
+		Attempt: attempt.Number, LastAttempt: attempt.Last, EnqueuedAt: attempt.EnqueuedAt.UTC().Format(timeLayout),
+	}
 }
 
 // millis is a duration in milliseconds.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 )
@@ -27,13 +29,15 @@ const (
 
 // publisher has the parent handle each message. It is the counterpart of inbox.Inbox.Publisher.
 type publisher struct {
-	parent      *parent
-	route       *config.Route
-	db          database.Database
-	log         *slog.Logger
-	timeout     time.Duration   // 0: none
-	hasProgress bool            // the parent uses the feature "progress"
-	detached    <-chan struct{} // once closed, calls return without cancelling their handlers
+	parent         *parent
+	route          *config.Route
+	db             database.Database
+	log            *slog.Logger
+	timeout        time.Duration   // 0: none
+	batchSize      int             // 0: the parent takes single messages
+	hasTransaction bool            // the parent writes the inbox record; otherwise the publisher does
+	hasProgress    bool            // the parent uses the feature "progress"
+	detached       <-chan struct{} // once closed, calls return without cancelling their handlers
 }
 
 var (
@@ -48,7 +52,7 @@ func (p *publisher) CallLimits(concurrency int) (calls int, timeout time.Duratio
 
 // Inbox implements contract.HandlerPublisher.
 func (p *publisher) Inbox() contract.Inbox {
-	inbox := contract.Inbox{Name: p.route.Name, Store: p.db, Recorded: p.recorded}
+	inbox := contract.Inbox{Name: p.route.Name, Store: p.db, BatchSize: p.batchSize, Recorded: p.recorded}
 	if p.route.InboxRetention > 0 {
 		inbox.Keep, inbox.Forget, inbox.ForgetOnce = p.route.InboxRetention, p.forget, p.forgetOnce
 	}
@@ -68,17 +72,20 @@ func (p *publisher) forgetOnce(ctx context.Context) {
 	}
 }
 
-// Publish implements outbox.Publisher. The relay passes one message in each call.
+// Publish implements outbox.Publisher. The relay passes one message or one batch in each call.
 func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
-	results := make([]outbox.Result, len(msgs))
-	for i, m := range msgs {
-		results[i].Err = p.handle(ctx, m)
+	var err error
+	if p.hasTransaction {
+		err = p.handle(ctx, msgs)
+	} else {
+		log := p.log.With("route", p.route.Name)
+		err = sideeffect.Run(ctx, p.db.InboxOf(p.route.Name), msgs[0].ID, log, func() error { return p.handle(ctx, msgs) })
 	}
-	return results
+	return slices.Repeat([]outbox.Result{{Err: err}}, len(msgs))
 }
 
-func (p *publisher) handle(ctx context.Context, m outbox.Message) error {
-	d := p.deliver(ctx, m)
+func (p *publisher) handle(ctx context.Context, msgs []outbox.Message) error {
+	d := p.deliver(ctx, msgs)
 	if d.detached {
 		return outbox.Unavailable(errUnresponsive)
 	}
@@ -86,6 +93,10 @@ func (p *publisher) handle(ctx context.Context, m outbox.Message) error {
 		return nil
 	}
 	err := errors.New(cmp.Or(d.result.Error, "the handler gave no reason"))
+	if len(msgs) > 1 && d.result.Outcome != "unavailable" && ctx.Err() == nil {
+		return outbox.Retryable(err) // the relay splits the batch, and learns the cause from single messages
+	}
+	m := msgs[0]
 	switch d.result.Outcome {
 	case "permanent":
 		return outbox.Permanent(err)
@@ -139,5 +150,5 @@ func (p *publisher) recorded(ctx context.Context, id uuid.UUID) (bool, error) {
 	if p.parent.calls.has(p.route.Name, id) { // from before the parent was blocked
 		return false, contract.ErrRecordHeld
 	}
-	return p.db.Recorded(ctx, p.route.Name, id)
+	return p.db.InboxOf(p.route.Name).Known(ctx, id)
 }

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/postrider/postrider/config"
@@ -112,7 +113,7 @@ func serve(p *parent, process Process) (err error) {
 
 // running is one run of the relay.
 type running struct {
-	opened chan opened // has a value once the relay may take leases
+	opened *atomic.Pointer[opened] // set once the relay may take leases
 	ended  chan error
 	stop   func() // does not wait for handlers
 }
@@ -125,7 +126,7 @@ type opened struct {
 func (w *worker) startRelay() running {
 	ctx, cancel := context.WithCancel(w.parent.stopping)
 	detached := make(chan struct{})
-	r := running{opened: make(chan opened, 1), ended: make(chan error, 1), stop: func() { close(detached); cancel() }}
+	r := running{opened: new(atomic.Pointer[opened]), ended: make(chan error, 1), stop: func() { close(detached); cancel() }}
 	handlers := service.Handlers{Owner: w.start.Owner, Server: w.server}
 	if grace := w.start.Drain.duration(); grace > 0 {
 		handlers.Drain = grace + min(grace, 5*time.Second) // relay.Config.Drain includes the time to save outcomes
@@ -136,21 +137,31 @@ func (w *worker) startRelay() running {
 		}
 	}
 	handlers.Open = func(db database.Database, store relay.Store) []outbox.Publisher {
-		r.opened <- opened{db, store}
+		r.opened.Store(&opened{db, store})
 		w.ready.Do(func() { w.parent.send(output{Type: "ready", Owner: w.start.Owner}) })
 		return w.publishers(db, detached)
 	}
-	go func() { r.ended <- service.RunHandlers(ctx, w.config, w.log, handlers) }()
+	go func() {
+		if w.start.Once {
+			r.ended <- w.runUntilIdle(ctx, handlers)
+		} else {
+			r.ended <- service.RunHandlers(ctx, w.config, w.log, handlers)
+		}
+	}()
 	return r
 }
 
 // publishers returns the publisher of each route.
 func (w *worker) publishers(db database.Database, detached <-chan struct{}) (all []outbox.Publisher) {
 	for i, h := range w.start.allHandlers() {
-		all = append(all, &publisher{
-			parent: w.parent, route: &w.config.Routes[i], db: db, log: w.log,
-			timeout: h.Timeout.duration(), hasProgress: w.start.Progress, detached: detached,
-		})
+		p := &publisher{
+			parent: w.parent, route: &w.config.Routes[i], db: db, log: w.log, timeout: h.Timeout.duration(),
+			hasTransaction: h.hasTransaction(), hasProgress: w.start.Progress, detached: detached,
+		}
+		if h.BatchSize != nil {
+			p.batchSize = *h.BatchSize
+		}
+		all = append(all, p)
 	}
 	return all
 }
@@ -201,10 +212,10 @@ func (w *worker) supervise(r running) error {
 
 // abandon lets other workers take over now, as they would one lease after a crash.
 func (w *worker) abandon(r running) {
-	if len(r.opened) == 0 {
+	o := r.opened.Load()
+	if o == nil {
 		return
 	}
-	o := <-r.opened
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
 	defer cancel()
 	var err error

@@ -3,19 +3,17 @@ package mysql
 import (
 	"context"
 
-	"github.com/google/uuid"
-
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/store/mysqlstore"
 )
 
 // Inbox implements database.Database.
 func (s *server) Inbox() inbox.Forgetter { return mysqlstore.Inbox{DB: s.pool} }
 
-// Recorded implements database.Database.
-func (s *server) Recorded(ctx context.Context, consumer string, id uuid.UUID) (bool, error) {
-	return database.RecordedIn(ctx, mysqlstore.Inbox{DB: s.pool}, consumer, id)
+// InboxOf implements database.Database.
+func (s *server) InboxOf(consumer string) sideeffect.Inbox {
+	return sideeffect.InboxOf(mysqlstore.Inbox{DB: s.pool}, consumer)
 }
 
 // ExpireLeases implements database.Database.

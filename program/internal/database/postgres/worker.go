@@ -3,19 +3,17 @@ package postgres
 import (
 	"context"
 
-	"github.com/google/uuid"
-
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/store/pgstore"
 )
 
 // Inbox implements database.Database.
 func (p *DB) Inbox() inbox.Forgetter { return pgstore.Inbox{DB: p.Pool, Schema: p.Schema} }
 
-// Recorded implements database.Database.
-func (p *DB) Recorded(ctx context.Context, consumer string, id uuid.UUID) (bool, error) {
-	return database.RecordedIn(ctx, pgstore.Inbox{DB: p.Pool, Schema: p.Schema}, consumer, id)
+// InboxOf implements database.Database.
+func (p *DB) InboxOf(consumer string) sideeffect.Inbox {
+	return sideeffect.InboxOf(pgstore.Inbox{DB: p.Pool, Schema: p.Schema}, consumer)
 }
 
 // ExpireLeases implements database.Database.

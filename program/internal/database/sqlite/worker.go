@@ -3,19 +3,17 @@ package sqlite
 import (
 	"context"
 
-	"github.com/google/uuid"
-
 	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
 
 // Inbox implements database.Database.
 func (s *sqlite) Inbox() inbox.Forgetter { return sqlitestore.Inbox{DB: s.store.DB()} }
 
-// Recorded implements database.Database.
-func (s *sqlite) Recorded(ctx context.Context, consumer string, id uuid.UUID) (bool, error) {
-	return database.RecordedIn(ctx, sqlitestore.Inbox{DB: s.store.DB()}, consumer, id)
+// InboxOf implements database.Database.
+func (s *sqlite) InboxOf(consumer string) sideeffect.Inbox {
+	return sideeffect.InboxOf(sqlitestore.Inbox{DB: s.store.DB()}, consumer)
 }
 
 // ExpireLeases implements database.Database.

@@ -1,0 +1,53 @@
+package worker
+
+import (
+	"context"
+	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/program/internal/service"
+	"github.com/postrider/postrider/relay"
+)
+
+// noDeadline replaces the time limit of a single run, which would cancel long handlers.
+const noDeadline = 10 * 365 * 24 * time.Hour
+
+// runUntilIdle repeats single runs until one finds nothing due, because handlers may enqueue further messages.
+func (w *worker) runUntilIdle(ctx context.Context, handlers service.Handlers) error {
+	for {
+		result, err := w.runOnce(ctx, handlers)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		moreIsDue := result.More && result.ShardsBusy == 0
+		if result.Sent+result.Failed > 0 || moreIsDue {
+			continue
+		}
+		if result.ShardsBusy > 0 {
+			w.log.Warn("other workers hold some shards, so their messages were left to them; the shards of a worker that crashed are free after one lease",
+				"shards", result.ShardsBusy, "lease", w.config.Lease)
+		}
+		if len(result.Paused) > 0 {
+			w.log.Warn("paused routes were skipped", "routes", result.Paused)
+		}
+		w.parent.send(output{Type: "done"})
+		return nil
+	}
+}
+
+// runOnce ends a run in which no handler has worked for a while, so that an outage is reported.
+func (w *worker) runOnce(ctx context.Context, handlers service.Handlers) (relay.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, noDeadline)
+	defer cancel()
+	patience := min(contract.SingleRunTimeout, 4*w.config.Lease)
+	go func() {
+		defer cancel()
+		for backoff.Pause(ctx, patience) && w.parent.calls.activeSince(time.Now().Add(-patience)) {
+		}
+	}()
+	return service.RunHandlersOnce(ctx, w.config, w.log, handlers)
+}

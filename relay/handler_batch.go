@@ -1,0 +1,133 @@
+package relay
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/schedule"
+)
+
+// A batch handler commits the messages of a call together, so they share one result. As in a run, a head
+// may take followers along, which stay in their key's line until the commit. A batch that fails changes
+// nothing: its heads go back to the front of their flows, and its messages then join only smaller batches.
+// So an error counts against a message only when that was alone.
+//
+// Everything in this file needs the route's mutex.
+
+const (
+	// batchBytes limits a handler's batch, unless its first message is larger.
+	batchBytes = 4 << 20
+	// splitInto is the number of parts of a failed batch. Halves would make the other messages wait
+	// for twice as many timeouts.
+	splitInto = 4
+)
+
+// takesBatches reports whether the messages of a class may share a handler's call. Those of the other
+// classes have failed before, or are suspected.
+func (r *route) takesBatches(class schedule.Class) bool {
+	return r.rules.batchSize > 1 && (class == schedule.Live || class == schedule.Replay)
+}
+
+// maxBatchOf returns the size of the largest batch that a message may join.
+func (w *worker) maxBatchOf(it *item) int {
+	if w.trials.needed(it.delivery) { // a crash must point to one message
+		return 1
+	}
+	return cmp.Or(int(it.maxBatch), w.r.rules.batchSize)
+}
+
+// growingBatch is a handler's batch that is being formed.
+type growingBatch struct {
+	w     *worker
+	items []*item
+	limit int
+	bytes int64
+}
+
+func (b *growingBatch) fits(it *item) bool {
+	if len(b.items) == 0 {
+		return true
+	}
+	return len(b.items) < min(b.limit, b.w.maxBatchOf(it)) && b.bytes+it.size <= batchBytes
+}
+
+func (b *growingBatch) add(it *item) {
+	b.items = append(b.items, it)
+	b.limit = min(b.limit, b.w.maxBatchOf(it))
+	b.bytes += it.size
+}
+
+// pullBatch takes the messages that are waiting now, beginning with the first of l. The flows of its class
+// take turns. Each key adds only as many followers as leave work for the other free calls, and room for the other keys.
+func (o *outlet) pullBatch(l *line, now time.Time) []*item {
+	w, r, class := o.w, o.w.r, l.Flow().Class
+	b := growingBatch{w: w, limit: r.rules.batchSize}
+	if r.limiter != nil {
+		b.limit = min(b.limit, r.limiter.Burst())
+	}
+	room, keys := b.limit*(r.Concurrency-len(o.to.calls)), o.queue.Len(class)
+	perKey := (room + keys - 1) / keys
+	for l != nil && b.fits(l.Items()[0]) {
+		head := o.take(l, 0)
+		if !w.expire(head, now) {
+			b.add(head)
+			o.addFollowers(&b, head, perKey-1, now)
+		}
+		if len(b.items) >= b.limit {
+			break // another flow keeps its turn
+		}
+		l = o.queue.Next(class)
+	}
+	slices.SortFunc(b.items, func(x, y *item) int { return cmp.Compare(x.admitted, y.admitted) })
+	return b.items
+}
+
+// addFollowers adds at most so many of a head's followers.
+func (o *outlet) addFollowers(b *growingBatch, head *item, most int, now time.Time) {
+	w := o.w
+	for it := head.turn.next; it != nil && most > 0; it, most = it.turn.next, most-1 {
+		mayJoin := o.mayJoinRun(it, now) && w.r.takesBatches(w.r.flowOf(it).Class) && !w.overtakesRetried(it)
+		if !mayJoin || !b.fits(it) {
+			return
+		}
+		it.accompanies = true
+		b.add(it)
+	}
+}
+
+// batchError returns the error of a handler's batch with several messages, or nil.
+func (r *route) batchError(c *call, results []outbox.Result) error {
+	if r.rules.batchSize <= 1 || len(c.items) == 1 {
+		return nil
+	}
+	for _, result := range results {
+		if result.Err != nil {
+			return result.Err
+		}
+	}
+	return nil
+}
+
+// split puts the messages of a failed batch back, for smaller batches.
+func (d *destination) split(c *call, err error) {
+	size := max(len(c.items)/splitInto, 1)
+	if outbox.ClassOf(err) == outbox.ClassUnavailable {
+		size = 1 // only single messages show whether it is an outage
+	}
+	mayHaveCommitted := (c.withdrawn || c.timedOut(err)) && !outbox.IsUnsent(err)
+	for _, it := range c.items {
+		it.maxBatch = int32(size)
+		if mayHaveCommitted && it.noAnswer() {
+			d.r.figures.duplicatesPossible.Add(1)
+		}
+	}
+	var again []*item
+	for _, head := range c.heads() {
+		if !c.outlet.w.drop(head) {
+			again = append(again, head)
+		}
+	}
+	c.outlet.unpop(again)
+}
