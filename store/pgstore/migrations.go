@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"text/template"
+
+	"github.com/postrider/postrider/store/internal/sqltemplate"
 )
 
 //go:embed migrations/*.sql
@@ -37,8 +38,11 @@ type migration struct {
 	name           string
 	compatibleFrom int
 	locks          []string
-	text           *template.Template
+	text           *sqltemplate.Template
 }
+
+// migrationFunctions are the functions that a migration may call, besides the built-in ones.
+var migrationFunctions = map[string]any{"words": strings.Fields}
 
 // knownMigrations returns the migrations that this program has.
 var knownMigrations = sync.OnceValues(func() (history, error) { return readHistory(migrationFiles) })
@@ -82,7 +86,7 @@ func readMigration(files fs.FS, path string, number int) (m migration, err error
 	if locks := locksLine.FindSubmatch(text); locks != nil {
 		m.locks = strings.Fields(string(locks[1]))
 	}
-	m.text, err = template.New(m.name).Funcs(template.FuncMap{"words": strings.Fields}).Parse(withOptionalInbox(string(text)))
+	m.text, err = sqltemplate.Parse(m.name, withOptionalInbox(string(text)), migrationFunctions)
 	return m, err
 }
 
@@ -106,8 +110,7 @@ func (h history) names(after int) []string {
 
 // sql returns the migration's SQL for a schema and its number of shards.
 func (m migration) sql(schema Schema, shards int) (string, error) {
-	var b strings.Builder
-	err := m.text.Execute(&b, map[string]any{
+	sql, err := m.text.Execute(sqltemplate.Values{
 		"Schema":        schema.quoted(),
 		"SchemaLiteral": quoteLiteral(schema.quoted()),
 		"SchemaText":    escapeLiteral(schema.Name()),
@@ -116,7 +119,7 @@ func (m migration) sql(schema Schema, shards int) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("migration %s: %w", m.name, err)
 	}
-	return b.String(), nil
+	return sql, nil
 }
 
 // tables returns the tables that the migration alters, for LOCK TABLE.

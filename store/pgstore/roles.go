@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/template"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/store/internal/sqltemplate"
 )
 
 //go:embed roles.sql
 var rolesText string
-
-var rolesTemplate = template.Must(template.New("roles.sql").Parse(rolesText))
 
 // Roles are the names of the roles that share the work on a schema. An empty name means the
 // default.
@@ -92,8 +91,11 @@ func RolesScript(opts Options, roles Roles) (string, error) {
 			tables = append(tables, opts.Schema.quoted()+"."+name)
 		}
 	}
-	var b strings.Builder
-	err = rolesTemplate.Execute(&b, map[string]any{
+	t, err := sqltemplate.Parse("roles.sql", rolesText, nil)
+	if err != nil {
+		return "", err
+	}
+	return t.Execute(sqltemplate.Values{
 		"Begin": opts.begin(), "End": opts.end(), "Schema": opts.Schema.quoted(), "SchemaLiteral": quoteLiteral(opts.Schema.quoted()),
 		"KeyType": quoteLiteral(fmt.Sprintf("%s.key_of_%d_shards", opts.Schema.quoted(), shards)),
 		"Logs":    logs, "LogList": strings.Join(logs, ", "), "SequenceList": strings.Join(sequences, ", "),
@@ -101,5 +103,4 @@ func RolesScript(opts Options, roles Roles) (string, error) {
 		"Literals": literals, "All": strings.Join(quoted[1:], ", "), "AllLiteral": quoteLiteral(strings.Join(quoted[1:], ", ")),
 		"Owner": quoted[0], "Writer": quoted[1], "Relay": quoted[2], "Viewer": quoted[3], "Operator": quoted[4], "Consumer": quoted[5],
 	})
-	return b.String(), err
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"text/template"
 
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/store/internal/sqltemplate"
 )
 
 // scriptTemplate is the one statement that applies migrations. Migrate runs it, Script prints it,
@@ -69,22 +69,21 @@ func (h history) render(in scriptInput) (string, error) {
 	if in.inboxOnly {
 		migrations, anchor = h.inbox(), "inbox_handled"
 	}
-	var steps []map[string]any
+	var steps []sqltemplate.Values
 	for i, m := range migrations {
 		sql, err := in.step(m)
 		if err != nil {
 			return "", err
 		}
-		steps = append(steps, map[string]any{"Name": m.name, "Number": in.from + i + 1, "SQL": sql})
+		steps = append(steps, sqltemplate.Values{"Name": m.name, "Number": in.from + i + 1, "SQL": sql})
 	}
-	t, err := template.New("script").Funcs(template.FuncMap{"quote": quoteForTools}).Parse(scriptTemplate)
+	t, err := sqltemplate.Parse("script", scriptTemplate, map[string]any{"quote": quoteForTools})
 	if err != nil {
 		return "", err
 	}
 	tables, functions := expectedObjects(0)
 	names := "'" + strings.Join(functions, "', '") + "'"
-	var b strings.Builder
-	err = t.Execute(&b, map[string]any{
+	return t.Execute(sqltemplate.Values{
 		"Schema": in.schema, "Shards": in.shards, "WantedShards": in.wantedShards, "DefaultShards": DefaultShards,
 		"From": in.from, "Latest": len(h), "CompatibleFrom": h.compatibleFrom(len(h)), "Steps": steps,
 		"Inbox": in.inboxOnly, "Anchor": anchor, "Attempts": in.attempts, "LockWait": milliseconds(lockWait),
@@ -92,7 +91,6 @@ func (h history) render(in scriptInput) (string, error) {
 		"Namesake":   strings.ReplaceAll(namesakeSQL, "{name}", "schema_name"),
 		"Attributes": attributesSQL + " AND pronamespace = schema_oid AND proname IN (" + names + ")",
 	})
-	return b.String(), err
 }
 
 // dumpVersionSQL infers the version of a schema from its objects. Each migration needs a line, unless
