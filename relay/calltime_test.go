@@ -48,10 +48,10 @@ func TestCallRules(t *testing.T) {
 		timeout   time.Duration
 		want      callRules
 	}{
-		"a broker":                  {struct{ outbox.Publisher }{}, 3 * s, callRules{false, 8, 3 * s, false}},
-		"its own timeout":           {limited{calls: 16, timeout: 30 * s}, 0, callRules{true, 16, 30 * s, false}},
-		"no timeout, and no places": {limited{}, 0, callRules{true, 1, 10 * s, true}},
-		"the route's timeout wins":  {limited{calls: 2, timeout: 30 * s}, 3 * s, callRules{true, 2, 3 * s, false}},
+		"a broker":                  {struct{ outbox.Publisher }{}, 3 * s, callRules{each: false, places: 8, grace: 3 * s, endless: false}},
+		"its own timeout":           {limited{calls: 16, timeout: 30 * s}, 0, callRules{each: true, places: 16, grace: 30 * s, endless: false}},
+		"no timeout, and no places": {limited{}, 0, callRules{each: true, places: 1, grace: 10 * s, endless: true}},
+		"the route's timeout wins":  {limited{calls: 2, timeout: 30 * s}, 3 * s, callRules{each: true, places: 2, grace: 3 * s, endless: false}},
 	} {
 		if got := callRulesOf(&Route{Publisher: c.publisher, Concurrency: 8, PublishTimeout: c.timeout}, resolvePublisher(c.publisher).limiter, 20*s); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)

@@ -30,6 +30,7 @@ type succession struct {
 	inherited   map[*call]runningCall
 	refusals    map[attempt]Outcome // inherited retries and failures
 	sent        map[int64]Outcome   // by number: inherited acknowledgements of messages that were not parked
+	discarded   map[int64]string    // messages of inherited calls that an operator has discarded
 	waiting     []*item             // for inherited calls
 }
 
@@ -84,7 +85,7 @@ func (w *worker) inherit(revoked *worker) {
 		}
 	}
 	w.ledger.acknowledged = revoked.ledger.allAcknowledged()
-	s.sent = map[int64]Outcome{}
+	s.sent, s.discarded = map[int64]Outcome{}, map[int64]string{}
 	for seq, o := range old.sent {
 		if w.ledger.hasAcknowledged(&o.Delivery) {
 			s.sent[seq] = o
@@ -167,6 +168,7 @@ func (w *worker) untrackCall(c *call) {
 	}
 	delete(s.inherited, c)
 	heir.inheritOutcomes(w)
+	heir.dropInherited(s.discarded) // during a stop, nobody looks for discarded messages again
 	waiting := s.waiting
 	s.waiting = nil
 	for _, it := range waiting {
@@ -227,7 +229,11 @@ func (w *worker) inheritedSeqs() []int64 {
 func (w *worker) dropInherited(discarded map[int64]string) {
 	isDiscarded := func(seq int64) bool { _, ok := discarded[seq]; return ok }
 	for c, running := range w.succession.inherited {
-		running.cancel = running.cancel || slices.ContainsFunc(running.seqs, isDiscarded)
+		for _, seq := range running.seqs {
+			if isDiscarded(seq) {
+				running.cancel, w.succession.discarded[seq] = true, discarded[seq]
+			}
+		}
 		w.succession.inherited[c] = running
 	}
 	for seq, o := range w.succession.sent {

@@ -147,6 +147,24 @@ func TestRevokedLeaseIsReplacedAfterUploads(t *testing.T) {
 	})
 }
 
+func TestDiscardedMessageThatArrivesDuringAStopIsNotUnsettled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New(memstore.Options{Shards: 1})
+		h := &handlerLog{handle: func(context.Context, *outbox.Message) error {
+			time.Sleep(3 * time.Second)
+			return nil
+		}}
+		numbers(t, store, 1, "k")
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{orders(h)}})
+		time.Sleep(time.Second)
+		discardSeq(t, store, 1)
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+		h.want(t, "1 true")
+	})
+}
+
 func TestMessageThatArrivesDuringItsDiscardIsSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := memstore.New(memstore.Options{Shards: 1})
