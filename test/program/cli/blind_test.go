@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/postrider/postrider/test/internal/programs"
 )
 
 // Messages that the relay may not see would wait without a word.
@@ -15,6 +17,14 @@ func TestReadyzNamesHiddenMessages(t *testing.T) {
 	s.db = w.db
 	p, monitor := s.relay()
 	await(t, monitor+"/readyz", 200, "ready\n")
+	// A relay is ready with its first shard, and a list leaves out a shard that the route has never read.
+	programs.Eventually(t, "the route reads both shards", nil, func() error {
+		var cursors int
+		if err := w.conn.QueryRow(t.Context(), `SELECT count(*) FROM postrider.cursor`).Scan(&cursors); err != nil {
+			return err
+		}
+		return programs.Unless(cursors == 2, "it reads %d", cursors)
+	})
 	w.exec(`ALTER TABLE postrider.log_1 ENABLE ROW LEVEL SECURITY`)
 	await(t, monitor+"/readyz", 503, "row level security")
 	await(t, monitor+"/dashboard/api/v1/messages", 503, "What to do: switch row level security off")
