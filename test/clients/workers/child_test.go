@@ -26,6 +26,7 @@ type line struct {
 	Call                        int
 	Retryable, Terminated       bool
 	Message                     any
+	Messages                    []object
 }
 
 func (l line) field(name string) any { return l.Message.(object)[name] }

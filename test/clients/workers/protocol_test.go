@@ -32,7 +32,12 @@ func TestMessagesArriveUnchanged(t *testing.T) {
 	c := ready(t, d.url, object{"topics": []string{m.Topic}, "route": object{"tenant_header": "tenant", "retry": object{"max": nil}}})
 	first := c.expect("deliver")
 	want := object{"id": m.ID.String(), "topic": m.Topic, "key": m.Key, "type": m.Type, "content_type": m.ContentType,
-		"headers": object{"tenant": "<a>"}, "payload": base64.StdEncoding.EncodeToString(m.Payload), "replay": 0.0}
+		"headers": object{"tenant": "<a>"}, "payload": base64.StdEncoding.EncodeToString(m.Payload), "replay": 0.0, "attempt": 1.0, "last_attempt": false}
+	var enqueued string
+	check(t, d.QueryRow(`SELECT to_char(min(created_at) AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"') FROM (`+
+		`SELECT id, created_at FROM postrider.log_0 UNION ALL SELECT id, created_at FROM postrider.log_1 UNION ALL `+
+		`SELECT id, created_at FROM postrider.log_2 UNION ALL SELECT id, created_at FROM postrider.log_3) AS m WHERE id = $1`, m.ID).Scan(&enqueued))
+	want["enqueued_at"] = enqueued
 	if diff := cmp.Diff(want, first.Message); diff != "" {
 		t.Error(diff)
 	}
