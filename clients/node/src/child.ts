@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { Call } from './call.js';
 import { LineWriter } from './line-writer.js';
-import type { Message } from './message.js';
+import type { Incoming, Message } from './message.js';
 import type { Result } from './outcomes.js';
 import { setTimeout } from './timers.js';
 import type { LogRecord } from './work-options.js';
@@ -18,23 +18,35 @@ type Line =
   | { type: 'hello'; protocol: number; version: string; features?: string[] }
   | { type: 'ready'; owner: string }
   | { type: 'waiting' }
-  | {
-      type: 'deliver';
-      call: number;
-      handler?: string;
-      message: Omit<Message, 'payload' | 'contentType'> & { payload: string; content_type: string };
-    }
+  | { type: 'deliver'; call: number; handler?: string; message?: LineMessage; messages?: LineMessage[] }
   | { type: 'cancel'; call: number }
   | { type: 'abandon'; call: number; terminated?: boolean }
   | { type: 'ping' }
   | ({ type: 'log' } & LogRecord)
   | ({ type: 'fatal' } & Exit);
 
+interface LineMessage extends Omit<Message, 'payload' | 'contentType'> {
+  payload: string;
+  content_type: string;
+  attempt?: number;
+  last_attempt: boolean;
+  enqueued_at: string;
+}
+
+function incomingOf(given: LineMessage): Incoming {
+  const { id, topic, key, type, headers, payload, content_type: contentType, attempt } = given;
+  const message = { id, topic, key, type, headers, payload: Buffer.from(payload, 'base64'), contentType };
+  if (attempt === undefined) return { message };
+  return { message, attempt: { attempt, lastAttempt: given.last_attempt, enqueuedAt: new Date(given.enqueued_at) } };
+}
+
 /** The fields of the line `start`. */
 export interface Start {
   handlers: HandlerStart[];
   tls?: object;
   wait?: boolean;
+  /** Whether the handlers rely on that feature. It is not sent. */
+  attempts?: boolean;
   /** Is used if the binary has the feature. */
   progress?: boolean;
   owner?: string;
@@ -45,11 +57,17 @@ export interface HandlerStart {
   topics: readonly string[];
   timeout_ms?: number;
   route: Record<string, unknown>;
+  batch_size?: number;
+  transaction?: boolean;
 }
 
 /** Returns what the options need, and the binary lacks. It would ignore those fields. */
 function missingFeature(start: Start, features: string[]): string | undefined {
   if (start.tls && !features.includes('tls')) return 'use TLS settings';
+  if (start.handlers.some((h) => h.batch_size) && !features.includes('batches')) return 'serve batch handlers';
+  if (start.handlers.some((h) => h.transaction === false) && !features.includes('calls'))
+    return 'serve handlers without a transaction';
+  if (start.attempts && !features.includes('attempts')) return 'serve the handlers of typed topics';
   if (start.handlers.length > 1 && !features.includes('handlers')) return 'serve several handlers';
   if (start.wait && !features.includes('wait')) return 'wait for the database';
   return undefined;
@@ -63,7 +81,7 @@ interface Exit {
 interface Parent {
   ready(owner: string): void;
   waiting(): void;
-  deliver(message: Message, call: Call): Promise<Result>;
+  deliver(batch: Incoming[], call: Call): Promise<Result>;
   log(record: LogRecord): void;
 }
 
@@ -97,14 +115,13 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
     if (missing) return kill(`${binary} ${version} cannot ${missing}: upgrade it, and ${advice}`);
     greeted = true;
     progress = Boolean(start.progress) && features.includes('progress');
-    const { handlers, ...rest } = start;
-    const served = handlers.length === 1 ? handlers[0] : { handlers };
+    const { handlers, attempts, ...rest } = start;
+    const served = handlers.length === 1 && !attempts ? handlers[0] : { handlers };
     send({ type: 'start', protocol, ...rest, ...served, progress: progress || undefined });
   }
 
   function deliver(line: Extract<Line, { type: 'deliver' }>): void {
-    const { id, topic, key, type, headers, payload, content_type: contentType } = line.message;
-    const message = { id, topic, key, type, headers, payload: Buffer.from(payload, 'base64'), contentType };
+    const batch = (line.messages ?? [line.message as LineMessage]).map(incomingOf);
     const handler = (start.handlers.find(({ name }) => name === line.handler) ?? start.handlers[0]) as HandlerStart;
     const timed = progress && handler.timeout_ms !== undefined;
     // `begin` goes out at once, because the handler may block the event loop.
@@ -122,7 +139,7 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
       finish({ outcome: progress ? 'error' : 'unavailable', error: 'cancelled while waiting for a connection' });
     };
     calls.set(line.call, call);
-    void parent.deliver(message, call).then(finish);
+    void parent.deliver(batch, call).then(finish);
   }
 
   /** Counts the handler's calls that wait for a connection. */

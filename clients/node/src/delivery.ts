@@ -1,4 +1,4 @@
-// Runs a handler for one message, in a transaction of its own.
+// Runs a handler for one message or one batch, in a transaction of its own.
 
 import type { Place, Share } from './budget.js';
 import type { Call } from './call.js';
@@ -8,13 +8,14 @@ import type { Options } from './drivers.js';
 import { errorText, hasSqlState, isOutage, isSocketError } from './errors.js';
 import { promised } from './inbox.js';
 import { loanOf } from './loan.js';
-import type { Message } from './message.js';
+import type { Incoming } from './message.js';
 import { PermanentError, requestedBy, type Result } from './outcomes.js';
 import { type Pool, poolKind, transaction } from './pool.js';
-import { claimFrom, claimStatement } from './postgres.js';
+import { claimFrom, claimStatement, heldBatch } from './postgres.js';
 import { closeSession, connectionOf, expiredSetting, type IdleLimit } from './session.js';
-import type { Claim } from './transaction.js';
-import type { Subscription, TransactionFunction } from './work-options.js';
+import type { Claim, Records } from './transaction.js';
+import type { Runner } from './typed-handler.js';
+import type { TransactionFunction } from './work-options.js';
 
 /** Where the handlers of one call of `work` get their transactions. */
 export interface Source extends Options {
@@ -27,7 +28,8 @@ export interface Source extends Options {
 }
 
 /** A handler at work. */
-export interface Consumer extends Pick<Subscription<unknown>, 'name' | 'handler'> {
+export interface Consumer {
+  runner: Pick<Runner, 'name' | 'run' | 'batchSize'>;
   share?: Share;
   /** Gets each abandoned call, which settles when the handler returns. */
   onAbandoned?(running: Promise<unknown>): void;
@@ -39,8 +41,13 @@ export interface Consumer extends Pick<Subscription<unknown>, 'name' | 'handler'
 export type Delivered = Result & { cause?: unknown };
 
 /** Resolves when the transaction has ended, and never rejects. */
-export function deliver(source: Source, consumer: Consumer, message: Message, call: Call): Promise<Delivered> {
-  return new Delivery(source, consumer, message, call).run();
+export function deliver(source: Source, consumer: Consumer, batch: Incoming[], call: Call): Promise<Delivered> {
+  return new Delivery(source, consumer, withoutRepeats(batch), call).run();
+}
+
+function withoutRepeats(batch: Incoming[]): Incoming[] {
+  const seen = new Set<string>();
+  return batch.filter(({ message }) => !seen.has(message.id) && seen.add(message.id));
 }
 
 /** Kept apart from what the application's transaction function reports: it may retry, or swallow or replace an error. */
@@ -55,18 +62,23 @@ class Delivery {
   private attempt: Attempt = { stage: 'claiming' };
   /** Set until the handler returns, which may be after its transaction. */
   private running?: Promise<void>;
+  private readonly records: Records;
 
   constructor(
     private readonly source: Source,
     private readonly consumer: Consumer,
-    private readonly message: Message,
+    private readonly batch: Incoming[],
     private readonly call: Call,
-  ) {}
+  ) {
+    const { name, batchSize } = consumer.runner;
+    const ids = batch.map(({ message }) => message.id) as Records['ids'];
+    this.records = { consumer: name, ids, batch: batchSize !== undefined };
+  }
 
   async run(): Promise<Delivered> {
-    const { source, consumer, message } = this;
+    const { source, consumer, records } = this;
     const chained = !source.transaction && poolKind(source.pool) === 'pg';
-    const opening = chained ? { sql: claimStatement(source, consumer.name, message.id) } : undefined;
+    const opening = chained ? { sql: claimStatement(source, records) } : undefined;
     let place: Place | undefined;
     try {
       place = await consumer.share?.take(this.call, opening);
@@ -84,13 +96,13 @@ class Delivery {
   }
 
   private transact(opening: Opening | undefined, place: Place | undefined): PromiseLike<unknown> {
-    const { source, consumer, message } = this;
+    const { source, records } = this;
     if (opening) {
       return chainedTransaction(source.pool as object, opening, place, (tx, value) =>
-        this.handle(tx, () => claimFrom(tx, source, consumer.name, message.id, value)),
+        this.handle(tx, () => claimFrom(tx, source, records, value)),
       );
     }
-    return this.inTransaction((tx) => this.handle(tx, () => databaseOf(tx, source).claim(consumer.name, message.id)));
+    return this.inTransaction((tx) => this.handle(tx, () => databaseOf(tx, source).claim(records)));
   }
 
   private inTransaction(run: (tx: unknown) => Promise<void>): PromiseLike<unknown> {
@@ -134,14 +146,9 @@ class Delivery {
   private async runHandler(tx: unknown, claim: Claim): Promise<void> {
     const loan = loanOf(tx);
     if (loan && !this.source.transaction) loan.guarded = true;
-    const { call } = this;
-    const context = {
-      get signal(): AbortSignal {
-        return call.signal;
-      },
-    };
+    const fresh = this.batch.filter(({ message }) => claim.ids.has(message.id));
     try {
-      await promised(this.consumer.handler(tx, this.message, context));
+      await promised(this.consumer.runner.run(tx, fresh, this.call));
     } catch (error) {
       const state = isOutage(error) ? undefined : await claim.state().catch(() => undefined);
       throw state === 'committed' ? committedEarly(error) : error;
@@ -192,7 +199,8 @@ class Delivery {
   private classify(cause: unknown): Delivered {
     const { stage, connectionError } = this.attempt;
     const error = errorText(cause);
-    const requested = requestedBy(cause);
+    const isBatchClaim = stage === 'claiming' && this.records.batch;
+    const requested = requestedBy(cause) ?? (isBatchClaim ? requestedBy(heldBatch(cause)) : undefined);
     if (requested) return { ...requested, cause };
     if (stage === 'claiming') return { outcome: 'unavailable', error, cause };
     if (this.call.cancelled) return { outcome: 'error', error, cause };

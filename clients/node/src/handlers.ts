@@ -6,11 +6,13 @@ import type { Call } from './call.js';
 import { type Consumer, deliver, type Delivered, type Source, unawaitedQuery } from './delivery.js';
 import { errorText } from './errors.js';
 import { FailureLog, type Log } from './log.js';
-import type { Message } from './message.js';
+import type { Incoming } from './message.js';
 import type { Result } from './outcomes.js';
+import { SideEffects } from './side-effects.js';
 import { checkTransactions, type Findings } from './startup.js';
-import { inTraceOf } from './trace.js';
-import type { AnyOptions, CheckedHandler } from './work-options.js';
+import { inTraceOfBatch } from './trace.js';
+import type { Runner } from './typed-handler.js';
+import type { AnyOptions, Checked, CheckedHandler } from './work-options.js';
 
 const defaultConcurrency = 8;
 
@@ -24,22 +26,25 @@ export class Handlers {
   private closed = false;
   private readonly source: Source;
   private readonly routes: Map<string, Route>;
+  private readonly transactional: Route[];
   /** The context of AsyncLocalStorage in which `work` was called. */
   private readonly caller = new AsyncResource('postrider.worker');
 
   constructor(
-    private readonly options: AnyOptions,
-    handlers: CheckedHandler[],
+    options: AnyOptions,
+    private readonly checked: Checked,
     private readonly log: Log,
   ) {
-    this.source = { schema: options.schema, pool: options.pool, transaction: options.transaction?.bind(options) };
-    this.routes = new Map(handlers.map((handler) => [handler.start.name, new Route(handler, log)]));
+    this.source = { schema: checked.schema, pool: options.pool, transaction: options.transaction?.bind(options) };
+    this.routes = new Map(checked.handlers.map((handler) => [handler.start.name, new Route(handler, log)]));
+    this.transactional = [...this.routes.values()].filter((route) => route.runner.kind !== 'call');
   }
 
   /** Runs the startup check, unless it has passed or is running. */
   check(): Promise<Findings> {
-    const [name = ''] = this.routes.keys();
-    this.checking ??= checkTransactions(this.source, name, this.options.databaseUrl ?? '').then(
+    const [first] = this.transactional;
+    if (!first) return Promise.resolve((this.findings = {}));
+    this.checking ??= checkTransactions(this.source, first.runner.name, this.checked.databaseUrl).then(
       (findings) => this.adopt(findings),
       (error: unknown) => {
         this.checking = undefined;
@@ -49,15 +54,15 @@ export class Handlers {
     return this.checking;
   }
 
-  /** Never rejects. No handler runs before the startup check has passed. */
-  async deliver(message: Message, call: Call): Promise<Result> {
+  /** Never rejects. No transaction begins before the startup check has passed. */
+  async deliver(batch: Incoming[], call: Call): Promise<Result> {
+    const route = this.routes.get(call.handler) as Route;
     try {
-      if (!this.findings) await this.check();
+      if (!this.findings && route.runner.kind !== 'call') await this.check();
     } catch (error) {
       return { outcome: 'unavailable', error: errorText(error) };
     }
-    const route = this.routes.get(call.handler) as Route;
-    const run = (): Promise<Result> => inTraceOf(message.headers, () => route.deliver(this.source, message, call));
+    const run = (): Promise<Result> => inTraceOfBatch(batch, () => route.deliver(this.source, batch, call));
     // Each message has a scope of its own, so that `enterWith` cannot reach the next one.
     return this.caller.runInAsyncScope(() => new AsyncResource('postrider.message').runInAsyncScope(run));
   }
@@ -73,44 +78,50 @@ export class Handlers {
     this.source.idleLimit = idleLimit;
     this.source.terminable = terminationAdvice === undefined;
     if (terminationAdvice) {
-      const fields = { route: [...this.routes.keys()].join(), advice: terminationAdvice };
+      const fields = { route: this.transactional.map(({ runner }) => runner.name).join(), advice: terminationAdvice };
       this.log({ level: 'warn', message: 'a handler that hangs cannot be abandoned with this driver', fields });
     }
-    if (pool && !this.closed) for (const route of this.routes.values()) route.share = joinBudget(pool);
+    if (pool && !this.closed) for (const route of this.transactional) route.share = joinBudget(pool);
     return findings;
   }
 }
 
 class Route implements Consumer {
-  readonly name: string;
-  readonly handler: Consumer['handler'];
+  readonly runner: Runner;
   share: Consumer['share'];
   private readonly timeoutMs: number;
   private readonly maxAbandoned: number;
   private readonly failures: FailureLog;
+  /** Apart, so that splitting a batch leaves room for the error of its poison message. */
+  private readonly batchFailures: FailureLog;
+  private readonly sideEffects?: SideEffects;
   private abandoned = 0;
   private warnedOfQuery = false;
 
   constructor(
-    { handler, start }: CheckedHandler,
+    { runner, start }: CheckedHandler,
     private readonly log: Log,
   ) {
-    this.name = start.name;
-    this.handler = handler;
+    this.runner = runner;
     this.timeoutMs = start.timeout_ms ?? Infinity;
     this.maxAbandoned = abandonedPerSlot * (Number(start.route.concurrency) || defaultConcurrency);
     this.failures = new FailureLog(log);
+    this.batchFailures = new FailureLog((record) =>
+      log({ ...record, level: 'warn', message: 'batch failed, and is split' }),
+    );
+    if (runner.kind === 'call') this.sideEffects = new SideEffects(runner);
   }
 
-  async deliver(source: Source, message: Message, call: Call): Promise<Result> {
+  async deliver(source: Source, batch: Incoming[], call: Call): Promise<Result> {
     if (this.abandoned >= this.maxAbandoned) {
       return {
         outcome: 'unavailable',
         error: `${this.abandoned} abandoned calls of the handler have not returned: pass its signal or a timeout to whatever it awaits, or restart the process`,
       };
     }
-    const delivered = await deliver(source, this, message, call);
-    this.logFailure(delivered, message, call);
+    const delivered = await (this.sideEffects?.deliver(batch[0] as Incoming, call) ??
+      deliver(source, this, batch, call));
+    this.logFailure(delivered, batch, call);
     return { outcome: delivered.outcome, error: delivered.error, delay_ms: delivered.delay_ms };
   }
 
@@ -125,22 +136,29 @@ class Route implements Consumer {
   onUnawaitedQuery(): void {
     if (this.warnedOfQuery) return;
     this.warnedOfQuery = true;
-    this.log({ level: 'warn', message: 'handler may lose work', fields: { route: this.name, error: unawaitedQuery } });
+    this.log({
+      level: 'warn',
+      message: 'handler may lose work',
+      fields: { route: this.runner.name, error: unawaitedQuery },
+    });
   }
 
   close(): void {
     this.share?.leave();
     this.failures.close();
+    this.batchFailures.close();
   }
 
-  private logFailure({ outcome, error, cause }: Delivered, message: Message, call: Call): void {
+  private logFailure({ outcome, error, cause }: Delivered, batch: Incoming[], call: Call): void {
     if (outcome !== 'error' && outcome !== 'permanent') return;
     const timedOut = performance.now() - (call.begunAt ?? Infinity) >= this.timeoutMs;
     if (call.cancelled && !timedOut) return; // a stop or a rebalance
+    const alone = batch.length === 1;
+    const failures = alone ? this.failures : this.batchFailures;
     // Not the error itself: the properties of an HTTP client's error can hold credentials.
-    this.failures.add({
-      route: this.name,
-      message_id: message.id,
+    failures.add({
+      route: this.runner.name,
+      ...(alone ? { message_id: batch[0]?.message.id } : { messages: batch.length }),
       error: call.cancelled ? `the handler took longer than ${this.timeoutMs / 1000}s (${error})` : error,
       stack: call.cancelled ? undefined : (cause as Error | undefined)?.stack,
     });

@@ -20,25 +20,38 @@ export async function once<Tx extends Transaction, M extends { id: string }>(
   handler: (tx: Tx, message: M) => PromiseLike<unknown>,
   options?: Options,
 ): Promise<boolean> {
-  const record = [nameOf(consumer), uuid(message?.id)] as const;
+  const fresh = await onceEach(tx, nameOf(consumer), [uuid(message?.id)], () => handler(tx, message), options);
+  return fresh.length > 0;
+}
+
+/** Like `once`, for several messages. `run` gets the ids that were new, unless there are none. Returns those ids. */
+export async function onceEach(
+  tx: Transaction,
+  consumer: string,
+  ids: string[],
+  run: (fresh: string[]) => PromiseLike<unknown>,
+  options?: Options,
+): Promise<string[]> {
   const open = await databaseOf(tx, options).open('once');
   if (busy.has(open.id))
     throw new Error('postrider: another call of once is running in this transaction: await each call before the next');
   busy.add(open.id);
   try {
     // The record comes before the savepoint, because this statement proves the transaction.
-    if (!(await open.record(...record))) return false;
+    const fresh: string[] = [];
+    for (const id of ids) if (await open.record(consumer, id)) fresh.push(id);
+    if (fresh.length === 0) return fresh;
     await open.savepoint('SAVEPOINT');
     try {
-      await promised(handler(tx, message));
+      await promised(run(fresh));
       // This fails if the handler has caught an error that ruins the transaction. COMMIT would not report that.
       await open.savepoint('RELEASE SAVEPOINT');
-      return true;
+      return fresh;
     } catch (error) {
       try {
         await open.savepoint('ROLLBACK TO SAVEPOINT');
         await open.savepoint('RELEASE SAVEPOINT');
-        await open.deleteRecord(...record);
+        for (const id of fresh) await open.deleteRecord(consumer, id);
         survived.add(Object(error));
       } catch {
         // The transaction has ended or failed, so it cannot commit. The handler's error says more.

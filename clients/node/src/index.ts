@@ -1,3 +1,4 @@
+export { topic, type Topic } from './topic.js';
 export { enqueue, enqueued, enqueueStatement, lockKeys } from './outbox.js';
 export { forget, once } from './inbox.js';
 export { fromKafka, fromSqs } from './decode.js';
@@ -9,5 +10,7 @@ export { transaction } from './pool.js';
 export { work, type Worker } from './work.js';
 export { PermanentError, Snooze, UnavailableError } from './outcomes.js';
 export type { WorkOptions } from './work-options.js';
+export type { Handler, Received } from './typed-handler.js';
+export type { HandlerOptions } from './handler-options.js';
 export type { Transaction } from './drivers.js';
 export type { Message, NewMessage } from './message.js';

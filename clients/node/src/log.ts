@@ -27,7 +27,9 @@ const maxLinesWithRepeats = 5;
 
 interface Failure {
   route: string;
-  message_id: string;
+  message_id?: string;
+  /** The size of a batch. */
+  messages?: number;
   error?: string;
   stack?: string;
 }

@@ -41,6 +41,21 @@ export interface Message {
   expires?: Date;
 }
 
+/** What the relay knows of a message's history. */
+export interface Attempt {
+  /** The number of this attempt, from 1. A snooze or an outage spends none. */
+  attempt: number;
+  /** Whether an error now fails the message. */
+  lastAttempt: boolean;
+  enqueuedAt: Date;
+}
+
+/** A message on its way to a handler. Older binaries do not report the attempt. */
+export interface Incoming {
+  message: Message;
+  attempt?: Attempt;
+}
+
 /** A message on its way to or from SQL. The payload is in base64, and the headers are JSON. */
 export interface Row {
   id: string;
@@ -52,6 +67,8 @@ export interface Row {
   content_type: string;
   not_before: string | null;
   expires: string | null;
+  /** Only a row that was read has it. */
+  created_at?: string | null;
 }
 
 export function refuse(what: string): never {
@@ -152,25 +169,28 @@ function encode(payload: unknown): [bytes: Buffer, contentType: string] {
   if (ArrayBuffer.isView(payload))
     return [Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength), 'application/octet-stream'];
   if (typeof payload === 'string') return [Buffer.from(text(payload, 'payload')), 'text/plain; charset=utf-8'];
-  return [Buffer.from(json(payload, 'payload', [])), 'application/json'];
+  return [Buffer.from(json(payload, 'payload', [], 'write')), 'application/json'];
 }
 
 const defined = (object: object): [string, unknown][] =>
   Object.entries(object).filter(([, value]) => value !== undefined);
 
-/** Like JSON.stringify, but it refuses values that would be lost or changed, and it writes a bigint's digits. */
-function json(value: unknown, path: string, parents: unknown[]): string {
+/** Like JSON.stringify, but it refuses values that would be lost or changed, and it can write a bigint's digits. */
+export function json(value: unknown, path: string, parents: unknown[], bigints: 'write' | 'refuse'): string {
   if (isPlain(value, 0)) return JSON.stringify(value);
   if (ArrayBuffer.isView(value)) refuse(`${path} is bytes, which JSON cannot hold: encode them, for example in base64`);
   if (types.isDate(value)) time(value, path);
   const own = value as { toJSON?: () => unknown } | null | undefined;
   if (typeof own?.toJSON === 'function') value = own.toJSON();
   if (typeof value === 'string') return JSON.stringify(text(value, path));
+  if (typeof value === 'bigint' && bigints === 'refuse')
+    refuse(`${path} is a bigint, which would arrive as a rounded number: pass a string`);
   if (value === null || typeof value === 'boolean' || typeof value === 'bigint' || Number.isFinite(value))
     return String(value);
   if (parents.includes(value)) refuse(`${path} contains itself`);
   const inside = [...parents, value];
-  if (Array.isArray(value)) return `[${Array.from(value, (item, i) => json(item, `${path}[${i}]`, inside)).join()}]`;
+  if (Array.isArray(value))
+    return `[${Array.from(value, (item, i) => json(item, `${path}[${i}]`, inside, bigints)).join()}]`;
   if (kindOf(value) !== 'Object')
     refuse(
       `${path} is ${value === undefined || typeof value === 'number' ? value : `of type ${kindOf(value)}`}, which JSON cannot hold`,
@@ -180,7 +200,7 @@ function json(value: unknown, path: string, parents: unknown[]): string {
     const item = (value as Record<string, unknown>)[name];
     if (item === undefined) continue;
     const quoted = JSON.stringify(text(name, `a name in ${path}`));
-    members += `${members && ','}${quoted}:${json(item, `${path}.${name}`, inside)}`;
+    members += `${members && ','}${quoted}:${json(item, `${path}.${name}`, inside, bigints)}`;
   }
   return `{${members}}`;
 }

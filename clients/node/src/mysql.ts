@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { errorCode } from './errors.js';
 import { refuse, type Row, withDashes } from './message.js';
 import { codes, type MysqlDriver, mysqlDriverOf, type Params } from './mysql-drivers.js';
-import { type Claim, type Database, held, noTransaction, type Open } from './transaction.js';
+import { type Claim, type Database, held, noTransaction, type Open, type Records } from './transaction.js';
 
 const keyBuckets = 16384;
 const inboxBuckets = 4096;
@@ -32,7 +32,7 @@ const hex = (id: string): string => id.replaceAll('-', '');
 
 export const mysql = (driver: MysqlDriver): Database => ({
   open: (caller) => open(driver, caller),
-  claim: (consumer, id) => claim(driver, consumer, id),
+  claim: (records) => claim(driver, records),
   // A DELETE that scans would wait for the records of running handlers. So it looks each id up.
   async forget(consumer, days) {
     const isOld =
@@ -94,7 +94,7 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
     },
     async enqueued() {
       const rows = await guarded(
-        `SELECT ${columns.map((name) => `TO_BASE64(${name}) AS ${name}`).join()} FROM postrider_outbox ORDER BY arrival`,
+        `SELECT ${[...columns, 'created_at'].map((name) => `TO_BASE64(${name}) AS ${name}`).join()} FROM postrider_outbox ORDER BY arrival`,
       );
       return (rows as Stored[]).map(fromStored);
     },
@@ -122,23 +122,24 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
 }
 
 // Unlike `record` this locks no bucket, so a frozen handler delays only its own message.
-async function claim(driver: MysqlDriver, consumer: string, id: string): Promise<Claim | undefined> {
+async function claim(driver: MysqlDriver, { consumer, ids }: Records): Promise<Claim | undefined> {
   if (await driver.isOutside()) throw noTransaction('work');
-  const record = [base64(consumer), hex(id)];
-  await driver.run(
-    "SET @postrider_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = IF(@@version LIKE '%MariaDB%', 0, 1)",
-  );
+  await driver.run(`SET @postrider_now = UTC_TIMESTAMP(6), @postrider_wait = @@innodb_lock_wait_timeout,
+    innodb_lock_wait_timeout = IF(@@version LIKE '%MariaDB%', 0, 1)`);
+  let fresh: string[];
   try {
-    await driver.run('INSERT INTO postrider_inbox (consumer, id) VALUES (FROM_BASE64(?), UNHEX(?))', record);
+    fresh = await recordAll(driver, consumer, ids);
   } catch (error) {
-    if (errorCode(error) === codes.duplicate) return undefined;
     if (![codes.lockTimeout, codes.deadlock].includes(errorCode(error))) throw error;
     throw held('; if its process is frozen, resume or stop it (information_schema.innodb_trx lists open transactions)');
   } finally {
     await driver.run('SET innodb_lock_wait_timeout = @postrider_wait');
   }
+  if (fresh[0] === undefined) return undefined;
+  const record = [base64(consumer), hex(fresh[0])];
   await driver.run('SAVEPOINT postrider_claim');
   return {
+    ids: new Set(fresh),
     async state(connection) {
       const own = mysqlDriverOf(connection) ?? driver;
       try {
@@ -162,6 +163,25 @@ async function claim(driver: MysqlDriver, consumer: string, id: string): Promise
   };
 }
 
+/** Returns the ids that were new. MySQL has no RETURNING, so their time tells them from older records. */
+async function recordAll(driver: MysqlDriver, consumer: string, ids: string[]): Promise<string[]> {
+  const values = ids.map(() => '(FROM_BASE64(?), UNHEX(?), @postrider_now)').join();
+  const params = ids.flatMap((id) => [base64(consumer), hex(id)]);
+  const inserted = Number(
+    await driver.run(`INSERT IGNORE INTO postrider_inbox (consumer, id, handled_at) VALUES ${values}`, params),
+  );
+  if (inserted === 0) return [];
+  if (inserted === ids.length) return ids;
+  // The INSERT has locked these rows already. A plain read would fix the handler's snapshot.
+  const rows = (await driver.run(
+    `SELECT LOWER(HEX(id)) AS v FROM postrider_inbox FORCE INDEX (PRIMARY) WHERE consumer = FROM_BASE64(?)
+       AND id IN (${ids.map(() => 'UNHEX(?)').join()}) AND handled_at = @postrider_now LOCK IN SHARE MODE`,
+    [base64(consumer), ...ids.map(hex)],
+  )) as { v: string }[];
+  if (rows.length !== inserted) throw held('; it was written in the same microsecond');
+  return rows.map(({ v }) => withDashes(v));
+}
+
 // The sizes are checked here, because on MySQL an INSERT that fails halfway blocks other producers.
 function toParams(row: Row): Params {
   for (const [name, most] of maxBytes)
@@ -175,7 +195,7 @@ function toParams(row: Row): Params {
   ];
 }
 
-type Stored = Record<(typeof columns)[number], string | null>;
+type Stored = Record<(typeof columns)[number] | 'created_at', string | null>;
 
 function fromStored(row: Stored): Row {
   const text = (name: keyof Stored, as?: BufferEncoding): string => Buffer.from(row[name] ?? '', 'base64').toString(as);
@@ -190,6 +210,7 @@ function fromStored(row: Stored): Row {
     payload: row.payload ?? '',
     not_before: time('not_before'),
     expires: time('expires'),
+    created_at: time('created_at'),
   };
 }
 

@@ -1,15 +1,16 @@
 // Finds separate calls of `work` in this process that serve the same route.
 
 import type { Log } from './log.js';
-import { type AnyOptions, sameName } from './work-options.js';
+import { sameName } from './runners.js';
+import type { Checked } from './work-options.js';
 
 const inUse = new Map<string, number>();
 
 /** Warns of each name that is in use. Returns a function that undoes the registration. */
-export function registerNames(options: AnyOptions, names: string[], log: Log): () => void {
-  const database = withoutLogin(options.databaseUrl ?? '');
-  const keys = names.map((name) => {
-    const key = JSON.stringify([database, options.schema || 'postrider', name]);
+export function registerNames({ databaseUrl, schema, handlers }: Checked, log: Log): () => void {
+  const database = withoutLogin(databaseUrl);
+  const keys = handlers.map(({ start: { name } }) => {
+    const key = JSON.stringify([database, schema || 'postrider', name]);
     const users = inUse.get(key) ?? 0;
     if (users > 0) {
       const fields = { route: name, problem: sameName(name) };

@@ -5,8 +5,9 @@
 // own, so nothing is written. This needs no state in the session, and works through PgBouncer.
 
 import { type Driver, driverOf, type Options, schemaOf } from './drivers.js';
+import { hasSqlState } from './errors.js';
 import type { Row } from './message.js';
-import { type Claim, type Database, held, noTransaction, type Open } from './transaction.js';
+import { type Claim, type Database, held, noTransaction, type Open, type Records } from './transaction.js';
 
 // The time tells apart the transactions of different servers.
 const identity = `pg_catalog.concat(pg_catalog.pg_current_xact_id(), '/', extract(epoch FROM pg_catalog.now()))`;
@@ -19,7 +20,7 @@ export function postgres(db: unknown, options?: Options): Database {
   const forget = `SELECT ${schema}.inbox_forget($1::text, $2::text::float8 * interval '24 hours')::text AS v`;
   return {
     open: (caller) => open(driver, schema, caller),
-    claim: (consumer, id) => claim(db, options, consumer, id),
+    claim: (records) => claim(db, options, records),
     forget: async (consumer, days) => Number(await driver.value(forget, consumer, String(days))),
   };
 }
@@ -67,11 +68,13 @@ async function open(driver: Driver, schema: string, caller: string): Promise<Ope
         JSON.stringify(keys),
       ),
     async enqueued(alsoCommitted) {
-      const source = alsoCommitted ? await allMessages(driver, schema) : `${schema}.enqueued()`;
+      const source = alsoCommitted
+        ? await allMessages(driver, schema)
+        : `(SELECT *, pg_catalog.now() AS created_at FROM ${schema}.enqueued()) AS e`;
       // In base64, because some plugins parse each text that looks like JSON.
       const rows = await select(
         `SELECT encode(convert_to(coalesce(json_agg(m), '[]')::text, 'UTF8'), 'base64') FROM (
-           SELECT id, topic, key, type, headers::text, encode(payload, 'base64') AS payload, content_type, not_before, expires
+           SELECT id, topic, key, type, headers::text, encode(payload, 'base64') AS payload, content_type, not_before, expires, created_at
            FROM ${source}) AS m`,
       );
       return JSON.parse(Buffer.from(rows, 'base64').toString()) as Row[];
@@ -92,13 +95,43 @@ async function allMessages(driver: Driver, schema: string): Promise<string> {
   return `(${Array.from({ length: shards }, (_, i) => `TABLE ${schema}.log_${i}`).join(' UNION ALL ')}) AS l ORDER BY created_at, seq`;
 }
 
-// The same as in store/pgstore.
-const lockName = (options: Options | undefined, consumer: string, id: string): string =>
-  `postrider inbox ${options?.schema || 'postrider'} ${consumer} ${id}`;
+// The same as in store/pgstore. A batch locks only its first message, because the server's lock table is small.
+const lockName = (options: Options | undefined, { consumer, ids }: Records): string =>
+  `postrider inbox ${options?.schema || 'postrider'} ${consumer} ${ids[0]}`;
 
-const claimSql = (schema: string, lock: string, consumer: string, id: string, result: string): string =>
-  `SELECT CASE WHEN NOT pg_try_advisory_xact_lock(hashtextextended(${lock}, 0)) THEN 'held'
-    WHEN ${schema}.inbox_record(${consumer}, ${id}) THEN ${result} ELSE 'duplicate' END AS v`;
+/** Returns a statement whose value is 'held', 'duplicate' or `result`. For a batch, '|' and the new ids follow `result`. */
+function claimSql(
+  options: Options | undefined,
+  records: Records,
+  text: (value: string) => string,
+  result: string,
+): string {
+  const schema = schemaOf(options);
+  const locked = `pg_try_advisory_xact_lock(hashtextextended(${text(lockName(options, records))}, 0))`;
+  const consumer = text(records.consumer);
+  const ids = text(records.ids.join(' '));
+  if (!records.batch) {
+    return `SELECT CASE WHEN NOT ${locked} THEN 'held'
+    WHEN ${schema}.inbox_record(${consumer}, ${ids}::uuid) THEN ${result} ELSE 'duplicate' END AS v`;
+  }
+  // Each step reads the one before it. So the short lock_timeout applies to the INSERT, and not to the handler.
+  return `WITH usual AS MATERIALIZED (SELECT current_setting('lock_timeout') AS wait, ${locked} AS locked),
+    limited AS MATERIALIZED (SELECT wait, locked, set_config('lock_timeout', '250ms', true) FROM usual),
+    inserted AS (INSERT INTO ${schema}.inbox (consumer, id)
+      SELECT ${consumer}, id FROM limited, unnest(string_to_array(${ids}, ' ')::uuid[]) AS id WHERE locked
+      ON CONFLICT DO NOTHING RETURNING id),
+    recorded AS MATERIALIZED (SELECT string_agg(id::text, '|') AS ids FROM inserted)
+    SELECT CASE WHEN NOT locked THEN 'held' WHEN ids IS NULL THEN 'duplicate' ELSE ${result} || '|' || ids END AS v,
+      set_config('lock_timeout', wait, true) AS restored
+    FROM limited, recorded`;
+}
+
+/** Returns `held` if the statement of a batch has given up waiting for another transaction's record. */
+export function heldBatch(error: unknown): Error | undefined {
+  const [lockNotAvailable, deadlock] = ['55P03', '40P01'];
+  if (!hasSqlState(error, lockNotAvailable, deadlock)) return undefined;
+  return held('; if its process is frozen, resume or stop it (pg_stat_activity lists open transactions)');
+}
 
 /** Writes a text as SQL, whatever standard_conforming_strings and the client's encoding are. */
 const literal = (text: string): string =>
@@ -107,41 +140,36 @@ const literal = (text: string): string =>
     : `pg_catalog.convert_from(pg_catalog.decode('${Buffer.from(text).toString('hex')}', 'hex'), 'UTF8')`;
 
 /** Returns the statement of `claim` without parameters, so that it can share a round trip. Pass its value to `claimFrom`. */
-export function claimStatement(options: Options, consumer: string, id: string): string {
-  const lock = literal(lockName(options, consumer, id));
+export function claimStatement(options: Options, records: Records): string {
   // A lent connection stays on its server, so the id is enough. The time would cost a sixth more.
-  return claimSql(schemaOf(options), lock, literal(consumer), literal(id), 'pg_catalog.pg_current_xact_id()::text');
+  return claimSql(options, records, literal, 'pg_catalog.pg_current_xact_id()::text');
 }
 
 const currentIdentity = (driver: Driver): Promise<string | undefined> => driver.value(`SELECT ${identity} AS v`);
 
 // This costs one round trip before the handler. Unless the driver tracks the transaction's status, it costs one after it.
-async function claim(
-  tx: unknown,
-  options: Options | undefined,
-  consumer: string,
-  id: string,
-): Promise<Claim | undefined> {
+async function claim(tx: unknown, options: Options | undefined, records: Records): Promise<Claim | undefined> {
   const driver = driverOf(tx);
   const current = (): Promise<string | undefined> => currentIdentity(driver);
   if (driver.outside || (driver.surelyOpen?.() === false && (await current()) !== (await current())))
     throw noTransaction('work');
-  const sql = claimSql(schemaOf(options), '$1::text', '$2::text', '$3::text::uuid', identity);
-  const claimed = await driver.value(sql, lockName(options, consumer, id), consumer, id);
-  return claimFrom(tx, options, consumer, id, String(claimed));
+  const params: string[] = [];
+  const sql = claimSql(options, records, (value) => `$${params.push(value)}::text`, identity);
+  return claimFrom(tx, options, records, String(await driver.value(sql, ...params)));
 }
 
 export async function claimFrom(
   tx: unknown,
   options: Options | undefined,
-  consumer: string,
-  id: string,
-  claimed: string,
+  records: Records,
+  value: string,
 ): Promise<Claim | undefined> {
-  if (claimed === 'duplicate') return undefined;
+  if (value === 'duplicate') return undefined;
   const own = driverOf(tx);
-  if (claimed === 'held') throw held((await own.value(holder, lockName(options, consumer, id))) ?? '');
+  if (value === 'held') throw held((await own.value(holder, lockName(options, records))) ?? '');
+  const [claimed = '', ...ids] = value.split('|');
   return {
+    ids: new Set(records.batch ? ids : records.ids),
     async state(connection) {
       const driver = connection ? driverOf(connection) : own;
       if (driver.surelyOpen?.()) return 'open';

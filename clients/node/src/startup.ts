@@ -26,7 +26,7 @@ export async function checkTransactions(source: Source, name: string, databaseUr
   const rollback = new Error('postrider: rolling back the startup check');
   const message = { id: randomUUID() } as Message;
   let findings: Findings | undefined;
-  async function handler(tx: unknown): Promise<never> {
+  async function run(tx: unknown): Promise<never> {
     findings ??= {
       pool: loanOf(tx)?.pool ?? source.pool,
       verifies: applicationVerifies(tx, databaseUrl),
@@ -35,7 +35,7 @@ export async function checkTransactions(source: Source, name: string, databaseUr
     };
     throw rollback;
   }
-  const probe = (): Promise<Delivered> => deliver(source, { name, handler }, message, new Call(name));
+  const probe = (): Promise<Delivered> => deliver(source, { runner: { name, run } }, [{ message }], new Call(name));
   const { cause } = await probe();
   if (cause === rollback && findings) {
     if ((await probe()).outcome === 'ok') refuse('the transaction option must roll back when its callback throws');

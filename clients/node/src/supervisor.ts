@@ -5,7 +5,7 @@ import { type Child, type Start, startChild } from './child.js';
 import { errorText } from './errors.js';
 import type { Handlers } from './handlers.js';
 import type { Log } from './log.js';
-import type { Message } from './message.js';
+import type { Incoming } from './message.js';
 import type { Result } from './outcomes.js';
 import { isMistake } from './startup.js';
 import { sleep } from './timers.js';
@@ -97,8 +97,8 @@ export class Supervisor {
     }
   }
 
-  private readonly deliver = async (message: Message, call: Call): Promise<Result> => {
-    const delivery = this.handlers.deliver(message, call);
+  private readonly deliver = async (batch: Incoming[], call: Call): Promise<Result> => {
+    const delivery = this.handlers.deliver(batch, call);
     this.deliveries.add(delivery);
     const result = await delivery;
     this.deliveries.delete(delivery);

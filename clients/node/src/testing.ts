@@ -2,69 +2,141 @@
 
 import { databaseOf } from './database.js';
 import type { Options, Transaction } from './drivers.js';
-import { once } from './inbox.js';
-import { fromRow, type Message, refuse } from './message.js';
-import { inTraceOf } from './trace.js';
-import { checkSubscription, type Handler, sameName, type Subscription } from './work-options.js';
+import { checkNames } from './handler-options.js';
+import { onceEach } from './inbox.js';
+import { fromRow, type Incoming } from './message.js';
+import { requestedBy } from './outcomes.js';
+import { Retries, type Stored } from './retries.js';
+import { type AnyHandler, runnersOf, sameName } from './runners.js';
+import { inTraceOfBatch } from './trace.js';
+import type { Runner } from './typed-handler.js';
 
 interface DrainOptions extends Options {
   /** Also handles messages of committed transactions. It needs SELECT on the message tables. Always so on MySQL. */
   committed?: boolean;
-  /** The time that `notBefore` and `expires` are compared with. */
+  /** The test's clock. It decides which scheduled messages, snoozes and retries are due, and which have expired. */
   now?: Date;
+  /** Retries without backoff, and rethrows only the error with which a message fails. */
+  retry?: boolean;
 }
-
-/** As for `work`. Settings such as `concurrency` have no effect here. */
-type Drained<Tx> = Handler<Tx> & Subscription<Tx>;
 
 const maxRounds = 100;
 
 /**
- * Runs the handlers in `tx` on the messages that it has enqueued, and on those that the handlers
- * enqueue in turn. Returns the number of calls. A handler's error undoes that call, and is rethrown.
+ * Runs the handlers in `tx` on the messages that it has enqueued, and on those that the handlers enqueue
+ * in turn. Returns the number of messages that they have handled. A handler's error undoes that call, and is rethrown.
  */
 export async function drain<Tx extends Transaction>(
   tx: Tx,
-  handlers: Drained<Tx> | readonly Drained<Tx>[],
+  handlers: AnyHandler<Tx> | readonly AnyHandler<Tx>[],
   options: DrainOptions = {},
 ): Promise<number> {
-  const { committed, now, schema, ...unknown } = options;
-  for (const name of Object.keys(unknown))
-    refuse(`drain has no option ${name}; its options are committed, now and schema`);
-  const all = [handlers].flat();
-  all.forEach(checkSubscription);
-  const names = all.map((s) => `${s.schema ?? schema ?? ''}/${s.name}`);
-  const twin = all.find((_, i) => names.indexOf(names[i] as string) !== i);
-  if (twin) process.emitWarning(`postrider: ${sameName(twin.name)}`);
-  const { signal } = new AbortController();
-  const seen = new Set<string>();
-  let calls = 0;
+  checkNames('drain', options, ['committed', 'now', 'retry', 'schema']);
+  const routes = runnersOf([handlers].flat()).map((runner) => new TestRoute(tx, runner, options));
+  const names = routes.map(({ schema, runner }) => `${schema ?? ''}/${runner.name}`);
+  const twin = routes.find((_, i) => names.indexOf(names[i] as string) !== i);
+  if (twin) process.emitWarning(`postrider: ${sameName(twin.runner.name)}`);
+  const handled = (): number => routes.reduce((sum, route) => sum + route.handled, 0);
   for (let round = 0; round < maxRounds; round++) {
-    const before = calls;
-    for (const s of all) {
-      const where = { schema: s.schema ?? schema };
-      const open = await databaseOf(tx, where).open('drain');
-      for (const message of due((await open.enqueued(committed)).map(fromRow), now ?? new Date())) {
-        if (seen.has(message.id + s.name) || !s.topics.some((pattern) => matches(pattern, message.topic))) continue;
-        seen.add(message.id + s.name);
-        delete message.notBefore; // as from a relay
-        delete message.expires;
-        const handle = (): PromiseLike<unknown> => inTraceOf(message.headers, () => s.handler(tx, message, { signal }));
-        if (await once(tx, s.name, message, handle, where)) calls++;
-      }
-    }
-    if (calls === before) return calls;
+    const before = handled();
+    for (const route of routes) await route.runDue();
+    if (handled() === before) return before;
   }
   throw new Error(
     `postrider: the handlers still enqueue messages after ${maxRounds} rounds: does one enqueue to its own topic?`,
   );
 }
 
+/** One handler during one call of `drain`. */
+class TestRoute {
+  handled = 0;
+  readonly schema?: string;
+  private readonly retries: Retries;
+  /** The ids that the inbox knows. */
+  private readonly seen = new Set<string>();
+  /** Without a clock, a brief snooze must not end while `drain` runs. */
+  private readonly startedAt = new Date();
+  private readonly source = { signal: new AbortController().signal };
+
+  constructor(
+    private readonly tx: Transaction,
+    readonly runner: Runner,
+    private readonly options: DrainOptions,
+  ) {
+    this.schema = runner.schema ?? options.schema;
+    this.retries = new Retries(runner);
+  }
+
+  async runDue(): Promise<void> {
+    const open = await databaseOf(this.tx, { schema: this.schema }).open('drain');
+    const rows = await open.enqueued(this.options.committed);
+    const stored = rows.map((row) => ({ message: fromRow(row), enqueuedAt: new Date(String(row.created_at)) }));
+    const own = stored.filter(({ message }) => this.runner.topics.some((pattern) => matches(pattern, message.topic)));
+    const messages = due(own, this.options.now ?? new Date());
+    for (;;) {
+      const batch = this.ready(messages).slice(0, this.runner.batchSize ?? 1);
+      if (batch.length === 0) return;
+      await (batch.length === 1 ? this.runAlone(batch[0] as Stored) : this.runBatch(batch));
+    }
+  }
+
+  private ready(messages: Stored[]): Stored[] {
+    const unseen = messages.filter(({ message }) => !this.seen.has(message.id));
+    return this.retries.ready(unseen, this.options.now ?? this.startedAt);
+  }
+
+  /** As in the relay, only the error of a single message counts. */
+  private async runBatch(batch: Stored[]): Promise<void> {
+    try {
+      await this.run(batch);
+    } catch (error) {
+      for (const stored of batch) if (this.ready(batch).includes(stored)) await this.runAlone(stored);
+      // The relay would recover, but a handler that fails only in batches has a bug.
+      if (!this.options.retry && requestedBy(error)?.outcome !== 'snooze') throw error;
+    }
+  }
+
+  private async runAlone(stored: Stored): Promise<void> {
+    const { retry } = this.options;
+    try {
+      await this.run([stored]);
+    } catch (error) {
+      const { outcome, delay_ms: delayMs = 0 } = requestedBy(error) ?? { outcome: 'error' };
+      // Existing tests of untyped handlers expect each error, also a snooze, and another try with the next call.
+      if (outcome === 'unavailable' || (!this.runner.typed && !retry)) throw error;
+      const now = this.options.now ?? new Date();
+      if (outcome === 'snooze') return this.retries.snooze(stored, now.getTime() + delayMs);
+      const willRetry = this.retries.spend(stored, outcome, retry ? undefined : now);
+      if (!willRetry || !retry) throw error;
+    }
+  }
+
+  private async run(batch: Stored[]): Promise<void> {
+    const { tx, runner, schema } = this;
+    const ids = batch.map(({ message }) => message.id);
+    const storedOf = (id: string): Stored => batch[ids.indexOf(id)] as Stored;
+    const handle = (fresh: string[]): PromiseLike<unknown> => {
+      const incoming = fresh.map((id) => this.incomingOf(storedOf(id)));
+      return inTraceOfBatch(incoming, () => runner.run(tx, incoming, this.source));
+    };
+    const fresh = await onceEach(tx, runner.name, ids, handle, { schema });
+    this.handled += fresh.filter((id) => !runner.skips(storedOf(id).message)).length;
+    for (const id of ids) this.seen.add(id);
+  }
+
+  private incomingOf(stored: Stored): Incoming {
+    const message = { ...stored.message };
+    delete message.notBefore; // as from a relay
+    delete message.expires;
+    return { message, attempt: { ...this.retries.attemptOf(stored), enqueuedAt: stored.enqueuedAt } };
+  }
+}
+
 /** Scheduled messages come last, in the order of their times. */
-function due(messages: Message[], now: Date): Message[] {
+function due(messages: Stored[], now: Date): Stored[] {
   return messages
-    .filter((m) => (m.notBefore ?? now) <= now && !(m.expires && m.expires <= now))
-    .sort((a, b) => Number(a.notBefore ?? 0) - Number(b.notBefore ?? 0));
+    .filter(({ message: m }) => (m.notBefore ?? now) <= now && !(m.expires && m.expires <= now))
+    .sort((a, b) => Number(a.message.notBefore ?? 0) - Number(b.message.notBefore ?? 0));
 }
 
 function matches(pattern: string, topic: string): boolean {

@@ -1,6 +1,8 @@
 // Reads and sets OpenTelemetry's active context. Each copy of @opentelemetry/api 1.x keeps it under the same
 // global symbols. So nothing is imported, and no bundler looks for a package that may be missing.
 
+import type { Incoming } from './message.js';
+
 interface Api {
   context?: { active(): Context; with<T>(context: Context, run: () => T): T };
   propagation?: { extract(context: Context, headers: Headers, getter: object): Context };
@@ -60,6 +62,11 @@ export function inTraceOf<T>(headers: Headers, run: () => T): T {
   // `enqueue` writes W3C's header, whichever propagator the application has.
   const span = context.getValue(spanKey) ?? remoteSpan(headers);
   return api.context.with(span ? context.setValue(spanKey, span) : context, run);
+}
+
+/** Several messages have no common trace. */
+export function inTraceOfBatch<T>(batch: readonly Incoming[], run: () => T): T {
+  return inTraceOf(batch.length === 1 ? (batch[0] as Incoming).message.headers : {}, run);
 }
 
 /** The methods of the interface Span that change a span. */

@@ -7,15 +7,26 @@ export interface Database {
   /** `caller` is the function that a refusal names. */
   open(caller: string): Promise<Open>;
   /**
-   * Records a message in a transaction that has just begun, and that ends if its handler fails.
-   * Returns undefined for a duplicate. Throws `held` instead of waiting for another transaction.
+   * Records messages in a transaction that has just begun, and that ends if its handler fails.
+   * Returns undefined if all are duplicates. Throws `held` instead of waiting for another transaction.
    */
-  claim(consumer: string, id: string): Promise<Claim | undefined>;
+  claim(records: Records): Promise<Claim | undefined>;
   /** Deletes one page of old inbox records, and returns their number. */
   forget(consumer: string, days: number): Promise<number>;
 }
 
+/** The inbox records of one call. */
+export interface Records {
+  consumer: string;
+  /** Without repetitions, in the order of delivery. */
+  ids: [string, ...string[]];
+  /** Whether they are for a batch handler, which may also get a single message. */
+  batch: boolean;
+}
+
 export interface Claim {
+  /** The ids that were new. */
+  ids: ReadonlySet<string>;
   /** Tells what became of the transaction. Throws if it is open but cannot commit. `connection` replaces `tx`. */
   state(connection?: unknown): Promise<'open' | 'committed' | 'rolled back'>;
   /** Stops this transaction's statement from another transaction. Returns true if that has also ended its session. */

@@ -2,10 +2,22 @@
 
 import { constants } from 'node:os';
 import type { HandlerStart } from './child.js';
+import { databaseUrlOf } from './database-url.js';
 import { has, type Options } from './drivers.js';
-import { column, type Message, refuse } from './message.js';
+import {
+  checkHandlerOptions,
+  checkNames,
+  checkValues,
+  handlerOptionNames,
+  type HandlerOptions,
+  milliseconds,
+  routeOf,
+} from './handler-options.js';
+import { refuse } from './message.js';
 import { type Pool, poolKind } from './pool.js';
+import { runnersOf, sameName, type Subscription } from './runners.js';
 import type { SslOptions } from './tls.js';
+import type { Handler, Runner } from './typed-handler.js';
 
 export interface LogRecord {
   level: string;
@@ -13,33 +25,15 @@ export interface LogRecord {
   fields: Record<string, unknown>;
 }
 
-export interface Subscription<Tx> extends Options {
-  /** Names the route and its inbox. Workers with the same name share the messages. */
-  name: string;
-  /** Topics, or patterns such as "orders.*". */
-  topics: readonly string[];
-  /** Makes its changes with `tx`. Once `signal` is aborted they cannot commit, so it should return. */
-  handler: (tx: Tx, message: Message, context: { signal: AbortSignal }) => PromiseLike<unknown>;
-}
-
-interface HandlerSettings {
-  /** How many messages of a handler are in progress at once. The default is 8. The pool's size may lower it. */
-  concurrency?: number;
-  /** Cancels a handler after this time, which spends an attempt. By default there is no limit. */
-  timeoutSeconds?: number;
-  /** Route settings as in the configuration file, such as { retry: { max_attempts: 3 } }. */
-  route?: Record<string, unknown>;
-}
-
-/** An element of `handlers`. Its settings replace those beside `handlers`; `route` does so key by key. */
-export type Handler<Tx> = Omit<Subscription<Tx>, 'schema'> & HandlerSettings;
+/** An element of `handlers`. Its options replace those beside `handlers`; `route` does so key by key. */
+type Listed<Tx> = Handler<Tx> | (Omit<Subscription<Tx>, 'schema'> & HandlerOptions);
 
 /** Calls `run` in a new transaction. It commits if `run` resolves, and otherwise rolls back. */
 export type TransactionFunction<Tx> = (run: (tx: Tx) => Promise<void>) => PromiseLike<unknown>;
 
-interface WorkerSettings extends Options, HandlerSettings {
-  /** The outbox's database. Required; the type allows undefined so that it can come from process.env. */
-  databaseUrl: string | undefined;
+interface WorkerSettings extends Options, HandlerOptions {
+  /** The relay's database and user. The default is that of `pool`. Undefined is refused, as an unset variable. */
+  databaseUrl?: string | undefined;
   /** TLS settings for the relay, instead of those of `pool`. `true` verifies the certificate and the host name. */
   ssl?: true | SslOptions;
   /** If the database is unreachable or not migrated, `work` resolves, and the worker logs why and keeps trying. */
@@ -70,7 +64,7 @@ interface LentConnections<Tx> {
 }
 
 interface Several<Tx> {
-  handlers: readonly Handler<Tx>[];
+  handlers: readonly Listed<Tx>[];
 }
 
 /** The options for one handler with a transaction function. */
@@ -80,21 +74,17 @@ export type PoolOptions<Tx> = WorkerSettings & LentConnections<Tx> & (Several<Tx
 
 export type SeveralOptions<Tx> = WorkerSettings & OwnTransactions<Tx> & Several<Tx>;
 
+/** Handlers without a transaction need no pool. */
+export type CallOptions = WorkerSettings & { databaseUrl: string | undefined; handlers: readonly Handler<unknown>[] };
+
 /** Any form of the options. */
 export type AnyOptions = WorkerSettings & Partial<OwnTransactions<unknown> & Several<unknown> & Subscription<unknown>>;
 
-export function checkSubscription<Tx>(s: Subscription<Tx>): void {
-  if (!column(s?.name ?? '', 'name')) refuse('a handler needs a name, such as "billing"');
-  if (!Array.isArray(s.topics) || s.topics.length === 0 || !s.topics.every((topic) => column(topic, 'each topic'))) {
-    refuse('topics must be an array of topics, such as ["orders"]');
-  }
-  if (!has(s.handler)) refuse('handler must be a function, such as async (tx, message) => { … }');
-}
-
-const ofHandler = ['name', 'topics', 'handler', 'concurrency', 'timeoutSeconds', 'route'];
+const ofSubscription = ['name', 'topics', 'handler'];
 
 const known = [
-  ...ofHandler,
+  ...ofSubscription,
+  ...handlerOptionNames,
   'handlers',
   'schema',
   'databaseUrl',
@@ -111,19 +101,26 @@ const known = [
 
 /** A handler with the defaults filled in. */
 export interface CheckedHandler {
-  handler: Subscription<unknown>['handler'];
+  runner: Runner;
   start: HandlerStart;
 }
 
-/** Checks the options, and returns the handlers. The relay checks the settings. */
-export function checkOptions(o: AnyOptions): CheckedHandler[] {
-  const handlers = o?.handlers === undefined ? [o as Handler<unknown>] : listedHandlers(o);
-  handlers.forEach(checkSubscription);
-  for (const name of Object.keys(o))
-    if (!known.includes(name)) refuse(`work has no option ${name}; its options are ${known.join(', ')}`);
-  if (!o.databaseUrl || typeof o.databaseUrl !== 'string')
+/** What the options say, or else what follows from the pool and the topics. */
+export interface Checked extends Options {
+  databaseUrl: string;
+  handlers: CheckedHandler[];
+}
+
+/** The relay checks the settings. */
+export function checkOptions(o: AnyOptions): Checked {
+  const runners = o?.handlers === undefined ? runnersOf([o as Subscription<unknown>]) : listedRunners(o);
+  checkNames('work', o, known);
+  checkValues('work', o);
+  const databaseUrl = 'databaseUrl' in o ? o.databaseUrl : databaseUrlOf(o.pool);
+  if (!databaseUrl || typeof databaseUrl !== 'string')
     refuse('databaseUrl must be a string, such as "postgres://localhost/shop": is its environment variable set?');
-  if (o.transaction === undefined && !poolKind(o.pool))
+  const needsTransactions = runners.some(({ kind }) => kind !== 'call');
+  if (needsTransactions && o.transaction === undefined && !poolKind(o.pool))
     refuse(
       'pass pool, a pool of pg or mysql2/promise; or else transaction must be a function, such as (run) => db.transaction(run)',
     );
@@ -139,60 +136,57 @@ export function checkOptions(o: AnyOptions): CheckedHandler[] {
       refuse(`signals: cannot listen for ${signal}; use a name such as "SIGTERM"`);
   }
   if (o.settings?.schema) refuse('use the option schema instead of settings.schema');
-  checkPositive('drainSeconds', o.drainSeconds);
-  for (const settings of [o, ...handlers]) {
-    checkPositive('concurrency', settings.concurrency);
-    checkPositive('timeoutSeconds', settings.timeoutSeconds);
-  }
-  return handlers.map((h) => withDefaults(h, o));
+  if (o.drainSeconds !== undefined && !(Number.isFinite(o.drainSeconds) && o.drainSeconds > 0))
+    refuse('drainSeconds must be a positive number');
+  return { databaseUrl, schema: commonSchema(o, runners), handlers: runners.map((r) => withDefaults(r, o)) };
 }
 
-function listedHandlers(o: AnyOptions): Handler<unknown>[] {
+function listedRunners(o: AnyOptions): Runner[] {
   if (!Array.isArray(o.handlers) || o.handlers.length === 0)
-    refuse('handlers must be an array, such as [{ name: "billing", topics: ["orders"], handler }]');
+    refuse('handlers must be an array, such as [orders.handle("billing", bill)]');
   if ((o.name ?? o.topics ?? o.handler) !== undefined)
     refuse('name, topics and handler cannot stand beside handlers: move them into that array');
-  const handlers = o.handlers as Handler<unknown>[];
+  const runners = runnersOf(o.handlers);
   const names = new Set<string>();
-  for (const h of handlers) {
-    checkSubscription(h);
-    for (const name of Object.keys(h)) {
-      if (!ofHandler.includes(name))
-        refuse(`handler ${h.name} has no option ${name}; its options are ${ofHandler.join(', ')}`);
-    }
-    if (names.has(h.name)) refuse(sameName(h.name));
-    names.add(h.name);
+  for (const { name, options, typed } of runners) {
+    if (!typed) checkHandlerOptions(name, options, ofSubscription);
+    if (names.has(name)) refuse(sameName(name));
+    names.add(name);
   }
-  return handlers;
+  return runners;
 }
 
-export const sameName = (name: string): string =>
-  `two handlers have the same name, ${name}, so each would get only some of the messages: give each its own name`;
-
-function checkPositive(name: string, value: number | undefined): void {
-  if (value !== undefined && !(Number.isFinite(value) && value > 0)) refuse(`${name} must be a positive number`);
+/** One relay serves one schema. A handler that listened in another one than its topic's would get nothing. */
+function commonSchema(o: AnyOptions, runners: Runner[]): string | undefined {
+  const schemaOf = (runner: Runner): string => (runner.typed ? runner.schema : o.schema) || 'postrider';
+  const common = o.schema || schemaOf(runners[0] as Runner);
+  const other = runners.find((runner) => schemaOf(runner) !== common);
+  if (other) {
+    refuse(
+      `handler ${other.name} is in schema ${schemaOf(other)}, and the worker in ${common}: give work and each topic the same option schema`,
+    );
+  }
+  return common === 'postrider' ? o.schema : common;
 }
 
-function withDefaults(h: Handler<unknown>, defaults: HandlerSettings): CheckedHandler {
-  const concurrency = h.route?.concurrency ?? h.concurrency ?? defaults.route?.concurrency ?? defaults.concurrency;
-  return {
-    handler: h.handler.bind(h),
-    start: {
-      name: h.name,
-      topics: h.topics,
-      timeout_ms: milliseconds(h.timeoutSeconds ?? defaults.timeoutSeconds),
-      route: { ...defaults.route, ...h.route, concurrency },
-    },
+function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler {
+  const { name, topics, options, kind, batchSize } = runner;
+  const start = {
+    name,
+    topics,
+    timeout_ms: milliseconds(options.timeoutSeconds ?? defaults.timeoutSeconds),
+    route: routeOf(options, routeOf(defaults)),
+    batch_size: batchSize,
+    transaction: kind === 'call' ? false : undefined,
   };
+  return { runner, start };
 }
-
-const milliseconds = (seconds?: number): number | undefined => seconds && Math.ceil(seconds * 1000);
 
 /** Returns the fields of the protocol's `start` that all handlers share. */
-export function sharedStart(o: AnyOptions): object {
+export function sharedStart(o: AnyOptions, { databaseUrl, schema }: Checked): object {
   return {
-    database_url: o.databaseUrl,
+    database_url: databaseUrl,
     drain_ms: milliseconds(o.drainSeconds),
-    settings: { ...o.settings, schema: o.schema || undefined },
+    settings: { ...o.settings, schema: schema || undefined },
   };
 }

@@ -14,6 +14,8 @@ import { sleep } from './timers.js';
 import { relayTls } from './tls.js';
 import {
   type AnyOptions,
+  type CallOptions,
+  type Checked,
   checkOptions,
   type PoolOptions,
   type SeveralOptions,
@@ -42,23 +44,27 @@ export function work<Tx extends Transaction>(options: SeveralOptions<Tx>): Promi
 /** Runs one handler, in the transactions of an ORM or another driver. */
 // eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would not infer Tx
 export function work<Tx extends Transaction>(options: WorkOptions<Tx>): Promise<Worker>;
+/** Runs handlers that have no transaction. */
+// eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would not infer Tx
+export function work(options: CallOptions): Promise<Worker>;
 export async function work(given: object): Promise<Worker> {
   const options = given as AnyOptions;
   const checked = checkOptions(options);
   const log = safeLog(options.log?.bind(options));
   const handlers = new Handlers(options, checked, log);
-  const names = checked.map(({ start }) => start.name);
+  const names = checked.handlers.map(({ start }) => start.name);
   try {
     const binary = options.binary || findBinary();
     await (options.waitForDatabase ? tryCheck(handlers) : handlers.check());
     const start = {
-      ...sharedStart(options),
-      handlers: checked.map(({ start }) => start),
+      ...sharedStart(options, checked),
+      handlers: checked.handlers.map(({ start }) => start),
+      attempts: checked.handlers.some(({ runner }) => runner.typed),
       wait: options.waitForDatabase || undefined,
       tls: await relayTls(options),
       application_verifies: handlers.findings?.verifies,
     };
-    return await supervise(options, binary, start, handlers, log);
+    return await supervise(options, checked, binary, start, handlers, log);
   } catch (error) {
     handlers.close();
     // The caller may never look at the promise.
@@ -80,7 +86,14 @@ async function tryCheck(handlers: Handlers): Promise<void> {
   }
 }
 
-function supervise(options: AnyOptions, binary: string, start: Start, handlers: Handlers, log: Log): Promise<Worker> {
+function supervise(
+  options: AnyOptions,
+  checked: Checked,
+  binary: string,
+  start: Start,
+  handlers: Handlers,
+  log: Log,
+): Promise<Worker> {
   return new Promise((resolve, reject) => {
     let running = false;
     const started = (): void => {
@@ -92,8 +105,7 @@ function supervise(options: AnyOptions, binary: string, start: Start, handlers: 
       supervisor.stop();
       return done;
     };
-    const names = start.handlers.map(({ name }) => name);
-    const forgetNames = registerNames(options, names, log);
+    const forgetNames = registerNames(checked, log);
     const forgetSignals = stopOn(options.signals ?? ['SIGINT', 'SIGTERM'], stop);
     const done: Promise<void> = supervisor
       .run(binary, start)

@@ -1,0 +1,156 @@
+// The JSON of a typed topic. No error here quotes a value, because errors reach logs and operators.
+
+import { isUtf8 } from 'node:buffer';
+import { types } from 'node:util';
+import { json, refuse } from './message.js';
+
+/** A validator that implements Standard Schema, version 1, such as one of zod, Valibot or ArkType. */
+export interface StandardSchema<Input = unknown, Output = Input> {
+  readonly '~standard': {
+    readonly version: 1;
+    readonly validate: (value: unknown) => Validated<Output> | Promise<Validated<Output>>;
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined;
+  };
+}
+
+type Validated<Output> =
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
+
+interface Issue {
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+type Json = string | number | boolean | null | undefined | readonly Json[] | { readonly [name: string]: Json };
+
+/** What JSON makes of a type: a Date arrives as a string. */
+export type Parsed<T> = T extends Json
+  ? T
+  : T extends { toJSON(): infer Written }
+    ? Written
+    : T extends object
+      ? { [Name in keyof T]: Parsed<T[Name]> }
+      : T;
+
+export const isSchema = (value: unknown): value is StandardSchema =>
+  typeof (value as Partial<StandardSchema> | undefined)?.['~standard']?.validate === 'function';
+
+const maxIssues = 3;
+
+export class Codec {
+  /** `subject` names the topic and the type in errors. */
+  constructor(
+    private readonly subject: string,
+    private readonly schema?: StandardSchema,
+  ) {}
+
+  /** Returns JSON that `decode` accepts. It returns a promise only if the schema does. */
+  encode(data: unknown): string | Promise<string> {
+    const root = `cannot enqueue to ${this.subject}: data`;
+    const text = json(data, root, [], 'refuse');
+    if (typeof data === 'string' && isJsonDocument(data)) refuse(`${root} is JSON text already: pass the value itself`);
+    if (!this.schema) return text;
+    const finish = ({ issues }: Validated<unknown>): string => {
+      if (!issues) return text;
+      const hasDate = issues.some((issue) => types.isDate(valueAt(data, pathOf(issue))));
+      const advice = hasDate ? '; a Date is written as a string, so the schema must accept that' : '';
+      return refuse(`cannot enqueue to ${this.subject}: ${describe(issues)}${advice}`);
+    };
+    const result = this.validate(this.schema, JSON.parse(text));
+    return 'then' in result ? result.then(finish) : finish(result);
+  }
+
+  async decode(payload: Uint8Array | string): Promise<unknown> {
+    const document = { data: this.parse(payload) };
+    if (!this.schema) return document.data;
+    const replacements = new Set<unknown>();
+    for (;;) {
+      const result = await this.validate(this.schema, document.data);
+      if (!result.issues) return result.value;
+      if (!replaceNulls(document, result.issues, replacements)) throw this.undecodable(describe(result.issues));
+    }
+  }
+
+  private parse(payload: Uint8Array | string): unknown {
+    if (typeof payload !== 'string' && !isUtf8(payload)) throw this.undecodable('the payload is not UTF-8');
+    try {
+      return JSON.parse(typeof payload === 'string' ? payload : new TextDecoder().decode(payload));
+    } catch {
+      throw this.undecodable('the payload is not JSON');
+    }
+  }
+
+  private validate(schema: StandardSchema, value: unknown): Validated<unknown> | Promise<Validated<unknown>> {
+    // The error is no cause, because its text may quote the payload.
+    const fail = (error: unknown): never => {
+      const name = (error as Error | undefined)?.name ?? 'an error';
+      throw new Error(`postrider: the schema of ${this.subject} threw ${name}: make it report an issue instead`);
+    };
+    try {
+      const result = schema['~standard'].validate(value);
+      return 'then' in result ? result.then(undefined, fail) : result;
+    } catch (error) {
+      return fail(error);
+    }
+  }
+
+  private undecodable(problem: string): Error {
+    return new Error(`postrider: cannot decode a message of ${this.subject}: ${problem}`);
+  }
+}
+
+/** PostgreSQL refuses such a string as encoded twice, which would end the transaction. */
+function isJsonDocument(text: string): boolean {
+  if (!/^\s*[[{]/.test(text)) return false;
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+type Container = Record<PropertyKey, unknown>;
+
+const pathOf = (issue: Issue): PropertyKey[] =>
+  Array.from(issue.path ?? [], (step) => (typeof step === 'object' ? step.key : step));
+
+function valueAt(root: unknown, path: PropertyKey[]): unknown {
+  let value = root;
+  for (const key of path) {
+    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, key)) return undefined;
+    value = (value as Container)[key];
+  }
+  return value;
+}
+
+/**
+ * Go writes null for an empty slice or map. So a null that the schema refuses becomes [], and if it
+ * refuses that too, {}. Returns false if nothing is left to try.
+ */
+function replaceNulls(document: Container, issues: readonly Issue[], replacements: Set<unknown>): boolean {
+  const paths = issues.map((issue) => ['data', ...pathOf(issue)]);
+  const refused = paths.map((path) => ({ path, value: valueAt(document, path) }));
+  const replaceable = refused.filter(({ value }) => value === null || replacements.has(value));
+  for (const { path, value } of replaceable) {
+    const replacement = value === null ? [] : {};
+    if (value === null) replacements.add(replacement);
+    const parent = valueAt(document, path.slice(0, -1)) as Container;
+    parent[path.at(-1) as PropertyKey] = replacement;
+  }
+  return replaceable.length > 0;
+}
+
+function describe(issues: readonly Issue[]): string {
+  const listed = issues.slice(0, maxIssues).map(describeIssue).join('; ');
+  return issues.length > maxIssues ? `${listed}; and ${issues.length - maxIssues} more` : listed;
+}
+
+// An issue's message often quotes the value. These properties of the common libraries come from the schema.
+function describeIssue(issue: Issue): string {
+  const { expected, code, type } = issue as Record<string, unknown>;
+  const steps = pathOf(issue).map((key) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`));
+  const problem = `data${steps.join('')} does not match the schema`;
+  if (typeof expected === 'string') return `${problem} (expected ${expected})`;
+  const rule = code ?? type;
+  return typeof rule === 'string' ? `${problem} (${rule})` : problem;
+}

@@ -1,0 +1,97 @@
+// What `drain` remembers of messages that a handler has not finished, in place of the relay.
+
+import { routeOf } from './handler-options.js';
+import type { Message } from './message.js';
+import type { Result } from './outcomes.js';
+import type { Runner } from './typed-handler.js';
+
+/** A message, and when it was written. */
+export interface Stored {
+  message: Message;
+  enqueuedAt: Date;
+}
+
+interface History {
+  spent: number;
+  /** Infinity once the message has failed. */
+  dueAt: number;
+}
+
+interface Route {
+  order?: string;
+  on_failure?: string;
+  retry?: { max_attempts?: number; initial?: string; factor?: number; max?: string };
+}
+
+/** Outlives a call of `drain` and its transaction, as the relay's records outlive a handler's. */
+const histories = new Map<string, History>();
+
+/** The relay's defaults. */
+const defaults = { maxAttempts: 10, initialMs: 1000, factor: 2, maxMs: 300_000 };
+
+export class Retries {
+  private readonly route: Route;
+
+  constructor(private readonly runner: Runner) {
+    this.route = routeOf(runner.options);
+  }
+
+  /** Leaves out the messages that have failed or must wait, also behind another one of their key. */
+  ready(messages: Stored[], now: Date): Stored[] {
+    const blockedKeys = new Set<string>();
+    return messages.filter((stored) => {
+      const { key } = stored.message;
+      const { dueAt } = this.historyOf(stored);
+      if (blockedKeys.has(key)) return false;
+      if (dueAt <= now.getTime()) return true;
+      const holdsKey = dueAt !== Infinity || this.route.on_failure === 'hold';
+      if (holdsKey && key !== '' && this.route.order !== 'none') blockedKeys.add(key);
+      return false;
+    });
+  }
+
+  attemptOf(stored: Stored): { attempt: number; lastAttempt: boolean } {
+    const attempt = this.historyOf(stored).spent + 1;
+    return { attempt, lastAttempt: attempt >= (this.route.retry?.max_attempts ?? defaults.maxAttempts) };
+  }
+
+  snooze(stored: Stored, until: number): void {
+    histories.set(this.keyOf(stored), { ...this.historyOf(stored), dueAt: until });
+  }
+
+  /** Spends an attempt. Returns false if the message has failed. Without `now`, the next one is due at once. */
+  spend(stored: Stored, outcome: Result['outcome'], now?: Date): boolean {
+    const { attempt, lastAttempt } = this.attemptOf(stored);
+    const failed = lastAttempt || outcome === 'permanent';
+    const retryAt = now ? now.getTime() + this.backoffMs(attempt) : -Infinity;
+    histories.set(this.keyOf(stored), { spent: attempt, dueAt: failed ? Infinity : retryAt });
+    return !failed;
+  }
+
+  /** Has no jitter, so that tests are repeatable. */
+  private backoffMs(attempt: number): number {
+    const { initial, factor, max } = this.route.retry ?? {};
+    const initialMs = initial ? parseDuration(initial) : defaults.initialMs;
+    const maxMs = max ? parseDuration(max) : Math.max(defaults.maxMs, initialMs);
+    return Math.min(initialMs * (factor ?? defaults.factor) ** (attempt - 1), maxMs);
+  }
+
+  private historyOf(stored: Stored): History {
+    return histories.get(this.keyOf(stored)) ?? { spent: 0, dueAt: -Infinity };
+  }
+
+  // The time tells apart the messages of tests that use the same id.
+  private keyOf({ message, enqueuedAt }: Stored): string {
+    return `${message.id} ${enqueuedAt.getTime()} ${this.runner.name}`;
+  }
+}
+
+const unitMs: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** Returns the milliseconds of a setting such as "1m30s". */
+function parseDuration(text: string): number {
+  let total = 0;
+  for (const [, number, unit = ''] of text.matchAll(/([\d.]+)(ms|[smhd])/g))
+    total += Number(number) * (unitMs[unit] ?? 0);
+  return total;
+}

@@ -1,0 +1,70 @@
+// Checks the handlers that `work` and `drain` get, and gives both forms one shape.
+
+import { has, type Options } from './drivers.js';
+import type { HandlerOptions } from './handler-options.js';
+import { type Attempt, column, type Incoming, type Message, refuse } from './message.js';
+import { type Handler, type Part, partOf, type Runner, TypedRunner } from './typed-handler.js';
+
+/** A handler that gets the bytes of any topics. */
+export interface Subscription<Tx> extends Options {
+  /** Names the route and its inbox. Workers with the same name share the messages. */
+  name: string;
+  /** Topics, or patterns such as "orders.*". */
+  topics: readonly string[];
+  /**
+   * Makes its changes with `tx`. Once `signal` is aborted they cannot commit, so it should return.
+   * With a binary before 0.5, the context has only `signal`.
+   */
+  handler: (tx: Tx, message: Message, context: { signal: AbortSignal } & Partial<Attempt>) => PromiseLike<unknown>;
+}
+
+export type AnyHandler<Tx> = Handler<Tx> | (Subscription<Tx> & HandlerOptions);
+
+export const sameName = (name: string): string =>
+  `two handlers have the same name, ${name}, so each would get only some of the messages: give each its own name`;
+
+/** Handlers of typed topics with the same name become one runner, in the place of the first. */
+export function runnersOf(handlers: readonly AnyHandler<never>[]): Runner[] {
+  const runners: Runner[] = [];
+  const typedNames = new Set<string>();
+  for (const handler of handlers) {
+    if (!partOf(handler)) {
+      runners.push(untypedRunner(handler as Subscription<unknown>));
+    } else if (!typedNames.has(handler.name)) {
+      typedNames.add(handler.name);
+      const parts = handlers.flatMap((other) => (other?.name === handler.name && partOf(other)) || []);
+      runners.push(new TypedRunner(handler.name, parts as [Part]));
+    }
+  }
+  return runners;
+}
+
+function untypedRunner(s: Subscription<unknown> & HandlerOptions): Runner {
+  if (has(s) && s.topics === undefined) refuse('a function is no handler: pass orders.handle("billing", thatFunction)');
+  if (has((s as { handle?: unknown } | undefined)?.handle) && s.topics === undefined)
+    refuse(`topic ${s.name} is no handler: pass the result of its handle, call or handleBatch`);
+  if (!column(s?.name ?? '', 'name')) refuse('a handler needs a name, such as "billing"');
+  if (!Array.isArray(s.topics) || s.topics.length === 0 || !s.topics.every((topic) => column(topic, 'each topic'))) {
+    refuse('topics must be an array of topics, such as ["orders"]');
+  }
+  if (!has(s.handler)) refuse('handler must be a function, such as async (tx, message) => { … }');
+  return {
+    name: s.name,
+    kind: 'handle',
+    typed: false,
+    topics: s.topics,
+    schema: s.schema,
+    options: s,
+    skips: () => false,
+    run(tx, batch, source) {
+      // The attempt is not in the message, because programs pass that on to `enqueue`.
+      const { message, attempt } = batch[0] as Incoming;
+      return s.handler(tx, message, {
+        ...attempt,
+        get signal(): AbortSignal {
+          return source.signal;
+        },
+      });
+    },
+  };
+}

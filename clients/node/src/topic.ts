@@ -1,0 +1,134 @@
+// Typed topics: what the application declares, enqueues and handles.
+
+import { has, type Options, type Transaction } from './drivers.js';
+import { checkHandlerOptions, type HandlerOptions } from './handler-options.js';
+import { column, type Key, type NewMessage, refuse } from './message.js';
+import { enqueue } from './outbox.js';
+import { Codec, isSchema, type Parsed, type StandardSchema } from './payload.js';
+import { type Handler, handlerOf, type Kind, type Part, type Received } from './typed-handler.js';
+
+// Without pg's types this is `any`. The directive is a doc comment, so that it reaches the declarations.
+// eslint-disable-next-line @typescript-eslint/ban-ts-comment
+/** @ts-ignore */
+type PgClient = import('pg').PoolClient;
+
+interface TopicOptions extends Options {
+  /** The type of the topic's own messages. By default they have none. */
+  type?: string;
+}
+
+type EnqueueOptions = Pick<NewMessage, 'headers' | 'notBefore' | 'expires' | 'id'>;
+
+interface BatchOptions extends HandlerOptions {
+  /** The most messages in one call, up to 1000. The default is 100. No message waits for a batch to fill. */
+  batchSize?: number;
+}
+
+/** The messages of one topic and event type. Producers pass an `Input`, and handlers get `Data`. */
+export interface Topic<Input, Data = Parsed<Input>> {
+  readonly name: string;
+  /** The event type, or ''. Compare it with a message's `type` to choose what decodes that message. */
+  readonly type: string;
+  /** Declares another event type of the same topic. */
+  event<Event>(type: string): Topic<Event>;
+  /** Declares another event type of the same topic, with a schema. */
+  event<In, Out>(type: string, schema: StandardSchema<In, Out>): Topic<In, Out>;
+  /**
+   * Writes a message in the transaction, and returns its id. Messages with the same key keep their order.
+   * Bad data rejects with a TypeError, and leaves the transaction as it was.
+   */
+  enqueue(tx: Transaction, key: Key, data: Input, options?: EnqueueOptions): Promise<string>;
+  /** Returns the data of a message from a broker or a webhook. Rejects for bad data, and for another type. */
+  decode(message: { type?: string; payload: Uint8Array | string }): Promise<Data>;
+  /** Returns a handler whose changes through `tx` commit once for each message. By default `tx` is a client of pg. */
+  handle<Tx extends Transaction = PgClient>(
+    name: string,
+    handler: (tx: Tx, message: Received<Data>) => PromiseLike<unknown>,
+    options?: HandlerOptions,
+  ): Handler<Tx>;
+  /** Like `handle`, for many messages in one transaction. A batch that fails is split, and runs again. */
+  handleBatch<Tx extends Transaction = PgClient>(
+    name: string,
+    handler: (tx: Tx, messages: Received<Data>[]) => PromiseLike<unknown>,
+    options?: BatchOptions,
+  ): Handler<Tx>;
+  /** Returns a handler without a transaction, for mail or HTTP. It runs at least once for each message. */
+  call(name: string, handler: (message: Received<Data>) => unknown, options?: HandlerOptions): Handler<unknown>;
+}
+
+/** Declares a topic with JSON payloads. Only the compiler checks their type. */
+export function topic<Data>(name: string, options?: TopicOptions): Topic<Data>;
+/** Declares a topic whose payloads a Standard Schema checks, when they are enqueued and when they arrive. */
+export function topic<Input, Data>(
+  name: string,
+  schema: StandardSchema<Input, Data>,
+  options?: TopicOptions,
+): Topic<Input, Data>;
+export function topic(name: string, second?: StandardSchema | TopicOptions, third?: TopicOptions): Topic<unknown> {
+  if (!column(name ?? '', "a topic's name")) refuse('a topic needs a name, such as "orders"');
+  if (name.includes('*')) refuse(`topic ${name}: a name cannot have *, which routes read as a pattern`);
+  const validator = isSchema(second) ? second : undefined;
+  const options = validator ? third : (second ?? third);
+  if (!validator && options !== undefined && !isPlainObject(options)) refuseSchema(name);
+  const { type = '', schema, ...unknown } = (options ?? {}) as TopicOptions;
+  for (const option of Object.keys(unknown))
+    refuse(`topic ${name} has no option ${option}; its options are type and schema`);
+  if (schema !== undefined && typeof schema !== 'string')
+    refuse(`topic ${name}: the option schema names the database's schema; pass a validator as the second argument`);
+  return declare({ name, schema, types: new Set() }, type, validator);
+}
+
+// By name, because a test runner such as Jest has an Object of its own.
+const isPlainObject = (value: object): boolean => value?.constructor?.name === 'Object';
+
+const refuseSchema = (name: string): never =>
+  refuse(`topic ${name}: the schema must implement Standard Schema, as those of zod 3.24 and later do`);
+
+function declare(family: Part['topic'], type: string, validator?: StandardSchema): Topic<unknown> {
+  const { name, schema, types } = family;
+  const subject = subjectOf(name, column(type, `a type of topic ${name}`));
+  if (types.has(type)) refuse(`${subject} is declared twice: declare it once, and import it`);
+  types.add(type);
+  const codec = new Codec(subject, validator);
+
+  function handler(kind: Kind, route: string, run: unknown, options: BatchOptions = {}): Handler<unknown> {
+    if (typeof route !== 'string' || !route) refuse(`${subject}: a handler needs a name first, such as "billing"`);
+    if (!has(run)) refuse(`handler ${route} needs a function after its name`);
+    checkHandlerOptions(route, options, kind === 'handleBatch' ? ['batchSize'] : []);
+    return handlerOf(route, { kind, topic: family, type, codec, options, run: run as Part['run'] });
+  }
+
+  return {
+    name,
+    type,
+    event(eventType: string, eventValidator?: StandardSchema): Topic<never> {
+      if (!eventType) refuse(`topic ${name}: an event needs a type, such as "order.refunded"`);
+      if (eventValidator !== undefined && !isSchema(eventValidator)) refuseSchema(name);
+      return declare(family, eventType, eventValidator) as Topic<never>;
+    },
+    async enqueue(tx, key, data, options = {}) {
+      const { headers, notBefore, expires, id, ...unknown } = options;
+      for (const option of Object.keys(unknown))
+        refuse(`${subject}: enqueue has no option ${option}; its options are headers, notBefore, expires and id`);
+      if (data === undefined) refuse(`cannot enqueue to ${subject}: data is undefined; call enqueue(tx, key, data)`);
+      // Without a needless await, the first query starts at once. So a handler that does not await this call is noticed.
+      const encoded = codec.encode(data);
+      const payload = typeof encoded === 'string' ? encoded : await encoded;
+      const contentType = 'application/json';
+      return enqueue(tx, { topic: name, key, type, payload, contentType, headers, notBefore, expires, id }, { schema });
+    },
+    async decode(message) {
+      if (message?.payload === undefined) refuse(`${subject}: decode takes a message, with its type and payload`);
+      const given = message.type ?? '';
+      if (given === type) return codec.decode(message.payload);
+      throw new Error(
+        `postrider: ${subject} cannot decode a message of type "${given}": choose the event by message.type, and declare new types with event()`,
+      );
+    },
+    handle: (route, run, options) => handler('handle', route, run, options),
+    handleBatch: (route, run, options) => handler('handleBatch', route, run, options),
+    call: (route, run, options) => handler('call', route, run, options),
+  };
+}
+
+const subjectOf = (name: string, type: string): string => (type ? `topic ${name}, type ${type}` : `topic ${name}`);
