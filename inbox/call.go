@@ -25,7 +25,8 @@ var (
 type call struct {
 	publisher *publisher
 	progress  *contract.Progress
-	abandoned chan error // gets the call's result if it is abandoned
+	batch     *contract.Batch // nil unless it is a call of PublishBatch
+	abandoned chan error      // gets the call's result if it is abandoned
 	inEffect  atomic.Bool
 }
 
@@ -37,8 +38,8 @@ func callOf(ctx context.Context) *call {
 }
 
 // call runs the handler in its own goroutine, until it returns or is abandoned.
-func (p *publisher) call(ctx context.Context, m outbox.Message) error {
-	c := &call{publisher: p, progress: contract.ProgressOf(ctx), abandoned: make(chan error, 1)}
+func (p *publisher) call(ctx context.Context, m outbox.Message, batch *contract.Batch) error {
+	c := &call{publisher: p, progress: contract.ProgressOf(ctx), batch: batch, abandoned: make(chan error, 1)}
 	ctx = context.WithValue(contract.WithHandler(ctx), callKey{}, c)
 	returned := make(chan error, 1)
 	go func() {

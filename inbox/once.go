@@ -58,24 +58,43 @@ const (
 )
 
 func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) error {
-	if m.ID == uuid.Nil {
-		return outbox.Permanent(fmt.Errorf("inbox: message on topic %q has no id, so the inbox cannot recognize copies", m.Topic))
-	}
-	if pointer.IsOurs(&m) {
-		return outbox.Refused(errors.New("inbox: the message's payload is in S3: put the middleware Fetch of a largepayload.Store around the handler"))
+	if err := checkMessage(&m); err != nil {
+		return err
 	}
 	t := &contract.Transaction{Store: o.store, Consumer: o.consumer, ID: m.ID, InRelay: o.inRelay}
+	if c := callOf(ctx); o.inRelay && c != nil {
+		t.Batch = c.batch
+	}
 	reached, err := o.transact(ctx, t, m)
 	if t.CommitDeferred {
 		o.warnOfCommit(ctx, "a handler called Commit; the transaction commits only when the handler returns nil, so remove the call")
 	}
-	if t.EndedByHandler && o.committedByHandler(ctx, m.ID, err) {
+	if t.EndedByHandler && o.committedByHandler(ctx, newRecord(t), err) {
 		return nil
 	}
 	if err == nil || errors.Is(err, errAbandoned) {
 		return err
 	}
 	return o.classify(ctx, reached, err)
+}
+
+// checkMessage returns an error if the message must not reach a handler.
+func checkMessage(m *outbox.Message) error {
+	if m.ID == uuid.Nil {
+		return outbox.Permanent(fmt.Errorf("inbox: message on topic %q has no id, so the inbox cannot recognize copies", m.Topic))
+	}
+	if pointer.IsOurs(m) {
+		return outbox.Refused(errors.New("inbox: the message's payload is in S3: put the middleware Fetch of a largepayload.Store around the handler"))
+	}
+	return nil
+}
+
+// newRecord returns an ID whose record exists only if the transaction has committed.
+func newRecord(t *contract.Transaction) uuid.UUID {
+	if t.Batch != nil && len(t.Batch.New) > 0 {
+		return t.Batch.New[0]
+	}
+	return t.ID
 }
 
 // transact runs the message's transaction.

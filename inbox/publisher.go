@@ -87,6 +87,8 @@ type publisher struct {
 	route     atomic.Pointer[contract.HandlerRoute] // nil without a relay
 	abandoned atomic.Int64                          // calls that have not returned
 	failures  failureLog
+	// batchFailures has its own limit, so that the halves of a batch do not hide the message at fault.
+	batchFailures failureLog
 }
 
 // attach implements contract.Inbox.Attach.
@@ -131,12 +133,24 @@ func (p *publisher) Endpoint() outbox.Endpoint {
 func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	results := make([]outbox.Result, len(msgs))
 	for i, m := range msgs {
-		results[i].Err = p.publish(ctx, m)
+		own := contract.WithAttempts(ctx, []contract.Attempt{contract.AttemptOf(ctx, i)})
+		results[i].Err = p.publish(own, m, nil)
 	}
 	return results
 }
 
-func (p *publisher) publish(ctx context.Context, m outbox.Message) error {
+// PublishBatch records the messages in one transaction. If any is new, it runs the handler once, with
+// the first message in place of all. batch has the IDs of msgs, and tells the handler which are new.
+func (p *publisher) PublishBatch(ctx context.Context, msgs []outbox.Message, batch *contract.Batch) error {
+	for i := range msgs {
+		if err := checkMessage(&msgs[i]); err != nil {
+			return err
+		}
+	}
+	return p.publish(ctx, msgs[0], batch)
+}
+
+func (p *publisher) publish(ctx context.Context, m outbox.Message, batch *contract.Batch) error {
 	if p.inbox.Err != nil {
 		return outbox.Unsent(outbox.Refused(p.inbox.Err))
 	}
@@ -154,7 +168,7 @@ func (p *publisher) publish(ctx context.Context, m outbox.Message) error {
 		}
 		defer release()
 	}
-	err := p.call(ctx, asConsumed(m))
+	err := p.call(ctx, asConsumed(m), batch)
 	if err == nil {
 		return nil
 	}
@@ -165,8 +179,17 @@ func (p *publisher) publish(ctx context.Context, m outbox.Message) error {
 			err = outbox.Retryable(err)
 		}
 	}
-	p.logError(ctx, m.ID, err)
+	if batch != nil && len(batch.IDs) > 1 {
+		p.logBatchError(ctx, len(batch.IDs), err)
+	} else {
+		p.logError(ctx, m.ID, err)
+	}
 	return err
+}
+
+// logBatchError logs the error of several messages. It names none, because any may be the cause.
+func (p *publisher) logBatchError(ctx context.Context, messages int, err error) {
+	p.logLimited(ctx, &p.batchFailures, "a batch failed, and is split", err, "consumer", p.inbox.Name, "messages", messages, "error", err)
 }
 
 // logError logs what the relay does not. That reports outages, and messages that have finally failed.
@@ -184,17 +207,22 @@ func (p *publisher) logError(ctx context.Context, id uuid.UUID, err error) {
 		p.log().WarnContext(ctx, "handler abandoned", attrs...)
 		return
 	}
+	p.logLimited(ctx, &p.failures, "handler failed", err, attrs...)
+}
+
+// logLimited logs an error that is neither an outage nor a snooze, if the limit admits it.
+func (p *publisher) logLimited(ctx context.Context, limit *failureLog, text string, err error, attrs ...any) {
 	if outbox.ClassOf(err) == outbox.ClassUnavailable || outbox.SnoozeDelay(err) > 0 {
 		return
 	}
-	omitted, admitted := p.failures.admit(err.Error(), time.Now())
+	omitted, admitted := limit.admit(err.Error(), time.Now())
 	if !admitted {
 		return
 	}
 	if omitted > 0 {
 		attrs = append(attrs, "omitted", omitted)
 	}
-	p.log().WarnContext(ctx, "handler failed", attrs...)
+	p.log().WarnContext(ctx, text, attrs...)
 }
 
 // asConsumed returns a message as a consumer gets it from a broker. The handler may change it

@@ -7,7 +7,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// Transaction is what package inbox and a store tell each other about the transaction of one message.
+// Transaction is what package inbox and a store tell each other about the transaction of a message or batch.
 // It is in the context of the store's InTx and Record, and not in the handler's. A store may ignore it.
 type Transaction struct {
 	// Store is the inbox's store. Only if that is the store itself, and no wrapper, is Record sure to be
@@ -15,6 +15,9 @@ type Transaction struct {
 	Store    any
 	Consumer string
 	ID       uuid.UUID
+	// Batch, if not nil, begins with ID. Record then records all of it, and reports whether any message is new.
+	// Only pgstore.Inbox supports it.
+	Batch *Batch
 	// InRelay says that a relay runs the handler. Record then does not wait, and Abandon may be called.
 	InRelay bool
 
@@ -26,6 +29,12 @@ type Transaction struct {
 	CommitDeferred bool
 	// EndedByHandler is set by the store if the handler may have committed the transaction itself.
 	EndedByHandler bool
+}
+
+// Batch is the messages of one transaction.
+type Batch struct {
+	IDs []uuid.UUID // at least one, all different
+	New []uuid.UUID // set by the store's Record: those that were not recorded before, in any order
 }
 
 // ErrRolledBack is the error of a handler that rolled its transaction back and reported success.

@@ -118,6 +118,9 @@ func (i Inbox) Record(ctx context.Context, tx pgx.Tx, consumer string, id uuid.U
 		own.record = nil
 		return record.explain(i.Schema, consumer, id, query)
 	}
+	if own, ok := tx.(*handlerTx); ok && own.message.Batch != nil {
+		return tryRecordBatch(i.Schema, consumer, own.message.Batch, query)
+	}
 	if contract.IsNoWait(ctx) {
 		return tryRecord(i.Schema, consumer, id, query)
 	}

@@ -26,10 +26,9 @@ const (
 )
 
 // tryRecord is Record for contract.WithNoWait. query runs a statement in the handler's transaction.
+// It uses the statement for batches, which also does not wait for a record that a batch holds.
 func tryRecord(schema Schema, consumer string, id uuid.UUID, query func(statement string, args ...any) pgx.Row) (first bool, err error) {
-	var r recordResult
-	r.err = query(schema.sql(tryRecordSQL), consumer, id, schema.Name()).Scan(&r.free, &r.first)
-	return r.explain(schema, consumer, id, query)
+	return tryRecordBatch(schema, consumer, &contract.Batch{IDs: []uuid.UUID{id}}, query)
 }
 
 // recordResult is the result of tryRecordSQL.

@@ -93,7 +93,8 @@ func (i Inbox) runHandler(ctx context.Context, message *contract.Transaction, fn
 	return closed || isBroken(rollbackErr), err
 }
 
-// begin begins the transaction. On a pool, a relay's handler gets its record in the same round trip.
+// begin begins the transaction. On a pool, a relay's handler of one message gets its record in the same
+// round trip.
 func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 	pool, isPool := i.DB.(*pgxpool.Pool)
 	if !isPool {
@@ -104,7 +105,7 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 		return err
 	}
 	conn, message := tx.pooled.Conn(), tx.message
-	if store, ok := message.Store.(Inbox); !ok || store != i || !message.InRelay {
+	if store, ok := message.Store.(Inbox); !ok || store != i || !message.InRelay || message.Batch != nil {
 		tx.Tx, err = conn.Begin(ctx)
 		return err
 	}

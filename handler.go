@@ -1,0 +1,168 @@
+package postrider
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/typed"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// Received is a message as a handler gets it.
+type Received[T any] struct {
+	Data    T
+	ID      uuid.UUID
+	Topic   string
+	Key     string
+	Type    string
+	Headers map[string]string
+
+	// Attempt counts from 1. Snoozes and outages do not raise it. With Handler.From, this field and the
+	// following ones are zero, because the broker counts deliveries.
+	Attempt int
+	// LastAttempt means that an error fails the message instead of causing a retry.
+	LastAttempt bool
+	// EnqueuedAt is the time of enqueueing, by the database's clock.
+	EnqueuedAt time.Time
+}
+
+// Handler is something that Work runs. The methods of Topic make one.
+//
+// Its name identifies its route and its inbox, so it must stay the same. Handlers with the same name share
+// both, which keeps the events of a key in order. They must come from the same method and take different
+// events. An option that one of them sets applies to all.
+type Handler struct {
+	sealed
+}
+
+type sealed = typed.Sealed
+
+// HandlerOptions are the optional settings of a Handler. relay.Route describes most of them in detail.
+type HandlerOptions struct {
+	// MaxAttempts is the number of attempts after which a message fails. The default is 10.
+	MaxAttempts int
+	// RetryInitial is the wait after the first attempt. The default is 1 s.
+	RetryInitial time.Duration
+	// RetryFactor multiplies the wait after each further attempt. The default is 2.
+	RetryFactor float64
+	// RetryMax is the longest wait. The default is 5 minutes, or RetryInitial if that is longer.
+	RetryMax time.Duration
+	// RetryJitter is the fraction by which a wait may differ. The default is 0.2, and a negative value means none.
+	RetryJitter float64
+	// Timeout ends the context of one call of the function, or of one batch. The default is no limit.
+	// For Publish it is relay.Route.PublishTimeout.
+	Timeout time.Duration
+	// Concurrency is the most calls that this process runs at the same time. The default is 8.
+	Concurrency int
+	// BatchSize is the most messages in a batch of HandleBatch, up to 1000. The default is 100.
+	BatchSize int
+	// Rate is the most messages per second in this process. The default is no limit.
+	Rate float64
+	// TotalRate is the most messages per second in all processes together. The default is no limit.
+	TotalRate float64
+	// Order is "key", the default, or "none", which lets the messages of a key overtake each other.
+	Order relay.Order
+	// OnFailure is "release", the default, or "hold", with which a failed message blocks its key.
+	OnFailure relay.OnFailure
+	// Start says where a new handler begins: at the "beginning", the default, or "now".
+	Start relay.Start
+	// TenantHeader names a header whose values take turns, so that one tenant's backlog delays no other.
+	TenantHeader string
+	// InboxRetention is how long the inbox remembers a message. Older ones cannot be replayed. The default is for ever.
+	InboxRetention time.Duration
+}
+
+// Handle returns a Handler that runs handle in a transaction. Its changes through tx commit exactly once
+// for each message. It must not commit or roll back tx. An error or a panic rolls back, and the message is
+// retried. If handle ignores the end of ctx, its transaction is ended a second later.
+func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.Tx, m Received[T]) error, options ...HandlerOptions) Handler {
+	d := t.define(typed.Handle, name, options)
+	if handle != nil {
+		d.Func = t.decoding(func(ctx context.Context, tx pgx.Tx, ms []Received[T]) error { return handle(ctx, tx, ms[0]) })
+	}
+	return Handler{typed.Seal(d)}
+}
+
+// Call returns a Handler without a transaction, for mail or HTTP requests. call runs at least once for each
+// message, and holds no connection. The inbox records its success, so a replay does not repeat it, but a crash
+// can. After a timeout, the message's key still waits for call to return, and nil still means success.
+func (t *Topic[T]) Call(name string, call func(ctx context.Context, m Received[T]) error, options ...HandlerOptions) Handler {
+	d := t.define(typed.Call, name, options)
+	if call != nil {
+		d.Func = t.decoding(func(ctx context.Context, _ pgx.Tx, ms []Received[T]) error { return call(ctx, ms[0]) })
+	}
+	return Handler{typed.Seal(d)}
+}
+
+// HandleBatch is like Handle, with many messages in one transaction. ms is never empty, and has the messages
+// of each key in their order. No message waits for a batch to fill. A batch that fails is split, and an error
+// counts against a message only when that was alone.
+func (t *Topic[T]) HandleBatch(name string, handle func(ctx context.Context, tx pgx.Tx, ms []Received[T]) error, options ...HandlerOptions) Handler {
+	d := t.define(typed.HandleBatch, name, options)
+	if handle != nil {
+		d.Func = t.decoding(handle)
+	}
+	return Handler{typed.Seal(d)}
+}
+
+// Publish returns a Handler that sends the whole topic to a broker, with all its event types and without
+// decoding. The packages under broker/ have the publishers.
+func (t *Topic[T]) Publish(name string, to outbox.Publisher, options ...HandlerOptions) Handler {
+	d := t.define(typed.Publish, name, options)
+	d.Publisher = to
+	return Handler{typed.Seal(d)}
+}
+
+// Route returns a Handler for any route, such as one with topic patterns or an inbox.Inbox.Publisher.
+func Route(route relay.Route) Handler {
+	return Handler{typed.Seal(typed.Definition{Kind: typed.Route, Name: route.Name, Route: route})}
+}
+
+// From returns a Handler that gets its messages from a broker instead of the outbox. This applies to all
+// handlers with its name. The inbox ignores messages that come twice. The broker and the consumer decide
+// about retries, order and concurrency, so the only options are Timeout and InboxRetention. A batch has
+// one message.
+func (h Handler) From(consumer inbox.Consumer) Handler {
+	d, _ := typed.Open(h)
+	d.FromBroker, d.Consumer = true, consumer
+	return Handler{typed.Seal(d)}
+}
+
+func (t *Topic[T]) define(kind typed.Kind, name string, options []HandlerOptions) typed.Definition {
+	d := typed.Definition{Kind: kind, Name: name, Topic: t.shared, Type: t.event.Type}
+	for _, o := range options {
+		d.Options = append(d.Options, typed.Options(o))
+	}
+	return d
+}
+
+// decoding returns a function that decodes all its messages and then calls handle.
+func (t *Topic[T]) decoding(handle func(context.Context, pgx.Tx, []Received[T]) error) typed.Func {
+	return func(ctx context.Context, tx pgx.Tx, deliveries []typed.Delivery) error {
+		received := make([]Received[T], len(deliveries))
+		for i, d := range deliveries {
+			data, err := t.Decode(d.Message)
+			if err != nil {
+				return err
+			}
+			received[i] = Received[T]{
+				Data:        data,
+				ID:          d.Message.ID,
+				Topic:       d.Message.Topic,
+				Key:         d.Message.Key,
+				Type:        d.Message.Type,
+				Headers:     maps.Clone(d.Message.Headers),
+				Attempt:     d.Attempt.Number,
+				LastAttempt: d.Attempt.Last,
+				EnqueuedAt:  d.Attempt.EnqueuedAt,
+			}
+		}
+		return handle(ctx, tx, received)
+	}
+}

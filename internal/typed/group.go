@@ -1,0 +1,167 @@
+package typed
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+// group is the definitions with one name. It becomes one route, or one consumer.
+type group struct {
+	name     string
+	kind     Kind
+	options  Options
+	topics   []string
+	funcs    map[Event]Func
+	declared map[Event]bool
+
+	publisher outbox.Publisher // of a Publish
+	consumer  inbox.Consumer   // nil: the messages come from the outbox
+}
+
+func newGroup(d Definition) *group {
+	return &group{name: d.Name, kind: d.Kind, funcs: map[Event]Func{}, declared: map[Event]bool{}}
+}
+
+// add merges a definition into the group.
+func (g *group) add(d Definition) error {
+	if d.Kind != g.kind {
+		return fmt.Errorf("the name is used with %s and with %s: give each its own name", g.kind, d.Kind)
+	}
+	if !slices.Contains(g.topics, d.Topic.Name) {
+		g.topics = append(g.topics, d.Topic.Name)
+	}
+	var errs []error
+	for _, options := range d.Options {
+		errs = append(errs, g.options.merge(options))
+	}
+	if d.Kind == Publish {
+		errs = append(errs, g.addPublisher(d))
+	} else {
+		errs = append(errs, g.addFunc(d), g.addConsumer(d))
+	}
+	return errors.Join(errs...)
+}
+
+func (g *group) addPublisher(d Definition) error {
+	switch {
+	case d.FromBroker:
+		return errors.New("From does not apply to Publish, which reads the outbox")
+	case d.Publisher == nil:
+		return errors.New("the publisher is nil")
+	case g.publisher != nil && !same(g.publisher, d.Publisher):
+		return errors.New("the name is used with two publishers: give each its own name")
+	}
+	g.publisher = d.Publisher
+	return nil
+}
+
+func (g *group) addFunc(d Definition) error {
+	event := Event{d.Topic.Name, d.Type}
+	switch {
+	case d.Func == nil:
+		return fmt.Errorf("the function for %s is nil", event)
+	case g.funcs[event] != nil:
+		return fmt.Errorf("it has two functions for %s: give each its own name", event)
+	}
+	g.funcs[event] = d.Func
+	for eventType := range d.Topic.declared() {
+		g.declared[Event{d.Topic.Name, eventType}] = true
+	}
+	return nil
+}
+
+func (g *group) addConsumer(d Definition) error {
+	switch {
+	case !d.FromBroker:
+		return nil
+	case d.Consumer == nil:
+		return errors.New("the consumer of From is nil")
+	case g.consumer != nil && !same(g.consumer, d.Consumer):
+		return errors.New("the name is used with two consumers: call From only once, or give each its own name")
+	}
+	g.consumer = d.Consumer
+	return nil
+}
+
+// same reports whether two values are known to be equal. Neither may be nil.
+func same(a, b any) bool {
+	return reflect.ValueOf(a).Comparable() && a == b
+}
+
+// merge copies the fields that other sets.
+func (o *Options) merge(other Options) error {
+	var errs []error
+	merged := reflect.ValueOf(o).Elem()
+	for _, name := range other.set() {
+		have, add := merged.FieldByName(name), reflect.ValueOf(other).FieldByName(name)
+		if !have.IsZero() && !have.Equal(add) {
+			errs = append(errs, fmt.Errorf("%s is both %v and %v: set it only once", name, have, add))
+		}
+		have.Set(add)
+	}
+	return errors.Join(errs...)
+}
+
+// set returns the names of the fields that are not zero.
+func (o Options) set() (names []string) {
+	value := reflect.ValueOf(o)
+	for i := range value.NumField() {
+		if !value.Field(i).IsZero() {
+			names = append(names, value.Type().Field(i).Name)
+		}
+	}
+	return names
+}
+
+// check returns the problems that relay.New does not find.
+func (g *group) check() error {
+	var errs []error
+	o := g.options
+	if g.name == "" {
+		errs = append(errs, errors.New(`the name is empty: give it one, such as "billing"`))
+	}
+	if o.Timeout < 0 {
+		errs = append(errs, fmt.Errorf("Timeout %v is negative", o.Timeout))
+	}
+	if o.InboxRetention < relay.Keep {
+		errs = append(errs, fmt.Errorf("InboxRetention %v is negative", o.InboxRetention))
+	}
+	if o.BatchSize != 0 && g.kind != HandleBatch {
+		errs = append(errs, fmt.Errorf("BatchSize does not apply to %s: use HandleBatch", g.kind))
+	}
+	if o.BatchSize < 0 || o.BatchSize > contract.MaxBatchSize {
+		errs = append(errs, fmt.Errorf("BatchSize %d is not between 1 and %d", o.BatchSize, contract.MaxBatchSize))
+	}
+	if g.consumer != nil {
+		o.Timeout, o.InboxRetention = 0, 0
+		for _, name := range o.set() {
+			errs = append(errs, fmt.Errorf("%s does not apply with From: the broker and its consumer decide that", name))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// skips reports whether the message has a declared type that the group does not take.
+func (g *group) skips(m outbox.Message) bool {
+	event := EventOf(m)
+	return g.declared[event] && g.funcs[event] == nil
+}
+
+// undeclared returns the error for a message that the group neither takes nor skips.
+func (g *group) undeclared(event Event) error {
+	switch {
+	case !slices.Contains(g.topics, event.Topic):
+		return fmt.Errorf("handler %q has no function for topic %q: add one, or keep that topic out of its queue", g.name, event.Topic)
+	case event.Type == "":
+		return fmt.Errorf(`topic %q has a message without a type: declare the type "" with NewEvent, or let the producer set one`, event.Topic)
+	}
+	return fmt.Errorf("topic %q has a message of the undeclared type %q: declare it with NewEvent, so that handler %q takes or skips it",
+		event.Topic, event.Type, g.name)
+}

@@ -1,0 +1,135 @@
+package typed
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+// Settings are what all handlers of a worker share.
+type Settings struct {
+	DB         pgstore.DB // for the handlers' transactions and inboxes
+	Logger     *slog.Logger
+	Middleware []inbox.Middleware
+	// NoBroker gives the handlers that a broker would feed a route instead. It is for tests.
+	NoBroker bool
+}
+
+// Plan is what a worker has to run.
+type Plan struct {
+	Schema    pgstore.Schema
+	Routes    []relay.Route
+	Consumers []Consumer
+}
+
+// Consumer is a handler that a broker feeds.
+type Consumer struct {
+	Name string
+	Run  func(context.Context) error // like inbox.Consumer.Consume
+}
+
+// NewPlan merges the definitions that have the same name. The error contains all their problems, except
+// those that relay.New finds in the routes.
+func NewPlan(settings Settings, definitions []Definition) (Plan, error) {
+	var plan Plan
+	var ofTopics []Definition
+	for i, d := range definitions {
+		switch d.Kind {
+		case "":
+			return Plan{}, fmt.Errorf("handler %d is the zero value: make it with a method of a topic, such as Handle", i+1)
+		case Route:
+			if d.FromBroker {
+				return Plan{}, fmt.Errorf("handler %q: From does not apply to Route, which reads the outbox", d.Name)
+			}
+			plan.Routes = append(plan.Routes, d.Route)
+		default:
+			ofTopics = append(ofTopics, d)
+		}
+	}
+	schema, schemaErr := schemaOf(ofTopics)
+	groups, groupErr := groupsOf(ofTopics)
+	if err := errors.Join(schemaErr, groupErr, checkConsumers(groups)); err != nil {
+		return Plan{}, err
+	}
+	plan.Schema = schema
+	settings.Logger = cmp.Or(settings.Logger, slog.Default())
+	for _, g := range groups {
+		h := handler{group: g, settings: settings, store: pgstore.Inbox{DB: settings.DB, Schema: schema}}
+		if g.consumer != nil && !settings.NoBroker {
+			plan.Consumers = append(plan.Consumers, Consumer{g.name, h.consume})
+		} else {
+			plan.Routes = append(plan.Routes, h.route())
+		}
+	}
+	return plan, nil
+}
+
+// schemaOf returns the schema that all topics have.
+func schemaOf(definitions []Definition) (pgstore.Schema, error) {
+	if len(definitions) == 0 {
+		return "", nil
+	}
+	first := definitions[0].Topic
+	for _, d := range definitions {
+		if d.Topic.Schema.Name() != first.Schema.Name() {
+			return "", fmt.Errorf("topic %q is in schema %q, and topic %q in schema %q: run one worker for each schema",
+				first.Name, first.Schema.Name(), d.Topic.Name, d.Topic.Schema.Name())
+		}
+	}
+	return first.Schema, nil
+}
+
+// groupsOf keeps a Publish apart from a handler of the same name that a broker feeds. A handler that moves
+// behind a broker needs both: its route's position, and its inbox.
+func groupsOf(definitions []Definition) (groups []*group, err error) {
+	consumes := map[string]bool{}
+	for _, d := range definitions {
+		if d.FromBroker {
+			consumes[d.Name] = true
+		}
+	}
+	type key struct {
+		name     string
+		consumes bool
+	}
+	byKey := map[key]*group{}
+	var errs []error
+	report := func(name string, err error) {
+		if err != nil {
+			errs = append(errs, fmt.Errorf("handler %q: %w", name, err))
+		}
+	}
+	for _, d := range definitions {
+		k := key{d.Name, consumes[d.Name] && d.Kind != Publish}
+		if byKey[k] == nil {
+			byKey[k] = newGroup(d)
+			groups = append(groups, byKey[k])
+		}
+		report(d.Name, byKey[k].add(d))
+	}
+	for _, g := range groups {
+		report(g.name, g.check())
+	}
+	return groups, errors.Join(errs...)
+}
+
+// checkConsumers returns an error if two handlers would take messages from each other.
+func checkConsumers(groups []*group) error {
+	consuming := slices.DeleteFunc(slices.Clone(groups), func(g *group) bool { return g.consumer == nil })
+	for i, g := range consuming {
+		for _, other := range consuming[:i] {
+			if same(g.consumer, other.consumer) {
+				return fmt.Errorf("handlers %q and %q have the same consumer, so each would get only some messages: "+
+					"give each its own queue or consumer group", other.name, g.name)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package postrider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/payload"
+	"github.com/postrider/postrider/internal/typed"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+// Topic stands for the messages of one topic and one event type. Their payload is a T, as encoding/json
+// writes it. If T has the method Validate() error, it checks each payload before it is enqueued and before
+// it is handled. A Topic is safe for concurrent use.
+type Topic[T any] struct {
+	shared  *typed.Topic
+	event   typed.Event
+	headers func(ctx context.Context, headers map[string]string)
+}
+
+// TopicOptions are the optional settings of a topic. Its events have the same Schema and Headers.
+type TopicOptions struct {
+	// Type is the event type of the topic's own messages, such as "order.created". The default is none.
+	Type string
+	// Schema is the PostgreSQL schema of the tables. The default is "postrider".
+	Schema string
+	// Headers adds headers from the context to each enqueued message, as tracing.Headers does.
+	Headers func(ctx context.Context, headers map[string]string)
+}
+
+// NewTopic declares a topic, usually in a package's variable. It takes at most one TopicOptions, and
+// panics if the declaration is invalid.
+func NewTopic[T any](name string, options ...TopicOptions) *Topic[T] {
+	o, err := atMostOne(options)
+	if strings.Contains(name, "*") {
+		err = errors.Join(err, errors.New("the name contains *, which routes read as a pattern"))
+	}
+	shared := &typed.Topic{Name: name, Schema: pgstore.Schema(o.Schema)}
+	if err := errors.Join(err, shared.Schema.Validate()); err != nil {
+		panic(fmt.Errorf("postrider: topic %q: %w", name, err))
+	}
+	return declare[T](shared, o.Type, o.Headers)
+}
+
+// NewEvent declares another event type of a topic, with its own payload:
+//
+//	var Refunds = postrider.NewEvent[Refund](Orders, "order.refunded")
+//
+// A handler skips the declared types that it does not take. A message of an undeclared type is retried,
+// and finally fails. So declare all events before calling Work. NewEvent panics if the declaration is
+// invalid, or the topic has this type already.
+func NewEvent[T, Other any](topic *Topic[Other], eventType string) *Topic[T] {
+	return declare[T](topic.shared, eventType, topic.headers)
+}
+
+func declare[T any](shared *typed.Topic, eventType string, headers func(context.Context, map[string]string)) *Topic[T] {
+	event := typed.Event{Topic: shared.Name, Type: eventType}
+	sample := outbox.Message{Topic: event.Topic, Type: event.Type}
+	err := errors.Join(sample.Validate(), payload.CheckType[T]())
+	if err == nil && !shared.Declare(eventType) {
+		err = errors.New("it is declared twice: give each event its own type")
+	}
+	if err != nil {
+		panic(fmt.Errorf("postrider: %s: %w", event, err))
+	}
+	return &Topic[T]{shared: shared, event: event, headers: headers}
+}
+
+// EnqueueOptions are the optional fields of a message.
+type EnqueueOptions struct {
+	// ID lets handlers recognize a message that is enqueued twice. The default is a new one.
+	ID uuid.UUID
+	// NotBefore delays the message until this time, by the database's clock. The default is no delay.
+	NotBefore time.Time
+	// Expires is the time after which no attempt begins, by the database's clock. The default is never.
+	Expires time.Time
+	// Headers travel with the message.
+	Headers map[string]string
+}
+
+// Enqueue writes a message in tx. It is sent if and only if tx commits. Messages with the same key keep
+// their order, and those with an empty key have none. Enqueue takes at most one EnqueueOptions.
+//
+// If the message is invalid, nothing is written, tx stays usable, and the error names the field. After
+// an error of the database, roll tx back.
+func (t *Topic[T]) Enqueue(ctx context.Context, tx pgx.Tx, key string, data T, options ...EnqueueOptions) error {
+	m, err := t.Encode(key, data, options...)
+	if err != nil {
+		return err
+	}
+	writer := outbox.NewWriter(pgstore.Pgx{Schema: t.shared.Schema}).WithHeaders(t.headers)
+	return t.wrap(writer.Enqueue(ctx, tx, m))
+}
+
+// EnqueueSQL is Enqueue for a *sql.Tx, and for the transactions of libraries such as sqlx and bun.
+func (t *Topic[T]) EnqueueSQL(ctx context.Context, tx outbox.SQLTx, key string, data T, options ...EnqueueOptions) error {
+	m, err := t.Encode(key, data, options...)
+	if err != nil {
+		return err
+	}
+	writer := outbox.NewWriter(pgstore.AnySQL{Schema: t.shared.Schema}).WithHeaders(t.headers)
+	return t.wrap(writer.Enqueue(ctx, tx, m))
+}
+
+// Encode checks the data and returns its message, for an outbox.Writer. That can enqueue many messages in one
+// round trip, large payloads, and on other databases. It does not apply TopicOptions.Headers.
+func (t *Topic[T]) Encode(key string, data T, options ...EnqueueOptions) (outbox.Message, error) {
+	o, err := atMostOne(options)
+	if err != nil {
+		return outbox.Message{}, t.wrap(err)
+	}
+	body, err := payload.Encode(data)
+	if err != nil {
+		return outbox.Message{}, t.wrap(err)
+	}
+	return outbox.Message{
+		ID:          o.ID,
+		Topic:       t.event.Topic,
+		Key:         key,
+		Type:        t.event.Type,
+		Payload:     body,
+		ContentType: outbox.DefaultContentType,
+		Headers:     o.Headers,
+		NotBefore:   o.NotBefore,
+		Expires:     o.Expires,
+	}, nil
+}
+
+// Decode checks a message and returns its data, for a handler of package inbox. It ignores unknown fields,
+// and refuses a message of another topic or type.
+func (t *Topic[T]) Decode(m outbox.Message) (T, error) {
+	if event := typed.EventOf(m); event != t.event {
+		var zero T
+		return zero, t.wrap(fmt.Errorf("cannot decode a message of %s: choose the event by the message's Topic and Type", event))
+	}
+	data, err := payload.Decode[T](m.Payload)
+	return data, t.wrap(err)
+}
+
+// wrap names the topic in an error, which may be nil.
+func (t *Topic[T]) wrap(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", t.event, err)
+}
+
+func atMostOne[O any](options []O) (O, error) {
+	var zero O
+	switch len(options) {
+	case 0:
+		return zero, nil
+	case 1:
+		return options[0], nil
+	}
+	return zero, fmt.Errorf("%d values of %T: combine them into one", len(options), zero)
+}

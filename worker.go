@@ -1,0 +1,154 @@
+package postrider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/typed"
+	"github.com/postrider/postrider/pgrelay"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+// relayConnections is the most connections of the relay's own pool. A smaller pool of the caller lowers it.
+const relayConnections = 4
+
+// Options are the optional settings of a Worker.
+type Options struct {
+	// Logger receives the log. The default is slog.Default().
+	Logger *slog.Logger
+	// Lease is how long messages wait for another process after a crash. The default is 15 s.
+	Lease time.Duration
+	// Drain is the longest time for running handlers and their results after a stop has begun; see
+	// relay.Config.Drain. By default, a handler's context ends half a lease after the stop.
+	Drain time.Duration
+	// Retention says when sent and failed messages are deleted.
+	Retention relay.Retention
+	// Middleware surrounds the handling of each message, the first one outermost. An example is
+	// tracing.Process. It does not apply to Publish, to Route, or to batches from the outbox.
+	Middleware []inbox.Middleware
+}
+
+// Work runs the handlers until ctx ends. It is NewWorker followed by Worker.Run.
+func Work(ctx context.Context, pool *pgxpool.Pool, options Options, handlers ...Handler) error {
+	w, err := NewWorker(pool, options, handlers...)
+	if err != nil {
+		return err
+	}
+	return w.Run(ctx)
+}
+
+// Worker runs handlers, and reports its readiness and figures. Processes with the same handlers share the
+// work. It is safe for concurrent use.
+type Worker struct {
+	pool    *pgxpool.Pool
+	options Options
+	plan    typed.Plan
+	current atomic.Pointer[run] // nil unless Run is running
+}
+
+// run is the state of one call of Run.
+type run struct {
+	stopping <-chan struct{}
+	pool     *pgxpool.Pool // the relay's own
+	relay    *relay.Relay  // nil if brokers feed all handlers
+}
+
+// NewWorker checks the handlers and options, and reports their problems together. It does not connect.
+//
+// The handlers' transactions use pool, and leave a quarter of it free. The relay opens up to four more
+// connections with the same settings, so that a busy application does not delay it.
+func NewWorker(pool *pgxpool.Pool, options Options, handlers ...Handler) (*Worker, error) {
+	if pool == nil {
+		return nil, errors.New("postrider: the pool is nil")
+	}
+	if len(handlers) == 0 {
+		return nil, errors.New("postrider: there are no handlers: pass at least one, from a method of a topic such as Handle")
+	}
+	definitions := make([]typed.Definition, len(handlers))
+	for i, h := range handlers {
+		definitions[i], _ = typed.Open(h)
+	}
+	plan, err := typed.NewPlan(typed.Settings{DB: pool, Logger: options.Logger, Middleware: options.Middleware}, definitions)
+	if err != nil {
+		return nil, fmt.Errorf("postrider: %w", err)
+	}
+	w := &Worker{pool: pool, options: options, plan: plan}
+	if _, err := w.newRelay(pool); err != nil {
+		return nil, fmt.Errorf("postrider: %w", err)
+	}
+	return w, nil
+}
+
+// Run works until ctx ends, and then lets running handlers finish. Wait for it before you close the pool.
+// It outlasts outages, and waits for tables that are missing.
+//
+// Run returns nil after a clean stop, and a *relay.UnsettledError if some messages may be sent again. If a
+// broker's consumer can never continue, Run stops the other handlers and returns that error.
+func (w *Worker) Run(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	own, err := pgxpool.NewWithConfig(ctx, relayPoolConfig(w.pool))
+	if err != nil {
+		return fmt.Errorf("postrider: create the relay's pool: %w", err)
+	}
+	defer own.Close()
+	r, err := w.newRelay(own)
+	if err != nil {
+		return fmt.Errorf("postrider: %w", err)
+	}
+	if !w.current.CompareAndSwap(nil, &run{stopping: ctx.Done(), pool: own, relay: r}) {
+		return errors.New("postrider: the worker is running already")
+	}
+	defer w.current.Store(nil)
+
+	var running sync.WaitGroup
+	var relayErr error
+	if r != nil {
+		running.Go(func() { relayErr = r.Run(ctx) })
+	}
+	errs := make([]error, len(w.plan.Consumers))
+	for i, consumer := range w.plan.Consumers {
+		running.Go(func() {
+			if err := consumer.Run(ctx); err != nil {
+				errs[i] = fmt.Errorf("postrider: handler %q: %w", consumer.Name, err)
+				stop()
+			}
+		})
+	}
+	running.Wait()
+	return errors.Join(append(errs, relayErr)...)
+}
+
+// newRelay returns nil if there is no route.
+func (w *Worker) newRelay(pool *pgxpool.Pool) (*relay.Relay, error) {
+	if len(w.plan.Routes) == 0 {
+		return nil, nil
+	}
+	o := w.options
+	return pgrelay.New(pool, w.plan.Schema, relay.Config{
+		Routes:    w.plan.Routes,
+		Logger:    o.Logger,
+		Lease:     o.Lease,
+		Drain:     o.Drain,
+		Retention: o.Retention,
+	})
+}
+
+// relayPoolConfig keeps the caller's address, login and hooks. It drops the tracer, which would record every poll.
+func relayPoolConfig(pool *pgxpool.Pool) *pgxpool.Config {
+	config := pool.Config()
+	config.MaxConns = min(config.MaxConns, relayConnections)
+	config.MinConns, config.MinIdleConns = 0, 0
+	config.ConnConfig.Tracer = nil
+	pgstore.Watchful(config, 0)
+	return config
+}
