@@ -127,11 +127,13 @@ type Sealed struct {
 // Seal returns the value that Open reads.
 func Seal(d Definition) Sealed { return Sealed{d} }
 
+type opener interface{ open() Definition }
+
 func (s Sealed) open() Definition { return s.definition }
 
 // Open returns the Definition of a value that embeds Sealed.
 func Open(handler any) (Definition, bool) {
-	sealed, ok := handler.(interface{ open() Definition })
+	sealed, ok := handler.(opener)
 	if !ok {
 		return Definition{}, false
 	}

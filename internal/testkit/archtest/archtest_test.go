@@ -3,6 +3,7 @@ package archtest
 import (
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,6 +43,24 @@ func TestRootModuleStaysLight(t *testing.T) {
 	}
 	for _, wrong := range CheckModules(modules) {
 		t.Error(wrong)
+	}
+}
+
+// The rules see only direct imports. This sees all that a program with the root package links.
+func TestRootPackageLinksOnlyPgx(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", Module).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	linked := strings.Fields(string(out))
+	if !slices.Contains(linked, Module+"/store/pgstore") {
+		t.Fatalf("the packages were not listed: %s", out)
+	}
+	light := []string{Module, "github.com/jackc", "github.com/google/uuid", "golang.org/x"}
+	for _, imported := range linked {
+		if !slices.ContainsFunc(light, func(prefix string) bool { return within(imported, prefix) }) {
+			t.Errorf("the root package links %s", imported)
+		}
 	}
 }
 
@@ -127,7 +146,15 @@ func TestPlantedViolations(t *testing.T) {
 		{"internal/testkit/pgtest", Module + "/internal/servers/pgserver", false},
 		{"internal/testkit/pgtest/with", Module + "/internal/servers/pgserver", false},
 
-		{"", "fmt", true},
+		{"", Module + "/store/pgstore", false},
+		{"", Module + "/broker/kafkabroker", true},
+		{"", Module + "/store/sqlitestore", true},
+		{"", Module + "/telemetry", true},
+		{"outboxtest", Module, true},
+		{"telemetry", Module, true},
+		{"internal/typed", Module, true},
+		{"examples/handlers", Module, false},
+
 		{"helpers", "fmt", true},
 	} {
 		wrong := Check([]Package{{Path: c.from, Imports: []string{c.imports}}})

@@ -18,7 +18,7 @@ const (
 )
 
 // ownContextValues are the files whose context values no other package of ours reads.
-var ownContextValues = []string{"broker/kafkabroker/oauth.go", "dashboard/fleet.go", "inbox/call.go", "program/internal/fleet/budget.go", "store/mysqlstore/origin.go"}
+var ownContextValues = []string{"broker/kafkabroker/oauth.go", "dashboard/fleet.go", "inbox/call.go", "internal/typed/batch.go", "program/internal/fleet/budget.go", "store/mysqlstore/origin.go"}
 
 func TestNoHiddenContracts(t *testing.T) {
 	packages, err := Packages(top)

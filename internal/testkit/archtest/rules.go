@@ -36,6 +36,8 @@ type part struct {
 // parts holds the rule for each folder of the tree. A folder without a rule is a violation, so
 // add a line for each new folder.
 var parts = map[string]part{
+	"": {adapter: true, ours: []string{"outbox", "relay", "inbox", "admin", "pgrelay", "store/pgstore", "internal/payload", "internal/typed"}},
+
 	"outbox": {plain: true},
 	"relay":  {plain: true, ours: []string{"outbox", "internal"}},
 	"inbox":  {plain: true, ours: []string{"outbox", "internal"}},
@@ -55,7 +57,7 @@ var parts = map[string]part{
 
 	"pgrelay":    {adapter: true, ours: []string{"relay", "source/poll", "store/pgstore"}},
 	"pglogin":    {adapter: true, ours: []string{"internal"}},
-	"outboxtest": {tests: true, ours: []string{"outbox", "relay", "inbox", "internal", "store/memstore", "store/pgstore"}},
+	"outboxtest": {tests: true, ours: []string{"outbox", "relay", "inbox", "internal", "internal/typed", "store/memstore", "store/pgstore"}},
 
 	"broker/internal": {ours: []string{"outbox", "inbox", "internal"}},
 	"store/internal":  {ours: []string{"outbox", "relay", "admin", "internal", "internal/contract/full", "internal/erasure", "internal/inflight", "internal/dueorder"}},
@@ -93,6 +95,9 @@ var parts = map[string]part{
 	"internal/servers/maven":      {ours: []string{"internal/servers/downloads"}},
 	"internal/proof/history":      {plain: true},
 	"internal/transport/scheme":   {plain: true},
+	"internal/payload":            {plain: true},
+	"internal/typed":              {adapter: true, ours: []string{"outbox", "relay", "inbox", "store/pgstore", "internal/contract", "internal/sideeffect"}},
+	"internal/sideeffect":         {adapter: true, ours: []string{"outbox", "inbox", "internal"}},
 	"internal/probe":              {},
 	"internal/testkit/pgtest":     {tests: true, ours: []string{"internal/servers/pgserver", "internal/testkit/testsize"}},
 	"internal/testkit/testsize":   {tests: true},
@@ -190,12 +195,14 @@ func partOf(path string) (name string, rule part, ok bool) {
 			in = strings.HasPrefix(path, folder+"/")
 		}
 		// "inbox/*" is more specific than "inbox".
-		if in && len(candidate) > len(name) {
-			name = candidate
+		if in && len(candidate) >= len(name) {
+			name, ok = candidate, true
 		}
 	}
-	rule, ok = parts[name]
-	return name, rule, ok
+	if !ok {
+		return "", part{}, false
+	}
+	return name, parts[name], true
 }
 
 // root returns the folder whose packages may import each other. For an adapter this is its own
