@@ -1,5 +1,6 @@
 """The transactional outbox and the inbox of Postrider, for psycopg, SQLAlchemy 2 and Django.
 
+Declare a `Topic`, enqueue to it in your transaction, and pass its handlers to `work`.
 `postrider.aio` has the same functions for async connections, also those of asyncpg.
 """
 
@@ -7,18 +8,22 @@ from ._attempt import cancelled
 from ._decode import from_kafka, from_sqs
 from ._drivers import NoTransactionError, Tx
 from ._errors import PermanentError, Snooze, UnavailableError, WorkerError
+from ._handler import Handler
 from ._message import Message, Received
 from ._receivers import webhook_view
 from ._sync import enqueue, enqueued, forget, lock_keys, migrate, once
+from ._topic import Topic
 from ._webhook import WebhookError, verify_webhook
 from ._work import work
 
 __all__ = [
+    "Handler",
     "Message",
     "NoTransactionError",
     "PermanentError",
     "Received",
     "Snooze",
+    "Topic",
     "Tx",
     "UnavailableError",
     "WebhookError",

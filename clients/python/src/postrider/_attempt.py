@@ -1,6 +1,7 @@
 """One transaction of a worker: inbox record, handler, commit, and the outcome for the relay."""
 
 import asyncio
+import json
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -14,10 +15,11 @@ from ._django_state import release_connections
 from ._drivers import Driver, NoTransactionError, call, call_async, driver_of
 from ._errors import WorkerError
 from ._failure_log import FailureLog
+from ._handler import Kind
 from ._loans import Loan, loan_of
-from ._message import continue_trace
-from ._options import Handler
-from ._outage import is_outage, is_pool_timeout
+from ._message import Received, continue_trace
+from ._options import HandlerConfig
+from ._outage import is_lock_conflict, is_outage, is_pool_timeout
 from ._relay import Call, Relay, log
 from ._transactions import ask, ask_async, ask_when_free, enter
 
@@ -33,7 +35,7 @@ _connections_in_use: dict[int, "Attempt"] = {}
 
 
 def cancelled() -> bool:
-    """Tell a worker's handler that its transaction will be rolled back, so that it can return early."""
+    """Tell a worker's handler that it should return early. Its transaction, if it has one, will be rolled back."""
     current = _current.get()
     return current is not None and current.cancelled
 
@@ -50,10 +52,19 @@ class Attempt:
     """Unlike `once`, this owns the whole transaction, so it never rolls back to a savepoint."""
 
     def __init__(
-        self, relay: Relay, call: Call, transaction: Callable[[], Any], handler: Handler, failures: FailureLog
+        self,
+        relay: Relay,
+        call: Call,
+        messages: list[Received],
+        transaction: Callable[[], Any],
+        handler: HandlerConfig,
+        failures: FailureLog,
     ) -> None:
         self.relay = relay
         self.call = call
+        self.messages = messages  # those of the call that are not skipped, each id once
+        self.new: list[Received] = []  # those that this transaction has recorded
+        self.is_partly_committed = False
         self.transaction = transaction
         self.handler = handler
         self.failures = failures
@@ -101,9 +112,10 @@ class Attempt:
                     if not driver.is_open():
                         raise driver.refusal()
                 driver.on_commit(lambda: self.begin_hooks(hooks, driver))  # runs before those of the handler
-                if self.is_new(driver.run(_sql.try_record(self.handler.name, message, self.schema))):
+                if self.keep_new(driver.run(self.record())):
                     with self.handling(driver):
-                        call(self.handler.function, tx, message)
+                        for function, argument in self.handler.dispatch.steps(self.new):
+                            call(function, tx, argument)
                     if not driver.is_known_intact():
                         if not driver.is_open() or driver.run(self.is_lost()) != "false":
                             raise RuntimeError(_ENDED)
@@ -117,7 +129,6 @@ class Attempt:
                 self.error = self.error or error
 
     async def transact_async(self) -> None:
-        message = self.call.message
         try:
             async with AsyncExitStack() as self.stack:
                 with self.keeping_error():
@@ -127,9 +138,10 @@ class Attempt:
                         await self.stack.enter_async_context(driver.block())
                         if not await driver.is_open():
                             raise driver.refusal()
-                    if self.is_new(await driver.run(_sql.try_record(self.handler.name, message, self.schema))):
+                    if self.keep_new(await driver.run(self.record())):
                         with self.handling(driver):
-                            await call_async(self.handler.function, tx, message)
+                            for function, argument in self.handler.dispatch.steps(self.new):
+                                await call_async(function, tx, argument)
                             await asyncio.sleep(0)  # a task that the handler did not await starts its query now
                         if not driver.is_known_intact():
                             if not await driver.is_open() or await driver.run(self.is_lost()) != "false":
@@ -162,26 +174,32 @@ class Attempt:
             del _connections_in_use[key]
 
     @contextmanager
-    def handling(self, driver: Driver) -> Iterator[None]:
+    def handler_context(self) -> Iterator[None]:
+        """Set the context variables. A batch continues no trace, because its messages have different ones."""
         token = _current.set(self.call)
         try:
-            with driver.forbid_commit(), continue_trace(self.call.message.headers), self.running(driver) as loan:
-                self.call.begin(has_timeout=self.handler.timeout_ms is not None)
-                self.is_mysql = driver.is_mysql()
-                try:
-                    yield
-                except BaseException:
-                    self.handler_raised = True
-                    raise
-                finally:
-                    self.lost_connection = loan.is_closed()
-                if self.lost_connection:
-                    raise ConnectionError("the connection was closed while the handler was running")
-                if loan.is_busy():
-                    loan.disconnect()  # or its next query would run in the transaction of the connection's next user
-                    raise RuntimeError(_UNFINISHED)
+            with continue_trace({} if self.handler.kind is Kind.BATCH else self.call.message.headers):
+                yield
         finally:
             _current.reset(token)
+
+    @contextmanager
+    def handling(self, driver: Driver) -> Iterator[None]:
+        with driver.forbid_commit(), self.handler_context(), self.running(driver) as loan:
+            self.call.begin(has_timeout=self.handler.timeout_ms is not None)
+            self.is_mysql = driver.is_mysql()
+            try:
+                yield
+            except BaseException:
+                self.handler_raised = True
+                raise
+            finally:
+                self.lost_connection = loan.is_closed()
+            if self.lost_connection:
+                raise ConnectionError("the connection was closed while the handler was running")
+            if loan.is_busy():
+                loan.disconnect()  # or its next query would run in the transaction of the connection's next user
+                raise RuntimeError(_UNFINISHED)
         self.check_cancelled()
 
     def begin_hooks(self, hooks: ExitStack, driver: Driver) -> None:
@@ -210,13 +228,25 @@ class Attempt:
         if self.call.cancelled:
             raise RuntimeError("the handler was cancelled")
 
-    def is_new(self, recorded: str) -> bool:
+    def record(self) -> _sql.Statement:
+        if self.handler.kind is not Kind.BATCH:
+            return _sql.try_record(self.handler.name, self.call.message, self.schema)
+        ids = [message.id for message in self.messages]
+        return _sql.try_record_batch(self.handler.name, self.call.message, ids, self.schema)
+
+    def keep_new(self, recorded: str) -> bool:
+        """Take the result of `record`, and return whether any message is new."""
         if recorded == "held":
             raise _outcome.Held
-        return recorded == "true"
+        if self.handler.kind is Kind.BATCH:
+            ids = set(json.loads(recorded))
+            self.new = [message for message in self.messages if str(message.id) in ids]
+        else:
+            self.new = self.messages if recorded == "true" else []
+        return bool(self.new)
 
     def is_lost(self) -> _sql.Statement:
-        return _sql.is_lost(_sql.record(self.handler.name, self.call.message, self.schema), _mysql.release_mark)
+        return _sql.is_lost(_sql.record(self.handler.name, self.new[0], self.schema), _mysql.release_mark)
 
     def is_waiting(self) -> bool:
         with self.lock:
@@ -303,7 +333,8 @@ class Attempt:
             return None
         error = self.error = _outcome.unwrap(self.error)
         if self.is_waiting():
-            self.result = _outcome.before_handler(error)
+            is_held = self.handler.kind is Kind.BATCH and is_lock_conflict(error)
+            self.result = _outcome.before_handler(_outcome.Held() if is_held else error)
             self.stop_if_unusable(error)
             return None
         self.result = _outcome.after_handler(error, lost_connection=self.lost_connection)
@@ -312,7 +343,7 @@ class Attempt:
             return _sql.exceeds_wait_timeout(time.monotonic() - self.started_at) if self.is_mysql else None
         if self.handler_raised and not is_pool_timeout(error):
             # No driver can refuse a COMMIT in SQL, or MySQL's implicit one. The next attempt would count as done.
-            return _sql.try_record(self.handler.name, self.call.message, self.schema)
+            return _sql.try_record(self.handler.name, self.new[0], self.schema)
         return None
 
     @contextmanager
@@ -329,6 +360,7 @@ class Attempt:
             if answer == "true":
                 self.result = _outcome.exceeded("wait_timeout", self.result["error"])
         elif answer == "false":
+            self.is_partly_committed = True
             self.result = _outcome.partly_committed(self.result["error"])
 
     def stop_if_unusable(self, error: BaseException) -> None:

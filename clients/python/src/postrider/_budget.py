@@ -47,7 +47,7 @@ class Lane:
 class Budget:
     def __init__(self, pool: Pool | None) -> None:
         self.pool = pool  # keeps its id in use
-        self.places = max(pool.size - _quarter(pool.size), 1) if pool else sys.maxsize
+        self.places = _places(pool)
         self.running = 0
         self.lanes: list[Lane] = []
 
@@ -73,6 +73,12 @@ class Budget:
             return free > 0
         kept_for_others = min(len(self.lanes) - 1, _quarter(self.places))
         return lane.running < lane.concurrency and free > kept_for_others
+
+
+def _places(pool: Pool | None) -> int:
+    if pool is None:
+        return sys.maxsize
+    return max(pool.size - _quarter(pool.size), 1) if pool.is_shared else pool.size
 
 
 def _quarter(count: int) -> int:

@@ -2,9 +2,11 @@
 
 import re
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from functools import partial
 from typing import Any
+from urllib.parse import unquote, urlsplit
 
 DEFAULT_SCHEMA = "postrider"
 KEYS = ("SCHEMA", "SHARDS")
@@ -62,6 +64,41 @@ def shards() -> int | None:
 def schema(connection: Any) -> str | None:
     """Return the schema for a connection of Django, if it is set. Only PostgreSQL has schemas."""
     return _valid("SCHEMA") if connection.vendor == "postgresql" else None
+
+
+def has_databases() -> bool:
+    """Whether this process is a Django project with a database."""
+    if "django.db" not in sys.modules or not sys.modules["django.conf"].settings.configured:
+        return False
+    databases = sys.modules["django.db"].connections.settings.values()
+    return any(database["ENGINE"] != "django.db.backends.dummy" for database in databases)
+
+
+def transaction_for(database_url: str) -> Callable[[], Any] | None:
+    """Return Django's `atomic` for the database of the URL, if the project has it."""
+    if not has_databases():
+        return None
+    from django.core.exceptions import ImproperlyConfigured
+    from django.db import connections
+    from django.db.transaction import atomic
+
+    from .django import database_url as url_of
+
+    urls = {}
+    for alias in connections:
+        with suppress(ImproperlyConfigured, TypeError, ValueError):  # this database has no URL
+            urls[alias] = url_of(alias)
+    matches = [alias for alias, url in urls.items() if url == database_url]
+    matches = matches or [alias for alias, url in urls.items() if _is_same_database(url, database_url)]
+    return partial(atomic, using=matches[0]) if matches else None
+
+
+def _is_same_database(one: str, other: str) -> bool:
+    try:
+        places = [(url.hostname, url.port, unquote(url.path)) for url in (urlsplit(one), urlsplit(other))]
+    except (AttributeError, ValueError):  # not a URL with one host
+        return False
+    return places[0] == places[1] and places[0][0] is not None
 
 
 def schema_of_worker(transaction: object, database_url: object) -> str | None:

@@ -28,6 +28,20 @@ def release_connections(*, exiting: bool = False) -> None:
 
 
 @contextmanager
+def checking_health() -> Iterator[None]:
+    """Let Django test a kept connection before its first use, so that a stale one does not fail the message."""
+    kept = sys.modules["django.db"].connections.all(initialized_only=True) if _is_configured() else []
+    for connection in kept:
+        connection.health_check_enabled = True
+        connection.health_check_done = False
+    try:
+        yield
+    finally:
+        for connection in kept:
+            connection.health_check_enabled = connection.settings_dict["CONN_HEALTH_CHECKS"]
+
+
+@contextmanager
 def thread_caches() -> Iterator[None]:
     """Give a message the cache clients of its thread.
 

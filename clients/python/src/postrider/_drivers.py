@@ -458,9 +458,9 @@ def driver_of(tx: Any, *, is_async: bool) -> Driver:
         if not is_instance(tx, module, name):
             continue
         if driver.is_async and not is_async:
-            raise TypeError(f"{given} is async: await the function of the same name in postrider.aio")
+            raise TypeError(f"{given} is async: await the function of the same name in postrider.aio, or aenqueue")
         if is_async and not driver.is_async:
-            raise TypeError(f"{given} is not async: call the function of the same name in postrider")
+            raise TypeError(f"{given} is not async: call the function of the same name in postrider, or enqueue")
         return driver(tx)
     if "sqlite" in given.lower():
         check_database("sqlite")

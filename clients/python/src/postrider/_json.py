@@ -21,7 +21,7 @@ def dumps(payload: object, encoder: Encoder) -> str:
     values = [payload]
 
     def default(value: object) -> object:
-        values.append(_convert(value, custom))
+        values.append(convert(value, custom))
         return values[-1]
 
     text = json.dumps(payload, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=default)
@@ -29,7 +29,7 @@ def dumps(payload: object, encoder: Encoder) -> str:
     return text
 
 
-def _convert(value: Any, custom: Callable[[Any], object] | None) -> object:
+def convert(value: Any, custom: Callable[[Any], object] | None) -> object:
     if custom:
         with suppress(TypeError):  # how an encoder declines a value
             if (converted := custom(value)) is not None:

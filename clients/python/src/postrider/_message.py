@@ -8,10 +8,19 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
-from typing import Any
+from typing import TYPE_CHECKING, Any, Generic, cast
 from uuid import UUID
 
 from . import _json
+
+if TYPE_CHECKING:  # Python 3.11 has no defaults for type parameters
+    from typing_extensions import TypeVar
+
+    T = TypeVar("T", covariant=True, default=Any)
+else:
+    from typing import TypeVar
+
+    T = TypeVar("T", covariant=True)
 
 Key = str | int | UUID | None
 
@@ -37,12 +46,20 @@ class Message:
 
 
 @dataclass(frozen=True, kw_only=True)
-class Received(Message):
-    """A message from a worker, a broker, a webhook or `enqueued`. A field that the message does not have is empty."""
+class Received(Message, Generic[T]):
+    """A message from a worker, a broker, a webhook or `enqueued`. A field that the message does not have is empty.
+
+    `data` is the decoded payload, in the handlers of a Topic. Only a worker knows `attempt`, which counts from 1,
+    `last_attempt` and `enqueued_at`.
+    """
 
     payload: bytes
     key: str = ""
     id: UUID = field()
+    data: T = field(default=cast(Any, None), compare=False, repr=False)
+    attempt: int = field(default=0, compare=False)
+    last_attempt: bool = field(default=False, compare=False)
+    enqueued_at: datetime | None = field(default=None, compare=False)
 
     def json(self) -> Any:
         """Parse the payload as JSON."""

@@ -92,11 +92,25 @@ def record(consumer: str, id: UUID, execute: Execute) -> str:
 
 
 def try_record(consumer: str, id: UUID, execute: Execute) -> str:
+    return _without_waiting(lambda: _insert_record(consumer, id, execute), execute)
+
+
+def try_record_batch(consumer: str, ids: list[UUID], execute: Execute) -> str:
+    def insert() -> str:
+        new = ids
+        if not _insert_records(consumer, ids, execute):  # MySQL cannot say which rows were duplicates
+            new = [id for id in ids if _insert_records(consumer, [id], execute)]
+        return json.dumps([str(id) for id in new])
+
+    return _without_waiting(insert, execute)
+
+
+def _without_waiting(insert: Callable[[], str], execute: Execute) -> str:
     # It locks no bucket, so a frozen handler delays only its own message. MySQL's shortest wait is a second.
     execute("SET @postrider_wait = @@innodb_lock_wait_timeout, innodb_lock_wait_timeout = 1 /*M! - 1 */", ())
     restore = "SET innodb_lock_wait_timeout = @postrider_wait"
     try:
-        recorded = _insert_record(consumer, id, execute)
+        recorded = insert()
     except Exception as error:
         with suppress(Exception):
             execute(restore, ())
@@ -138,14 +152,20 @@ def exceeds_wait_timeout(seconds: float, execute: Execute) -> str:
 
 
 def _insert_record(consumer: str, id: UUID, execute: Execute) -> str:
-    insert = "INSERT INTO postrider_inbox (consumer, id) VALUES (FROM_BASE64(%s), UNHEX(%s))"
+    return "true" if _insert_records(consumer, [id], execute) else "false"
+
+
+def _insert_records(consumer: str, ids: list[UUID], execute: Execute) -> bool:
+    """Insert all records, or none if one of them exists."""
+    insert = "INSERT INTO postrider_inbox (consumer, id) VALUES " + ", ".join(["(FROM_BASE64(%s), UNHEX(%s))"] * len(ids))
+    name = _base64(consumer)
     try:
-        execute(insert, (_base64(consumer), id.hex))
+        execute(insert, tuple(value for id in ids for value in (name, id.hex)))
     except Exception as error:
         if code(error) == _DUPLICATE:
-            return "false"
+            return False
         raise
-    return "true"
+    return True
 
 
 @contextmanager

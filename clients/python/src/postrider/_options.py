@@ -7,9 +7,11 @@ import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
+from functools import partial
 from typing import Any, TypedDict
 
-from . import _django_settings
+from . import _dispatch, _django_settings
+from ._handler import DEFAULT_BATCH_SIZE, Declaration, Handler, Kind, check_parameters
 from ._message import check_text
 
 
@@ -22,32 +24,60 @@ class Options(TypedDict, total=False):
     settings: Mapping[str, object]  # top-level keys of that file
     binary: str | os.PathLike[str] | None
     wait_for_database: bool  # retry instead of raising while the database is unreachable or not migrated
+    once: bool  # return when nothing is due
 
 
 _REQUIRED_KEYS = ("name", "topics", "handler")
 _OPTIONAL_KEYS = ("concurrency", "timeout", "route")
+HANDLER_KEYS = _REQUIRED_KEYS + _OPTIONAL_KEYS
+DEFAULT_CONCURRENCY = 8
+
+# Where the options of a topic's handler go in its route.
+_RETRY_KEYS = {"max_attempts": "max_attempts", "retry_initial": "initial", "retry_factor": "factor", "retry_max": "max"}
+_ROUTE_KEYS = ("concurrency", "rate", "total_rate", "order", "on_failure", "start", "tenant_header", "inbox_retention")
+
+Given = Handler | Mapping[str, Any]
 
 
 @dataclass(frozen=True)
-class Handler:
+class HandlerConfig:
     name: str
     topics: list[str]
-    function: Callable[..., Any]
+    dispatch: _dispatch.Typed | _dispatch.Untyped
     route: dict[str, Any]
     timeout_ms: int | None
+    batch_size: int | None = None
+
+    @property
+    def kind(self) -> Kind:
+        return self.dispatch.kind
 
     @property
     def concurrency(self) -> int:
         return int(self.route["concurrency"])
 
+    def start_fields(self) -> dict[str, Any]:
+        fields: dict[str, Any] = {
+            "name": self.name,
+            "topics": self.topics,
+            "route": self.route,
+            "timeout_ms": self.timeout_ms,
+        }
+        if self.kind is Kind.BATCH:
+            fields["batch_size"] = self.batch_size
+        if self.kind is Kind.CALL:
+            fields["transaction"] = False
+        return fields
+
 
 @dataclass(frozen=True)
 class Config:
-    handlers: list[Handler]
+    handlers: list[HandlerConfig]
     database_url: str = field(repr=False)
     settings: dict[str, Any] = field(repr=False)
     drain_ms: int | None
     wait: bool
+    once: bool
     binary: str | os.PathLike[str] | None
 
     @property
@@ -58,6 +88,10 @@ class Config:
     def schema(self) -> str:
         return self.settings.get("schema") or "postrider"
 
+    @property
+    def needs_connections(self) -> bool:
+        return any(handler.kind is not Kind.CALL for handler in self.handlers)
+
     def required_features(self) -> dict[str, str]:
         """Return the features that the binary must have, and the argument that needs each."""
         features = {}
@@ -65,6 +99,15 @@ class Config:
             features["handlers"] = "several handlers in one call"
         if self.wait:
             features["wait"] = "waiting for the database"
+        if self.once:
+            features["once"] = "once=True"
+        for handler in self.handlers:
+            if handler.kind is Kind.BATCH:
+                features["batches"] = "handle_batch()"
+            if handler.kind is Kind.CALL:
+                features["calls"] = "call()"
+            if isinstance(handler.dispatch, _dispatch.Typed):
+                features["attempts"] = "the handlers of a Topic"
         return features
 
     def start_fields(self) -> dict[str, Any]:
@@ -76,17 +119,16 @@ class Config:
         }
         if self.wait:
             fields["wait"] = True
-        handlers = [
-            {"name": handler.name, "topics": handler.topics, "route": handler.route, "timeout_ms": handler.timeout_ms}
-            for handler in self.handlers
-        ]
-        if len(handlers) == 1:  # as every binary understands it
+        if self.once:
+            fields["once"] = True
+        handlers = [handler.start_fields() for handler in self.handlers]
+        if len(handlers) == 1 and self.handlers[0].kind is Kind.HANDLE:  # as every binary understands it
             return {**fields, **handlers[0]}
         return {**fields, "handlers": handlers}
 
 
 def configure(
-    handlers: Sequence[Mapping[str, Any]],
+    handlers: Sequence[Given],
     name: str | None,
     topics: Iterable[str] | None,
     function: Callable[..., object] | None,
@@ -97,63 +139,127 @@ def configure(
     if unknown := sorted(options.keys() - Options.__optional_keys__):
         raise TypeError(f"unknown argument {unknown[0]!r}: the options are {', '.join(Options.__annotations__)}")
     settings = dict(options.get("settings", {}))
-    if options.get("schema", "postrider") != "postrider":
+    given = handler_list(handlers, name, topics, function)
+    if "schema" in options and options["schema"] != _django_settings.DEFAULT_SCHEMA:
         settings["schema"] = check_text("schema", options["schema"])
-    elif "schema" not in options and settings.get("schema") is None:
-        if schema := _django_settings.schema_of_worker(transaction, database_url):
-            settings["schema"] = schema
+    chosen = settings.get("schema") or options.get("schema")
+    schema = common_schema(given, chosen, partial(_django_settings.schema_of_worker, transaction, database_url))
+    if schema != _django_settings.DEFAULT_SCHEMA:
+        settings["schema"] = schema
     return Config(
-        handlers=[_handler(given, options) for given in handler_list(handlers, name, topics, function)],
+        handlers=handler_configs(given, options),
         database_url=check_text("database_url", database_url),
-        settings=json.loads(json.dumps(settings, default=_duration)),
+        settings=_as_json(settings),
         drain_ms=_milliseconds("shutdown_timeout", options.get("shutdown_timeout")),
         wait=bool(options.get("wait_for_database")),
+        once=bool(options.get("once")),
         binary=options.get("binary"),
     )
 
 
 def handler_list(
-    handlers: Sequence[Mapping[str, Any]],
+    handlers: Sequence[Given],
     name: str | None,
     topics: Iterable[str] | None,
     function: Callable[..., object] | None,
-) -> Sequence[Mapping[str, Any]]:
+) -> Sequence[Given]:
     """Return the positional handlers, or else the one that the keywords describe."""
     keywords = {"name": name, "topics": topics, "handler": function}
-    if not handlers:
-        handlers = [keywords]
-    elif any(value is not None for value in keywords.values()):
+    has_keywords = any(value is not None for value in keywords.values())
+    if handlers and has_keywords:
         raise TypeError("pass handlers either as positional arguments, or as name=, topics= and handler=")
-    names = set()
+    if not handlers and not has_keywords:
+        raise TypeError("no handler was given: pass the functions that a Topic has decorated, as in work(bill, mail)")
+    handlers = handlers or [keywords]
+    names = {given.name for given in handlers if isinstance(given, Handler)}
     for given in handlers:
+        if isinstance(given, Handler):
+            continue
         if not isinstance(given, Mapping):
             example = '{"name": "billing", "topics": ["orders"], "handler": bill}'
-            raise TypeError(f"each handler is a mapping such as {example}, not {type(given).__name__}")
+            raise TypeError(
+                f"each handler is a mapping such as {example}, or a function whose outermost decorator is "
+                f'that of a Topic, such as @orders.handle("billing"), not {type(given).__name__}'
+            )
         if missing := [key for key in _REQUIRED_KEYS if given.get(key) is None]:
             raise TypeError(f"{missing[0]!r} is missing: each handler needs name, topics and handler")
+        if isinstance(given["handler"], Handler):  # it would get no data
+            raise TypeError(f"handler {given['handler'].name} belongs to a Topic: pass it as a positional argument")
         if check_text("name", given["name"]) in names:
             raise ValueError(f"two handlers have the same name {given['name']!r}: give every handler its own name")
         names.add(given["name"])
     return handlers
 
 
-def _handler(given: Mapping[str, Any], defaults: Options) -> Handler:
-    keys = _REQUIRED_KEYS + _OPTIONAL_KEYS
-    if unknown := [key for key in given if key not in keys]:
-        raise TypeError(f"handler {given['name']}: unknown key {unknown[0]!r}: the keys are {', '.join(keys)}")
-    route = {"concurrency": defaults.get("concurrency", 8), **defaults.get("route", {})}
+def common_schema(handlers: Sequence[Given], chosen: Any, default: Callable[[], str | None]) -> Any:
+    """Return the one schema that all handlers read. A handler must not miss messages that are in another."""
+    schemas = set() if chosen is None else {chosen}
+    for given in handlers:
+        if isinstance(given, Handler) and given._declaration.event.schema:
+            schemas.add(given._declaration.event.schema)
+        elif chosen is None:
+            schemas.add(default() or _django_settings.DEFAULT_SCHEMA)
+    if len(schemas) > 1:
+        raise ValueError(
+            f"one worker reads one schema, but its topics and arguments have {' and '.join(sorted(schemas))}: "
+            "give them the same schema=, or run a worker for each"
+        )
+    return schemas.pop()
+
+
+def handler_configs(handlers: Sequence[Given], defaults: Options) -> list[HandlerConfig]:
+    """Return one for each name, in the order of the arguments."""
+    configs: dict[str, HandlerConfig] = {}
+    typed = dict.fromkeys(given for given in handlers if isinstance(given, Handler))  # each only once
+    for given in handlers:
+        if not isinstance(given, Handler):
+            configs[given["name"]] = _untyped(given, defaults)
+        elif given.name not in configs:
+            configs[given.name] = _typed([other._declaration for other in typed if other.name == given.name], defaults)
+    return list(configs.values())
+
+
+def _untyped(given: Mapping[str, Any], defaults: Options) -> HandlerConfig:
+    if unknown := [key for key in given if key not in HANDLER_KEYS]:
+        raise TypeError(f"handler {given['name']}: unknown key {unknown[0]!r}: the keys are {', '.join(HANDLER_KEYS)}")
+    return HandlerConfig(
+        name=given["name"],
+        topics=topic_list(given["topics"]),
+        dispatch=_dispatch.Untyped(given["handler"]),
+        route=_as_json(_route(given, defaults)),
+        timeout_ms=_milliseconds("timeout", given.get("timeout", defaults.get("timeout"))),
+    )
+
+
+def _typed(declarations: Sequence[Declaration], defaults: Options) -> HandlerConfig:
+    dispatch = _dispatch.Typed(declarations)
+    options = dispatch.options
+    route = _route(options, defaults)
+    route.update({key: options[key] for key in _ROUTE_KEYS if key in options})
+    if retry := {key: options[option] for option, key in _RETRY_KEYS.items() if option in options}:
+        route["retry"] = {**(route.get("retry") or {}), **retry}
+    return HandlerConfig(
+        name=dispatch.name,
+        topics=sorted(dispatch.declared_types),
+        dispatch=dispatch,
+        route=_as_json(route),
+        timeout_ms=_milliseconds("timeout", options.get("timeout", defaults.get("timeout"))),
+        batch_size=options.get("batch_size", DEFAULT_BATCH_SIZE) if dispatch.kind is Kind.BATCH else None,
+    )
+
+
+def _route(given: Mapping[str, Any], defaults: Options) -> dict[str, Any]:
+    route = {"concurrency": defaults.get("concurrency", DEFAULT_CONCURRENCY), **defaults.get("route", {})}
     if "concurrency" in given:
         route["concurrency"] = given["concurrency"]
     route.update(given.get("route", {}))
     if not isinstance(route["concurrency"], int) or route["concurrency"] < 1:
         raise ValueError("concurrency must be a positive int")
-    return Handler(
-        name=given["name"],
-        topics=topic_list(given["topics"]),
-        function=given["handler"],
-        route=json.loads(json.dumps(route, default=_duration)),
-        timeout_ms=_milliseconds("timeout", given.get("timeout", defaults.get("timeout"))),
-    )
+    return route
+
+
+def _as_json(settings: dict[str, Any]) -> dict[str, Any]:
+    return dict(json.loads(json.dumps(settings, default=_duration)))
 
 
 def topic_list(topics: Iterable[str]) -> list[str]:
@@ -177,22 +283,23 @@ def _duration(value: object) -> str:
     return f"{value // timedelta(milliseconds=1)}ms"
 
 
-def check_functions(transaction: object, handlers: Iterable[Handler], *, is_async: bool) -> None:
-    """Refuse at the start what would fail every message."""
+def check_transaction(transaction: object) -> None:
     if not callable(transaction) or hasattr(type(transaction), "__exit__") or hasattr(type(transaction), "__aexit__"):
         raise TypeError("transaction must be a function, such as pool.connection, Session.begin or transaction.atomic")
+
+
+def check_functions(handlers: Iterable[HandlerConfig], *, is_async: bool) -> None:
+    """Refuse at the start what would fail every message."""
     for handler in handlers:
         try:
-            _check_function(handler.function, is_async=is_async)
+            for function in handler.dispatch.functions:
+                check_parameters(function, handler.kind)
+                _check_async(function, is_async=is_async)
         except TypeError as error:
             raise TypeError(f"{handler.name}: {error}") from None
 
 
-def _check_function(handler: Callable[..., object], *, is_async: bool) -> None:
-    try:
-        inspect.signature(handler, follow_wrapped=False).bind("tx", "message")
-    except TypeError:
-        raise TypeError("handler must be a function with two arguments: handler(tx, message)") from None
+def _check_async(handler: Callable[..., object], *, is_async: bool) -> None:
     if inspect.iscoroutinefunction(handler):
         if not is_async:
             raise TypeError("the handler is async: await postrider.aio.work instead")

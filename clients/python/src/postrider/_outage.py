@@ -8,6 +8,7 @@ from ._drivers import is_instance
 
 # https://www.postgresql.org/docs/current/errcodes-appendix.html
 _SETTING_BY_STATE = {"25P03": "idle_in_transaction_session_timeout", "25P04": "transaction_timeout"}
+_LOCK_NOT_AVAILABLE, _DEADLOCK_DETECTED = "55P03", "40P01"
 
 # libpq can lose the code of a session's last error, and PgBouncer has one code for all of its errors.
 _SETTING_BY_TEXT = {
@@ -30,6 +31,12 @@ def is_outage(error: BaseException | None) -> bool:
             frames = traceback.walk_tb(cause.__traceback__)
             return any(frame.f_globals.get("__name__") == "asyncpg.connect_utils" for frame, _ in frames)
     return False
+
+
+def is_lock_conflict(error: BaseException) -> bool:
+    """Whether PostgreSQL has stopped waiting for a lock."""
+    states = (getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None) for cause in _chain(error))
+    return any(state in (_LOCK_NOT_AVAILABLE, _DEADLOCK_DETECTED) for state in states)
 
 
 def is_pool_timeout(error: BaseException) -> bool:

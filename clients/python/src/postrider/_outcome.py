@@ -15,6 +15,7 @@ Result = dict[str, Any]
 
 OK: Result = {"outcome": "ok"}
 CANCELLED: Result = {"outcome": "error", "error": "the handler was cancelled"}
+STILL_CALLING: Result = {"outcome": "snooze", "error": "an earlier call has not returned", "delay_ms": 1000}
 
 
 class Held(Exception):
@@ -34,7 +35,8 @@ def before_handler(error: BaseException) -> Result:
     return _result("unavailable", _describe(error))
 
 
-def after_handler(error: BaseException, *, lost_connection: bool) -> Result:
+def of_function(error: BaseException) -> Result:
+    """Return what the error means whether or not the function had a transaction."""
     if isinstance(error, Snooze):
         delay = min(max(error.delay, timedelta(0)), _MAX_SNOOZE) // timedelta(milliseconds=1)
         return {**_result("snooze", str(error)), "delay_ms": delay}
@@ -43,9 +45,18 @@ def after_handler(error: BaseException, *, lost_connection: bool) -> Result:
         return _result("permanent", text)
     if isinstance(error, UnavailableError) or is_pool_timeout(error):
         return _result("unavailable", text)
+    return _result("error", text)
+
+
+def after_handler(error: BaseException, *, lost_connection: bool) -> Result:
+    result = of_function(error)
+    if result["outcome"] != "error":
+        return result
     if setting := exceeded_setting(error):
-        return exceeded(setting, text)
-    return _result("disconnected" if lost_connection or is_outage(error) else "error", text)
+        return exceeded(setting, result["error"])
+    if lost_connection or is_outage(error):
+        return _result("disconnected", result["error"])
+    return result
 
 
 def exceeded(setting: str, text: str) -> Result:

@@ -12,6 +12,7 @@ from ._drivers import is_instance
 class Pool:
     identity: object
     size: int
+    is_shared: bool = True  # with the application
 
 
 def pool_behind(transaction: Any) -> Pool | None:

@@ -8,6 +8,7 @@ import time
 from base64 import b64decode
 from collections.abc import Callable
 from contextlib import suppress
+from datetime import datetime
 from typing import IO, Any, cast
 from uuid import UUID
 
@@ -59,12 +60,21 @@ class Child:
         return self.process.wait()
 
 
-class Call:
-    """One delivery of a message."""
+def _received(message: dict[str, Any]) -> Received:
+    fields = {name: message[name] for name in ("topic", "key", "type", "content_type", "headers")}
+    if "attempt" in message:  # older binaries lack these
+        fields["attempt"] = message["attempt"]
+        fields["last_attempt"] = message["last_attempt"]
+        fields["enqueued_at"] = datetime.fromisoformat(message["enqueued_at"])
+    return Received(id=UUID(message["id"]), payload=b64decode(message["payload"]), **fields)
 
-    def __init__(self, child: Child, number: int, handler: str, message: dict[str, Any]) -> None:
-        fields = {name: message[name] for name in ("topic", "key", "type", "content_type", "headers")}
-        self.message = Received(id=UUID(message["id"]), payload=b64decode(message["payload"]), **fields)
+
+class Call:
+    """One delivery of a message, or of a batch."""
+
+    def __init__(self, child: Child, number: int, handler: str, messages: list[dict[str, Any]]) -> None:
+        self.messages = [_received(message) for message in messages]
+        self.message = self.messages[0]  # names the call in logs and locks
         self.child, self.number, self.handler = child, number, handler
         self.has_begun = False
         self.cancelled = False
@@ -173,7 +183,7 @@ class Relay(threading.Thread):
                 call.abandon_later()
             code = child.close()
         if fatal:
-            if self.owner is None or not fatal.get("retryable"):
+            if self.owner is None or self.config.once or not fatal.get("retryable"):
                 raise WorkerError(f"worker {self.config.name}: {fatal['error']}")
             return str(fatal["error"])
         reason = f"{self.binary} exited with code {code}"
@@ -194,7 +204,8 @@ class Relay(threading.Thread):
             match kind:
                 case "deliver":
                     handler = event.get("handler") or self.config.handlers[0].name
-                    call = child.calls[event["call"]] = Call(child, event["call"], handler, event["message"])
+                    messages = event.get("messages") or [event["message"]]
+                    call = child.calls[event["call"]] = Call(child, event["call"], handler, messages)
                     self.deliver(call)
                 case "cancel" if running := child.calls.get(event["call"]):
                     running.cancel()
@@ -214,6 +225,8 @@ class Relay(threading.Thread):
                 case "ready":
                     self.owner = event["owner"]
                     log.info("worker %s is ready (relay pid %d)", self.config.name, child.process.pid)
+                case "done":
+                    self.stopping.set()
                 case "fatal":
                     return event
         return None

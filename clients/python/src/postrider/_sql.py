@@ -132,6 +132,29 @@ def try_record(consumer: str, message: Received, schema: str) -> Statement:
     return Statement(template, schema, value, partial(_mysql.try_record, consumer, message.id))
 
 
+def try_record_batch(consumer: str, first: Received, ids: list[UUID], schema: str) -> Statement:
+    """The result is "held", or a JSON array of the new ids. A lock timeout or a deadlock also means "held".
+
+    A lock for each message would fill the server's lock table. So this takes only that of the delivery's first
+    message, by which its session is found, and waits briefly for the records of other transactions.
+    """
+    template = """WITH given AS MATERIALIZED (
+            SELECT p->>0 AS consumer, p->1 AS ids, current_setting('lock_timeout') AS usual_timeout,
+                pg_try_advisory_xact_lock(hashtextextended(p->>2, 0)) AS is_locked
+            FROM (SELECT {json}) AS parameter(p)),
+        impatient AS MATERIALIZED (
+            SELECT consumer, ids, set_config('lock_timeout', '250ms', true) FROM given WHERE is_locked),
+        recorded AS (
+            INSERT INTO {schema}.inbox (consumer, id)
+            SELECT consumer, id::uuid FROM impatient, json_array_elements_text(ids) AS id
+            ON CONFLICT DO NOTHING RETURNING id),
+        finished AS MATERIALIZED (SELECT coalesce(json_agg(id), '[]')::text AS new_ids FROM recorded)
+        SELECT CASE WHEN is_locked THEN new_ids ELSE 'held' END, set_config('lock_timeout', usual_timeout, true)
+        FROM given, finished"""
+    value = [consumer, [str(id) for id in ids], _lock_name(consumer, first, schema)]
+    return Statement(template, schema, value, partial(_mysql.try_record_batch, consumer, ids))
+
+
 def _lock_name(consumer: str, message: Received, schema: str) -> str:
     return f"postrider inbox {schema} {consumer} {message.id}"
 

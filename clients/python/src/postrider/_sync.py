@@ -9,6 +9,7 @@ from uuid import UUID
 
 from . import _django_settings, _mysql, _sql
 from ._drivers import Django, Driver, Tx, call, driver_of
+from ._handler import for_consumer
 from ._json import Encoder
 from ._message import Key, Message, Received
 from ._schema import Migration
@@ -67,7 +68,9 @@ def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *
 
     If the handler raises, its changes and the record are rolled back, even if you commit tx
     afterwards. The handler must not end tx. Acknowledge the message after the commit.
+    The handler of a Topic gets the message with its data.
     """
+    function = for_consumer(handler)
     if inspect.iscoroutinefunction(handler):
         raise TypeError("the handler is async: use postrider.aio.once, with an async connection")
     statement, driver = _sql.record(consumer, message, _schema(tx, schema)), _open(tx)
@@ -75,7 +78,7 @@ def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *
         if driver.run(statement) != "true":
             return False
         with driver.forbid_commit():
-            call(handler, tx, message)
+            call(function, tx, message)
         # The record must still be there. This also fails if the handler has hidden an error of the database.
         if not driver.is_open() or driver.run(_sql.is_lost(statement)) != "false":
             raise RuntimeError("the handler has ended the transaction")

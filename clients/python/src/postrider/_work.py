@@ -11,10 +11,11 @@ from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any, Unpack
 
-from . import _django_state, _signals
+from . import _django_settings, _django_state, _signals
 from ._attempt import Attempt, State
+from ._handler import Handler
 from ._message import Received
-from ._options import Config, Options, check_functions, configure
+from ._options import Config, Options, configure
 from ._relay import log
 from ._threads import Threads
 from ._worker import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING, Route, Worker
@@ -23,33 +24,37 @@ _EXIT_SECONDS = 5  # how long the interpreter of a dedicated worker may take to 
 
 
 def work(
-    *handlers: Mapping[str, Any],
+    *handlers: Handler[..., None] | Mapping[str, Any],
     database_url: str,
-    transaction: Callable[[], AbstractContextManager[Any]],
+    transaction: Callable[[], AbstractContextManager[Any]] | None = None,
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], None] | None = None,
     stop: threading.Event | None = None,
     **options: Unpack[Options],
 ) -> None:
-    """Call handler(tx, message) for each message of its topics. Each transaction commits once, in key order.
+    """Run the handlers of topics, each in key order.
 
-    Each positional argument is a mapping with `name`, `topics` and `handler`, and optionally its own `concurrency`,
-    `timeout` and `route`. A single handler can be given as keywords instead. `name` names the route and its inbox.
-    `transaction` returns a context manager for a connection or a transaction, as pool.connection, Session.begin
-    and Django's transaction.atomic do.
+    Without `transaction`, the handlers get connections of an installed driver to `database_url`, or Django's if it has
+    that database. `transaction` returns a context manager for a connection or a transaction, as pool.connection,
+    Session.begin and Django's transaction.atomic do.
+
+    A handler for raw messages is a mapping with `name`, `topics` and `handler`, and optionally its own `concurrency`,
+    `timeout` and `route`. A single one can be given as keywords instead.
 
     This blocks until `stop` is set or, without `stop`, until SIGINT or SIGTERM. It then lets running
-    handlers finish. It raises WorkerError if the worker cannot start or continue.
+    handlers finish. With `once`, it returns when nothing is due. It raises WorkerError if the worker cannot start or continue.
     """
+    if transaction is None:
+        transaction = _django_settings.transaction_for(database_url)
     config = configure(handlers, name, topics, handler, database_url, transaction, options)
     _ThreadWorker(config, transaction).run(stop)
 
 
 def run(
-    *handlers: Mapping[str, Any],
+    *handlers: Handler[..., None] | Mapping[str, Any],
     database_url: str,
-    transaction: Callable[[], AbstractContextManager[Any]],
+    transaction: Callable[[], AbstractContextManager[Any]] | None = None,
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], None] | None = None,
@@ -61,14 +66,15 @@ def run(
 
     With `exit_when_stuck` it stops gracefully and raises WorkerError once a handler has too many abandoned calls.
     """
+    if transaction is None:
+        transaction = _django_settings.transaction_for(database_url)
     config = configure(handlers, name, topics, handler, database_url, transaction, options)
     _ThreadWorker(config, transaction, exit_when_stuck=exit_when_stuck).run(stop)
 
 
 class _ThreadWorker(Worker):
-    def __init__(self, config: Config, transaction: Callable[[], Any], *, exit_when_stuck: bool = False) -> None:
-        check_functions(transaction, config.handlers, is_async=False)
-        super().__init__(config, transaction, exit_when_stuck=exit_when_stuck)
+    def __init__(self, config: Config, transaction: Callable[[], Any] | None, *, exit_when_stuck: bool = False) -> None:
+        super().__init__(config, transaction, is_async=False, exit_when_stuck=exit_when_stuck)
         self.threads = Threads(f"{self.relay.name}-handler")
         self.thread_of: dict[Attempt, threading.Thread] = {}
 
@@ -92,6 +98,8 @@ class _ThreadWorker(Worker):
         deadline = time.monotonic() + ROLLBACK_SECONDS
         while (awaited := self.awaited_threads()) and time.monotonic() < deadline:
             awaited.pop().join(POLL_SECONDS)
+        if self.own_connections:
+            self.own_connections.close()
         if running := len(self.threads.running()):
             log.warning(STILL_RUNNING, self.config.name, running)
             if self.exit_when_stuck:

@@ -12,23 +12,24 @@ from typing import Any, Unpack
 from . import _signals
 from ._attempt import Attempt, State
 from ._drivers import AsyncTx
+from ._handler import Handler
 from ._message import Received
-from ._options import Config, Options, check_functions, configure
+from ._options import Config, Options, configure
 from ._relay import log
 from ._worker import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING, Route, Worker
 
 
 async def work(
-    *handlers: Mapping[str, Any],
+    *handlers: Handler[..., Awaitable[object]] | Mapping[str, Any],
     database_url: str,
-    transaction: Callable[[], AbstractAsyncContextManager[AsyncTx]],
+    transaction: Callable[[], AbstractAsyncContextManager[AsyncTx]] | None = None,
     name: str | None = None,
     topics: Iterable[str] | None = None,
     handler: Callable[[Any, Received], Awaitable[object]] | None = None,
     stop: asyncio.Event | None = None,
     **options: Unpack[Options],
 ) -> None:
-    """Await handler(tx, message) for each message of its topics. The arguments are those of `postrider.work`.
+    """Run async handlers, each in key order. The arguments are those of `postrider.work`.
 
     This runs until its task is cancelled or `stop` is set, and then lets running handlers finish. Without
     `stop` it also returns after SIGTERM, unless the application handles that signal.
@@ -38,9 +39,8 @@ async def work(
 
 
 class _TaskWorker(Worker):
-    def __init__(self, config: Config, transaction: Callable[[], Any]) -> None:
-        check_functions(transaction, config.handlers, is_async=True)
-        super().__init__(config, transaction)
+    def __init__(self, config: Config, transaction: Callable[[], Any] | None) -> None:
+        super().__init__(config, transaction, is_async=True)
         self.loop = asyncio.get_running_loop()
         self.tasks: set[asyncio.Task[None]] = set()
         self.task_of: dict[Attempt, asyncio.Task[None]] = {}
@@ -67,6 +67,8 @@ class _TaskWorker(Worker):
             log.warning(STILL_RUNNING, self.config.name, len(self.tasks))
         for task in self.tasks:
             task.cancel()
+        if self.own_connections:
+            await self.own_connections.close()
 
     def awaited_tasks(self) -> set[asyncio.Task[None]]:
         return self.tasks - {task for attempt, task in self.task_of.items() if attempt.state is State.ABANDONED}

@@ -10,19 +10,23 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import dropwhile
 from traceback import FrameSummary, StackSummary, format_list
-from typing import Any
+from typing import Any, NoReturn
+from uuid import UUID
 
-from . import _binary, _budget, _outcome
+from . import _binary, _budget, _connections, _outcome
 from ._attempt import Attempt, State
 from ._errors import WorkerError
 from ._failure_log import FailureLog
-from ._options import Config, Handler
-from ._pools import pool_behind
+from ._handler import Kind
+from ._message import Received
+from ._options import DEFAULT_CONCURRENCY, Config, HandlerConfig, check_functions, check_transaction
+from ._pools import Pool, pool_behind
 from ._relay import Call, Relay, log
+from ._side_effect import SideEffect
 
 POLL_SECONDS = 0.1
 ROLLBACK_SECONDS = 5  # how long a stopped worker waits for cancelled handlers
-STILL_RUNNING = "worker %s has stopped, but %d cancelled handlers are still running; they will roll back"
+STILL_RUNNING = "worker %s has stopped, but %d cancelled handlers are still running; their messages will be handled again"
 
 _ABANDONED_PER_SLOT = 4
 _SAME_NAME = (
@@ -38,10 +42,40 @@ _names_lock = threading.Lock()
 class Route:
     """A handler's state in a running worker."""
 
-    handler: Handler
+    handler: HandlerConfig
     lane: _budget.Lane
     failures: FailureLog
     abandoned: set[Attempt] = field(default_factory=set)  # until they return
+    calling: dict[UUID, Attempt] = field(default_factory=dict)  # without a transaction, until they return
+    partly_committed: dict[UUID, _outcome.Result] = field(default_factory=dict)  # by a batch, until it is split
+
+    def messages_of(self, call: Call) -> list[Received]:
+        """Return the messages that the handler does not skip, and of those with one id the first."""
+        messages: dict[UUID, Received] = {}
+        for message in call.messages:
+            if not self.handler.dispatch.skips(message):
+                messages.setdefault(message.id, message)
+        return list(messages.values())
+
+    def known_result(self, call: Call) -> _outcome.Result | None:
+        """Return the result of a call that must not run."""
+        if reason := self.stuck_reason():
+            return {"outcome": "unavailable", "error": reason}
+        earlier = self.calling.get(call.message.id)
+        if earlier and earlier.state is State.RUNNING:  # its relay has died, or has lost its lease
+            return _outcome.STILL_CALLING
+        # The inbox has these, so they would count as done. Each fails once the relay delivers it alone.
+        for message in call.messages:
+            if result := self.partly_committed.get(message.id):
+                if len(call.messages) == 1:
+                    del self.partly_committed[message.id]
+                return result
+        return None
+
+    def forget(self, attempt: Attempt) -> None:
+        id = attempt.call.message.id
+        if self.calling.get(id) is attempt:
+            self.calling.pop(id, None)
 
     def stuck_reason(self) -> str | None:
         count = len(self.abandoned)
@@ -56,9 +90,17 @@ class Route:
 class Worker:
     """The relay's thread calls `deliver`. Subclasses run the attempts."""
 
-    def __init__(self, config: Config, transaction: Callable[[], Any], *, exit_when_stuck: bool = False) -> None:
+    def __init__(
+        self, config: Config, transaction: Callable[[], Any] | None, *, is_async: bool, exit_when_stuck: bool = False
+    ) -> None:
+        check_functions(config.handlers, is_async=is_async)
         self.config = config
-        self.transaction = transaction
+        self.own_connections: _connections.Connections | None = None
+        if transaction is None and config.needs_connections:
+            self.own_connections = _connections.open_for(config.database_url, is_async=is_async)
+            transaction = self.own_connections.transaction
+        self.transaction = _no_transaction if transaction is None else transaction
+        check_transaction(self.transaction)
         self.exit_when_stuck = exit_when_stuck
         self.context = copy_context()  # each message gets its own copy
         self.routes: dict[str, Route] = {}
@@ -81,28 +123,42 @@ class Worker:
 
     @contextmanager
     def registered(self) -> Iterator[None]:
-        pool = pool_behind(self.transaction)
+        pool = self.pool()
         with ExitStack() as stack:
             for handler in self.config.handlers:
                 stack.enter_context(_using_name(self.config, handler.name))
-                lane = stack.enter_context(_budget.join(pool, handler.concurrency))
+                lane = stack.enter_context(_budget.join(None if handler.kind is Kind.CALL else pool, handler.concurrency))
                 self.routes[handler.name] = Route(handler, lane, FailureLog(handler.name))
             yield
 
+    def pool(self) -> Pool | None:
+        if self.own_connections is None:
+            return pool_behind(self.transaction) if self.config.needs_connections else None
+        # One busy handler reaches its concurrency and leaves as much to the others, however many they are.
+        concurrencies = [handler.concurrency for handler in self.config.handlers if handler.kind is not Kind.CALL]
+        return Pool(self.own_connections, 2 * max(DEFAULT_CONCURRENCY, *concurrencies), is_shared=False)
+
     def deliver(self, call: Call) -> None:
         route = self.routes[call.handler]
-        if reason := route.stuck_reason():
-            call.finish({"outcome": "unavailable", "error": reason})
+        messages = route.messages_of(call)
+        result = route.known_result(call) if messages else _outcome.OK
+        if result:
+            call.finish(result)
             return
-        attempt = Attempt(self.relay, call, self.transaction, route.handler, route.failures)
+        kind = SideEffect if route.handler.kind is Kind.CALL else Attempt
+        attempt = kind(self.relay, call, messages, self.transaction, route.handler, route.failures)
         start = partial(self.start, route, attempt)
         call.on_cancel = partial(self.cancel, route, attempt, start)
-        call.on_abandon = partial(self.abandon, route, attempt)
+        if route.handler.kind is Kind.CALL:
+            route.calling[call.message.id] = attempt
+        else:
+            call.on_abandon = partial(self.abandon, route, attempt)
         route.lane.request(start)
 
     def cancel(self, route: Route, attempt: Attempt, start: _budget.Start) -> None:
         if attempt.is_waiting():
             route.lane.withdraw(start)
+            route.forget(attempt)
             attempt.call.finish(_outcome.CANCELLED)
         elif attempt.state is State.ASKING:
             attempt.call.finish(attempt.result)
@@ -110,6 +166,9 @@ class Worker:
             self.interrupt(attempt)
 
     def finish(self, route: Route, attempt: Attempt) -> None:
+        route.forget(attempt)
+        if attempt.is_partly_committed and len(attempt.call.messages) > 1:
+            route.partly_committed.update((message.id, attempt.result) for message in attempt.new)
         route.lane.release()
         attempt.report()
 
@@ -125,6 +184,10 @@ class Worker:
         if self.relay.error:
             log.error("worker %s has stopped: %s", self.config.name, self.relay.error)
             raise self.relay.error
+
+
+def _no_transaction() -> NoReturn:
+    raise TypeError("this worker has only handlers without a transaction")
 
 
 def _format_handler_stack(stack: StackSummary) -> str:

@@ -10,6 +10,7 @@ from uuid import UUID
 
 from . import _mysql, _sql
 from ._drivers import AsyncTx, Driver, call_async, driver_of
+from ._handler import for_consumer
 from ._json import Encoder
 from ._message import Key, Message, Received
 from ._receivers import webhook_app
@@ -54,13 +55,14 @@ async def once(
     tx: _T, consumer: str, message: _M, handler: Callable[[_T, _M], Awaitable[object]], /, *, schema: str = "postrider"
 ) -> bool:
     """Record the message in the consumer's inbox and await handler(tx, message). For a duplicate, return False."""
+    function = for_consumer(handler)
     statement, driver = _sql.record(consumer, message, schema), await _open(tx)
     with _mysql.explain_lost_savepoint():
         async with driver.block():
             if await driver.run(statement) != "true":
                 return False
             with driver.forbid_commit():
-                await call_async(handler, tx, message)
+                await call_async(function, tx, message)
             if not await driver.is_open() or await driver.run(_sql.is_lost(statement)) != "false":
                 raise RuntimeError("the handler has ended the transaction")
             return True

@@ -1,0 +1,250 @@
+"""Decides for `drain` what a relay would deliver next. It runs nothing."""
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from enum import Enum, auto
+from typing import Any, cast
+from uuid import UUID
+
+from . import _outcome
+from ._handler import Handler, Kind
+from ._message import Received, encode_time
+from ._options import HANDLER_KEYS, Given, HandlerConfig, Options, common_schema, handler_configs
+
+_MAX_ROUNDS = 100
+_WORKER_ARGUMENTS = {"name", "topics", "handler", "database_url", "transaction", "stop", *Options.__optional_keys__}
+
+# The relay's defaults and limits.
+_RETRY: dict[str, Any] = {"max_attempts": 10, "initial": "1s", "factor": 2, "max": "5m"}
+_MIN_SNOOZE = timedelta(milliseconds=100)
+_SECONDS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
+
+
+class State(Enum):
+    PENDING = auto()
+    SENT = auto()
+    FAILED = auto()
+
+
+@dataclass
+class Progress:
+    """How far one handler is with one message."""
+
+    state: State = State.PENDING
+    attempt: int = 1
+    due: datetime | None = None
+    runs_alone: bool = False  # because its batch has failed
+
+
+class Clock:
+    """The time of a test. It also remembers which messages wait or have failed, from one `drain` to the next."""
+
+    def __init__(self) -> None:
+        self._offset = timedelta(0)
+        self._start = datetime.now(UTC)
+        self._progress: dict[tuple[str, UUID], Progress] = {}
+        self._enqueued_at: dict[UUID, datetime] = {}
+
+    def advance(self, duration: timedelta) -> None:
+        """Make it later for the next `drain`. This does not change datetime.now()."""
+        if not isinstance(duration, timedelta) or duration < timedelta(0):
+            raise ValueError("a clock advances by a timedelta that is not negative, such as timedelta(hours=1)")
+        self._offset += duration
+
+    def _now(self) -> datetime:
+        """Return the time for not_before and expires, which the application derives from the real time."""
+        return datetime.now(UTC) + self._offset
+
+    def _retry_time(self) -> datetime:
+        """Return the time for retries and snoozes. It stands still, so that a slow test makes none of them due."""
+        return self._start + self._offset
+
+
+@dataclass
+class Delivery:
+    handler: HandlerConfig
+    messages: list[Received]
+
+    @property
+    def trace_headers(self) -> Mapping[str, str]:
+        return {} if self.handler.kind is Kind.BATCH else self.messages[0].headers
+
+
+class Backlog:
+    def __init__(
+        self,
+        handlers: Sequence[Given],
+        options: Mapping[str, Any],
+        now: datetime | None,
+        clock: Clock | None,
+        failures: list[Exception] | None,
+        schema: str | None,
+        default_schema: Callable[[], str | None],
+    ) -> None:
+        _check_arguments(options)
+        encode_time("now", now)
+        if now and clock:
+            raise TypeError("pass either now= or clock=")
+        own: list[Given] = []
+        for given in handlers:
+            if isinstance(given, Handler):
+                own.append(given)
+            else:  # the mappings of postrider_work can have any argument of `work`
+                _check_arguments(given)
+                schema = given.get("schema", schema)
+                own.append({key: given[key] for key in HANDLER_KEYS if key in given})
+        self.handlers = handler_configs(own, cast(Options, options))
+        self.schema: str = common_schema(own, schema, default_schema)
+        self.now = now
+        self.has_clock = clock is not None
+        self.clock = clock or Clock()
+        self.failures = failures
+        self.messages: list[Received] = []
+        self.seen: set[UUID] = set()
+        self.rounds = 0  # that have found new messages
+
+    def refill(self, messages: list[Received]) -> bool:
+        """Take all messages of the transaction, and return whether one is due for a handler."""
+        now = self.now or self.clock._now()
+        current: dict[UUID, Received] = {}
+        for message in messages:
+            self.clock._enqueued_at.setdefault(message.id, self.clock._now())
+            has_begun = message.not_before is None or message.not_before <= now
+            has_expired = message.expires is not None and message.expires <= now
+            if has_begun and not has_expired:
+                current.setdefault(message.id, message)
+        self.messages = list(current.values())
+        if current.keys() - self.seen:
+            self.rounds += 1
+            self.seen.update(current)
+        delivery = next(self.deliveries(), None)
+        if delivery and self.rounds > _MAX_ROUNDS:
+            topic = delivery.messages[0].topic
+            raise RuntimeError(f"after {_MAX_ROUNDS} rounds a handler still enqueues to the topic {topic!r}")
+        return delivery is not None
+
+    def deliveries(self) -> Iterator[Delivery]:
+        """Go through the messages once. The caller settles each delivery before it takes the next."""
+        waiting_keys: dict[str, set[str]] = {handler.name: set() for handler in self.handlers}
+        for index, message in enumerate(self.messages):
+            for handler in self.handlers:
+                waiting = waiting_keys[handler.name]
+                if self.is_ready(handler, message, waiting):
+                    batch = self.batch(handler, index, waiting.copy())
+                    yield Delivery(handler, [self.as_delivered(handler, member) for member in batch])
+                self.note_if_waiting(handler, message, waiting)
+
+    def batch(self, handler: HandlerConfig, index: int, waiting: set[str]) -> list[Received]:
+        batch = [self.messages[index]]
+        if handler.batch_size is None or self.progress(handler, batch[0]).runs_alone:
+            return batch
+        for message in self.messages[index + 1 :]:
+            if len(batch) == handler.batch_size:
+                break
+            if self.is_ready(handler, message, waiting) and not self.progress(handler, message).runs_alone:
+                batch.append(message)
+            else:
+                self.note_if_waiting(handler, message, waiting)
+        return batch
+
+    def progress(self, handler: HandlerConfig, message: Received) -> Progress:
+        return self.clock._progress.setdefault((handler.name, message.id), Progress())
+
+    def is_ready(self, handler: HandlerConfig, message: Received, waiting: set[str]) -> bool:
+        if not _takes(handler, message) or message.key in waiting:
+            return False
+        progress = self.progress(handler, message)
+        is_due = progress.due is None or progress.due <= self.clock._retry_time()
+        return progress.state is State.PENDING and is_due
+
+    def note_if_waiting(self, handler: HandlerConfig, message: Received, waiting: set[str]) -> None:
+        """Make the later messages of the key wait, if this one is not finished."""
+        if not message.key or handler.route.get("order") == "none" or not _takes(handler, message):
+            return
+        state = self.progress(handler, message).state
+        is_held = state is State.FAILED and handler.route.get("on_failure") == "hold"
+        if state is State.PENDING or is_held:
+            waiting.add(message.key)
+
+    def as_delivered(self, handler: HandlerConfig, message: Received) -> Received:
+        attempt = self.progress(handler, message).attempt
+        return replace(
+            message,
+            headers=dict(message.headers),
+            not_before=None,
+            expires=None,
+            attempt=attempt,
+            last_attempt=attempt >= _retry(handler)["max_attempts"],
+            enqueued_at=self.clock._enqueued_at[message.id],
+        )
+
+    @contextmanager
+    def settling(self, delivery: Delivery) -> Iterator[None]:
+        """Record the outcome. An exception propagates unless the test has asked for retries or snoozes."""
+        progresses = [self.progress(delivery.handler, message) for message in delivery.messages]
+        try:
+            yield
+        except Exception as error:
+            result = _outcome.of_function(_outcome.unwrap(error))
+            if not self.absorbs(result["outcome"]):
+                raise
+            if len(progresses) == 1:
+                self.postpone(delivery, progresses[0], result, error)
+            for progress in progresses:
+                progress.runs_alone = True
+        else:
+            for progress in progresses:
+                progress.state = State.SENT
+
+    def absorbs(self, outcome: str) -> bool:
+        if outcome == "snooze":
+            return self.has_clock
+        return outcome != "unavailable" and self.failures is not None
+
+    def postpone(self, delivery: Delivery, progress: Progress, result: _outcome.Result, error: Exception) -> None:
+        now = self.clock._retry_time()
+        if result["outcome"] == "snooze":
+            progress.due = now + max(timedelta(milliseconds=result["delay_ms"]), _MIN_SNOOZE)
+        elif result["outcome"] == "permanent" or delivery.messages[0].last_attempt:
+            progress.state = State.FAILED
+            if self.failures is not None:
+                self.failures.append(error)
+        else:
+            if self.has_clock:
+                progress.due = now + _backoff(delivery.handler, progress.attempt)
+            progress.attempt += 1
+
+
+def _check_arguments(names: Iterable[str]) -> None:
+    if unknown := sorted(set(names) - _WORKER_ARGUMENTS):
+        raise TypeError(f"unknown argument {unknown[0]!r}")
+
+
+def _takes(handler: HandlerConfig, message: Received) -> bool:
+    patterns = (re.escape(topic).replace(r"\*\*", ".*").replace(r"\*", "[^.]*") for topic in handler.topics)
+    has_topic = any(re.fullmatch(pattern, message.topic, re.DOTALL) for pattern in patterns)
+    return has_topic and not handler.dispatch.skips(message)
+
+
+def _retry(handler: HandlerConfig) -> dict[str, Any]:
+    given = handler.route.get("retry") or {}
+    return {key: given.get(key) or default for key, default in _RETRY.items()}
+
+
+def _backoff(handler: HandlerConfig, attempt: int) -> timedelta:
+    """Return the delay after an attempt, without jitter."""
+    retry = _retry(handler)
+    delay = _seconds(retry["initial"])
+    longest = max(_seconds(retry["max"]), delay)
+    for _ in range(attempt - 1):
+        delay = min(delay * retry["factor"], longest)
+    return timedelta(seconds=delay)
+
+
+def _seconds(duration: str) -> float:
+    """Parse a duration of the configuration file, such as "1m30s"."""
+    parts = re.findall(rf"([\d.]+)({'|'.join(_SECONDS)})", duration)
+    return sum(float(number) * _SECONDS[unit] for number, unit in parts)

@@ -1,0 +1,181 @@
+"""Turns the annotation of a topic into a shape, and its values into JSON and back."""
+
+import dataclasses
+import json
+from collections.abc import Mapping, Sequence
+from enum import Enum, Flag
+from types import NoneType, UnionType
+from typing import Annotated, Any, Literal, NoReturn, Union, get_args, get_origin, get_type_hints
+
+from . import _pydantic, _shapes
+from ._invalid import Invalid, TooDeep
+from ._shapes import Shape
+
+_SUPPORTED = (
+    "use str, int, float, bool, datetime, date, UUID, Decimal, a Literal, an Enum, a union, a list, "
+    "a dict with str keys, Any, a dataclass, a TypedDict or a pydantic 2 model"
+)
+_QUALIFIERS = ("Required", "NotRequired", "ReadOnly", "Final")  # by name, because typing_extensions has its own
+
+
+class Codec:
+    """The constructor raises TypeError for an annotation that JSON cannot carry. The methods raise Invalid."""
+
+    def __init__(self, annotation: object) -> None:
+        self.shape = _Compiler().shape(annotation, getattr(annotation, "__name__", "the payload"))
+
+    def encode(self, value: object) -> bytes:
+        try:
+            text = json.dumps(self.shape.encode(value), ensure_ascii=False, allow_nan=False, separators=(",", ":"))
+        except RecursionError:
+            raise TooDeep from None
+        except ValueError:
+            raise Invalid("has a number that JSON cannot represent") from None
+        payload = text.encode()
+        self.decode(payload)  # what is written must be readable
+        return payload
+
+    def decode(self, payload: bytes) -> Any:
+        try:
+            try:
+                document = json.loads(payload, parse_constant=_refuse_constant)
+            except ValueError:
+                raise Invalid("is not JSON") from None
+            return self.shape.decode(document)
+        except RecursionError:
+            raise TooDeep from None
+
+
+def _refuse_constant(name: str) -> NoReturn:
+    raise ValueError(name)
+
+
+class _Compiler:
+    def __init__(self) -> None:
+        self.records: dict[type, Shape] = {}
+        self.open_aliases: list[object] = []
+
+    def shape(self, annotation: Any, where: str) -> Shape:
+        annotation, _ = _unqualified(annotation)
+        if annotation is None:
+            annotation = NoneType
+        if annotation is Any or annotation is object:
+            return _shapes.Anything()
+        if hasattr(annotation, "__supertype__"):  # NewType
+            return self.shape(annotation.__supertype__, where)
+        if type(annotation).__name__ == "TypeAliasType":
+            return self.alias(annotation, where)
+        origin, arguments = get_origin(annotation) or annotation, get_args(annotation)
+        if origin is Union or origin is UnionType:
+            return self.union(arguments, where)
+        if origin is Literal:
+            return _choice(arguments, annotation, where)
+        if origin is list or origin is Sequence:
+            return _shapes.Items(self.shape(arguments[0] if arguments else Any, where), list)
+        if origin is tuple and arguments[1:] == (...,):
+            return _shapes.Items(self.shape(arguments[0], where), tuple)
+        if origin is dict or origin is Mapping:
+            key, item = arguments or (str, Any)
+            if key is Any or self.shape(key, where) is _shapes.SCALARS[str]:
+                return _shapes.Dictionary(self.shape(item, where))
+        elif isinstance(annotation, type):
+            return self.of_class(annotation, where)
+        raise _unsupported(annotation, where)
+
+    def alias(self, alias: Any, where: str) -> Shape:
+        if alias in self.open_aliases:
+            raise TypeError(f"{where} has the recursive alias {alias}: use Any, or a class that refers to itself")
+        self.open_aliases.append(alias)
+        shape = self.shape(alias.__value__, where)
+        self.open_aliases.pop()
+        return shape
+
+    def union(self, members: Sequence[object], where: str) -> Shape:
+        shapes = [self.shape(member, where) for member in members if member is not NoneType]
+        shape = shapes[0] if len(shapes) == 1 else _shapes.OneOf(shapes)
+        return _shapes.Nullable(shape) if NoneType in members else shape
+
+    def of_class(self, kind: type, where: str) -> Shape:
+        if known := _shapes.SCALARS.get(kind) or self.records.get(kind):
+            return known
+        if issubclass(kind, Enum) and not issubclass(kind, Flag):
+            return _choice(list(kind), kind, where)
+        if _pydantic.is_model(kind):
+            return _pydantic.Model(kind)
+        if dataclasses.is_dataclass(kind):
+            return self.dataclass(kind)
+        if hasattr(kind, "__required_keys__"):
+            return self.typed_dict(kind)
+        raise _unsupported(kind, where)
+
+    def dataclass(self, kind: Any) -> Shape:
+        record = _shapes.Instance(kind)
+        self.records[kind] = record
+        outer_aliases, self.open_aliases = self.open_aliases, []
+        hints = _hints(kind)
+        for name, hint in hints.items():
+            if isinstance(hint, dataclasses.InitVar) and not hasattr(kind, name):
+                raise TypeError(f"{kind.__name__}.{name} is an InitVar, which is not sent: give it a default")
+        for field in dataclasses.fields(kind):
+            has_default = field.default is not dataclasses.MISSING or field.default_factory is not dataclasses.MISSING
+            shape = self.shape(hints[field.name], f"{kind.__name__}.{field.name}")
+            record.fields[field.name] = _shapes.Field(shape, is_required=field.init and not has_default)
+            if not field.init:
+                record.not_in_constructor.append(field.name)
+        self.open_aliases = outer_aliases
+        return record
+
+    def typed_dict(self, kind: Any) -> Shape:
+        record = _shapes.Record(kind)
+        self.records[kind] = record
+        outer_aliases, self.open_aliases = self.open_aliases, []
+        for name, hint in _hints(kind).items():
+            _, qualifiers = _unqualified(hint)  # __required_keys__ does not see those in annotations that are strings
+            is_required = "Required" in qualifiers or name in kind.__required_keys__
+            shape = self.shape(hint, f"{kind.__name__}.{name}")
+            record.fields[name] = _shapes.Field(shape, is_required and "NotRequired" not in qualifiers)
+        self.open_aliases = outer_aliases
+        return record
+
+
+def _unqualified(annotation: Any) -> tuple[Any, list[str]]:
+    """Return the annotation without Annotated and qualifiers, and the names of the qualifiers."""
+    qualifiers = []
+    while True:
+        origin = get_origin(annotation)
+        name = getattr(origin, "_name", "")
+        if name in _QUALIFIERS:
+            qualifiers.append(name)
+        elif origin is not Annotated:
+            return annotation, qualifiers
+        annotation = get_args(annotation)[0]
+
+
+def _hints(kind: type) -> dict[str, Any]:
+    # A class may refer to itself and to its inner classes, also if it is defined in a function.
+    classes = {name: value for name, value in vars(kind).items() if isinstance(value, type)}
+    try:
+        return get_type_hints(kind, localns={**classes, kind.__name__: kind}, include_extras=True)
+    except NameError as error:
+        raise TypeError(
+            f"cannot resolve the annotations of {kind.__name__}: {error}. "
+            "Define or import it in that module before the topic, and not under TYPE_CHECKING"
+        ) from None
+
+
+def _choice(choices: Sequence[object], annotation: object, where: str) -> Shape:
+    if not all(isinstance(_shapes.plain(choice), str | int | None) for choice in choices):
+        raise TypeError(f"{where} is {_name(annotation)}, whose values must be of type str or int")
+    return _shapes.Choice(choices)
+
+
+def _unsupported(annotation: object, where: str) -> TypeError:
+    return TypeError(f"{where} has the unsupported type {_name(annotation)}: {_SUPPORTED}")
+
+
+def _name(annotation: object) -> str:
+    if isinstance(annotation, type):
+        return annotation.__name__
+    if hasattr(annotation, "__module__") and type(annotation).__module__ in ("typing", "types"):
+        return str(annotation)
+    return f"(an instance of {type(annotation).__name__})"

@@ -1,0 +1,160 @@
+"""A function that a topic's decorator has declared as a handler, and its options."""
+
+import inspect
+import math
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from datetime import timedelta
+from enum import Enum
+from functools import update_wrapper
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict
+
+from ._event import Event
+from ._message import Received, check_text
+
+if TYPE_CHECKING:  # Python 3.11 has no defaults for type parameters
+    from typing_extensions import ParamSpec, TypeVar
+
+    P = ParamSpec("P", default=...)
+    R = TypeVar("R", covariant=True, default=Any)
+else:
+    from typing import ParamSpec, TypeVar
+
+    P = ParamSpec("P")
+    R = TypeVar("R", covariant=True)
+
+DEFAULT_BATCH_SIZE = 100
+
+_MAX_BATCH_SIZE = 1000
+_DURATIONS = ("timeout", "retry_initial", "retry_max", "inbox_retention")
+_COUNTS = ("max_attempts", "concurrency", "batch_size")
+
+
+class HandlerOptions(TypedDict, total=False):
+    """A duration is a timedelta or a number of seconds."""
+
+    max_attempts: int  # including the first; 10
+    retry_initial: timedelta | float  # the delay after the first attempt; 1 second
+    retry_factor: float  # multiplies each further delay; 2
+    retry_max: timedelta | float  # the longest delay; 5 minutes
+    concurrency: int  # calls at once in this process; 8
+    timeout: timedelta | float  # cancels a call, which spends an attempt
+    rate: float  # messages per second in this process
+    total_rate: float  # messages per second in all processes
+    order: Literal["key", "none"]
+    on_failure: Literal["release", "hold"]
+    start: Literal["beginning", "now"]
+    tenant_header: str
+    inbox_retention: timedelta | float
+    route: Mapping[str, object]  # further keys of a route in the configuration file
+
+
+class BatchOptions(HandlerOptions, total=False):
+    batch_size: int  # the most messages of one call, up to 1000; 100
+
+
+class Kind(Enum):
+    """The values are the names of the decorators."""
+
+    HANDLE = "handle"
+    CALL = "call"
+    BATCH = "handle_batch"
+
+    @property
+    def parameters(self) -> tuple[str, ...]:
+        return {Kind.HANDLE: ("tx", "message"), Kind.CALL: ("message",), Kind.BATCH: ("tx", "messages")}[self]
+
+
+@dataclass(frozen=True)
+class Declaration:
+    name: str
+    kind: Kind
+    event: Event
+    options: Mapping[str, Any]  # durations are timedeltas
+    function: Callable[..., Any]
+
+
+class Handler(Generic[P, R]):
+    """What `handle`, `call` and `handle_batch` of a Topic return. Pass it to `work`, or call it like its function."""
+
+    __wrapped__: Callable[P, R]
+
+    def __init__(self, declaration: Declaration) -> None:
+        self._declaration = declaration
+        update_wrapper(self, declaration.function, updated=())
+
+    @property
+    def name(self) -> str:
+        """The name of its route and its inbox."""
+        return self._declaration.name
+
+    def __call__(self, *args: P.args, **keywords: P.kwargs) -> R:
+        return self.__wrapped__(*args, **keywords)
+
+    def __repr__(self) -> str:
+        return f"<postrider.Handler {self.name!r} of {self._declaration.event}>"
+
+
+def decorator(kind: Kind, event: Event, name: str, options: Mapping[str, Any]) -> Callable[[Any], Any]:
+    if callable(name):
+        raise TypeError(f'a handler needs a name, which its progress is stored under: write {kind.value}("billing")')
+    if not check_text("a handler's name", name):
+        raise ValueError(f'{event}: the name of a handler is empty: pass one such as "billing"')
+    checked = _checked_options(kind, name, options)
+
+    def declare(function: Callable[..., Any]) -> Handler:
+        if isinstance(function, Handler):  # the inner one would have no name in its module, and would never run
+            raise TypeError(f"handler {name}: the function is already a handler: define another one that calls it")
+        try:
+            check_parameters(function, kind)
+        except TypeError as error:
+            raise TypeError(f"handler {name}: {error}") from None
+        return Handler(Declaration(name, kind, event, checked, function))
+
+    return declare
+
+
+def check_parameters(function: Callable[..., object], kind: Kind) -> None:
+    try:
+        inspect.signature(function, follow_wrapped=False).bind(*kind.parameters)
+    except TypeError:
+        count = "one argument" if kind is Kind.CALL else "two arguments"
+        raise TypeError(f"handler must be a function with {count}: handler({', '.join(kind.parameters)})") from None
+
+
+def _checked_options(kind: Kind, name: str, options: Mapping[str, Any]) -> dict[str, Any]:
+    """The relay validates the remaining values when the worker starts."""
+    known = BatchOptions.__annotations__ if kind is Kind.BATCH else HandlerOptions.__annotations__
+    checked = dict(options)
+    for option, value in options.items():
+        if option not in known:
+            raise TypeError(f"handler {name}: unknown option {option!r}: the options are {', '.join(known)}")
+        if option in _COUNTS and (type(value) is not int or value < 1):
+            raise ValueError(f"handler {name}: {option} must be a positive int")
+        if option in _DURATIONS:
+            checked[option] = _duration(f"handler {name}: {option}", value)
+    if checked.get("batch_size", DEFAULT_BATCH_SIZE) > _MAX_BATCH_SIZE:
+        raise ValueError(f"handler {name}: batch_size must be at most {_MAX_BATCH_SIZE}")
+    return checked
+
+
+def _duration(what: str, value: Any) -> timedelta:
+    if type(value) in (int, float) and math.isfinite(value):
+        value = timedelta(seconds=value)
+    if not isinstance(value, timedelta) or value <= timedelta(0):
+        raise ValueError(f"{what} must be a positive timedelta or number of seconds")
+    return value
+
+
+def for_consumer(handler: Callable[..., Any]) -> Callable[..., Any]:
+    """Return the function for `once`. That of a Handler gets the message with its data."""
+    if not isinstance(handler, Handler):
+        return handler
+    declaration = handler._declaration
+    if declaration.kind is not Kind.HANDLE:
+        raise TypeError(f"handler {declaration.name}: once takes a handler of handle(), not {declaration.kind.value}()")
+
+    def decode_and_handle(tx: object, message: Received) -> Any:
+        return declaration.function(tx, declaration.event.with_data(message))
+
+    return decode_and_handle

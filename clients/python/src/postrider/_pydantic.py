@@ -1,0 +1,122 @@
+"""The shape of a pydantic model, which validates and converts itself. This does not import pydantic."""
+
+import json
+from collections.abc import Callable, Mapping
+from typing import Any, get_args
+
+from ._invalid import ANY_KEY, Invalid, at, check_portable, expected
+
+_EMPTY: dict[str, Callable[[], object]] = {
+    "list_type": list,
+    "tuple_type": list,
+    "set_type": list,
+    "frozen_set_type": list,
+    "dict_type": dict,
+}
+_MASKED_SECRET = '"**********"'
+
+
+def is_model(kind: type) -> bool:
+    return hasattr(kind, "model_validate_json")
+
+
+class Model:
+    def __init__(self, kind: Any) -> None:
+        try:
+            kind.model_rebuild()
+        except NameError as error:
+            raise TypeError(f"cannot resolve the annotations of {kind.__name__}: {error.name} is not defined") from None
+        self.kind = kind
+        self.names: set[str] = set()  # of fields. Other names in the location of an error may be data
+        self.collect_names(kind, set())
+
+    def collect_names(self, annotation: Any, seen: set[type]) -> None:
+        parts = list(get_args(annotation))
+        if isinstance(annotation, type) and annotation not in seen:
+            seen.add(annotation)
+            if is_model(annotation):
+                for name, declared in annotation.model_fields.items():  # type: ignore[attr-defined]
+                    self.names.update((name, declared.alias or name))
+                    parts.append(declared.annotation)
+            else:
+                annotations = getattr(annotation, "__annotations__", {})
+                self.names.update(annotations)
+                parts.extend(annotations.values())
+        for part in parts:
+            self.collect_names(part, seen)
+
+    def step(self, part: object) -> str:
+        return f".{part}" if part in self.names else ANY_KEY
+
+    def encode(self, value: Any) -> Any:
+        if not isinstance(value, self.kind):
+            raise expected(f"an instance of {self.kind.__name__}", value)
+        options = {"by_alias": True, "round_trip": True, "warnings": False}  # a warning would show the value
+        try:
+            fields = value.model_dump(**options)
+            self.check(fields, check_portable)  # pydantic would write NaN as null
+            text = value.model_dump_json(**options)
+        except (TypeError, ValueError) as error:
+            raise Invalid(f"cannot be serialized by pydantic, which raised {type(error).__name__}") from None
+        if _MASKED_SECRET in text:
+            self.check(fields, _refuse_secret)
+        return json.loads(text)
+
+    def check(self, value: object, check_leaf: Callable[[object], None]) -> None:
+        def check_part(part: object) -> None:
+            self.check(part, check_leaf)
+
+        if isinstance(value, Mapping):
+            for key, item in value.items():
+                at(self.step(key), check_part, item)
+        elif isinstance(value, list | tuple | set | frozenset):
+            for index, item in enumerate(value):
+                at(f"[{index}]", check_part, item)
+        else:
+            check_leaf(value)
+
+    def decode(self, value: Any) -> Any:
+        text = json.dumps(value)
+        while True:
+            try:
+                return self.kind.model_validate_json(text)
+            except Exception as error:  # its text contains values
+                if not hasattr(error, "errors"):
+                    problem = f"is refused by {self.kind.__name__}, which raised {type(error).__name__}"
+                    raise Invalid(problem) from None
+                problems = error.errors()
+            document = json.loads(text)
+            remaining = [problem for problem in problems if not _repair(document, problem)]
+            if len(remaining) == len(problems):
+                raise self.refusal(remaining[0])
+            text = json.dumps(document)
+
+    def refusal(self, problem: Mapping[str, Any]) -> Invalid:
+        path = [f"[{part}]" if isinstance(part, int) else self.step(part) for part in problem["loc"]]
+        if problem["type"] == "missing":
+            return Invalid("is missing", *path)
+        return Invalid(f"fails pydantic's check {problem['type']}", *path)
+
+
+def _refuse_secret(value: object) -> None:
+    if hasattr(value, "get_secret_value"):
+        raise Invalid("is a secret, which pydantic writes as asterisks: send a str, or a reference to it")
+
+
+def _repair(document: Any, problem: Mapping[str, Any]) -> bool:
+    """Remove an unknown field, or replace the null that Go writes for an empty slice or map. Return whether it did."""
+    parent, last, value = None, None, document
+    for part in problem["loc"]:
+        is_key = isinstance(value, dict) and part in value
+        is_index = isinstance(value, list) and isinstance(part, int) and part < len(value)
+        if is_key or is_index:  # other parts name the member of a union
+            parent, last, value = value, part, value[part]
+    if parent is None:
+        return False
+    if problem["type"] == "extra_forbidden" and last == problem["loc"][-1]:
+        del parent[last]
+        return True
+    if problem["type"] in _EMPTY and value is None:
+        parent[last] = _EMPTY[problem["type"]]()
+        return True
+    return False

@@ -1,0 +1,119 @@
+"""A topic whose payloads have a type."""
+
+import builtins
+from collections.abc import Awaitable, Callable, Mapping
+from datetime import datetime
+from typing import Any, Generic, TypedDict, TypeVar, Unpack
+from uuid import UUID
+
+from . import _sync, aio
+from ._codec import Codec
+from ._drivers import AsyncTx, Tx
+from ._event import Event, describe
+from ._handler import BatchOptions, Handler, HandlerOptions, Kind, decorator
+from ._message import Key, Message, Received, check_text
+
+T = TypeVar("T")
+E = TypeVar("E")
+C = TypeVar("C")  # a connection
+R = TypeVar("R", bound=Awaitable[object] | None)
+
+
+class Fields(TypedDict, total=False):
+    """The fields of a Message that a topic leaves to the caller."""
+
+    headers: Mapping[str, str]
+    not_before: datetime | None
+    expires: datetime | None
+    id: UUID | str | None
+
+
+class Topic(Generic[T]):
+    """The messages of a topic that have one event type, by default none. Their payloads are JSON.
+
+    `data` is a dataclass, a TypedDict, a pydantic model, or `dict` for any JSON object. TypeError is raised if it has
+    a field that JSON cannot carry. `schema` is the PostgreSQL schema of Postrider's tables. Threads may share a topic.
+    """
+
+    def __init__(self, name: str, data: builtins.type[T], *, type: str = "", schema: str | None = None) -> None:
+        if not check_text("a topic's name", name) or "*" in name:
+            raise ValueError(f'topic {name!r}: the name must not be empty or contain "*": use one such as "orders"')
+        if schema is not None:
+            check_text("schema", schema)
+        self._event = _declare(name, data, type, schema, declared_types=set())
+
+    @property
+    def name(self) -> str:
+        return self._event.topic
+
+    @property
+    def type(self) -> str:
+        """The event type. A consumer compares it with message.type."""
+        return self._event.type
+
+    def __repr__(self) -> str:
+        return f"<postrider.Topic: {self._event}>"
+
+    def event(self, type: str, data: builtins.type[E]) -> "Topic[E]":
+        """Declare another event type of this topic. Handlers skip the declared types that they do not take."""
+        sibling: Topic[E] = Topic.__new__(Topic)
+        sibling._event = _declare(self.name, data, type, self._event.schema, self._event.declared_types)
+        return sibling
+
+    def enqueue(self, tx: Tx, key: Key, data: T, **fields: Unpack[Fields]) -> UUID:
+        """Write a message, and return its id. It is sent if tx commits, after the earlier messages of its key.
+
+        Bad data raises ValueError, which names the field. Nothing is written then, and tx stays usable.
+        """
+        return _sync.enqueue(tx, self._message(key, data, fields), schema=self._event.schema)
+
+    async def aenqueue(self, tx: AsyncTx, key: Key, data: T, **fields: Unpack[Fields]) -> UUID:
+        """Like `enqueue`, for an async connection."""
+        return await aio.enqueue(tx, self._message(key, data, fields), schema=self._event.schema or "postrider")
+
+    def _message(self, key: Key, data: T, fields: Fields) -> Message:
+        if unknown := sorted(fields.keys() - Fields.__optional_keys__):
+            known = ", ".join(Fields.__annotations__)
+            raise TypeError(f"{self._event}: unknown argument {unknown[0]!r}: the keywords are {known}")
+        payload = self._event.encode(data)
+        return Message(self.name, payload, key=key, type=self.type, content_type="application/json", **fields)
+
+    def decode(self, message: Received[Any]) -> T:
+        """Return the data of a message from a broker or a webhook. Raise ValueError for another type, or bad data."""
+        data: T = self._event.decode(message)
+        return data
+
+    def handle(
+        self, name: str, **options: Unpack[HandlerOptions]
+    ) -> Callable[[Callable[[C, Received[T]], R]], Handler[[C, Received[T]], R]]:
+        """Declare function(tx, message) as a handler. Its transaction commits once for each message, in key order.
+
+        `name` names the route and its inbox. Handlers of one name share both, so a key's events stay in order.
+        """
+        return decorator(Kind.HANDLE, self._event, name, options)
+
+    def call(
+        self, name: str, **options: Unpack[HandlerOptions]
+    ) -> Callable[[Callable[[Received[T]], R]], Handler[[Received[T]], R]]:
+        """Declare function(message) as a handler without a transaction. It runs at least once, in key order."""
+        return decorator(Kind.CALL, self._event, name, options)
+
+    def handle_batch(
+        self, name: str, **options: Unpack[BatchOptions]
+    ) -> Callable[[Callable[[C, list[Received[T]]], R]], Handler[[C, list[Received[T]]], R]]:
+        """Declare function(tx, messages) as a handler of several messages in one transaction. Each commits once.
+
+        If it raises, the batch is split. Only the error of a message that was alone spends an attempt.
+        """
+        return decorator(Kind.BATCH, self._event, name, options)
+
+
+def _declare(topic: str, data: object, type: str, schema: str | None, declared_types: set[str]) -> Event:
+    if check_text("type", type) in declared_types:
+        raise ValueError(f"topic {topic!r} already declares the type {type!r}: declare it once, and import it")
+    try:
+        codec = Codec(data)
+    except TypeError as error:
+        raise TypeError(f"{describe(topic, type)}: {error}") from None
+    declared_types.add(type)
+    return Event(topic, type, schema, codec, declared_types)
