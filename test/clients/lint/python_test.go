@@ -26,8 +26,10 @@ func TestPythonFormat(t *testing.T) {
 }
 
 // mypy accepts the package. In typed.py it refuses pools, engines, and a mix of sync and async.
+// In typed_topics.py it refuses wrong payloads, handlers and options.
 func TestMypy(t *testing.T) {
 	t.Parallel()
 	run(t, root, pyclient.Python(t), "-m", "mypy", "--config-file", pyproject, "--cache-dir", "/dev/null",
-		"clients/python/src", "clients/python/backend", "test/clients/python/testdata/typed.py", "scripts/packages.py")
+		"clients/python/src", "clients/python/backend", "scripts/packages.py",
+		"test/clients/python/testdata/typed.py", "test/clients/python/testdata/typed_topics.py")
 }

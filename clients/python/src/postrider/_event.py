@@ -27,7 +27,9 @@ class Event:
 
     def decode(self, message: Received) -> Any:
         if not isinstance(message, Received):
-            raise TypeError(f"{self}: expected a postrider.Received, as from_kafka returns, not {type(message).__name__}")
+            raise TypeError(
+                f"{self}: expected a postrider.Received, as from_kafka returns, not {type(message).__name__}"
+            )
         is_of_other_topic = message.topic not in ("", self.topic)
         if is_of_other_topic or message.type != self.type:
             raise ValueError(

@@ -157,7 +157,9 @@ def _insert_record(consumer: str, id: UUID, execute: Execute) -> str:
 
 def _insert_records(consumer: str, ids: list[UUID], execute: Execute) -> bool:
     """Insert all records, or none if one of them exists."""
-    insert = "INSERT INTO postrider_inbox (consumer, id) VALUES " + ", ".join(["(FROM_BASE64(%s), UNHEX(%s))"] * len(ids))
+    insert = "INSERT INTO postrider_inbox (consumer, id) VALUES " + ", ".join(
+        ["(FROM_BASE64(%s), UNHEX(%s))"] * len(ids)
+    )
     name = _base64(consumer)
     try:
         execute(insert, tuple(value for id in ids for value in (name, id.hex)))

@@ -164,7 +164,7 @@ def handler_list(
     function: Callable[..., object] | None,
 ) -> Sequence[Given]:
     """Return the positional handlers, or else the one that the keywords describe."""
-    keywords = {"name": name, "topics": topics, "handler": function}
+    keywords: dict[str, Any] = {"name": name, "topics": topics, "handler": function}
     has_keywords = any(value is not None for value in keywords.values())
     if handlers and has_keywords:
         raise TypeError("pass handlers either as positional arguments, or as name=, topics= and handler=")

@@ -43,7 +43,8 @@ def work(
     `timeout` and `route`. A single one can be given as keywords instead.
 
     This blocks until `stop` is set or, without `stop`, until SIGINT or SIGTERM. It then lets running
-    handlers finish. With `once`, it returns when nothing is due. It raises WorkerError if the worker cannot start or continue.
+    handlers finish. With `once`, it returns when nothing is due.
+    It raises WorkerError if the worker cannot start or continue.
     """
     if transaction is None:
         transaction = _django_settings.transaction_for(database_url)

@@ -26,7 +26,9 @@ from ._side_effect import SideEffect
 
 POLL_SECONDS = 0.1
 ROLLBACK_SECONDS = 5  # how long a stopped worker waits for cancelled handlers
-STILL_RUNNING = "worker %s has stopped, but %d cancelled handlers are still running; their messages will be handled again"
+STILL_RUNNING = (
+    "worker %s has stopped, but %d cancelled handlers are still running; their messages will be handled again"
+)
 
 _ABANDONED_PER_SLOT = 4
 _SAME_NAME = (
@@ -127,7 +129,9 @@ class Worker:
         with ExitStack() as stack:
             for handler in self.config.handlers:
                 stack.enter_context(_using_name(self.config, handler.name))
-                lane = stack.enter_context(_budget.join(None if handler.kind is Kind.CALL else pool, handler.concurrency))
+                lane = stack.enter_context(
+                    _budget.join(None if handler.kind is Kind.CALL else pool, handler.concurrency)
+                )
                 self.routes[handler.name] = Route(handler, lane, FailureLog(handler.name))
             yield
 

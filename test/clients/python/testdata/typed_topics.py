@@ -1,0 +1,94 @@
+"""mypy checks this file; nothing runs it. It also fails if a line that ignores an error has none."""
+
+from dataclasses import dataclass
+from typing import Any, TypedDict, assert_type
+from uuid import UUID
+
+import asyncpg
+import psycopg
+import psycopg_pool
+import pydantic
+
+from postrider import Handler, Received, Topic, aio, once, work
+from postrider.testing import adrain, drain
+
+
+@dataclass
+class Order:
+    id: int
+
+
+class Refund(TypedDict):
+    cents: int
+
+
+class Parcel(pydantic.BaseModel):
+    grams: int
+
+
+orders = Topic("orders", Order)
+refunds = orders.event("order.refunded", Refund)
+parcels = Topic("parcels", Parcel)
+anything = Topic("anything", dict[str, Any])
+
+
+def payloads(tx: psycopg.Connection, pool: psycopg_pool.ConnectionPool, message: Received) -> None:
+    assert_type(orders.enqueue(tx, 1, Order(1), headers={"tenant": "a"}), UUID)
+    assert_type(orders.decode(message), Order)
+    assert_type(refunds.decode(message), Refund)
+    refunds.enqueue(tx, 1, {"cents": 1})
+    anything.enqueue(tx, None, {"cents": 1})
+    orders.enqueue(tx, 1, Parcel(grams=1))  # type: ignore[arg-type]
+    parcels.enqueue(tx, 1, Order(1))  # type: ignore[arg-type]
+    refunds.enqueue(tx, 1, {"cents": "1"})  # type: ignore[typeddict-item]
+    orders.enqueue(tx, 1, Order(1), expires=5)  # type: ignore[arg-type]
+    orders.enqueue(pool, 1, Order(1))  # type: ignore[arg-type]
+
+
+async def async_payloads(tx: asyncpg.Connection, sync: psycopg.Connection) -> None:
+    assert_type(await orders.aenqueue(tx, 1, Order(1)), UUID)
+    await orders.aenqueue(tx, 1, {"id": 1})  # type: ignore[arg-type]
+    await orders.aenqueue(sync, 1, Order(1))  # type: ignore[arg-type]
+    orders.enqueue(tx, 1, Order(1))  # type: ignore[arg-type]
+
+
+@orders.handle("billing")
+def bill(tx: psycopg.Connection, message: Received[Order]) -> None:
+    assert_type((message.data, message.attempt, message.last_attempt), tuple[Order, int, bool])
+
+
+@orders.call("mail", max_attempts=5, timeout=30)
+def mail(message: Received[Order]) -> None: ...
+
+
+@orders.handle_batch("stats", batch_size=500)
+def count(tx: psycopg.Connection, messages: list[Received[Order]]) -> None: ...
+
+
+@refunds.handle("billing")
+async def refund(tx: asyncpg.Connection, message: Received[Refund]) -> None: ...
+
+
+def wrong_handlers() -> None:
+    def of_refunds(tx: psycopg.Connection, message: Received[Refund]) -> None: ...
+
+    orders.handle("a")(of_refunds)  # type: ignore[arg-type]
+    orders.handle("a")(mail)  # type: ignore[arg-type]
+    orders.call("a")(bill)  # type: ignore[arg-type]
+    orders.handle_batch("a")(bill)  # type: ignore[arg-type]
+    orders.handle("a", batch_size=1)  # type: ignore[call-arg]
+    orders.handle("a", order="fifo")  # type: ignore[arg-type]
+
+
+async def workers(tx: psycopg.Connection, other: asyncpg.Connection, message: Received[Order]) -> None:
+    handlers: list[Handler] = [bill, mail, count]
+    work(*handlers, database_url="", once=True)
+    work(bill, mail, count, database_url="")
+    await aio.work(refund, database_url="")
+    drain(tx, bill, mail, count)
+    await adrain(other, refund)
+    once(tx, "billing", message, bill)
+    bill(tx, message)
+    bill(other, message)  # type: ignore[arg-type]
+    work(refund, database_url="")  # type: ignore[arg-type]
+    await aio.work(bill, database_url="")  # type: ignore[arg-type]
