@@ -1,12 +1,14 @@
 package outboxtest
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -18,7 +20,7 @@ import (
 // Deliver returns what each route got in this call, by the route's name.
 //
 // It leaves out messages that have expired or are not due yet. It does not retry: any error fails
-// the test. Of a route it uses only Name, Topics and Publisher. db is as for Drain.
+// the test. NewWorker has a clock and retries. db is as for Drain.
 //
 // A route gets each message once, also across calls. Deliver records that in the inbox, under names
 // that begin with "outboxtest". It does not affect Drain, but handlers commit as in production.
@@ -72,16 +74,25 @@ func readersOf(routes []relay.Route) (readers []reader, err error) {
 		readers = append(readers, reader{
 			consumer: fmt.Sprintf("%s %x", drainConsumer, hash[:8]),
 			wants:    wants,
-			handle:   func(ctx context.Context, m outbox.Message) error { return publish(ctx, route, m) },
+			handle: func(ctx context.Context, m outbox.Message) error {
+				return publish(contract.WithAttempts(ctx, []contract.Attempt{attemptOf(route, m, 1)}), route, m)
+			},
 		})
 	}
 	return readers, nil
 }
 
-func publish(ctx context.Context, route relay.Route, m outbox.Message) error {
-	results := route.Publisher.Publish(ctx, []outbox.Message{m})
-	if len(results) != 1 {
-		return fmt.Errorf("route %s: the publisher returned %d results for one message", route.Name, len(results))
+// attemptOf returns what a relay would tell a handler.
+func attemptOf(route relay.Route, m outbox.Message, number int) contract.Attempt {
+	most := cmp.Or(route.Retry.MaxAttempts, relay.DefaultMaxAttempts)
+	return contract.Attempt{Number: number, Last: number >= most, EnqueuedAt: m.CreatedAt}
+}
+
+// publish makes one call. The messages of a batch all have the same result.
+func publish(ctx context.Context, route relay.Route, msgs ...outbox.Message) error {
+	results := route.Publisher.Publish(ctx, msgs)
+	if len(results) != len(msgs) {
+		return fmt.Errorf("route %s: the publisher returned %d results, want %d", route.Name, len(results), len(msgs))
 	}
 	if err := results[0].Err; err != nil {
 		return fmt.Errorf("route %s: %w", route.Name, err)

@@ -10,6 +10,9 @@
 //	// Or run the application's routes, each with the messages of its topics:
 //	outboxtest.Deliver(t, db, routes...)
 //
+//	// Or run the handlers of typed topics. A Worker also has a clock and retries:
+//	outboxtest.NewWorker(t, pool, handlers...).Deliver()
+//
 // Its functions end the test with t.Fatalf. So call them in the test's own goroutine.
 package outboxtest
 

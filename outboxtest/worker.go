@@ -1,0 +1,156 @@
+package outboxtest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/internal/typed"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+// Worker runs production handlers in the test's goroutine, on a clock that the test moves. It follows their
+// options for order, failure, retries, timeouts and batches. A handler gets each message until it is sent,
+// has failed or has expired. That is recorded as for Deliver.
+type Worker struct {
+	t       testing.TB
+	from    store
+	routes  []*workerRoute
+	elapsed time.Duration // by which the clock has been moved
+}
+
+// Failure is a message that has used all its attempts, or got a permanent error.
+type Failure struct {
+	Handler  string
+	Message  outbox.Message
+	Attempts int
+	Err      error // of the last attempt
+}
+
+// NewWorker returns a Worker for values of postrider.Handler or relay.Route. For the former, db must be a pool
+// of pgx, and handlers that a broker would feed get the committed messages directly. Otherwise db is as for Drain.
+func NewWorker[Handler any](t testing.TB, db any, handlers ...Handler) *Worker {
+	t.Helper()
+	plan, err := planOf(db, handlers)
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	return Schema(plan.Schema).NewWorker(t, db, plan.Routes...)
+}
+
+// NewWorker is the function NewWorker for routes in this schema. A postrider.Handler knows its schema.
+func (s Schema) NewWorker(t testing.TB, db any, routes ...relay.Route) *Worker {
+	t.Helper()
+	readers, err := readersOf(routes)
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	from, err := s.open(t.Context(), db)
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	w := &Worker{t: t, from: from}
+	for i, route := range routes {
+		w.routes = append(w.routes, newWorkerRoute(w, route, readers[i]))
+	}
+	return w
+}
+
+func planOf[Handler any](db any, handlers []Handler) (typed.Plan, error) {
+	pool, isPgx := db.(pgstore.DB)
+	var definitions []typed.Definition
+	for _, handler := range handlers {
+		definition, ok := typed.Open(handler)
+		if route, isRoute := any(handler).(relay.Route); isRoute {
+			definition, ok = typed.Definition{Kind: typed.Route, Route: route}, true
+		}
+		if !ok {
+			return typed.Plan{}, fmt.Errorf("%T is neither a postrider.Handler nor a relay.Route: pass a slice of them with three dots", handler)
+		}
+		if definition.Kind != typed.Route && !isPgx {
+			return typed.Plan{}, fmt.Errorf("handler %q needs a *pgxpool.Pool, and not a %T", definition.Name, db)
+		}
+		definitions = append(definitions, definition)
+	}
+	return typed.NewPlan(typed.Settings{DB: pool, NoBroker: true}, definitions)
+}
+
+// Deliver runs the handlers until no message is due, also on the messages that they enqueue. Any error but
+// a snooze fails the test. It returns the messages that were sent in this call, by the handler's name.
+func (w *Worker) Deliver() map[string][]outbox.Message {
+	w.t.Helper()
+	r := report{sent: map[string][]outbox.Message{}}
+	w.deliverDue(&r)
+	return r.sent
+}
+
+// DeliverWithRetries is like Deliver, but an error uses an attempt, and the clock moves to the next retry
+// until none is left. It returns the messages that have finally failed. An unavailable handler still fails
+// the test, because its messages would wait for ever.
+func (w *Worker) DeliverWithRetries() []Failure {
+	w.t.Helper()
+	r := report{sent: map[string][]outbox.Message{}, retries: true}
+	for {
+		w.deliverDue(&r)
+		wait, found := w.nextRetry()
+		if !found {
+			return r.failures
+		}
+		w.Advance(wait)
+	}
+}
+
+// Advance moves the clock: for each message that is committed now, d more has passed. Delayed and snoozed
+// messages become due for the next Deliver, and others expire. The delay of a later message begins when
+// it is enqueued. Advance runs no handler, and does not change time.Now or the database's clock.
+func (w *Worker) Advance(d time.Duration) {
+	w.t.Helper()
+	if d < 0 {
+		w.t.Fatalf("outboxtest: the clock cannot go back by %v", -d)
+	}
+	for _, route := range w.routes {
+		route.load()
+	}
+	w.elapsed += d
+}
+
+// report collects the results of one call of Deliver or DeliverWithRetries.
+type report struct {
+	retries  bool // an error does not fail the test
+	sent     map[string][]outbox.Message
+	failures []Failure
+}
+
+func (w *Worker) deliverDue(r *report) {
+	w.t.Helper()
+	for range mostRounds {
+		idle := true
+		for _, route := range w.routes {
+			if route.deliverDue(r) {
+				idle = false
+			}
+		}
+		if idle {
+			return
+		}
+	}
+	w.t.Fatalf("outboxtest: new messages still come after %d rounds: do the handlers answer each other's messages?", mostRounds)
+}
+
+// nextRetry returns the time until the first retry.
+func (w *Worker) nextRetry() (wait time.Duration, found bool) {
+	for _, route := range w.routes {
+		for _, p := range route.known {
+			left := p.due - w.elapsed
+			if p.state != retrying || left <= 0 {
+				continue
+			}
+			if !found || left < wait {
+				wait, found = left, true
+			}
+		}
+	}
+	return wait, found
+}

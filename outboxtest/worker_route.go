@@ -1,0 +1,215 @@
+package outboxtest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+type messageState int
+
+const (
+	fresh messageState = iota
+	snoozed
+	retrying
+	holding // it has failed, and blocks its key
+	finished
+)
+
+// pendingMessage is a message on one route. Its durations are values of Worker.elapsed.
+type pendingMessage struct {
+	outbox.Message
+	state    messageState
+	attempts int
+	seen     time.Duration // when it was enqueued
+	due      time.Duration // when its snooze or backoff ends
+	position time.Time     // among the messages of its key
+}
+
+func (p *pendingMessage) delayed() bool { return p.NotBefore.After(p.CreatedAt) }
+
+// workerRoute is the state of one route of a Worker.
+type workerRoute struct {
+	relay.Route
+	worker    *Worker
+	reader    reader
+	batchSize int
+	known     map[uuid.UUID]*pendingMessage
+}
+
+func newWorkerRoute(w *Worker, route relay.Route, r reader) *workerRoute {
+	batchSize := 1
+	if handler, ok := wrap.As[contract.HandlerPublisher](route.Publisher); ok {
+		batchSize = max(handler.Inbox().BatchSize, 1)
+	}
+	return &workerRoute{Route: route, worker: w, reader: r, batchSize: batchSize, known: map[uuid.UUID]*pendingMessage{}}
+}
+
+// load reads the committed messages, and returns the unfinished ones in their order. As in a relay, a
+// delayed message is ordered as if it was enqueued when its delay ends.
+func (r *workerRoute) load() (pending []*pendingMessage) {
+	t := r.worker.t
+	t.Helper()
+	messages, err := r.worker.from.committed(t.Context(), r.reader.consumer)
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	listed := map[uuid.UUID]bool{}
+	latest := map[string]time.Time{} // by key, because CreatedAt need not grow with the order of enqueueing
+	for _, m := range messages {
+		if listed[m.ID] || !r.reader.wants(m.Topic) {
+			continue
+		}
+		listed[m.ID] = true
+		if r.known[m.ID] == nil {
+			r.known[m.ID] = &pendingMessage{Message: m, seen: r.worker.elapsed}
+		}
+		p := r.known[m.ID]
+		if created := m.CreatedAt.Add(p.seen); created.After(latest[m.Key]) {
+			latest[m.Key] = created
+		}
+		p.position = latest[m.Key]
+		if p.delayed() {
+			p.position = m.NotBefore.Add(p.seen)
+		}
+		if p.state != finished {
+			pending = append(pending, p)
+		}
+	}
+	slices.SortStableFunc(pending, func(a, b *pendingMessage) int { return a.position.Compare(b.position) })
+	return pending
+}
+
+// deliverDue reports whether any message was due.
+func (r *workerRoute) deliverDue(out *report) bool {
+	r.worker.t.Helper()
+	due := r.due()
+	blocked := map[string]bool{}
+	for batch := range slices.Chunk(due, r.batchSize) {
+		r.deliver(batch, blocked, out)
+	}
+	return len(due) > 0
+}
+
+// due returns the messages that may be delivered now, and finishes those that have expired.
+func (r *workerRoute) due() (due []*pendingMessage) {
+	r.worker.t.Helper()
+	blocked := map[string]bool{}
+	for _, p := range r.load() {
+		now := time.Now().Add(r.worker.elapsed - p.seen)
+		expired := !p.Expires.IsZero() && !p.Expires.After(now)
+		switch {
+		case p.state == holding:
+			r.block(blocked, p)
+		case expired:
+			r.finish(p)
+		case p.due > r.worker.elapsed:
+			r.block(blocked, p)
+		case !blocked[p.Key] && !p.NotBefore.After(now):
+			due = append(due, p)
+		}
+	}
+	return due
+}
+
+func (r *workerRoute) block(blocked map[string]bool, p *pendingMessage) {
+	if p.Key != "" && r.Order != relay.OrderNone {
+		blocked[p.Key] = true
+	}
+}
+
+// deliver makes one call with the messages whose keys are not blocked. If it fails, each is tried alone.
+func (r *workerRoute) deliver(batch []*pendingMessage, blocked map[string]bool, out *report) {
+	t := r.worker.t
+	t.Helper()
+	batch = slices.DeleteFunc(slices.Clone(batch), func(p *pendingMessage) bool { return blocked[p.Key] })
+	if len(batch) == 0 {
+		return
+	}
+	var msgs []outbox.Message
+	var attempts []contract.Attempt
+	for _, p := range batch {
+		msgs = append(msgs, p.Message)
+		attempts = append(attempts, attemptOf(r.Route, p.Message, p.attempts+1))
+	}
+	err := publish(contract.WithAttempts(t.Context(), attempts), r.Route, msgs...)
+	switch {
+	case err == nil:
+		for _, p := range batch {
+			r.finish(p)
+		}
+		out.sent[r.Name] = append(out.sent[r.Name], msgs...)
+	case len(batch) > 1:
+		for _, p := range batch {
+			r.deliver([]*pendingMessage{p}, blocked, out)
+		}
+		if !out.retries && outbox.SnoozeDelay(err) == 0 {
+			t.Fatalf("outboxtest: a batch of %d messages failed, although none failed alone: %s", len(batch), withStack(err))
+		}
+	default:
+		r.refused(batch[0], err, out)
+		if batch[0].state != finished {
+			r.block(blocked, batch[0])
+		}
+	}
+}
+
+// refused deals with the error of a message that was alone in its call.
+func (r *workerRoute) refused(p *pendingMessage, err error, out *report) {
+	t := r.worker.t
+	t.Helper()
+	if delay := outbox.SnoozeDelay(err); delay > 0 {
+		p.state, p.due = snoozed, r.worker.elapsed+delay
+		return
+	}
+	class := outbox.ClassOf(err)
+	if !out.retries || class == outbox.ClassUnavailable {
+		t.Fatalf("outboxtest: the handler failed: %s\nmessage: %s", withStack(err), describe(p.Message))
+	}
+	p.attempts++
+	if class == outbox.ClassRetryable && !attemptOf(r.Route, p.Message, p.attempts).Last {
+		p.state, p.due = retrying, r.worker.elapsed+backoff(r.Retry, p.attempts)
+		return
+	}
+	out.failures = append(out.failures, Failure{Handler: r.Name, Message: p.Message, Attempts: p.attempts, Err: err})
+	if r.OnFailure == relay.Hold {
+		p.state = holding
+		return
+	}
+	r.finish(p)
+}
+
+func (r *workerRoute) finish(p *pendingMessage) {
+	t := r.worker.t
+	t.Helper()
+	p.state = finished
+	if _, err := r.worker.from.take(t.Context(), r.reader.consumer, p.ID); err != nil {
+		t.Fatalf("outboxtest: record message %s: %v", p.ID, err)
+	}
+}
+
+// backoff returns the wait after an attempt, without jitter.
+func backoff(policy relay.RetryPolicy, attempt int) time.Duration {
+	initial := cmp.Or(policy.Initial, relay.DefaultRetryInitial)
+	longest := cmp.Or(policy.Max, max(relay.DefaultRetryMax, initial))
+	growth := math.Pow(cmp.Or(policy.Factor, relay.DefaultRetryFactor), float64(attempt-1))
+	return time.Duration(min(float64(initial)*growth, float64(longest)))
+}
+
+func withStack(err error) string {
+	if panicked, ok := errors.AsType[*inbox.PanicError](err); ok {
+		return fmt.Sprintf("%v\n%s", err, panicked.Stack)
+	}
+	return err.Error()
+}

@@ -1,0 +1,108 @@
+package postrider_test
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os/exec"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/postrider/postrider"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/outboxtest"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+func TestEnqueueWritesAllFields(t *testing.T) {
+	f := newEmptyFixture(t)
+	_, err := pgstore.Migrate(t.Context(), f.pool, pgstore.Options{Schema: "events"})
+	f.check(err)
+	trace := func(_ context.Context, headers map[string]string) { headers["trace"] = "1" }
+	placed := postrider.NewTopic[Order]("orders", postrider.TopicOptions{Type: "order.placed", Schema: "events", Headers: trace})
+	refunded := postrider.NewEvent[Refund](placed, "order.refunded")
+	soon := time.Now().Add(time.Hour).Truncate(time.Second)
+	options := postrider.EnqueueOptions{ID: uuid.New(), NotBefore: soon, Expires: soon.Add(time.Hour), Headers: map[string]string{"tenant": "a"}}
+
+	f.commit(func(ctx context.Context, tx pgx.Tx) error {
+		f.check(placed.Enqueue(ctx, tx, "k", Order{ID: "1", Total: 2.5}, options))
+		outboxtest.Schema("events").RequireEnqueued(t, tx, outbox.Message{
+			ID: options.ID, Topic: "orders", Key: "k", Type: "order.placed", NotBefore: options.NotBefore, Expires: options.Expires,
+			Payload: []byte(`{"id":"1","total":2.5}`), ContentType: "application/json", Headers: map[string]string{"tenant": "a", "trace": "1"},
+		})
+		return nil
+	})
+
+	db := stdlib.OpenDBFromPool(f.pool)
+	defer db.Close()
+	tx, err := db.Begin()
+	f.check(err)
+	defer tx.Rollback()
+	f.check(refunded.EnqueueSQL(t.Context(), tx, "k", Refund{Order: "1"}))
+	outboxtest.Schema("events").RequireEnqueued(t, tx, outbox.Message{
+		Topic: "orders", Type: "order.refunded", Payload: []byte(`{"order":"1"}`), Headers: map[string]string{"trace": "1"},
+	})
+	f.check(tx.Commit())
+
+	w, _ := f.start(refunded.Handle("billing", payBack))
+	f.awaitOutcomes(w, 1, 0)
+	f.wantEffects("billing", "-1")
+}
+
+func TestBadDataWritesNothing(t *testing.T) {
+	f := newFixture(t)
+	f.commit(func(ctx context.Context, tx pgx.Tx) error {
+		wantError(t, Orders.Enqueue(ctx, tx, "", Order{ID: "1", Total: math.NaN()}), `topic "orders": field total is not a finite number`)
+		wantError(t, Orders.Enqueue(ctx, tx, "", Order{}), `topic "orders"`, "id is empty")
+		wantError(t, Refunds.Enqueue(ctx, tx, "\x00", Refund{}), `topic "orders", type "order.refunded"`, "key contains a NUL")
+		wantError(t, Orders.Enqueue(ctx, tx, "", Order{ID: "1"}, postrider.EnqueueOptions{}, postrider.EnqueueOptions{}), "combine them")
+		outboxtest.RequireEnqueued(t, tx)
+		return Orders.Enqueue(ctx, tx, "", Order{ID: "1"})
+	})
+}
+
+func TestDecodeTakesOnlyItsOwnEvent(t *testing.T) {
+	if got, err := Refunds.Decode(refund("", "1")); err != nil || got.Order != "1" {
+		t.Errorf("got %v, %v", got, err)
+	}
+	_, err := Refunds.Decode(order("", "1"))
+	wantError(t, err, `cannot decode a message of topic "orders":`)
+	other := order("", "1")
+	other.Topic = "invoices"
+	_, err = Orders.Decode(other)
+	wantError(t, err, `cannot decode a message of topic "invoices"`)
+}
+
+func TestInvalidDeclarationsPanic(t *testing.T) {
+	type hidden struct{ id string }
+	for want, declare := range map[string]func(){
+		"topic is empty":    func() { postrider.NewTopic[Order]("") },
+		"pattern":           func() { postrider.NewTopic[Order]("orders.*") },
+		"reserved":          func() { postrider.NewTopic[Order]("orders", postrider.TopicOptions{Schema: "pg_x"}) },
+		"declared twice":    func() { postrider.NewEvent[Order](Orders, "order.refunded") },
+		"no exported field": func() { _, _ = postrider.NewTopic[hidden]("orders").Encode("", hidden{id: "1"}) },
+	} {
+		t.Run(want, func(t *testing.T) {
+			defer func() { wantError(t, fmt.Errorf("%v", recover()), want) }()
+			declare()
+		})
+	}
+}
+
+func TestWrongTypesDoNotCompile(t *testing.T) {
+	out, _ := exec.CommandContext(t.Context(), "go", "build", "./testdata/wrongtypes").CombinedOutput()
+	var got []string
+	for _, match := range regexp.MustCompile(`cannot use (\w+)`).FindAllSubmatch(out, -1) {
+		got = append(got, string(match[1]))
+	}
+	want := []string{"refund", "pool", "db", "handleRefund", "callRefund", "handleOrder"}
+	if !slices.Equal(got, want) {
+		t.Errorf("the compiler refused %q, want %q:\n%s", got, want, out)
+	}
+}
