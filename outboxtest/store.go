@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/memstore"
 )
@@ -16,7 +17,7 @@ const drainConsumer = "outboxtest"
 
 // store is what Drain needs from a store. A consumer's name is put into SQL, so it must need no escaping.
 type store interface {
-	// committed returns messages by shard and then by number. It may leave out taken ones.
+	// committed returns the messages that are not taken, by shard and then by number.
 	committed(ctx context.Context, consumer string) ([]outbox.Message, error)
 	// take records a message. first is false if it was recorded before.
 	take(ctx context.Context, consumer string, id uuid.UUID) (first bool, err error)
@@ -53,8 +54,18 @@ func (s Schema) enqueued(ctx context.Context, tx any) ([]outbox.Message, error) 
 
 type memory struct{ store *memstore.Store }
 
-func (m memory) committed(context.Context, string) ([]outbox.Message, error) {
-	return m.store.Messages(), nil
+func (m memory) committed(ctx context.Context, consumer string) (untaken []outbox.Message, err error) {
+	taken := sideeffect.InboxOf(memstore.Inbox{Store: m.store}, consumer)
+	for _, message := range m.store.Messages() {
+		known, err := taken.Known(ctx, message.ID)
+		if err != nil {
+			return nil, err
+		}
+		if !known {
+			untaken = append(untaken, message)
+		}
+	}
+	return untaken, nil
 }
 
 func (m memory) take(ctx context.Context, consumer string, id uuid.UUID) (first bool, err error) {
