@@ -38,7 +38,7 @@ def environment(using: str, options: Mapping[str, Any]) -> dict[str, str]:
     return {
         "POSTRIDER_CALLER_PROGRAM": command("postrider", using, options),
         "POSTRIDER_CALLER_MIGRATE": command("migrate", using, options),
-        "POSTRIDER_CALLER_WORK": command("postrider_work", using, options) + " DOTTED.PATH",
+        "POSTRIDER_CALLER_WORK": command("postrider_work", using, options),
     }
 
 

@@ -11,12 +11,12 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import OperationalError, connections, router
 
 from .. import _django_settings
-from . import _advice, _tables
+from . import _advice, _discovery, _tables
 
 
 def check_settings(**_: object) -> list[checks.CheckMessage]:
     """Report what needs no connection."""
-    return [*_check_routers(), *_check_vendors(), *_check_setting()]
+    return [*_check_routers(), *_check_vendors(), *_check_setting(), *_check_task_backends()]
 
 
 def _check_routers() -> Iterator[checks.CheckMessage]:
@@ -60,6 +60,31 @@ def _check_setting() -> Iterator[checks.CheckMessage]:
             yield checks.Warning(f"POSTRIDER[{key!r}] has no effect.", hint=example, id="postrider.W003")
         elif problem := _django_settings.problem(key):
             yield checks.Error(problem, hint=example, id="postrider.E001")
+
+
+def _check_task_backends() -> Iterator[checks.CheckMessage]:
+    for alias, path in _discovery.task_settings().items():
+        try:
+            backend = _discovery.task_backend(alias)
+        except (ImportError, ImproperlyConfigured) as error:
+            if path.startswith("postrider."):
+                yield checks.Error(f"TASKS[{alias!r}]: {error}", id="postrider.E002")
+            continue
+        if backend is None:
+            continue
+        try:
+            connection = connections[backend._database]
+            backend._handlers()
+        except ImproperlyConfigured as error:
+            yield checks.Error(str(error), id="postrider.E002")
+            continue
+        if connection.vendor not in _tables.VENDORS:
+            yield checks.Warning(
+                f"TASKS[{alias!r}] needs PostgreSQL, MySQL or MariaDB, but database {connection.alias!r} is "
+                f"{connection.vendor}. Enqueueing a task fails.",
+                hint="Use the database of production, or Django's ImmediateBackend.",
+                id="postrider.W006",
+            )
 
 
 def check_tables(databases: Iterable[str] | None = None, **_: object) -> list[checks.CheckMessage]:

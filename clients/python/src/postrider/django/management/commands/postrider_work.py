@@ -1,6 +1,7 @@
 import logging
 import os
 import threading
+import traceback
 from argparse import ArgumentParser
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
@@ -11,8 +12,8 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.management.base import BaseCommand, CommandError
 from django.db import Error, InterfaceError, OperationalError, ProgrammingError, connections, transaction
 
-from postrider import WorkerError, _work
-from postrider.django import _advice, _checks, _handlers, database_url
+from postrider import Handler, WorkerError, _work
+from postrider.django import _advice, _checks, _handlers, _reload, database_url
 
 log = logging.getLogger("postrider")
 
@@ -21,21 +22,33 @@ _JOIN_SECONDS = 1  # a connection attempt can hang, and must not delay the exit
 
 
 class Command(BaseCommand):
-    help = "Runs Postrider handlers until SIGINT or SIGTERM."
+    help = "Runs Postrider handlers and tasks until SIGINT or SIGTERM: all of the project, or the paths and queues."
     waits = False
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         parser.add_argument(
             "worker",
-            nargs="+",
-            help="dotted path of a dict with name, topics, handler and any options of work(), or of a list of them",
+            nargs="*",
+            metavar="path",
+            help="dotted path of a module with handlers, of a handler or its dict, or of a list of them",
         )
+        parser.add_argument("--queue", action="append", help="run the tasks of this queue; can be repeated")
         parser.add_argument("--database", default="default", choices=tuple(connections), help="alias in DATABASES")
         parser.add_argument("--wait", action="store_true", help="wait until the database is reachable and migrated")
+        mode = parser.add_mutually_exclusive_group()
+        mode.add_argument("--once", action="store_true", help="exit when nothing is due")
+        mode.add_argument("--reload", action="store_true", help="restart when a Python file changes; for development")
 
     def execute(self, *args: Any, **options: Any) -> Any:
         self.waits = options.get("wait", False)
-        return super().execute(*args, **options)
+        if not options.get("reload"):
+            return super().execute(*args, **options)
+        if not self._called_from_command_line:
+            raise CommandError("--reload repeats the command line, so it does not work with call_command")
+        if _reload.is_supervised():
+            _reload.stop_with_supervisor()
+            return super().execute(*args, **options)
+        return _reload.supervise(self.stderr.write)
 
     def check(self, *args: Any, **options: Any) -> None:
         """The checks of some fields and apps use the database, and so can the import of a URLconf."""
@@ -47,9 +60,9 @@ class Command(BaseCommand):
             self.stderr.write(f"Skipping the system checks, because the database is not ready: {error}")
 
     def handle(self, *, worker: str | list[str], database: str, **flags: Any) -> None:
-        paths = [worker] if isinstance(worker, str) else worker
+        paths, queues = _as_list(worker), _as_list(flags.get("queue"))
         try:
-            handlers, options = _handlers.load(paths)
+            handlers, options = _handlers.arguments(_handlers.select(paths, queues, database))
             with ExitStack() as stack:
                 if "database_url" not in options and _handlers.own_schema(options) is None:
                     stack.enter_context(_variables(_advice.environment(database, flags)))
@@ -59,10 +72,26 @@ class Command(BaseCommand):
                     options["database_url"] = database_url(database)
                 if self.waits:
                     options["wait_for_database"] = True
-                self.stdout.write(f"Starting {', '.join(paths)}. Stop it with Ctrl-C.")
+                if flags.get("once"):
+                    options["once"] = True
+                routes = (str(given.name if isinstance(given, Handler) else given.get("name")) for given in handlers)
+                names = paths if paths and not queues else dict.fromkeys(routes)
+                self.stdout.write(f"Starting {', '.join(names)}. Stop it with Ctrl-C.")
                 _work.run(*handlers, **options, exit_when_stuck=True)
         except (ImportError, ImproperlyConfigured, TypeError, ValueError, WorkerError) as error:
-            raise CommandError(f"{', '.join(paths)}: {error}") from error
+            raise CommandError(_describe(error, paths)) from error
+
+
+def _as_list(value: str | list[str] | None) -> list[str]:
+    """call_command passes a keyword as it is."""
+    return [value] if isinstance(value, str) else list(value or [])
+
+
+def _describe(error: Exception, paths: list[str]) -> str:
+    """If importing a module has failed, say where: Django prints no traceback for a CommandError."""
+    text = f"{', '.join(paths)}: {error}" if paths else str(error)
+    imports = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.name == "<module>"]
+    return f"{text} (in {imports[-1].filename}, line {imports[-1].lineno})" if imports else text
 
 
 @contextmanager

@@ -1,0 +1,105 @@
+"""Finds the handlers of installed apps, and those of the task backends."""
+
+import inspect
+import sys
+from collections.abc import Iterable, Iterator, Mapping
+from importlib import import_module
+from types import FunctionType, ModuleType
+from typing import TYPE_CHECKING, Any
+
+from .._handler import Handler
+from .._options import Given
+
+if TYPE_CHECKING:
+    from ._tasks import TaskBackend
+
+# A handler, and where it was found.
+Entry = tuple[str, Given]
+
+
+def find_handlers(using: str = "default") -> list[Handler | Mapping[str, Any]]:
+    """Return what postrider_work runs on a database without further arguments, for `postrider.testing.drain`.
+
+    These are the handlers in the module `handlers` of each installed app, and one for each queue of the task backends.
+    """
+    return [handler for _, handler in unique([*of_apps(), *of_queues(using)])]
+
+
+def of_apps() -> Iterator[Entry]:
+    from django.apps import apps
+    from django.utils.module_loading import module_has_submodule
+
+    for app in apps.get_app_configs():
+        is_of_django = app.name.startswith("django.")
+        if not is_of_django and module_has_submodule(app.module, "handlers"):
+            yield from of_module(import_module(f"{app.name}.handlers"))
+
+
+def of_module(module: ModuleType) -> Iterator[Entry]:
+    """Return the handlers among its globals, and among those of the submodules that have been imported."""
+    submodules = sorted(name for name in sys.modules.copy() if name.startswith(f"{module.__name__}."))
+    for source in [module, *filter(None, map(sys.modules.get, submodules))]:
+        for name, value in vars(source).copy().items():
+            path = f"{source.__name__}.{name}"
+            if _is_hidden_handler(value):
+                raise TypeError(f"{path} would never run: make the decorator of its Topic the outermost one")
+            if _is_handler(value):
+                yield path, value
+            elif type(value) in (list, tuple):
+                yield from ((f"{path}[{index}]", item) for index, item in enumerate(value) if _is_handler(item))
+
+
+def _is_handler(value: Any) -> bool:
+    """This avoids isinstance, which would evaluate Django's lazy objects."""
+    if issubclass(type(value), dict):
+        return "topics" in value and "handler" in value
+    return issubclass(type(value), Handler)
+
+
+def _is_hidden_handler(value: Any) -> bool:
+    return type(value) is FunctionType and _is_handler(inspect.unwrap(value, stop=_is_handler))
+
+
+def of_queues(using: str, names: Iterable[str] | None = None) -> list[Entry]:
+    """Return the handlers of a database's queues: all, or those with the names."""
+    queues = [
+        (queue, handler)
+        for backend in map(task_backend, task_settings())
+        if backend and backend._database == using
+        for queue, handler in backend._handlers().items()
+    ]
+    known = {queue for queue, _ in queues}
+    wanted = known if names is None else set(names)
+    if unknown := sorted(wanted - known):
+        choices = ", ".join(sorted(known)) or "none"
+        raise ValueError(f"TASKS has no queue {unknown[0]!r} for Postrider in database {using!r}: it has {choices}")
+    return [(handler.name, handler) for queue, handler in queues if queue in wanted]
+
+
+def task_settings() -> dict[str, str]:
+    """Return the path of each task backend. Before Django 6, a project may use the name TASKS for its own purpose."""
+    from django.conf import settings
+
+    given = getattr(settings, "TASKS", None)
+    entries = given.items() if isinstance(given, Mapping) else []
+    return {alias: entry["BACKEND"] for alias, entry in entries if isinstance(entry, Mapping) and "BACKEND" in entry}
+
+
+def task_backend(alias: str) -> "TaskBackend | None":
+    """Return the backend of an alias in TASKS, if it is ours or a subclass of it."""
+    from django.utils.module_loading import import_string
+
+    backend_class = import_string(task_settings()[alias])
+    module = sys.modules.get(f"{__package__}._tasks")
+    if module is None or not issubclass(backend_class, module.TaskBackend):
+        return None
+    backend: TaskBackend = module.tasks.task_backends[alias]
+    return backend
+
+
+def unique(entries: Iterable[Entry]) -> list[Entry]:
+    """Keep the first entry of each handler. One module can import another's."""
+    first: dict[int, Entry] = {}
+    for entry in entries:
+        first.setdefault(id(entry[1]), entry)
+    return list(first.values())

@@ -1,0 +1,129 @@
+"""Finds the task that a message names, and runs one attempt of it."""
+
+import sys
+import traceback
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache
+from typing import Any
+
+from django.conf import settings
+from django.utils import timezone
+from django.utils.module_loading import import_string
+
+from .. import _drivers, _outcome
+from .._errors import Snooze
+from .._message import Received, new_id
+from .._relay import log
+from ._task_api import TaskError, is_task, signals, tasks
+
+# In a rolling deploy, an old worker can get a task that only the new code has.
+_DEPLOY_DURATION = timedelta(hours=1)
+_UNKNOWN_TASK_DELAY = timedelta(seconds=10)
+
+_WORKER_ID = new_id().hex
+_EARLIER_WORKER_ID = "unknown"
+
+
+@dataclass
+class TaskCall:
+    """The payload of a task's message."""
+
+    task: str
+    queue: str
+    args: list[Any]
+    kwargs: dict[str, Any]
+
+
+class UnknownTask(LookupError):
+    """A dotted path does not name a Task in this process."""
+
+
+def find_task(path: str) -> Any:
+    """Return the Task at a dotted path, and never another callable."""
+    names = path.split(".")
+    # Importing a script runs it, and so does importing some modules of the standard library.
+    if "__main__" in names or names[0] in sys.stdlib_module_names or not all(names):
+        raise UnknownTask(f"{path!r} is not in a module that can have tasks")
+    try:
+        found = import_string(path)
+    except ImportError as error:
+        raise UnknownTask(f"cannot import the task {path!r}: {error}") from error
+    if not is_task(found):
+        raise UnknownTask(f"{path!r} is not a task")
+    return found
+
+
+def run(backend: Any, message: Received[TaskCall]) -> None:
+    task = _task_of(backend, message)
+    result = _running_result(task, message)
+    signals.task_started.send_robust(type(backend), task_result=result)
+    try:
+        _drivers.call(_call, result)
+    except BaseException as error:
+        kind = type(error)
+        text = "".join(traceback.format_exception(error))
+        result.errors.append(TaskError(exception_class_path=f"{kind.__module__}.{kind.__qualname__}", traceback=text))
+        is_final = _is_final(error, message)
+        _finish(backend, result, tasks.TaskResultStatus.FAILED if is_final else tasks.TaskResultStatus.READY)
+        raise
+    _finish(backend, result, tasks.TaskResultStatus.SUCCESSFUL)
+
+
+def _task_of(backend: Any, message: Received[TaskCall]) -> Any:
+    try:
+        task = find_task(message.data.task)
+    except UnknownTask as error:
+        if message.enqueued_at is None or datetime.now(UTC) - message.enqueued_at > _DEPLOY_DURATION:
+            raise
+        _warn_once(str(error))
+        raise Snooze(_UNKNOWN_TASK_DELAY, str(error)) from error
+    queue = message.data.queue
+    if backend.queues and queue not in backend.queues:  # it was enqueued while QUEUES allowed all names
+        queue = tasks.DEFAULT_TASK_QUEUE_NAME
+    return replace(task, backend=backend.alias, queue_name=queue, priority=0)
+
+
+@lru_cache
+def _warn_once(problem: str) -> None:
+    log.warning("%s; its messages wait up to an hour for a worker that has it", problem)
+
+
+def _running_result(task: Any, message: Received[TaskCall]) -> Any:
+    now, enqueued_at = timezone.now(), message.enqueued_at
+    if enqueued_at and not settings.USE_TZ:
+        enqueued_at = timezone.make_naive(enqueued_at)
+    return tasks.TaskResult(
+        task=task,
+        id=str(message.id),
+        status=tasks.TaskResultStatus.RUNNING,
+        enqueued_at=enqueued_at,
+        started_at=now,
+        last_attempted_at=now,
+        finished_at=None,
+        args=message.data.args,
+        kwargs=message.data.kwargs,
+        backend=task.backend,
+        errors=[],
+        worker_ids=[_EARLIER_WORKER_ID] * (message.attempt - 1) + [_WORKER_ID],  # Django counts them as the attempts
+    )
+
+
+def _call(result: Any) -> object:
+    context = [tasks.TaskContext(task_result=result)] if result.task.takes_context else []
+    value = result.task.call(*context, *result.args, **result.kwargs)
+    object.__setattr__(result, "_return_value", value)  # a TaskResult is frozen
+    return value
+
+
+def _is_final(error: BaseException, message: Received[TaskCall]) -> bool:
+    outcome = _outcome.of_function(_outcome.unwrap(error))["outcome"]
+    return bool(outcome == "permanent" or (outcome == "error" and message.last_attempt))
+
+
+def _finish(backend: Any, result: Any, status: object) -> None:
+    """A receiver's exception is only logged, because it must not repeat a task that has succeeded."""
+    object.__setattr__(result, "status", status)
+    if result.is_finished:
+        object.__setattr__(result, "finished_at", timezone.now())
+    signals.task_finished.send_robust(type(backend), task_result=result)
