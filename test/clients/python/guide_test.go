@@ -1,14 +1,12 @@
 package python
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/pyclient"
@@ -105,49 +103,6 @@ func TestTheGuideForPython(t *testing.T) {
 			p.bill(t, section(t, heading), func() string { return p.invoices(t, "invoices") })
 		})
 	}
-}
-
-// checkCommits runs tests that commit in the Django project. Only their flush may delete messages.
-func (p project) checkCommits(t *testing.T) {
-	addPiece(filepath.Join(p.dir, "commits.py"), string(must(os.ReadFile("testdata/django_project.py"))))
-	p.sh(t, fmt.Sprintf("PATIENCE_SECONDS=%.0f python manage.py test commits", programs.Patience.Seconds()))
-	out := p.sh(t, "unset POSTRIDER_DB; python manage.py flush --noinput; python manage.py postrider list --route billing")
-	if !strings.Contains(out, " 4711 ") {
-		t.Error(out)
-	}
-}
-
-func TestTheGuideForDjango(t *testing.T) {
-	p := newProject(t, pgtest.Database(t))
-	p.bill(t, section(t, "With Django"), func() string { return p.invoices(t, "orders_invoice") })
-	t.Run("Celery", p.checkCelery)
-	t.Run("webhooks", p.checkWebhooks)
-	t.Run("tests that commit", p.checkCommits)
-	t.Run("tests without migrations", func(t *testing.T) {
-		addPiece(filepath.Join(p.dir, "fast.py"), `from shop.settings import *; DATABASES["default"]["TEST"] = {"MIGRATE": False}`)
-		p.follow(t, "```sh\npython manage.py test --settings fast\n```")
-	})
-	t.Run("SQLite fails only the test that enqueues", func(t *testing.T) {
-		addPiece(filepath.Join(p.dir, "lite.py"), `from shop.settings import *; DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3"}}`)
-		if out := p.sh(t, "! python manage.py test --settings lite"); !strings.Contains(out, "Ran 1 test") || !strings.Contains(out, "needs PostgreSQL") {
-			t.Error(out)
-		}
-	})
-}
-
-func TestTheGuideForDjangoOnMySQL(t *testing.T) {
-	guide := section(t, "With Django")
-	guide = strings.Replace(guide, step.FindAllString(guide, -1)[1], step.FindString(section(t, "MySQL and MariaDB")), 1)
-	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
-		cfg := mysqltest.Database(t, f)
-		db := mysqltest.Open(t, cfg)
-		p := newProject(t, mysqltest.URL(cfg))
-		p.bill(t, guide, func() (ids string) {
-			must(0, db.QueryRowContext(t.Context(), "SELECT COALESCE(GROUP_CONCAT(order_id), '') FROM orders_invoice").Scan(&ids))
-			return ids
-		})
-		p.checkCommits(t)
-	})
 }
 
 // pip installs the package from a git URL. It brings its types, schema and licence, and needs no other package.

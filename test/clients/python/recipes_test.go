@@ -12,37 +12,7 @@ import (
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/pyclient"
-	"github.com/postrider/postrider/test/internal/redisserver"
 )
-
-// The Django project's order waits while Celery's broker is down, and then reaches the task.
-func (p project) checkCelery(t *testing.T) {
-	redis := redisserver.ForTest(t, redisserver.Options{})
-	redis.Kill()
-	commands, broker := p.follow(t, section(t, "Celery")), "BROKER_URL="+redis.URL()
-	forwarder := p.start(t, commands[0], broker)
-	forwarder.Said("UnavailableError")
-	must(0, redis.Run(t.Context()))
-	celery := p.start(t, commands[1]+" --pool solo --without-mingle", broker)
-	celery.Said("4711\n")
-	celery.Kill()
-	forwarder.Stop()
-}
-
-// The view bills a new order, and skips the one that the worker has billed.
-func (p project) checkWebhooks(t *testing.T) {
-	p.follow(t, section(t, "Webhooks"))
-	addPiece(filepath.Join(p.dir, "hook.key"), "whsec_ZmFrZWZha2VmYWtlZmFrZWZha2VmYWtl")
-	address := fmt.Sprint("127.0.0.1:", must(ports.Free(1))[0])
-	server := p.start(t, "python manage.py runserver --noreload "+address)
-	server.Said("http://" + address)
-	p.sh(t, `psql "$DATABASE_URL" -Xc "SELECT postrider.enqueue_message('orders', '{\"order_id\": 4712}')"
-		postrider relay --once --route hooks --to 'http://`+address+`/hooks#secret_file=hook.key&allow=127.0.0.1'`)
-	server.Kill()
-	if got := p.invoices(t, "orders_invoice"); got != "4711\n4712" {
-		t.Errorf("the invoices are %q", got)
-	}
-}
 
 // The server starts before the tables exist, and its worker begins once they do.
 func TestLifespanRecipeWaitsForTheDatabase(t *testing.T) {

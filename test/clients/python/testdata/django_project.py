@@ -8,11 +8,17 @@ from django.core.management import CommandError, call_command
 from django.db import connection, transaction
 from django.test import TransactionTestCase
 from django.utils.translation import gettext_lazy
-from orders.models import Invoice, bill, billing, place_order
+from orders.models import Invoice, place_order
 
 import postrider
 from postrider.testing import drain
 
+
+def bill(tx, message):
+    Invoice.objects.create(order_id=message.json()["order_id"])
+
+
+billing = {"name": "billing", "topics": ["orders"], "handler": bill}
 worker = {}
 
 

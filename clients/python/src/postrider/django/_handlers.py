@@ -76,7 +76,9 @@ def arguments(entries: Sequence[Entry]) -> tuple[list[Given], dict[str, Any]]:
     origins: dict[str, str] = {}
     for path, given in entries:
         if iscoroutinefunction(given.__wrapped__ if isinstance(given, Handler) else given.get("handler")):
-            raise TypeError(f"{path} is async, but Django needs a sync handler: use `def`, and call async_to_sync in it")
+            raise TypeError(
+                f"{path} is async, but Django needs a sync handler: use `def`, and call async_to_sync in it"
+            )
         if isinstance(given, Handler):
             handlers.append(given)
             continue

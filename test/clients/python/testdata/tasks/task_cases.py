@@ -97,7 +97,7 @@ class Worker(TransactionTestCase):
             self.assertEqual(work("--queue", "default"), [])
         self.assertIn("store.tasks.write", logs.output[0])
         self.assertIn(result.id, listed("retrying"))
-        retry = ["postrider", "retry", "--db", database_url(), "--state", "retrying", "--yes"]
+        retry = ["postrider", "retry", "--db", database_url(), result.id]
         subprocess.run(retry, check=True, capture_output=True)
         self.assertEqual(work("--queue", "default"), ["new"])
 

@@ -1,0 +1,117 @@
+package python
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/postrider/postrider/internal/servers/ports"
+	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/pyclient"
+	"github.com/postrider/postrider/test/internal/redisserver"
+)
+
+const firstSteps = "An order and its invoice"
+
+// djangoSection returns a part of the page for Django, without its heading.
+func djangoSection(t *testing.T, heading string) string {
+	t.Helper()
+	_, text, found := strings.Cut(string(must(os.ReadFile("../../../docs/guide/django.md"))), "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("the page has no section %q", heading)
+	}
+	text, _, _ = strings.Cut(text, "\n## ")
+	return text
+}
+
+// checkTasks follows the sections about tasks and tests. The tasks are imported from the module.
+func (p project) checkTasks(t *testing.T, module string) {
+	p.follow(t, strings.Replace(djangoSection(t, "Tasks"), "from django.tasks ", "from "+module+" ", 1))
+	p.says(t, step.FindStringSubmatch(djangoSection(t, "Operate"))[1]+"python manage.py postrider list --route tasks.default --state sent --json",
+		"orders.tasks.send_receipt")
+	p.follow(t, djangoSection(t, "Test handlers and tasks"))
+}
+
+// checkCommits runs tests that commit in the Django project. Only their flush may delete messages.
+func (p project) checkCommits(t *testing.T) {
+	addPiece(filepath.Join(p.dir, "commits.py"), string(must(os.ReadFile("testdata/django_project.py"))))
+	p.sh(t, fmt.Sprintf("PATIENCE_SECONDS=%.0f python manage.py test commits", programs.Patience.Seconds()))
+	out := p.sh(t, "unset POSTRIDER_DB; python manage.py flush --noinput; python manage.py postrider list --route billing")
+	if !strings.Contains(out, " 4711 ") {
+		t.Error(out)
+	}
+}
+
+func TestTheGuideForDjango(t *testing.T) {
+	p := newProject(t, pgtest.Database(t))
+	p.bill(t, djangoSection(t, firstSteps), func() string { return p.invoices(t, "orders_invoice") })
+	p.checkTasks(t, "django_tasks")
+	t.Run("Celery", p.checkCelery)
+	t.Run("webhooks", p.checkWebhooks)
+	t.Run("tests that commit", p.checkCommits)
+	t.Run("tests without migrations", func(t *testing.T) {
+		addPiece(filepath.Join(p.dir, "fast.py"), `from shop.settings import *; DATABASES["default"]["TEST"] = {"MIGRATE": False}`)
+		p.follow(t, "```sh\npython manage.py test --settings fast\n```")
+	})
+	t.Run("SQLite fails only the test that enqueues", func(t *testing.T) {
+		addPiece(filepath.Join(p.dir, "lite.py"), `from shop.settings import *; DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3"}}`)
+		if out := p.sh(t, "! python manage.py test --settings lite"); !strings.Contains(out, "Ran 1 test") || !strings.Contains(out, "needs PostgreSQL") {
+			t.Error(out)
+		}
+	})
+}
+
+func TestTheGuideForDjango6(t *testing.T) {
+	p := newProject(t, pgtest.Database(t)).with(searchPath(pyclient.Django6(t)))
+	p.bill(t, djangoSection(t, firstSteps), func() string { return p.invoices(t, "orders_invoice") })
+	p.checkTasks(t, "django.tasks")
+}
+
+func TestTheGuideForDjangoOnMySQL(t *testing.T) {
+	guide := djangoSection(t, firstSteps)
+	guide = strings.Replace(guide, step.FindAllString(guide, -1)[1], step.FindString(djangoSection(t, "MySQL and MariaDB")), 1)
+	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
+		cfg := mysqltest.Database(t, f)
+		db := mysqltest.Open(t, cfg)
+		p := newProject(t, mysqltest.URL(cfg))
+		p.bill(t, guide, func() (ids string) {
+			must(0, db.QueryRowContext(t.Context(), "SELECT COALESCE(GROUP_CONCAT(order_id), '') FROM orders_invoice").Scan(&ids))
+			return ids
+		})
+		p.checkTasks(t, "django_tasks")
+		p.checkCommits(t)
+	})
+}
+
+// The Django project's order waits while Celery's broker is down, and then reaches the task.
+func (p project) checkCelery(t *testing.T) {
+	redis := redisserver.ForTest(t, redisserver.Options{})
+	redis.Kill()
+	commands, broker := p.follow(t, djangoSection(t, "Celery")), "BROKER_URL="+redis.URL()
+	forwarder := p.start(t, commands[0], broker)
+	forwarder.Said("UnavailableError")
+	must(0, redis.Run(t.Context()))
+	celery := p.start(t, commands[1]+" --pool solo --without-mingle", broker)
+	celery.Said("4711\n")
+	celery.Kill()
+	forwarder.Stop()
+}
+
+// The view bills a new order, and skips the one that the worker has billed.
+func (p project) checkWebhooks(t *testing.T) {
+	p.follow(t, djangoSection(t, "Webhooks"))
+	addPiece(filepath.Join(p.dir, "hook.key"), "whsec_ZmFrZWZha2VmYWtlZmFrZWZha2VmYWtl")
+	address := fmt.Sprint("127.0.0.1:", must(ports.Free(1))[0])
+	server := p.start(t, "python manage.py runserver --noreload "+address)
+	server.Said("http://" + address)
+	p.sh(t, `psql "$DATABASE_URL" -Xc "SELECT postrider.enqueue_message('orders', '{\"order_id\": 4712}')"
+		postrider relay --once --route hooks --to 'http://`+address+`/hooks#secret_file=hook.key&allow=127.0.0.1'`)
+	server.Kill()
+	if got := p.invoices(t, "orders_invoice"); got != "4711\n4712" {
+		t.Errorf("the invoices are %q", got)
+	}
+}
