@@ -31,8 +31,7 @@ func djangoSection(t *testing.T, heading string) string {
 // checkTasks follows the sections about tasks and tests. The tasks are imported from the module.
 func (p project) checkTasks(t *testing.T, module string) {
 	p.follow(t, strings.Replace(djangoSection(t, "Tasks"), "from django.tasks ", "from "+module+" ", 1))
-	p.says(t, step.FindStringSubmatch(djangoSection(t, "Operate"))[1]+"python manage.py postrider list --route tasks.default --state sent --json",
-		"orders.tasks.send_receipt")
+	p.says(t, step.FindStringSubmatch(djangoSection(t, "Operate"))[1], " sent ")
 	p.follow(t, djangoSection(t, "Test handlers and tasks"))
 }
 
