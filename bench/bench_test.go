@@ -17,7 +17,7 @@ import (
 
 // TestMain lets the test binary be a contender's process, as the program is.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == runOneCommand {
+	if len(os.Args) > 1 && (os.Args[1] == runOneCommand || os.Args[1] == workerCommand) {
 		main()
 		os.Exit(0)
 	}

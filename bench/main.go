@@ -20,6 +20,8 @@
 //
 // Section workers has handlers in Node.js and Python beside pg-boss and procrastinate, and the cost of idle ones.
 //
+// Section batches has batch handlers with a bulk insert: Node.js beside pg-boss, Go and Python beside single messages.
+//
 // Section mysql starts MySQL and MariaDB, and measures producers, a backlog and latency on each.
 //
 // On PostgreSQL each contender runs as a process of its own, so that its memory and processor
@@ -60,6 +62,9 @@ func run(ctx context.Context, args []string, stdin io.Reader, stdout io.Writer) 
 	if len(args) > 0 && args[0] == runOneCommand {
 		return runOne(ctx, stdin, stdout)
 	}
+	if len(args) == 2 && args[0] == workerCommand {
+		return runGoWorker(ctx, args[1], stdin, stdout)
+	}
 	if asksForIDs(args) {
 		return listIDs(stdout)
 	}
@@ -94,6 +99,7 @@ type options struct {
 	connections []int         // of producers
 	routes      []int         // of one relay
 	answers     []int         // milliseconds that receivers of webhooks take
+	batch       int           // messages of a batch handler's transaction, at most
 	rate        int           // messages per second whose latency is measured
 	span        time.Duration // how long producers and latency are measured
 	idle        time.Duration // how long an idle contender is measured
@@ -121,7 +127,8 @@ func parse(args []string) (options, error) {
 		o.sections = sections
 	}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
-	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half, and workers a twentieth")
+	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half, workers a twentieth, and batches up to a quarter")
+	flags.IntVar(&o.batch, "batch", 100, "the batch size in section batches")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often each contender runs")
 	numbers(flags, &o.depths, "depths", "5000,200000,1000000", "`numbers` of messages of a drain in section depth")
 	numbers(flags, &o.connections, "connections", "8,32", "`numbers` of connections in section producers")
@@ -166,7 +173,7 @@ func parse(args []string) (options, error) {
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("%q: sections come before flags", flags.Arg(0))
 	}
-	if o.n <= 0 || o.sent <= 0 || o.rate <= 0 || o.rounds <= 0 || o.span <= 0 || o.idle <= 0 || o.limit <= 0 {
+	if o.n <= 0 || o.batch <= 0 || o.sent <= 0 || o.rate <= 0 || o.rounds <= 0 || o.span <= 0 || o.idle <= 0 || o.limit <= 0 {
 		return o, errors.New("numbers and times must be positive")
 	}
 	if *contenders != "" {
@@ -220,6 +227,7 @@ var sections = []section{
 	{"retention", (*bench).retentionSection},
 	{"handlers", (*bench).handlersSection},
 	{"workers", (*bench).workersSection},
+	{"batches", (*bench).batchesSection},
 	{"verify", (*bench).verifySection},
 	{"brokers", (*bench).brokersSection},
 	{"receivers", (*bench).receiversSection},

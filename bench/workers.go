@@ -18,20 +18,23 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 )
 
-// workerContender is a program of bench/workers. peer is the index of the one that it is compared with.
+// workerContender is a program that follows the protocol of bench/workers/worker.js.
 type workerContender struct {
 	name, remark string
-	peer         int
+	peer         int // the index of the contender that it is compared with
+	messages     int
 	command      []string
 }
 
-var workerContenders = []workerContender{
-	{"pg-boss 12.40", "no order; 8 workers, batches of 250, burst mode", 0, []string{"node", "worker.js", "pgboss"}},
-	{"postrider, Node.js", "order per key; default settings", 0, []string{"node", "worker.js", "node"}},
-	{"postrider, Node.js, concurrency 32", "order per key; limited by the pool", 0, []string{"node", "worker.js", "queued"}},
-	{"procrastinate 3.10", "no order; async task, concurrency 30", 3, []string{"venv/bin/python", "worker.py", "procrastinate"}},
-	{"postrider, Python asyncio", "order per key; default settings", 3, []string{"venv/bin/python", "worker.py", "asyncio"}},
-	{"postrider, Python threads", "order per key; default settings", 3, []string{"venv/bin/python", "worker.py", "threads"}},
+func workerContenders(n int) []workerContender {
+	return []workerContender{
+		{"pg-boss 12.40", "no order; 8 workers, batches of 250, burst mode", 0, n, []string{"node", "worker.js", "pgboss"}},
+		{"postrider, Node.js", "order per key; default settings", 0, n, []string{"node", "worker.js", "node"}},
+		{"postrider, Node.js, concurrency 32", "order per key; limited by the pool", 0, n, []string{"node", "worker.js", "queued"}},
+		{"procrastinate 3.10", "no order; async task, concurrency 30", 3, n, []string{"venv/bin/python", "worker.py", "procrastinate"}},
+		{"postrider, Python asyncio", "order per key; default settings", 3, n, []string{"venv/bin/python", "worker.py", "asyncio"}},
+		{"postrider, Python threads", "order per key; default settings", 3, n, []string{"venv/bin/python", "worker.py", "threads"}},
+	}
 }
 
 const workerTablesSQL = `CREATE TABLE invoices (order_id text NOT NULL, n integer NOT NULL, at timestamptz DEFAULT clock_timestamp());
@@ -39,44 +42,44 @@ const workerTablesSQL = `CREATE TABLE invoices (order_id text NOT NULL, n intege
 
 // workersSection measures handlers in Node.js and Python.
 func (b *bench) workersSection(ctx context.Context) error {
-	binary, remove, err := contender.Program(ctx)
-	if err != nil {
-		return err
-	}
-	defer remove()
-	dir, err := os.MkdirTemp("", "bench-workers-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	if err := installWorkers(ctx, dir); err != nil {
-		return err
-	}
-	n := max(b.n/20, 2)
-	got := make([]figures, len(workerContenders))
+	return withWorkers(ctx, func(dir, binary string) error {
+		n := max(b.n/20, 2)
+		contenders := workerContenders(n)
+		got, err := b.measureWorkers(ctx, dir, binary, contenders)
+		if err != nil {
+			return err
+		}
+		t := &table{title: fmt.Sprintf("Workers in Node.js and Python: %s messages", short(float64(n))),
+			note: fmt.Sprintf("Each message has one transaction, with pg or psycopg, which inserts an inbox record and an invoice. %d run at the same time. "+
+				"The clock runs from the first invoice to the last. The client's CPU time includes the child relay.", contender.HandlerTransactions),
+			header: []string{"contender", "handled/s", "× its peer", "PostgreSQL µs/message", "client µs/message", "remark"}}
+		for i, c := range contenders {
+			f := got[i]
+			t.add(c.name, f.rate.rate(), f.rate.over(got[c.peer].rate).plain(2), f.server.plain(0), f.client.plain(0), c.remark)
+		}
+		if err := b.write(t); err != nil {
+			return err
+		}
+		return b.idleWorkerTable(ctx, dir, binary)
+	})
+}
+
+// measureWorkers runs each contender once per round, in the directory of withWorkers.
+func (b *bench) measureWorkers(ctx context.Context, dir, binary string, contenders []workerContender) ([]figures, error) {
+	got := make([]figures, len(contenders))
 	for round := range b.rounds {
 		for _, at := range turn(len(got), round) {
-			c := workerContenders[at]
+			c := contenders[at]
 			cmd := exec.Command(c.command[0], c.command[1:]...)
-			cmd.Dir, cmd.Env = dir, append(os.Environ(), "BINARY="+binary, "TRANSACTIONS="+strconv.Itoa(contender.HandlerTransactions))
-			if err := b.runWorker(ctx, cmd, n, &got[at]); err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
+			cmd.Dir = dir
+			cmd.Env = append(os.Environ(), "BINARY="+binary, "TRANSACTIONS="+strconv.Itoa(contender.HandlerTransactions), "BATCH_SIZE="+strconv.Itoa(b.batch))
+			if err := b.runWorker(ctx, cmd, c.messages, &got[at]); err != nil {
+				return nil, fmt.Errorf("%s: %w", c.name, err)
 			}
 			b.log.Info("handled", "contender", c.name, "per_second", int(got[at].rate[round]))
 		}
 	}
-	t := &table{title: fmt.Sprintf("Workers in Node.js and Python: %s messages", short(float64(n))),
-		note: fmt.Sprintf("Each message has one transaction, with pg or psycopg, which inserts an inbox record and an invoice. %d run at the same time. "+
-			"The clock runs from the first invoice to the last. The client's CPU time includes the child relay.", contender.HandlerTransactions),
-		header: []string{"contender", "handled/s", "× its peer", "PostgreSQL µs/message", "client µs/message", "remark"}}
-	for i, c := range workerContenders {
-		f := got[i]
-		t.add(c.name, f.rate.rate(), f.rate.over(got[c.peer].rate).plain(2), f.server.plain(0), f.client.plain(0), c.remark)
-	}
-	if err := b.write(t); err != nil {
-		return err
-	}
-	return b.idleWorkerTable(ctx, dir, binary)
+	return got, nil
 }
 
 // workerDatabase returns a new database with n rows in the table source.
@@ -89,7 +92,8 @@ func (b *bench) workerDatabase(ctx context.Context, e contender.Entry, n int) (*
 	return d, err
 }
 
-// runWorker has cmd enqueue and handle n messages, and adds its measurements to f.
+// runWorker has cmd enqueue and handle n messages, and adds its measurements to f. It fails unless
+// each message took effect once.
 func (b *bench) runWorker(ctx context.Context, cmd *exec.Cmd, n int, f *figures) (err error) {
 	entry := contender.Entry{ID: "workers", Name: "workers", Contender: contender.Postrider{}}
 	defer b.forget(ctx, entry)
@@ -106,7 +110,11 @@ func (b *bench) runWorker(ctx context.Context, cmd *exec.Cmd, n int, f *figures)
 	}
 	defer func() {
 		_, _ = cmd.Process.Signal(syscall.SIGTERM), stdin.Close()
-		if _ = cmd.Wait(); err != nil {
+		_ = cmd.Wait()
+		if err == nil {
+			err = verifyInvoices(ctx, d.pool) // only now, so that a late duplicate counts too
+		}
+		if err != nil {
 			err = fmt.Errorf("%w\n%s", err, &stderr)
 		}
 	}()
@@ -127,7 +135,7 @@ func (b *bench) runWorker(ctx context.Context, cmd *exec.Cmd, n int, f *figures)
 	return err
 }
 
-// awaitInvoices returns the time from the first to the last of n different invoices.
+// awaitInvoices returns the time from the first to the last of n invoices.
 func awaitInvoices(ctx context.Context, db *pgxpool.Pool, n int) (seconds float64, err error) {
 	for count, progressed := 0, time.Now(); count < n && backoff.Pause(ctx, 250*time.Millisecond); {
 		before := count
@@ -140,10 +148,6 @@ func awaitInvoices(ctx context.Context, db *pgxpool.Pool, n int) (seconds float6
 			return 0, fmt.Errorf("stalled after %d of %d messages", count, n)
 		}
 	}
-	var duplicates int
-	err = db.QueryRow(ctx, "SELECT count(*) - count(DISTINCT n), extract(epoch FROM max(at) - min(at)) FROM invoices").Scan(&duplicates, &seconds)
-	if duplicates > 0 {
-		err = fmt.Errorf("%d duplicate invoices", duplicates)
-	}
+	err = db.QueryRow(ctx, "SELECT extract(epoch FROM max(at) - min(at)) FROM invoices").Scan(&seconds)
 	return seconds, err
 }

@@ -8,8 +8,27 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/postrider/postrider/bench/contender"
 	"github.com/postrider/postrider/internal/servers/downloads"
 )
+
+// withWorkers calls use with a temporary directory that has the workers, and the path of a build of postrider.
+func withWorkers(ctx context.Context, use func(dir, binary string) error) error {
+	binary, remove, err := contender.Program(ctx)
+	if err != nil {
+		return err
+	}
+	defer remove()
+	dir, err := os.MkdirTemp("", "bench-workers-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	if err := installWorkers(ctx, dir); err != nil {
+		return err
+	}
+	return use(dir, binary)
+}
 
 // installWorkers installs the programs of bench/workers in dir, with their pinned dependencies and
 // this checkout's packages.

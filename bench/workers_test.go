@@ -2,15 +2,19 @@ package main
 
 import "testing"
 
-// The section fails if an invoice is missing or written twice.
+// The sections fail if an invoice is missing or written twice.
 func TestWorkers(t *testing.T) {
 	soakOnly(t)
-	tables := document(t, "workers", "--n", "400")
+	tables := document(t, "workers", "batches", "--batch", "10", "--n", "400")
 	if rows := tables["Idle workers in Node.js"]; len(rows) != len(idleWorkers)+1 {
 		t.Errorf("rows %v, want a header and %d workers", rows, len(idleWorkers))
 	}
 	rows := tables["Workers in Node.js and Python: 20 messages"]
-	if len(rows) != len(workerContenders)+1 {
-		t.Errorf("rows %v, want a header and %d contenders", rows, len(workerContenders))
+	if want := len(workerContenders(20)); len(rows) != want+1 {
+		t.Errorf("rows %v, want a header and %d contenders", rows, want)
+	}
+	rows = tables["Batch handlers: at most 10 messages per transaction"]
+	if want := len(batchContenders("", 400)); len(rows) != want+1 {
+		t.Errorf("rows %v, want a header and %d contenders", rows, want)
 	}
 }

@@ -3,10 +3,11 @@
 import { once } from 'node:events';
 import pg from 'pg';
 import { PgBoss } from 'pg-boss';
-import { enqueue, transaction, work } from 'postrider';
+import { enqueue, topic, transaction, work } from 'postrider';
 
 const { DATABASE_URL: databaseUrl, BINARY: binary } = process.env;
 const concurrency = Number(process.env.TRANSACTIONS);
+const batchSize = Number(process.env.BATCH_SIZE);
 const contender = process.argv[2];
 
 // Both run `concurrency` transactions at once. Postrider leaves a quarter of its pool unused, so that pool is larger.
@@ -17,6 +18,9 @@ const pool = new pg.Pool({ connectionString: databaseUrl, max });
 
 const invoice = (tx, order) => tx.query('INSERT INTO invoices (order_id, n) VALUES ($1, $2)', [order.key, order.n]);
 
+const INVOICES = 'INSERT INTO invoices (order_id, n) SELECT * FROM unnest($1::text[], $2::integer[])';
+const columns = (batch) => [batch.map(({ data }) => data.key), batch.map(({ data }) => data.n)];
+
 async function fill(add) {
   const { rows } = await pool.query('SELECT * FROM source ORDER BY n');
   while (rows.length > 0) await add(rows.splice(0, 1000));
@@ -24,16 +28,31 @@ async function fill(add) {
   await once(process.stdin, 'data');
 }
 
+function fillOutbox() {
+  return fill((orders) => transaction(pool, (tx) => enqueue(tx, orders.map((order) => ({ topic: 'orders', key: order.key, payload: order })))));
+}
+
+async function filledBoss(options) {
+  const boss = await new PgBoss({ connectionString: databaseUrl, ...options }).start();
+  await boss.createQueue('orders');
+  await fill((orders) => boss.insert('orders', orders.map((data) => ({ data }))));
+  return boss;
+}
+
 async function postrider(inHand) {
-  await fill((orders) => transaction(pool, (tx) => enqueue(tx, orders.map((order) => ({ topic: 'orders', key: order.key, payload: order })))));
+  await fillOutbox();
   const handler = (tx, message) => invoice(tx, JSON.parse(message.payload));
   await work({ databaseUrl, binary, pool, handlers: [{ name: 'billing', topics: ['orders'], handler, concurrency: inHand }] });
 }
 
+async function postriderBatches() {
+  await fillOutbox();
+  const bill = (tx, messages) => tx.query(INVOICES, columns(messages));
+  await work({ databaseUrl, binary, pool, handlers: [topic('orders').handleBatch('billing', bill, { batchSize, concurrency })] });
+}
+
 async function pgBoss() {
-  const boss = await new PgBoss(databaseUrl).start();
-  await boss.createQueue('orders');
-  await fill((orders) => boss.insert('orders', orders.map((data) => ({ data }))));
+  const boss = await filledBoss({});
   // Large batches, fetched without a pause while they are full: https://pgboss.io/api/workers
   const options = { localConcurrency: concurrency, batchSize: 250, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 };
   await boss.work('orders', options, (jobs) => Promise.all(jobs.map((job) => transaction(pool, async (tx) => {
@@ -42,5 +61,21 @@ async function pgBoss() {
   }))));
 }
 
-// Like pg-boss, queued has more messages in hand than connections.
-await { node: () => postrider(concurrency), queued: () => postrider(4 * concurrency), pgboss: pgBoss }[contender]();
+// The invoices commit with the jobs' completion, so no inbox is needed. The pool must be larger than
+// the number of workers: https://pgboss.io/api/workers
+async function pgBossBatches() {
+  const boss = await filledBoss({ max: 2 * concurrency });
+  const options = { transactional: true, localConcurrency: concurrency, batchSize, burstWhenBatchFull: true, pollingIntervalSeconds: 0.5 };
+  await boss.work('orders', options, async (jobs, tx) => {
+    await tx.executeSql(INVOICES, columns(jobs)); // pg-boss would store a returned value
+  });
+}
+
+const contenders = {
+  node: () => postrider(concurrency),
+  queued: () => postrider(4 * concurrency), // like pg-boss, it has more messages in hand than connections
+  batches: postriderBatches,
+  pgboss: pgBoss,
+  'pgboss-batches': pgBossBatches,
+};
+await contenders[contender]();

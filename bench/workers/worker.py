@@ -3,6 +3,8 @@
 import asyncio
 import os
 import sys
+from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Any
 
 import procrastinate
@@ -16,6 +18,8 @@ URL, TRANSACTIONS = os.environ["DATABASE_URL"], int(os.environ["TRANSACTIONS"])
 # The worker leaves a quarter of its pool to the application, so TRANSACTIONS of these connections are used.
 POOL_SIZE = TRANSACTIONS + max(TRANSACTIONS // 3, 1)
 INVOICE = "INSERT INTO invoices (order_id, n) VALUES (%(key)s, %(n)s)"
+INVOICES = "INSERT INTO invoices (order_id, n) SELECT * FROM unnest(%s::text[], %s::integer[])"
+BATCH_SIZE = int(os.environ["BATCH_SIZE"])
 RECORD = "INSERT INTO postrider.inbox (consumer, id) VALUES ('billing', %(id)s) ON CONFLICT DO NOTHING"
 OPTIONS: dict[str, Any] = {
     "name": "billing",
@@ -24,6 +28,21 @@ OPTIONS: dict[str, Any] = {
     "binary": os.environ["BINARY"],
     "concurrency": TRANSACTIONS,
 }
+
+
+@dataclass
+class Order:
+    n: int
+    id: str
+    key: str
+    note: str
+
+
+ORDERS = postrider.Topic("orders", Order)
+
+
+def columns(messages: list[postrider.Received[Order]]) -> tuple[list[str], list[int]]:
+    return [m.data.key for m in messages], [m.data.n for m in messages]
 
 
 def orders() -> list[dict[str, Any]]:
@@ -56,6 +75,26 @@ async def run_asyncio() -> None:
         await postrider.aio.work(transaction=pool.connection, handler=bill, **OPTIONS)
 
 
+def run_threads_batches() -> None:
+    @ORDERS.handle_batch("billing", batch_size=BATCH_SIZE, concurrency=TRANSACTIONS)
+    def bill(tx: psycopg.Connection[Any], messages: list[postrider.Received[Order]]) -> None:
+        tx.execute(INVOICES, columns(messages))
+
+    fill_outbox()
+    with ConnectionPool(URL, min_size=TRANSACTIONS, max_size=POOL_SIZE) as pool:
+        postrider.work(bill, transaction=pool.connection, database_url=URL, binary=OPTIONS["binary"])
+
+
+async def run_asyncio_batches() -> None:
+    @ORDERS.handle_batch("billing", batch_size=BATCH_SIZE, concurrency=TRANSACTIONS)
+    async def bill(tx: psycopg.AsyncConnection[Any], messages: list[postrider.Received[Order]]) -> None:
+        await tx.execute(INVOICES, columns(messages))
+
+    fill_outbox()
+    async with AsyncConnectionPool(URL, min_size=TRANSACTIONS, max_size=POOL_SIZE, open=False) as pool:
+        await postrider.aio.work(bill, transaction=pool.connection, database_url=URL, binary=OPTIONS["binary"])
+
+
 async def run_procrastinate() -> None:
     # Async tasks and this concurrency are from its how-to guide on concurrency.
     concurrency = 30
@@ -75,7 +114,11 @@ async def run_procrastinate() -> None:
         await app.run_worker_async(concurrency=concurrency)
 
 
-if sys.argv[1] == "threads":
-    run_threads()
-else:
-    asyncio.run(run_asyncio() if sys.argv[1] == "asyncio" else run_procrastinate())
+CONTENDERS: dict[str, Callable[[], None]] = {
+    "threads": run_threads,
+    "threads-batches": run_threads_batches,
+    "asyncio": lambda: asyncio.run(run_asyncio()),
+    "asyncio-batches": lambda: asyncio.run(run_asyncio_batches()),
+    "procrastinate": lambda: asyncio.run(run_procrastinate()),
+}
+CONTENDERS[sys.argv[1]]()
