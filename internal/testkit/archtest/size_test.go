@@ -7,13 +7,14 @@ import (
 	"testing"
 )
 
-// heavyPackages each add a megabyte or more to an application's binary.
+// heavyPackages must stay out of the root package, because they add much to an application's binary.
 var heavyPackages = map[string]string{
 	"text/template": "it makes the linker keep all exported methods; use store/internal/sqltemplate",
+	"net/http":      "its initialization links the HTTP client; keep what needs it in another package",
 }
 
 func TestHandlersLinkNoHeavyPackage(t *testing.T) {
-	out, err := exec.Command("go", "list", "-deps", Module+"/pgrelay").Output()
+	out, err := exec.Command("go", "list", "-deps", Module).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
