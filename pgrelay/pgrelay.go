@@ -1,7 +1,7 @@
 // Package pgrelay creates a relay for PostgreSQL that runs inside your own program.
 //
-// An application needs it only if it does not run the program postrider. The publisher comes from
-// your broker's package.
+// postrider.Work uses it for typed topics. Call it yourself for all of relay.Config, or for RunOnce. The
+// publisher comes from your broker's package.
 //
 //	r, err := pgrelay.New(pool, pgstore.DefaultSchema, relay.Config{
 //		Routes: []relay.Route{{Name: "orders", Topics: []string{"orders"}, Publisher: publisher}},

@@ -14,11 +14,15 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/broker/redisbroker"
-	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/store/pgstore"
 )
+
+type Order struct {
+	Total int `json:"total"`
+}
+
+var Orders = postrider.NewTopic[Order]("orders", postrider.TopicOptions{Type: "order.created"})
 
 func main() {
 	if len(os.Args) != 3 {
@@ -44,12 +48,12 @@ func run(ctx context.Context, databaseURL, brokerURL string) error {
 	}
 	defer end()
 
-	billing := inbox.New(pgstore.Inbox{DB: db}, "billing", inbox.Options{Keep: 30 * 24 * time.Hour})
-	return billing.Consume(ctx, consumer, invoice, inbox.Timeout(10*time.Second))
+	options := postrider.HandlerOptions{Timeout: 10 * time.Second, InboxRetention: 30 * 24 * time.Hour}
+	return postrider.Work(ctx, db, postrider.Options{}, Orders.Handle("billing", invoice, options).From(consumer))
 }
 
-func invoice(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
-	fmt.Printf("handling %s %s\n", m.Type, m.Payload)
-	_, err := tx.Exec(ctx, `INSERT INTO invoices (order_id, event) VALUES ($1, $2)`, m.Key, string(m.Payload))
+func invoice(ctx context.Context, tx pgx.Tx, m postrider.Received[Order]) error {
+	fmt.Printf("handling %s %+v\n", m.Type, m.Data)
+	_, err := tx.Exec(ctx, `INSERT INTO invoices (order_id, event) VALUES ($1, $2)`, m.Key, m.Data)
 	return err
 }

@@ -1,5 +1,5 @@
 // Command handlers is a whole service without a broker: an HTTP API, the outbox, the relay and
-// three handlers, on one PostgreSQL database. docs/guide/handlers.md runs it.
+// three handlers, on one PostgreSQL database. docs/guide/go.md runs it.
 package main
 
 import (
@@ -17,11 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/postrider/postrider/inbox"
-	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/pgrelay"
-	"github.com/postrider/postrider/relay"
-	"github.com/postrider/postrider/store/pgstore"
+	"github.com/postrider/postrider"
 )
 
 const tables = `
@@ -30,7 +26,18 @@ const tables = `
 	CREATE TABLE IF NOT EXISTS parcels (order_id text NOT NULL);
 	CREATE TABLE IF NOT EXISTS bookings (order_id text NOT NULL)`
 
-var events = outbox.NewWriter(pgstore.Pgx{})
+type Order struct {
+	ID string `json:"id"`
+}
+
+type Invoice struct {
+	OrderID string `json:"orderId"`
+}
+
+var (
+	Orders   = postrider.NewTopic[Order]("orders")
+	Invoices = postrider.NewTopic[Invoice]("invoices")
+)
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -52,23 +59,10 @@ func run(ctx context.Context, databaseURL, address string) error {
 		return err
 	}
 	defer db.Close()
-	if _, err := pgstore.Migrate(ctx, db, pgstore.Options{}); err != nil {
+	if err := postrider.Migrate(ctx, db); err != nil {
 		return err
 	}
 	if _, err := db.Exec(ctx, tables); err != nil {
-		return err
-	}
-
-	store := pgstore.Inbox{DB: db}
-	billing := inbox.New(store, "billing", inbox.Options{})
-	shipping := inbox.New(store, "shipping", inbox.Options{})
-	accounting := inbox.New(store, "accounting", inbox.Options{})
-	r, err := pgrelay.New(db, pgstore.DefaultSchema, relay.Config{Routes: []relay.Route{
-		{Name: "billing", Topics: []string{"orders"}, Publisher: billing.Publisher(invoice)},
-		{Name: "shipping", Topics: []string{"orders"}, Publisher: shipping.Publisher(pack)},
-		{Name: "accounting", Topics: []string{"invoices"}, Publisher: accounting.Publisher(book)},
-	}})
-	if err != nil {
 		return err
 	}
 
@@ -86,7 +80,11 @@ func run(ctx context.Context, databaseURL, address string) error {
 			log.Fatal(err)
 		}
 	}()
-	return r.Run(ctx)
+	return postrider.Work(ctx, db, postrider.Options{},
+		Orders.Handle("billing", invoice),
+		Orders.Handle("shipping", pack),
+		Invoices.Handle("accounting", book),
+	)
 }
 
 // placeOrder saves an order and its event in one transaction.
@@ -98,7 +96,7 @@ func placeOrder(db *pgxpool.Pool) http.HandlerFunc {
 			if err != nil || inserted.RowsAffected() == 0 {
 				return err
 			}
-			return events.Enqueue(ctx, tx, outbox.Message{Topic: "orders", Key: id, Type: "order.placed"})
+			return Orders.Enqueue(ctx, tx, id, Order{ID: id})
 		})
 		if err != nil {
 			log.Print(err)
@@ -107,19 +105,19 @@ func placeOrder(db *pgxpool.Pool) http.HandlerFunc {
 	}
 }
 
-func invoice(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
-	if _, err := tx.Exec(ctx, `INSERT INTO invoices (order_id) VALUES ($1)`, m.Key); err != nil {
+func invoice(ctx context.Context, tx pgx.Tx, m postrider.Received[Order]) error {
+	if _, err := tx.Exec(ctx, `INSERT INTO invoices (order_id) VALUES ($1)`, m.Data.ID); err != nil {
 		return err
 	}
-	return events.Enqueue(ctx, tx, outbox.Message{Topic: "invoices", Key: m.Key, Type: "invoice.written"})
+	return Invoices.Enqueue(ctx, tx, m.Key, Invoice{OrderID: m.Data.ID})
 }
 
-func pack(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
-	_, err := tx.Exec(ctx, `INSERT INTO parcels (order_id) VALUES ($1)`, m.Key)
+func pack(ctx context.Context, tx pgx.Tx, m postrider.Received[Order]) error {
+	_, err := tx.Exec(ctx, `INSERT INTO parcels (order_id) VALUES ($1)`, m.Data.ID)
 	return err
 }
 
-func book(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
-	_, err := tx.Exec(ctx, `INSERT INTO bookings (order_id) VALUES ($1)`, m.Key)
+func book(ctx context.Context, tx pgx.Tx, m postrider.Received[Invoice]) error {
+	_, err := tx.Exec(ctx, `INSERT INTO bookings (order_id) VALUES ($1)`, m.Data.OrderID)
 	return err
 }

@@ -32,7 +32,7 @@ func TestTheConsumerInTheGuideRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer end()
-	m := outbox.Message{ID: uuid.New(), Topic: "orders", Key: "4711", Type: "order.created", Payload: []byte(`{"orderId":"4711"}`)}
+	m := outbox.Message{ID: uuid.New(), Topic: "orders", Key: "4711", Type: "order.created", Payload: []byte(`{"total":12}`)}
 	for _, result := range publisher.Publish(t.Context(), []outbox.Message{m, m}) {
 		if result.Err != nil {
 			t.Fatal(result.Err)
@@ -61,7 +61,7 @@ func TestTheConsumerInTheGuideRuns(t *testing.T) {
 	if err := pool.QueryRow(t.Context(), `SELECT coalesce(string_agg(order_id || event::text, ' '), '') FROM invoices`).Scan(&orders); err != nil {
 		t.Fatal(err)
 	}
-	if orders != `4711{"orderId":"4711"}` {
+	if orders != `4711{"total":12}` {
 		t.Errorf("invoices: %s", orders)
 	}
 }

@@ -84,6 +84,9 @@ func TestGoInTheGuideCompiles(t *testing.T) {
 	}
 	packages := []string{"./testdata/snippets"}
 	for _, source := range blocks(t, "go") {
+		if namedFile.MatchString(source) {
+			continue // TestTheGoPageRuns builds these together
+		}
 		if !strings.HasPrefix(source, "package ") {
 			if !strings.Contains(compiled, words(source)) {
 				t.Errorf("neither an example nor testdata/snippets has this code:\n%s", source)

@@ -1,0 +1,85 @@
+package docs
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/test/internal/programs"
+	"github.com/postrider/postrider/test/internal/redisserver"
+)
+
+// namedFile matches a block that is one file of the Go page's program.
+var namedFile = regexp.MustCompile(`^// (\w+\.go)\npackage main\n`)
+
+// The Go page is followed from its first program to its test.
+func TestTheGoPageRuns(t *testing.T) {
+	dir, err := os.MkdirTemp(".", "_page_")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	url, redis := pgtest.Database(t), redisserver.ForTest(t, redisserver.Options{})
+	pool := connect(t, url)
+	start := func() *programs.Process {
+		binary := filepath.Join(t.TempDir(), "shop")
+		runIn(t, dir, nil, "go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary, ".")
+		env := programs.Environment(t, "DATABASE_URL="+url, "REDIS_URL="+redis.URL()+"?stream=orders", "ADDRESS=127.0.0.1:0")
+		return programs.Start(t, env, binary)
+	}
+	awaitInvoices := func(want int) {
+		t.Helper()
+		programs.Eventually(t, "each order is billed", nil, func() error {
+			var got int
+			err := pool.QueryRow(t.Context(), `SELECT count(*) FROM invoices WHERE order_id = '4711' AND cents = 1200`).Scan(&got)
+			return programs.Unless(got == want, "%d invoices, %v", got, err)
+		})
+	}
+
+	sources := blocksOf(t, "../../docs/guide/go.md", "go")
+	saveIn(t, dir, "main.go", sources[0])
+	first := start()
+	awaitInvoices(1)
+	first.Stop()
+
+	saveIn(t, dir, "main.go", regexp.MustCompile(`check\(postrider\.Work\(.*`).ReplaceAllString(sources[0], "check(serve(ctx, pool))"))
+	for _, source := range sources {
+		if name := namedFile.FindStringSubmatch(source); name != nil {
+			saveIn(t, dir, name[1], source)
+		}
+	}
+	service := start()
+	address := service.Said("listening on ")
+	awaitInvoices(2)
+	if order := service.Said("indexing order "); order != "4711" {
+		t.Errorf("the consumer got order %q", order)
+	}
+	awaitPage(t, address+"/readyz")
+	awaitPage(t, address+"/metrics", `postrider_outcomes_total{route="redis",state="sent"} 2`, "postrider_store_up 1")
+	service.Stop()
+
+	runIn(t, dir, []string{"TEST_DATABASE_URL=" + pgtest.Database(t)}, "go", "test", "-count=1", "-ldflags=-s", "main.go", "serve.go", "main_test.go")
+}
+
+// awaitPage waits until a page has the status 200 and contains the texts.
+func awaitPage(t *testing.T, url string, texts ...string) {
+	t.Helper()
+	programs.Eventually(t, url+" is as documented", nil, func() error {
+		response, err := http.Get(url)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		body, err := io.ReadAll(response.Body)
+		complete := err == nil && response.StatusCode == http.StatusOK
+		for _, text := range texts {
+			complete = complete && strings.Contains(string(body), text)
+		}
+		return programs.Unless(complete, "%s, %v:\n%s", response.Status, err, body)
+	})
+}
