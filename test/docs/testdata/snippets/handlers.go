@@ -25,11 +25,11 @@ func handlerOnSQLite(store *sqlitestore.Store, invoice func(context.Context, *sq
 
 func handlerOnPostgreSQL(pool *pgxpool.Pool) relay.Route {
 	billing := inbox.New(pgstore.Inbox{DB: pool}, "billing", inbox.Options{})
-	route := relay.Route{Name: "billing", Topics: []string{"orders"}, Publisher: billing.Publisher(invoice, inbox.Timeout(time.Minute))}
+	route := relay.Route{Name: "billing", Topics: []string{"orders"}, Publisher: billing.Publisher(book, inbox.Timeout(time.Minute))}
 	return route
 }
 
-func invoice(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
+func book(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
 	attempt := inbox.AttemptOf(ctx)
 	_, err := tx.Exec(ctx, `INSERT INTO invoices (order_id, ordered_at) VALUES ($1, $2)`, m.Key, attempt.EnqueuedAt)
 	return err
