@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/internal/contract"
@@ -100,6 +101,9 @@ func TestABatchDoesNotWaitForAnotherTransaction(t *testing.T) {
 			t.Errorf("got %v, want a held record", err)
 		}
 	}
+	if err := f.publish(f.publisherOf(Orders.Handle("stats", bill)), second); !errors.Is(err, contract.ErrRecordHeld) {
+		t.Errorf("a handler of single messages got %v, want a held record", err)
+	}
 	if _, err := p.(contract.HandlerPublisher).Inbox().Recorded(t.Context(), second.ID); !errors.Is(err, contract.ErrRecordHeld) {
 		t.Errorf("the check of the inbox returned %v, want a held record", err)
 	}
@@ -109,18 +113,25 @@ func TestABatchDoesNotWaitForAnotherTransaction(t *testing.T) {
 	f.wantEffects("stats", "1+2 3")
 }
 
-func TestABatchKeepsTheSessionsLockTimeoutAndTakesOneLock(t *testing.T) {
-	f := newFixture(t)
+func TestHandlersKeepTheSessionsLockTimeoutAndTakeOneLock(t *testing.T) {
+	f := newEmptyFixture(t, func(config *pgxpool.Config) { config.ConnConfig.RuntimeParams["lock_timeout"] = "7s" })
+	f.check(postrider.Migrate(t.Context(), f.pool))
 	var msgs []outbox.Message
 	for range contract.MaxBatchSize {
 		msgs = append(msgs, order("k", "1"))
 	}
-	f.check(f.publish(f.publisherOf(Orders.HandleBatch("stats", func(ctx context.Context, tx pgx.Tx, _ orderBatch) error {
-		_, err := tx.Exec(ctx, `INSERT INTO effects (handler, what)
-			SELECT 'stats', concat_ws(' ', current_setting('lock_timeout'), count(*)) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()`)
+	const noteSession = `INSERT INTO effects (handler, what)
+		SELECT 'session', concat_ws('/', current_setting('lock_timeout'), count(*))
+		FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()`
+	f.check(f.publish(f.publisherOf(Orders.HandleBatch("batch", func(ctx context.Context, tx pgx.Tx, _ orderBatch) error {
+		_, err := tx.Exec(ctx, noteSession)
 		return err
 	})), msgs...))
-	f.wantEffects("stats", "0 1")
+	f.check(f.publish(f.publisherOf(Orders.Handle("single", func(ctx context.Context, tx pgx.Tx, _ postrider.Received[Order]) error {
+		_, err := tx.Exec(ctx, noteSession)
+		return err
+	})), msgs[0]))
+	f.wantEffects("session", "7s/1 7s/1")
 }
 
 func TestABatchIsSupervisedLikeOneMessage(t *testing.T) {

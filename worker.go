@@ -19,7 +19,7 @@ import (
 )
 
 // relayConnections is the most connections of the relay's own pool. A smaller pool of the caller lowers it.
-const relayConnections = 4
+const relayConnections = 8
 
 // Options are the optional settings of a Worker.
 type Options struct {
@@ -64,8 +64,8 @@ type run struct {
 
 // NewWorker checks the handlers and options, and reports their problems together. It does not connect.
 //
-// The handlers' transactions use pool, and leave a quarter of it free. The relay opens up to four more
-// connections with the same settings, so that a busy application does not delay it.
+// The handlers' transactions use pool, and leave a quarter of it free. The relay has its own pool with the
+// same settings and at most 8 connections, so that a busy application does not delay it.
 func NewWorker(pool *pgxpool.Pool, options Options, handlers ...Handler) (*Worker, error) {
 	if pool == nil {
 		return nil, errors.New("postrider: the pool is nil")

@@ -35,7 +35,7 @@ part_of() {
 # watches the packages that start goroutines, and the whole program with each broker in the kills.
 uses_race_detector() {
 	case ${1#./} in
-	relay* | source/* | store/* | inbox* | broker/* | pgrelay | pglogin | telemetry) true ;;
+	. | relay* | source/* | store/* | inbox* | broker/* | pgrelay | pglogin | telemetry) true ;;
 	internal/batching | internal/inflight | internal/login* | internal/transport/netfault) true ;;
 	program/internal/fleet | program/internal/service | test/program/embed) true ;;
 	test/faults/kills | test/faults/trouble) true ;;

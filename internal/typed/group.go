@@ -52,7 +52,7 @@ func (g *group) add(d Definition) error {
 func (g *group) addPublisher(d Definition) error {
 	switch {
 	case d.FromBroker:
-		return errors.New("From does not apply to Publish, which reads the outbox")
+		return errors.New("the method From does not apply to Publish, which reads the outbox")
 	case d.Publisher == nil:
 		return errors.New("the publisher is nil")
 	case g.publisher != nil && !same(g.publisher, d.Publisher):
@@ -102,7 +102,7 @@ func (o *Options) merge(other Options) error {
 	for _, name := range other.set() {
 		have, add := merged.FieldByName(name), reflect.ValueOf(other).FieldByName(name)
 		if !have.IsZero() && !have.Equal(add) {
-			errs = append(errs, fmt.Errorf("%s is both %v and %v: set it only once", name, have, add))
+			errs = append(errs, fmt.Errorf("the option %s is both %v and %v: set it only once", name, have, add))
 		}
 		have.Set(add)
 	}
@@ -128,21 +128,21 @@ func (g *group) check() error {
 		errs = append(errs, errors.New(`the name is empty: give it one, such as "billing"`))
 	}
 	if o.Timeout < 0 {
-		errs = append(errs, fmt.Errorf("Timeout %v is negative", o.Timeout))
+		errs = append(errs, fmt.Errorf("the option Timeout %v is negative", o.Timeout))
 	}
 	if o.InboxRetention < relay.Keep {
-		errs = append(errs, fmt.Errorf("InboxRetention %v is negative", o.InboxRetention))
+		errs = append(errs, fmt.Errorf("the option InboxRetention %v is negative", o.InboxRetention))
 	}
 	if o.BatchSize != 0 && g.kind != HandleBatch {
-		errs = append(errs, fmt.Errorf("BatchSize does not apply to %s: use HandleBatch", g.kind))
+		errs = append(errs, fmt.Errorf("the option BatchSize does not apply to %s: use HandleBatch", g.kind))
 	}
 	if o.BatchSize < 0 || o.BatchSize > contract.MaxBatchSize {
-		errs = append(errs, fmt.Errorf("BatchSize %d is not between 1 and %d", o.BatchSize, contract.MaxBatchSize))
+		errs = append(errs, fmt.Errorf("the option BatchSize %d is not between 1 and %d", o.BatchSize, contract.MaxBatchSize))
 	}
 	if g.consumer != nil {
 		o.Timeout, o.InboxRetention = 0, 0
 		for _, name := range o.set() {
-			errs = append(errs, fmt.Errorf("%s does not apply with From: the broker and its consumer decide that", name))
+			errs = append(errs, fmt.Errorf("the option %s does not apply with From: the broker and its consumer decide that", name))
 		}
 	}
 	return errors.Join(errs...)

@@ -10,24 +10,14 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 )
 
-// tryRecordBatchSQL is tryRecordSQL for the IDs in $4, of which $2 is the first. An advisory lock for each
-// would fill the server's lock table, so only the first has one. A short lock_timeout ends the wait for the
-// others. Each step reads the result of the one before, which fixes their order. The IDs travel as text,
-// which all drivers pass alike.
-const tryRecordBatchSQL = `WITH try AS MATERIALIZED (
-		SELECT pg_try_advisory_xact_lock(` + recordLockKey + `) AS free, current_setting('lock_timeout') AS usual),
-	limited AS MATERIALIZED (SELECT free, set_config('lock_timeout', '250ms', true) FROM try),
+// tryRecordBatchSQL is tryRecordSQL for the IDs in $4, of which $2 is the first. It returns the new ones.
+// IDs travel as text, which works in every mode in which pgx sends statements.
+const tryRecordBatchSQL = tryLockSQL + `,
 	added AS (INSERT INTO {s}.inbox (consumer, id)
-		SELECT $1::text, id FROM limited, unnest(string_to_array($4::text, ',')::uuid[]) AS id WHERE free
+		SELECT $1::text, id FROM try, unnest(string_to_array($4::text, ',')::uuid[]) AS id WHERE free
 		ON CONFLICT DO NOTHING RETURNING id)
 	SELECT free, ids, set_config('lock_timeout', usual, true)
 	FROM try, (SELECT coalesce(string_agg(id::text, ' '), '') AS ids FROM added) AS listed`
-
-// The codes of a wait for a lock that has failed (PostgreSQL documentation, "Error Codes").
-const (
-	recordLockTimeout = "55P03"
-	recordDeadlock    = "40P01"
-)
 
 // tryRecordBatch records the messages without waiting for other transactions, and sets batch.New.
 func tryRecordBatch(schema Schema, consumer string, batch *contract.Batch, query func(statement string, args ...any) pgx.Row) (anyNew bool, err error) {
@@ -36,9 +26,6 @@ func tryRecordBatch(schema Schema, consumer string, batch *contract.Batch, query
 	var added, restoredTimeout string
 	row := query(schema.sql(tryRecordBatchSQL), consumer, ids[0], schema.Name(), strings.Join(ids, ","))
 	result.err = row.Scan(&result.free, &added, &restoredTimeout)
-	if code := sqlState(result.err); code == recordLockTimeout || code == recordDeadlock {
-		return false, contract.ErrRecordHeld
-	}
 	batch.New = nil
 	for text := range strings.FieldsSeq(added) {
 		id, err := uuid.Parse(text)

@@ -13,22 +13,37 @@ import (
 // An INSERT cannot skip a row that another transaction is inserting, and nobody can see whose row
 // it is. So the handler of a route also takes an advisory lock for its record, in the same
 // statement. The primary key alone still decides whether a message was handled.
+//
+// A batch locks only its first message, because a lock for each would fill the server's lock table.
+// So a short lock_timeout ends the wait for any other record. Each step of a statement reads the
+// result of the one before, which fixes their order.
 const (
 	recordLockKey = `hashtextextended('postrider inbox ' || $3::text || ' ' || $1::text || ' ' || $2::uuid::text, 0)`
 
-	tryRecordSQL = `WITH try AS MATERIALIZED (SELECT pg_try_advisory_xact_lock(` + recordLockKey + `) AS free),
+	tryLockSQL = `WITH try AS MATERIALIZED (
+		SELECT pg_try_advisory_xact_lock(` + recordLockKey + `) AS free, set_config('lock_timeout', '250ms', true), usual
+		FROM (SELECT current_setting('lock_timeout') AS usual OFFSET 0) AS before)`
+
+	tryRecordSQL = tryLockSQL + `,
 		added AS (INSERT INTO {s}.inbox (consumer, id) SELECT $1::text, $2::uuid FROM try WHERE free ON CONFLICT DO NOTHING RETURNING 1)
-		SELECT free, EXISTS (SELECT FROM added) FROM try`
+		SELECT free, n > 0, set_config('lock_timeout', usual, true) FROM try, (SELECT count(*) AS n FROM added) AS counted`
 
 	recordHolderSQL = `SELECT pid, l.virtualtransaction, coalesce(a.application_name, ''), coalesce(a.usename::text, ''), coalesce(a.state, ''), a.xact_start
 		FROM pg_locks AS l JOIN pg_stat_activity AS a USING (pid)
 		WHERE l.granted AND l.locktype = 'advisory' AND a.datname = current_database() AND (l.classid::bigint << 32 | l.objid::bigint) = ` + recordLockKey
 )
 
+// The codes of a wait for a lock that has failed (PostgreSQL documentation, "Error Codes").
+const (
+	recordLockTimeout = "55P03"
+	recordDeadlock    = "40P01"
+)
+
 // tryRecord is Record for contract.WithNoWait. query runs a statement in the handler's transaction.
-// It uses the statement for batches, which also does not wait for a record that a batch holds.
 func tryRecord(schema Schema, consumer string, id uuid.UUID, query func(statement string, args ...any) pgx.Row) (first bool, err error) {
-	return tryRecordBatch(schema, consumer, &contract.Batch{IDs: []uuid.UUID{id}}, query)
+	var r recordResult
+	r.scan(query(schema.sql(tryRecordSQL), consumer, id, schema.Name()))
+	return r.explain(schema, consumer, id, query)
 }
 
 // recordResult is the result of tryRecordSQL.
@@ -37,8 +52,16 @@ type recordResult struct {
 	err         error
 }
 
+func (r *recordResult) scan(row pgx.Row) {
+	var restoredTimeout string
+	r.err = row.Scan(&r.free, &r.first, &restoredTimeout)
+}
+
 // explain turns the result into that of Record.
 func (r recordResult) explain(schema Schema, consumer string, id uuid.UUID, query func(statement string, args ...any) pgx.Row) (first bool, err error) {
+	if code := sqlState(r.err); code == recordLockTimeout || code == recordDeadlock {
+		return false, contract.ErrRecordHeld
+	}
 	if r.err != nil || r.free {
 		return r.first, explainNoInbox(schema, r.err)
 	}

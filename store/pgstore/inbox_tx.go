@@ -117,7 +117,7 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 	results := conn.SendBatch(ctx, &batch)
 	tx.Tx, tx.record = results.Tx(), &record
 	if _, err = results.Exec(); err == nil {
-		record.err = results.QueryRow().Scan(&record.free, &record.first)
+		record.scan(results.QueryRow())
 	}
 	if closeErr := results.Close(); record.err == nil {
 		record.err = closeErr

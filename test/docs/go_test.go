@@ -14,6 +14,8 @@ import (
 	"github.com/postrider/postrider/test/internal/redisserver"
 )
 
+const goPage = "../../docs/guide/go.md"
+
 // namedFile matches a block that is one file of the Go page's program.
 var namedFile = regexp.MustCompile(`^// (\w+\.go)\npackage main\n`)
 
@@ -41,7 +43,7 @@ func TestTheGoPageRuns(t *testing.T) {
 		})
 	}
 
-	sources := blocksOf(t, "../../docs/guide/go.md", "go")
+	sources := blocksOf(t, goPage, "go")
 	saveIn(t, dir, "main.go", sources[0])
 	first := start()
 	awaitInvoices(1)
@@ -63,7 +65,22 @@ func TestTheGoPageRuns(t *testing.T) {
 	awaitPage(t, address+"/metrics", `postrider_outcomes_total{route="redis",state="sent"} 2`, "postrider_store_up 1")
 	service.Stop()
 
-	runIn(t, dir, []string{"TEST_DATABASE_URL=" + pgtest.Database(t)}, "go", "test", "-count=1", "-ldflags=-s", "main.go", "serve.go", "main_test.go")
+	runIn(t, dir, []string{"TEST_DATABASE_URL=" + pgtest.Database(t)}, "go", "test", "-count=1", "-vet=off", "-ldflags=-s", "main.go", "serve.go", "main_test.go")
+}
+
+// After the page's `go get`, an empty module has all packages of the first program.
+func TestGoGetOfTheRootPackageIsEnough(t *testing.T) {
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	runIn(t, root, []string{"GOWORK=off"}, "go", "mod", "graph") // puts each go.mod into the module cache
+	dir, offline := t.TempDir(), []string{"GOWORK=off", "GOPROXY=off", "GOSUMDB=off"}
+	saveIn(t, dir, "main.go", blocksOf(t, goPage, "go")[0])
+	runIn(t, dir, offline, "go", "mod", "init", "example.com/shop")
+	runIn(t, dir, offline, "go", "mod", "edit", "-replace", "github.com/postrider/postrider="+root)
+	runIn(t, dir, offline, strings.Fields(blocksOf(t, goPage, "sh")[0])...)
+	runIn(t, dir, offline, "go", "list", "-deps", ".")
 }
 
 // awaitPage waits until a page has the status 200 and contains the texts.

@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	link       = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	link       = regexp.MustCompile(`\]\(([^)\s"]+)\)`) // a quote marks code, such as NewTopic[Order]("orders")
 	notInLinks = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
 )
 
