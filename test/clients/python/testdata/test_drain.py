@@ -8,8 +8,8 @@ from django.db import connections, transaction
 from test_database import NEVER, Failure, fail, rolled_back
 
 import postrider
-from postrider import Message
-from postrider.testing import adrain, drain
+from postrider import Message, Topic
+from postrider.testing import Clock, adrain, drain
 
 
 class Drain(django.test.TestCase):
@@ -64,3 +64,97 @@ class Drain(django.test.TestCase):
         with rolled_back(driver) as tx:
             driver.enqueue(tx, Message("never", 2))
             self.assertEqual(drivers.wait(adrain(tx, name="billing", topics=["never"], handler=count_down)), 3)
+
+
+class DrainTopics(django.test.TestCase):
+    databases = {"admin"}
+
+    def setUp(self):
+        self.tx, self.topic, self.seen = connections["admin"], Topic("never", dict), []
+
+    def send(self, *names, key="k", topic=None, **fields):
+        with transaction.atomic(using="admin"):
+            for name in names:
+                (topic or self.topic).enqueue(self.tx, key, {"name": name}, **fields)
+
+    def note(self, message):
+        self.seen.append((message.data["name"], message.attempt, message.last_attempt))
+        if message.data["name"] == "poison":
+            fail()
+
+    def names(self):
+        return [name for name, *_ in self.seen]
+
+    def test_each_kind_gets_its_events_once(self):
+        refunds = self.topic.event("refund", dict)
+        self.send("a", "b", "c")
+        self.send("d", topic=refunds)
+        handlers = [
+            refunds.handle("billing")(lambda tx, m: self.seen.append(m.data["name"])),
+            refunds.call("mail")(lambda m: self.seen.append(len(self.tx.atomic_blocks))),
+            self.topic.handle_batch("stats", batch_size=2)(lambda tx, ms: self.seen.append(len(ms))),
+        ]
+        self.assertEqual([drain(self.tx, *handlers) for _ in range(2)], [5, 0])
+        self.assertEqual(self.seen, [2, 1, "d", len(self.tx.atomic_blocks)])
+        self.send("e", topic=Topic("never", dict, type="unknown"))
+        self.assertRaisesRegex(ValueError, "does not declare the type 'unknown'", drain, self.tx, *handlers)
+
+    def test_retries_run_up_to_the_last_attempt(self):
+        self.send("poison", "next")
+        mail, failures = self.topic.call("mail", max_attempts=2)(self.note), []
+        self.assertRaises(Failure, drain, self.tx, mail)
+        self.seen.clear()
+        self.assertEqual(drain(self.tx, mail, failures=failures), 1)
+        self.assertEqual(self.seen, [("poison", 1, False), ("poison", 2, True), ("next", 1, False)])
+        self.assertEqual([type(error) for error in failures], [Failure])
+
+    def test_a_failed_message_can_hold_its_key(self):
+        self.send("poison", "held")
+        self.send("other", key="other")
+        drain(self.tx, self.topic.call("mail", max_attempts=1, on_failure="hold")(self.note), failures=[])
+        self.assertEqual(self.names(), ["poison", "other"])
+
+    def test_a_batch_is_split_around_a_poison_message(self):
+        self.send("a", "poison", "b")
+        stats = self.topic.handle_batch("stats", max_attempts=1)(lambda tx, ms: list(map(self.note, ms)))
+        failures = []
+        self.assertEqual((drain(self.tx, stats, failures=failures), len(failures)), (2, 1))
+        self.assertEqual(self.names(), ["a", "poison", "a", "poison", "b"])
+
+    def test_a_clock_makes_retries_due(self):
+        self.send("poison")
+        mail, clock, calls = self.topic.call("mail", retry_initial=60)(self.note), Clock(), []
+        for seconds in 0, 59, 1, 119, 1:
+            clock.advance(timedelta(seconds=seconds))
+            drain(self.tx, mail, clock=clock, failures=[])
+            calls.append(len(self.seen))
+        self.assertEqual(calls, [1, 1, 2, 2, 3])
+
+    def test_a_clock_makes_snoozes_and_delays_due_and_lets_messages_expire(self):
+        @self.topic.handle("billing")
+        def bill(tx, message):
+            self.note(message)
+            if len(self.seen) == 1:
+                raise postrider.Snooze(timedelta(hours=2))
+
+        in_an_hour, clock = datetime.now(UTC) + timedelta(hours=1), Clock()
+        self.send("snoozed")
+        self.send("expired", expires=in_an_hour)
+        self.send("delayed", key="other", not_before=in_an_hour)
+        for expected in ["snoozed"], ["snoozed", "delayed"], ["snoozed", "delayed", "snoozed"]:
+            drain(self.tx, bill, clock=clock)
+            self.assertEqual(self.seen, [(name, 1, False) for name in expected])
+            clock.advance(timedelta(hours=1))
+
+    def test_async_handlers_of_each_kind(self):
+        async def note(*arguments):
+            self.seen.append(len(arguments))
+
+        driver = drivers.Asyncpg("admin")
+        self.addCleanup(driver.disconnect)
+        handlers = [self.topic.handle("a")(note), self.topic.call("b")(note), self.topic.handle_batch("c")(note)]
+        with rolled_back(driver) as tx:
+            for _ in range(2):
+                drivers.wait(self.topic.aenqueue(tx, 1, {}))
+            self.assertEqual([drivers.wait(adrain(tx, *handlers)) for _ in range(2)], [6, 0])
+        self.assertEqual(self.seen, [2, 1, 2, 2, 1])

@@ -67,6 +67,7 @@ class Worker(logging.Handler):
     """Runs in a thread. Its handler writes a row, and then does what the payload says, but only the first time."""
 
     pool_size = 5
+    work, work_async = staticmethod(postrider.work), staticmethod(postrider.aio.work)
 
     def __init__(self, kind, steps, **options):
         super().__init__()
@@ -140,7 +141,7 @@ class Worker(logging.Handler):
                 pool = psycopg2.pool.ThreadedConnectionPool(1, self.pool_size, URL)
                 stack.callback(pool.closeall)
                 begin = partial(self.lend, pool)
-            postrider.work(**{"transaction": begin, "handler": self.handle_sync, "stop": self.stop, **given})
+            self.work(**{"transaction": begin, "handler": self.handle_sync, "stop": self.stop, **given})
 
     @staticmethod
     @contextmanager
@@ -171,7 +172,7 @@ class Worker(logging.Handler):
                 )
                 stack.push_async_callback(engine.dispose)
                 begin = async_sessionmaker(engine).begin
-            task = asyncio.create_task(postrider.aio.work(transaction=begin, handler=self.handle_async, **given))
+            task = asyncio.create_task(self.work_async(transaction=begin, handler=self.handle_async, **given))
             task.add_done_callback(lambda _: self.stop.set())
             await asyncio.to_thread(self.stop.wait)
             task.cancel()
