@@ -97,7 +97,7 @@ func TestTheGuideForPython(t *testing.T) {
 	if wheel := strings.Replace(filepath.Base(pyclient.Wheel(t)), "py3-none-any", "*", 1); !strings.Contains(section(t, "Install"), "/"+wheel) {
 		t.Errorf("the guide does not install %s", wheel)
 	}
-	for _, heading := range []string{"With psycopg", "With asyncio"} {
+	for _, heading := range []string{"With asyncio", "Raw messages"} {
 		t.Run(heading, func(t *testing.T) {
 			p := newProject(t, pgtest.Database(t))
 			p.bill(t, section(t, heading), func() string { return p.invoices(t, "invoices") })

@@ -372,10 +372,15 @@ class Attempt:
     def report(self) -> None:
         if self.result is _outcome.CANCELLED:
             if not self.is_waiting() and self.has_timed_out():
-                self.failures.write(self.call.message.id, "the handler took longer than its timeout", self.error)
+                self.log_failure("the handler took longer than its timeout")
         elif self.result["outcome"] in ("error", "disconnected"):  # the relay logs the others
-            self.failures.write(self.call.message.id, self.result["error"], self.error)
+            self.log_failure(self.result["error"])
         self.call.finish(self.result)
+
+    def log_failure(self, text: str) -> None:
+        if len(self.call.messages) > 1:
+            text = f"the batch that starts with this message will be split: {text}"
+        self.failures.write(self.call.message.id, text, self.error)
 
     def has_timed_out(self) -> bool:
         elapsed_ms = (time.monotonic() - self.started_at) * 1000

@@ -69,12 +69,14 @@ class TopicWorker(Misbehaving):
 
 
 class BatchWorker(TopicWorker):
+    """With one call at a time, the relay puts all waiting messages into the first batch."""
+
     def note(self, messages):
         self.seen.append([(m.data.name, m.attempt, m.last_attempt) for m in messages])
         return map(self.raw, messages)
 
     def declare(self, handler):
-        @self.topic.handle_batch(self.name)
+        @self.topic.handle_batch(self.name, concurrency=1)
         def handle(tx, messages):
             for message in self.note(messages):
                 handler(tx, message)
@@ -82,7 +84,7 @@ class BatchWorker(TopicWorker):
         return handle
 
     def declare_async(self, handler):
-        @self.topic.handle_batch(self.name)
+        @self.topic.handle_batch(self.name, concurrency=1)
         async def handle(tx, messages):
             for message in self.note(messages):
                 await handler(tx, message)
@@ -113,6 +115,8 @@ class Batches(unittest.TestCase):
                 self.assertEqual(w.seen[0], [(step, 1, False) for step in ("a", "b", "poison", "c")])
                 self.assertIn([("poison", 2, True)], w.seen)
                 self.assertNotIn([], w.seen)
+                self.assertIn(f"message_id={w.ids['poison']} error='ValueError: bad order'", "".join(w.lines))
+                self.assertNotIn(f"message_id={w.ids['known']} error='ValueError", "".join(w.lines))
 
     def test_a_batch_does_not_wait_for_a_record_that_another_transaction_has(self):
         for kind in MAIN:
@@ -252,7 +256,9 @@ class Events(unittest.TestCase):
         self.work(
             *(topic.handle(orders.name)(lambda tx, m: single.append(m.data)) for topic in (orders, refunds)),
             *(
-                topic.handle_batch(orders.name + "s")(lambda tx, ms: batches.append([m.data for m in ms]))
+                topic.handle_batch(orders.name + "s", concurrency=1)(
+                    lambda tx, ms: batches.append([m.data for m in ms])
+                )
                 for topic in (orders, refunds)
             ),
             {"name": orders.name + "r", "topics": [orders.name], "handler": lambda tx, m: raw.append(m)},
