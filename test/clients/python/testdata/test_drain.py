@@ -99,6 +99,14 @@ class DrainTopics(django.test.TestCase):
         self.send("e", topic=Topic("never", dict, type="unknown"))
         self.assertRaisesRegex(ValueError, "does not declare the type 'unknown'", drain, self.tx, *handlers)
 
+    def test_a_batch_calls_each_function_on_consecutive_messages_of_its_type(self):
+        refunds, notes = self.topic.event("refund", dict), self.topic.event("note", dict)
+        for name, topic in zip("abcde", [self.topic, notes, self.topic, refunds, self.topic], strict=True):
+            self.send(name, topic=topic)
+        stats = self.topic.handle_batch("stats")(lambda tx, ms: self.seen.append([m.data["name"] for m in ms]))
+        drain(self.tx, stats, refunds.handle_batch("stats")(lambda tx, ms: self.seen.append(len(ms))))
+        self.assertEqual(self.seen, [["a", "c"], 1, ["e"]])
+
     def test_retries_run_up_to_the_last_attempt(self):
         self.send("poison", "next")
         mail, failures = self.topic.call("mail", max_attempts=2)(self.note), []

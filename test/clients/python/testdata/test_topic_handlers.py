@@ -1,12 +1,16 @@
 """The handlers of topics, with the real binary."""
 
 import asyncio
+import json
 import os
 import subprocess
 import tempfile
 import threading
 import time
 import unittest
+from base64 import b64encode
+from collections import defaultdict
+from contextlib import closing
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -46,13 +50,13 @@ class TopicWorker(Misbehaving):
     def __init__(self, kind, steps, **options):
         super().__init__(kind, steps, **options)
         self.topic = Topic(self.name, Step)
-        self.ids = {step: uuid4() for step in steps}
+        self.ids = defaultdict(uuid4)
         self.seen = []
 
     def send(self, *steps):
         with ATOMIC():
             for step in steps:
-                id = self.ids.get(step)
+                id = self.ids[step]
                 self.topic.enqueue(connections["admin"], "k", Step(step), id=id, headers={"baggage": "a=b"})
 
     def work(self, name, topics, handler, **options):
@@ -64,19 +68,17 @@ class TopicWorker(Misbehaving):
     def raw(self, message):
         return replace(message, payload=message.data.name.encode())
 
-    def failed_count(self):
-        return self.failed().count(" failed ")
-
 
 class BatchWorker(TopicWorker):
-    """With one call at a time, the relay puts all waiting messages into the first batch."""
+    def names(self):
+        return [[name for name, *_ in batch] for batch in self.seen]
 
     def note(self, messages):
         self.seen.append([(m.data.name, m.attempt, m.last_attempt) for m in messages])
         return map(self.raw, messages)
 
     def declare(self, handler):
-        @self.topic.handle_batch(self.name, concurrency=1)
+        @self.topic.handle_batch(self.name)
         def handle(tx, messages):
             for message in self.note(messages):
                 handler(tx, message)
@@ -84,7 +86,7 @@ class BatchWorker(TopicWorker):
         return handle
 
     def declare_async(self, handler):
-        @self.topic.handle_batch(self.name, concurrency=1)
+        @self.topic.handle_batch(self.name)
         async def handle(tx, messages):
             for message in self.note(messages):
                 await handler(tx, message)
@@ -103,34 +105,73 @@ class BatchWorker(TopicWorker):
             raise ValueError("bad order")
 
 
+SCRIPT = """#!/bin/sh
+echo '{"type":"hello","protocol":1,"features":["attempts","batches"]}'
+read -r start
+while read -r delivery <&3; do
+    echo "$delivery"
+    read -r result
+    printf '%s\\n' "$result" >> "$0.results"
+done 3< "$0.deliveries"
+read -r stop
+"""
+
+
 class Batches(unittest.TestCase):
-    def test_new_messages_commit_once_and_in_order_around_a_poison_message(self):
+    def deliver(self, w, *batches):
+        """Return the outcomes of exactly these batches. A script sends them, because the relay's depend on timing."""
+
+        def message(step):
+            payload = b64encode(json.dumps({"name": step}).encode()).decode()
+            fields = {
+                "id": str(w.ids[step]),
+                "topic": w.name,
+                "key": "k",
+                "type": "",
+                "content_type": "",
+                "headers": {},
+            }
+            return {**fields, "payload": payload}
+
+        script = Path(self.enterContext(tempfile.TemporaryDirectory()), "relay")
+        script.write_text(SCRIPT)
+        script.chmod(0o700)
+        with script.with_suffix(".deliveries").open("w") as file:
+            for number, steps in enumerate(batches):
+                print(json.dumps({"type": "deliver", "call": number, "messages": list(map(message, steps))}), file=file)
+        results = script.with_suffix(".results")
+        results.touch()
+        w.options["binary"] = script
+        with w:
+            w.until(lambda: results.read_text().count("\n") == len(batches))
+        return [json.loads(line)["outcome"] for line in results.read_text().splitlines()]
+
+    def test_each_driver_records_and_handles_the_new_messages_together(self):
         for kind in KINDS:
             with self.subTest(kind):
-                w = BatchWorker(kind, ["known", "a", "a", "b", "poison", "c"])
+                w = BatchWorker(kind, [])
                 record(w.name, w.ids["known"])
-                with w:
-                    w.until(lambda w=w: "c" in w.handled())
-                self.assertEqual(w.handled(), ["a", "b", "c"])
-                self.assertEqual(w.seen[0], [(step, 1, False) for step in ("a", "b", "poison", "c")])
-                self.assertIn([("poison", 2, True)], w.seen)
-                self.assertNotIn([], w.seen)
-                self.assertIn(f"message_id={w.ids['poison']} error='ValueError: bad order'", "".join(w.lines))
-                self.assertNotIn(f"message_id={w.ids['known']} error='ValueError", "".join(w.lines))
-
-    def test_a_batch_does_not_wait_for_a_record_that_another_transaction_has(self):
-        for kind in MAIN:
-            with self.subTest(kind):
-                w = BatchWorker(kind, ["a", "held", "b"])
                 holder = connections["writer"]
                 holder.set_autocommit(False)
-                self.addCleanup(holder.close)
-                record(w.name, w.ids["held"], using="writer")
-                with w:
-                    w.until(lambda w=w: w.handled() == ["a"] and "inbox record" in "".join(w.lines))
-                    holder.close()
-                    w.until(lambda w=w: w.handled() == ["a", "held", "b"])
-                self.assertEqual({attempt for batch in w.seen for _, attempt, _ in batch}, {1})
+                with closing(holder):
+                    record(w.name, w.ids["held"], using="writer")
+                    batches = ["known", "b", "a", "b"], ["c", "poison"], ["c", "held"], ["a", "b"], ["c", "d"]
+                    self.assertEqual(self.deliver(w, *batches), ["ok", "error", "held", "ok", "ok"])
+                self.assertEqual(w.names(), [["b", "a"], ["c", "poison"], ["c", "d"]])
+                self.assertEqual(w.handled(), ["b", "a", "c", "d"])
+                self.assertIn("will be split: ValueError: bad order", "".join(w.lines))
+
+    def test_a_batch_that_commits_in_sql_and_then_raises_fails_all_its_messages(self):
+        w = BatchWorker("django", [])
+        self.assertEqual(self.deliver(w, ["a", "commit"], ["a"], ["commit"], ["b"]), ["permanent"] * 3 + ["ok"])
+
+    def test_messages_commit_once_and_in_order_around_a_poison_message(self):
+        for kind in MAIN:
+            with self.subTest(kind), BatchWorker(kind, ["a", "b", "poison", "c"]) as w:
+                w.until(lambda: "c" in w.handled())
+                self.assertEqual(w.handled(), ["a", "b", "c"])
+                self.assertIn([("poison", 2, True)], w.seen)
+                self.assertIn(f"message_id={w.ids['poison']} error='ValueError: bad order'", "".join(w.lines))
 
     def test_a_hung_batch_is_abandoned_and_commits_nothing(self):
         for kind in MAIN:
@@ -140,11 +181,6 @@ class Batches(unittest.TestCase):
                 w.proceed.set()
                 w.until(lambda: w.calls["returned"])
                 self.assertEqual((w.handled(), w.calls["late"]), (["a", "hang"], 0))
-
-    def test_a_batch_that_commits_in_sql_and_then_raises_fails_all_its_messages(self):
-        with BatchWorker("django", ["a", "commit", "b"]) as w:
-            w.until(lambda: w.calls and w.failed_count() == 3)
-            self.assertIn("committed with an SQL statement", w.failed())
 
 
 class CallWorker(TopicWorker):
@@ -256,15 +292,13 @@ class Events(unittest.TestCase):
         self.work(
             *(topic.handle(orders.name)(lambda tx, m: single.append(m.data)) for topic in (orders, refunds)),
             *(
-                topic.handle_batch(orders.name + "s", concurrency=1)(
-                    lambda tx, ms: batches.append([m.data for m in ms])
-                )
+                topic.handle_batch(orders.name + "s")(lambda tx, ms: batches.extend(m.data for m in ms))
                 for topic in (orders, refunds)
             ),
             {"name": orders.name + "r", "topics": [orders.name], "handler": lambda tx, m: raw.append(m)},
         )
         self.assertEqual(single, [Step("a"), Step("b"), {}, Step("c")])
-        self.assertEqual(batches, [[Step("a"), Step("b")], [{}], [Step("c")]])
+        self.assertEqual(batches, single)
         self.assertEqual([(m.attempt, m.last_attempt) for m in raw], [(1, False)] * 5)
         self.assertLess(abs(datetime.now(UTC) - raw[0].enqueued_at), timedelta(hours=1))
 
