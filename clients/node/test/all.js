@@ -1,6 +1,8 @@
 // `go test ./test/clients/node` prepares the database and runs this file. All tests share one process.
+import './batches.test.js';
 import './cli.test.js';
 import './drivers.test.js';
 import './messages.test.js';
+import './payloads.test.js';
 import './recipes.test.js';
 import './webhook.test.js';

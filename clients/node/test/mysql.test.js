@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { after, describe, test } from 'node:test';
 import { enqueue, enqueued, forget, lockKeys, once, transaction } from 'postrider';
 import { calls, failure, never, refused, rollBack } from './calls.js';
+import { mysqlDrivers, pooled } from './mysql-drivers.js';
 import { inputOf, messageOf, vectors } from './vectors.js';
 
 const require = createRequire(import.meta.url);
@@ -12,28 +13,7 @@ const mysql = require('mysql2');
 const given = JSON.parse(process.env.MYSQL);
 const { id, text } = given;
 
-function pooled(url) {
-  const pool = mysql.createPool(url).promise();
-  return { db: pool, transaction: (work) => transaction(pool, work), sql: (tx, sql) => tx.query(sql), close: () => pool.end() };
-}
-
-function prisma(url, options) {
-  const adapter = new (require('@prisma/adapter-mariadb').PrismaMariaDb)(`${url}?connectionLimit=3&connectTimeout=60000&acquireTimeout=90000`, options);
-  const db = new (require('./generated/index.js').PrismaClient)({ adapter }).$extends({ query: { $allOperations: ({ args, query }) => query(args) } });
-  return { db, transaction: (work) => db.$transaction(work, { timeout: 600_000, maxWait: 600_000 }), sql: (tx, sql) => tx.$executeRawUnsafe(sql), close: () => db.$disconnect() };
-}
-
-const drivers = {
-  mysql2: pooled,
-  'mysql2-callbacks'(url) { // with settings that change rows and parameters
-    const d = pooled(`${url}?charset=latin1&rowsAsArray=true&nestTables=true&namedPlaceholders=true&typeCast=false`);
-    d.db.pool.on('connection', (c) => c.query("SET sql_mode = 'NO_BACKSLASH_ESCAPES,ANSI', time_zone = '+09:00'"));
-    return { ...d, db: d.db.pool, transaction: (work) => d.transaction((tx) => work(tx.connection)), sql: (tx, sql) => tx.promise().query(sql) };
-  },
-  prisma: (url) => prisma(url, { useTextProtocol: true }),
-  ...(given.mariadb && { 'prisma-prepared': prisma }),
-};
-
+const drivers = mysqlDrivers(given.mariadb);
 const root = pooled(given.admin);
 const count = async (from, ...params) => (await root.db.query(`SELECT count(*) AS n FROM ${from}`, params))[0][0].n;
 const uncommitted = async (tx) => (await enqueued(tx)).filter((m) => m.topic !== 'sent');

@@ -7,7 +7,7 @@ import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import pg from 'pg';
-import { enqueue, migrate, transaction, work } from 'postrider';
+import { enqueue, enqueued, migrate, topic, transaction, work } from 'postrider';
 import { drain } from 'postrider/testing';
 import { cli, never, refused, until } from './calls.js';
 import { drivers } from './drivers.js';
@@ -74,6 +74,29 @@ describe('recipes', () => {
 
   if (full) test('the test in the guide', () => import('./billing.test.mjs'));
 
+  test("the guide's handlers and consumer, and raw payloads", async (t) => {
+    const [{ orders, refunds }, { handlers }, { consume }, { scan, archive }] =
+      await Promise.all(['topics', 'handlers', 'consumer', 'raw'].map((name) => import(`./${name}.mjs`)));
+    const notified = t.mock.method(globalThis, 'fetch', async () => new Response());
+    const own = new pg.Pool({ connectionString: databaseUrl, options: '-c search_path=guide' });
+    t.after(() => own.end());
+    await own.query(`CREATE SCHEMA guide; CREATE TABLE invoices (order_id text, cents int); CREATE TABLE sales (cents int);
+      CREATE TABLE archive (id text, page bytea)`);
+    await migrate(own);
+    const messages = await transaction(own, async (tx) => {
+      await orders.enqueue(tx, 'a', { id: 'a', cents: 5 });
+      await refunds.enqueue(tx, 'a', { id: 'a', cents: 2, at: new Date(0) });
+      const written = await enqueued(tx);
+      await scan(tx, 'a', [Buffer.from([255])]);
+      await drain(tx, [...handlers, archive]);
+      return written;
+    });
+    for (const message of [...messages, ...messages]) await consume(own, message);
+    assert.deepEqual(await column('SELECT cents FROM guide.invoices'), [5, -2, 5]);
+    assert.deepEqual(await column('SELECT * FROM guide.sales, guide.archive'), [5, 'a', Buffer.from([255])]);
+    assert.deepEqual(notified.mock.calls.map((call) => JSON.parse(call.arguments[1].body).cents), [2]);
+  });
+
   test('a Knex migration', async (t) => {
     const db = require('knex')({ client: 'pg', connection: databaseUrl, migrations: { loadExtensions: ['.mjs'] } });
     t.after(() => db.destroy());
@@ -119,16 +142,17 @@ describe('recipes', () => {
     await until(async () => assert.deepEqual(await column('TABLE orders'), ['7']));
   });
 
-  test('BullMQ gets one job, although the first handover rolls back', async (t) => {
+  test('BullMQ gets one job, although the first handover seems to fail', async (t) => {
     const { Queue, Worker } = require('bullmq');
     const [connection, jobs] = [{ url: process.env.REDIS_URL }, []];
     const [queue, theirs] = [new Queue('mail', { connection }), new Worker('mail', async (job) => jobs.push([job.id, job.name, job.data]), { connection })];
     t.after(() => Promise.all([queue.close(), theirs.close()]));
-    const forward = (await import('./jobs.mjs')).forwardTo(queue);
+    const { forward } = await import('./jobs.mjs');
+    const mails = topic('mail');
     const ids = [await send({ topic: 'mail', key: 1, type: 'welcome', payload: { to: 'ä' } }), await send({ topic: 'mail', key: 1 })];
     let calls = 0;
-    const handler = (tx, m) => forward(tx, m).then(() => assert.ok(calls++));
-    const ours = await work({ name: 'mail', topics: ['mail'], databaseUrl, transaction: (run) => transaction(pool, run), handler, log() {} });
+    const unreliable = { name: queue.name, add: (...job) => queue.add(...job).then(() => assert.ok(calls++)) };
+    const ours = await work({ pool, handlers: [forward(mails, unreliable), forward(mails.event('welcome'), unreliable)], log() {} });
     await until(() => assert.deepEqual(jobs, [[ids[0], 'welcome', { to: 'ä' }], [ids[1], 'mail', {}]])).finally(ours.stop);
   });
 

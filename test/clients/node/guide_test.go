@@ -5,11 +5,10 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 
-	"github.com/postrider/postrider/internal/servers/ports"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/npm"
 	"github.com/postrider/postrider/test/internal/programs"
@@ -34,7 +33,7 @@ func installedProject(t *testing.T) string {
 	t.Helper()
 	dir := emptyProject(t)
 	shell(t, dir, `npm install "$PACKED"; cp "$TESTS"/*.{js,ts,cts,prisma} .; mkdir migrations`, "PACKED="+npm.Packed(t), "TESTS="+absolute(t, client+"/test"))
-	for _, example := range append(codeBlocks(t, "node.md", "js"), codeBlocks(t, "node-recipes.md", "js")...) {
+	for _, example := range slices.Concat(codeBlocks(t, "node.md", "[jt]s"), codeBlocks(t, "node-recipes.md", "js")) {
 		if err := os.WriteFile(filepath.Join(dir, strings.Fields(example)[1]), []byte(example), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -53,24 +52,23 @@ func TestTheGuideForNode(t *testing.T) {
 	if name := strings.TrimSuffix(filepath.Base(npm.Packed(t)), ".tgz"); !strings.Contains(scripts[0], "/"+name) {
 		t.Errorf("the guide does not install %s", name)
 	}
-	free, err := ports.Free(1)
-	if err != nil {
-		t.Fatal(err)
+	excerpt := codeBlocks(t, "../../clients/node/README.md", "js")[0]
+	if !strings.Contains(codeBlocks(t, "node.md", "js")[0], excerpt) {
+		t.Errorf("the guide's first program lacks the code of the package's README:\n%s", excerpt)
 	}
-	dir, port := installedProject(t), strconv.Itoa(free[0])
-	env := []string{"DATABASE_URL=" + pgtest.Database(t), "no_proxy=127.0.0.1"}
-	shell(t, dir, `sed s/3000/`+port+`/ app.mjs > main.mjs; mkdir node_modules/postrider/vendor; ln -s "$BINARY" node_modules/postrider/vendor/postrider`,
+	dir := installedProject(t)
+	env := []string{"DATABASE_URL=" + pgtest.Database(t)}
+	shell(t, dir, `mkdir node_modules/postrider/vendor; ln -s "$BINARY" node_modules/postrider/vendor/postrider`,
 		"BINARY="+programs.Path(programs.Postrider))
-	app := programs.Start(t, programs.Environment(t, env...), "/bin/sh", "-c", `cd "$0" && exec node main.mjs`, dir)
-	app.Said("listening") // without tables, the worker waits
 	shell(t, dir, scripts[1], env...)
-	if out := shell(t, dir, strings.ReplaceAll(scripts[2], "3000", port), env...); !strings.HasPrefix(out, "Created") {
+	app := programs.Start(t, programs.Environment(t, env...), "/bin/sh", "-c", `cd "$0" && exec node app.mjs`, dir)
+	programs.Eventually(t, "the order and its invoice", nil, func() error {
+		got := shell(t, dir, `psql "$DATABASE_URL" -XAtc 'TABLE orders UNION ALL TABLE invoices'`, env...)
+		return programs.Unless(got == "4711|4999\n4711|4999\n", "the orders and invoices are %q", got)
+	})
+	if out := shell(t, dir, scripts[2], env...); !strings.Contains(out, "4711") || !strings.Contains(out, "billing") {
 		t.Errorf("the commands printed:\n%s", out)
 	}
-	programs.Eventually(t, "the invoice and the shipment", nil, func() error {
-		got := shell(t, dir, `psql "$DATABASE_URL" -XAtc 'TABLE invoices UNION ALL TABLE shipments'`, env...)
-		return programs.Unless(got == "4711\n4711\n", "the invoices and shipments are %q", got)
-	})
 	if out := shell(t, dir, `POSTRIDER_DB="$DATABASE_URL" npx --offline --no postrider status`, env...); !strings.Contains(out, "billing") {
 		t.Errorf("status does not show the route:\n%s", out)
 	}

@@ -130,14 +130,15 @@ func TestThePackageWithEachDriver(t *testing.T) {
 	shell(t, dir, `../node_modules/.bin/prisma generate`)
 
 	t.Run("types", func(t *testing.T) {
-		shell(t, dir, `../node_modules/.bin/tsc --noEmit --strict --skipLibCheck --types node --target es2022 --lib es2022 --module node16 types.ts types.cts`)
+		shell(t, dir, `../node_modules/.bin/tsc --noEmit --strict --skipLibCheck --types node --target es2022 --lib es2022 --module node16 types.ts types.cts topic-types.ts kysely.ts`)
 	})
 
 	t.Run("drivers", func(t *testing.T) {
 		admin, application, relay := leastRoles(t)
 		// --liftoff-only saves the seconds that V8 would spend optimizing PGlite.
 		shell(t, dir, `exec node --liftoff-only --test-reporter=spec all.js`, "DATABASE_URL="+application, "POOLER_URL="+pgbouncer.New(t, application).URL(),
-			"ADMIN_URL="+pgtest.Database(t), "REDIS_URL="+redisserver.ForTest(t, redisserver.Options{}).URL(), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath(),
+			"ADMIN_URL="+pgtest.Database(t), "BATCHES_URL="+pgtest.Database(t),
+			"REDIS_URL="+redisserver.ForTest(t, redisserver.Options{}).URL(), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath(),
 			"OTHER_SCHEMA="+otherSchema, "VECTORS="+absolute(t, "../../../clients/vectors.json"))
 
 		const asJSON, asText, asBytes = "application/json", "text/plain; charset=utf-8", "application/octet-stream"

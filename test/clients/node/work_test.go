@@ -24,6 +24,15 @@ func TestHandlers(t *testing.T) {
 	})
 }
 
+func TestTypedTopics(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, installedProject(t), "topics.test.js", pgtest.Database(t)) })
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		runOn(t, installedProject(t), "topics.test.js", mysqltest.URL(mysqltest.Database(t, f)))
+	})
+}
+
 func TestLentConnections(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

@@ -1,0 +1,65 @@
+// A batch handler with each driver and a real relay, on the empty database in BATCHES_URL.
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { after, before, describe, test } from 'node:test';
+import { migrate, once, topic, transaction, work } from 'postrider';
+import { cli, until } from './calls.js';
+
+const databaseUrl = process.env.BATCHES_URL;
+const isMysql = databaseUrl.startsWith('mysql');
+const drivers = isMysql
+  ? (await import('./mysql-drivers.js')).mysqlDrivers(process.env.MARIADB === 'true')
+  : (await import('./drivers.js')).drivers;
+const pool = isMysql
+  ? (await import('mysql2/promise')).createPool(databaseUrl)
+  : new (await import('pg')).Pool({ connectionString: databaseUrl });
+const rowsOf = (result) => result.rows ?? result[0];
+
+describe('batches', () => {
+  before(async () => {
+    await migrate(pool, { shards: 1 });
+    await pool.query('CREATE TABLE effects (n SERIAL, route text, body integer)');
+  });
+  after(() => pool.end());
+
+  const lent = () => ({ pool, sql: (tx, text) => tx.query(text), close() {} });
+  for (const [name, connect] of Object.entries({ lent, ...drivers })) {
+    test(`${name}: new messages commit once and in order, and a held record spends no attempt`, async (t) => {
+      const d = await connect(databaseUrl);
+      const numbers = topic(name);
+      const ids = Array.from({ length: 5 }, () => randomUUID());
+      await transaction(pool, async (tx) => {
+        for (const n of [0, 1, 2, 2, 3]) await numbers.enqueue(tx, 'k', n, { id: ids[n] });
+        await once(tx, name, { id: ids[1] }, async () => {});
+      });
+      const batches = [];
+      const handler = numbers.handleBatch(name, (tx, messages) => {
+        batches.push(messages.map(({ data, attempt }) => [data, attempt]));
+        return d.sql(tx, `INSERT INTO effects (route, body) VALUES ${messages.map(({ data }) => `('${name}', ${data})`)}`);
+      }, { maxAttempts: 1 });
+      const worker = await work({ databaseUrl, pool: d.pool, transaction: d.transaction, handlers: [handler], log() {} });
+      t.after(() => worker.stop().then(d.close));
+      const committed = (want) => until(async () => {
+        const rows = rowsOf(await pool.query(`SELECT body FROM effects WHERE route = '${name}' ORDER BY n`));
+        assert.deepEqual(rows.map(({ body }) => body), want);
+      });
+      await committed([0, 2, 3]);
+      assert.deepEqual(batches, [[[0, 1], [2, 1], [3, 1]]]);
+
+      // These cover both forms of the statement, and an ORM that wraps its error.
+      if (!['lent', 'prisma'].includes(name) && process.env.FULL !== 'true') return;
+      const rollback = new Error('roll back');
+      await assert.rejects(transaction(pool, async (holder) => {
+        await once(holder, name, { id: ids[4] }, async () => {});
+        await transaction(pool, async (tx) => {
+          await numbers.enqueue(tx, 'k', 5);
+          await numbers.enqueue(tx, 'k', 4, { id: ids[4] });
+        });
+        await committed([0, 2, 3, 5]);
+        await until(async () => assert.match(await cli(databaseUrl, 'list', '--route', name, '--state', 'pending', '--json'), /holds its inbox record/));
+        throw rollback;
+      }), rollback);
+      await committed([0, 2, 3, 5, 4]);
+    });
+  }
+});

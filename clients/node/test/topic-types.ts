@@ -1,0 +1,110 @@
+// tsc must infer the types of typed topics, and refuse each mistake. This file is not run.
+import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
+import type { Kysely, Transaction as KyselyTransaction } from 'kysely';
+import type { PoolConnection, Pool as MysqlPool } from 'mysql2/promise';
+import type { Pool, PoolClient } from 'pg';
+import { type Handler, type Message, type Received, topic, type Topic, transaction, work } from 'postrider';
+import { drain } from 'postrider/testing';
+import { z } from 'zod';
+import type { Prisma, PrismaClient } from './generated/index.js';
+
+interface Order {
+  id: string;
+  lines: { cents: number }[];
+  note?: string;
+}
+interface Tables {
+  orders: { id: string };
+}
+declare const pool: Pool, client: PoolClient, mysql: MysqlPool, prisma: PrismaClient, kysely: Kysely<Tables>;
+declare const drizzle: NodePgDatabase, order: Order, message: Message;
+
+const orders: Topic<Order> = topic<Order>('orders');
+const shipments = orders.event<{ at: Date; details: Prisma.JsonValue }>('order.shipped');
+const refunds = orders.event('order.refunded', z.object({ at: z.string().transform((text) => new Date(text)) }));
+const carts = topic('carts', z.object({ size: z.number().default(1) }), { type: 'cart.filled' });
+
+(await orders.enqueue(client, order.id, order, { notBefore: new Date() })) satisfies string;
+await carts.enqueue(client, null, {});
+(await orders.decode(message)) satisfies Order;
+(await carts.decode(message)).size satisfies number;
+(await refunds.decode(message)).at satisfies Date;
+(await shipments.decode(message)).at satisfies string;
+// @ts-expect-error a wrong field
+await orders.enqueue(client, 1, { id: 1, lines: [] });
+// @ts-expect-error a missing field
+await orders.enqueue(client, 1, { id: '1' });
+// @ts-expect-error the payload of another event
+await refunds.enqueue(client, 1, order);
+// @ts-expect-error the schema's output instead of its input
+await refunds.enqueue(client, 1, { at: new Date() });
+// @ts-expect-error this is a pool
+await orders.enqueue(pool, 1, order);
+// @ts-expect-error the topic decides the type
+await orders.enqueue(client, 1, order, { type: 'other' });
+
+const billing = orders.handle('billing', async (tx, { data, attempt, lastAttempt, enqueuedAt, signal }) => {
+  [tx, data, attempt, lastAttempt, enqueuedAt, signal] satisfies [
+    PoolClient,
+    Order,
+    number,
+    boolean,
+    Date,
+    AbortSignal,
+  ];
+  // @ts-expect-error tx has a type
+  tx.raw('');
+  // @ts-expect-error no such field
+  return data.total;
+});
+billing satisfies Handler<PoolClient>;
+const mail = orders.call('mail', ({ data }: Received<Order>) => data.id, { maxAttempts: 5, timeoutSeconds: 30 });
+await work({
+  pool,
+  handlers: [
+    billing,
+    mail,
+    refunds.handle('billing', (tx, { data }) => tx.query('', [data.at.getTime()])),
+    orders.handleBatch('stats', (tx, all) => tx.query('', [all.map(({ data }) => data.id)]), { batchSize: 500 }),
+    { name: 'audit', topics: ['**'], maxAttempts: 3, handler: (tx, m, { attempt }) => tx.query('', [m.key, attempt]) },
+  ],
+});
+await work({ databaseUrl: process.env.DATABASE_URL, handlers: [mail] });
+await work({ pool, handlers: [mail] });
+await transaction(pool, (tx) => drain(tx, [billing, mail], { now: new Date(), retry: true }));
+// @ts-expect-error a transaction needs a pool
+await work({ databaseUrl: '', handlers: [billing] });
+// @ts-expect-error the handler is for pg
+await work({ pool: mysql, handlers: [billing] });
+// @ts-expect-error a function for other data
+refunds.call('mail', ({ data }: Received<Order>) => data.id);
+// @ts-expect-error only a batch has a size
+orders.call('mail', () => undefined, { batchSize: 2 });
+// @ts-expect-error no such order
+orders.call('mail', () => undefined, { order: 'fifo' });
+// @ts-expect-error the query is not returned
+orders.handle('billing', (tx) => void tx.query(''));
+
+// With another library, the type of tx is named once for the worker, or else in the handler.
+const { DATABASE_URL: databaseUrl } = process.env;
+await work<Prisma.TransactionClient>({
+  databaseUrl,
+  transaction: (run) => prisma.$transaction(run),
+  handlers: [mail, orders.handle('copy', (tx, { data }) => tx.order.create({ data: { id: data.id } }))],
+});
+const copy = orders.handleBatch('copy', (tx: KyselyTransaction<Tables>, all) =>
+  tx
+    .insertInto('orders')
+    .values(all.map(({ data }) => ({ id: data.id })))
+    .execute(),
+);
+await work({ pool, transaction: (run) => kysely.transaction().execute(run), handlers: [copy, mail] });
+type DrizzleTransaction = Parameters<Parameters<typeof drizzle.transaction>[0]>[0];
+await work({
+  pool,
+  transaction: (run) => drizzle.transaction(run),
+  handlers: [mail, orders.handle('copy', (tx: DrizzleTransaction, { data }) => tx.execute(data.id))],
+});
+await work({ pool: mysql, handlers: [orders.handle('copy', (tx: PoolConnection) => tx.execute(''))] });
+// @ts-expect-error the handler is for Kysely
+await work({ databaseUrl, transaction: (run) => prisma.$transaction(run), handlers: [copy] });

@@ -1,0 +1,275 @@
+// Typed topics with a real relay, on the empty PostgreSQL or MySQL database in DATABASE_URL.
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { after, before, test } from 'node:test';
+import { enqueue, enqueued, migrate, PermanentError, Snooze, topic, transaction, work } from 'postrider';
+import { drain } from 'postrider/testing';
+import { z } from 'zod';
+import { cli, failure, until } from './calls.js';
+
+const require = createRequire(import.meta.url);
+const databaseUrl = process.env.DATABASE_URL;
+const isMysql = databaseUrl.startsWith('mysql');
+const poolOf = (settings) => (isMysql ? require('mysql2/promise').createPool(settings) : new (require('pg').Pool)(settings).on('error', () => {}));
+const pool = poolOf(isMysql ? databaseUrl : { connectionString: databaseUrl });
+before(async () => {
+  await migrate(pool, { shards: 1 });
+  await pool.query('CREATE TABLE effects (n SERIAL, topic text, body text)');
+});
+after(() => pool.end());
+
+const rowsOf = (result) => result.rows ?? result[0];
+const effect = (tx, m) => tx.query(`INSERT INTO effects (topic, body) VALUES ('${m.topic}', '${m.data.id ?? m.data}')`);
+const effects = async (name, db = pool) => rowsOf(await db.query(`SELECT body FROM effects WHERE topic = '${name}' ORDER BY n`)).map((row) => row.body);
+const expect = (name, want) => until(async () => assert.deepEqual(await effects(name), want));
+const listed = (name, state, pattern) => until(async () => assert.match(await cli(databaseUrl, 'list', '--route', name, '--state', state, '--json'), pattern));
+const send = (...pairs) => transaction(pool, async (tx) => {
+  for (const [target, data] of pairs) await target.enqueue(tx, 'k', data);
+});
+const rolledBack = (run) => assert.rejects(transaction(pool, (tx) => run(tx).then(() => Promise.reject(failure))), (error) => {
+  assert.ifError(error === failure ? null : error);
+  return true;
+});
+const quickly = { backoff: { initialSeconds: 0.001 } };
+const inSeconds = (seconds) => new Date(Date.now() + 1000 * seconds);
+
+async function start(t, handlers, more) {
+  const worker = await work({ pool, handlers, log() {}, ...more });
+  t.after(worker.stop);
+  return worker;
+}
+
+function script(name, text) {
+  writeFileSync(name, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  return `./${name}`;
+}
+
+/** Returns the line `start` that these options send. */
+async function startLine(options) {
+  const hello = JSON.stringify({ type: 'hello', protocol: 1, features: ['tls', 'handlers', 'attempts', 'batches', 'calls'] });
+  const binary = script('recorder', `echo '${hello}'; head -n 1 > start.json`);
+  await assert.rejects(work({ handlers: [topic('a').call('a', () => {})], binary, log() {}, ...options }), /exited/);
+  return JSON.parse(readFileSync('start.json'));
+}
+
+test('bad data leaves the transaction usable, and good data is JSON', () => rolledBack(async (tx) => {
+  const words = topic('words', z.string().refine(async (word) => word !== 'bad'), { type: 'said' });
+  await assert.rejects(words.enqueue(tx, 7, 'bad'), /topic words, type said: data does not match/);
+  const id = await words.enqueue(tx, 7, 'ä', { headers: { a: 'b' } });
+  const written = { id, topic: 'words', key: '7', type: 'said', headers: { a: 'b' }, payload: Buffer.from('"ä"'), contentType: 'application/json' };
+  assert.deepEqual(await enqueued(tx), [written]);
+}));
+
+test('drain runs each kind of handler, and splits a batch', () => rolledBack(async (tx) => {
+  const orders = topic('drained');
+  const refunds = orders.event('refunded');
+  const calls = [];
+  const note = (name) => async (_, messages) => calls.push([name, ...messages.map(({ data }) => data)]);
+  const handlers = [
+    orders.handleBatch('stats', note('orders'), { batchSize: 4 }),
+    refunds.handleBatch('stats', note('refunds')),
+    refunds.call('mail', ({ data }) => void calls.push(['mail', data])),
+    orders.handle('billing', effect),
+  ];
+  for (const [i, target] of [orders, orders, refunds, orders, orders].entries()) await target.enqueue(tx, 'k', i);
+  assert.deepEqual([await drain(tx, handlers), await drain(tx, handlers)], [10, 0]);
+  assert.deepEqual(calls, [['orders', 0, 1], ['refunds', 2], ['orders', 3], ['orders', 4], ['mail', 2]]);
+  assert.deepEqual(await effects('drained', tx), ['0', '1', '3', '4']);
+
+  const onlyAlone = (name) => orders.handleBatch(name, async (_, messages) => assert.equal(messages.length, 1, 'too many'));
+  await assert.rejects(drain(tx, onlyAlone('strict')), /too many/);
+  assert.equal(await drain(tx, onlyAlone('retried'), { retry: true }), 4);
+}));
+
+test("drain's clock ends delays, snoozes and backoff, and keys wait for them", () => rolledBack(async (tx) => {
+  const steps = topic('steps');
+  const seen = [];
+  const mishaps = [new Snooze(3600), failure];
+  const handler = steps.call('steps', ({ data, attempt }) => {
+    seen.push(`${data} ${attempt}`);
+    if (data === 'first' && mishaps.length > 0) throw mishaps.shift();
+  }, { backoff: { initialSeconds: 7200 } });
+  await steps.enqueue(tx, 'k', 'first');
+  await steps.enqueue(tx, 'k', 'second');
+  await steps.enqueue(tx, 'k', 'expired', { expires: inSeconds(9000) });
+  await steps.enqueue(tx, 'other', 'delayed', { notBefore: inSeconds(9000) });
+  const at = (seconds) => drain(tx, handler, { now: inSeconds(seconds) });
+  assert.deepEqual([await drain(tx, handler), await at(1800)], [0, 0]);
+  await assert.rejects(at(3700), failure);
+  assert.deepEqual([await at(8000), await at(11_000)], [0, 3]);
+  assert.deepEqual(seen, ['first 1', 'first 1', 'first 2', 'second 1', 'delayed 1']);
+}));
+
+test('drain retries up to the last attempt', () => rolledBack(async (tx) => {
+  const jobs = topic('jobs');
+  const seen = [];
+  const handlerWith = (onFailure) => jobs.call(onFailure, ({ data, attempt, lastAttempt }) => {
+    seen.push([data, attempt, lastAttempt]);
+    if (data === 'bad') throw failure;
+  }, { maxAttempts: 2, onFailure });
+  await jobs.enqueue(tx, 'k', 'bad');
+  await jobs.enqueue(tx, 'k', 'good');
+  await assert.rejects(drain(tx, handlerWith('release'), { retry: true }), failure);
+  assert.equal(await drain(tx, handlerWith('release'), { retry: true }), 1);
+  assert.deepEqual(seen, [['bad', 1, false], ['bad', 2, true], ['good', 1, false]]);
+  await assert.rejects(drain(tx, handlerWith('hold'), { retry: true }), failure);
+  assert.equal(await drain(tx, handlerWith('hold')), 0);
+}));
+
+test('added fields and event types lose nothing while an old handler runs', async (t) => {
+  const Order = z.object({ id: z.string() });
+  const old = topic('shop', Order);
+  old.event('viewed');
+  const orders = require('postrider').topic('shop', Order.extend({ coupon: z.string().optional() })); // a second copy of the package
+  const [views, refunds] = [orders.event('viewed'), orders.event('refunded', Order)];
+  await send([orders, { id: 'a', coupon: 'new' }], [views, { id: 'skipped' }], [refunds, { id: 'b' }], [orders, { id: 'c' }]);
+  const worker = await start(t, [old.handle('shop', effect, { maxAttempts: 2, onFailure: 'hold', ...quickly })]);
+  await listed('shop', 'failed', /topic shop does not declare the type \\"refunded\\"/);
+  await worker.stop();
+  assert.deepEqual(await effects('shop'), ['a']);
+  await start(t, [orders.handle('shop', effect, { onFailure: 'hold' }), refunds.handle('shop', effect)]);
+  await cli(databaseUrl, 'retry', '--route', 'shop', '--state', 'failed', '--yes');
+  await expect('shop', ['a', 'b', 'c']);
+});
+
+test('each kind of handler sees its attempts', async (t) => {
+  const tries = topic('tries');
+  const seen = { handle: [], call: [], batch: [], untyped: [] };
+  const noting = (name) => async ({ attempt, lastAttempt, enqueuedAt, signal }) => {
+    seen[name].push([attempt, lastAttempt, Math.abs(enqueuedAt - Date.now()) < 600_000, signal.aborted]);
+    throw Object.assign(new Error('refused'), name === 'call' && { code: '08006' }); // another database's outage
+  };
+  await send([tries, 'a']);
+  await start(t, [
+    tries.handle('tries-handle', (_, m) => noting('handle')(m)),
+    tries.call('tries-call', noting('call')),
+    tries.handleBatch('tries-batch', (_, [m]) => noting('batch')(m)),
+    { name: 'tries-untyped', topics: ['tries'], handler: (_, m, context) => noting('untyped')(context) },
+  ], { maxAttempts: 2, ...quickly });
+  for (const name of Object.keys(seen)) {
+    await listed(`tries-${name}`, 'failed', /refused/);
+    assert.deepEqual(seen[name], [[1, false, true, false], [2, true, true, false]], name);
+  }
+});
+
+test('a batch isolates messages that fail or cannot be decoded, and keeps the order of the rest', async (t) => {
+  const lines = topic('lines', z.string());
+  const logged = [];
+  await send([lines, 'a'], [lines, 'poison'], [lines, 'b'], [topic('lines'), 7], [lines, 'c']);
+  const handler = lines.handleBatch('lines', async (tx, messages) => {
+    for (const m of messages) await effect(tx, m);
+    if (messages.some(({ data }) => data === 'poison')) throw new PermanentError('poisoned');
+    if (!isMysql) assert.deepEqual((await tx.query('SHOW lock_timeout')).rows, [{ lock_timeout: '0' }]);
+  }, { maxAttempts: 1 });
+  await start(t, [handler], { log: ({ message, fields }) => logged.push(`${message}: ${fields.error}`) });
+  await expect('lines', ['a', 'b', 'c']);
+  await listed('lines', 'failed', /poisoned/);
+  await listed('lines', 'failed', /cannot decode a message of topic lines: data /);
+  assert.equal(logged.filter((line) => line === 'handler failed: poisoned').length, 1);
+});
+
+test('a batch that hangs is abandoned, and its messages run alone', async (t) => {
+  const hung = topic('hung');
+  await send([hung, 'a'], [hung, 'b']);
+  let calls = 0;
+  await start(t, [hung.handleBatch('hung', async (tx, messages) => {
+    for (const m of messages) await effect(tx, m);
+    if (calls++ === 0) await new Promise(() => {});
+  }, { timeoutSeconds: 1 })]);
+  await expect('hung', ['a', 'b']);
+  assert.ok(calls >= 3);
+});
+
+test('a call needs no pool, keeps its key after a timeout, and is not repeated', async (t) => {
+  const mails = topic('mails');
+  const events = [];
+  const id = await transaction(pool, (tx) => mails.enqueue(tx, 'k', 'slow'));
+  await transaction(pool, (tx) => mails.enqueue(tx, 'k', 'duplicate', { id }));
+  await send([mails, 'next']);
+  const worker = await work({ databaseUrl, handlers: [mails.call('mails', async ({ data, signal }) => {
+    if (data === 'slow' && !signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve));
+    events.push(data);
+  }, { timeoutSeconds: 0.1 })] });
+  t.after(worker.stop);
+  await until(() => assert.deepEqual(events, ['slow', 'next']));
+});
+
+test('a call that outlives its relay is not started again', async (t) => {
+  const calls = topic('calls');
+  const events = [];
+  await send([calls, 'a'], [calls, 'b']);
+  const binary = script('noted', 'echo $$ > relay.pid; exec postrider "$@" > >(exec tee -a relay.out)');
+  writeFileSync(binary, readFileSync(binary, 'utf8').replace('/bin/sh', '/bin/bash'));
+  writeFileSync('relay.out', '');
+  await start(t, [calls.call('calls', async ({ data, id }) => {
+    events.push(`start ${data}`);
+    if (events.length === 1) {
+      process.kill(Number(readFileSync('relay.pid')), 'SIGKILL');
+      const deliveries = () => readFileSync('relay.out', 'utf8').split('\n').filter((line) => line.includes('"deliver"') && line.includes(id));
+      await until(() => assert.ok(deliveries().length > 1));
+      await new Promise((resolve) => setImmediate(() => setImmediate(resolve))); // the worker has read that line, too
+    }
+    events.push(`end ${data}`);
+  })], { binary });
+  await until(() => assert.ok(events.includes('end b')));
+  assert.deepEqual(events, ['start a', 'end a', 'start b', 'end b']);
+});
+
+test('an old binary is refused for typed handlers only', async () => {
+  const binary = script('old', `echo '{"type":"hello","protocol":1,"version":"0.4.0","features":["tls"]}'; head -n 1 > old.json`);
+  const [orders, run] = [topic('orders'), async () => {}];
+  for (const [handler, says] of [
+    [orders.handle('a', run), /old 0\.4\.0 cannot serve the handlers of typed topics: upgrade it/],
+    [orders.handleBatch('a', run), /cannot serve batch handlers: upgrade it/],
+    [orders.call('a', run), /cannot serve handlers without a transaction: upgrade it/],
+    [{ name: 'a', topics: ['a'], handler: run }, /exited with code 0/],
+  ]) await assert.rejects(work({ pool, binary, handlers: [handler], log() {} }), says);
+  assert.equal(JSON.parse(readFileSync('old.json')).name, 'a');
+});
+
+test('typed options become route settings that the relay accepts', async (t) => {
+  const handlers = [topic('options').call('options', () => {}, {
+    concurrency: 2, timeoutSeconds: 1.5, backoff: { initialSeconds: 0.5, factor: 3, maxSeconds: 60, jitter: 0 }, rate: 10, totalRate: 20,
+    order: 'key', onFailure: 'hold', start: 'now', tenantHeader: 'tenant', inboxRetentionDays: 30,
+  })];
+  assert.deepEqual((await startLine({ pool, handlers, maxAttempts: 4, rate: 1 })).handlers, [{
+    name: 'options', topics: ['options'], timeout_ms: 1500, transaction: false,
+    route: {
+      concurrency: 2, retry: { max_attempts: 4, initial: '500ms', factor: 3, max: '60000ms', jitter: 0 }, rate: 10, total_rate: 20,
+      order: 'key', on_failure: 'hold', start: 'now', tenant_header: 'tenant', inbox_retention: '2592000000ms',
+    },
+  }]);
+  await start(t, handlers);
+});
+
+test("the relay's URL comes from the pool, or the error says why it cannot", async () => {
+  const login = { host: '::1', port: 1, user: 'a@b', password: 'p:/?#%ä ', database: 'my shop' };
+  const urlOf = async (settings) => (await startLine({ pool: poolOf({ ...login, ...settings }) })).database_url.replace(/^\w+:\/\/a%40b:p%3A%2F%3F%23%25%C3%A4%20@/, '');
+  assert.equal(await urlOf(), '[::1]:1/my%20shop');
+  if (isMysql) assert.equal(await urlOf({ socketPath: '/none/s' }), 'localhost/my%20shop?socket=%2Fnone%2Fs');
+  else assert.equal(await urlOf({ host: '/none', options: '-c role=x' }), '/my%20shop?host=%2Fnone&port=1&options=-c%20role%3Dx');
+  const handlers = [topic('a').call('a', () => {})];
+  for (const settings of [{ stream: () => assert.fail('connected') }, isMysql ? { authPlugins: {} } : { password: () => 'token' }]) {
+    await assert.rejects(work({ pool: poolOf({ ...login, ...settings }), handlers }), /give work the option databaseUrl/);
+  }
+  await assert.rejects(work({ pool, databaseUrl: undefined, handlers }), /is its environment variable set/);
+});
+
+test('an enqueue that a handler does not await fails the attempt', async (t) => {
+  const careless = topic('careless', z.string());
+  await transaction(pool, (tx) => enqueue(tx, { topic: 'careless', payload: '"a"' }));
+  await start(t, [careless.handle('careless', async (tx) => void topic('lost', z.int()).enqueue(tx, 'k', 1), { maxAttempts: 1 })]);
+  await listed('careless', 'failed', /await each query/);
+});
+
+if (!isMysql) {
+  test("a worker takes its topics' schema", async (t) => {
+    await migrate(pool, { schema: 'elsewhere', shards: 1 });
+    const moved = topic('moved', { schema: 'elsewhere' });
+    await send([moved, 'a']);
+    await start(t, [moved.handleBatch('moved', (tx, [m]) => effect(tx, m))]);
+    await expect('moved', ['a']);
+    assert.equal((await pool.query('TABLE elsewhere.inbox')).rowCount, 1);
+  });
+}
