@@ -1,16 +1,15 @@
 // The order API. Each change of an order commits together with its message, or not at all.
 import express from 'express';
-import { enqueue } from 'postrider';
-import { pool, transaction } from './database.js';
+import { transaction } from 'postrider';
+import { pool } from './database.js';
+import { cancelled, created } from './events.js';
 
 // Runs a statement that changes one order, and enqueues that order. Returns nothing if no row changed.
-function changeOrder(type, statement, values) {
-  return transaction(async (tx) => {
+function changeOrder(event, statement, values) {
+  return transaction(pool, async (tx) => {
     const { rows: [order] } = await tx.query(`${statement} RETURNING id, customer, amount_cents AS "amountCents"`, values);
-    if (order) {
-      // Messages with the same key keep their order.
-      await enqueue(tx, { topic: 'orders', key: order.id, type, headers: { source: 'shop' }, payload: order });
-    }
+    // Messages with the same key keep their order.
+    if (order) await event.enqueue(tx, order.id, order, { headers: { source: 'shop' } });
     return order;
   });
 }
@@ -28,14 +27,14 @@ app.post('/orders', async (req, res) => {
   if (!isId(id) || !isName(customer) || !isAmount(amountCents)) {
     return res.status(400).json({ error: 'send JSON like {"id":"4711","customer":"Ada","amountCents":4999}' });
   }
-  const order = await changeOrder('order.created',
+  const order = await changeOrder(created,
     'INSERT INTO orders (id, customer, amount_cents) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING', [id, customer, amountCents]);
   if (!order) return res.status(409).json({ error: 'this order exists already' });
   res.status(201).json(order);
 });
 
 app.post('/orders/:id/cancel', async (req, res) => {
-  const order = isId(req.params.id) && await changeOrder('order.cancelled',
+  const order = isId(req.params.id) && await changeOrder(cancelled,
     'UPDATE orders SET cancelled = true WHERE id = $1 AND NOT cancelled', [req.params.id]);
   if (!order) return res.status(404).json({ error: 'no open order has this id' });
   res.json(order);

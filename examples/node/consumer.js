@@ -1,14 +1,14 @@
 // The billing service. It books each message once, however often SQS delivers it.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fromSqs, once } from 'postrider';
-import { pool, transaction } from './database.js';
+import { fromSqs, once, transaction } from 'postrider';
+import { pool } from './database.js';
+import { cancelled, created } from './events.js';
 import { queueName, sqs } from './sqs.js';
 
 // The effect. It makes all its changes with tx, so they commit together with the inbox's record.
 async function book(tx, message) {
-  const sign = { 'order.created': 1, 'order.cancelled': -1 }[message.type];
-  if (!sign) return; // billing has no interest in other types
-  const order = JSON.parse(message.payload.toString());
+  const [event, sign] = message.type === cancelled.type ? [cancelled, -1] : [created, 1];
+  const order = await event.decode(message); // throws for an unknown type, so that it is not lost
   await tx.query('INSERT INTO ledger (order_id, customer, cents) VALUES ($1, $2, $3)',
     [order.id, order.customer, sign * order.amountCents]);
 }
@@ -17,7 +17,7 @@ async function handle(delivery) {
   const receipt = { QueueUrl, ReceiptHandle: delivery.ReceiptHandle };
   try {
     const message = fromSqs(delivery);
-    const isNew = await transaction((tx) => once(tx, 'billing', message, book));
+    const isNew = await transaction(pool, (tx) => once(tx, 'billing', message, book));
     console.log(`${isNew ? 'handled' : 'skipped a duplicate of'} ${message.type} ${message.key}`);
   } catch (err) {
     // Backoff: SQS delivers the message again after 1, 2, 4, … seconds. In the end it is a dead letter.

@@ -35,6 +35,7 @@ export const isSchema = (value: unknown): value is StandardSchema =>
   typeof (value as Partial<StandardSchema> | undefined)?.['~standard']?.validate === 'function';
 
 const maxIssues = 3;
+const utf8 = new TextDecoder();
 
 export class Codec {
   /** `subject` names the topic and the type in errors. */
@@ -73,7 +74,7 @@ export class Codec {
   private parse(payload: Uint8Array | string): unknown {
     if (typeof payload !== 'string' && !isUtf8(payload)) throw this.undecodable('the payload is not UTF-8');
     try {
-      return JSON.parse(typeof payload === 'string' ? payload : new TextDecoder().decode(payload));
+      return JSON.parse(typeof payload === 'string' ? payload : utf8.decode(payload));
     } catch {
       throw this.undecodable('the payload is not JSON');
     }

@@ -29,25 +29,21 @@ const histories = new Map<string, History>();
 /** The relay's defaults. */
 const defaults = { maxAttempts: 10, initialMs: 1000, factor: 2, maxMs: 300_000 };
 
+/** Serves one handler during one call of `drain`. */
 export class Retries {
   private readonly route: Route;
+  private readonly blockedKeys = new Set<string>();
 
   constructor(private readonly runner: Runner) {
     this.route = routeOf(runner.options);
   }
 
-  /** Leaves out the messages that have failed or must wait, also behind another one of their key. */
-  ready(messages: Stored[], now: Date): Stored[] {
-    const blockedKeys = new Set<string>();
-    return messages.filter((stored) => {
-      const { key } = stored.message;
-      const { dueAt } = this.historyOf(stored);
-      if (blockedKeys.has(key)) return false;
-      if (dueAt <= now.getTime()) return true;
-      const holdsKey = dueAt !== Infinity || this.route.on_failure === 'hold';
-      if (holdsKey && key !== '' && this.route.order !== 'none') blockedKeys.add(key);
-      return false;
-    });
+  /** Returns false if the message has failed or must wait, also behind an earlier one of its key. */
+  admits(stored: Stored, now: Date): boolean {
+    const { dueAt } = this.historyOf(stored);
+    if (dueAt <= now.getTime()) return !this.blockedKeys.has(stored.message.key);
+    if (dueAt !== Infinity || this.route.on_failure === 'hold') this.block(stored);
+    return false;
   }
 
   attemptOf(stored: Stored): { attempt: number; lastAttempt: boolean } {
@@ -57,6 +53,7 @@ export class Retries {
 
   snooze(stored: Stored, until: number): void {
     histories.set(this.keyOf(stored), { ...this.historyOf(stored), dueAt: until });
+    this.block(stored);
   }
 
   /** Spends an attempt. Returns false if the message has failed. Without `now`, the next one is due at once. */
@@ -66,6 +63,10 @@ export class Retries {
     const retryAt = now ? now.getTime() + this.backoffMs(attempt) : -Infinity;
     histories.set(this.keyOf(stored), { spent: attempt, dueAt: failed ? Infinity : retryAt });
     return !failed;
+  }
+
+  private block({ message: { key } }: Stored): void {
+    if (key !== '' && this.route.order !== 'none') this.blockedKeys.add(key);
   }
 
   /** Has no jitter, so that tests are repeatable. */

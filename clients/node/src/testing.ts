@@ -72,25 +72,26 @@ class TestRoute {
     const rows = await open.enqueued(this.options.committed);
     const stored = rows.map((row) => ({ message: fromRow(row), enqueuedAt: new Date(String(row.created_at)) }));
     const own = stored.filter(({ message }) => this.runner.topics.some((pattern) => matches(pattern, message.topic)));
-    const messages = due(own, this.options.now ?? new Date());
-    for (;;) {
-      const batch = this.ready(messages).slice(0, this.runner.batchSize ?? 1);
-      if (batch.length === 0) return;
-      await (batch.length === 1 ? this.runAlone(batch[0] as Stored) : this.runBatch(batch));
+    const size = this.runner.batchSize ?? 1;
+    const batch: Stored[] = [];
+    for (const next of due(own, this.options.now ?? new Date())) {
+      if (this.isReady(next)) batch.push(next);
+      if (batch.length === size) await this.runBatch(batch.splice(0));
     }
+    if (batch.length > 0) await this.runBatch(batch);
   }
 
-  private ready(messages: Stored[]): Stored[] {
-    const unseen = messages.filter(({ message }) => !this.seen.has(message.id));
-    return this.retries.ready(unseen, this.options.now ?? this.startedAt);
+  private isReady(stored: Stored): boolean {
+    return !this.seen.has(stored.message.id) && this.retries.admits(stored, this.options.now ?? this.startedAt);
   }
 
   /** As in the relay, only the error of a single message counts. */
   private async runBatch(batch: Stored[]): Promise<void> {
+    if (batch.length === 1) return this.runAlone(batch[0] as Stored);
     try {
       await this.run(batch);
     } catch (error) {
-      for (const stored of batch) if (this.ready(batch).includes(stored)) await this.runAlone(stored);
+      for (const stored of batch) if (this.isReady(stored)) await this.runAlone(stored);
       // The relay would recover, but a handler that fails only in batches has a bug.
       if (!this.options.retry && requestedBy(error)?.outcome !== 'snooze') throw error;
     }
@@ -108,6 +109,7 @@ class TestRoute {
       if (outcome === 'snooze') return this.retries.snooze(stored, now.getTime() + delayMs);
       const willRetry = this.retries.spend(stored, outcome, retry ? undefined : now);
       if (!willRetry || !retry) throw error;
+      await this.runAlone(stored);
     }
   }
 

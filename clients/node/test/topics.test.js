@@ -41,7 +41,7 @@ async function start(t, handlers, more) {
 }
 
 function script(name, text) {
-  writeFileSync(name, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+  writeFileSync(name, `#!/usr/bin/env bash\n${text}\n`, { mode: 0o755 });
   return `./${name}`;
 }
 
@@ -172,13 +172,14 @@ test('a batch isolates messages that fail or cannot be decoded, and keeps the or
 test('a batch that hangs is abandoned, and its messages run alone', async (t) => {
   const hung = topic('hung');
   await send([hung, 'a'], [hung, 'b']);
-  let calls = 0;
+  const sizes = [];
   await start(t, [hung.handleBatch('hung', async (tx, messages) => {
+    const isFirst = sizes.push(messages.length) === 1;
     for (const m of messages) await effect(tx, m);
-    if (calls++ === 0) await new Promise(() => {});
-  }, { timeoutSeconds: 1 })]);
+    if (isFirst) await new Promise(() => {});
+  }, { timeoutSeconds: 1, ...quickly })]);
   await expect('hung', ['a', 'b']);
-  assert.ok(calls >= 3);
+  assert.deepEqual(sizes.slice(0, 2), [2, 1]);
 });
 
 test('a call needs no pool, keeps its key after a timeout, and is not repeated', async (t) => {
@@ -200,7 +201,6 @@ test('a call that outlives its relay is not started again', async (t) => {
   const events = [];
   await send([calls, 'a'], [calls, 'b']);
   const binary = script('noted', 'echo $$ > relay.pid; exec postrider "$@" > >(exec tee -a relay.out)');
-  writeFileSync(binary, readFileSync(binary, 'utf8').replace('/bin/sh', '/bin/bash'));
   writeFileSync('relay.out', '');
   await start(t, [calls.call('calls', async ({ data, id }) => {
     events.push(`start ${data}`);
