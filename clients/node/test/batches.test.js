@@ -36,7 +36,7 @@ describe('batches', () => {
       const handler = numbers.handleBatch(name, (tx, messages) => {
         batches.push(messages.map(({ data, attempt }) => [data, attempt]));
         return d.sql(tx, `INSERT INTO effects (route, body) VALUES ${messages.map(({ data }) => `('${name}', ${data})`)}`);
-      }, { maxAttempts: 1 });
+      }, { maxAttempts: 1, concurrency: 1 }); // with free calls, the relay would make smaller batches
       const worker = await work({ databaseUrl, pool: d.pool, transaction: d.transaction, handlers: [handler], log() {} });
       t.after(() => worker.stop().then(d.close));
       const committed = (want) => until(async () => {

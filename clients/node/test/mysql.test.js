@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { after, describe, test } from 'node:test';
 import { enqueue, enqueued, forget, lockKeys, once, transaction } from 'postrider';
 import { calls, failure, never, refused, rollBack } from './calls.js';
-import { mysqlDrivers, pooled } from './mysql-drivers.js';
+import { mysqlDrivers, pooled, prisma } from './mysql-drivers.js';
 import { inputOf, messageOf, vectors } from './vectors.js';
 
 const require = createRequire(import.meta.url);

@@ -161,12 +161,13 @@ test('a batch isolates messages that fail or cannot be decoded, and keeps the or
     for (const m of messages) await effect(tx, m);
     if (messages.some(({ data }) => data === 'poison')) throw new PermanentError('poisoned');
     if (!isMysql) assert.deepEqual((await tx.query('SHOW lock_timeout')).rows, [{ lock_timeout: '0' }]);
-  }, { maxAttempts: 1 });
+  }, { maxAttempts: 1, concurrency: 1 });
   await start(t, [handler], { log: ({ message, fields }) => logged.push(`${message}: ${fields.error}`) });
   await expect('lines', ['a', 'b', 'c']);
   await listed('lines', 'failed', /poisoned/);
   await listed('lines', 'failed', /cannot decode a message of topic lines: data /);
   assert.equal(logged.filter((line) => line === 'handler failed: poisoned').length, 1);
+  assert.match(logged.join(), /batch failed, and is split/);
 });
 
 test('a batch that hangs is abandoned, and its messages run alone', async (t) => {
@@ -177,7 +178,7 @@ test('a batch that hangs is abandoned, and its messages run alone', async (t) =>
     const isFirst = sizes.push(messages.length) === 1;
     for (const m of messages) await effect(tx, m);
     if (isFirst) await new Promise(() => {});
-  }, { timeoutSeconds: 1, ...quickly })]);
+  }, { timeoutSeconds: 1, concurrency: 1, ...quickly })]);
   await expect('hung', ['a', 'b']);
   assert.deepEqual(sizes.slice(0, 2), [2, 1]);
 });
