@@ -11,7 +11,7 @@ import { loanOf } from './loan.js';
 import type { Incoming } from './message.js';
 import { PermanentError, requestedBy, type Result } from './outcomes.js';
 import { type Pool, poolKind, transaction } from './pool.js';
-import { claimFrom, claimStatement, heldBatch } from './postgres.js';
+import { claimFrom, claimStatement, heldByAnother } from './postgres.js';
 import { closeSession, connectionOf, expiredSetting, type IdleLimit } from './session.js';
 import type { Claim, Records } from './transaction.js';
 import type { Runner } from './typed-handler.js';
@@ -199,8 +199,7 @@ class Delivery {
   private classify(cause: unknown): Delivered {
     const { stage, connectionError } = this.attempt;
     const error = errorText(cause);
-    const isBatchClaim = stage === 'claiming' && this.records.batch;
-    const requested = requestedBy(cause) ?? (isBatchClaim ? requestedBy(heldBatch(cause)) : undefined);
+    const requested = requestedBy(cause) ?? (stage === 'claiming' ? requestedBy(heldByAnother(cause)) : undefined);
     if (requested) return { ...requested, cause };
     if (stage === 'claiming') return { outcome: 'unavailable', error, cause };
     if (this.call.cancelled) return { outcome: 'error', error, cause };

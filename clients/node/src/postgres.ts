@@ -110,24 +110,28 @@ function claimSql(
   const locked = `pg_try_advisory_xact_lock(hashtextextended(${text(lockName(options, records))}, 0))`;
   const consumer = text(records.consumer);
   const ids = text(records.ids.join(' '));
+  // A batch's records have no advisory locks, so a short lock_timeout detects them. The handler gets the usual one back.
+  const limit = "set_config('lock_timeout', '250ms', true)";
+  const restore = "set_config('lock_timeout', wait, true) AS restored";
   if (!records.batch) {
-    return `SELECT CASE WHEN NOT ${locked} THEN 'held'
-    WHEN ${schema}.inbox_record(${consumer}, ${ids}::uuid) THEN ${result} ELSE 'duplicate' END AS v`;
+    return `SELECT CASE WHEN NOT ${locked} OR ${limit} IS NULL THEN 'held'
+    WHEN ${schema}.inbox_record(${consumer}, ${ids}::uuid) THEN ${result} ELSE 'duplicate' END AS v, ${restore}
+    FROM current_setting('lock_timeout') AS wait`;
   }
-  // Each step reads the one before it. So the short lock_timeout applies to the INSERT, and not to the handler.
+  // Each step reads the one before it, which fixes their order.
   return `WITH usual AS MATERIALIZED (SELECT current_setting('lock_timeout') AS wait, ${locked} AS locked),
-    limited AS MATERIALIZED (SELECT wait, locked, set_config('lock_timeout', '250ms', true) FROM usual),
+    limited AS MATERIALIZED (SELECT wait, locked, ${limit} FROM usual),
     inserted AS (INSERT INTO ${schema}.inbox (consumer, id)
       SELECT ${consumer}, id FROM limited, unnest(string_to_array(${ids}, ' ')::uuid[]) AS id WHERE locked
       ON CONFLICT DO NOTHING RETURNING id),
     recorded AS MATERIALIZED (SELECT string_agg(id::text, '|') AS ids FROM inserted)
     SELECT CASE WHEN NOT locked THEN 'held' WHEN ids IS NULL THEN 'duplicate' ELSE ${result} || '|' || ids END AS v,
-      set_config('lock_timeout', wait, true) AS restored
+      ${restore}
     FROM limited, recorded`;
 }
 
-/** Returns `held` if the statement of a batch has given up waiting for another transaction's record. */
-export function heldBatch(error: unknown): Error | undefined {
+/** Returns `held` if the statement of a claim has given up waiting for another transaction's record. */
+export function heldByAnother(error: unknown): Error | undefined {
   const [lockNotAvailable, deadlock] = ['55P03', '40P01'];
   if (!hasSqlState(error, lockNotAvailable, deadlock)) return undefined;
   return held('; if its process is frozen, resume or stop it (pg_stat_activity lists open transactions)');

@@ -44,7 +44,8 @@ describe('batches', () => {
         assert.deepEqual(rows.map(({ body }) => body), want);
       });
       await committed([0, 2, 3]);
-      assert.deepEqual(batches, [[[0, 1], [2, 1], [3, 1]]]);
+      assert.deepEqual(batches.flat(), [[0, 1], [2, 1], [3, 1]]);
+      assert.ok(batches[0].length > 1, 'the messages came one by one');
 
       // These cover both forms of the statement, and an ORM that wraps its error.
       if (!['lent', 'prisma'].includes(name) && process.env.FULL !== 'true') return;

@@ -160,7 +160,6 @@ test('a batch isolates messages that fail or cannot be decoded, and keeps the or
   const handler = lines.handleBatch('lines', async (tx, messages) => {
     for (const m of messages) await effect(tx, m);
     if (messages.some(({ data }) => data === 'poison')) throw new PermanentError('poisoned');
-    if (!isMysql) assert.deepEqual((await tx.query('SHOW lock_timeout')).rows, [{ lock_timeout: '0' }]);
   }, { maxAttempts: 1, concurrency: 1 });
   await start(t, [handler], { log: ({ message, fields }) => logged.push(`${message}: ${fields.error}`) });
   await expect('lines', ['a', 'b', 'c']);
@@ -265,6 +264,20 @@ test('an enqueue that a handler does not await fails the attempt', async (t) => 
 });
 
 if (!isMysql) {
+  test("a single message does not wait for a record without a lock, and handlers keep the session's lock_timeout", async (t) => {
+    const waits = topic('waits');
+    const patient = poolOf({ connectionString: databaseUrl, lock_timeout: 3_600_000 });
+    const note = (tx) => tx.query("INSERT INTO effects (topic, body) VALUES ('waits', current_setting('lock_timeout'))");
+    const id = await transaction(pool, (tx) => waits.enqueue(tx, 'k', 'a'));
+    await rolledBack(async (holder) => {
+      await holder.query("SELECT postrider.inbox_record('waits', $1)", [id]);
+      await start(t, [waits.handle('waits', note), waits.handleBatch('waits-batch', note)], { pool: patient, maxAttempts: 1 });
+      t.after(() => patient.end());
+      await listed('waits', 'pending', /holds its inbox record/);
+    });
+    await expect('waits', ['1h', '1h']);
+  });
+
   test("a worker takes its topics' schema", async (t) => {
     await migrate(pool, { schema: 'elsewhere', shards: 1 });
     const moved = topic('moved', { schema: 'elsewhere' });
