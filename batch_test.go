@@ -114,7 +114,10 @@ func TestABatchDoesNotWaitForAnotherTransaction(t *testing.T) {
 }
 
 func TestHandlersKeepTheSessionsLockTimeoutAndTakeOneLock(t *testing.T) {
-	f := newEmptyFixture(t, func(config *pgxpool.Config) { config.ConnConfig.RuntimeParams["lock_timeout"] = "7s" })
+	f := newEmptyFixture(t, func(config *pgxpool.Config) {
+		config.ConnConfig.RuntimeParams["lock_timeout"] = "7s"
+		config.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // as behind some poolers
+	})
 	f.check(postrider.Migrate(t.Context(), f.pool))
 	var msgs []outbox.Message
 	for range contract.MaxBatchSize {

@@ -96,7 +96,9 @@ func TestInvalidDeclarationsPanic(t *testing.T) {
 }
 
 func TestWrongTypesDoNotCompile(t *testing.T) {
-	out, _ := exec.CommandContext(t.Context(), "go", "build", "./testdata/wrongtypes").CombinedOutput()
+	build := exec.CommandContext(t.Context(), "go", "build", "./testdata/wrongtypes")
+	build.Env = append(build.Environ(), "CGO_ENABLED=0") // under the race detector too, to reuse the build cache
+	out, _ := build.CombinedOutput()
 	var got []string
 	for _, match := range regexp.MustCompile(`cannot use (\w+)`).FindAllSubmatch(out, -1) {
 		got = append(got, string(match[1]))
