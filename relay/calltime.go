@@ -118,7 +118,11 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 	it, began, told := c.items[0], time.Now(), false
 	id, key := it.delivery.Message.ID, it.delivery.Message.Key
 	warn := func(text string) {
-		w.r.log.Warn(text, "shard", w.shard, "id", id, "key", key, "running", time.Since(began).Round(time.Second))
+		attrs := []any{"shard", w.shard, "id", id, "key", key, "running", time.Since(began).Round(time.Second)}
+		if len(c.items) > 1 { // id and key are those of the first message
+			attrs = append(attrs, "batch", len(c.items))
+		}
+		w.r.log.Warn(text, attrs...)
 	}
 	watch = time.AfterFunc(time.Hour, func() {
 		if ctx.Err() != nil {

@@ -326,6 +326,7 @@ func (w *worker) recordFor(it *item, o Outcome, why aside.Reason) (closes bool) 
 	w.r.figures.count(&o)
 	w.noteOutcome(it, &o, closes, why)
 	w.forgetSuspect(&o)
+	delete(w.r.splitLimits, w.placeOf(it))
 	it.ended()
 	w.ledger.add(&o, it.size)
 	if over := w.trials.record(it, &o); over != nil {

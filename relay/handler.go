@@ -29,9 +29,11 @@ func (r *Route) setHandlerDefaults(can publisherCapabilities) error {
 // attemptsOf returns what a handler may know about the messages of its call.
 func (r *route) attemptsOf(c *call) []contract.Attempt {
 	attempts := make([]contract.Attempt, len(c.items))
+	alone := len(c.items) == 1 // the error of a batch fails no message
 	for i, it := range c.items {
 		number := it.delivery.Attempts + 1
-		attempts[i] = contract.Attempt{Number: number, Last: number >= r.Retry.MaxAttempts, EnqueuedAt: it.delivery.Message.CreatedAt}
+		last := alone && number >= r.Retry.MaxAttempts
+		attempts[i] = contract.Attempt{Number: number, Last: last, EnqueuedAt: it.delivery.Message.CreatedAt}
 	}
 	return attempts
 }

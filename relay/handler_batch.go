@@ -24,18 +24,40 @@ const (
 	splitInto = 4
 )
 
-// takesBatches reports whether the messages of a class may share a handler's call. Those of the other
-// classes have failed before, or are suspected.
-func (r *route) takesBatches(class schedule.Class) bool {
-	return r.rules.batchSize > 1 && (class == schedule.Live || class == schedule.Replay)
+// splitLimits has, for each message of a failed batch, the size of the largest batch that it may join. The route
+// keeps them, because a batch that hangs may fail only when its lease ends.
+type splitLimits map[shardSeq]int
+
+type shardSeq struct {
+	shard int
+	seq   int64
+}
+
+func (w *worker) placeOf(it *item) shardSeq { return shardSeq{w.shard, it.delivery.Seq} }
+
+// takesBatches reports whether the messages of a class may share a handler's call. The others have
+// failed before, or are suspected.
+func (d *destination) takesBatches(class schedule.Class) bool {
+	if d.r.rules.batchSize <= 1 {
+		return false
+	}
+	if class == schedule.Doubted { // after a long outage, that is the whole backlog
+		return !d.health.Selective()
+	}
+	return class == schedule.Live || class == schedule.Replay
 }
 
 // maxBatchOf returns the size of the largest batch that a message may join.
 func (w *worker) maxBatchOf(it *item) int {
-	if w.trials.needed(it.delivery) { // a crash must point to one message
+	d := it.delivery
+	if d.Attempts > 0 || d.Retried { // a replayed or doubted message keeps its class after an error
 		return 1
 	}
-	return cmp.Or(int(it.maxBatch), w.r.rules.batchSize)
+	// A crash must point to one message. Its cause was in memory, so it is not far down a backlog.
+	if w.trials.needed(d) && w.trials.sent < w.r.limits.InFlightMessages {
+		return 1
+	}
+	return cmp.Or(w.r.splitLimits[w.placeOf(it)], w.r.rules.batchSize)
 }
 
 // growingBatch is a handler's batch that is being formed.
@@ -69,6 +91,7 @@ func (o *outlet) pullBatch(l *line, now time.Time) []*item {
 	}
 	room, keys := b.limit*(r.Concurrency-len(o.to.calls)), o.queue.Len(class)
 	perKey := (room + keys - 1) / keys
+	perKey = min(perKey, r.asideLimits.Shared()) // a running batch cannot be evicted
 	for l != nil && b.fits(l.Items()[0]) {
 		head := o.take(l, 0)
 		if !w.expire(head, now) {
@@ -88,7 +111,7 @@ func (o *outlet) pullBatch(l *line, now time.Time) []*item {
 func (o *outlet) addFollowers(b *growingBatch, head *item, most int, now time.Time) {
 	w := o.w
 	for it := head.turn.next; it != nil && most > 0; it, most = it.turn.next, most-1 {
-		mayJoin := o.mayJoinRun(it, now) && w.r.takesBatches(w.r.flowOf(it).Class) && !w.overtakesRetried(it)
+		mayJoin := o.mayJoinRun(it, now) && o.to.takesBatches(w.r.flowOf(it).Class) && !w.overtakesRetried(it)
 		if !mayJoin || !b.fits(it) {
 			return
 		}
@@ -112,20 +135,24 @@ func (r *route) batchError(c *call, results []outbox.Result) error {
 
 // split puts the messages of a failed batch back, for smaller batches.
 func (d *destination) split(c *call, err error) {
+	r, w := d.r, c.outlet.w
 	size := max(len(c.items)/splitInto, 1)
 	if outbox.ClassOf(err) == outbox.ClassUnavailable {
-		size = 1 // only single messages show whether it is an outage
+		size = 1 // only single messages show whether it is an outage, or which of them hangs
+	}
+	if len(r.splitLimits) > 2*r.limits.InFlightMessages { // most are of shards that other relays have taken
+		clear(r.splitLimits)
 	}
 	mayHaveCommitted := (c.withdrawn || c.timedOut(err)) && !outbox.IsUnsent(err)
 	for _, it := range c.items {
-		it.maxBatch = int32(size)
+		r.splitLimits[w.placeOf(it)] = size
 		if mayHaveCommitted && it.noAnswer() {
-			d.r.figures.duplicatesPossible.Add(1)
+			r.figures.duplicatesPossible.Add(1)
 		}
 	}
 	var again []*item
 	for _, head := range c.heads() {
-		if !c.outlet.w.drop(head) {
+		if !w.drop(head) {
 			again = append(again, head)
 		}
 	}

@@ -23,12 +23,11 @@ type item struct {
 	turn        turn   // belongs to keyOrder
 	standing    standing
 	origin      aside.Origin
-	maxBatch    int32 // if not 0, a larger batch with it has failed
-	accompanies bool  // it is a follower in a running call
-	unanswered  bool  // a publish ended without an answer, so the message may have arrived
-	leading     bool  // it is among the first dangerous messages of its flow
-	followed    bool  // it has waited for another message of its key
-	detached    bool  // delivery is not in the page
+	accompanies bool // it is a follower in a running call
+	unanswered  bool // a publish ended without an answer, so the message may have arrived
+	leading     bool // it is among the first dangerous messages of its flow
+	followed    bool // it has waited for another message of its key
+	detached    bool // delivery is not in the page
 }
 
 // noDelivery is the delivery of all items that have ended or moved. It never changes.

@@ -78,6 +78,7 @@ type route struct {
 	clock        storeClock
 	rateCredit   pacing.Credit
 	overruns     map[overrun]bool
+	splitLimits  splitLimits
 	sentSeen     uint64 // figures.sent at the last call of facts
 	rejected     health.Rejections
 }
@@ -95,7 +96,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 		limits: Limits{
 			InFlightMessages: messages, InFlightBytes: limits.InFlightBytes / int64(routes), ParkedPending: max(limits.ParkedPending/routes, 1),
 		},
-		share: newShare(shards), trialTurn: newTrialTurn(),
+		share: newShare(shards), trialTurn: newTrialTurn(), splitLimits: splitLimits{},
 	}
 	r.publishers.work.L = &r.mu
 	r.health = yield.NewHealth(r.checker())

@@ -51,6 +51,7 @@ type trials struct {
 	blocked map[int64]bool       // numbers of dangerous messages that were blocked, and come again
 	current *trial               // nil: there is none
 	budget  trialBudget
+	sent    int // messages under this lease
 }
 
 // trial is the publishing of one message alone. It never changes.
@@ -92,6 +93,9 @@ func (t *trials) begin(it *item) *trial {
 func (t *trials) record(it *item, o *Outcome) (over chan struct{}) {
 	if t.dangerous(&o.Delivery) && o.State == outbox.StateBlocked {
 		t.blocked[o.Delivery.Seq] = true
+	}
+	if t != nil && o.State == outbox.StateSent {
+		t.sent++
 	}
 	return t.end(it)
 }

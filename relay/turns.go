@@ -104,7 +104,7 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 			at := d.scoutSpot(b.flow, now)
 			o, b.scout = at.line.Shard(), true
 			b.items = o.pullAt(at.line, at.index, now)
-		case d.r.takesBatches(b.flow.Class):
+		case d.takesBatches(b.flow.Class):
 			b.items = o.pullBatch(l, now)
 		default:
 			b.items = o.pullRun(l, now)
