@@ -71,6 +71,9 @@ func (c *checker) mostAttempts(route int, m *message, by time.Duration) int {
 		if a.from > by {
 			break
 		}
+		if a.batch > 0 { // only an error of a message that is alone counts
+			continue
+		}
 		if a.answer.costs() {
 			spent++
 		}

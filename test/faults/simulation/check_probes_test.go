@@ -183,6 +183,12 @@ func silencesIn(calls []call, exit time.Duration) (all []silence) {
 	slices.SortStableFunc(calls, func(a, b call) int { return cmp.Compare(a.to, b.to) })
 	var open *silence
 	for _, a := range calls {
+		if a.batchFailed() { // it says nothing about the destination
+			if open != nil {
+				open.hung = union(open.hung, []span{a.within(open.span)})
+			}
+			continue
+		}
 		if !a.answer.refusal() {
 			if open != nil && a.from >= open.from {
 				open.to = a.to

@@ -88,15 +88,20 @@ func (d *delivery) final(earlier, later *attempt) bool {
 	return earlier.answer == accepted && !(retried && d.did(admin.Discard, always)) || earlier.answer == permanent && !retried
 }
 
-// exhausted reports whether the earlier attempts have certainly used up max_attempts. A refused run costs none.
+// exhausted reports whether the earlier attempts have certainly used up max_attempts.
 func (c *checker) exhausted(index int, earlier []*attempt, next *attempt) bool {
-	spent := 0
+	spent := fewestAttempts(index, earlier, next)
+	return !c.anyRelay(index, always, func(r route) bool { return spent < r.maxAttempts() })
+}
+
+// fewestAttempts counts the earlier attempts that are certainly spent. A refused run costs none.
+func fewestAttempts(index int, earlier []*attempt, next *attempt) (spent int) {
 	for _, a := range earlier {
 		if a.answer == retryable && a.by.routes[index].Mode != runs && len(a.by.faults)+len(next.by.faults) == 0 && a.by.exitErr == nil {
 			spent++
 		}
 	}
-	return !c.anyRelay(index, always, func(r route) bool { return spent < r.maxAttempts() })
+	return spent
 }
 
 // cleanStops checks that a relay exits without an error if it met no fault and no timeout.

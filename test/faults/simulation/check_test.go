@@ -30,6 +30,8 @@ const (
 	ruleReplay     rule = "replay"      // 8: a replayed message is sent again
 	ruleRetention  rule = "retention"   // 9: nothing is deleted early
 	ruleUnchanged  rule = "unchanged"   // 10
+	ruleBatch      rule = "batch"       // a handler's batch has at most its size, and no message that has spent attempts
+	ruleTold       rule = "told"        // a handler learns the true attempt and enqueue time
 	// Progress.
 	ruleStalled rule = "stalled" // 1, 5: if one relay can send, everything arrives
 	ruleIdle    rule = "idle"    // 5, 6: a healthy key does not wait while calls are idle
@@ -100,6 +102,7 @@ func (c *checker) history() {
 		for _, m := range c.past.messages {
 			c.attempts(route, m)
 			c.charges(route, m)
+			c.handlerCalls(route, m)
 		}
 		keys := c.byKey()
 		c.order(route, keys)

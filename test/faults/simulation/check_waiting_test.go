@@ -35,6 +35,7 @@ func (c *checker) waiting(route int, keys map[string][]*message) {
 		if w, healthy := t.waitOf(m, keys[m.key]); healthy {
 			t.waits = append(t.waits, w)
 		}
+		t.waits = append(t.waits, t.waitsAfterSplits(m, keys[m.key])...)
 	}
 	for _, w := range t.waits {
 		if w.length() <= longestIdle {
@@ -62,6 +63,26 @@ func (t *timeline) waitOf(m *message, key []*message) (w wait, healthy bool) {
 	if i > 0 {
 		w.from = min(d.attempts[i-1].to+suspectWait, forever)
 	}
+	return t.atHead(w, key)
+}
+
+// waitsAfterSplits returns the waits that follow failed batches, until the message has an answer of its own.
+func (t *timeline) waitsAfterSplits(m *message, key []*message) (all []wait) {
+	d := &m.on[t.route]
+	if len(d.actions) > 0 || !t.owed(t.route, m) {
+		return nil
+	}
+	for i := 1; i < len(d.attempts) && d.attempts[i-1].batchFailed(); i++ {
+		w, healthy := t.atHead(wait{span{d.attempts[i-1].to, d.attempts[i].from}, call{d.attempts[i], m}}, key)
+		if healthy && !t.refusedByOutage(m, w.span) {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// atHead leaves out the part of a wait in which other messages of the key came first.
+func (t *timeline) atHead(w wait, key []*message) (_ wait, healthy bool) {
 	if w.length() <= longestIdle {
 		return w, w.length() >= 0
 	}
@@ -80,13 +101,17 @@ func keyFreeAt(route int, next call, key []*message) (free time.Duration) {
 		if other == next.message || other.tx.from > start {
 			continue
 		}
-		sent := false
+		sent, tried := false, false
 		for _, a := range d.attempts {
-			if a.from <= start && a.replay == 0 {
+			inSameBatch := a.batch > 0 && a.span == next.span
+			if a.from > start || inSameBatch {
+				continue
+			}
+			tried = tried || !a.batchFailed()
+			if a.replay == 0 {
 				free, sent = max(free, a.to), a.answer == accepted
 			}
 		}
-		tried := len(d.attempts) > 0 && d.attempts[0].from <= start
 		if !sent && (tried || other.mayHaveExpired(start) || d.did(admin.Discard, always)) {
 			return forever
 		}

@@ -18,7 +18,7 @@ type directed struct {
 }
 
 // allDirected returns the plans of all files.
-func allDirected() []directed { return slices.Concat(directedPlans, fairnessPlans) }
+func allDirected() []directed { return slices.Concat(directedPlans, fairnessPlans, batchPlans) }
 
 // runsOn reports whether the plan is for a backend.
 func (d directed) runsOn(b backend) bool {

@@ -80,6 +80,9 @@ func generate(seed int64) plan {
 		}
 	}
 	p.Steps = append(p.Steps, generateNeighbour(r, len(p.Routes))...)
+	for i := range p.Routes {
+		p.Routes[i].BatchSize = pick(r, 0, 5, 100)
+	}
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
 }

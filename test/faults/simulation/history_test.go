@@ -6,6 +6,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -13,6 +14,7 @@ import (
 // history is what applications, receivers and operators have seen in a run. Its times count from the
 // start of the run, and are not scaled.
 type history struct {
+	origin    time.Time // the start of the run
 	messages  []*message
 	byID      map[uuid.UUID]*message
 	routes    []*routeHistory
@@ -53,7 +55,9 @@ type attempt struct {
 	span
 	by        *lifetime
 	answer    answer
-	blameless bool // any message would have got this refusal
+	blameless bool             // any message would have got this refusal
+	batch     int              // the size of a handler's batch; 0 if the message is alone, or has its own answer
+	told      contract.Attempt // to a handler
 	replay    int64
 	arrival   int           // counts the arrivals of the run from 1; 0: it has not arrived
 	readAt    time.Duration // of the delivery, when the attempt began
@@ -126,6 +130,7 @@ const (
 	replaced    answer = "fenced"
 	panicked    answer = "panic"
 	crashed     answer = "crash"
+	rolledBack  answer = "rolled back" // a handler's batch has failed, and not with a refusal
 )
 
 const snoozeDelay = 5 * time.Second
@@ -142,5 +147,8 @@ func (a answer) refusal() bool {
 func (a answer) costs() bool {
 	return a == retryable || a == permanent || a == lostAck || a == panicked || a == crashed
 }
+
+// batchFailed reports whether the attempt was part of a handler's batch that the relay must split.
+func (a *attempt) batchFailed() bool { return a.batch > 0 && a.answer != accepted }
 
 func (m *message) String() string { return m.name + "(" + m.topic + "," + m.key + ")" }

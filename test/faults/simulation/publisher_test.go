@@ -113,7 +113,7 @@ func (c callLimiter) CallLimits(concurrency int) (int, time.Duration) {
 }
 
 func (h inProcess) Inbox() contract.Inbox {
-	return contract.Inbox{Name: h.base.Settings.Name, Store: h.base.p, Recorded: h.recorded}
+	return contract.Inbox{Name: h.base.Settings.Name, Store: h.base.p, BatchSize: h.base.BatchSize, Recorded: h.recorded}
 }
 
 // recorded answers as an inbox would.

@@ -30,7 +30,7 @@ type request struct {
 // call publishes a batch, or a run, which ends at its first error.
 func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) []outbox.Result {
 	w := p.p.w
-	requests, takes := p.begin(msgs, run)
+	requests, takes := p.begin(ctx, msgs, run)
 	defer p.occupy(msgs)()
 	if slices.ContainsFunc(requests, func(r request) bool { return r.planned == crashed }) {
 		w.crash(p.p)
@@ -52,7 +52,7 @@ func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) [
 }
 
 // begin records the attempts of a call, and decides their answers and its duration.
-func (p *publisher) begin(msgs []outbox.Message, run bool) (requests []request, takes time.Duration) {
+func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) (requests []request, takes time.Duration) {
 	w := p.p.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -64,13 +64,14 @@ func (p *publisher) begin(msgs []outbox.Message, run bool) (requests []request, 
 		m := w.byID[msgs[0].ID]
 		msgs = msgs[:min(w.random("run", m.name, len(m.on[p.index].attempts)).IntN(3*len(msgs)), len(msgs))]
 	}
-	for _, sent := range msgs {
+	for i, sent := range msgs {
 		m := w.byID[sent.ID]
 		if string(sent.Payload) != m.name || sent.Key != m.key || sent.Topic != m.topic {
 			w.errors = append(w.errors, violation{rule: ruleUnchanged, route: p.index, message: m, text: fmt.Sprintf("is published as %+v", sent)})
 		}
 		d := &m.on[p.index]
 		r := request{attempt: &attempt{span: span{w.now(), forever}, by: p.p.lifetime, replay: sent.Replay, readAt: d.readAt}, message: m}
+		r.told = contract.AttemptOf(ctx, i)
 		r.planned, r.blameless = p.decide(m)
 		d.attempts, requests = append(d.attempts, r.attempt), append(requests, r)
 		switch {
@@ -84,6 +85,9 @@ func (p *publisher) begin(msgs []outbox.Message, run bool) (requests []request, 
 		if run && r.planned != accepted {
 			break
 		}
+	}
+	if p.Mode == handler && len(requests) > 1 {
+		shareAnswer(requests)
 	}
 	return requests, takes
 }
@@ -164,7 +168,7 @@ func (p *publisher) decide(m *message) (_ answer, blameless bool) {
 		return throttled, true
 	}
 	r, random := p.Receiver, p.p.w.random("fault", p.index, m.name)
-	number := len(m.on[p.index].attempts)
+	number := m.on[p.index].faultsMet()
 	for _, f := range []struct {
 		answer        answer
 		percent, most int // of the messages; attempts in a row

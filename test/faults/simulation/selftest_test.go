@@ -84,11 +84,19 @@ var falsifiedBacklogs = []struct {
 		{time.Second, burst("bad", 1, 1)},
 		{3 * time.Minute, burst("good", 1, 1)},
 	}}, func(first, last *message) { last.tx.span = first.tx.plus(time.Second); last.tx.from = last.tx.to }},
+	{"batch size", ruleBatch, twoInABatch, func(first, _ *message) { first.on[0].first.batch++ }},
+	{"attempt after a batch", ruleAttempts, twoInABatch, func(first, _ *message) {
+		d := &first.on[0]
+		d.first.answer, d.charges = lostAck, []charge{{at: time.Minute, attempts: 1}}
+	}},
+	{"told attempt", ruleTold, twoInABatch, func(first, _ *message) { first.on[0].first.told.Last = true }},
 	{"retry order", ruleRetryOrder, plan{Routes: plain, Steps: []step{
 		{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
 		{time.Second, burst("m", 2, 1)},
 	}}, func(first, _ *message) { first.on[0].first.arrival += 10 }},
 }
+
+var twoInABatch = plan{Routes: batchHandler(2, relay.Route{Concurrency: 1}, receiver{}), Steps: []step{{Do: burst("m", 2, 2)}}}
 
 // behindABacklog has a message come after a backlog has been sent, one call at a time.
 func behindABacklog(settings relay.Route, backlog load) plan {

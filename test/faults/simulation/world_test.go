@@ -75,6 +75,7 @@ func newWorld(t *testing.T, b backend, p plan, o options) *world {
 		deploying: newLock(), operating: newLock(), openLeases: map[*lease]bool{},
 	}
 	w.admin, w.epoch, w.byID = admin.New(w.db.admin), time.Now(), map[uuid.UUID]*message{}
+	w.origin = w.epoch
 	w.deployed.Store(&p.Routes)
 	for range p.Routes {
 		w.receivers = append(w.receivers, receiverState{epochs: map[int]int{}})
