@@ -186,7 +186,7 @@ func TestSettingsInTheGuideLoad(t *testing.T) {
 
 // The README's examples are excerpts of the quick starts, which test/clients runs.
 func TestReadmeQuotesTheQuickStarts(t *testing.T) {
-	for language, page := range map[string]string{"js": "node.md", "python": "python.md"} {
+	for language, page := range map[string]string{"go": "go.md", "js": "node.md", "python": "python.md"} {
 		tested := strings.Join(strings.Fields(textOf(t, "../../docs/guide/"+page)), " ")
 		for excerpt := range strings.SplitSeq(blocksOf(t, "../../README.md", language)[0], "\n\n") {
 			if !strings.Contains(tested, strings.Join(strings.Fields(excerpt), " ")) {

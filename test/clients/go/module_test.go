@@ -39,9 +39,6 @@ func installCommands(t *testing.T, page string) string {
 func TestInstallFromGitRaisesNothing(t *testing.T) {
 	testsize.Slow(t)
 	commands := installCommands(t, "docs/guide/install.md")
-	if readme := installCommands(t, "README.md"); readme != commands {
-		t.Errorf("the README's commands differ from the guide's:\n%s", readme)
-	}
 	repository, service := t.TempDir(), t.TempDir()
 	env := append(os.Environ(), "GOWORK=off", "GOTOOLCHAIN=local", "GOPROXY=off", "GOPRIVATE=", "GONOPROXY=", "GOENV=off",
 		"GOSUMDB=off", "GOMODCACHE="+t.TempDir(), "GOFLAGS=-modcacherw "+os.Getenv("GOFLAGS"),
