@@ -19,7 +19,7 @@ from ._handler import Kind
 from ._loans import Loan, loan_of
 from ._message import Received, continue_trace
 from ._options import HandlerConfig
-from ._outage import is_lock_conflict, is_outage, is_pool_timeout
+from ._outage import is_outage, is_pool_timeout
 from ._relay import Call, Relay, log
 from ._transactions import ask, ask_async, ask_when_free, enter
 
@@ -333,8 +333,7 @@ class Attempt:
             return None
         error = self.error = _outcome.unwrap(self.error)
         if self.is_waiting():
-            is_held = self.handler.kind is Kind.BATCH and is_lock_conflict(error)
-            self.result = _outcome.before_handler(_outcome.Held() if is_held else error)
+            self.result = _outcome.before_handler(error)
             self.stop_if_unusable(error)
             return None
         self.result = _outcome.after_handler(error, lost_connection=self.lost_connection)

@@ -6,7 +6,7 @@ from typing import Any
 
 from ._drivers import is_instance
 from ._errors import PermanentError, Snooze, UnavailableError
-from ._outage import exceeded_setting, is_outage, is_pool_timeout
+from ._outage import exceeded_setting, is_lock_conflict, is_outage, is_pool_timeout
 
 _MAX_ERROR_LENGTH = 2000
 _MAX_SNOOZE = timedelta(days=3650)
@@ -29,7 +29,7 @@ def unwrap(error: BaseException) -> BaseException:
 
 
 def before_handler(error: BaseException) -> Result:
-    if isinstance(error, Held):
+    if isinstance(error, Held) or is_lock_conflict(error):
         text = "another transaction holds its inbox record; if its process is frozen, resume or stop it"
         return _result("held", text)
     return _result("unavailable", _describe(error))

@@ -124,33 +124,39 @@ def record(consumer: str, message: Message, schema: str) -> Statement:
     return Statement(template, schema, [_consumer(consumer), str(id)], partial(_mysql.record, consumer, id))
 
 
+# Takes a message's advisory lock. A batch has that lock only for its first message, because one for each would fill the
+# server's lock table. So a short lock_timeout ends the wait for its other records. Each step reads the result of the
+# one before, which fixes their order.
+_TRY_LOCK = """WITH given AS MATERIALIZED (
+        SELECT p->>0 AS consumer, p->1 AS ids, current_setting('lock_timeout') AS usual_timeout,
+            pg_try_advisory_xact_lock(hashtextextended(p->>2, 0)) AS is_locked
+        FROM (SELECT {json}) AS parameter(p)),
+    impatient AS MATERIALIZED (
+        SELECT consumer, ids, set_config('lock_timeout', '250ms', true) FROM given WHERE is_locked)"""
+_RESULT_OR_HELD = """SELECT CASE WHEN is_locked THEN result ELSE 'held' END,
+    set_config('lock_timeout', usual_timeout, true) FROM given, finished"""
+
+
 def try_record(consumer: str, message: Received, schema: str) -> Statement:
-    """Like record, but the result is "held" if another worker is handling the message. Go takes the same lock."""
-    template = """SELECT CASE WHEN pg_try_advisory_xact_lock(hashtextextended(p->>2, 0))
-        THEN {schema}.inbox_record(p->>0, (p->>1)::uuid)::text ELSE 'held' END FROM (SELECT {json}) AS given(p)"""
-    value = [consumer, str(message.id), _lock_name(consumer, message, schema)]
+    """Like record, but the result is "held" if another worker is handling the message. Go takes the same lock.
+
+    A lock timeout or a deadlock also means "held".
+    """
+    insert = """finished AS MATERIALIZED (
+        SELECT bool_or({schema}.inbox_record(consumer, (ids->>0)::uuid))::text AS result FROM impatient)"""
+    template = f"{_TRY_LOCK}, {insert} {_RESULT_OR_HELD}"
+    value = [consumer, [str(message.id)], _lock_name(consumer, message, schema)]
     return Statement(template, schema, value, partial(_mysql.try_record, consumer, message.id))
 
 
 def try_record_batch(consumer: str, first: Received, ids: list[UUID], schema: str) -> Statement:
-    """The result is "held", or a JSON array of the new ids. A lock timeout or a deadlock also means "held".
-
-    A lock for each message would fill the server's lock table. So this takes only that of the delivery's first
-    message, by which its session is found, and waits briefly for the records of other transactions.
-    """
-    template = """WITH given AS MATERIALIZED (
-            SELECT p->>0 AS consumer, p->1 AS ids, current_setting('lock_timeout') AS usual_timeout,
-                pg_try_advisory_xact_lock(hashtextextended(p->>2, 0)) AS is_locked
-            FROM (SELECT {json}) AS parameter(p)),
-        impatient AS MATERIALIZED (
-            SELECT consumer, ids, set_config('lock_timeout', '250ms', true) FROM given WHERE is_locked),
-        recorded AS (
+    """Like try_record, but the result is a JSON array of the new ids. The session is found by the lock of `first`."""
+    insert = """recorded AS (
             INSERT INTO {schema}.inbox (consumer, id)
             SELECT consumer, id::uuid FROM impatient, json_array_elements_text(ids) AS id
             ON CONFLICT DO NOTHING RETURNING id),
-        finished AS MATERIALIZED (SELECT coalesce(json_agg(id), '[]')::text AS new_ids FROM recorded)
-        SELECT CASE WHEN is_locked THEN new_ids ELSE 'held' END, set_config('lock_timeout', usual_timeout, true)
-        FROM given, finished"""
+        finished AS MATERIALIZED (SELECT coalesce(json_agg(id), '[]')::text AS result FROM recorded)"""
+    template = f"{_TRY_LOCK}, {insert} {_RESULT_OR_HELD}"
     value = [consumer, [str(id) for id in ids], _lock_name(consumer, first, schema)]
     return Statement(template, schema, value, partial(_mysql.try_record_batch, consumer, ids))
 

@@ -332,13 +332,13 @@ class Events(unittest.TestCase):
 
         @topic.handle(topic.name)
         def handle(tx, message):
-            seen.append((message.data.name, tx.in_atomic_block))
+            seen.append((message.data.name, tx.in_atomic_block, admin("SHOW lock_timeout")))
             if message.data.name == "first":
                 topic.enqueue(tx, None, Step("second"))
 
         send(topic, Step("first"))
         postrider.work(handle, handle, database_url=database_url("admin"), once=True)
-        self.assertEqual(seen, [("first", True), ("second", True)])
+        self.assertEqual(seen, [("first", True, [("0",)]), ("second", True, [("0",)])])
         elsewhere = partial(postrider.work, handle, database_url=URL.partition("?")[0] + "_other")
         self.assertRaisesRegex(TypeError, "none of Django's databases", elsewhere)
 

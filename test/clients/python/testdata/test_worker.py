@@ -253,11 +253,12 @@ class Handlers(unittest.TestCase):
             self.assertEqual((w.handled(), list(w.calls.values()), len(w.pids)), (w.steps, [1, 2, 1], 2))
 
     def test_a_key_waits_while_another_transaction_has_its_record(self):
-        for kind in MAIN:
+        # Like a batch, _sql.record takes no advisory lock for the message.
+        for kind, hold in [*((kind, _sql.try_record) for kind in MAIN), ("django", _sql.record)]:
             with self.subTest(kind), Worker(kind, []) as w:
                 message = Message(w.name, "held", key="k", headers={"baggage": "a=b"}, id=uuid4())
                 with transaction.atomic(using="writer"):
-                    record = _sql.try_record(w.name, message, "postrider")
+                    record = hold(w.name, message, "postrider")
                     driver_of(connections["writer"], is_async=False).run(record)
                     with transaction.atomic(using="admin"):
                         postrider.enqueue(connections["admin"], message)
