@@ -83,9 +83,10 @@ func TestGoInTheGuideCompiles(t *testing.T) {
 		}
 	}
 	packages := []string{"./testdata/snippets"}
+	quickStart := blocksOf(t, "../../README.md", "go")[0]
 	for _, source := range blocks(t, "go") {
-		if namedFile.MatchString(source) {
-			continue // TestTheGoPageRuns builds these together
+		if namedFile.MatchString(source) || source == quickStart {
+			continue // TestTheGoPageRuns builds the files together, and the README quotes one of them
 		}
 		if !strings.HasPrefix(source, "package ") {
 			if !strings.Contains(compiled, words(source)) {
