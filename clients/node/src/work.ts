@@ -45,7 +45,6 @@ export function work<Tx extends Transaction>(options: SeveralOptions<Tx>): Promi
 // eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would not infer Tx
 export function work<Tx extends Transaction>(options: WorkOptions<Tx>): Promise<Worker>;
 /** Runs handlers that have no transaction. */
-// eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would not infer Tx
 export function work(options: CallOptions): Promise<Worker>;
 export async function work(given: object): Promise<Worker> {
   const options = given as AnyOptions;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { after, describe, test } from 'node:test';
-import { enqueue, enqueued, forget, lockKeys, once, transaction } from 'postrider';
+import { enqueue, enqueued, forget, lockKeys, once } from 'postrider';
 import { calls, failure, never, refused, rollBack } from './calls.js';
 import { mysqlDrivers, pooled, prisma } from './mysql-drivers.js';
 import { inputOf, messageOf, vectors } from './vectors.js';
