@@ -270,6 +270,19 @@ func TestRetriedAndSnoozedMessagesRunAlone(t *testing.T) {
 	}
 }
 
+func TestExpiredFollowerJoinsNoBatch(t *testing.T) {
+	withBatchHandler(t, 10, func(f *batchFixture) {
+		f.enqueue(1, 1)
+		f.runFor(batchTime / 4)
+		f.enqueue(1, 1)
+		f.enqueue(1, 1, func(m *outbox.Message) { m.Expires = time.Now().Add(batchTime / 2) })
+		f.enqueue(1, 1)
+		time.Sleep(time.Second)
+		f.wantCommitted(3)
+		f.wantParked("3 expired")
+	})
+}
+
 func TestDiscardCancelsARunningBatch(t *testing.T) {
 	withBatchHandler(t, 10, func(f *batchFixture) {
 		f.onNumber(3, hanging)
@@ -374,9 +387,9 @@ func TestOnlyTheMessageThatCrashesABatchFails(t *testing.T) {
 	withBatchHandler(t, 100, func(f *batchFixture) {
 		f.route.Concurrency, f.route.Retry.MaxAttempts = 1, 1
 		f.enqueue(100, 0)
-		f.crashOnNumber(60, 100) // beyond the first trials
-		f.wantParked("60 failed")
-		if crashes := len(f.callsWith(60)); crashes > 4 {
+		f.crashOnNumber(95, 100) // beyond the first trials
+		f.wantParked("95 failed")
+		if crashes := len(f.callsWith(95)); crashes > 4 {
 			f.Errorf("it has crashed the relay %d times", crashes)
 		}
 	})

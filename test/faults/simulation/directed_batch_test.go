@@ -26,10 +26,10 @@ var batchPlans = []directed{
 		Steps:  []step{{Do: burst("m", 40, 5)}},
 	}},
 	{name: "batches-in-a-full-memory", on: onMemory, plan: plan{
-		Limits: relay.Limits{InFlightMessages: 60},
-		Routes: batchHandler(40, relay.Route{TenantHeader: tenantHeader, Concurrency: 2}, receiver{Latency: time.Second, Retry: 2}),
+		Limits: relay.Limits{InFlightMessages: 120},
+		Routes: batchHandler(40, relay.Route{TenantHeader: tenantHeader, Concurrency: 4}, receiver{Latency: time.Second, Retry: 2}),
 		Steps: []step{
-			{Do: burst("hot", 300, 1)},
+			{Do: burst("hot", 300, 3)},
 			{Do: trickle("quiet", 20, 10*time.Second)},
 			{2 * time.Second, load{Name: "brief", Topics: onlyA, Count: 60, PerTransaction: 60, Keys: 3, Expiring: 50, Lifetime: 3 * time.Second}},
 		},
