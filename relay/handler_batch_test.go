@@ -469,3 +469,13 @@ func TestBatchOfAHotKeyLeavesMemoryForOtherKeys(t *testing.T) {
 		}
 	})
 }
+
+func TestEvictionSparesTheFollowersInARunningBatch(t *testing.T) {
+	withBatchHandler(t, 100, func(f *batchFixture) {
+		f.config.Limits.InFlightMessages = 240
+		f.onNumber(60, func(ctx context.Context) error { return workFor(ctx, 10*time.Second) })
+		f.enqueue(600, 3)
+		f.runFor(time.Minute)
+		f.wantCommitted()
+	})
+}
