@@ -11,7 +11,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import OperationalError, connections, router
 
 from .. import _django_settings
-from . import _advice, _discovery, _tables
+from . import _advice, _discovery, _tables, _worker_setting
 
 
 def check_settings(**_: object) -> list[checks.CheckMessage]:
@@ -51,12 +51,15 @@ def _check_vendors() -> Iterator[checks.CheckMessage]:
 
 
 def _check_setting() -> Iterator[checks.CheckMessage]:
-    example = 'Write it like POSTRIDER = {"SHARDS": 8, "SCHEMA": "outbox"}. Both keys are optional.'
+    example = 'Write it like POSTRIDER = {"SHARDS": 8, "SCHEMA": "outbox"}. All keys are optional.'
     given = _django_settings.given()
     if getattr(settings, "POSTRIDER", given) is not given:
         yield checks.Warning("POSTRIDER is not a dict, and has no effect.", hint=example, id="postrider.W003")
     for key in given:
-        if key not in _django_settings.KEYS:
+        if key == _worker_setting.KEY:
+            if problem := _worker_setting.problem():
+                yield checks.Error(problem, id="postrider.E001")
+        elif key not in _django_settings.KEYS:
             yield checks.Warning(f"POSTRIDER[{key!r}] has no effect.", hint=example, id="postrider.W003")
         elif problem := _django_settings.problem(key):
             yield checks.Error(problem, hint=example, id="postrider.E001")

@@ -10,7 +10,7 @@ from django.utils.module_loading import import_string
 
 from .._handler import Handler
 from .._options import HANDLER_KEYS, Given
-from . import _discovery
+from . import _discovery, _worker_setting
 from ._discovery import Entry
 
 _EXPECTED = (
@@ -89,7 +89,7 @@ def arguments(entries: Sequence[Entry]) -> tuple[list[Given], dict[str, Any]]:
             if key in options and options[key] != value:
                 raise _disagreement(origins[key], path, key)
             options[key], origins[key] = value, path
-    return handlers, options
+    return handlers, _worker_setting.with_defaults(options)
 
 
 def own_schema(options: Mapping[str, Any]) -> object:

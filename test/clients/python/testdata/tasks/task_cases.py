@@ -73,6 +73,15 @@ class Worker(TransactionTestCase):
         tasks.write_async.enqueue("async")
         self.assertEqual(work(), ["alone!", "async", "committed"])
 
+    def test_tasks_of_one_queue_run_at_the_same_time(self):
+        tasks.meet.enqueue()
+        tasks.meet.enqueue()
+        self.assertEqual(work("--queue", "default"), ["met", "met"])
+
+    def test_the_relay_gets_the_worker_setting(self):
+        with override_settings(POSTRIDER={"WORKER": {"settings": {"lease": "soon"}}}), self.assertLogs("postrider"):
+            self.assertRaisesRegex(CommandError, "lease", work)
+
     def test_attempts_and_failures(self):
         finished = []
         receive(self, signals.task_finished, lambda task_result, **_: finished.append(task_result))
@@ -242,6 +251,9 @@ class Configuration(SimpleTestCase):
         ]:
             with self.subTest(entries), backend(**entries):
                 self.assertEqual(self.ids(), ["postrider.E002"])
+        for worker in [], {"once": True}, {"shutdown_timeout": 5}, {"settings": {"schema": "other"}}:
+            with self.subTest(worker), override_settings(POSTRIDER={"WORKER": worker}):
+                self.assertEqual(self.ids(), ["postrider.E001"])
         with mock.patch.object(connections["default"], "vendor", "sqlite"):
             self.assertEqual(self.ids(), ["postrider.W006"])
         with modify_settings(INSTALLED_APPS={"remove": "postrider.django"}):

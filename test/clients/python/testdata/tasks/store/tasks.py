@@ -1,3 +1,4 @@
+import threading
 from datetime import timedelta
 
 import django
@@ -29,6 +30,15 @@ def fail(context, times):
     note(f"attempt {context.attempt}, atomic: {connection.in_atomic_block}")
     if context.attempt <= times:
         raise ValueError("not yet")
+
+
+both_are_running = threading.Barrier(2)
+
+
+@task
+def meet():
+    both_are_running.wait(60)
+    note("met")
 
 
 @task

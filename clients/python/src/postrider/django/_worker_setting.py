@@ -1,0 +1,34 @@
+"""Reads POSTRIDER["WORKER"]: the options of `work` that a typed handler or a task backend cannot have."""
+
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any
+
+from .. import _django_settings
+
+KEY = "WORKER"
+
+_TYPES = {"shutdown_timeout": timedelta, "settings": Mapping}
+
+
+def problem() -> str | None:
+    """Say what is wrong with the value. The text leaves values out, because they may contain secrets."""
+    given = _django_settings.given().get(KEY, {})
+    if not isinstance(given, Mapping):
+        return f'POSTRIDER["{KEY}"] must be a dict.'
+    for name, value in given.items():
+        if name not in _TYPES or not isinstance(value, _TYPES[name]):
+            expected = "the keys are shutdown_timeout, a timedelta, and settings, a dict"
+            return f'POSTRIDER["{KEY}"][{name!r}] is invalid: {expected}.'
+    if "schema" in given.get("settings", {}):
+        return f'POSTRIDER["{KEY}"] cannot have a schema, because producers would not use it: set POSTRIDER["SCHEMA"].'
+    return None
+
+
+def with_defaults(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Add the setting to the options of the handlers' dicts, which take precedence."""
+    if text := problem():
+        raise ValueError(text)
+    defaults = _django_settings.given().get(KEY, {})
+    settings = {**defaults.get("settings", {}), **options.get("settings", {})}
+    return {**defaults, **options, "settings": settings}
