@@ -67,7 +67,7 @@ func TestDjangoAdviceWorksWhenFollowed(t *testing.T) {
 		p.sh(t, advised(t, `create them with: (python manage.py migrate .*)`, p.sh(t, "! python manage.py postrider status")))
 		out := p.says(t, placeOrder+"; python manage.py postrider status", "2 shards")
 		work := advised(t, `(python manage.py postrider_work .*)`, out)
-		stopAfter(t, p.start(t, work+" handlers.BILLING"), "billing got 7")
+		stopAfter(t, p.start(t, strings.Replace(work, "postrider_work", "postrider_work handlers.BILLING", 1)), "billing got 7")
 	}
 	t.Run("PostgreSQL", func(t *testing.T) { follow(t, pgtest.Database(t)) })
 	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) { follow(t, mysqltest.URL(mysqltest.Database(t, f))) })
