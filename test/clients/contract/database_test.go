@@ -56,10 +56,23 @@ func (db *database) logRows(query string) {
 func (db *database) migrate() {
 	db.t.Helper()
 	db.execute("CREATE TABLE effects (position SERIAL, handler varchar(20), k varchar(20), n int)")
+	db.operate("migrate", "up", "--shards=2")
+}
+
+// operate runs a command of the binary.
+func (db *database) operate(args ...string) {
+	db.t.Helper()
 	env := programs.Environment(db.t, "POSTRIDER_DB="+db.url)
-	if code, stdout, stderr := programs.Run(db.t, env, binary(), "migrate", "up", "--shards=2"); code != 0 {
-		db.t.Fatalf("migrate up: exit code %d\n%s%s", code, stdout, stderr)
+	if code, stdout, stderr := programs.Run(db.t, env, binary(), args...); code != 0 {
+		db.t.Fatalf("%s: exit code %d\n%s%s", strings.Join(args, " "), code, stdout, stderr)
 	}
+}
+
+// replay sends a route's sent messages again, and waits until that is done.
+func (db *database) replay(route string) {
+	db.t.Helper()
+	db.operate("replay", "--route", route, "--since", "24h", "--yes")
+	db.await(0, fmt.Sprintf("SELECT count(*) FROM @parked WHERE route = '%s'", route))
 }
 
 func (db *database) execute(statement string) {
@@ -80,6 +93,16 @@ func numbered(topic, key string, n int, steps ...step) outbox.Message {
 func messages(count int, topic string, steps ...step) (all []outbox.Message) {
 	for key := range count {
 		all = append(all, message(topic, strconv.Itoa(key), steps...))
+	}
+	return all
+}
+
+// sequences returns the numbers 0, 1, 2, … for each of some keys, which take turns.
+func sequences(topic string, keys, perKey int, steps ...step) (all []outbox.Message) {
+	for n := range perKey {
+		for key := range keys {
+			all = append(all, numbered(topic, strconv.Itoa(key), n, steps...))
+		}
 	}
 	return all
 }
@@ -149,6 +172,25 @@ func (db *database) awaitCommitted(msgs ...outbox.Message) {
 	db.t.Helper()
 	db.awaitState("sent", msgs...)
 	db.expectEffects(1, msgs...)
+}
+
+// awaitSent waits until a route has sent count messages.
+func (db *database) awaitSent(route string, count int) {
+	db.t.Helper()
+	db.await(count, fmt.Sprintf("SELECT count(*) FROM @messages WHERE route = '%s' AND state = 'sent'", route))
+}
+
+// expectTotal checks how many effects a handler has had.
+func (db *database) expectTotal(handler string, want int) {
+	db.t.Helper()
+	check(db.t, db.has(want, fmt.Sprintf("SELECT count(*) FROM effects WHERE handler = '%s'", handler)))
+}
+
+// expectNumbers checks the numbers that a handler has inserted for a key, in their order.
+func (db *database) expectNumbers(handler, key, want string) {
+	db.t.Helper()
+	check(db.t, db.has(want, fmt.Sprintf(`SELECT coalesce(string_agg(n::text, ' ' ORDER BY position), '')
+		FROM effects WHERE handler = '%s' AND k = '%s'`, handler, key)))
 }
 
 // expectEffectsInOrder checks that each handler has inserted 0, 1, 2, … for each key.

@@ -12,9 +12,11 @@ import (
 // description sets up a worker. It arrives as JSON in the variable WORKER.
 type description struct {
 	Handlers []handler `json:"handlers"`
-	Pool     int       `json:"pool"`     // the size of the application's pool; 8
-	LeaseMS  int       `json:"lease_ms"` // 15 s
-	DrainMS  int       `json:"drain_ms"` // the product's default
+	// Events are the event types that each typed topic declares, beside the messages without a type.
+	Events  []string `json:"events"`
+	Pool    int      `json:"pool"`     // the size of the application's pool; 8
+	LeaseMS int      `json:"lease_ms"` // 15 s
+	DrainMS int      `json:"drain_ms"` // the product's default
 	// Separate makes one call for each handler, in the form that 0.4.0 has. The first gets the port.
 	Separate bool `json:"separate"`
 	// Wait asks the call to wait for its database. Go always waits.
@@ -41,11 +43,25 @@ type handler struct {
 	TimeoutMS   int    `json:"timeout_ms"`   // none
 	MaxAttempts int    `json:"max_attempts"` // 10
 	RetryMS     int    `json:"retry_ms"`     // the time between attempts; 50 ms
+	Kind        kind   `json:"kind"`         // untyped
+	Event       string `json:"event"`        // the one of Events that it takes; the messages without a type
+	BatchSize   int    `json:"batch_size"`   // 100
 }
+
+// kind says how a handler is declared. Go's worker cannot mix untyped handlers with the others.
+type kind string
+
+const (
+	untyped       kind = "" // the form that 0.4.0 has
+	inTransaction kind = "handle"
+	call          kind = "call"
+	batch         kind = "batch"
+)
 
 func (d description) withDefaults() description {
 	d.Pool = cmp.Or(d.Pool, 8)
 	d.LeaseMS = cmp.Or(d.LeaseMS, 15_000)
+	d.Events = append([]string{}, d.Events...) // a list in JSON, also if empty
 	d.Handlers = slices.Clone(d.Handlers)
 	for i := range d.Handlers {
 		h := &d.Handlers[i]
@@ -53,12 +69,14 @@ func (d description) withDefaults() description {
 		h.Concurrency = cmp.Or(h.Concurrency, 1)
 		h.MaxAttempts = cmp.Or(h.MaxAttempts, 10)
 		h.RetryMS = cmp.Or(h.RetryMS, 50)
+		h.BatchSize = cmp.Or(h.BatchSize, 100)
 	}
 	return d
 }
 
 // payload is what a message asks of its handler. A worker prints "started HANDLER KEY" before the
-// steps, and "ended HANDLER KEY" after them, also after an error.
+// steps, and "ended HANDLER KEY" after them, also after an error. A batch takes the steps of each of its
+// messages in turn. A call has no transaction, so it runs its statements on the application's pool.
 type payload struct {
 	N     int    `json:"n"`
 	Steps []step `json:"steps"`
@@ -92,6 +110,12 @@ func waitFor(gate string) step { return step{"wait", gate} }
 
 // hangUntil waits until the test opens a gate, and ignores cancellation.
 func hangUntil(gate string) step { return step{"hang", gate} }
+
+// outlast waits until the handler is cancelled, prints "cancelled KEY", and then acts like hangUntil.
+func outlast(gate string) step { return step{"outlast", gate} }
+
+// snoozeUntil snoozes the message for 200 ms, unless the test has opened a gate.
+func snoozeUntil(gate string) step { return step{"snooze", gate} }
 
 // sleep ends early if the handler is cancelled.
 func sleep(d time.Duration) step { return step{"sleep", strconv.FormatInt(d.Milliseconds(), 10)} }

@@ -90,6 +90,9 @@ func copyInto(t *testing.T, dir, name string) string {
 var buildGoWorker = sync.OnceValues(func() (string, error) {
 	path := filepath.Join(buildDir, "goworker")
 	files := must(filepath.Glob(absolute("testdata/goworker/*.go")))
+	if releasedSource != "" {
+		files = slices.DeleteFunc(files, func(file string) bool { return filepath.Base(file) == "typed.go" })
+	}
 	build := exec.Command("go", append([]string{"build", "-ldflags=-s", "-o", path}, files...)...)
 	build.Dir = filepath.Join(source(), "test") // its workspace resolves the imports
 	if output, err := build.CombinedOutput(); err != nil {

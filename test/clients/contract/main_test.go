@@ -17,7 +17,8 @@
 // Select Go with '/^go', because '/go' also matches django.
 //
 // To test a release, set POSTRIDER_TEST_SOURCE to its source tree and POSTRIDER_TEST_BINARY to its
-// binary, as absolute paths. The workers then make one call for each handler.
+// binary, as absolute paths. The workers then make one call for each handler, and the scenarios
+// for typed handlers are skipped.
 package contract
 
 import (
@@ -61,6 +62,17 @@ func in(t *testing.T, languages []language, scenario func(*testing.T, language))
 		})
 	}
 }
+
+// inTyped is like in, for a scenario with typed handlers.
+func inTyped(t *testing.T, languages []language, scenario func(*testing.T, language)) {
+	if releasedSource != "" {
+		t.Skip("0.4.0 has no typed handlers")
+	}
+	in(t, languages, scenario)
+}
+
+// scale multiplies the number of messages in the scenarios for batches.
+func scale() int { return testsize.Pick(1, 100) }
 
 func eventually(t *testing.T, what string, condition func() error) {
 	t.Helper()

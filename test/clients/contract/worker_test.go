@@ -107,6 +107,22 @@ func (w *worker) terminate() {
 	_ = w.process.Process.Signal(syscall.SIGTERM) // exitCode tells if it had exited
 }
 
+// freeze stops the process, but not its child.
+func (w *worker) freeze() { check(w.t, w.process.Process.Signal(syscall.SIGSTOP)) }
+
+func (w *worker) thaw() { check(w.t, w.process.Process.Signal(syscall.SIGCONT)) }
+
+// part runs a subtest with this worker, which saves the start of another. Parts run in turn, and
+// each has its own handlers.
+func (w *worker) part(db *database, name string, test func(*testing.T, *database, *worker)) {
+	parent := w.t
+	defer func() { w.t, db.t = parent, parent }()
+	parent.Run(name, func(t *testing.T) {
+		w.t, db.t = t, t
+		test(t, db, w)
+	})
+}
+
 // exitCode waits for the exit. The code is -1 after a signal.
 func (w *worker) exitCode() int {
 	w.t.Helper()

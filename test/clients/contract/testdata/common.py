@@ -1,6 +1,7 @@
 """What the three Python workers share. ../description_test.go says what the description and the steps mean."""
 
 import ctypes
+import inspect
 import json
 import logging
 import os
@@ -11,8 +12,9 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar, copy_context
-from datetime import timedelta
-from functools import partial
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from functools import cache, partial
 from typing import Any
 
 import postrider
@@ -25,6 +27,18 @@ POLL_SECONDS = 0.05
 WAIT = {"wait_for_database": True} if DESCRIPTION["wait"] else {}
 
 value: ContextVar[str] = ContextVar("value", default="unset")
+
+
+@dataclass
+class Step:
+    do: str
+    arg: str
+
+
+@dataclass
+class Payload:
+    n: int
+    steps: list[Step]
 
 
 def say(*words: object) -> None:
@@ -50,22 +64,87 @@ def application() -> Iterator[None]:
         sys.exit(1)
 
 
-def handlers(handle: Callable[..., Any]) -> list[dict[str, Any]]:
-    """Describe each handler. They call handle(name, tx, message)."""
-    described = []
-    for h in DESCRIPTION["handlers"]:
-        delay = timedelta(milliseconds=h["retry_ms"])
-        described.append(
-            {
-                "name": h["name"],
-                "topics": [h["topic"]],
-                "handler": partial(handle, h["name"]),
-                "concurrency": h["concurrency"],
-                "timeout": timedelta(milliseconds=h["timeout_ms"]) or None,
-                "route": {"retry": {"max_attempts": h["max_attempts"], "initial": delay, "max": delay}},
-            }
-        )
-    return described
+def handlers(handle: Callable[..., Any]) -> list[Any]:
+    """Declare each handler. They call handle(name, tx, messages), where tx is None for a call."""
+    return [typed_handler(h, handle) if h["kind"] else untyped_handler(h, handle) for h in DESCRIPTION["handlers"]]
+
+
+def function_of(h: dict[str, Any], handle: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a function with the parameters of the handler's kind. It is async if handle is."""
+
+    def function(*arguments: Any) -> Any:
+        tx = None if h["kind"] == "call" else arguments[0]
+        messages = arguments[-1] if h["kind"] == "batch" else [arguments[-1]]
+        if not DESCRIPTION["released"]:
+            report_receipts(h, messages)
+        return handle(h["name"], tx, messages)
+
+    async def async_function(*arguments: Any) -> None:
+        await function(*arguments)
+
+    return async_function if inspect.iscoroutinefunction(handle) else function
+
+
+def untyped_handler(h: dict[str, Any], handle: Callable[..., Any]) -> dict[str, Any]:
+    delay = timedelta(milliseconds=h["retry_ms"])
+    return {
+        "name": h["name"],
+        "topics": [h["topic"]],
+        "handler": function_of(h, handle),
+        "concurrency": h["concurrency"],
+        "timeout": timedelta(milliseconds=h["timeout_ms"]) or None,
+        "route": {"retry": {"max_attempts": h["max_attempts"], "initial": delay, "max": delay}},
+    }
+
+
+@cache
+def events_of(name: str) -> dict[str, Any]:
+    """Declare a topic, and return its events by their type."""
+    topic = postrider.Topic(name, Payload)
+    return {"": topic} | {event: topic.event(event, Payload) for event in DESCRIPTION["events"]}
+
+
+def typed_handler(h: dict[str, Any], handle: Callable[..., Any]) -> Any:
+    event = events_of(h["topic"])[h["event"]]
+    decorators = {
+        "handle": event.handle,
+        "call": event.call,
+        "batch": partial(event.handle_batch, batch_size=h["batch_size"]),
+    }
+    delay = h["retry_ms"] / 1000
+    settings = {"concurrency": h["concurrency"], "max_attempts": h["max_attempts"]}
+    if h["timeout_ms"]:
+        settings["timeout"] = h["timeout_ms"] / 1000
+    declare = decorators[h["kind"]](h["name"], retry_initial=delay, retry_max=delay, **settings)
+    return declare(function_of(h, handle))
+
+
+def payload_of(message: postrider.Received) -> Payload:
+    if data := getattr(message, "data", None):
+        return data
+    untyped = message.json()
+    return Payload(untyped["n"], [Step(**step) for step in untyped["steps"] or []])
+
+
+def report_receipts(h: dict[str, Any], messages: list[postrider.Received]) -> None:
+    if not messages:
+        say("empty batch", h["name"])
+    for message in messages:
+        receipt = {
+            "handler": h["name"],
+            "event": h["event"],
+            "id": str(message.id),
+            "topic": message.topic,
+            "key": message.key,
+            "type": message.type,
+            "tenant": message.headers.get("tenant"),
+            "n": payload_of(message).n,
+            "attempt": message.attempt,
+            "last_attempt": message.last_attempt,
+            "enqueued_ms": (message.enqueued_at - datetime.fromtimestamp(0, UTC)) // timedelta(milliseconds=1),
+            "among": len(messages),
+        }
+        say("received", json.dumps(receipt))
 
 
 def options(call: int = 0) -> dict[str, Any]:
@@ -95,6 +174,13 @@ def take_step(do: str, arg: str, message: postrider.Received) -> None:
             raise RuntimeError(arg)
         case "wait" | "hang":
             wait_until(lambda: is_open(arg), cancellable=do == "wait")
+        case "outlast":
+            wait_until(postrider.cancelled, cancellable=False)
+            say("cancelled", message.key)
+            take_step("hang", arg, message)
+        case "snooze":
+            if not is_open(arg):
+                raise postrider.Snooze(timedelta(milliseconds=200))
         case "sleep":
             end = time.monotonic() + int(arg) / 1000
             wait_until(lambda: time.monotonic() >= end)
@@ -119,7 +205,7 @@ def report_context(message: postrider.Received, seen: str) -> None:
 def steps(name: str, message: postrider.Received) -> Iterator[list[tuple[str, str]]]:
     say("started", name, message.key)
     try:
-        yield [(step["do"], step["arg"]) for step in message.json()["steps"]]
+        yield [(step.do, step.arg) for step in payload_of(message).steps]
     finally:
         say("ended", name, message.key)
 

@@ -1,11 +1,13 @@
 // The worker for Node.js. ../description_test.go says what the description and the steps mean.
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { transaction, work } from 'postrider';
+import * as postrider from 'postrider';
 
+const { transaction, work } = postrider; // 0.4.0 lacks other names, so they cannot be imported
 const description = JSON.parse(process.env.WORKER);
 const databaseUrl = description.database_url;
 const mysql = databaseUrl.startsWith('mysql');
@@ -16,12 +18,15 @@ const insert = `INSERT INTO effects (handler, k, n) VALUES (${mysql ? '?, ?, ?' 
 const value = new AsyncLocalStorage();
 const otel = description.caller_trace ? await import('@opentelemetry/api') : undefined;
 
+const isOpen = (gate) => existsSync(join(description.gates, gate));
+
 async function waitFor(gate, signal) {
-  while (!existsSync(join(description.gates, gate))) await sleep(50, undefined, { signal });
+  while (!isOpen(gate)) await sleep(50, undefined, { signal });
 }
 
-async function handle(name, tx, message, signal) {
-  const { n, steps } = JSON.parse(Buffer.from(message.payload).toString());
+async function takeSteps(name, tx, message) {
+  const { signal } = message;
+  const { n, steps } = message.data;
   const actions = {
     insert: () => tx.query(insert, [name, message.key, n]),
     execute: (statement) => tx.query(statement),
@@ -30,6 +35,14 @@ async function handle(name, tx, message, signal) {
     fail: (text) => Promise.reject(new Error(text)),
     wait: (gate) => waitFor(gate, signal),
     hang: (gate) => waitFor(gate),
+    async outlast(gate) {
+      if (!signal.aborted) await once(signal, 'abort');
+      console.log('cancelled', message.key);
+      await waitFor(gate);
+    },
+    snooze(gate) {
+      if (!isOpen(gate)) throw new postrider.Snooze(0.2, 'not yet');
+    },
     sleep: (ms) => sleep(Number(ms), undefined, { signal }),
     block: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, Number(ms)),
     kill: () => process.kill(process.pid, 'SIGKILL'),
@@ -40,7 +53,7 @@ async function handle(name, tx, message, signal) {
   };
   console.log('started', name, message.key);
   try {
-    for (const step of steps) await actions[step.do](step.arg);
+    for (const step of steps ?? []) await actions[step.do](step.arg);
   } finally {
     console.log('ended', name, message.key);
   }
@@ -61,14 +74,67 @@ async function obeyCommands() {
   process.exit(1); // the test is gone
 }
 
-const handlers = description.handlers.map((h) => ({
-  name: h.name,
-  topics: [h.topic],
-  concurrency: h.concurrency,
-  timeoutSeconds: h.timeout_ms / 1000 || undefined,
-  route: { retry: { max_attempts: h.max_attempts, initial: `${h.retry_ms}ms`, max: `${h.retry_ms}ms` } },
-  handler: (tx, message, { signal }) => handle(h.name, tx, message, signal),
-}));
+async function handle(h, tx, messages) {
+  if (messages.length === 0) console.log('empty batch', h.name);
+  for (const message of messages) {
+    const receipt = {
+      handler: h.name,
+      event: h.event,
+      id: message.id,
+      topic: message.topic,
+      key: message.key,
+      type: message.type,
+      tenant: message.headers.tenant,
+      n: message.data.n,
+      attempt: message.attempt,
+      last_attempt: message.lastAttempt,
+      enqueued_ms: message.enqueuedAt?.getTime(),
+      among: messages.length,
+    };
+    console.log('received', JSON.stringify(receipt));
+  }
+  for (const message of messages) await takeSteps(h.name, tx, message);
+}
+
+function untypedHandler(h) {
+  return {
+    name: h.name,
+    topics: [h.topic],
+    concurrency: h.concurrency,
+    timeoutSeconds: h.timeout_ms / 1000 || undefined,
+    route: { retry: { max_attempts: h.max_attempts, initial: `${h.retry_ms}ms`, max: `${h.retry_ms}ms` } },
+    handler(tx, message, { signal, attempt, lastAttempt, enqueuedAt }) {
+      const data = JSON.parse(Buffer.from(message.payload).toString());
+      return handle(h, tx, [{ ...message, data, signal, attempt, lastAttempt, enqueuedAt }]);
+    },
+  };
+}
+
+const topics = new Map();
+
+/** Declares the topic with all its events at its first use. */
+function eventOf(h) {
+  if (!topics.has(h.topic)) {
+    const topic = postrider.topic(h.topic);
+    topics.set(h.topic, [topic, ...description.events.map((type) => topic.event(type))]);
+  }
+  return topics.get(h.topic).find((event) => event.type === h.event);
+}
+
+function typedHandler(h) {
+  const event = eventOf(h);
+  const settings = {
+    concurrency: h.concurrency,
+    timeoutSeconds: h.timeout_ms / 1000 || undefined,
+    maxAttempts: h.max_attempts,
+    backoff: { initialSeconds: h.retry_ms / 1000, maxSeconds: h.retry_ms / 1000 },
+  };
+  if (h.kind === 'handle') return event.handle(h.name, (tx, message) => handle(h, tx, [message]), settings);
+  if (h.kind === 'call') return event.call(h.name, (message) => handle(h, pool, [message]), settings);
+  return event.handleBatch(h.name, (tx, messages) => handle(h, tx, messages), { ...settings, batchSize: h.batch_size });
+}
+
+const handlers = description.handlers.map((h) => (h.kind ? typedHandler(h) : untypedHandler(h)));
 
 function options(http) {
   return {

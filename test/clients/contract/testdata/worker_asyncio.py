@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Callable
-from contextlib import AsyncExitStack, suppress
+from contextlib import AsyncExitStack, nullcontext, suppress
 from functools import partial
 from typing import Any
 
@@ -46,12 +46,18 @@ async def wait_for(gate: str, *ignored: type[BaseException]) -> None:
             await asyncio.sleep(common.POLL_SECONDS)
 
 
-async def handle(transaction: Transaction, name: str, tx: Any, message: postrider.Received) -> None:
+async def handle(transaction: Transaction, name: str, tx: Any, messages: list[postrider.Received]) -> None:
+    for message in messages:
+        await take_steps(transaction, name, tx, message)
+
+
+async def take_steps(transaction: Transaction, name: str, tx: Any, message: postrider.Received) -> None:
     with common.steps(name, message) as steps:
         for do, arg in steps:
             match do:
                 case "insert":
-                    await execute(tx, common.INSERT, name, message.key, message.json()["n"])
+                    async with transaction() if tx is None else nullcontext(tx) as connection:
+                        await execute(connection, common.INSERT, name, message.key, common.payload_of(message).n)
                 case "execute":
                     await execute(tx, arg)
                 case "commit":
@@ -61,6 +67,11 @@ async def handle(transaction: Transaction, name: str, tx: Any, message: postride
                 case "wait":
                     await wait_for(arg)
                 case "hang":
+                    await wait_for(arg, asyncio.CancelledError)
+                case "outlast":
+                    with suppress(asyncio.CancelledError):
+                        await asyncio.Event().wait()
+                    common.say("cancelled", message.key)
                     await wait_for(arg, asyncio.CancelledError)
                 case "sleep":
                     await asyncio.sleep(int(arg) / 1000)

@@ -1,5 +1,7 @@
 """The worker for Django: `postrider_work`, with Django's pool on PostgreSQL."""
 
+import os
+import tempfile
 import threading
 from functools import partial
 from typing import Any
@@ -55,12 +57,17 @@ def report_context(message: postrider.Received) -> None:
     timezone.activate("Europe/Berlin")
 
 
-def handle(name: str, _tx: object, message: postrider.Received) -> None:
+def handle(name: str, _tx: object, messages: list[postrider.Received]) -> None:
+    for message in messages:
+        take_steps(name, message)
+
+
+def take_steps(name: str, message: postrider.Received) -> None:
     with common.steps(name, message) as steps:
         for do, arg in steps:
             match do:
                 case "insert":
-                    execute(common.INSERT, (name, message.key, message.json()["n"]))
+                    execute(common.INSERT, (name, message.key, common.payload_of(message).n))
                 case "execute":
                     execute(arg)
                 case "commit":
@@ -74,10 +81,19 @@ def handle(name: str, _tx: object, message: postrider.Received) -> None:
                     common.take_step(do, arg, message)
 
 
-def work(workers: dict[str, dict[str, Any]], stop: threading.Event | None = None) -> None:
-    """Run the command, which imports each dict by its dotted path."""
+def configure_typed_handlers() -> None:
+    """They have no dict for options. Those come from the settings, and the binary from the PATH."""
+    options = common.options()
+    folder = tempfile.mkdtemp(dir=DESCRIPTION["gates"])
+    os.symlink(options.pop("binary"), os.path.join(folder, "postrider"))
+    os.environ["PATH"] = folder + os.pathsep + os.environ["PATH"]
+    settings.POSTRIDER = {"WORKER": {name: value for name, value in options.items() if value}}
+
+
+def work(workers: dict[str, Any], stop: threading.Event | None = None) -> None:
+    """Run the command, which imports each handler by its dotted path."""
     for name, worker in workers.items():
-        globals()[name] = worker | ({"stop": stop} if stop else {})
+        globals()[name] = worker | {"stop": stop} if stop else worker
     flags = ["--wait"] if DESCRIPTION["wait"] else []
     call_command("postrider_work", *(f"__main__.{name}" for name in workers), *flags)
 
@@ -93,5 +109,8 @@ with common.application():
     handlers = list(enumerate(common.handlers(handle)))
     if DESCRIPTION["separate"]:
         common.run_separately([partial(work, {f"WORKER_{i}": h | common.options(i)}) for i, h in handlers])
+    elif DESCRIPTION["handlers"][0]["kind"]:
+        configure_typed_handlers()
+        work({f"WORKER_{i}": h for i, h in handlers})
     else:
         work({f"WORKER_{i}": h | common.options() for i, h in handlers})

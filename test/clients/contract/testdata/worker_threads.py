@@ -1,5 +1,6 @@
 """The worker for Python with threads: psycopg's pool, or SQLAlchemy on MariaDB."""
 
+from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
@@ -22,20 +23,26 @@ else:
 
 
 def execute(tx: Any, *statement: object) -> None:
-    (tx.exec_driver_sql if MYSQL else tx.execute)(*statement)
+    """Without tx, borrow a connection."""
+    with transaction() if tx is None else nullcontext(tx) as connection:
+        (connection.exec_driver_sql if MYSQL else connection.execute)(*statement)
 
 
 def query() -> None:
-    with transaction() as connection:
-        execute(connection, "SELECT 1")
+    execute(None, "SELECT 1")
 
 
-def handle(name: str, tx: Any, message: postrider.Received) -> None:
+def handle(name: str, tx: Any, messages: list[postrider.Received]) -> None:
+    for message in messages:
+        take_steps(name, tx, message)
+
+
+def take_steps(name: str, tx: Any, message: postrider.Received) -> None:
     with common.steps(name, message) as steps:
         for do, arg in steps:
             match do:
                 case "insert":
-                    execute(tx, common.INSERT, (name, message.key, message.json()["n"]))
+                    execute(tx, common.INSERT, (name, message.key, common.payload_of(message).n))
                 case "execute":
                     execute(tx, arg)
                 case "commit":

@@ -28,6 +28,7 @@ import (
 
 var description struct {
 	Handlers         []handler
+	Events           []string
 	Pool             int32
 	LeaseMS          int `json:"lease_ms"`
 	DrainMS          int `json:"drain_ms"`
@@ -44,7 +45,18 @@ type handler struct {
 	TimeoutMS   int `json:"timeout_ms"`
 	MaxAttempts int `json:"max_attempts"`
 	RetryMS     int `json:"retry_ms"`
+	Kind, Event string
+	BatchSize   int `json:"batch_size"`
 }
+
+// service is what runs the handlers.
+type service struct {
+	runs  []func(context.Context) error
+	ready func(context.Context) error
+}
+
+// newTypedService is set by typed.go, which is left out when a release is under test.
+var newTypedService func(*pgxpool.Pool) service
 
 type valueKey struct{}
 
@@ -55,23 +67,35 @@ func main() {
 	pool := openPool()
 	go obeyCommands(pool)
 
-	relays := newRelays(pool)
+	s := newService(pool)
 	listener, err := net.Listen("tcp", description.HTTP)
 	check(err)
 	http.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := errors.Join(ctx.Err(), readiness(relays)); err != nil {
+		if err := errors.Join(ctx.Err(), s.ready(ctx)); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
 	go func() { check(http.Serve(listener, nil)) }()
 
 	results := make(chan error)
-	for _, r := range relays {
-		go func() { results <- r.Run(ctx) }()
+	for _, run := range s.runs {
+		go func() { results <- run(ctx) }()
 	}
-	for range relays {
+	for range s.runs {
 		check(<-results)
 	}
+}
+
+func newService(pool *pgxpool.Pool) service {
+	if description.Handlers[0].Kind != "" {
+		return newTypedService(pool)
+	}
+	relays := newRelays(pool)
+	s := service{ready: func(context.Context) error { return readiness(relays) }}
+	for _, r := range relays {
+		s.runs = append(s.runs, r.Run)
+	}
+	return s
 }
 
 func check(err error) {
@@ -137,7 +161,7 @@ func (h handler) route(pool *pgxpool.Pool) relay.Route {
 	return relay.Route{
 		Name:        h.Name,
 		Topics:      []string{h.Topic},
-		Publisher:   box.Publisher(takeSteps(h.Name, pool), middleware...),
+		Publisher:   box.Publisher(untypedHandler(h.Name, pool), middleware...),
 		Concurrency: h.Concurrency,
 		Retry:       relay.RetryPolicy{MaxAttempts: h.MaxAttempts, Initial: milliseconds(h.RetryMS), Max: milliseconds(h.RetryMS)},
 	}
