@@ -479,3 +479,28 @@ func TestEvictionSparesTheFollowersInARunningBatch(t *testing.T) {
 		f.wantCommitted()
 	})
 }
+
+func TestHotKeyLeavesMemoryAfterItsBatchHasTimedOut(t *testing.T) {
+	withBatchHandler(t, 10, func(f *batchFixture) {
+		f.config.Limits.InFlightMessages = 32
+		f.handle = func(ctx context.Context, msgs []outbox.Message) error {
+			switch {
+			case msgs[0].Key == "":
+				return nil
+			case len(msgs) > 1:
+				return outbox.TimedOut(errTest)
+			}
+			return hanging(ctx)
+		}
+		f.enqueue(4, 1) // twice the share of one of two keys
+		f.runFor(time.Second)
+		f.enqueue(4, 1, ofKey("k1"))
+		time.Sleep(time.Second)
+		f.enqueue(100, 2)
+		f.enqueue(1, 0)
+		time.Sleep(5 * time.Second)
+		if len(f.callsWith(f.enqueued)) != 1 {
+			f.Error("the message without a key still waits")
+		}
+	})
+}
