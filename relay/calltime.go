@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/admission"
 )
 
 // watchEvery is the longest time between two looks at the clock of a running call. A timer alone
@@ -115,7 +116,7 @@ func (w *worker) callContext(c *call, left time.Duration) (ctx context.Context, 
 // watchCall cancels a call when the worker's clock has no time left. It needs nothing from the
 // store, so it also works while a renewal hangs.
 func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left time.Duration) (watch *time.Timer) {
-	it, began, told := c.items[0], time.Now(), false
+	it, began, told := c.items[0], time.Now(), ""
 	id, key := it.delivery.Message.ID, it.delivery.Message.Key
 	warn := func(text string) {
 		attrs := []any{"shard", w.shard, "id", id, "key", key, "running", time.Since(began).Round(time.Second)}
@@ -143,14 +144,28 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 			}
 			return
 		}
-		if !told && now.Sub(began) > longCall && !contract.ProgressOf(ctx).Waiting() {
-			told = true
-			defer warn("a call has been running for a long time") // last, because a log may block
+		if text := describeLongCall(contract.ProgressOf(ctx), began, now); text != "" && text != told {
+			told = text
+			defer warn(text) // last, because a log may block
 		}
 		watch.Reset(min(left, watchEvery))
 	})
 	watch.Reset(min(left, watchEvery)) // only now, because the function above reads watch
 	return watch
+}
+
+// describeLongCall returns the warning about a running call, or "". progress may be nil.
+func describeLongCall(progress *contract.Progress, began, now time.Time) string {
+	deadline, hasTimeout := progress.Deadline()
+	switch {
+	case progress.Waiting():
+		return ""
+	case hasTimeout && now.Sub(deadline) > admission.OverdueAfter:
+		return "a handler has not returned after its timeout, so its key and its slot wait; let it obey its cancellation"
+	case now.Sub(began) > longCall:
+		return "a call has been running for a long time"
+	}
+	return ""
 }
 
 // timeLeft returns how long the worker's calls may go on, unless the lease is renewed.

@@ -99,6 +99,29 @@ func TestStalledHandlerIsReported(t *testing.T) {
 	}
 }
 
+func TestCallPastItsTimeoutIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log logFixture
+		store := memstore.New(memstore.Options{})
+		numbers(t, store, 1, "4711")
+		route := handlerRoute("mail", func(ctx context.Context, _ outbox.Message) error {
+			contract.ProgressOf(ctx).SetDeadline(time.Now().Add(time.Second))
+			time.Sleep(2 * time.Minute)
+			return nil
+		})
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}, Logger: log.logger()})
+		for _, wait := range []time.Duration{7 * time.Second, 3 * time.Minute} {
+			time.Sleep(wait)
+			if text := log.String(); strings.Count(text, "has not returned after its timeout") != 1 || !strings.Contains(text, "key=4711") {
+				t.Errorf("the log is:\n%s", text)
+			}
+		}
+		if err := stop(); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestHungAndSlowHandlersLeaveAConnectionToAThird(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, pool := memstore.New(memstore.Options{}), newPool(t, 10)

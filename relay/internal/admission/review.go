@@ -10,8 +10,8 @@ const (
 	HungAfter = 40
 )
 
-// overdueAfter is the time after its deadline in which a call can still be rolled back or abandoned.
-const overdueAfter = 5 * time.Second
+// OverdueAfter is the time after its deadline in which a call can still be rolled back or abandoned.
+const OverdueAfter = 5 * time.Second
 
 // Stall is why a handler makes no progress.
 type Stall int
@@ -77,7 +77,7 @@ func (h *Handler) Review() (r Report) {
 func (t *Ticket) stall(now time.Time) Stall {
 	deadline, hasDeadline := t.Progress.Deadline()
 	switch {
-	case hasDeadline && now.Sub(deadline) >= overdueAfter:
+	case hasDeadline && now.Sub(deadline) >= OverdueAfter:
 		return Overdue
 	case !hasDeadline && now.Sub(t.began) >= HungAfter*t.handler.gate.lease:
 		return Hung

@@ -32,8 +32,8 @@ func TestFailedBatchIsSplit(t *testing.T) {
 	c := ready(t, d.url, billing(object{"batch_size": 10, "route": object{"retry": object{"max_attempts": 1}}}, object{}))
 	for _, step := range [][2]string{{"1 2 3", "permanent"}, {"1", "ok"}, {"2", "error"}, {"3", "ok"}} {
 		batch := c.expect("deliver")
-		if batch.payloads() != step[0] || batch.Messages[0]["last_attempt"] != true {
-			t.Fatalf("got %v, want the last attempt of %s", batch.Messages, step[0])
+		if batch.payloads() != step[0] || batch.Messages[0]["last_attempt"] != (len(batch.Messages) == 1) {
+			t.Fatalf("got %v, want %s, as the last attempt only if alone", batch.Messages, step[0])
 		}
 		c.respond(batch, step[1])
 	}
