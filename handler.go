@@ -44,6 +44,7 @@ type Handler struct {
 type sealed = typed.Sealed
 
 // HandlerOptions are the optional settings of a Handler. relay.Route describes most of them in detail.
+// A duration that is set must be at least a millisecond.
 type HandlerOptions struct {
 	// MaxAttempts is the number of attempts after which a message fails. The default is 10.
 	MaxAttempts int

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"reflect"
 	"strings"
 	"time"
 
@@ -18,7 +20,8 @@ import (
 
 // Topic stands for the messages of one topic and one event type. Their payload is a T, as encoding/json
 // writes it. If T has the method Validate() error, it checks each payload before it is enqueued and before
-// it is handled. A Topic is safe for concurrent use.
+// it is handled. A Validate with another signature is not called, and the declaration logs a warning.
+// A Topic is safe for concurrent use.
 type Topic[T any] struct {
 	shared  *typed.Topic
 	event   typed.Event
@@ -54,8 +57,8 @@ func NewTopic[T any](name string, options ...TopicOptions) *Topic[T] {
 //	var Refunds = postrider.NewEvent[Refund](Orders, "order.refunded")
 //
 // A handler skips the declared types that it does not take. A message of an undeclared type is retried,
-// and finally fails. So declare all events before calling Work. NewEvent panics if the declaration is
-// invalid, or the topic has this type already.
+// and finally fails. So declare all events before calling Work. In one worker, topics with the same name
+// share their events. NewEvent panics if the declaration is invalid, or the topic has this type already.
 func NewEvent[T, Other any](topic *Topic[Other], eventType string) *Topic[T] {
 	return declare[T](topic.shared, eventType, topic.headers)
 }
@@ -70,12 +73,18 @@ func declare[T any](shared *typed.Topic, eventType string, headers func(context.
 	if err != nil {
 		panic(fmt.Errorf("postrider: %s: %w", event, err))
 	}
+	if payload.IgnoresValidate[T]() {
+		slog.Warn("postrider: the payload's method Validate is never called, because it is not Validate() error; "+
+			"change it, or declare the topic with a type that lacks it, as in: type Payload Order",
+			"topic", event.Topic, "payload", reflect.TypeFor[T]().String())
+	}
 	return &Topic[T]{shared: shared, event: event, headers: headers}
 }
 
 // EnqueueOptions are the optional fields of a message.
 type EnqueueOptions struct {
 	// ID lets handlers recognize a message that is enqueued twice. The default is a new one.
+	// uuid.NewSHA1 derives one from a business ID. Messages that differ must have different IDs, also across topics.
 	ID uuid.UUID
 	// NotBefore delays the message until this time, by the database's clock. The default is no delay.
 	NotBefore time.Time
@@ -85,12 +94,17 @@ type EnqueueOptions struct {
 	Headers map[string]string
 }
 
+var errNilTx = errors.New("the transaction is nil: begin one, and pass it")
+
 // Enqueue writes a message in tx. It is sent if and only if tx commits. Messages with the same key keep
 // their order, and those with an empty key have none. Enqueue takes at most one EnqueueOptions.
 //
 // If the message is invalid, nothing is written, tx stays usable, and the error names the field. After
 // an error of the database, roll tx back.
 func (t *Topic[T]) Enqueue(ctx context.Context, tx pgx.Tx, key string, data T, options ...EnqueueOptions) error {
+	if isNil(tx) {
+		return t.wrap(errNilTx)
+	}
 	m, err := t.Encode(key, data, options...)
 	if err != nil {
 		return err
@@ -101,6 +115,9 @@ func (t *Topic[T]) Enqueue(ctx context.Context, tx pgx.Tx, key string, data T, o
 
 // EnqueueSQL is Enqueue for a *sql.Tx, and for the transactions of libraries such as sqlx and bun.
 func (t *Topic[T]) EnqueueSQL(ctx context.Context, tx outbox.SQLTx, key string, data T, options ...EnqueueOptions) error {
+	if isNil(tx) {
+		return t.wrap(errNilTx)
+	}
 	m, err := t.Encode(key, data, options...)
 	if err != nil {
 		return err
@@ -161,4 +178,10 @@ func atMostOne[O any](options []O) (O, error) {
 		return options[0], nil
 	}
 	return zero, fmt.Errorf("%d values of %T: combine them into one", len(options), zero)
+}
+
+// isNil also recognizes a nil pointer in an interface.
+func isNil(value any) bool {
+	v := reflect.ValueOf(value)
+	return !v.IsValid() || (v.Kind() == reflect.Pointer && v.IsNil())
 }

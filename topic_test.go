@@ -2,16 +2,21 @@ package postrider_test
 
 import (
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
+	"log"
 	"math"
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider"
@@ -106,5 +111,44 @@ func TestWrongTypesDoNotCompile(t *testing.T) {
 	want := []string{"refund", "pool", "db", "handleRefund", "callRefund", "handleOrder"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the compiler refused %q, want %q:\n%s", got, want, out)
+	}
+}
+
+func TestANilTransactionOrDatabaseIsAnError(t *testing.T) {
+	defer func() {
+		if p := recover(); p != nil {
+			t.Errorf("panic: %v", p)
+		}
+	}()
+	const want = `topic "orders": the transaction is nil`
+	ctx, valid := t.Context(), Order{ID: "1"}
+	wantError(t, Orders.Enqueue(ctx, nil, "", valid), want)
+	wantError(t, Orders.EnqueueSQL(ctx, nil, "", valid), want)
+	wantError(t, Orders.EnqueueSQL(ctx, (*sql.Tx)(nil), "", valid), want)
+	wantError(t, postrider.Migrate(ctx, (*pgxpool.Pool)(nil)), "the database is nil")
+}
+
+type form struct{ Name string }
+
+func (*form) Validate(context.Context) error { return errors.New("never valid") }
+
+func TestAValidateMethodThatIsNotCalledIsReported(t *testing.T) {
+	var logged logBuffer
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged) // where the default logger of slog writes
+
+	type plainForm form
+	postrider.NewTopic[plainForm]("forms")
+	postrider.NewTopic[*Order]("orders")
+	if logged.String() != "" {
+		t.Errorf("a needless warning: %s", &logged)
+	}
+	forms := postrider.NewTopic[form]("forms")
+	postrider.NewEvent[*form](forms, "form.changed")
+	if n := strings.Count(logged.String(), "Validate() error"); n != 2 {
+		t.Errorf("%d warnings, want 2: %s", n, &logged)
+	}
+	if _, err := forms.Encode("", form{}); err != nil {
+		t.Error(err)
 	}
 }

@@ -1,6 +1,7 @@
 package postrider
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ import (
 // relayConnections is the most connections of the relay's own pool. A smaller pool of the caller lowers it.
 const relayConnections = 8
 
-// Options are the optional settings of a Worker.
+// Options are the optional settings of a Worker. A duration that is set must be at least a millisecond.
 type Options struct {
 	// Logger receives the log. The default is slog.Default().
 	Logger *slog.Logger
@@ -35,6 +36,15 @@ type Options struct {
 	// Middleware surrounds the handling of each message, the first one outermost. An example is
 	// tracing.Process. It does not apply to Publish, to Route, or to batches from the outbox.
 	Middleware []inbox.Middleware
+}
+
+func (o Options) check() error {
+	return errors.Join(
+		typed.CheckDuration("Lease", o.Lease),
+		typed.CheckDuration("Drain", o.Drain),
+		typed.CheckDuration("Retention.Sent", o.Retention.Sent),
+		typed.CheckDuration("Retention.Failed", o.Retention.Failed),
+	)
 }
 
 // Work runs the handlers until ctx ends. It is NewWorker followed by Worker.Run.
@@ -60,6 +70,7 @@ type run struct {
 	stopping <-chan struct{}
 	pool     *pgxpool.Pool // the relay's own
 	relay    *relay.Relay  // nil if brokers feed all handlers
+	hasInbox atomic.Bool   // Ready has found that handlers behind brokers can use it
 }
 
 // NewWorker checks the handlers and options, and reports their problems together. It does not connect.
@@ -77,8 +88,9 @@ func NewWorker(pool *pgxpool.Pool, options Options, handlers ...Handler) (*Worke
 	for i, h := range handlers {
 		definitions[i], _ = typed.Open(h)
 	}
-	plan, err := typed.NewPlan(typed.Settings{DB: pool, Logger: options.Logger, Middleware: options.Middleware}, definitions)
-	if err != nil {
+	options.Logger = cmp.Or(options.Logger, slog.Default())
+	plan, planErr := typed.NewPlan(typed.Settings{DB: pool, Logger: options.Logger, Middleware: options.Middleware}, definitions)
+	if err := errors.Join(options.check(), planErr); err != nil {
 		return nil, fmt.Errorf("postrider: %w", err)
 	}
 	w := &Worker{pool: pool, options: options, plan: plan}
@@ -113,7 +125,11 @@ func (w *Worker) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	var relayErr error
 	if r != nil {
-		running.Go(func() { relayErr = r.Run(ctx) })
+		running.Go(func() {
+			if awaitTables(ctx, own, w.plan.Schema, w.options.Logger) {
+				relayErr = r.Run(ctx)
+			}
+		})
 	}
 	errs := make([]error, len(w.plan.Consumers))
 	for i, consumer := range w.plan.Consumers {

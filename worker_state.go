@@ -27,6 +27,9 @@ func (w *Worker) Ready(ctx context.Context) error {
 	if err := current.pool.Ping(ctx); err != nil {
 		return fmt.Errorf("the database does not answer: %w", err)
 	}
+	if err := w.checkInbox(ctx, current); err != nil {
+		return err
+	}
 	if current.relay == nil {
 		return nil
 	}
@@ -41,6 +44,18 @@ func (w *Worker) Ready(ctx context.Context) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// checkInbox checks the inbox for the handlers behind brokers. The check writes, so it stops once it has passed.
+func (w *Worker) checkInbox(ctx context.Context, current *run) error {
+	if len(w.plan.Consumers) == 0 || current.hasInbox.Load() {
+		return nil
+	}
+	if err := w.plan.Consumers[0].CheckInbox(ctx, pgstore.Inbox{DB: current.pool, Schema: w.plan.Schema}); err != nil {
+		return err
+	}
+	current.hasInbox.Store(true)
+	return nil
 }
 
 // notReady returns why a route makes no progress, or "".

@@ -2,6 +2,7 @@ package postrider_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/admin"
@@ -237,30 +239,126 @@ func TestInvalidHandlersAreRefused(t *testing.T) {
 	elsewhere := postrider.NewTopic[Order]("other", postrider.TopicOptions{Schema: "events"})
 	pool := &pgxpool.Pool{} // NewWorker must not use it
 	for want, invalid := range map[string]handlers{
-		"no handlers":                        nil,
-		"handler 1 is the zero value":        {{}},
-		"the name is empty":                  {Orders.Handle("", bill).From(consumer)},
-		`function for topic "orders" is nil`: {Orders.Handle("a", nil)},
-		"publisher is nil":                   {Orders.Publish("a", nil)},
-		"consumer of From is nil":            {Orders.Handle("a", bill).From(nil)},
-		"two functions":                      {Orders.Handle("a", bill), Orders.Handle("a", bill)},
-		"with Handle and with Call":          {Refunds.Handle("a", payBack), Orders.Call("a", mail)},
-		"with Handle and with Publish":       {Orders.Handle("a", bill), Orders.Publish("a", publisher)},
-		"two publishers":                     {Orders.Publish("a", publisher), Refunds.Publish("a", &membroker.Publisher{})},
-		"two consumers":                      {Orders.Handle("a", bill).From(consumer), Refunds.Handle("a", payBack).From(&membroker.Consumer{})},
-		"the same consumer":                  {Orders.Handle("a", bill).From(consumer), Orders.Call("b", mail).From(consumer)},
-		"From does not apply to Publish":     {Orders.Publish("a", publisher).From(consumer)},
-		"From does not apply to Route":       {postrider.Route(relay.Route{}).From(consumer)},
-		"Rate does not apply with From":      {Orders.Handle("a", bill, options{Rate: 1}).From(consumer)},
-		"MaxAttempts is both 1 and 2":        {Orders.Handle("a", bill, options{MaxAttempts: 1}), Refunds.Handle("a", payBack, options{MaxAttempts: 2})},
-		"BatchSize does not apply to Call":   {Orders.Call("a", mail, options{BatchSize: 2})},
-		"BatchSize 1001 is not between":      {Orders.HandleBatch("a", countOrders, options{BatchSize: 1001})},
-		"Timeout -1s is negative":            {Orders.Handle("a", bill, options{Timeout: -time.Second})},
-		`order "fifo" is neither`:            {Orders.Handle("a", bill, options{Order: "fifo"})},
-		"one worker for each schema":         {Orders.Handle("a", bill), elsewhere.Handle("b", bill)},
+		"no handlers":                         nil,
+		"handler 1 is the zero value":         {{}},
+		"the name is empty":                   {Orders.Handle("", bill).From(consumer)},
+		`function for topic "orders" is nil`:  {Orders.Handle("a", nil)},
+		"publisher is nil":                    {Orders.Publish("a", nil)},
+		"consumer of From is nil":             {Orders.Handle("a", bill).From(nil)},
+		"two functions":                       {Orders.Handle("a", bill), Orders.Handle("a", bill)},
+		"with Handle and with Call":           {Refunds.Handle("a", payBack), Orders.Call("a", mail)},
+		"with Handle and with Publish":        {Orders.Handle("a", bill), Orders.Publish("a", publisher)},
+		"two publishers":                      {Orders.Publish("a", publisher), Refunds.Publish("a", &membroker.Publisher{})},
+		"two consumers":                       {Orders.Handle("a", bill).From(consumer), Refunds.Handle("a", payBack).From(&membroker.Consumer{})},
+		"the same consumer":                   {Orders.Handle("a", bill).From(consumer), Orders.Call("b", mail).From(consumer)},
+		"From does not apply to Publish":      {Orders.Publish("a", publisher).From(consumer)},
+		"From does not apply to Route":        {postrider.Route(relay.Route{}).From(consumer)},
+		"Rate does not apply with From":       {Orders.Handle("a", bill, options{Rate: 1}).From(consumer)},
+		"MaxAttempts is both 1 and 2":         {Orders.Handle("a", bill, options{MaxAttempts: 1}), Refunds.Handle("a", payBack, options{MaxAttempts: 2})},
+		"BatchSize does not apply to Call":    {Orders.Call("a", mail, options{BatchSize: 2})},
+		"BatchSize 1001 is not between":       {Orders.HandleBatch("a", countOrders, options{BatchSize: 1001})},
+		"Timeout -1s is negative":             {Orders.Handle("a", bill, options{Timeout: -time.Second})},
+		"Timeout 30ns is below a millisecond": {Orders.Publish("a", publisher, options{Timeout: 30})},
+		"such as 5 * time.Second":             {Orders.Handle("a", bill, options{RetryInitial: 5})},
+		"RetryMax 60ns is below":              {Orders.Call("a", mail, options{RetryMax: 60})},
+		"InboxRetention 7ns is below":         {Orders.Handle("a", bill, options{InboxRetention: 7}).From(consumer)},
+		`order "fifo" is neither`:             {Orders.Handle("a", bill, options{Order: "fifo"})},
+		"one worker for each schema":          {Orders.Handle("a", bill), elsewhere.Handle("b", bill)},
 	} {
 		_, err := postrider.NewWorker(pool, postrider.Options{}, invalid...)
 		wantError(t, err, want)
 	}
 	wantError(t, postrider.Work(t.Context(), nil, postrider.Options{}, Orders.Handle("a", bill)), "the pool is nil")
+}
+
+func TestOptionsWithoutAUnitAreRefused(t *testing.T) {
+	pool, handler := &pgxpool.Pool{}, Orders.Handle("a", bill)
+	_, err := postrider.NewWorker(pool, postrider.Options{Lease: 15, Drain: 30, Retention: relay.Retention{Sent: 1, Failed: 7}}, handler)
+	wantError(t, err, "Lease 15ns is below", "Drain 30ns is below", "Retention.Sent 1ns is below", "Retention.Failed 7ns is below")
+
+	valid := postrider.Options{Retention: relay.Retention{Sent: time.Millisecond, Failed: relay.Keep}}
+	if _, err := postrider.NewWorker(pool, valid, handler); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestTopicsOfOneNameShareTheirEvents(t *testing.T) {
+	withoutRefunds := postrider.NewTopic[Order]("orders")
+	f := newFixture(t)
+	f.enqueue(refund("k", "1"), order("k", "2"))
+	w, _ := f.start(withoutRefunds.Handle("billing", bill, postrider.HandlerOptions{MaxAttempts: 1}), Refunds.Handle("refunds", payBack))
+	f.awaitOutcomes(w, 4, 0)
+	if got := f.effects("billing"); got != "-1 2" && got != "2 -1" {
+		t.Errorf("the effects are %q, want one of each handler", got)
+	}
+}
+
+func TestAnIgnoredSQLErrorIsExplained(t *testing.T) {
+	const failing, advice = `SELECT 1/0`, "return that error"
+	f := newFixture(t)
+	p := f.publisherOf(Orders.Handle("billing", func(ctx context.Context, tx pgx.Tx, _ postrider.Received[Order]) error {
+		_, _ = tx.Exec(ctx, failing)
+		return nil
+	}))
+	err := f.publish(p, order("k", "1"))
+	wantError(t, err, advice)
+	if !errors.Is(err, pgx.ErrTxCommitRollback) || outbox.ClassOf(err) != outbox.ClassRetryable {
+		t.Errorf("%v is not the driver's error, or uses no attempt", err)
+	}
+
+	db := stdlib.OpenDBFromPool(f.pool)
+	defer db.Close()
+	wantError(t, pgstore.SQLInbox{DB: db}.InTx(t.Context(), func(tx *sql.Tx) error {
+		_, _ = tx.Exec(failing)
+		return nil
+	}), advice)
+}
+
+func TestAWorkerSaysThatMigrateIsMissing(t *testing.T) {
+	f := newEmptyFixture(t)
+	_, stop := f.start(Orders.Handle("billing", bill))
+	f.awaitLog("\n")
+	stop()
+	if log := f.log.String(); !strings.Contains(log, "call postrider.Migrate") || strings.Contains(log, "shards") {
+		t.Errorf("the log is:\n%s", log)
+	}
+}
+
+func TestAWorkerBehindABrokerIsReadyOnlyWithItsInbox(t *testing.T) {
+	f := newEmptyFixture(t)
+	broker := membroker.New()
+	broker.Subscribe("orders", "billing")
+	w, _ := f.start(Orders.Handle("billing", bill).From(&membroker.Consumer{Broker: broker, Queue: "billing"}))
+	f.eventually("the worker runs", func() bool { return !strings.Contains(fmt.Sprint(w.Ready(t.Context())), "not running") })
+	wantError(t, w.Ready(t.Context()), `handler "billing"`, "tables are missing")
+	_, err := pgstore.MigrateInbox(t.Context(), f.pool, pgstore.Options{})
+	f.check(err)
+	f.check(w.Ready(t.Context()))
+}
+
+func TestAHandlerDoesNotSkipTheTopicOfAnother(t *testing.T) {
+	invoices := postrider.NewTopic[Order]("invoices")
+	f := newFixture(t)
+	p := f.publisherOf(Orders.Handle("billing", bill), invoices.Handle("archive", bill))
+	misrouted := encode(invoices, "k", Order{ID: "1"}) // as a broker's queue can deliver it
+	wantError(t, f.publish(p, misrouted), `no function for topic "invoices"`)
+}
+
+func TestAllKindsShareAPoolOfOneConnection(t *testing.T) {
+	f := newEmptyFixture(t, func(config *pgxpool.Config) {
+		config.MaxConns = 1
+		config.ConnConfig.DefaultQueryExecMode = pgx.QueryExecModeExec // as behind some poolers
+	})
+	f.check(postrider.Migrate(t.Context(), f.pool))
+	f.enqueue(refund("k", "0"), order("k", "1"), order("k", "2"))
+	mail := func(ctx context.Context, m postrider.Received[Order]) error {
+		return pgx.BeginFunc(ctx, f.pool, func(tx pgx.Tx) error { return write(ctx, tx, "mail", m.Data.ID) })
+	}
+	w, _ := f.start(Orders.Handle("billing", bill), Orders.Call("mail", mail), Orders.HandleBatch("stats", countOrders))
+	f.awaitOutcomes(w, 9, 0)
+	f.wantEffects("billing", "1 2")
+	f.wantEffects("mail", "1 2")
+	if got := f.effects("stats"); got != "1+2" && got != "1 2" {
+		t.Errorf("the batches are %q, want each order once", got)
+	}
 }

@@ -2,6 +2,7 @@ package outboxtest
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 	"time"
 
@@ -30,14 +31,19 @@ type Failure struct {
 }
 
 // NewWorker returns a Worker for values of postrider.Handler or relay.Route. For the former, db must be a pool
-// of pgx, and handlers that a broker would feed get the committed messages directly. Otherwise db is as for Drain.
+// of pgx, and handlers that a broker would feed get the committed messages directly, in place of a
+// Publish with their name. Otherwise db is as for Drain.
 func NewWorker[Handler any](t testing.TB, db any, handlers ...Handler) *Worker {
 	t.Helper()
 	plan, err := planOf(db, handlers)
 	if err != nil {
 		t.Fatalf("outboxtest: %v", err)
 	}
-	return Schema(plan.Schema).NewWorker(t, db, plan.Routes...)
+	w := Schema(plan.Schema).NewWorker(t, db, plan.Routes...)
+	for _, route := range w.routes {
+		route.skips = plan.Skips[route.Name]
+	}
+	return w
 }
 
 // NewWorker is the function NewWorker for routes in this schema. A postrider.Handler knows its schema.
@@ -67,7 +73,7 @@ func planOf[Handler any](db any, handlers []Handler) (typed.Plan, error) {
 			definition, ok = typed.Definition{Kind: typed.Route, Route: route}, true
 		}
 		if !ok {
-			return typed.Plan{}, fmt.Errorf("%T is neither a postrider.Handler nor a relay.Route: pass a slice of them with three dots", handler)
+			return typed.Plan{}, notAHandler(handler)
 		}
 		if definition.Kind != typed.Route && !isPgx {
 			return typed.Plan{}, fmt.Errorf("handler %q needs a *pgxpool.Pool, and not a %T", definition.Name, db)
@@ -77,8 +83,17 @@ func planOf[Handler any](db any, handlers []Handler) (typed.Plan, error) {
 	return typed.NewPlan(typed.Settings{DB: pool, NoBroker: true}, definitions)
 }
 
+func notAHandler(value any) error {
+	advice := `make a handler with a method of its topic, such as Orders.Handle("billing", bill)`
+	if reflect.ValueOf(value).Kind() == reflect.Slice {
+		advice = "pass a slice of them with three dots"
+	}
+	return fmt.Errorf("%T is neither a postrider.Handler nor a relay.Route: %s", value, advice)
+}
+
 // Deliver runs the handlers until no message is due, also on the messages that they enqueue. Any error but
-// a snooze fails the test. It returns the messages that were sent in this call, by the handler's name.
+// a snooze fails the test. It returns the messages that were sent in this call, by the handler's name,
+// without the event types that a handler skips.
 func (w *Worker) Deliver() map[string][]outbox.Message {
 	w.t.Helper()
 	r := report{sent: map[string][]outbox.Message{}}

@@ -45,6 +45,7 @@ type workerRoute struct {
 	worker    *Worker
 	reader    reader
 	batchSize int
+	skips     func(outbox.Message) bool // nil if the route takes every message
 	known     map[uuid.UUID]*pendingMessage
 }
 
@@ -148,8 +149,10 @@ func (r *workerRoute) deliver(batch []*pendingMessage, blocked map[string]bool, 
 	case err == nil:
 		for _, p := range batch {
 			r.finish(p)
+			if r.skips == nil || !r.skips(p.Message) {
+				out.sent[r.Name] = append(out.sent[r.Name], p.Message)
+			}
 		}
-		out.sent[r.Name] = append(out.sent[r.Name], msgs...)
 	case len(batch) > 1:
 		for _, p := range batch {
 			r.deliver([]*pendingMessage{p}, blocked, out)

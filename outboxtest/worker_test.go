@@ -142,5 +142,52 @@ func TestWorkerRunsTypedHandlers(t *testing.T) {
 	onlyAlone := refuse("alone", func(ms []postrider.Received[int]) bool { return len(ms) > 1 })
 	wantFailure(t, "none failed alone", func(t testing.TB) { outboxtest.NewWorker(t, pool, onlyAlone).Deliver() })
 	wantFailure(t, "with three dots", func(t testing.TB) { outboxtest.NewWorker(t, pool, handlers) })
+	wantFailure(t, "a method of its topic", func(t testing.TB) { outboxtest.NewWorker(t, pool, func() {}) })
 	wantFailure(t, "needs a *pgxpool.Pool", func(t testing.TB) { outboxtest.NewWorker(t, nil, handlers...) })
+}
+
+func TestWorkerReportsWhatProductionWouldDo(t *testing.T) {
+	pool, err := pgxpool.New(t.Context(), pgtest.Database(t))
+	check(t, err)
+	defer pool.Close()
+	check(t, postrider.Migrate(t.Context(), pool))
+	orders := postrider.NewTopic[int]("orders")
+	refunds := postrider.NewEvent[int](orders, "order.refunded")
+	check(t, pgx.BeginFunc(t.Context(), pool, func(tx pgx.Tx) error {
+		return errors.Join(refunds.Enqueue(t.Context(), tx, "k", 1), orders.Enqueue(t.Context(), tx, "k", 2), orders.Enqueue(t.Context(), tx, "k", 3))
+	}))
+	var calls []string
+	count := func(_ context.Context, _ pgx.Tx, ms []postrider.Received[int]) error {
+		calls = append(calls, fmt.Sprintf("%d in attempt %d", len(ms), ms[0].Attempt))
+		return nil
+	}
+	publisher := &membroker.Publisher{Broker: membroker.New()}
+
+	t.Run("a skipped event is not delivered", func(t *testing.T) {
+		sent := outboxtest.NewWorker(t, pool,
+			orders.Call("mail", func(context.Context, postrider.Received[int]) error { return nil }),
+			orders.HandleBatch("stats", count),
+			orders.Publish("broker", publisher),
+		).Deliver()
+		if len(sent["mail"]) != 2 || len(sent["stats"]) != 2 || len(sent["broker"]) != 3 {
+			t.Errorf("sent %v, want the refund only for the broker", sent)
+		}
+	})
+	t.Run("behind a broker there are no batches or attempts", func(t *testing.T) {
+		calls = nil
+		outboxtest.NewWorker(t, pool, orders.HandleBatch("search", count).From(&membroker.Consumer{})).Deliver()
+		if got := strings.Join(calls, ", "); got != "1 in attempt 0, 1 in attempt 0" {
+			t.Errorf("the calls are %s", got)
+		}
+	})
+	t.Run("a handler has the name of its route to the broker", func(t *testing.T) {
+		calls = nil
+		sent := outboxtest.NewWorker(t, pool,
+			orders.Publish("billing", publisher),
+			orders.HandleBatch("billing", count).From(&membroker.Consumer{}),
+		).Deliver()
+		if len(sent["billing"]) != 2 || len(calls) != 2 {
+			t.Errorf("sent %v in the calls %q", sent, calls)
+		}
+	})
 }

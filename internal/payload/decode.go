@@ -45,6 +45,16 @@ func Decode[T any](payload []byte) (T, error) {
 	return data, nil
 }
 
+// IgnoresValidate reports whether T has a method Validate that Decode does not call, because of its signature.
+func IgnoresValidate[T any]() bool {
+	for _, t := range []reflect.Type{reflect.TypeFor[T](), reflect.TypeFor[*T]()} {
+		if _, found := t.MethodByName("Validate"); found {
+			return !t.Implements(reflect.TypeFor[validator]())
+		}
+	}
+	return false
+}
+
 func acceptsNull(t reflect.Type) bool {
 	return t.Kind() == reflect.Slice || t.Kind() == reflect.Map || t.Kind() == reflect.Interface
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
@@ -19,14 +20,14 @@ type group struct {
 	options  Options
 	topics   []string
 	funcs    map[Event]Func
-	declared map[Event]bool
+	declared map[Event]bool // by any topic of the worker
 
 	publisher outbox.Publisher // of a Publish
 	consumer  inbox.Consumer   // nil: the messages come from the outbox
 }
 
-func newGroup(d Definition) *group {
-	return &group{name: d.Name, kind: d.Kind, funcs: map[Event]Func{}, declared: map[Event]bool{}}
+func newGroup(d Definition, declared map[Event]bool) *group {
+	return &group{name: d.Name, kind: d.Kind, funcs: map[Event]Func{}, declared: declared}
 }
 
 // add merges a definition into the group.
@@ -71,9 +72,6 @@ func (g *group) addFunc(d Definition) error {
 		return fmt.Errorf("it has two functions for %s: give each its own name", event)
 	}
 	g.funcs[event] = d.Func
-	for eventType := range d.Topic.declared() {
-		g.declared[Event{d.Topic.Name, eventType}] = true
-	}
 	return nil
 }
 
@@ -127,6 +125,12 @@ func (g *group) check() error {
 	if g.name == "" {
 		errs = append(errs, errors.New(`the name is empty: give it one, such as "billing"`))
 	}
+	errs = append(errs,
+		CheckDuration("RetryInitial", o.RetryInitial),
+		CheckDuration("RetryMax", o.RetryMax),
+		CheckDuration("Timeout", o.Timeout),
+		CheckDuration("InboxRetention", o.InboxRetention),
+	)
 	if o.Timeout < 0 {
 		errs = append(errs, fmt.Errorf("the option Timeout %v is negative", o.Timeout))
 	}
@@ -148,10 +152,19 @@ func (g *group) check() error {
 	return errors.Join(errs...)
 }
 
-// skips reports whether the message has a declared type that the group does not take.
+// CheckDuration returns an error for an option that looks like a number without a unit.
+func CheckDuration(option string, d time.Duration) error {
+	if d <= 0 || d >= time.Millisecond {
+		return nil
+	}
+	return fmt.Errorf("the option %s %v is below a millisecond: a bare number means nanoseconds, so give it a unit, such as %d * time.Second",
+		option, d, int64(d))
+}
+
+// skips reports whether the message has one of the group's topics, and a declared type that it does not take.
 func (g *group) skips(m outbox.Message) bool {
 	event := EventOf(m)
-	return g.declared[event] && g.funcs[event] == nil
+	return slices.Contains(g.topics, event.Topic) && g.declared[event] && g.funcs[event] == nil
 }
 
 // undeclared returns the error for a message that the group neither takes nor skips.
@@ -162,6 +175,7 @@ func (g *group) undeclared(event Event) error {
 	case event.Type == "":
 		return fmt.Errorf(`topic %q has a message without a type: declare the type "" with NewEvent, or let the producer set one`, event.Topic)
 	}
-	return fmt.Errorf("topic %q has a message of the undeclared type %q: declare it with NewEvent, so that handler %q takes or skips it",
+	return fmt.Errorf("topic %q has a message of the undeclared type %q: declare it with NewEvent "+
+		"on a Topic value that has a handler in this worker, so that handler %q takes or skips it",
 		event.Topic, event.Type, g.name)
 }

@@ -41,12 +41,12 @@ func (h handler) route() relay.Route {
 			Jitter:      o.RetryJitter,
 		},
 	}
-	switch h.kind {
-	case Publish:
+	switch {
+	case h.kind == Publish:
 		route.Publisher, route.PublishTimeout = h.publisher, o.Timeout
-	case Call:
+	case h.kind == Call:
 		route.Publisher = h.callPublisher()
-	case HandleBatch:
+	case h.kind == HandleBatch && h.consumer == nil:
 		route.Publisher = h.batchPublisher()
 	default:
 		route.Publisher = h.inbox().Publisher(h.handleOne, h.middleware(h.timeout)...)
@@ -93,7 +93,11 @@ func (h handler) timeout(next inbox.Handler) inbox.Handler {
 }
 
 func (h handler) handleOne(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
-	return h.dispatch(ctx, tx, []Delivery{{m, contract.AttemptOf(ctx, 0)}})
+	delivery := Delivery{Message: m}
+	if h.consumer == nil { // so that a test without the broker sees what production sees
+		delivery.Attempt = contract.AttemptOf(ctx, 0)
+	}
+	return h.dispatch(ctx, tx, []Delivery{delivery})
 }
 
 // dispatch calls each function with consecutive messages of its event.

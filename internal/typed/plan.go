@@ -8,7 +8,11 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -18,7 +22,8 @@ type Settings struct {
 	DB         pgstore.DB // for the handlers' transactions and inboxes
 	Logger     *slog.Logger
 	Middleware []inbox.Middleware
-	// NoBroker gives the handlers that a broker would feed a route instead. It is for tests.
+	// NoBroker gives the handlers that a broker would feed a route instead, in place of a Publish with their
+	// name. It is for tests.
 	NoBroker bool
 }
 
@@ -27,6 +32,8 @@ type Plan struct {
 	Schema    pgstore.Schema
 	Routes    []relay.Route
 	Consumers []Consumer
+	// Skips says, by a route's name, which messages count as sent without reaching a function.
+	Skips map[string]func(outbox.Message) bool
 }
 
 // Consumer is a handler that a broker feeds.
@@ -35,10 +42,18 @@ type Consumer struct {
 	Run  func(context.Context) error // like inbox.Consumer.Consume
 }
 
+// CheckInbox returns an error unless the store can record the consumer's messages. It commits nothing.
+func (c Consumer) CheckInbox(ctx context.Context, store pgstore.Inbox) error {
+	if _, err := sideeffect.InboxOf(store, c.Name).Known(ctx, uuid.New()); err != nil {
+		return fmt.Errorf("handler %q cannot use its inbox: %w", c.Name, err)
+	}
+	return nil
+}
+
 // NewPlan merges the definitions that have the same name. The error contains all their problems, except
 // those that relay.New finds in the routes.
 func NewPlan(settings Settings, definitions []Definition) (Plan, error) {
-	var plan Plan
+	plan := Plan{Skips: map[string]func(outbox.Message) bool{}}
 	var ofTopics []Definition
 	for i, d := range definitions {
 		switch d.Kind {
@@ -62,10 +77,16 @@ func NewPlan(settings Settings, definitions []Definition) (Plan, error) {
 	settings.Logger = cmp.Or(settings.Logger, slog.Default())
 	for _, g := range groups {
 		h := handler{group: g, settings: settings, store: pgstore.Inbox{DB: settings.DB, Schema: schema}}
+		if settings.NoBroker && feeds(g, groups) {
+			continue
+		}
 		if g.consumer != nil && !settings.NoBroker {
 			plan.Consumers = append(plan.Consumers, Consumer{g.name, h.consume})
-		} else {
-			plan.Routes = append(plan.Routes, h.route())
+			continue
+		}
+		plan.Routes = append(plan.Routes, h.route())
+		if g.kind != Publish {
+			plan.Skips[g.name] = g.skips
 		}
 	}
 	return plan, nil
@@ -99,6 +120,7 @@ func groupsOf(definitions []Definition) (groups []*group, err error) {
 		name     string
 		consumes bool
 	}
+	declared := declaredEvents(definitions)
 	byKey := map[key]*group{}
 	var errs []error
 	report := func(name string, err error) {
@@ -109,7 +131,7 @@ func groupsOf(definitions []Definition) (groups []*group, err error) {
 	for _, d := range definitions {
 		k := key{d.Name, consumes[d.Name] && d.Kind != Publish}
 		if byKey[k] == nil {
-			byKey[k] = newGroup(d)
+			byKey[k] = newGroup(d, declared)
 			groups = append(groups, byKey[k])
 		}
 		report(d.Name, byKey[k].add(d))
@@ -118,6 +140,23 @@ func groupsOf(definitions []Definition) (groups []*group, err error) {
 		report(g.name, g.check())
 	}
 	return groups, errors.Join(errs...)
+}
+
+// declaredEvents returns the events of all topics, so that topics with the same name share theirs.
+func declaredEvents(definitions []Definition) map[Event]bool {
+	declared := map[Event]bool{}
+	for _, d := range definitions {
+		for eventType := range d.Topic.declared() {
+			declared[Event{d.Topic.Name, eventType}] = true
+		}
+	}
+	return declared
+}
+
+// feeds reports whether the group is a Publish with the name of a handler behind a broker.
+func feeds(g *group, groups []*group) bool {
+	consumes := func(other *group) bool { return other.name == g.name && other.consumer != nil }
+	return g.kind == Publish && slices.ContainsFunc(groups, consumes)
 }
 
 // checkConsumers returns an error if two handlers would take messages from each other.

@@ -14,14 +14,14 @@ import (
 
 func TestOptionsOfOneNameReachItsRoute(t *testing.T) {
 	nothing := func(context.Context, pgx.Tx, []Delivery) error { return nil }
-	retries := Options{MaxAttempts: 1, RetryInitial: 2, RetryFactor: 3, RetryMax: 4, RetryJitter: 0.5}
+	retries := Options{MaxAttempts: 1, RetryInitial: time.Second, RetryFactor: 3, RetryMax: time.Minute, RetryJitter: 0.5}
 	others := Options{
 		MaxAttempts: 1, Concurrency: 6, Rate: 7, TotalRate: 8, InboxRetention: time.Hour,
 		Order: relay.OrderNone, OnFailure: relay.Hold, Start: relay.StartNow, TenantHeader: "tenant",
 	}
 	want := relay.Route{
 		Name: "billing", Topics: []string{"orders", "refunds"},
-		Retry:       relay.RetryPolicy{MaxAttempts: 1, Initial: 2, Factor: 3, Max: 4, Jitter: 0.5},
+		Retry:       relay.RetryPolicy{MaxAttempts: 1, Initial: time.Second, Factor: 3, Max: time.Minute, Jitter: 0.5},
 		Concurrency: 6, Rate: 7, TotalRate: 8, InboxRetention: time.Hour,
 		Order: relay.OrderNone, OnFailure: relay.Hold, Start: relay.StartNow, TenantHeader: "tenant",
 	}

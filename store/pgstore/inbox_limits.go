@@ -2,6 +2,7 @@ package pgstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -34,6 +35,10 @@ type endedTx struct {
 func (tx endedTx) classify(ctx context.Context, query func(context.Context, string, ...any) pgx.Row) error {
 	if tx.err == nil {
 		return nil
+	}
+	if errors.Is(tx.err, pgx.ErrTxCommitRollback) {
+		return fmt.Errorf("the handler went on after a statement had failed, so PostgreSQL rolled back all its changes; "+
+			"return that error, or run the statement in a savepoint: %w", tx.err)
 	}
 	if setting := tx.exceededLimit(ctx, query); setting != "" {
 		return fmt.Errorf("the transaction was ended because the handler exceeded %s; make it faster, or raise that setting: %w", setting, tx.err)
