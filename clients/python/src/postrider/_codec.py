@@ -7,8 +7,8 @@ from enum import Enum, Flag
 from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, NoReturn, Union, get_args, get_origin, get_type_hints
 
-from . import _pydantic, _shapes
-from ._invalid import Invalid, TooDeep
+from . import _pydantic, _round_trip, _shapes
+from ._invalid import Invalid, Missing, TooDeep
 from ._shapes import Shape
 
 _SUPPORTED = (
@@ -32,7 +32,11 @@ class Codec:
         except ValueError:
             raise Invalid("has a number that JSON cannot represent") from None
         payload = text.encode()
-        self.decode(payload)  # what is written must be readable
+        try:
+            read = self.decode(payload)
+        except Missing as error:
+            raise Invalid(f"would be missing when it is read back: {_round_trip.ADVICE}", *error.path) from None
+        _round_trip.check_same(value, read)
         return payload
 
     def decode(self, payload: bytes) -> Any:

@@ -52,10 +52,11 @@ class _Sync(Connections):
         try:
             yield connection
         finally:
-            is_reusable = _is_idle(connection) and not self.is_closed
-            self.idle.put(connection)
-            if not is_reusable:  # after an outage, the others are broken too
-                self.close_idle()
+            if _is_idle(connection) and not self.is_closed:
+                self.idle.put(connection)
+            else:  # no other thread may get it, because it can have an open transaction
+                connection.close()
+                self.close_idle()  # after an outage, the others are broken too
 
     def close_idle(self) -> None:
         with suppress(Empty):

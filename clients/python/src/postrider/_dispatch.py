@@ -35,6 +35,7 @@ class Typed:
         self.functions = [declaration.function for declaration in declarations]
         self.by_event: dict[tuple[str, str], Declaration] = {}
         self.declared_types: dict[str, set[str]] = {}  # by topic
+        self.for_any_type = next((other for other in declarations if other.event.has_any_type), None)
         self.options: dict[str, Any] = {}
         for declaration in declarations:
             self.add(declaration)
@@ -65,7 +66,7 @@ class Typed:
         """Decode messages that are not skipped. Raise ValueError before any function has run."""
         steps: list[Step] = []
         for event, consecutive in groupby(messages, _event_of):
-            declaration = self.by_event.get(event)
+            declaration = self.by_event.get(event, self.for_any_type)
             if declaration is None:
                 raise ValueError(self.undeclared(*event))
             decoded = [declaration.event.with_data(message) for message in consecutive]

@@ -448,6 +448,11 @@ def is_instance(value: object, module: str, name: str) -> bool:
     return isinstance(value, kind) or issubclass(value.__class__, kind)
 
 
+def is_task(value: object) -> bool:
+    """Whether it is a Task of Django, or of the backport django-tasks."""
+    return is_instance(value, "django.tasks.base", "Task") or is_instance(value, "django_tasks.base", "Task")
+
+
 def driver_of(tx: Any, *, is_async: bool) -> Driver:
     if is_instance(tx, "sqlalchemy.orm", "scoped_session") or is_instance(
         tx, "sqlalchemy.ext.asyncio", "async_scoped_session"

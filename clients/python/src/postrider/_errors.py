@@ -2,6 +2,8 @@
 
 from datetime import timedelta
 
+from ._seconds import as_timedelta
+
 
 class WorkerError(RuntimeError):
     """The worker cannot start or continue."""
@@ -18,11 +20,12 @@ class UnavailableError(Exception):
 class Snooze(Exception):
     """Raise this in a worker's handler to get the message again after `delay`. It spends no attempt."""
 
-    def __init__(self, delay: timedelta, reason: str = "") -> None:
-        if not isinstance(delay, timedelta):
-            raise TypeError("delay must be a timedelta, such as timedelta(seconds=30)")
-        super().__init__(delay, reason)
-        self.delay = delay
+    def __init__(self, delay: timedelta | float, reason: str = "") -> None:
+        duration = as_timedelta(delay)
+        if duration is None:
+            raise TypeError("delay must be a timedelta or a number of seconds")
+        super().__init__(duration, reason)
+        self.delay = duration
 
     def __str__(self) -> str:
         return str(self.args[1])

@@ -15,6 +15,7 @@ class Event:
     schema: str | None
     codec: Codec
     declared_types: set[str]  # shared by all events of the topic
+    has_any_type: bool = False  # only for a queue of tasks, where the type names the task
 
     def __str__(self) -> str:
         return describe(self.topic, self.type)
@@ -31,7 +32,7 @@ class Event:
                 f"{self}: expected a postrider.Received, as from_kafka returns, not {type(message).__name__}"
             )
         is_of_other_topic = message.topic not in ("", self.topic)
-        if is_of_other_topic or message.type != self.type:
+        if is_of_other_topic or (message.type != self.type and not self.has_any_type):
             raise ValueError(
                 f"{self}: cannot decode a message of {describe(message.topic, message.type)}: "
                 "choose the topic or event by message.topic and message.type"

@@ -1,7 +1,6 @@
 """A function that a topic's decorator has declared as a handler, and its options."""
 
 import inspect
-import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
@@ -9,6 +8,7 @@ from enum import Enum
 from functools import update_wrapper
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict
 
+from . import _seconds
 from ._event import Event
 from ._message import Received, check_text
 
@@ -28,6 +28,8 @@ DEFAULT_BATCH_SIZE = 100
 _MAX_BATCH_SIZE = 1000
 _DURATIONS = ("timeout", "retry_initial", "retry_max", "inbox_retention")
 _COUNTS = ("max_attempts", "concurrency", "batch_size")
+_CHOICES = {"order": ("key", "none"), "on_failure": ("release", "hold"), "start": ("beginning", "now")}
+_MINIMUMS = {"retry_factor": 1, "rate": 0, "total_rate": 0}
 
 
 class HandlerOptions(TypedDict, total=False):
@@ -132,18 +134,14 @@ def _checked_options(kind: Kind, name: str, options: Mapping[str, Any]) -> dict[
         if option in _COUNTS and (type(value) is not int or value < 1):
             raise ValueError(f"handler {name}: {option} must be a positive int")
         if option in _DURATIONS:
-            checked[option] = _duration(f"handler {name}: {option}", value)
+            checked[option] = _seconds.positive(f"handler {name}: {option}", value)
+        if option in _CHOICES and value not in _CHOICES[option]:
+            raise ValueError(f"handler {name}: {option} must be {' or '.join(map(repr, _CHOICES[option]))}")
+        if option in _MINIMUMS and not (isinstance(value, int | float) and value >= _MINIMUMS[option]):
+            raise ValueError(f"handler {name}: {option} must be a number of at least {_MINIMUMS[option]}")
     if checked.get("batch_size", DEFAULT_BATCH_SIZE) > _MAX_BATCH_SIZE:
         raise ValueError(f"handler {name}: batch_size must be at most {_MAX_BATCH_SIZE}")
     return checked
-
-
-def _duration(what: str, value: Any) -> timedelta:
-    if type(value) in (int, float) and math.isfinite(value):
-        value = timedelta(seconds=value)
-    if not isinstance(value, timedelta) or value <= timedelta(0):
-        raise ValueError(f"{what} must be a positive timedelta or number of seconds")
-    return value
 
 
 def for_consumer(handler: Callable[..., Any]) -> Callable[..., Any]:

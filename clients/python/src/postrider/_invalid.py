@@ -26,6 +26,11 @@ class Invalid(Exception):
         return f"field {path} {self.problem}"
 
 
+class Missing(Invalid):
+    def __init__(self, *path: str) -> None:
+        super().__init__("is missing", *path)
+
+
 class TooDeep(Invalid):
     def __init__(self) -> None:
         super().__init__("contains itself, or is nested too deeply")

@@ -10,15 +10,16 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, TypedDict
 
-from . import _dispatch, _django_settings
+from . import _dispatch, _django_settings, _seconds
+from ._drivers import is_task
 from ._handler import DEFAULT_BATCH_SIZE, Declaration, Handler, Kind, check_parameters
 from ._message import check_text
 
 
 class Options(TypedDict, total=False):
     concurrency: int  # calls of each handler that run at once; 8
-    timeout: timedelta | None  # cancels a handler, which spends an attempt
-    shutdown_timeout: timedelta | None  # how long running handlers get on a stop, pause or rebalance
+    timeout: timedelta | float | None  # cancels a handler, which spends an attempt
+    shutdown_timeout: timedelta | float | None  # how long running handlers get on a stop, pause or rebalance
     schema: str
     route: Mapping[str, object]  # a route's keys in the configuration file
     settings: Mapping[str, object]  # top-level keys of that file
@@ -175,6 +176,8 @@ def handler_list(
     for given in handlers:
         if isinstance(given, Handler):
             continue
+        if is_task(given):
+            raise TypeError("a task is run by the handler of its queue: pass *postrider.django.find_handlers() instead")
         if not isinstance(given, Mapping):
             example = '{"name": "billing", "topics": ["orders"], "handler": bill}'
             raise TypeError(
@@ -269,12 +272,10 @@ def topic_list(topics: Iterable[str]) -> list[str]:
     return patterns
 
 
-def _milliseconds(name: str, duration: timedelta | None) -> int | None:
+def _milliseconds(name: str, duration: timedelta | float | None) -> int | None:
     if duration is None:
         return None
-    if not isinstance(duration, timedelta) or duration <= timedelta(0):
-        raise ValueError(f"{name} must be a positive timedelta, such as timedelta(seconds=30)")
-    return math.ceil(duration / timedelta(milliseconds=1))
+    return math.ceil(_seconds.positive(name, duration) / timedelta(milliseconds=1))
 
 
 def _duration(value: object) -> str:

@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Any, get_args
 
-from ._invalid import ANY_KEY, Invalid, at, check_portable, expected
+from ._invalid import ANY_KEY, Invalid, Missing, at, check_portable, expected
 
 _EMPTY: dict[str, Callable[[], object]] = {
     "list_type": list,
@@ -36,7 +36,8 @@ class Model:
             seen.add(annotation)
             if is_model(annotation):
                 for name, declared in annotation.model_fields.items():  # type: ignore[attr-defined]
-                    self.names.update((name, declared.alias or name))
+                    aliases = (declared.alias, declared.validation_alias, declared.serialization_alias)
+                    self.names.update(alias for alias in (name, *aliases) if isinstance(alias, str))
                     parts.append(declared.annotation)
             else:
                 annotations = getattr(annotation, "__annotations__", {})
@@ -86,7 +87,7 @@ class Model:
                     raise Invalid(problem) from None
                 problems = error.errors()
             document = json.loads(text)
-            remaining = [problem for problem in problems if not _repair(document, problem)]
+            remaining = [problem for problem in problems if not _repair(document, problem, self.names)]
             if len(remaining) == len(problems):
                 raise self.refusal(remaining[0])
             text = json.dumps(document)
@@ -94,7 +95,7 @@ class Model:
     def refusal(self, problem: Mapping[str, Any]) -> Invalid:
         path = [f"[{part}]" if isinstance(part, int) else self.step(part) for part in problem["loc"]]
         if problem["type"] == "missing":
-            return Invalid("is missing", *path)
+            return Missing(*path)
         return Invalid(f"fails pydantic's check {problem['type']}", *path)
 
 
@@ -103,17 +104,22 @@ def _refuse_secret(value: object) -> None:
         raise Invalid("is a secret, which pydantic writes as asterisks: send a str, or a reference to it")
 
 
-def _repair(document: Any, problem: Mapping[str, Any]) -> bool:
+def _repair(document: Any, problem: Mapping[str, Any], names: set[str]) -> bool:
     """Remove an unknown field, or replace the null that Go writes for an empty slice or map. Return whether it did."""
     parent, last, value = None, None, document
+    is_in_union = False
     for part in problem["loc"]:
         is_key = isinstance(value, dict) and part in value
         is_index = isinstance(value, list) and isinstance(part, int) and part < len(value)
-        if is_key or is_index:  # other parts name the member of a union
+        if is_key or is_index:
             parent, last, value = value, part, value[part]
+        else:  # it names a member
+            is_in_union = True
     if parent is None:
         return False
     if problem["type"] == "extra_forbidden" and last == problem["loc"][-1]:
+        if is_in_union and last in names:  # another member may need it
+            return False
         del parent[last]
         return True
     if problem["type"] in _EMPTY and value is None:

@@ -10,7 +10,7 @@ from enum import Enum
 from typing import Any, Protocol
 from uuid import UUID
 
-from . import _json
+from . import _json, _pydantic
 from ._invalid import ANY_KEY, Invalid, TooDeep, at, check_portable, expected, step_of_key
 
 
@@ -131,6 +131,8 @@ class Anything:
             return Dictionary(self).encode(value)
         if isinstance(value, list | tuple):
             return Items(self, list).encode(value)
+        if _pydantic.is_model(type(value)):
+            _pydantic.Model(type(value)).encode(value)  # refuses what pydantic would replace, such as a secret
         try:
             converted = _json.convert(value, None)
         except (TypeError, ValueError):

@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import TypeVar, overload
 from uuid import UUID
 
-from . import _django_settings, _mysql, _sql
+from . import _django_settings, _missing_tables, _mysql, _sql
 from ._drivers import Django, Driver, Tx, call, driver_of
 from ._handler import for_consumer
 from ._json import Encoder
@@ -50,8 +50,10 @@ def enqueue(
 
     After NoTransactionError, TypeError or ValueError nothing is written. After an error of the database, roll back.
     """
-    statement, ids = _sql.enqueue(messages, _schema(tx, schema), encoder)
-    _open(tx).run(statement)
+    schema = _schema(tx, schema)
+    statement, ids = _sql.enqueue(messages, schema, encoder)
+    with _missing_tables.explained(schema):
+        _open(tx).run(statement)
     return ids
 
 

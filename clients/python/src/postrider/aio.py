@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import TypeVar, overload
 from uuid import UUID
 
-from . import _mysql, _sql
+from . import _missing_tables, _mysql, _sql
 from ._drivers import AsyncTx, Driver, call_async, driver_of
 from ._handler import for_consumer
 from ._json import Encoder
@@ -42,7 +42,8 @@ async def enqueue(
 ) -> UUID | list[UUID]:
     """Write a message, or several in their order, and return the id or ids. They are sent if tx commits."""
     statement, ids = _sql.enqueue(messages, schema, encoder)
-    await (await _open(tx)).run(statement)
+    with _missing_tables.explained(schema):
+        await (await _open(tx)).run(statement)
     return ids
 
 

@@ -154,6 +154,13 @@ class DrainTopics(django.test.TestCase):
             self.assertEqual(self.seen, [(name, 1, False) for name in expected])
             clock.advance(timedelta(hours=1))
 
+    def test_durations_can_be_seconds(self):
+        self.send("a")
+        self.assertEqual(drain(self.tx, self.topic.call("mail")(self.note), timeout=0.5), 1)
+        self.assertEqual(postrider.Snooze(1.5).delay, timedelta(seconds=1.5))
+        for delay in True, "1", float("nan"), 1e30:
+            self.assertRaisesRegex(TypeError, "number of seconds", postrider.Snooze, delay)
+
     def test_async_handlers_of_each_kind(self):
         async def note(*arguments):
             self.seen.append(len(arguments))

@@ -9,11 +9,12 @@ from unittest import mock
 from uuid import uuid4
 
 import asyncpg  # noqa: F401 (these stay imported while a test hides psycopg)
-import psycopg2  # noqa: F401
+import psycopg2
 import sqlalchemy
 
 import postrider
 import postrider.aio
+from postrider import _connections
 
 MYSQL = json.loads(os.environ.get("MYSQL", "{}"))
 URL = (MYSQL or json.loads(os.environ["URLS"]))["admin"]
@@ -87,6 +88,14 @@ class OwnConnections(unittest.TestCase):
             with self.assertRaisesRegex(TypeError, "install (psycopg|sqlalchemy).*or pass transaction="):
                 postrider.work(topic.handle(topic.name)(lambda tx, m: None), database_url=URL, once=True)
         self.assertEqual(seen, [{"n": 1}])
+
+    def test_a_connection_with_an_open_transaction_is_never_offered_again(self):
+        connection = mock.Mock(["closed", "info", "close"], closed=False)
+        connections = _connections._Sync(lambda: connection)
+        with mock.patch.object(connections.idle, "put") as put, connections.transaction():
+            connection.info.transaction_status = psycopg2.extensions.TRANSACTION_STATUS_INTRANS
+        put.assert_not_called()
+        connection.close.assert_called_once()
 
     def test_a_parameter_that_the_driver_lacks_is_refused_without_the_password(self):
         handler = postrider.Topic("none", dict).handle("none")(lambda tx, message: None)

@@ -226,6 +226,8 @@ class Topics(unittest.TestCase):
             "at most 1000": lambda: orders.handle_batch("a", batch_size=1001),
             "max_attempts must be a positive int": lambda: orders.call("a", max_attempts=0),
             "timeout must be a positive timedelta": lambda: orders.call("a", timeout="1s"),
+            "order must be 'key' or 'none'": lambda: orders.call("a", order="nope"),
+            "rate must be a number": lambda: orders.call("a", rate="fast"),
             "one argument": lambda: orders.call("a")(lambda tx, message: None),
             "already a handler": lambda: orders.handle("a")(parcels.handle("a")(print)),
         }.items():
@@ -246,6 +248,18 @@ class Topics(unittest.TestCase):
         message = received(orders, WIRE)
         self.assertEqual([postrider.once(self.tx, "billing", message, bill) for _ in range(2)], [True, False])
         self.assertEqual(seen, ["given", ORDER])
+
+    def test_missing_tables_name_the_fix(self):
+        topic = Topic("t", dict, schema="absent")
+        for kind in drivers.ALL:
+            with self.subTest(kind.__name__):
+                driver = kind("admin")
+                self.addCleanup(driver.disconnect)
+                enqueue = topic.enqueue if driver.api is postrider else topic.aenqueue
+                with self.assertRaisesRegex(Exception, "absent") as caught, rolled_back(driver) as tx:
+                    drivers.wait(enqueue(tx, 1, {}))
+                text = "".join(traceback.format_exception_only(caught.exception))
+                self.assertEqual(text.count("tables are missing or outdated"), 1)
 
     def test_every_driver_enqueues(self):
         for kind in drivers.ALL:

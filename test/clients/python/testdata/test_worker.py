@@ -327,7 +327,7 @@ class Lifecycle(unittest.TestCase):
         for text, options in {
             "unknown argument 'concurency'": {"concurency": 1},
             "positive int": {"concurrency": 0},
-            "timedelta": {"timeout": 5},
+            "timedelta": {"timeout": "5s"},
             "topics is empty": {"topics": []},
             "two arguments": {"handler": lambda message: None},
             "postrider.aio.work": {"handler": async_handler},

@@ -6,11 +6,7 @@ import sys
 from collections.abc import Mapping
 from typing import Any
 
-from .. import _mysql
-
-# The schema, a function or a table does not exist.
-_MISSING_STATES = ("3F000", "42883", "42P01")
-_MYSQL_NO_SUCH_TABLE = 1146
+from .. import _missing_tables
 
 
 def command(name: str, using: str, options: Mapping[str, Any] | None = None) -> str:
@@ -46,11 +42,10 @@ def explain_missing_tables(error: Exception, using: str) -> None:
     """Add the next step to the text of a database error. Its type and code stay, for those who catch it."""
     from django.apps import apps
 
-    state = getattr(error.__cause__, "sqlstate", None) or getattr(error.__cause__, "pgcode", None)
-    if state not in _MISSING_STATES and _mysql.code(error) != _MYSQL_NO_SUCH_TABLE:
+    if not _missing_tables.is_missing_object(error):
         return
     step = f"run `{command('migrate', using)}`"
     if not apps.is_installed("postrider.django"):
         step = f'add "postrider.django" to INSTALLED_APPS, and {step}'
     if error.args:
-        error.args = (*error.args[:-1], f"{error.args[-1]}\nPostrider's tables are missing or outdated: {step}")
+        error.args = (*error.args[:-1], f"{error.args[-1]}\n{_missing_tables.PROBLEM}: {step}")

@@ -1,14 +1,17 @@
 """Finds the handlers of installed apps, and those of the task backends."""
 
 import inspect
+import pkgutil
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import import_module
+from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
 from .._handler import Handler
 from .._options import Given
+from .._relay import log
 
 if TYPE_CHECKING:
     from ._tasks import TaskBackend
@@ -16,11 +19,14 @@ if TYPE_CHECKING:
 # A handler, and where it was found.
 Entry = tuple[str, Given]
 
+_NOT_IMPORTED = ("__main__", "conftest", "tests")
+
 
 def find_handlers(using: str = "default") -> list[Handler | Mapping[str, Any]]:
     """Return what postrider_work runs on a database without further arguments, for `postrider.testing.drain`.
 
-    These are the handlers in the module `handlers` of each installed app, and one for each queue of the task backends.
+    These are the handlers in the modules `handlers`, `models` and `tasks` of each installed app, and one for each queue
+    of the task backends.
     """
     return [handler for _, handler in unique([*of_apps(), *of_queues(using)])]
 
@@ -30,13 +36,42 @@ def of_apps() -> Iterator[Entry]:
     from django.utils.module_loading import module_has_submodule
 
     for app in apps.get_app_configs():
-        is_of_django = app.name.startswith("django.")
-        if not is_of_django and module_has_submodule(app.module, "handlers"):
+        if app.name.startswith("django."):
+            continue
+        if module_has_submodule(app.module, "handlers"):
             yield from of_module(import_module(f"{app.name}.handlers"))
+        if app.models_module:
+            yield from of_module(app.models_module)
+        if module_has_submodule(app.module, "tasks"):
+            yield from _of_tasks(f"{app.name}.tasks")
+
+
+def _of_tasks(name: str) -> Iterator[Entry]:
+    """Many reusable apps have such a module for a task queue that the project has not installed."""
+    try:
+        module = import_module(name)
+    except ModuleNotFoundError as error:
+        log.warning("cannot look for handlers in %s: %s", name, error)
+    else:
+        yield from of_module(module)
+
+
+def _import_submodules(package: ModuleType) -> None:
+    folders = list(getattr(package, "__path__", []))
+    names = {module.name for module in pkgutil.iter_modules(folders)}
+    names.update(file.parent.name for folder in folders for file in Path(folder).glob("*/*.py"))  # without __init__.py
+    for name in sorted(names):
+        if name.isidentifier() and name not in _NOT_IMPORTED and not name.startswith("test_"):
+            _import_submodules(import_module(f"{package.__name__}.{name}"))
 
 
 def of_module(module: ModuleType) -> Iterator[Entry]:
-    """Return the handlers among its globals, and among those of the submodules that have been imported."""
+    """Return the handlers among its globals, and among those of the submodules that have been imported.
+
+    In a package `handlers`, this imports them first.
+    """
+    if "handlers" in module.__name__.split("."):
+        _import_submodules(module)
     submodules = sorted(name for name in sys.modules.copy() if name.startswith(f"{module.__name__}."))
     for source in [module, *filter(None, map(sys.modules.get, submodules))]:
         for name, value in vars(source).copy().items():
@@ -47,6 +82,36 @@ def of_module(module: ModuleType) -> Iterator[Entry]:
                 yield path, value
             elif type(value) in (list, tuple):
                 yield from ((f"{path}[{index}]", item) for index, item in enumerate(value) if _is_handler(item))
+
+
+def report_others(found: Iterable[Entry]) -> None:
+    """Warn of the handlers in other imported modules. Raise ValueError if a route would skip their messages."""
+    running = [given for _, given in found if isinstance(given, Handler)]
+    names = {handler.name for handler in running}
+    taken = set(map(_subscription, running))
+    for path, handler in _loaded_handlers():
+        if _subscription(handler) in taken:
+            continue
+        advice = "import it in the module `handlers` of an installed app"
+        if handler.name in names:
+            raise ValueError(
+                f"{path} is part of the route {handler.name!r}, and its messages would be skipped: {advice}"
+            )
+        log.warning("the handler %s will not run in this worker: %s, or pass its dotted path", path, advice)
+        taken.add(_subscription(handler))
+
+
+def _subscription(handler: Handler) -> tuple[str, str, str]:
+    event = handler._declaration.event
+    return handler.name, event.topic, event.type
+
+
+def _loaded_handlers() -> Iterator[tuple[str, Handler]]:
+    for module_name, module in sys.modules.copy().items():
+        if type(module) is ModuleType:  # a lazy module would load itself
+            for name, value in vars(module).copy().items():
+                if issubclass(type(value), Handler):
+                    yield f"{module_name}.{name}", value
 
 
 def _is_handler(value: Any) -> bool:

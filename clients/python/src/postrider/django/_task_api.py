@@ -7,8 +7,6 @@ import django
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
-from .._drivers import is_instance
-
 _BACKPORT = "django_tasks"
 _BUILT_IN = "django.tasks"
 
@@ -36,7 +34,3 @@ _exceptions: Any = import_module(".exceptions", tasks.__name__)
 BaseTaskBackend: Any = import_module(".backends.base", tasks.__name__).BaseTaskBackend
 TaskError: Any = import_module(".base", tasks.__name__).TaskError
 InvalidTask: Any = _exceptions.InvalidTaskError if tasks.__name__ == _BACKPORT else _exceptions.InvalidTask
-
-
-def is_task(value: object) -> bool:
-    return is_instance(value, f"{_BUILT_IN}.base", "Task") or is_instance(value, f"{_BACKPORT}.base", "Task")

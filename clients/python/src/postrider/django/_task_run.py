@@ -15,7 +15,7 @@ from .. import _drivers, _outcome
 from .._errors import Snooze
 from .._message import Received, new_id
 from .._relay import log
-from ._task_api import TaskError, is_task, signals, tasks
+from ._task_api import TaskError, signals, tasks
 
 # In a rolling deploy, an old worker can get a task that only the new code has.
 _DEPLOY_DURATION = timedelta(hours=1)
@@ -49,7 +49,7 @@ def find_task(path: str) -> Any:
         found = import_string(path)
     except ImportError as error:
         raise UnknownTask(f"cannot import the task {path!r}: {error}") from error
-    if not is_task(found):
+    if not _drivers.is_task(found):
         raise UnknownTask(f"{path!r} is not a task")
     return found
 

@@ -1,8 +1,10 @@
 """The backend for django.tasks. Each queue is a topic, with one handler that has no transaction."""
 
+import inspect
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
+from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import cache, partial
 from typing import Any
@@ -13,6 +15,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, connections, transaction
 from django.utils import timezone
 
+from .. import _sync
 from .._drivers import driver_of
 from .._handler import Handler
 from .._message import new_id
@@ -23,6 +26,7 @@ from ._task_run import TaskCall, UnknownTask, find_task
 
 _ROUTE_NAME = re.compile(r"[A-Za-z0-9_.-]{1,63}")
 _DEFAULT_OPTIONS = {"inbox_retention": timedelta(days=7)}  # otherwise each task would leave a row forever
+_TASK_OPTIONS = ("run_after", "queue_name", "priority", "backend")
 
 
 class TaskBackend(BaseTaskBackend):
@@ -41,6 +45,7 @@ class TaskBackend(BaseTaskBackend):
         """Write the task in the open transaction, or else commit it. Nothing is written if this raises."""
         self.validate_task(task)
         _check_path(task)
+        _check_arguments(task, args, kwargs)
         result = tasks.TaskResult(
             task=task,
             id=str(new_id()),
@@ -56,12 +61,12 @@ class TaskBackend(BaseTaskBackend):
             worker_ids=[],
         )
         call = TaskCall(task.module_path, task.queue_name, result.args, result.kwargs)
-        headers = {"task": task.module_path}  # for the filters of operators' commands
         topic = _topic(self._route(task.queue_name))
+        message = topic._message(None, call, {"id": result.id, "not_before": _aware(task.run_after)})
         connection = connections[self._database]
         has_transaction = driver_of(connection, is_async=False).is_open()
         with nullcontext() if has_transaction else transaction.atomic(using=connection.alias):
-            topic.enqueue(connection, None, call, id=result.id, headers=headers, not_before=_aware(task.run_after))
+            _sync.enqueue(connection, replace(message, type=task.module_path))  # operators see and filter the type
         signals.task_enqueued.send_robust(type(self), task_result=result)
         return result
 
@@ -112,7 +117,9 @@ class TaskBackend(BaseTaskBackend):
 
 @cache
 def _topic(name: str) -> Topic[TaskCall]:
-    return Topic(name, TaskCall)
+    topic = Topic(name, TaskCall)
+    topic._event = replace(topic._event, has_any_type=True)
+    return topic
 
 
 def _check_path(task: Any) -> None:
@@ -124,6 +131,22 @@ def _check_path(task: Any) -> None:
         raise InvalidTask(f"{error}: {advice}") from error
     if found.func is not task.func:
         raise InvalidTask(f"{task.module_path!r} is another task: {advice}")
+
+
+def _check_arguments(task: Any, args: Sequence[object], kwargs: Mapping[str, object]) -> None:
+    """Refuse a call that every attempt would fail. A decorator may supply arguments, so its own signature counts."""
+    signature = inspect.signature(task.func, follow_wrapped=False)
+    context = [None] if task.takes_context else []
+    try:
+        if isinstance(kwargs.get("run_after"), datetime | timedelta):
+            raise TypeError("the argument run_after is not a JSON value")
+        signature.bind(*context, *args, **kwargs)
+    except TypeError as error:
+        text = f"cannot enqueue {task.module_path}: {error}"
+        misplaced = [name for name in _TASK_OPTIONS if name in kwargs and name not in signature.parameters]
+        if misplaced:
+            text += f". To set that option, write {task.name}.using({misplaced[0]}=...).enqueue(...)"
+        raise TypeError(text) from None
 
 
 def _aware(time: datetime | None) -> datetime | None:

@@ -8,7 +8,7 @@ from .. import _django_settings
 
 KEY = "WORKER"
 
-_TYPES = {"shutdown_timeout": timedelta, "settings": Mapping}
+_TYPES: dict[str, Any] = {"shutdown_timeout": (timedelta, int, float), "settings": Mapping}
 
 
 def problem() -> str | None:
@@ -18,7 +18,7 @@ def problem() -> str | None:
         return f'POSTRIDER["{KEY}"] must be a dict.'
     for name, value in given.items():
         if name not in _TYPES or not isinstance(value, _TYPES[name]):
-            expected = "the keys are shutdown_timeout, a timedelta, and settings, a dict"
+            expected = "the keys are shutdown_timeout, a timedelta or seconds, and settings, a dict"
             return f'POSTRIDER["{KEY}"][{name!r}] is invalid: {expected}.'
     if "schema" in given.get("settings", {}):
         return f'POSTRIDER["{KEY}"] cannot have a schema, because producers would not use it: set POSTRIDER["SCHEMA"].'

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tempfile
 from datetime import UTC, datetime, timedelta
+from importlib import import_module
 from pathlib import Path
 from unittest import mock
 
@@ -43,6 +44,15 @@ def notes():
 def work(*arguments):
     call_command("postrider_work", "--once", *arguments, stdout=io.StringIO())
     return notes()
+
+
+def work_without_database():
+    with mock.patch("postrider._work.run"), mock.patch("postrider.django._checks.compare_tables", return_value=[]):
+        call_command("postrider_work", "--once", stdout=io.StringIO())
+
+
+def declaring(name, topic="orders"):
+    return f"from store.models import {topic}\n@{topic}.call({name!r})\ndef handle(message): pass"
 
 
 def listed(state, *flags):
@@ -94,7 +104,7 @@ class Worker(TransactionTestCase):
         self.assertEqual(notes(), [f"attempt {n}, atomic: False" for n in (1, 2, 3)])
         for result, want in (failing, ["READY", "READY", "FAILED"]), (rejected, ["FAILED"]), (snoozed, ["READY"]):
             self.assertEqual([seen.status for seen in finished if seen.id == result.id], want)
-        failed = listed("failed", "--header", "task=store.tasks.fail")
+        failed = listed("failed", "--type", "store.tasks.fail")
         self.assertIn(failing.id, failed)
         self.assertNotIn(rejected.id, failed)
 
@@ -194,13 +204,26 @@ class InATestCase(TestCase):
         self.assertFalse(task_backends["default"].supports_get_result)
         self.assertRaises(NotImplementedError, tasks.write.enqueue("a").refresh)
 
+    def test_arguments_must_fit_the_task(self):
+        self.assertRaisesRegex(TypeError, "store.tasks.write.*'text'", tasks.write.enqueue)
+        self.assertRaisesRegex(TypeError, "too many", tasks.fail.enqueue, 1, 2)
+        self.assertRaisesRegex(TypeError, r"using\(queue_name=", tasks.write.enqueue, "a", queue_name="mail")
+        self.assertRaisesRegex(TypeError, r"using\(run_after=", tasks.write.enqueue, "a", run_after=timezone.now())
+        self.assertEqual(postrider.enqueued(connection), [])
+
+    def test_drain_explains_a_task(self):
+        self.assertRaisesRegex(TypeError, "find_handlers", drain, connection, tasks.write)
+
+    def test_a_single_run_cannot_see_an_open_transaction(self):
+        self.assertRaisesRegex(CommandError, "drain", work)
+
     def test_stored_form(self):
         two = override_settings(TASKS=settings.TASKS | {"bulk": settings.TASKS["default"]})
         with two:
             tasks.write.using(backend="bulk", queue_name="mail").enqueue("a", suffix="b")
             self.assertEqual(self.drain(), ["ab"])
         (message,) = postrider.enqueued(connection)
-        self.assertEqual((message.topic, message.headers), ("tasks.bulk.mail", {"task": "store.tasks.write"}))
+        self.assertEqual((message.topic, message.type, message.headers), ("tasks.bulk.mail", "store.tasks.write", {}))
         want = {"task": "store.tasks.write", "queue": "mail", "args": ["a"], "kwargs": {"suffix": "b"}}
         self.assertEqual(json.loads(message.payload), want)
 
@@ -251,7 +274,7 @@ class Configuration(SimpleTestCase):
         ]:
             with self.subTest(entries), backend(**entries):
                 self.assertEqual(self.ids(), ["postrider.E002"])
-        for worker in [], {"once": True}, {"shutdown_timeout": 5}, {"settings": {"schema": "other"}}:
+        for worker in [], {"once": True}, {"shutdown_timeout": "5s"}, {"settings": {"schema": "other"}}:
             with self.subTest(worker), override_settings(POSTRIDER={"WORKER": worker}):
                 self.assertEqual(self.ids(), ["postrider.E001"])
         with mock.patch.object(connections["default"], "vendor", "sqlite"):
@@ -264,9 +287,25 @@ class Configuration(SimpleTestCase):
         self.assertRaisesRegex(CommandError, r"missing_library.*handlers.py, line 2", work)
 
     def test_a_package_of_handlers(self):
-        shipping = "from store.models import orders\n@orders.call('shipping')\ndef ship(message): pass"
-        self.install({"handlers/__init__.py": "from . import shipping", "handlers/shipping.py": shipping})
-        self.assertIn("shipping", [getattr(handler, "name", None) for handler in find_handlers()])
+        files = {"handlers/a.py": declaring("a"), "handlers/deep/b.py": declaring("b")}
+        self.install({"handlers/__init__.py": "", "handlers/tests.py": "1 / 0", **files})
+        self.assertLessEqual({"a", "b"}, {getattr(handler, "name", None) for handler in find_handlers()})
+
+    def test_handlers_beside_models_and_tasks(self):
+        self.install({"models.py": declaring("a"), "tasks.py": declaring("b")})
+        self.assertLessEqual({"a", "b"}, {getattr(handler, "name", None) for handler in find_handlers()})
+
+    def test_what_is_left_out_is_reported(self):
+        self.install({"views.py": declaring("a"), "tasks.py": "import missing_library"})
+        import_module("extra.views")
+        with self.assertLogs("postrider", "WARNING") as logs:
+            work_without_database()
+        self.assertRegex("\n".join(logs.output), r"(?s)extra.tasks.*missing_library.*extra.views.handle will not run")
+
+    def test_a_route_does_not_run_without_one_of_its_handlers(self):
+        self.install({"views.py": declaring("mail", topic="refunds")})
+        import_module("extra.views")
+        self.assertRaisesRegex(CommandError, "extra.views.handle .* would be skipped", work_without_database)
 
     def test_a_decorated_handler_is_not_missed(self):
         text = "from django.db import transaction\nfrom store import handlers\nmail = transaction.atomic(handlers.mail)"

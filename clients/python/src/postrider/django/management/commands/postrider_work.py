@@ -19,6 +19,10 @@ log = logging.getLogger("postrider")
 
 _RECHECK_SECONDS = 5
 _JOIN_SECONDS = 1  # a connection attempt can hang, and must not delay the exit
+_IN_TRANSACTION = (
+    "a worker cannot see the messages of an open transaction, such as that of a TestCase: "
+    "call postrider.testing.drain(connection, *find_handlers()), or use a TransactionTestCase"
+)
 
 
 class Command(BaseCommand):
@@ -61,6 +65,8 @@ class Command(BaseCommand):
 
     def handle(self, *, worker: str | list[str], database: str, **flags: Any) -> None:
         paths, queues = _as_list(worker), _as_list(flags.get("queue"))
+        if flags.get("once") and connections[database].in_atomic_block:
+            raise CommandError(_IN_TRANSACTION)
         try:
             handlers, options = _handlers.arguments(_handlers.select(paths, queues, database))
             with ExitStack() as stack:
