@@ -15,6 +15,7 @@ import { claimFrom, claimStatement, heldByAnother } from './postgres.js';
 import { closeSession, connectionOf, expiredSetting, type IdleLimit } from './session.js';
 import type { Claim, Records } from './transaction.js';
 import type { Runner } from './typed-handler.js';
+import { tracking, unawaitedQuery, type Unfinished } from './unfinished.js';
 import type { TransactionFunction } from './work-options.js';
 
 /** Where the handlers of one call of `work` get their transactions. */
@@ -124,7 +125,8 @@ class Delivery {
         this.call.throwIfCancelled();
         attempt.stage = 'handling';
         this.call.begin();
-        await this.untilAbandoned(tx, claim, this.runHandler(tx, claim));
+        const running = tracking(tx, (calls) => this.runHandler(tx, claim, calls));
+        await this.untilAbandoned(tx, claim, running);
         this.call.throwIfCancelled();
       }
       attempt.stage = 'finished';
@@ -143,12 +145,13 @@ class Delivery {
     }
   }
 
-  private async runHandler(tx: unknown, claim: Claim): Promise<void> {
+  private async runHandler(tx: unknown, claim: Claim, calls: Unfinished): Promise<void> {
     const loan = loanOf(tx);
     if (loan && !this.source.transaction) loan.guarded = true;
     const fresh = this.batch.filter(({ message }) => claim.ids.has(message.id));
     try {
       await promised(this.consumer.runner.run(tx, fresh, this.call));
+      await calls.finish();
     } catch (error) {
       const state = isOutage(error) ? undefined : await claim.state().catch(() => undefined);
       throw state === 'committed' ? committedEarly(error) : error;
@@ -157,10 +160,11 @@ class Delivery {
       // Beside the option transaction, programs rely on a last query that is not awaited.
       const complete = await loan.finishOrphans();
       if (!complete || loan.guarded) throw new Error(unawaitedQuery);
-      this.consumer.onUnawaitedQuery?.();
-      return checkOpen(claim, loan.connection);
     }
-    await checkOpen(claim);
+    await checkOpen(claim, loan?.isOrphaned ? loan.connection : undefined);
+    // Meanwhile, a query that was not awaited may have led to a call.
+    await calls.finish();
+    if (calls.hasWaited || loan?.isOrphaned) this.consumer.onUnawaitedQuery?.();
   }
 
   // A ROLLBACK under a running handler would let its later statements commit on their own. So this
@@ -222,9 +226,6 @@ class Delivery {
     return isOutage(cause) || isSocketError(connectionError) ? idleLimit.setting : undefined;
   }
 }
-
-export const unawaitedQuery =
-  'the handler returned while a query was unfinished: await each query, and use for…of or Promise.all instead of forEach';
 
 // A retry would find the inbox record and report success, so this must fail the message.
 const committedEarly = (cause?: unknown): Error =>

@@ -3,7 +3,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { joinBudget } from './budget.js';
 import type { Call } from './call.js';
-import { type Consumer, deliver, type Delivered, type Source, unawaitedQuery } from './delivery.js';
+import { type Consumer, deliver, type Delivered, type Source } from './delivery.js';
 import { errorText } from './errors.js';
 import { FailureLog, type Log } from './log.js';
 import type { Incoming } from './message.js';
@@ -12,6 +12,7 @@ import { SideEffects } from './side-effects.js';
 import { checkTransactions, type Findings } from './startup.js';
 import { inTraceOfBatch } from './trace.js';
 import type { Runner } from './typed-handler.js';
+import { unawaitedQuery } from './unfinished.js';
 import type { AnyOptions, Checked, CheckedHandler } from './work-options.js';
 
 const defaultConcurrency = 8;

@@ -2,6 +2,7 @@ import { databaseOf } from './database.js';
 import type { Options, Transaction } from './drivers.js';
 import { survived } from './errors.js';
 import { column, refuse, uuid } from './message.js';
+import { tracked, tracking } from './unfinished.js';
 
 // The transactions in which a handler runs. Two at once would roll back each other's savepoint.
 const busy = new Set<unknown>();
@@ -13,15 +14,18 @@ const busy = new Set<unknown>();
  * The handler makes its changes with `tx`. If it throws, its changes and the record are undone, even
  * if you catch the error and commit. In one transaction, only one call may run at a time.
  */
-export async function once<Tx extends Transaction, M extends { id: string }>(
+export function once<Tx extends Transaction, M extends { id: string }>(
   tx: Tx,
   consumer: string,
   message: M,
   handler: (tx: Tx, message: M) => PromiseLike<unknown>,
   options?: Options,
 ): Promise<boolean> {
-  const fresh = await onceEach(tx, nameOf(consumer), [uuid(message?.id)], () => handler(tx, message), options);
-  return fresh.length > 0;
+  async function run(): Promise<boolean> {
+    const fresh = await onceEach(tx, nameOf(consumer), [uuid(message?.id)], () => handler(tx, message), options);
+    return fresh.length > 0;
+  }
+  return tracked(tx, run());
 }
 
 /** Like `once`, for several messages. `run` gets the ids that were new, unless there are none. Returns those ids. */
@@ -43,7 +47,10 @@ export async function onceEach(
     if (fresh.length === 0) return fresh;
     await open.savepoint('SAVEPOINT');
     try {
-      await promised(run(fresh));
+      await tracking(tx, async (calls) => {
+        await promised(run(fresh));
+        await calls.finish();
+      });
       // This fails if the handler has caught an error that ruins the transaction. COMMIT would not report that.
       await open.savepoint('RELEASE SAVEPOINT');
       return fresh;

@@ -53,13 +53,22 @@ export class Loan {
     return this.unfinished.size > 0;
   }
 
+  get isOrphaned(): boolean {
+    return this.state === 'orphaned';
+  }
+
+  /** Resolves when no query is unfinished. */
+  async idle(): Promise<void> {
+    if (this.isBusy) await new Promise<void>((resolve) => (this.onFinished = resolve));
+  }
+
   /**
    * Waits for the queries that the borrower has left unfinished. Returns false if one fails, or leads to another.
    * Those never settle: nothing awaits them, so a rejection would end the process.
    */
   async finishOrphans(): Promise<boolean> {
     this.state = 'orphaned';
-    if (this.isBusy) await new Promise<void>((resolve) => (this.onFinished = resolve));
+    await this.idle();
     await this.connection.query('SELECT 1').catch(ignore); // meanwhile their callers continue
     return !this.lostWork;
   }

@@ -5,7 +5,15 @@ import { randomBytes } from 'node:crypto';
 import { errorCode } from './errors.js';
 import { refuse, type Row, withDashes } from './message.js';
 import { codes, type MysqlDriver, mysqlDriverOf, type Params } from './mysql-drivers.js';
-import { type Claim, type Database, held, noTransaction, type Open, type Records } from './transaction.js';
+import {
+  type Claim,
+  type Database,
+  explainUnmigrated,
+  held,
+  noTransaction,
+  type Open,
+  type Records,
+} from './transaction.js';
 
 const keyBuckets = 16384;
 const inboxBuckets = 4096;
@@ -64,7 +72,7 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
         'with unique_checks and foreign_key_checks both off, MariaDB would block all other producers: turn one of them on',
       );
     }
-    throw errorCode(error) === codes.noSavepoint ? refusal() : error;
+    throw errorCode(error) === codes.noSavepoint ? refusal() : explainUnmigrated(caller, error);
   }
   const guarded: MysqlDriver['run'] = (sql, params) => driver.guarded(sql, params).catch(explain);
   const savepoint = `postrider_${randomBytes(8).toString('hex')}`; // a second one of the same name would replace it
@@ -102,8 +110,9 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
       // Two transactions that wait for the record itself deadlock if its owner rolls back. So they
       // wait for a bucket, at most 10 seconds. Each server reads that limit from one of the comments.
       const bucket = crc32([...Buffer.from(consumer), ...Buffer.from(hex(id), 'hex')]) % inboxBuckets;
-      await driver.run(`/*M! SET STATEMENT max_statement_time = 10 FOR */
-        SELECT /*+ MAX_EXECUTION_TIME(10000) */ bucket FROM postrider_inbox_lock WHERE bucket = ${bucket} FOR UPDATE`);
+      const lock = `/*M! SET STATEMENT max_statement_time = 10 FOR */
+        SELECT /*+ MAX_EXECUTION_TIME(10000) */ bucket FROM postrider_inbox_lock WHERE bucket = ${bucket} FOR UPDATE`;
+      await driver.run(lock).catch(explain);
       return guarded(
         `INSERT INTO postrider_inbox (consumer, id) VALUES (FROM_BASE64(?), IF(${driver.proof}, UNHEX(?), ''))`,
         [base64(consumer), hex(id)],

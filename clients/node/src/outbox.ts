@@ -3,6 +3,8 @@ import { type Options, schemaOf, type Transaction } from './drivers.js';
 import { fromRow, type Key, keyText, type Message, type NewMessage, refuse, type Row, toRow } from './message.js';
 import { enqueueAll } from './postgres.js';
 import { traceHeaders } from './trace.js';
+import { explainEnded } from './transaction.js';
+import { tracked } from './unfinished.js';
 
 /**
  * Writes a message in the transaction, and returns its id. It is published if and only if the
@@ -11,13 +13,28 @@ import { traceHeaders } from './trace.js';
 export function enqueue(tx: Transaction, message: NewMessage, options?: Options): Promise<string>;
 /** Writes all messages in their order, or none, and returns their ids. */
 export function enqueue(tx: Transaction, messages: readonly NewMessage[], options?: Options): Promise<string[]>;
-export async function enqueue(
+export function enqueue(
+  tx: Transaction,
+  given: NewMessage | readonly NewMessage[],
+  options?: Options,
+): Promise<string | string[]> {
+  return tracked(tx, write(tx, given, options));
+}
+
+/** Like `enqueue`, for a caller that is tracked itself. */
+export async function write(
   tx: Transaction,
   given: NewMessage | readonly NewMessage[],
   options?: Options,
 ): Promise<string | string[]> {
   const rows = rowsOf(given);
-  await (await databaseOf(tx, options).open('enqueue')).insert(rows);
+  const caller = rows[0] ? `enqueue to topic ${rows[0].topic}` : 'enqueue';
+  const database = databaseOf(tx, options);
+  try {
+    await (await database.open(caller)).insert(rows);
+  } catch (error) {
+    throw explainEnded(tx, caller, error);
+  }
   const ids = rows.map((row) => row.id);
   return Array.isArray(given) ? ids : (ids[0] as string);
 }
@@ -26,7 +43,11 @@ export async function enqueue(
  * Makes transactions with the same keys run one after the other, so that their messages have the
  * order of the commits. Call it once, with all keys. The locks end with the transaction.
  */
-export async function lockKeys(tx: Transaction, keys: readonly Key[], options?: Options): Promise<void> {
+export function lockKeys(tx: Transaction, keys: readonly Key[], options?: Options): Promise<void> {
+  return tracked(tx, lock(tx, keys, options));
+}
+
+async function lock(tx: Transaction, keys: readonly Key[], options?: Options): Promise<void> {
   if (!Array.isArray(keys)) refuse('lockKeys takes an array of keys');
   const texts = Array.from(keys, keyText);
   await (await databaseOf(tx, options).open('lockKeys')).lockKeys(texts);

@@ -4,6 +4,7 @@ import { has } from './drivers.js';
 import { failedToConnect } from './errors.js';
 import { type Connection, Loan } from './loan.js';
 import { refuse } from './message.js';
+import { nextTurn, tracking } from './unfinished.js';
 
 // TypeScript infers from overloads by position, so this repeats both of pg's.
 export type Pool<Tx> =
@@ -11,14 +12,25 @@ export type Pool<Tx> =
 
 /**
  * Runs `work` in a transaction on a pool of pg or mysql2/promise, and commits unless it throws.
+ * It waits for an `enqueue` that `work` has not awaited, and rolls back if that fails.
  * Afterwards `tx` rejects queries, so a late one cannot reach another transaction.
  */
 export async function transaction<Tx, T>(pool: Pool<Tx>, work: (tx: Tx) => PromiseLike<T>): Promise<T> {
   const loan = await borrow(pool);
   try {
     await loan.connection.query('BEGIN');
-    const result = await work(loan.tx as Tx);
-    loan.end();
+    const result = await tracking(loan.tx, async (calls) => {
+      const value = await work(loan.tx as Tx);
+      await calls.finish();
+      // A query that is not awaited can lead to a call.
+      while (loan.isBusy) {
+        await loan.idle();
+        await nextTurn();
+        await calls.finish();
+      }
+      loan.end();
+      return value;
+    });
     checkCommit((await loan.connection.query('COMMIT')).command);
     return result;
   } catch (error) {

@@ -7,7 +7,15 @@
 import { type Driver, driverOf, type Options, schemaOf } from './drivers.js';
 import { hasSqlState } from './errors.js';
 import type { Row } from './message.js';
-import { type Claim, type Database, held, noTransaction, type Open, type Records } from './transaction.js';
+import {
+  type Claim,
+  type Database,
+  explainUnmigrated,
+  held,
+  noTransaction,
+  type Open,
+  type Records,
+} from './transaction.js';
 
 // The time tells apart the transactions of different servers.
 const identity = `pg_catalog.concat(pg_catalog.pg_current_xact_id(), '/', extract(epoch FROM pg_catalog.now()))`;
@@ -51,11 +59,10 @@ async function open(driver: Driver, schema: string, caller: string): Promise<Ope
     firstSeen.set(driver.scope, id);
   }
   async function select(expression: string, ...params: string[]): Promise<string> {
-    const value = await driver.value(
-      `SELECT (${expression})::text AS v WHERE ${identity} = $${params.length + 1}::text`,
-      ...params,
-      id as string,
-    );
+    const sql = `SELECT (${expression})::text AS v WHERE ${identity} = $${params.length + 1}::text`;
+    const value = await driver.value(sql, ...params, id as string).catch((error: unknown) => {
+      throw explainUnmigrated(caller, error);
+    });
     if (value === undefined) throw noTransaction(caller);
     return value;
   }

@@ -3,12 +3,11 @@
 import { randomUUID } from 'node:crypto';
 import { Call } from './call.js';
 import { deliver, type Delivered, type Source } from './delivery.js';
-import { errorCode, hasSqlState } from './errors.js';
 import { loanOf } from './loan.js';
 import { type Message, refuse } from './message.js';
-import { codes } from './mysql-drivers.js';
 import { type IdleLimit, idleLimitOf, prepareForTermination } from './session.js';
 import { applicationVerifies } from './tls.js';
+import { isUnmigrated } from './transaction.js';
 
 /** What a transaction reveals. */
 export interface Findings {
@@ -41,8 +40,7 @@ export async function checkTransactions(source: Source, name: string, databaseUr
     if ((await probe()).outcome === 'ok') refuse('the transaction option must roll back when its callback throws');
     return findings;
   }
-  const missing = errorCode(cause) === codes.noTable || hasSqlState(cause, '3F000', '42P01', '42883');
-  throw missing
+  throw isUnmigrated(cause)
     ? new Error('postrider: the inbox is missing or outdated: call migrate(pool) before work', { cause })
     : cause;
 }

@@ -1,13 +1,16 @@
 // Runs handlers in tests, without a relay.
 
-import { databaseOf } from './database.js';
+import { Call } from './call.js';
 import type { Options, Transaction } from './drivers.js';
 import { checkNames } from './handler-options.js';
-import { onceEach } from './inbox.js';
-import { fromRow, type Incoming } from './message.js';
+import { onceEach, promised } from './inbox.js';
+import { type Incoming, refuse } from './message.js';
 import { requestedBy } from './outcomes.js';
+import { Reader } from './reader.js';
 import { Retries, type Stored } from './retries.js';
 import { type AnyHandler, runnersOf, sameName } from './runners.js';
+import { clearTimeout, setTimeout } from './timers.js';
+import type { PgClient } from './topic.js';
 import { inTraceOfBatch } from './trace.js';
 import type { Runner } from './typed-handler.js';
 
@@ -20,22 +23,52 @@ interface DrainOptions extends Options {
   retry?: boolean;
 }
 
+type Drained<Tx> = AnyHandler<Tx> | readonly AnyHandler<Tx>[];
+
+type PGliteTransaction = Extract<Transaction, { exec: unknown }>;
+
 const maxRounds = 100;
+
+/** A longer timer would fire at once. */
+const maxTimerMs = 2 ** 31 - 1;
 
 /**
  * Runs the handlers in `tx` on the messages that it has enqueued, and on those that the handlers enqueue
  * in turn. Returns the number of messages that they have handled. A handler's error undoes that call, and is rethrown.
  */
-export async function drain<Tx extends Transaction>(
+export function drain<Tx extends Transaction>(tx: Tx, handlers: Drained<Tx>, options?: DrainOptions): Promise<number>;
+/** PGlite can stand in for pg, if the handlers use only `tx.query`. */
+export function drain<Tx extends PGliteTransaction>(
   tx: Tx,
-  handlers: AnyHandler<Tx> | readonly AnyHandler<Tx>[],
-  options: DrainOptions = {},
-): Promise<number> {
-  checkNames('drain', options, ['committed', 'now', 'retry', 'schema']);
-  const routes = runnersOf([handlers].flat()).map((runner) => new TestRoute(tx, runner, options));
+  handlers: Drained<Tx & PgClient>,
+  options?: DrainOptions,
+): Promise<number>;
+export async function drain(tx: Transaction, handlers: Drained<never>, given: DrainOptions = {}): Promise<number> {
+  checkNames('drain', given, ['committed', 'now', 'retry', 'schema']);
+  const options = { ...given, now: given.now == null ? undefined : new Date(given.now) };
+  if (Number.isNaN(options.now?.getTime())) refuse('drain: now must be a valid Date');
+  const readers = new Map<string | undefined, Reader>();
+  const routes = runnersOf([handlers].flat()).map((runner) => {
+    const schema = runner.schema ?? options.schema;
+    const reader = readers.get(schema) ?? new Reader(tx, schema, options);
+    readers.set(schema, reader);
+    return new TestRoute(tx, runner, reader, options);
+  });
   const names = routes.map(({ schema, runner }) => `${schema ?? ''}/${runner.name}`);
   const twin = routes.find((_, i) => names.indexOf(names[i] as string) !== i);
   if (twin) process.emitWarning(`postrider: ${sameName(twin.runner.name)}`);
+  // A reader tells follow-up messages from those of its first read, and must see them before the clock changes.
+  const clocked = options.now ? [...readers.values()] : [];
+  for (const reader of clocked) await reader.read();
+  try {
+    return await runUntilIdle(routes);
+  } catch (error) {
+    for (const reader of clocked) await reader.read().catch(() => undefined); // the transaction may have ended
+    throw error;
+  }
+}
+
+async function runUntilIdle(routes: TestRoute[]): Promise<number> {
   const handled = (): number => routes.reduce((sum, route) => sum + route.handled, 0);
   for (let round = 0; round < maxRounds; round++) {
     const before = handled();
@@ -56,21 +89,19 @@ class TestRoute {
   private readonly seen = new Set<string>();
   /** Without a clock, a brief snooze must not end while `drain` runs. */
   private readonly startedAt = new Date();
-  private readonly source = { signal: new AbortController().signal };
 
   constructor(
     private readonly tx: Transaction,
     readonly runner: Runner,
+    private readonly reader: Reader,
     private readonly options: DrainOptions,
   ) {
-    this.schema = runner.schema ?? options.schema;
+    this.schema = reader.schema;
     this.retries = new Retries(runner);
   }
 
   async runDue(): Promise<void> {
-    const open = await databaseOf(this.tx, { schema: this.schema }).open('drain');
-    const rows = await open.enqueued(this.options.committed);
-    const stored = rows.map((row) => ({ message: fromRow(row), enqueuedAt: new Date(String(row.created_at)) }));
+    const stored = await this.reader.read();
     const own = stored.filter(({ message }) => this.runner.topics.some((pattern) => matches(pattern, message.topic)));
     const size = this.runner.batchSize ?? 1;
     const batch: Stored[] = [];
@@ -119,11 +150,26 @@ class TestRoute {
     const storedOf = (id: string): Stored => batch[ids.indexOf(id)] as Stored;
     const handle = (fresh: string[]): PromiseLike<unknown> => {
       const incoming = fresh.map((id) => this.incomingOf(storedOf(id)));
-      return inTraceOfBatch(incoming, () => runner.run(tx, incoming, this.source));
+      return inTraceOfBatch(incoming, () => this.runHandler(incoming));
     };
     const fresh = await onceEach(tx, runner.name, ids, handle, { schema });
     this.handled += fresh.filter((id) => !runner.skips(storedOf(id).message)).length;
     for (const id of ids) this.seen.add(id);
+  }
+
+  private async runHandler(incoming: Incoming[]): Promise<void> {
+    const { tx, runner } = this;
+    const call = new Call(runner.name);
+    // Existing tests of untyped handlers expect no time limit.
+    const seconds = runner.typed ? runner.options.timeoutSeconds : undefined;
+    const cancel = (): void => call.cancel(new Error(`the handler took longer than ${seconds}s`));
+    const timer = seconds ? setTimeout(cancel, Math.min(1000 * seconds, maxTimerMs)) : undefined;
+    try {
+      await promised(runner.run(tx, incoming, call));
+    } finally {
+      clearTimeout(timer);
+    }
+    if (runner.kind !== 'call') call.throwIfCancelled(); // the late success of a call counts
   }
 
   private incomingOf(stored: Stored): Incoming {

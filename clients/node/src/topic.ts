@@ -3,14 +3,15 @@
 import { has, type Options, type Transaction } from './drivers.js';
 import { checkHandlerOptions, type HandlerOptions } from './handler-options.js';
 import { column, type Key, type NewMessage, refuse } from './message.js';
-import { enqueue } from './outbox.js';
+import { write } from './outbox.js';
 import { Codec, isSchema, type Parsed, type StandardSchema } from './payload.js';
-import { type Handler, handlerOf, type Kind, type Part, type Received } from './typed-handler.js';
+import { type Handler, handlerOf, type Kind, type Part, type Received, subjectOf } from './typed-handler.js';
+import { tracked } from './unfinished.js';
 
 // Without pg's types this is `any`. The directive is a doc comment, so that it reaches the declarations.
 // eslint-disable-next-line @typescript-eslint/ban-ts-comment
 /** @ts-ignore */
-type PgClient = import('pg').PoolClient;
+export type PgClient = import('pg').PoolClient;
 
 interface TopicOptions extends Options {
   /** The type of the topic's own messages. By default they have none. */
@@ -34,7 +35,7 @@ export interface Topic<Input, Data = Parsed<Input>> {
   /** Declares another event type of the same topic, with a schema. */
   event<In, Out>(type: string, schema: StandardSchema<In, Out>): Topic<In, Out>;
   /**
-   * Writes a message in the transaction, and returns its id. Messages with the same key keep their order.
+   * Writes a message in the transaction, and returns its id. Messages with the same key keep their order; null is no key.
    * Bad data rejects with a TypeError, and leaves the transaction as it was.
    */
   enqueue(tx: Transaction, key: Key, data: Input, options?: EnqueueOptions): Promise<string>;
@@ -94,8 +95,27 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
   function handler(kind: Kind, route: string, run: unknown, options: BatchOptions = {}): Handler<unknown> {
     if (typeof route !== 'string' || !route) refuse(`${subject}: a handler needs a name first, such as "billing"`);
     if (!has(run)) refuse(`handler ${route} needs a function after its name`);
+    if (kind === 'call' && (run as Part['run']).length > 1)
+      refuse(
+        `handler ${route} is made with call, so it gets only the message: write (message) => …, or use handle for a tx`,
+      );
     checkHandlerOptions(route, options, kind === 'handleBatch' ? ['batchSize'] : []);
     return handlerOf(route, { kind, topic: family, type, codec, options, run: run as Part['run'] });
+  }
+
+  async function enqueue(tx: Transaction, key: Key, data: unknown, options: EnqueueOptions = {}): Promise<string> {
+    const { headers, notBefore, expires, id, ...unknown } = options;
+    for (const option of Object.keys(unknown))
+      refuse(`${subject}: enqueue has no option ${option}; its options are headers, notBefore, expires and id`);
+    if (data === undefined) refuse(`cannot enqueue to ${subject}: data is undefined; call enqueue(tx, key, data)`);
+    if (key === undefined)
+      refuse(`cannot enqueue to ${subject}: the key is undefined; pass a key, or null if the order does not matter`);
+    // Without a needless await, the first query starts at once, and calls reach the database in their order.
+    const encoded = codec.encode(data);
+    const payload = typeof encoded === 'string' ? encoded : await encoded;
+    const contentType = 'application/json';
+    const message = { topic: name, key, type, payload, contentType, headers, notBefore, expires, id };
+    return (await write(tx, message, { schema })) as string;
   }
 
   return {
@@ -106,17 +126,7 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
       if (eventValidator !== undefined && !isSchema(eventValidator)) refuseSchema(name);
       return declare(family, eventType, eventValidator) as Topic<never>;
     },
-    async enqueue(tx, key, data, options = {}) {
-      const { headers, notBefore, expires, id, ...unknown } = options;
-      for (const option of Object.keys(unknown))
-        refuse(`${subject}: enqueue has no option ${option}; its options are headers, notBefore, expires and id`);
-      if (data === undefined) refuse(`cannot enqueue to ${subject}: data is undefined; call enqueue(tx, key, data)`);
-      // Without a needless await, the first query starts at once. So a handler that does not await this call is noticed.
-      const encoded = codec.encode(data);
-      const payload = typeof encoded === 'string' ? encoded : await encoded;
-      const contentType = 'application/json';
-      return enqueue(tx, { topic: name, key, type, payload, contentType, headers, notBefore, expires, id }, { schema });
-    },
+    enqueue: (tx, key, data, options) => tracked(tx, enqueue(tx, key, data, options)),
     async decode(message) {
       if (message?.payload === undefined) refuse(`${subject}: decode takes a message, with its type and payload`);
       const given = message.type ?? '';
@@ -130,5 +140,3 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
     call: (route, run, options) => handler('call', route, run, options),
   };
 }
-
-const subjectOf = (name: string, type: string): string => (type ? `topic ${name}, type ${type}` : `topic ${name}`);

@@ -1,6 +1,9 @@
 // What the package does in a database. postgres.ts and mysql.ts each prove that a transaction is open.
 
+import { driverOf } from './drivers.js';
+import { causesOf, errorCode, hasSqlState, isOutage } from './errors.js';
 import type { Row } from './message.js';
+import { codes, mysqlDriverOf } from './mysql-drivers.js';
 import { withOutcome } from './outcomes.js';
 
 export interface Database {
@@ -57,3 +60,32 @@ export const noTransaction = (caller: string, more = ''): Error =>
     ),
     { code: 'POSTRIDER_NO_TRANSACTION' },
   );
+
+/** Some drivers refuse a statement after the transaction's end. Their error names neither the call nor the mistake. */
+export function explainEnded(tx: unknown, caller: string, error: unknown): unknown {
+  const { code, message } = Object(error) as { code?: unknown; message?: unknown };
+  if (String(message).startsWith(`postrider: ${caller} `)) return error;
+  const hasEnded = code === undefined && !isOutage(error) && !mysqlDriverOf(tx) && driverOf(tx).outside;
+  if (!hasEnded && !causesOf(error).some(isRefusal)) return error;
+  return Object.assign(noTransaction(caller), { cause: error }, code !== undefined && { code });
+}
+
+/** Recognizes the refusals of drivers whose transaction does not show that it has ended. */
+function isRefusal({ code, message = '' }: { code?: unknown; message?: string }): boolean {
+  if (code === 'P2028') return !/timeout|expired/.test(message); // Prisma has this code for a timeout, too
+  if (code === 'UNSAFE_TRANSACTION') return true; // postgres.js
+  return code === 'POSTRIDER_NO_TRANSACTION' || /^Transaction is already (committed|rolled back)/.test(message); // Kysely
+}
+
+/** Reports whether a statement has failed because a schema, table or function of ours is missing. */
+export const isUnmigrated = (error: unknown): boolean =>
+  errorCode(error) === codes.noTable || hasSqlState(error, '3F000', '42P01', '42883');
+
+/** Adds the fix to the error of a database that is not migrated. */
+export function explainUnmigrated(caller: string, cause: unknown): unknown {
+  if (!isUnmigrated(cause)) return cause;
+  const { code } = cause as { code?: unknown };
+  const reason = causesOf(cause).at(-1)?.message ?? 'a table is missing';
+  const message = `postrider: ${caller} needs a migrated database: call migrate(pool) first, with the same schema (${reason})`;
+  return Object.assign(new Error(message, { cause }), { code });
+}

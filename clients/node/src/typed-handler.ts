@@ -58,6 +58,9 @@ export const handlerOf = (name: string, part: Part): Handler<unknown> =>
 
 export const partOf = (handler: unknown): Part | undefined => (handler as { [mark]?: Part } | undefined)?.[mark];
 
+export const subjectOf = (name: string, type: string): string =>
+  type ? `topic ${name}, type ${type}` : `topic ${name}`;
+
 const defaultBatchSize = 100;
 
 /** The parts with one name. */
@@ -80,7 +83,9 @@ export class TypedRunner implements Runner {
       if ((part.topic.schema || 'postrider') !== (first.topic.schema || 'postrider'))
         refuse(`handler ${name} has topics in different schemas: give each its own name`);
       if (this.partFor(part.topic.name, part.type) !== part || parts.indexOf(part) !== parts.lastIndexOf(part))
-        refuse(`handler ${name} takes type "${part.type}" of topic ${part.topic.name} twice: give each its own name`);
+        refuse(
+          `two handlers of ${subjectOf(part.topic.name, part.type)} have the name ${name}: rename one, or list it only once`,
+        );
     }
     this.kind = first.kind;
     this.topics = [...new Set(parts.map((part) => part.topic.name))];

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { migrate, once, topic, transaction, work } from 'postrider';
+import { z } from 'zod';
 import { cli, until } from './calls.js';
 
 const databaseUrl = process.env.BATCHES_URL;
@@ -61,6 +63,32 @@ describe('batches', () => {
         throw rollback;
       }), rollback);
       await committed([0, 2, 3, 5, 4]);
+    });
+
+    if (!['lent', 'prisma'].includes(name) && process.env.FULL !== 'true') continue;
+    test(`${name}: a handler's transaction waits for an enqueue that is not awaited, and rolls back if that fails`, async (t) => {
+      const d = await connect(databaseUrl);
+      const hasty = topic(`${name}-hasty`);
+      const next = topic(`${name}-next`, z.int().positive().refine(() => sleep(5, true)));
+      const followed = [];
+      const forgetful = (route) => async (tx, given) => {
+        for (const { data } of [given].flat()) {
+          await d.sql(tx, `INSERT INTO effects (route, body) VALUES ('${route}', ${data})`);
+          next.enqueue(tx, 'k', data);
+        }
+      };
+      const routes = ['handle', 'handleBatch'].map((kind) => [kind, `${hasty.name}-${kind.toLowerCase()}`]);
+      const handlers = routes.map(([kind, route]) => hasty[kind](route, forgetful(route), { maxAttempts: 1 }));
+      handlers.push(next.call(next.name, ({ data }) => followed.push(data)));
+      await transaction(pool, async (tx) => {
+        for (const n of [-1, 1]) await hasty.enqueue(tx, 'k', n);
+      });
+      const worker = await work({ databaseUrl, pool: d.pool, transaction: d.transaction, handlers, log() {} });
+      t.after(() => worker.stop().then(d.close));
+      await until(() => assert.deepEqual(followed, [1, 1]));
+      for (const [, route] of routes) {
+        assert.deepEqual(rowsOf(await pool.query(`SELECT body FROM effects WHERE route = '${route}'`)), [{ body: 1 }]);
+      }
     });
   }
 });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
 import pg from 'pg';
-import { enqueue, enqueued, forget, lockKeys, once } from 'postrider';
+import { enqueue, enqueued, forget, lockKeys, once, topic } from 'postrider';
 import { calls, failure, never, refused, rollBack } from './calls.js';
 import { drivers } from './drivers.js';
 
@@ -83,6 +83,14 @@ for (const [way, url] of [['direct', process.env.DATABASE_URL], ['pooled', proce
         let settled;
         await rollBack(d, (tx) => { settled = Promise.allSettled([enqueue(tx, never)]); });
         await settled; // The statements may also have come before the ROLLBACK.
+      });
+
+      test('an enqueue that outlasts its transaction names the topic and the missing await', async () => {
+        let validated, late;
+        const validate = () => new Promise((resolve) => { validated = resolve; });
+        await d.transaction(async (tx) => { late = topic('never', { '~standard': { validate } }).enqueue(tx, 'k', 1); });
+        validated({ value: 1 });
+        await assert.rejects(late, /enqueue to topic never needs an open transaction.* await /);
       });
 
       test('lockKeys locks each key until the end', async () => {

@@ -40,6 +40,7 @@ describe('typed topics', () => {
       [plain, undefined, /enqueue\(tx, key, data\)/],
     ]) await assert.rejects(target.enqueue(tx, 'k', data), says(pattern));
     await assert.rejects(plain.enqueue(tx, 'k', {}, { delay: 1 }), /no option delay/);
+    await assert.rejects(plain.enqueue(tx, undefined, {}), /topic orders: the key is undefined.* null/);
   });
 
   test('decode takes only its own type, and ignores unknown fields', async () => {
@@ -73,6 +74,7 @@ describe('typed topics', () => {
       [() => orders.event('refunded'), /declared twice/],
       [() => topic('orders', { type: 'a' }).event('a'), /declared twice/],
       [() => orders.handle(run), /needs a name/],
+      [() => orders.call('a', (tx, { data }) => data), /handler a .*only the message.* use handle/],
       [() => orders.handle('a', run, { batchSize: 2 }), /handler a has no option batchSize/],
       [() => orders.handleBatch('a', run, { batchSize: 1001 }), /batchSize must be an integer from 1 to 1000/],
       [() => orders.call('a', run, { backoff: { initial: 1 } }), /backoff has no option initial/],
@@ -80,7 +82,8 @@ describe('typed topics', () => {
     ]) assert.throws(declare, pattern);
     for (const [handlers, pattern] of [
       [[orders.handle('a', run), refunds.call('a', run)], /both handle and call/],
-      [[orders.call('a', run), orders.call('a', run)], /twice/],
+      [[orders.call('a', run), orders.call('a', run)], /two handlers of topic orders have the name a: /],
+      [[refunds.call('a', run), refunds.call('a', run)], /two handlers of topic orders, type refunded have the name a: /],
       [[orders.call('a', run, { rate: 1 }), refunds.call('a', run, { rate: 2 })], /two values of rate/],
       [[orders.call('a', run), { name: 'a', topics: ['b'], handler: run }], /same name/],
       [[orders.call('a', run), topic('b', { schema: 'shop' }).call('b', run)], /handler b is in schema shop/],

@@ -77,6 +77,11 @@ describe('recipes', () => {
   test("the guide's handlers and consumer, and raw payloads", async (t) => {
     const [{ orders, refunds }, { handlers }, { consume }, { scan, archive }] =
       await Promise.all(['topics', 'handlers', 'consumer', 'raw'].map((name) => import(`./${name}.mjs`)));
+    const refundAt = (at) => refunds.decode({ type: refunds.type, payload: JSON.stringify({ id: 'a', cents: 2, at }) });
+    for (const at of ['1970-01-01T00:00:01.000000009Z', '1970-01-01T01:00:01.000009+01:00', '1970-01-01T00:00:01+00:00']) {
+      assert.deepEqual((await refundAt(at)).at, new Date(1000));
+    }
+    await assert.rejects(refundAt(null), /data\.at/);
     const notified = t.mock.method(globalThis, 'fetch', async () => new Response());
     const own = new pg.Pool({ connectionString: databaseUrl, options: '-c search_path=guide' });
     t.after(() => own.end());

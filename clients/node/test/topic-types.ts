@@ -1,4 +1,5 @@
 // tsc must infer the types of typed topics, and refuse each mistake. This file is not run.
+import type { PGlite } from '@electric-sql/pglite';
 import type { NodePgDatabase } from 'drizzle-orm/node-postgres';
 import type { Kysely, Transaction as KyselyTransaction } from 'kysely';
 import type { PoolConnection, Pool as MysqlPool } from 'mysql2/promise';
@@ -72,6 +73,11 @@ await work({
 await work({ databaseUrl: process.env.DATABASE_URL, handlers: [mail] });
 await work({ pool, handlers: [mail] });
 await transaction(pool, (tx) => drain(tx, [billing, mail], { now: new Date(), retry: true }));
+declare const lite: PGlite;
+await lite.transaction((tx) => drain(tx, [billing, mail]));
+await lite.transaction((tx) => drain(tx, billing));
+// @ts-expect-error the handler is for pg
+await transaction(mysql, (tx) => drain(tx, [billing]));
 // @ts-expect-error a transaction needs a pool
 await work({ databaseUrl: '', handlers: [billing] });
 // @ts-expect-error the handler is for pg
@@ -108,3 +114,5 @@ await work({
 await work({ pool: mysql, handlers: [orders.handle('copy', (tx: PoolConnection) => tx.execute(''))] });
 // @ts-expect-error the handler is for Kysely
 await work({ databaseUrl, transaction: (run) => prisma.$transaction(run), handlers: [copy] });
+// @ts-expect-error the handler is for Kysely
+await lite.transaction((tx) => drain(tx, [billing, copy]));

@@ -1,9 +1,11 @@
 // Typed topics with a real relay, on the empty PostgreSQL or MySQL database in DATABASE_URL.
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { after, before, test } from 'node:test';
-import { enqueue, enqueued, migrate, PermanentError, Snooze, topic, transaction, work } from 'postrider';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { enqueued, migrate, once, PermanentError, Snooze, topic, transaction, work } from 'postrider';
 import { drain } from 'postrider/testing';
 import { z } from 'zod';
 import { cli, failure, until } from './calls.js';
@@ -256,11 +258,89 @@ test("the relay's URL comes from the pool, or the error says why it cannot", asy
   await assert.rejects(work({ pool, databaseUrl: undefined, handlers }), /is its environment variable set/);
 });
 
-test('an enqueue that a handler does not await fails the attempt', async (t) => {
-  const careless = topic('careless', z.string());
-  await transaction(pool, (tx) => enqueue(tx, { topic: 'careless', payload: '"a"' }));
-  await start(t, [careless.handle('careless', async (tx) => void topic('lost', z.int()).enqueue(tx, 'k', 1), { maxAttempts: 1 })]);
-  await listed('careless', 'failed', /await each query/);
+const slowInt = z.int().refine(() => sleep(5, true));
+
+test('a transaction waits for calls that are not awaited, and rolls back if one fails', async () => {
+  const [plain, slow] = [topic('forgotten', z.int()), topic('forgotten', slowInt)];
+  const write = (body, forget) => transaction(pool, async (tx) => {
+    await effect(tx, { topic: 'forgotten', data: body });
+    await forget(tx);
+  });
+  await write('typed', (tx) => void plain.enqueue(tx, 'k', 1));
+  await write('slow', (tx) => void slow.enqueue(tx, 'k', 2));
+  await write('untyped', (tx) => void require('postrider').enqueue(tx, { topic: 'forgotten', key: 'k', payload: 3 }));
+  await write('chained', (tx) => void tx.query('SELECT 1').then(() => slow.enqueue(tx, 'k', 4)).then(() => plain.enqueue(tx, 'k', 5)));
+  await write('caught', (tx) => assert.rejects(plain.enqueue(tx, 'k', 'bad')));
+  await write('once', (tx) => void once(tx, 'forgotten', { id: randomUUID() }, () => slow.enqueue(tx, 'k', 6)));
+  for (const forget of [
+    (tx) => void plain.enqueue(tx, 'k', 'bad'),
+    (tx) => void slow.enqueue(tx, 'k', 'bad'),
+    (tx) => [1, 'bad', 2].forEach(async (n) => await plain.enqueue(tx, 'k', n)),
+    (tx) => void once(tx, 'forgotten', { id: randomUUID() }, () => slow.enqueue(tx, 'k', 'bad')),
+    async (tx) => {
+      plain.enqueue(tx, 'k', 'bad');
+      await sleep(5); // it fails before the function returns
+    },
+  ]) await assert.rejects(write('lost', forget), /cannot enqueue to topic forgotten/);
+  assert.deepEqual(await effects('forgotten'), ['typed', 'slow', 'untyped', 'chained', 'caught', 'once']);
+  const seen = [];
+  await rolledBack((tx) => drain(tx, plain.call('forgotten-reader', ({ data }) => seen.push(data)), { committed: true }));
+  assert.deepEqual(seen, [1, 2, 3, 4, 5, 6]);
+});
+
+test('drain waits for an enqueue that a handler does not await', () => rolledBack(async (tx) => {
+  const [first, next] = [topic('hasty'), topic('hasty-next', slowInt)];
+  const handlers = [first.handle('hasty', async (tx, { data }) => void next.enqueue(tx, 'k', data)), next.call('hasty-next', () => {})];
+  await first.enqueue(tx, 'k', 1);
+  assert.equal(await drain(tx, handlers), 2);
+  await first.enqueue(tx, 'k', 'bad');
+  await assert.rejects(drain(tx, handlers), /cannot enqueue to topic hasty-next/);
+}));
+
+test('drain cancels a handler after its timeout, and only a call can succeed late', () => rolledBack(async (tx) => {
+  const slow = topic('slow');
+  const options = { timeoutSeconds: 0.01 };
+  const reasons = [];
+  async function outlast({ signal }) {
+    await sleep(20); // timers fire in their order
+    reasons.push(signal.reason?.message);
+  }
+  await slow.enqueue(tx, 'k', 'a');
+  await assert.rejects(drain(tx, slow.handle('slow', (tx, m) => effect(tx, m).then(() => outlast(m)), options)), /took longer than 0.01s/);
+  assert.deepEqual(await effects('slow', tx), []);
+  assert.equal(await drain(tx, slow.call('slow-call', outlast, options)), 1);
+  assert.deepEqual(reasons, Array(2).fill('the handler took longer than 0.01s'));
+}));
+
+test("follow-up messages are enqueued at the time of drain's clock", () => rolledBack(async (tx) => {
+  const [first, next] = [topic('clock'), topic('clock-next')];
+  const times = [];
+  const note = (target) => target.call(`${target.name}-time`, ({ enqueuedAt }) => times.push(enqueuedAt));
+  const follow = first.handle('clock', (tx, { data }) => (data === 'bad' ? Promise.reject(failure) : next.enqueue(tx, 'k', data)));
+  const [now, later] = [inSeconds(7200), inSeconds(9000)];
+  await first.enqueue(tx, 'k', 'a');
+  await drain(tx, [note(first), follow, note(next)], { now });
+  assert.ok(times.shift() < inSeconds(3600));
+  for (const data of ['b', 'bad']) await first.enqueue(tx, 'k', data);
+  await assert.rejects(drain(tx, follow, { now: later }), failure);
+  await drain(tx, note(next), { now: inSeconds(10_000).getTime() });
+  assert.deepEqual(times, [now, later]);
+  await assert.rejects(drain(tx, follow, { now: 'soon' }), /now must be a valid Date/);
+}));
+
+test('an enqueue before the migration names the fix', async (t) => {
+  if (isMysql) {
+    await pool.query('RENAME TABLE postrider_outbox TO hidden');
+    t.after(() => pool.query('RENAME TABLE hidden TO postrider_outbox'));
+  }
+  const cases = isMysql ? [[undefined, 'ER_NO_SUCH_TABLE']] : [['missing', '3F000'], ['public', '42883']];
+  for (const [schema, code] of cases) {
+    await assert.rejects(send([topic('early', { schema }), 1]), (error) => {
+      assert.match(error.message, /enqueue to topic early .*migrate\(/);
+      assert.deepEqual([error.code, error.cause.code], [code, code]);
+      return true;
+    });
+  }
 });
 
 if (!isMysql) {
