@@ -63,11 +63,11 @@ export class Codec {
   async decode(payload: Uint8Array | string): Promise<unknown> {
     const document = { data: this.parse(payload) };
     if (!this.schema) return document.data;
-    const replacements = new Set<unknown>();
+    const untried = new Map<string, unknown[]>();
     for (;;) {
       const result = await this.validate(this.schema, document.data);
       if (!result.issues) return result.value;
-      if (!replaceNulls(document, result.issues, replacements)) throw this.undecodable(describe(result.issues));
+      if (!replaceNulls(document, result.issues, untried)) throw this.undecodable(describe(result.issues));
     }
   }
 
@@ -125,20 +125,21 @@ function valueAt(root: unknown, path: PropertyKey[]): unknown {
 }
 
 /**
- * Go writes null for an empty slice or map. So a null that the schema refuses becomes [], and if it
- * refuses that too, {}. Returns false if nothing is left to try.
+ * Go writes null for an empty slice or map, and Go and Python for an optional field without a value. So a
+ * null that the schema refuses becomes [], then undefined, then {}. Returns false if nothing is left to try.
  */
-function replaceNulls(document: Container, issues: readonly Issue[], replacements: Set<unknown>): boolean {
+function replaceNulls(document: Container, issues: readonly Issue[], untried: Map<string, unknown[]>): boolean {
   const paths = issues.map((issue) => ['data', ...pathOf(issue)]);
-  const refused = paths.map((path) => ({ path, value: valueAt(document, path) }));
-  const replaceable = refused.filter(({ value }) => value === null || replacements.has(value));
-  for (const { path, value } of replaceable) {
-    const replacement = value === null ? [] : {};
-    if (value === null) replacements.add(replacement);
-    const parent = valueAt(document, path.slice(0, -1)) as Container;
-    parent[path.at(-1) as PropertyKey] = replacement;
+  let replaced = false;
+  for (const [place, path] of new Map(paths.map((path) => [JSON.stringify(path), path]))) {
+    if (valueAt(document, path) === null) untried.set(place, [[], undefined, {}]);
+    const replacements = untried.get(place) ?? [];
+    const parent = valueAt(document, path.slice(0, -1)) as Container | undefined;
+    if (replacements.length === 0 || !parent) continue;
+    parent[path.at(-1) as PropertyKey] = replacements.shift();
+    replaced = true;
   }
-  return replaceable.length > 0;
+  return replaced;
 }
 
 function describe(issues: readonly Issue[]): string {

@@ -28,7 +28,8 @@ type line struct {
 }
 
 type refund struct {
-	Cents int64 `json:"cents"`
+	Cents  int64   `json:"cents"`
+	Reason *string `json:"reason"`
 }
 
 var (

@@ -294,7 +294,12 @@ class Record:
         decoded = {}
         for name, declared in self.fields.items():
             if name in value:
-                decoded[name] = at(f".{name}", declared.shape.decode, value[name])
+                try:
+                    decoded[name] = at(f".{name}", declared.shape.decode, value[name])
+                except Invalid:
+                    is_omitted = value[name] is None and not declared.is_required  # Go writes null for a nil pointer
+                    if not is_omitted:
+                        raise
             elif declared.is_required:
                 if not isinstance(declared.shape, Nullable):
                     raise Invalid("is missing", f".{name}")

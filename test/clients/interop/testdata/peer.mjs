@@ -9,7 +9,7 @@ const Order = z.object({
   placed_at: z.coerce.date(),
   weight: z.number(),
   lines: z.array(z.object({ sku: z.string(), tags: z.array(z.string()) })),
-  coupon: z.string().nullish(),
+  coupon: z.string().optional(),
 });
 const orders = topic('orders', Order);
 const refunds = orders.event('order.refunded', z.object({ cents: z.int() }));

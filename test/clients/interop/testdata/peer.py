@@ -5,7 +5,7 @@ import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone
-from typing import Any
+from typing import Any, NotRequired, TypedDict
 from uuid import UUID
 
 import psycopg
@@ -37,12 +37,9 @@ class Order:
         return f"order: {self.note} | {milliseconds} | {self.weight} | {lines} | {self.coupon or 'none'}"
 
 
-@dataclass
-class Refund:
+class Refund(TypedDict):
     cents: int
-
-    def __str__(self) -> str:
-        return f"refund: {self.cents}"
+    reason: NotRequired[str]
 
 
 orders = postrider.Topic("orders", Order)
@@ -50,7 +47,8 @@ refunds = orders.event("order.refunded", Refund)
 
 
 def insert(tx: psycopg.Connection[Any], handler: str, key: str, data: Order | Refund) -> None:
-    tx.execute("INSERT INTO seen (handler, key, summary) VALUES (%s, %s, %s)", (handler, key, str(data)))
+    summary = str(data) if isinstance(data, Order) else f"refund: {data['cents']}"
+    tx.execute("INSERT INTO seen (handler, key, summary) VALUES (%s, %s, %s)", (handler, key, summary))
 
 
 @orders.handle("python-direct", max_attempts=1)
@@ -70,7 +68,7 @@ def enqueue(tx: psycopg.Connection[Any]) -> None:
     lines = [Line("a", ["new", "süß"]), Line("b", [])]
     orders.enqueue(tx, "python", Order('Größe "L" \\ <&> 日本 📦', in_india, 3.0, lines, "SPRING"))
     orders.enqueue(tx, "python", Order("", placed_at, 0.5, []))
-    refunds.enqueue(tx, "python", Refund(2**53 - 1))
+    refunds.enqueue(tx, "python", Refund(cents=2**53 - 1))
 
 
 def read_stream() -> Iterator[postrider.Received]:
