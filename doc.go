@@ -6,7 +6,7 @@
 //
 //	err := postrider.Work(ctx, pool, postrider.Options{},
 //		Orders.Handle("billing", bill),         // in a transaction, exactly once
-//		Orders.Call("mail", mail),              // without one, at least once
+//		Orders.HandleWithoutTx("mail", mail),   // without one, at least once
 //		Orders.HandleBatch("stats", count),     // many messages in one transaction
 //		Orders.Publish("analytics", publisher), // to a broker
 //	)

@@ -90,13 +90,13 @@ func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.T
 	return Handler{typed.Seal(d)}
 }
 
-// Call returns a Handler without a transaction, for mail or HTTP requests. call runs at least once for each
-// message, and holds no connection. The inbox records its success, so a replay does not repeat it, but a crash
-// can. After a timeout, the message's key still waits for call to return, and nil still means success.
-func (t *Topic[T]) Call(name string, call func(ctx context.Context, m Received[T]) error, options ...HandlerOptions) Handler {
-	d := t.define(typed.Call, name, options)
-	if call != nil {
-		d.Func = t.decoding(func(ctx context.Context, _ pgx.Tx, ms []Received[T]) error { return call(ctx, ms[0]) })
+// HandleWithoutTx returns a Handler without a transaction, for mail or HTTP requests. handle runs at least once
+// for each message, and holds no connection. The inbox records its success, so a replay does not repeat it, but a
+// crash can. After a timeout, the message's key still waits for handle to return, and nil still means success.
+func (t *Topic[T]) HandleWithoutTx(name string, handle func(ctx context.Context, m Received[T]) error, options ...HandlerOptions) Handler {
+	d := t.define(typed.HandleWithoutTx, name, options)
+	if handle != nil {
+		d.Func = t.decoding(func(ctx context.Context, _ pgx.Tx, ms []Received[T]) error { return handle(ctx, ms[0]) })
 	}
 	return Handler{typed.Seal(d)}
 }

@@ -86,7 +86,7 @@ func TestHandlersSeeTheirAttempt(t *testing.T) {
 	m := order("k", "1")
 	m.Headers = map[string]string{"tenant": "a"}
 	f.enqueue(m)
-	seen := map[string]*logBuffer{"Handle": {}, "Call": {}, "HandleBatch": {}, "Publisher": {}}
+	seen := map[string]*logBuffer{"Handle": {}, "HandleWithoutTx": {}, "HandleBatch": {}, "Publisher": {}}
 	fail := func(kind string, attempt int, last bool, enqueuedAt time.Time) error {
 		fmt.Fprintf(seen[kind], "%d %t %t;", attempt, last, time.Since(enqueuedAt).Abs() < time.Hour)
 		return errors.New("no")
@@ -105,7 +105,7 @@ func TestHandlersSeeTheirAttempt(t *testing.T) {
 	twice := postrider.HandlerOptions{MaxAttempts: 2, RetryInitial: time.Millisecond}
 	w, _ := f.start(
 		Orders.Handle("a", func(_ context.Context, _ pgx.Tx, r postrider.Received[Order]) error { return received("Handle", r) }, twice),
-		Orders.Call("b", func(_ context.Context, r postrider.Received[Order]) error { return received("Call", r) }, twice),
+		Orders.HandleWithoutTx("b", func(_ context.Context, r postrider.Received[Order]) error { return received("HandleWithoutTx", r) }, twice),
 		Orders.HandleBatch("c", func(_ context.Context, _ pgx.Tx, rs []postrider.Received[Order]) error {
 			return received("HandleBatch", rs[0])
 		}, twice),
@@ -125,7 +125,7 @@ func TestErrorClasses(t *testing.T) {
 	var attempts logBuffer
 	results := []error{postrider.Snooze(0, nil), postrider.Unavailable(errors.New("down")), postrider.Permanent(errors.New("never"))}
 	var calls atomic.Int32
-	w, _ := f.start(Orders.Call("mail", func(_ context.Context, m postrider.Received[Order]) error {
+	w, _ := f.start(Orders.HandleWithoutTx("mail", func(_ context.Context, m postrider.Received[Order]) error {
 		fmt.Fprint(&attempts, m.Attempt)
 		return results[calls.Add(1)-1]
 	}))
@@ -156,7 +156,7 @@ func TestHandlersBehindABroker(t *testing.T) {
 		Refunds.Handle("billing", payBack),
 		Orders.Handle("billing", bill).From(from("billing")),
 		Orders.HandleBatch("stats", countOrders).From(from("stats")),
-		Orders.Call("mail", func(context.Context, postrider.Received[Order]) error {
+		Orders.HandleWithoutTx("mail", func(context.Context, postrider.Received[Order]) error {
 			mails.Add(1)
 			return nil
 		}).From(from("mail")),
@@ -182,7 +182,7 @@ func TestAConsumerThatCannotContinueEndsWork(t *testing.T) {
 func TestReadiness(t *testing.T) {
 	f := newEmptyFixture(t)
 	var down atomic.Bool
-	w, stop := f.start(Orders.Call("mail", func(context.Context, postrider.Received[Order]) error {
+	w, stop := f.start(Orders.HandleWithoutTx("mail", func(context.Context, postrider.Received[Order]) error {
 		if down.Load() {
 			return postrider.Unavailable(errors.New("the mail server is down"))
 		}
@@ -239,31 +239,31 @@ func TestInvalidHandlersAreRefused(t *testing.T) {
 	elsewhere := postrider.NewTopic[Order]("other", postrider.TopicOptions{Schema: "events"})
 	pool := &pgxpool.Pool{} // NewWorker must not use it
 	for want, invalid := range map[string]handlers{
-		"no handlers":                         nil,
-		"handler 1 is the zero value":         {{}},
-		"the name is empty":                   {Orders.Handle("", bill).From(consumer)},
-		`function for topic "orders" is nil`:  {Orders.Handle("a", nil)},
-		"publisher is nil":                    {Orders.Publish("a", nil)},
-		"consumer of From is nil":             {Orders.Handle("a", bill).From(nil)},
-		"two functions":                       {Orders.Handle("a", bill), Orders.Handle("a", bill)},
-		"with Handle and with Call":           {Refunds.Handle("a", payBack), Orders.Call("a", mail)},
-		"with Handle and with Publish":        {Orders.Handle("a", bill), Orders.Publish("a", publisher)},
-		"two publishers":                      {Orders.Publish("a", publisher), Refunds.Publish("a", &membroker.Publisher{})},
-		"two consumers":                       {Orders.Handle("a", bill).From(consumer), Refunds.Handle("a", payBack).From(&membroker.Consumer{})},
-		"the same consumer":                   {Orders.Handle("a", bill).From(consumer), Orders.Call("b", mail).From(consumer)},
-		"From does not apply to Publish":      {Orders.Publish("a", publisher).From(consumer)},
-		"From does not apply to Route":        {postrider.Route(relay.Route{}).From(consumer)},
-		"Rate does not apply with From":       {Orders.Handle("a", bill, options{Rate: 1}).From(consumer)},
-		"MaxAttempts is both 1 and 2":         {Orders.Handle("a", bill, options{MaxAttempts: 1}), Refunds.Handle("a", payBack, options{MaxAttempts: 2})},
-		"BatchSize does not apply to Call":    {Orders.Call("a", mail, options{BatchSize: 2})},
-		"BatchSize 1001 is not between":       {Orders.HandleBatch("a", countOrders, options{BatchSize: 1001})},
-		"Timeout -1s is negative":             {Orders.Handle("a", bill, options{Timeout: -time.Second})},
-		"Timeout 30ns is below a millisecond": {Orders.Publish("a", publisher, options{Timeout: 30})},
-		"such as 5 * time.Second":             {Orders.Handle("a", bill, options{RetryInitial: 5})},
-		"RetryMax 60ns is below":              {Orders.Call("a", mail, options{RetryMax: 60})},
-		"InboxRetention 7ns is below":         {Orders.Handle("a", bill, options{InboxRetention: 7}).From(consumer)},
-		`order "fifo" is neither`:             {Orders.Handle("a", bill, options{Order: "fifo"})},
-		"one worker for each schema":          {Orders.Handle("a", bill), elsewhere.Handle("b", bill)},
+		"no handlers":                                 nil,
+		"handler 1 is the zero value":                 {{}},
+		"the name is empty":                           {Orders.Handle("", bill).From(consumer)},
+		`function for topic "orders" is nil`:          {Orders.Handle("a", nil)},
+		"publisher is nil":                            {Orders.Publish("a", nil)},
+		"consumer of From is nil":                     {Orders.Handle("a", bill).From(nil)},
+		"two functions":                               {Orders.Handle("a", bill), Orders.Handle("a", bill)},
+		"with Handle and with HandleWithoutTx":        {Refunds.Handle("a", payBack), Orders.HandleWithoutTx("a", mail)},
+		"with Handle and with Publish":                {Orders.Handle("a", bill), Orders.Publish("a", publisher)},
+		"two publishers":                              {Orders.Publish("a", publisher), Refunds.Publish("a", &membroker.Publisher{})},
+		"two consumers":                               {Orders.Handle("a", bill).From(consumer), Refunds.Handle("a", payBack).From(&membroker.Consumer{})},
+		"the same consumer":                           {Orders.Handle("a", bill).From(consumer), Orders.HandleWithoutTx("b", mail).From(consumer)},
+		"From does not apply to Publish":              {Orders.Publish("a", publisher).From(consumer)},
+		"From does not apply to Route":                {postrider.Route(relay.Route{}).From(consumer)},
+		"Rate does not apply with From":               {Orders.Handle("a", bill, options{Rate: 1}).From(consumer)},
+		"MaxAttempts is both 1 and 2":                 {Orders.Handle("a", bill, options{MaxAttempts: 1}), Refunds.Handle("a", payBack, options{MaxAttempts: 2})},
+		"BatchSize does not apply to HandleWithoutTx": {Orders.HandleWithoutTx("a", mail, options{BatchSize: 2})},
+		"BatchSize 1001 is not between":               {Orders.HandleBatch("a", countOrders, options{BatchSize: 1001})},
+		"Timeout -1s is negative":                     {Orders.Handle("a", bill, options{Timeout: -time.Second})},
+		"Timeout 30ns is below a millisecond":         {Orders.Publish("a", publisher, options{Timeout: 30})},
+		"such as 5 * time.Second":                     {Orders.Handle("a", bill, options{RetryInitial: 5})},
+		"RetryMax 60ns is below":                      {Orders.HandleWithoutTx("a", mail, options{RetryMax: 60})},
+		"InboxRetention 7ns is below":                 {Orders.Handle("a", bill, options{InboxRetention: 7}).From(consumer)},
+		`order "fifo" is neither`:                     {Orders.Handle("a", bill, options{Order: "fifo"})},
+		"one worker for each schema":                  {Orders.Handle("a", bill), elsewhere.Handle("b", bill)},
 	} {
 		_, err := postrider.NewWorker(pool, postrider.Options{}, invalid...)
 		wantError(t, err, want)
@@ -354,7 +354,7 @@ func TestAllKindsShareAPoolOfOneConnection(t *testing.T) {
 	mail := func(ctx context.Context, m postrider.Received[Order]) error {
 		return pgx.BeginFunc(ctx, f.pool, func(tx pgx.Tx) error { return write(ctx, tx, "mail", m.Data.ID) })
 	}
-	w, _ := f.start(Orders.Handle("billing", bill), Orders.Call("mail", mail), Orders.HandleBatch("stats", countOrders))
+	w, _ := f.start(Orders.Handle("billing", bill), Orders.HandleWithoutTx("mail", mail), Orders.HandleBatch("stats", countOrders))
 	f.awaitOutcomes(w, 9, 0)
 	f.wantEffects("billing", "1 2")
 	f.wantEffects("mail", "1 2")

@@ -109,7 +109,7 @@ func TestWorkerRunsTypedHandlers(t *testing.T) {
 
 	var mails, batches []int
 	handlers := []postrider.Handler{
-		invoices.Call("mail", func(_ context.Context, m postrider.Received[int]) error {
+		invoices.HandleWithoutTx("mail", func(_ context.Context, m postrider.Received[int]) error {
 			mails = append(mails, m.Data)
 			return nil
 		}).From(&membroker.Consumer{}),
@@ -165,7 +165,7 @@ func TestWorkerReportsWhatProductionWouldDo(t *testing.T) {
 
 	t.Run("a skipped event is not delivered", func(t *testing.T) {
 		sent := outboxtest.NewWorker(t, pool,
-			orders.Call("mail", func(context.Context, postrider.Received[int]) error { return nil }),
+			orders.HandleWithoutTx("mail", func(context.Context, postrider.Received[int]) error { return nil }),
 			orders.HandleBatch("stats", count),
 			orders.Publish("broker", publisher),
 		).Deliver()

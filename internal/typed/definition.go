@@ -67,11 +67,11 @@ type Kind string
 
 // The kinds of a Definition.
 const (
-	Handle      Kind = "Handle"
-	HandleBatch Kind = "HandleBatch"
-	Call        Kind = "Call"
-	Publish     Kind = "Publish"
-	Route       Kind = "Route"
+	Handle          Kind = "Handle"
+	HandleBatch     Kind = "HandleBatch"
+	HandleWithoutTx Kind = "HandleWithoutTx"
+	Publish         Kind = "Publish"
+	Route           Kind = "Route"
 )
 
 // Delivery is a message with its attempt.
@@ -81,7 +81,7 @@ type Delivery struct {
 }
 
 // Func decodes messages of one event, and passes them to the user's function. Only a HandleBatch gets
-// more than one, and a Call gets no transaction.
+// more than one, and a HandleWithoutTx gets no transaction.
 type Func func(ctx context.Context, tx pgx.Tx, deliveries []Delivery) error
 
 // Options has the fields of postrider.HandlerOptions.
@@ -111,7 +111,7 @@ type Definition struct {
 	Type    string
 	Options []Options
 
-	Func      Func             // of a Handle, HandleBatch or Call
+	Func      Func             // of a Handle, HandleBatch or HandleWithoutTx
 	Publisher outbox.Publisher // of a Publish
 	Route     relay.Route      // of a Route
 

@@ -44,7 +44,7 @@ func (h handler) route() relay.Route {
 	switch {
 	case h.kind == Publish:
 		route.Publisher, route.PublishTimeout = h.publisher, o.Timeout
-	case h.kind == Call:
+	case h.kind == HandleWithoutTx:
 		route.Publisher = h.callPublisher()
 	case h.kind == HandleBatch && h.consumer == nil:
 		route.Publisher = h.batchPublisher()
@@ -56,7 +56,7 @@ func (h handler) route() relay.Route {
 
 // consume takes messages from the broker. A broker hands them over one by one, so a batch has one message.
 func (h handler) consume(ctx context.Context) error {
-	if h.kind == Call {
+	if h.kind == HandleWithoutTx {
 		return h.callInbox().Consume(ctx, h.consumer, h.call, h.middleware()...)
 	}
 	return h.inbox().Consume(ctx, h.consumer, h.handleOne, h.middleware(h.timeout)...)

@@ -25,7 +25,7 @@ func TestOptionsOfOneNameReachItsRoute(t *testing.T) {
 		Concurrency: 6, Rate: 7, TotalRate: 8, InboxRetention: time.Hour,
 		Order: relay.OrderNone, OnFailure: relay.Hold, Start: relay.StartNow, TenantHeader: "tenant",
 	}
-	for _, kind := range []Kind{Handle, Call, HandleBatch} {
+	for _, kind := range []Kind{Handle, HandleWithoutTx, HandleBatch} {
 		plan, err := NewPlan(Settings{}, []Definition{
 			{Kind: kind, Name: "billing", Topic: &Topic{Name: "orders"}, Func: nothing, Options: []Options{retries}},
 			{Kind: kind, Name: "billing", Topic: &Topic{Name: "refunds"}, Func: nothing, Options: []Options{others}},
@@ -43,7 +43,7 @@ func TestOptionsOfOneNameReachItsRoute(t *testing.T) {
 			t.Errorf("%s: the inbox does not forget after an hour: %+v", kind, inbox)
 		}
 		sharesPool, batched := inbox.Reserve != nil, inbox.BatchSize == contract.DefaultBatchSize
-		if sharesPool != (kind != Call) || batched != (kind == HandleBatch) {
+		if sharesPool != (kind != HandleWithoutTx) || batched != (kind == HandleBatch) {
 			t.Errorf("%s: it shares the pool: %t; its batch size is %d", kind, sharesPool, inbox.BatchSize)
 		}
 	}

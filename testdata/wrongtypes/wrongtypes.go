@@ -32,6 +32,6 @@ func wrong(ctx context.Context, tx pgx.Tx, pool *pgxpool.Pool, db *sql.DB, order
 	Orders.Enqueue(ctx, pool, "", order)
 	Orders.EnqueueSQL(ctx, db, "", order)
 	Orders.Handle("billing", handleRefund)
-	Orders.Call("mail", callRefund)
+	Orders.HandleWithoutTx("mail", callRefund)
 	Orders.HandleBatch("stats", handleOrder)
 }

@@ -38,7 +38,7 @@ export class Handlers {
   ) {
     this.source = { schema: checked.schema, pool: options.pool, transaction: options.transaction?.bind(options) };
     this.routes = new Map(checked.handlers.map((handler) => [handler.start.name, new Route(handler, log)]));
-    this.transactional = [...this.routes.values()].filter((route) => route.runner.kind !== 'call');
+    this.transactional = [...this.routes.values()].filter((route) => route.runner.kind !== 'handleWithoutTx');
   }
 
   /** Runs the startup check, unless it has passed or is running. */
@@ -59,7 +59,7 @@ export class Handlers {
   async deliver(batch: Incoming[], call: Call): Promise<Result> {
     const route = this.routes.get(call.handler) as Route;
     try {
-      if (!this.findings && route.runner.kind !== 'call') await this.check();
+      if (!this.findings && route.runner.kind !== 'handleWithoutTx') await this.check();
     } catch (error) {
       return { outcome: 'unavailable', error: errorText(error) };
     }
@@ -110,7 +110,7 @@ class Route implements Consumer {
     this.batchFailures = new FailureLog((record) =>
       log({ ...record, level: 'warn', message: 'batch failed, and is split' }),
     );
-    if (runner.kind === 'call') this.sideEffects = new SideEffects(runner);
+    if (runner.kind === 'handleWithoutTx') this.sideEffects = new SideEffects(runner);
   }
 
   async deliver(source: Source, batch: Incoming[], call: Call): Promise<Result> {

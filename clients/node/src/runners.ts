@@ -42,7 +42,7 @@ export function runnersOf(handlers: readonly AnyHandler<never>[]): Runner[] {
 function untypedRunner(s: Subscription<unknown> & HandlerOptions): Runner {
   if (has(s) && s.topics === undefined) refuse('a function is no handler: pass orders.handle("billing", thatFunction)');
   if (has((s as { handle?: unknown } | undefined)?.handle) && s.topics === undefined)
-    refuse(`topic ${s.name} is no handler: pass the result of its handle, call or handleBatch`);
+    refuse(`topic ${s.name} is no handler: pass the result of its handle, handleBatch or handleWithoutTx`);
   if (!column(s?.name ?? '', 'name')) refuse('a handler needs a name, such as "billing"');
   if (!Array.isArray(s.topics) || s.topics.length === 0 || !s.topics.every((topic) => column(topic, 'each topic'))) {
     refuse('topics must be an array of topics, such as ["orders"]');

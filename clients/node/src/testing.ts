@@ -169,7 +169,7 @@ class TestRoute {
     } finally {
       clearTimeout(timer);
     }
-    if (runner.kind !== 'call') call.throwIfCancelled(); // the late success of a call counts
+    if (runner.kind !== 'handleWithoutTx') call.throwIfCancelled(); // without a transaction, a late success counts
   }
 
   private incomingOf(stored: Stored): Incoming {

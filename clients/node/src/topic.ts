@@ -39,8 +39,8 @@ export interface Topic<Input, Data = Parsed<Input>> {
    * Bad data rejects with a TypeError, and leaves the transaction as it was.
    */
   enqueue(tx: Transaction, key: Key, data: Input, options?: EnqueueOptions): Promise<string>;
-  /** Returns the data of a message from a broker or a webhook. Rejects for bad data, and for another type. */
-  decode(message: { type?: string; payload: Uint8Array | string }): Promise<Data>;
+  /** Returns the data of a message from a broker or a webhook. Rejects for bad data, and for another topic or type. */
+  decode(message: { topic?: string; type?: string; payload: Uint8Array | string }): Promise<Data>;
   /** Returns a handler whose changes through `tx` commit once for each message. By default `tx` is a client of pg. */
   handle<Tx extends Transaction = PgClient>(
     name: string,
@@ -54,7 +54,11 @@ export interface Topic<Input, Data = Parsed<Input>> {
     options?: BatchOptions,
   ): Handler<Tx>;
   /** Returns a handler without a transaction, for mail or HTTP. It runs at least once for each message. */
-  call(name: string, handler: (message: Received<Data>) => unknown, options?: HandlerOptions): Handler<unknown>;
+  handleWithoutTx(
+    name: string,
+    handler: (message: Received<Data>) => unknown,
+    options?: HandlerOptions,
+  ): Handler<unknown>;
 }
 
 /** Declares a topic with JSON payloads. Only the compiler checks their type. */
@@ -95,9 +99,9 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
   function handler(kind: Kind, route: string, run: unknown, options: BatchOptions = {}): Handler<unknown> {
     if (typeof route !== 'string' || !route) refuse(`${subject}: a handler needs a name first, such as "billing"`);
     if (!has(run)) refuse(`handler ${route} needs a function after its name`);
-    if (kind === 'call' && (run as Part['run']).length > 1)
+    if (kind === 'handleWithoutTx' && (run as Part['run']).length > 1)
       refuse(
-        `handler ${route} is made with call, so it gets only the message: write (message) => …, or use handle for a tx`,
+        `handler ${route} has no transaction, so it gets only the message: write (message) => …, or use handle for a tx`,
       );
     checkHandlerOptions(route, options, kind === 'handleBatch' ? ['batchSize'] : []);
     return handlerOf(route, { kind, topic: family, type, codec, options, run: run as Part['run'] });
@@ -129,6 +133,11 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
     enqueue: (tx, key, data, options) => tracked(tx, enqueue(tx, key, data, options)),
     async decode(message) {
       if (message?.payload === undefined) refuse(`${subject}: decode takes a message, with its type and payload`);
+      if (message.topic && message.topic !== family.name) {
+        throw new Error(
+          `postrider: ${subject} cannot decode a message of topic ${message.topic}: choose the topic by message.topic`,
+        );
+      }
       const given = message.type ?? '';
       if (given === type) return codec.decode(message.payload);
       throw new Error(
@@ -137,6 +146,6 @@ function declare(family: Part['topic'], type: string, validator?: StandardSchema
     },
     handle: (route, run, options) => handler('handle', route, run, options),
     handleBatch: (route, run, options) => handler('handleBatch', route, run, options),
-    call: (route, run, options) => handler('call', route, run, options),
+    handleWithoutTx: (route, run, options) => handler('handleWithoutTx', route, run, options),
   };
 }

@@ -20,7 +20,7 @@ export interface Handler<Tx> {
   readonly '~transaction': (tx: Tx) => void;
 }
 
-export type Kind = 'handle' | 'handleBatch' | 'call';
+export type Kind = 'handle' | 'handleBatch' | 'handleWithoutTx';
 
 /** One function, for one event type. */
 export interface Part {
@@ -102,7 +102,7 @@ export class TypedRunner implements Runner {
   async run(tx: unknown, batch: readonly Incoming[], source: { readonly signal: AbortSignal }): Promise<void> {
     for (const { part, messages } of await this.decode(batch, source)) {
       const { run } = part;
-      if (this.kind === 'call') await run(messages[0]);
+      if (this.kind === 'handleWithoutTx') await run(messages[0]);
       else await promised(run(tx, this.kind === 'handleBatch' ? messages : messages[0]));
     }
   }

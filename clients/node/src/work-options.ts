@@ -119,7 +119,7 @@ export function checkOptions(o: AnyOptions): Checked {
   const databaseUrl = 'databaseUrl' in o ? o.databaseUrl : databaseUrlOf(o.pool);
   if (!databaseUrl || typeof databaseUrl !== 'string')
     refuse('databaseUrl must be a string, such as "postgres://localhost/shop": is its environment variable set?');
-  const needsTransactions = runners.some(({ kind }) => kind !== 'call');
+  const needsTransactions = runners.some(({ kind }) => kind !== 'handleWithoutTx');
   if (needsTransactions && o.transaction === undefined && !poolKind(o.pool))
     refuse(
       'pass pool, a pool of pg or mysql2/promise; or else transaction must be a function, such as (run) => db.transaction(run)',
@@ -177,7 +177,7 @@ function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler 
     timeout_ms: milliseconds(options.timeoutSeconds ?? defaults.timeoutSeconds),
     route: routeOf(options, routeOf(defaults)),
     batch_size: batchSize,
-    transaction: kind === 'call' ? false : undefined,
+    transaction: kind === 'handleWithoutTx' ? false : undefined,
   };
   return { runner, start };
 }

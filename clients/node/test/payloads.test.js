@@ -48,6 +48,7 @@ describe('typed topics', () => {
     const refunds = orders.event('refunded', z.object({ at: z.coerce.date() }).refine(async () => true));
     assert.deepEqual(await orders.decode(messageOf('{"id":"a","lines":[{"cents":3.0}],"new":1}')), { id: 'a', lines: [{ cents: 3 }] });
     assert.deepEqual(await refunds.decode(messageOf('{"at":"1970-01-01T00:00:01.000000009Z"}', refunds.type)), { at: new Date(1000) });
+    await assert.rejects(orders.decode({ ...messageOf('{}'), topic: 'carts' }), /topic orders cannot decode a message of topic carts/);
     await assert.rejects(orders.decode(messageOf('{}', 'refunded')), /topic orders cannot decode a message of type "refunded"/);
     await assert.rejects(refunds.decode(messageOf('{"at":"secret"}', 'refunded')), says(/topic orders, type refunded: data\.at/));
     await assert.rejects(orders.decode(messageOf('secret')), says(/topic orders: the payload is not JSON/));
@@ -74,19 +75,19 @@ describe('typed topics', () => {
       [() => orders.event('refunded'), /declared twice/],
       [() => topic('orders', { type: 'a' }).event('a'), /declared twice/],
       [() => orders.handle(run), /needs a name/],
-      [() => orders.call('a', (tx, { data }) => data), /handler a .*only the message.* use handle/],
+      [() => orders.handleWithoutTx('a', (tx, { data }) => data), /handler a .*only the message.* use handle/],
       [() => orders.handle('a', run, { batchSize: 2 }), /handler a has no option batchSize/],
       [() => orders.handleBatch('a', run, { batchSize: 1001 }), /batchSize must be an integer from 1 to 1000/],
-      [() => orders.call('a', run, { backoff: { initial: 1 } }), /backoff has no option initial/],
-      [() => orders.call('a', run, { onFailure: 'stop' }), /onFailure must be 'release' or 'hold'/],
+      [() => orders.handleWithoutTx('a', run, { backoff: { initial: 1 } }), /backoff has no option initial/],
+      [() => orders.handleWithoutTx('a', run, { onFailure: 'stop' }), /onFailure must be 'release' or 'hold'/],
     ]) assert.throws(declare, pattern);
     for (const [handlers, pattern] of [
-      [[orders.handle('a', run), refunds.call('a', run)], /both handle and call/],
-      [[orders.call('a', run), orders.call('a', run)], /two handlers of topic orders have the name a: /],
-      [[refunds.call('a', run), refunds.call('a', run)], /two handlers of topic orders, type refunded have the name a: /],
-      [[orders.call('a', run, { rate: 1 }), refunds.call('a', run, { rate: 2 })], /two values of rate/],
-      [[orders.call('a', run), { name: 'a', topics: ['b'], handler: run }], /same name/],
-      [[orders.call('a', run), topic('b', { schema: 'shop' }).call('b', run)], /handler b is in schema shop/],
+      [[orders.handle('a', run), refunds.handleWithoutTx('a', run)], /both handle and handleWithoutTx/],
+      [[orders.handleWithoutTx('a', run), orders.handleWithoutTx('a', run)], /two handlers of topic orders have the name a: /],
+      [[refunds.handleWithoutTx('a', run), refunds.handleWithoutTx('a', run)], /two handlers of topic orders, type refunded have the name a: /],
+      [[orders.handleWithoutTx('a', run, { rate: 1 }), refunds.handleWithoutTx('a', run, { rate: 2 })], /two values of rate/],
+      [[orders.handleWithoutTx('a', run), { name: 'a', topics: ['b'], handler: run }], /same name/],
+      [[orders.handleWithoutTx('a', run), topic('b', { schema: 'shop' }).handleWithoutTx('b', run)], /handler b is in schema shop/],
       [[orders.handle('a', run)], /pass pool/],
       [[orders], /topic orders is no handler/],
       [[run], /a function is no handler/],

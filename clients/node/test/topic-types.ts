@@ -59,7 +59,10 @@ const billing = orders.handle('billing', async (tx, { data, attempt, lastAttempt
   return data.total;
 });
 billing satisfies Handler<PoolClient>;
-const mail = orders.call('mail', ({ data }: Received<Order>) => data.id, { maxAttempts: 5, timeoutSeconds: 30 });
+const mail = orders.handleWithoutTx('mail', ({ data }: Received<Order>) => data.id, {
+  maxAttempts: 5,
+  timeoutSeconds: 30,
+});
 await work({
   pool,
   handlers: [
@@ -83,11 +86,11 @@ await work({ databaseUrl: '', handlers: [billing] });
 // @ts-expect-error the handler is for pg
 await work({ pool: mysql, handlers: [billing] });
 // @ts-expect-error a function for other data
-refunds.call('mail', ({ data }: Received<Order>) => data.id);
+refunds.handleWithoutTx('mail', ({ data }: Received<Order>) => data.id);
 // @ts-expect-error only a batch has a size
-orders.call('mail', () => undefined, { batchSize: 2 });
+orders.handleWithoutTx('mail', () => undefined, { batchSize: 2 });
 // @ts-expect-error no such order
-orders.call('mail', () => undefined, { order: 'fifo' });
+orders.handleWithoutTx('mail', () => undefined, { order: 'fifo' });
 // @ts-expect-error the query is not returned
 orders.handle('billing', (tx) => void tx.query(''));
 

@@ -51,7 +51,7 @@ function script(name, text) {
 async function startLine(options) {
   const hello = JSON.stringify({ type: 'hello', protocol: 1, features: ['tls', 'handlers', 'attempts', 'batches', 'calls'] });
   const binary = script('recorder', `echo '${hello}'; head -n 1 > start.json`);
-  await assert.rejects(work({ handlers: [topic('a').call('a', () => {})], binary, log() {}, ...options }), /exited/);
+  await assert.rejects(work({ handlers: [topic('a').handleWithoutTx('a', () => {})], binary, log() {}, ...options }), /exited/);
   return JSON.parse(readFileSync('start.json'));
 }
 
@@ -71,7 +71,7 @@ test('drain runs each kind of handler, and splits a batch', () => rolledBack(asy
   const handlers = [
     orders.handleBatch('stats', note('orders'), { batchSize: 4 }),
     refunds.handleBatch('stats', note('refunds')),
-    refunds.call('mail', ({ data }) => void calls.push(['mail', data])),
+    refunds.handleWithoutTx('mail', ({ data }) => void calls.push(['mail', data])),
     orders.handle('billing', effect),
   ];
   for (const [i, target] of [orders, orders, refunds, orders, orders].entries()) await target.enqueue(tx, 'k', i);
@@ -88,7 +88,7 @@ test("drain's clock ends delays, snoozes and backoff, and keys wait for them", (
   const steps = topic('steps');
   const seen = [];
   const mishaps = [new Snooze(3600), failure];
-  const handler = steps.call('steps', ({ data, attempt }) => {
+  const handler = steps.handleWithoutTx('steps', ({ data, attempt }) => {
     seen.push(`${data} ${attempt}`);
     if (data === 'first' && mishaps.length > 0) throw mishaps.shift();
   }, { backoff: { initialSeconds: 7200 } });
@@ -106,7 +106,7 @@ test("drain's clock ends delays, snoozes and backoff, and keys wait for them", (
 test('drain retries up to the last attempt', () => rolledBack(async (tx) => {
   const jobs = topic('jobs');
   const seen = [];
-  const handlerWith = (onFailure) => jobs.call(onFailure, ({ data, attempt, lastAttempt }) => {
+  const handlerWith = (onFailure) => jobs.handleWithoutTx(onFailure, ({ data, attempt, lastAttempt }) => {
     seen.push([data, attempt, lastAttempt]);
     if (data === 'bad') throw failure;
   }, { maxAttempts: 2, onFailure });
@@ -145,7 +145,7 @@ test('each kind of handler sees its attempts', async (t) => {
   await send([tries, 'a']);
   await start(t, [
     tries.handle('tries-handle', (_, m) => noting('handle')(m)),
-    tries.call('tries-call', noting('call')),
+    tries.handleWithoutTx('tries-call', noting('call')),
     tries.handleBatch('tries-batch', (_, [m]) => noting('batch')(m)),
     { name: 'tries-untyped', topics: ['tries'], handler: (_, m, context) => noting('untyped')(context) },
   ], { maxAttempts: 2, ...quickly });
@@ -190,7 +190,7 @@ test('a call needs no pool, keeps its key after a timeout, and is not repeated',
   const id = await transaction(pool, (tx) => mails.enqueue(tx, 'k', 'slow'));
   await transaction(pool, (tx) => mails.enqueue(tx, 'k', 'duplicate', { id }));
   await send([mails, 'next']);
-  const worker = await work({ databaseUrl, handlers: [mails.call('mails', async ({ data, signal }) => {
+  const worker = await work({ databaseUrl, handlers: [mails.handleWithoutTx('mails', async ({ data, signal }) => {
     if (data === 'slow' && !signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve));
     events.push(data);
   }, { timeoutSeconds: 0.1 })] });
@@ -204,7 +204,7 @@ test('a call that outlives its relay is not started again', async (t) => {
   await send([calls, 'a'], [calls, 'b']);
   const binary = script('noted', 'echo $$ > relay.pid; exec postrider "$@" > >(exec tee -a relay.out)');
   writeFileSync('relay.out', '');
-  await start(t, [calls.call('calls', async ({ data, id }) => {
+  await start(t, [calls.handleWithoutTx('calls', async ({ data, id }) => {
     events.push(`start ${data}`);
     if (events.length === 1) {
       process.kill(Number(readFileSync('relay.pid')), 'SIGKILL');
@@ -224,14 +224,14 @@ test('an old binary is refused for typed handlers only', async () => {
   for (const [handler, says] of [
     [orders.handle('a', run), /old 0\.4\.0 cannot serve the handlers of typed topics: upgrade it/],
     [orders.handleBatch('a', run), /cannot serve batch handlers: upgrade it/],
-    [orders.call('a', run), /cannot serve handlers without a transaction: upgrade it/],
+    [orders.handleWithoutTx('a', run), /cannot serve handlers without a transaction: upgrade it/],
     [{ name: 'a', topics: ['a'], handler: run }, /exited with code 0/],
   ]) await assert.rejects(work({ pool, binary, handlers: [handler], log() {} }), says);
   assert.equal(JSON.parse(readFileSync('old.json')).name, 'a');
 });
 
 test('typed options become route settings that the relay accepts', async (t) => {
-  const handlers = [topic('options').call('options', () => {}, {
+  const handlers = [topic('options').handleWithoutTx('options', () => {}, {
     concurrency: 2, timeoutSeconds: 1.5, backoff: { initialSeconds: 0.5, factor: 3, maxSeconds: 60, jitter: 0 }, rate: 10, totalRate: 20,
     order: 'key', onFailure: 'hold', start: 'now', tenantHeader: 'tenant', inboxRetentionDays: 30,
   })];
@@ -251,7 +251,7 @@ test("the relay's URL comes from the pool, or the error says why it cannot", asy
   assert.equal(await urlOf(), '[::1]:1/my%20shop');
   if (isMysql) assert.equal(await urlOf({ socketPath: '/none/s' }), 'localhost/my%20shop?socket=%2Fnone%2Fs');
   else assert.equal(await urlOf({ host: '/none', options: '-c role=x' }), '/my%20shop?host=%2Fnone&port=1&options=-c%20role%3Dx');
-  const handlers = [topic('a').call('a', () => {})];
+  const handlers = [topic('a').handleWithoutTx('a', () => {})];
   for (const settings of [{ stream: () => assert.fail('connected') }, isMysql ? { authPlugins: {} } : { password: () => 'token' }]) {
     await assert.rejects(work({ pool: poolOf({ ...login, ...settings }), handlers }), /give work the option databaseUrl/);
   }
@@ -284,13 +284,13 @@ test('a transaction waits for calls that are not awaited, and rolls back if one 
   ]) await assert.rejects(write('lost', forget), /cannot enqueue to topic forgotten/);
   assert.deepEqual(await effects('forgotten'), ['typed', 'slow', 'untyped', 'chained', 'caught', 'once']);
   const seen = [];
-  await rolledBack((tx) => drain(tx, plain.call('forgotten-reader', ({ data }) => seen.push(data)), { committed: true }));
+  await rolledBack((tx) => drain(tx, plain.handleWithoutTx('forgotten-reader', ({ data }) => seen.push(data)), { committed: true }));
   assert.deepEqual(seen, [1, 2, 3, 4, 5, 6]);
 });
 
 test('drain waits for an enqueue that a handler does not await', () => rolledBack(async (tx) => {
   const [first, next] = [topic('hasty'), topic('hasty-next', slowInt)];
-  const handlers = [first.handle('hasty', async (tx, { data }) => void next.enqueue(tx, 'k', data)), next.call('hasty-next', () => {})];
+  const handlers = [first.handle('hasty', async (tx, { data }) => void next.enqueue(tx, 'k', data)), next.handleWithoutTx('hasty-next', () => {})];
   await first.enqueue(tx, 'k', 1);
   assert.equal(await drain(tx, handlers), 2);
   await first.enqueue(tx, 'k', 'bad');
@@ -308,14 +308,14 @@ test('drain cancels a handler after its timeout, and only a call can succeed lat
   await slow.enqueue(tx, 'k', 'a');
   await assert.rejects(drain(tx, slow.handle('slow', (tx, m) => effect(tx, m).then(() => outlast(m)), options)), /took longer than 0.01s/);
   assert.deepEqual(await effects('slow', tx), []);
-  assert.equal(await drain(tx, slow.call('slow-call', outlast, options)), 1);
+  assert.equal(await drain(tx, slow.handleWithoutTx('slow-call', outlast, options)), 1);
   assert.deepEqual(reasons, Array(2).fill('the handler took longer than 0.01s'));
 }));
 
 test("follow-up messages are enqueued at the time of drain's clock", () => rolledBack(async (tx) => {
   const [first, next] = [topic('clock'), topic('clock-next')];
   const times = [];
-  const note = (target) => target.call(`${target.name}-time`, ({ enqueuedAt }) => times.push(enqueuedAt));
+  const note = (target) => target.handleWithoutTx(`${target.name}-time`, ({ enqueuedAt }) => times.push(enqueuedAt));
   const follow = first.handle('clock', (tx, { data }) => (data === 'bad' ? Promise.reject(failure) : next.enqueue(tx, 'k', data)));
   const [now, later] = [inSeconds(7200), inSeconds(9000)];
   await first.enqueue(tx, 'k', 'a');

@@ -42,7 +42,7 @@ from .models import orders
 
 logging.basicConfig(level=logging.INFO, format="version %[1]d: %%(message)s")
 
-@orders.call("mail")
+@orders.handle_without_tx("mail")
 def mail(message):
     os.write(1, f"version %[1]d got {message.key} in {os.getpid()}\n".encode())
 `

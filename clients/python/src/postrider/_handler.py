@@ -59,12 +59,12 @@ class Kind(Enum):
     """The values are the names of the decorators."""
 
     HANDLE = "handle"
-    CALL = "call"
+    WITHOUT_TX = "handle_without_tx"
     BATCH = "handle_batch"
 
     @property
     def parameters(self) -> tuple[str, ...]:
-        return {Kind.HANDLE: ("tx", "message"), Kind.CALL: ("message",), Kind.BATCH: ("tx", "messages")}[self]
+        return {Kind.HANDLE: ("tx", "message"), Kind.WITHOUT_TX: ("message",), Kind.BATCH: ("tx", "messages")}[self]
 
 
 @dataclass(frozen=True)
@@ -77,7 +77,7 @@ class Declaration:
 
 
 class Handler(Generic[P, R]):
-    """What `handle`, `call` and `handle_batch` of a Topic return. Pass it to `work`, or call it like its function."""
+    """What the decorators of a Topic return. Pass it to `work`, or call it like its function."""
 
     __wrapped__: Callable[P, R]
 
@@ -120,7 +120,7 @@ def check_parameters(function: Callable[..., object], kind: Kind) -> None:
     try:
         inspect.signature(function, follow_wrapped=False).bind(*kind.parameters)
     except TypeError:
-        count = "one argument" if kind is Kind.CALL else "two arguments"
+        count = "one argument" if kind is Kind.WITHOUT_TX else "two arguments"
         raise TypeError(f"handler must be a function with {count}: handler({', '.join(kind.parameters)})") from None
 
 

@@ -66,7 +66,7 @@ class HandlerConfig:
         }
         if self.kind is Kind.BATCH:
             fields["batch_size"] = self.batch_size
-        if self.kind is Kind.CALL:
+        if self.kind is Kind.WITHOUT_TX:
             fields["transaction"] = False
         return fields
 
@@ -91,7 +91,7 @@ class Config:
 
     @property
     def needs_connections(self) -> bool:
-        return any(handler.kind is not Kind.CALL for handler in self.handlers)
+        return any(handler.kind is not Kind.WITHOUT_TX for handler in self.handlers)
 
     def required_features(self) -> dict[str, str]:
         """Return the features that the binary must have, and the argument that needs each."""
@@ -105,8 +105,8 @@ class Config:
         for handler in self.handlers:
             if handler.kind is Kind.BATCH:
                 features["batches"] = "handle_batch()"
-            if handler.kind is Kind.CALL:
-                features["calls"] = "call()"
+            if handler.kind is Kind.WITHOUT_TX:
+                features["calls"] = "handle_without_tx()"
             if isinstance(handler.dispatch, _dispatch.Typed):
                 features["attempts"] = "the handlers of a Topic"
         return features

@@ -92,11 +92,11 @@ class Topic(Generic[T]):
         """
         return decorator(Kind.HANDLE, self._event, name, options)
 
-    def call(
+    def handle_without_tx(
         self, name: str, **options: Unpack[HandlerOptions]
     ) -> Callable[[Callable[[Received[T]], R]], Handler[[Received[T]], R]]:
         """Declare function(message) as a handler without a transaction. It runs at least once, in key order."""
-        return decorator(Kind.CALL, self._event, name, options)
+        return decorator(Kind.WITHOUT_TX, self._event, name, options)
 
     def handle_batch(
         self, name: str, **options: Unpack[BatchOptions]

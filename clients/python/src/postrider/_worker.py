@@ -130,7 +130,7 @@ class Worker:
             for handler in self.config.handlers:
                 stack.enter_context(_using_name(self.config, handler.name))
                 lane = stack.enter_context(
-                    _budget.join(None if handler.kind is Kind.CALL else pool, handler.concurrency)
+                    _budget.join(None if handler.kind is Kind.WITHOUT_TX else pool, handler.concurrency)
                 )
                 self.routes[handler.name] = Route(handler, lane, FailureLog(handler.name))
             yield
@@ -139,7 +139,7 @@ class Worker:
         if self.own_connections is None:
             return pool_behind(self.transaction) if self.config.needs_connections else None
         # One busy handler reaches its concurrency and leaves as much to the others, however many they are.
-        concurrencies = [handler.concurrency for handler in self.config.handlers if handler.kind is not Kind.CALL]
+        concurrencies = [handler.concurrency for handler in self.config.handlers if handler.kind is not Kind.WITHOUT_TX]
         return Pool(self.own_connections, 2 * max(DEFAULT_CONCURRENCY, *concurrencies), is_shared=False)
 
     def deliver(self, call: Call) -> None:
@@ -149,11 +149,11 @@ class Worker:
         if result:
             call.finish(result)
             return
-        kind = SideEffect if route.handler.kind is Kind.CALL else Attempt
+        kind = SideEffect if route.handler.kind is Kind.WITHOUT_TX else Attempt
         attempt = kind(self.relay, call, messages, self.transaction, route.handler, route.failures)
         start = partial(self.start, route, attempt)
         call.on_cancel = partial(self.cancel, route, attempt, start)
-        if route.handler.kind is Kind.CALL:
+        if route.handler.kind is Kind.WITHOUT_TX:
             route.calling[call.message.id] = attempt
         else:
             call.on_abandon = partial(self.abandon, route, attempt)

@@ -80,7 +80,7 @@ def _deliver(tx: Tx, delivery: Delivery, schema: str) -> int:
     if not new:
         return 0
     steps = handler.dispatch.steps(new)
-    if handler.kind is Kind.CALL:
+    if handler.kind is Kind.WITHOUT_TX:
         call(*steps.pop())
 
     def handle(tx: Tx, _: Received) -> None:
@@ -102,7 +102,7 @@ async def _deliver_async(tx: AsyncTx, delivery: Delivery, schema: str) -> int:
     if not new:
         return 0
     steps = handler.dispatch.steps(new)
-    if handler.kind is Kind.CALL:
+    if handler.kind is Kind.WITHOUT_TX:
         await call_async(*steps.pop())
 
     async def handle(tx: AsyncTx, _: Received) -> None:

@@ -108,7 +108,7 @@ def typed_handler(h: dict[str, Any], handle: Callable[..., Any]) -> Any:
     event = events_of(h["topic"])[h["event"]]
     decorators = {
         "handle": event.handle,
-        "call": event.call,
+        "call": event.handle_without_tx,
         "batch": partial(event.handle_batch, batch_size=h["batch_size"]),
     }
     delay = h["retry_ms"] / 1000

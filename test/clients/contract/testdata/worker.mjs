@@ -130,7 +130,7 @@ function typedHandler(h) {
     backoff: { initialSeconds: h.retry_ms / 1000, maxSeconds: h.retry_ms / 1000 },
   };
   if (h.kind === 'handle') return event.handle(h.name, (tx, message) => handle(h, tx, [message]), settings);
-  if (h.kind === 'call') return event.call(h.name, (message) => handle(h, pool, [message]), settings);
+  if (h.kind === 'call') return event.handleWithoutTx(h.name, (message) => handle(h, pool, [message]), settings);
   return event.handleBatch(h.name, (tx, messages) => handle(h, tx, messages), { ...settings, batchSize: h.batch_size });
 }
 

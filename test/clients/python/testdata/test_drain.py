@@ -91,7 +91,7 @@ class DrainTopics(django.test.TestCase):
         self.send("d", topic=refunds)
         handlers = [
             refunds.handle("billing")(lambda tx, m: self.seen.append(m.data["name"])),
-            refunds.call("mail")(lambda m: self.seen.append(len(self.tx.atomic_blocks))),
+            refunds.handle_without_tx("mail")(lambda m: self.seen.append(len(self.tx.atomic_blocks))),
             self.topic.handle_batch("stats", batch_size=2)(lambda tx, ms: self.seen.append(len(ms))),
         ]
         self.assertEqual([drain(self.tx, *handlers) for _ in range(2)], [5, 0])
@@ -109,7 +109,7 @@ class DrainTopics(django.test.TestCase):
 
     def test_retries_run_up_to_the_last_attempt(self):
         self.send("poison", "next")
-        mail, failures = self.topic.call("mail", max_attempts=2)(self.note), []
+        mail, failures = self.topic.handle_without_tx("mail", max_attempts=2)(self.note), []
         self.assertRaises(Failure, drain, self.tx, mail)
         self.seen.clear()
         self.assertEqual(drain(self.tx, mail, failures=failures), 1)
@@ -119,7 +119,7 @@ class DrainTopics(django.test.TestCase):
     def test_a_failed_message_can_hold_its_key(self):
         self.send("poison", "held")
         self.send("other", key="other")
-        drain(self.tx, self.topic.call("mail", max_attempts=1, on_failure="hold")(self.note), failures=[])
+        drain(self.tx, self.topic.handle_without_tx("mail", max_attempts=1, on_failure="hold")(self.note), failures=[])
         self.assertEqual(self.names(), ["poison", "other"])
 
     def test_a_batch_is_split_around_a_poison_message(self):
@@ -131,7 +131,7 @@ class DrainTopics(django.test.TestCase):
 
     def test_a_clock_makes_retries_due(self):
         self.send("poison")
-        mail, clock, calls = self.topic.call("mail", retry_initial=60)(self.note), Clock(), []
+        mail, clock, calls = self.topic.handle_without_tx("mail", retry_initial=60)(self.note), Clock(), []
         for seconds in 0, 59, 1, 119, 1:
             clock.advance(timedelta(seconds=seconds))
             drain(self.tx, mail, clock=clock, failures=[])
@@ -156,7 +156,7 @@ class DrainTopics(django.test.TestCase):
 
     def test_durations_can_be_seconds(self):
         self.send("a")
-        self.assertEqual(drain(self.tx, self.topic.call("mail")(self.note), timeout=0.5), 1)
+        self.assertEqual(drain(self.tx, self.topic.handle_without_tx("mail")(self.note), timeout=0.5), 1)
         self.assertEqual(postrider.Snooze(1.5).delay, timedelta(seconds=1.5))
         for delay in True, "1", float("nan"), 1e30:
             self.assertRaisesRegex(TypeError, "number of seconds", postrider.Snooze, delay)
@@ -167,7 +167,11 @@ class DrainTopics(django.test.TestCase):
 
         driver = drivers.Asyncpg("admin")
         self.addCleanup(driver.disconnect)
-        handlers = [self.topic.handle("a")(note), self.topic.call("b")(note), self.topic.handle_batch("c")(note)]
+        handlers = [
+            self.topic.handle("a")(note),
+            self.topic.handle_without_tx("b")(note),
+            self.topic.handle_batch("c")(note),
+        ]
         with rolled_back(driver) as tx:
             for _ in range(2):
                 drivers.wait(self.topic.aenqueue(tx, 1, {}))

@@ -84,7 +84,9 @@ class OwnConnections(unittest.TestCase):
         with engine.begin() as connection:
             topic.enqueue(connection, None, {"n": 1})
         with mock.patch.dict(sys.modules, dict.fromkeys(["psycopg", "psycopg2", "sqlalchemy"])):
-            postrider.work(topic.call(topic.name)(lambda m: seen.append(m.data)), database_url=URL, once=True)
+            postrider.work(
+                topic.handle_without_tx(topic.name)(lambda m: seen.append(m.data)), database_url=URL, once=True
+            )
             with self.assertRaisesRegex(TypeError, "install (psycopg|sqlalchemy).*or pass transaction="):
                 postrider.work(topic.handle(topic.name)(lambda tx, m: None), database_url=URL, once=True)
         self.assertEqual(seen, [{"n": 1}])

@@ -194,7 +194,7 @@ class CallWorker(TopicWorker):
         return message.data.name == "wait"
 
     def declare(self, _):
-        @self.topic.call(self.name)
+        @self.topic.handle_without_tx(self.name)
         def call(message):
             waits = self.begin(message)
             while waits and not self.proceed.is_set():
@@ -204,7 +204,7 @@ class CallWorker(TopicWorker):
         return call
 
     def declare_async(self, _):
-        @self.topic.call(self.name)
+        @self.topic.handle_without_tx(self.name)
         async def call(message):
             waits = self.begin(message)
             while waits and not self.proceed.is_set():
@@ -254,7 +254,7 @@ class Calls(unittest.TestCase):
     def test_django_connects_only_on_use_commits_at_once_and_replaces_a_stale_connection(self):
         topic, seen = new_topic(), []
 
-        @topic.call(topic.name, concurrency=1, max_attempts=1)
+        @topic.handle_without_tx(topic.name, concurrency=1, max_attempts=1)
         def call(message):
             connection = connections["admin"]
             seen.append(connection.connection is not None)
@@ -350,15 +350,17 @@ class Events(unittest.TestCase):
             send(usual, Step("setting"))
         send(named, Step("argument"))
         send(usual, Step("default"))
-        handler = named.call(usual.name)(lambda m: seen.append(m.data.name))
+        handler = named.handle_without_tx(usual.name)(lambda m: seen.append(m.data.name))
         self.work(handler)
         self.assertEqual(seen, ["setting", "argument"])
-        self.assertRaisesRegex(ValueError, "elsewhere and postrider", self.work, handler, usual.call("b")(print))
+        self.assertRaisesRegex(
+            ValueError, "elsewhere and postrider", self.work, handler, usual.handle_without_tx("b")(print)
+        )
         self.assertRaisesRegex(ValueError, "elsewhere and third", self.work, handler, schema="third")
 
     def test_the_relay_takes_every_option(self):
         topic = new_topic()
-        handler = topic.call(
+        handler = topic.handle_without_tx(
             topic.name,
             **{"max_attempts": 3, "retry_initial": 0.5, "retry_factor": 3, "retry_max": timedelta(minutes=1)},
             **{"concurrency": 2, "timeout": 30, "rate": 10, "total_rate": 20, "order": "key", "on_failure": "hold"},
@@ -379,7 +381,7 @@ class Events(unittest.TestCase):
         refunds = orders.event("refund", dict)
         first = orders.handle("a", max_attempts=2)(print)
         for text, second in {
-            "two kinds": refunds.call("a")(print),
+            "two kinds": refunds.handle_without_tx("a")(print),
             "both take topic": orders.handle("a")(print),
             "differ in the option max_attempts": refunds.handle("a", max_attempts=3)(print),
             "same name": {"name": "a", "topics": ["t"], "handler": print},
@@ -397,7 +399,7 @@ class Events(unittest.TestCase):
         topic = new_topic()
         for text, run in {
             "the handlers of a Topic": partial(work, topic.handle("a")(print)),
-            r"call\(\)": partial(work, topic.call("a")(print)),
+            r"handle_without_tx\(\)": partial(work, topic.handle_without_tx("a")(print)),
             r"handle_batch\(\)": partial(work, topic.handle_batch("a")(print)),
             "once=True": partial(work, name="a", topics=["t"], handler=print, once=True),
         }.items():

@@ -224,11 +224,11 @@ class Topics(unittest.TestCase):
             "needs a name": lambda: orders.handle(print),
             "unknown option 'batch_size'": lambda: orders.handle("a", batch_size=1),
             "at most 1000": lambda: orders.handle_batch("a", batch_size=1001),
-            "max_attempts must be a positive int": lambda: orders.call("a", max_attempts=0),
-            "timeout must be a positive timedelta": lambda: orders.call("a", timeout="1s"),
-            "order must be 'key' or 'none'": lambda: orders.call("a", order="nope"),
-            "rate must be a number": lambda: orders.call("a", rate="fast"),
-            "one argument": lambda: orders.call("a")(lambda tx, message: None),
+            "max_attempts must be a positive int": lambda: orders.handle_without_tx("a", max_attempts=0),
+            "timeout must be a positive timedelta": lambda: orders.handle_without_tx("a", timeout="1s"),
+            "order must be 'key' or 'none'": lambda: orders.handle_without_tx("a", order="nope"),
+            "rate must be a number": lambda: orders.handle_without_tx("a", rate="fast"),
+            "one argument": lambda: orders.handle_without_tx("a")(lambda tx, message: None),
             "already a handler": lambda: orders.handle("a")(parcels.handle("a")(print)),
         }.items():
             with self.subTest(text):

@@ -57,7 +57,7 @@ def bill(tx: psycopg.Connection, message: Received[Order]) -> None:
     assert_type((message.data, message.attempt, message.last_attempt), tuple[Order, int, bool])
 
 
-@orders.call("mail", max_attempts=5, timeout=30)
+@orders.handle_without_tx("mail", max_attempts=5, timeout=30)
 def mail(message: Received[Order]) -> None: ...
 
 
@@ -74,7 +74,7 @@ def wrong_handlers() -> None:
 
     orders.handle("a")(of_refunds)  # type: ignore[arg-type]
     orders.handle("a")(mail)  # type: ignore[arg-type]
-    orders.call("a")(bill)  # type: ignore[arg-type]
+    orders.handle_without_tx("a")(bill)  # type: ignore[arg-type]
     orders.handle_batch("a")(bill)  # type: ignore[arg-type]
     orders.handle("a", batch_size=1)  # type: ignore[call-arg]
     orders.handle("a", order="fifo")  # type: ignore[arg-type]

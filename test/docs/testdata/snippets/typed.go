@@ -52,7 +52,7 @@ func workAllKinds(ctx context.Context, pool *pgxpool.Pool) error {
 	return postrider.Work(ctx, pool, postrider.Options{},
 		Orders.Handle("billing", bill),
 		Refunds.Handle("billing", refund),
-		Orders.Call("mail", mail, postrider.HandlerOptions{MaxAttempts: 5, Timeout: time.Minute}),
+		Orders.HandleWithoutTx("mail", mail, postrider.HandlerOptions{MaxAttempts: 5, Timeout: time.Minute}),
 		Orders.HandleBatch("stats", count, postrider.HandlerOptions{BatchSize: 500}),
 	)
 }

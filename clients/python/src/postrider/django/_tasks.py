@@ -32,7 +32,7 @@ _TASK_OPTIONS = ("run_after", "queue_name", "priority", "backend")
 class TaskBackend(BaseTaskBackend):
     """Stores tasks in the caller's transaction. postrider_work runs them at least once, without a transaction.
 
-    OPTIONS takes the options of `Topic.call`, which apply to each queue, and `database`, an alias in DATABASES.
+    OPTIONS takes the options of a handler, which apply to each queue, and `database`, an alias in DATABASES.
     By default, a task that raises has 10 attempts.
     """
 
@@ -106,7 +106,7 @@ class TaskBackend(BaseTaskBackend):
         for queue in sorted(self.queues or [tasks.DEFAULT_TASK_QUEUE_NAME]):
             route = self._route(queue)
             try:
-                handlers[queue] = _topic(route).call(route, **options)(partial(_task_run.run, self))
+                handlers[queue] = _topic(route).handle_without_tx(route, **options)(partial(_task_run.run, self))
             except (TypeError, ValueError) as error:
                 raise self._misconfigured(f"OPTIONS: {error}") from error
         return handlers

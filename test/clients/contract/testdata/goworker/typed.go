@@ -57,7 +57,7 @@ func (h handler) typed(event *topic, pool *pgxpool.Pool) postrider.Handler {
 		return event.Handle(h.Name, handle, options)
 	case "call":
 		call := func(ctx context.Context, m received) error { return h.handle(ctx, pool, pool, m) }
-		return event.Call(h.Name, call, options)
+		return event.HandleWithoutTx(h.Name, call, options)
 	default:
 		options.BatchSize = h.BatchSize
 		handle := func(ctx context.Context, tx pgx.Tx, ms []received) error { return h.handle(ctx, tx, pool, ms...) }

@@ -52,7 +52,7 @@ def work_without_database():
 
 
 def declaring(name, topic="orders"):
-    return f"from store.models import {topic}\n@{topic}.call({name!r})\ndef handle(message): pass"
+    return f"from store.models import {topic}\n@{topic}.handle_without_tx({name!r})\ndef handle(message): pass"
 
 
 def listed(state, *flags):

@@ -18,7 +18,7 @@ def refund(tx, message):
     note(f"refund {message.key}")
 
 
-@orders.call("mail")
+@orders.handle_without_tx("mail")
 def mail(message):
     note(f"mail {message.key}, atomic: {connection.in_atomic_block}")
 

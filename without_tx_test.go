@@ -22,7 +22,7 @@ func TestCallsHoldNoConnection(t *testing.T) {
 	for i := range calls {
 		f.enqueue(order(fmt.Sprint(i), "1"))
 	}
-	w, _ := f.start(Orders.Call("mail", func(context.Context, postrider.Received[Order]) error {
+	w, _ := f.start(Orders.HandleWithoutTx("mail", func(context.Context, postrider.Received[Order]) error {
 		running.Add(1)
 		<-proceed
 		return nil
@@ -40,7 +40,7 @@ func TestACallIsRepeatedOnlyUntilItSucceeds(t *testing.T) {
 	m := order("k", "1")
 	f.enqueue(m, m)
 	var attempts logBuffer
-	w, _ := f.start(Orders.Call("mail", func(_ context.Context, m postrider.Received[Order]) error {
+	w, _ := f.start(Orders.HandleWithoutTx("mail", func(_ context.Context, m postrider.Received[Order]) error {
 		fmt.Fprint(&attempts, m.Attempt)
 		switch m.Attempt {
 		case 1:
@@ -64,7 +64,7 @@ func TestAKeyWaitsForACallThatIgnoresItsTimeout(t *testing.T) {
 	late := order("k", "1")
 	f.enqueue(late, late, order("k", "2"))
 	var steps logBuffer
-	w, _ := f.start(Orders.Call("mail", func(ctx context.Context, m postrider.Received[Order]) error {
+	w, _ := f.start(Orders.HandleWithoutTx("mail", func(ctx context.Context, m postrider.Received[Order]) error {
 		if m.Data.ID == "1" {
 			<-ctx.Done()
 			time.Sleep(pastAbandonment)

@@ -13,7 +13,7 @@ import (
 )
 
 // noTransaction is a store that takes no connection and records nothing. With it, package inbox logs and
-// classifies a Call's errors and deletes its old records, but reserves nothing and abandons no call.
+// classifies the handler's errors and deletes its old records, but reserves nothing and abandons no call.
 type noTransaction struct {
 	inbox.Forgetter
 }
