@@ -64,6 +64,24 @@ var directedPlans = []directed{
 		{3 * time.Second, act{Action: admin.Discard, Percent: 100}},
 		{8 * time.Second, act{Action: admin.Retry, Percent: 100}},
 	}}},
+	// The blocked message keeps its place behind the failed one, and the unread ones lose theirs.
+	{name: "discard-is-undone-in-a-pause", on: onMemory, plan: plan{Routes: oneRoute(relay.Route{OnFailure: relay.Hold}, batches, receiver{}), Steps: []step{
+		{Do: outage{Load: "bad", Answer: permanent, For: 20 * time.Second}},
+		{time.Second, load{Name: "bad", Topics: onlyA, Count: 1}},
+		{2 * time.Second, load{Name: "blocked", Topics: onlyA, Count: 1}},
+		{3 * time.Second, pause{For: 10 * time.Second}},
+		{6 * time.Second, load{Name: "unread", Topics: onlyA, Count: 1}},
+		{7 * time.Second, actOnLoads{admin.Discard, []string{"blocked", "unread"}}},
+		{11 * time.Second, act{Action: admin.Retry, Percent: 100}},
+	}}},
+	{name: "discard-precedes-an-earlier-failure", on: onMemory, plan: plan{Routes: oneRoute(relay.Route{}, handler, receiver{Latency: 2 * time.Second}), Steps: []step{
+		{Do: outage{Load: "bad", Answer: permanent, For: 10 * time.Second}},
+		{time.Second, load{Name: "slow", Topics: onlyA, Count: 2}},
+		{1500 * time.Millisecond, load{Name: "bad", Topics: onlyA, Count: 1}},
+		{2 * time.Second, load{Name: "last", Topics: onlyA, Count: 1}},
+		{2500 * time.Millisecond, actOnLoads{admin.Discard, []string{"last"}}},
+		{15 * time.Second, act{Action: admin.Retry, Percent: 100}},
+	}}},
 	{name: "scheduled-overtakes-backlog", plan: plan{Routes: plain, Steps: []step{
 		{Do: load{Name: "scheduled", Topics: onlyA, Count: 1, Scheduled: 100, Delay: 15 * time.Second}},
 		{5 * time.Second, shutdown{For: 15 * time.Second}},

@@ -24,6 +24,16 @@ func (a act) run(w *world) {
 	})
 }
 
+// actOnLoads applies an action to the messages of some loads, on the first route.
+type actOnLoads struct {
+	Action admin.Action
+	Loads  []string
+}
+
+func (a actOnLoads) run(w *world) {
+	w.act(0, a.Action, a.Action.Takes(), func(m *message) bool { return slices.Contains(a.Loads, m.load) })
+}
+
 // act applies an action to chosen messages.
 func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen func(*message) bool) {
 	filter := admin.Filter{Route: w.config()[route].Settings.Name}
