@@ -49,11 +49,25 @@ func (w *worker) mayDefer(o aside.Owner) bool {
 // deferrable reports whether a message and its followers can be reloaded without loss of information.
 func (w *worker) deferrable(it *item) bool {
 	for ; it != nil; it = it.turn.next {
-		if it.delivery.Parked || it.delivery.State != outbox.StatePending || it.mayHaveArrived() {
+		if !it.reloadable() {
 			return false
 		}
 	}
 	return true
+}
+
+func (it *item) reloadable() bool {
+	return !it.delivery.Parked && it.delivery.State == outbox.StatePending && !it.mayHaveArrived()
+}
+
+// anyReloadable reports whether deferring a message and those behind it would free any memory.
+func (it *item) anyReloadable() bool {
+	for ; it != nil; it = it.turn.next {
+		if it.reloadable() {
+			return true
+		}
+	}
+	return false
 }
 
 // deferAll defers messages that have left their outlets and keys. Each key's messages are in order.
@@ -61,12 +75,15 @@ func (w *worker) deferAll(o aside.Owner, items []*item) {
 	// The list gets the order of receipt, so that a part of it has many keys.
 	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.admitted, b.admitted) })
 	refs := make([]aside.Ref, len(items))
-	var freed budget.Room
 	for i, it := range items {
 		refs[i] = it.ref()
-		it.unload(&freed)
 	}
 	w.aside.Deferred.Prepend(o, refs)
+	l := w.aside.Deferred.Lists()[o]
+	var freed budget.Room
+	for _, it := range items {
+		w.unloadOrPin(it, l, &freed)
+	}
 	w.r.aside.Use(aside.Deferred, len(items))
 	w.release(freed)
 }
@@ -79,15 +96,22 @@ func (w *worker) deferBehind(it *item, freed *budget.Room) bool {
 		return false
 	}
 	w.aside.Deferred.Append(l, it.ref())
-	if w.deferrable(it) {
+	w.unloadOrPin(it, l, freed)
+	return true
+}
+
+// unloadOrPin frees the memory of a message that has joined a list, and adds its room to freed. One that cannot be
+// reloaded stays, and too many of those have the list parked.
+func (w *worker) unloadOrPin(it *item, l *aside.List, freed *budget.Room) {
+	if it.reloadable() {
 		it.unload(freed)
-		return true
+		return
 	}
+	it.turn.end()
 	w.pin(it.detach())
 	if w.aside.pinned.slots > w.r.page/4 {
 		l.Parking = true
 	}
-	return true
 }
 
 // listFor returns the list that a new message must join, or nil.

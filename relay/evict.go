@@ -101,7 +101,7 @@ func (o *outlet) evictFollowers(head *item, share int) {
 	switch first := last.turn.next; {
 	case first == nil:
 	case first.turn.counted: // the store hands parked followers out in small pages
-	case w.mayDefer(owner) && w.deferrable(first):
+	case w.mayDefer(owner) && first.anyReloadable():
 		w.deferAll(owner, w.order.cutAfter(head, last))
 	default:
 		w.aside.overflowing[head.key] = struct{}{}

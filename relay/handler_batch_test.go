@@ -504,3 +504,22 @@ func TestHotKeyLeavesMemoryAfterItsBatchHasTimedOut(t *testing.T) {
 		}
 	})
 }
+
+func TestHotKeyLeavesMemoryAroundAScheduledFollower(t *testing.T) {
+	withBatchHandler(t, 1, func(f *batchFixture) {
+		const longCall = 20 * time.Second
+		f.config.Limits.InFlightMessages = 32
+		f.onNumber(1, func(ctx context.Context) error { return workFor(ctx, longCall) })
+		f.enqueue(10, 1)
+		f.enqueue(1, 1, func(m *outbox.Message) { m.NotBefore = time.Now().Add(time.Second) })
+		f.runFor(2 * time.Second)
+		f.enqueue(100, 1)
+		f.enqueue(1, 0)
+		time.Sleep(5 * time.Second)
+		if len(f.callsWith(f.enqueued)) != 1 {
+			f.Error("the message without a key still waits")
+		}
+		time.Sleep(2 * longCall)
+		f.wantCommitted()
+	})
+}
