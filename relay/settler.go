@@ -1,0 +1,166 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
+)
+
+const (
+	// settleSoon is how long outcomes are collected if somebody waits for the commit,
+	// settleLater if nobody does.
+	settleSoon  = 5 * time.Millisecond
+	settleLater = 25 * time.Millisecond
+	// rowsTogether is how many outcomes that write or delete a row are recorded in one
+	// call. The others cost next to nothing.
+	rowsTogether = 500
+)
+
+// settler commits the outcomes of one worker, and renews its lease. Only its own goroutine
+// uses it, until that has ended.
+type settler struct {
+	w          *worker
+	useful     bool      // it has settled something
+	fenced     bool      // the store refused a write: another relay has the lease
+	lastDanger time.Time // when a dangerous message was in flight last
+	survived   bool      // the store counts crashes from zero again
+
+	receiptsFailed time.Time
+	late           lateMarks
+}
+
+// settleLoop commits outcomes soon after they come up, and renews the lease. It returns
+// when no more will come and all are committed, or with the first error.
+func (s *settler) settleLoop() error {
+	w := s.w
+	renewal := time.NewTimer(w.untilRenewal())
+	defer renewal.Stop()
+	moment := time.NewTimer(0)
+	defer moment.Stop()
+	for {
+		last, renew := false, false
+		var recalled []int64
+		select {
+		case <-w.ledger.wake:
+			last = !s.collect(moment)
+		case recalled = <-w.recalled:
+		case <-renewal.C:
+			renew = true
+		case <-w.done:
+			last = true
+		}
+		if !s.survived {
+			s.survive()
+		}
+		settled, err := s.settle(renew)
+		if err == nil && !last {
+			err = s.recall(recalled)
+		}
+		if err != nil || last {
+			return err
+		}
+		if settled {
+			renewal.Reset(w.untilRenewal())
+		}
+	}
+}
+
+// collect waits a moment for more outcomes. It returns false if no more will come.
+func (s *settler) collect(moment *time.Timer) bool {
+	if pause := s.w.settlePause(); pause > 0 {
+		backoff.Pause(s.w.ctx, pause)
+	}
+	for waited := time.Duration(0); waited < s.w.r.settleWithin; {
+		wait := settleSoon
+		if waited > 0 {
+			wait = settleLater - settleSoon
+		}
+		waited += wait
+		moment.Reset(wait)
+		select {
+		case <-moment.C:
+		case <-s.w.ledger.now:
+			return true
+		case <-s.w.done:
+			return false
+		}
+		if s.w.ledger.inHurry() {
+			break
+		}
+	}
+	return true
+}
+
+// settle commits the outcomes that there are. With renew it extends the lease also if
+// there are none.
+func (s *settler) settle(renew bool) (settled bool, err error) {
+	w, r := s.w, s.w.r
+	if !w.usable() || w.ledger.empty() && !renew {
+		return false, nil
+	}
+	e := w.ledger.take()
+	s.markLate(e.outcomes)
+	recorded, err := s.settleInParts(e.outcomes)
+	s.useful = s.useful || recorded > 0
+	if err != nil {
+		s.fenced = errors.Is(err, ErrFenced)
+		w.ledger.putBack(e.outcomes[recorded:])
+		w.breakLease()
+		return false, fmt.Errorf("settle: %w", err)
+	}
+	r.failing.end(w.shard)
+	if time.Since(w.began) > r.relay.config.Lease {
+		// What was not handed out again by now had been recorded after all, or waits
+		// behind so many messages that remembering it would cost too much.
+		r.figures.duplicatesPossible.Add(uint64(w.ledger.forgetAcknowledged()))
+	}
+	for _, c := range e.done {
+		close(c)
+	}
+	s.keepReceipts(e.outcomes)
+	w.forgetOverruns(e.outcomes)
+	w.ledger.restore(e)
+	w.settled(&e)
+	return true, nil
+}
+
+// settleInParts records the outcomes. If many of them write rows it takes several calls,
+// each of which extends the lease. Parking a long line of messages could otherwise take
+// longer than the lease lasts. It returns how many are recorded.
+func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
+	w := s.w
+	for {
+		part := outcomes[recorded:]
+		part = part[:together(part)]
+		// It is tried after the deadline, too. If nobody has taken the shard, that saves
+		// repetitions. If somebody has, the store refuses it, and it is counted.
+		left := time.Until(w.lease.Deadline())
+		ctx, cancel := context.WithTimeout(w.r.relay.recording, max(left, w.r.relay.config.Lease/3))
+		err := w.lease.Settle(ctx, part)
+		cancel()
+		if err != nil {
+			return recorded, err
+		}
+		recorded += len(part)
+		w.renewed()
+		if recorded == len(outcomes) {
+			return recorded, nil
+		}
+	}
+}
+
+// together is how many of the outcomes one call records.
+func together(outcomes []Outcome) int {
+	rows := 0
+	for i := range outcomes {
+		if o := &outcomes[i]; o.Delivery.Parked || o.Parks() {
+			if rows++; rows > rowsTogether {
+				return i
+			}
+		}
+	}
+	return len(outcomes)
+}
