@@ -183,7 +183,7 @@ func (o *outlet) evictedState(it *item, mayDefer bool, capacity *aside.Capacity)
 		return aside.Deferred
 	case keyHasShare || capacity.Parkable() <= 0:
 		return aside.None
-	case it.isRetried() && !w.keepsOrderAside(it):
+	case w.losesOrderAside(it):
 		return aside.None
 	case o.to.isAway() && !it.delivery.Parked: // an outage adds no rows
 		return aside.None
@@ -225,8 +225,7 @@ func (w *worker) evictReturned(now time.Time) {
 // parkReturned parks the messages of a line that were parked before, except for the first ones.
 func (o *outlet) parkReturned(l *line, keep int, now time.Time) {
 	excess := o.remove(func(it *item) bool {
-		losesOrder := it.isRetried() && !o.w.keepsOrderAside(it)
-		if !it.wasParked() || losesOrder || it == o.w.trials.running() {
+		if !it.wasParked() || o.w.losesOrderAside(it) || it == o.w.trials.running() {
 			return false
 		}
 		keep--

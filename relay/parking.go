@@ -158,6 +158,9 @@ func (w *worker) keepsOrderAside(it *item) bool {
 	return it.isRetried() && w.can.recaller != nil && w.can.lister != nil
 }
 
+// losesOrderAside reports whether later retried messages of its key could pass the message while it is parked.
+func (w *worker) losesOrderAside(it *item) bool { return it.isRetried() && !w.keepsOrderAside(it) }
+
 // overtakesRetried reports whether a retried message must be parked behind an earlier one of its key.
 func (w *worker) overtakesRetried(it *item) bool {
 	return it.turn.free && w.aside.Overtakes(w.asideMessage(it, false))
