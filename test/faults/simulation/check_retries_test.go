@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"slices"
-	"time"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/outbox"
@@ -32,7 +31,7 @@ func (c *checker) retryOrder(route int, keys map[string][]*message) {
 		for _, r := range revivals {
 			for _, later := range revivals {
 				together := r.retry.from == later.retry.from && r.retry.held == later.retry.held
-				if together && !c.parkedFirst(route, later, r) && r.message.precedes(later.message) && later.arrived.arrival < r.arrived.arrival {
+				if together && !parkedFirst(route, later, r) && r.message.precedes(later.message) && later.arrived.arrival < r.arrived.arrival {
 					c.report(violation{rule: ruleRetryOrder, route: route, message: r.message, other: later.message},
 						"is overtaken at %v by %s, which was retried with it", later.arrived.to, later.message)
 				}
@@ -54,33 +53,18 @@ func (c *checker) revived(route int, m *message) (revival, bool) {
 		return revival{}, false
 	}
 	refusedAgain := slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.to >= last.from && a.from < d.first.from })
-	// A relay may not have noticed a discard before it was undone. Then the message never lost its place.
+	// A relay may not have noticed a discard before it was undone. Then the message never lost its place. A blocked
+	// one keeps it throughout a pause, or while it follows a long call.
 	unnoticed := slices.ContainsFunc(d.actions, func(a *action) bool {
-		return a.kind == admin.Discard && last.from < c.noticedBy(route, a)
+		return a.kind == admin.Discard && (last.from < a.to+actionDelay || a.was == outbox.StateBlocked)
 	})
 	stale := d.first.by.faultIn(d.first.span)
 	return revival{m, last, d.first}, !refusedAgain && !unnoticed && !stale
 }
 
-// noticedBy returns when a relay has seen a discard. While the route is paused, none moves a message out of its key's way.
-func (c *checker) noticedBy(route int, discard *action) time.Duration {
-	noticed := discard.to + actionDelay
-	if discard.was == outbox.StatePending {
-		return noticed
-	}
-	for _, pauses := range c.past.routes[route].pauses {
-		for _, p := range pauses {
-			if p.overlaps(discard.plus(actionDelay)) {
-				noticed = max(noticed, p.to+actionDelay)
-			}
-		}
-	}
-	return noticed
-}
-
 // parkedFirst reports whether a later message was discarded while an earlier one of its key was still pending.
 // Retried messages keep the order in which they were parked, and a discard parks a message out of turn.
-func (c *checker) parkedFirst(route int, later, earlier revival) bool {
+func parkedFirst(route int, later, earlier revival) bool {
 	discard, d := later.message.on[route].actions[0], &earlier.message.on[route]
 	if discard.kind != admin.Discard || discard.was != outbox.StatePending {
 		return false
