@@ -53,7 +53,7 @@ func workAllKinds(ctx context.Context, pool *pgxpool.Pool) error {
 		Orders.Handle("billing", bill),
 		Refunds.Handle("billing", refund),
 		Orders.HandleWithoutTx("mail", mail, postrider.HandlerOptions{MaxAttempts: 5, Timeout: time.Minute}),
-		Orders.HandleBatch("stats", count, postrider.HandlerOptions{BatchSize: 500}),
+		Orders.HandleBatch("stats", count, postrider.HandlerOptions{BatchSize: 500, Order: "none"}),
 	)
 }
 
@@ -75,7 +75,7 @@ func count(ctx context.Context, tx pgx.Tx, ms []postrider.Received[Order]) error
 func testWithAClock(t *testing.T, pool *pgxpool.Pool, handlers []postrider.Handler) {
 	worker := outboxtest.NewWorker(t, pool, handlers...)
 	worker.Advance(time.Hour)               // delayed and snoozed messages become due, and others expire
-	sent := worker.Deliver()                // by handler; any error but a snooze fails the test
+	sent := worker.Deliver()                // what each handler took; any error but a snooze fails the test
 	failures := worker.DeliverWithRetries() // moves the clock through all attempts
 	t.Log(sent, failures)
 }
