@@ -154,7 +154,7 @@ class Delivery {
       await calls.finish();
     } catch (error) {
       const state = isOutage(error) ? undefined : await claim.state().catch(() => undefined);
-      throw state === 'committed' ? committedEarly(error) : error;
+      throw state === 'committed' ? new CommittedEarly(claim, error) : error;
     }
     if (loan?.isBusy) {
       // Beside the option transaction, programs rely on a last query that is not awaited.
@@ -204,7 +204,7 @@ class Delivery {
     const { stage, connectionError } = this.attempt;
     const error = errorText(cause);
     const requested = requestedBy(cause) ?? (stage === 'claiming' ? requestedBy(heldByAnother(cause)) : undefined);
-    if (requested) return { ...requested, cause };
+    if (requested) return { ...requested, incomplete: cause instanceof CommittedEarly ? cause.ids : undefined, cause };
     if (stage === 'claiming') return { outcome: 'unavailable', error, cause };
     if (this.call.cancelled) return { outcome: 'error', error, cause };
     const setting = expiredSetting(connectionError) ?? expiredSetting(cause) ?? this.exceededLimit(cause);
@@ -228,11 +228,17 @@ class Delivery {
 }
 
 // A retry would find the inbox record and report success, so this must fail the message.
-const committedEarly = (cause?: unknown): Error =>
-  new PermanentError(
-    'the handler committed its own transaction, so its work may be incomplete and a retry will skip it: remove the COMMIT (on MySQL, also DDL)',
-    { cause },
-  );
+class CommittedEarly extends PermanentError {
+  readonly ids: string[];
+
+  constructor(claim: Claim, cause?: unknown) {
+    super(
+      'the handler committed its own transaction, so its work may be incomplete and a retry will skip it: remove the COMMIT (on MySQL, also DDL)',
+      { cause },
+    );
+    this.ids = [...claim.ids];
+  }
+}
 
 async function checkOpen(claim: Claim, connection?: unknown): Promise<void> {
   const state = await claim.state(connection).catch((cause: unknown) => {
@@ -242,7 +248,7 @@ async function checkOpen(claim: Claim, connection?: unknown): Promise<void> {
       { cause },
     );
   });
-  if (state === 'committed') throw committedEarly();
+  if (state === 'committed') throw new CommittedEarly(claim);
   if (state === 'rolled back')
     throw new Error(
       'the transaction was rolled back during the handler: do not catch a deadlock or run ROLLBACK in it',

@@ -123,7 +123,8 @@ class Route implements Consumer {
     const delivered = await (this.sideEffects?.deliver(batch[0] as Incoming, call) ??
       deliver(source, this, batch, call));
     this.logFailure(delivered, batch, call);
-    return { outcome: delivered.outcome, error: delivered.error, delay_ms: delivered.delay_ms };
+    const { outcome, error, delay_ms, incomplete } = delivered;
+    return { outcome, error, delay_ms, incomplete };
   }
 
   onAbandoned(running: Promise<unknown>): void {

@@ -7,6 +7,8 @@ export interface Result {
   outcome: 'ok' | 'error' | 'permanent' | 'snooze' | 'unavailable' | 'disconnected' | 'held';
   error?: string;
   delay_ms?: number;
+  /** The ids that the inbox has although their handler has not finished. */
+  incomplete?: string[];
 }
 
 // Not instanceof, because an application can load this package twice: imported and required.

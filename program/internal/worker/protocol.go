@@ -65,6 +65,8 @@ type input struct {
 	Error   string  `json:"error"`
 	Delay   millis  `json:"delay_ms"`
 	Waiting []int64 `json:"waiting"`
+
+	Incomplete []uuid.UUID `json:"incomplete"`
 }
 
 // output is any line to the parent, except a log record.

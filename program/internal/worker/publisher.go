@@ -38,6 +38,8 @@ type publisher struct {
 	hasTransaction bool            // the parent writes the inbox record; otherwise the publisher does
 	hasProgress    bool            // the parent uses the feature "progress"
 	detached       <-chan struct{} // once closed, calls return without cancelling their handlers
+
+	incomplete incomplete
 }
 
 var (
@@ -85,6 +87,9 @@ func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox
 }
 
 func (p *publisher) handle(ctx context.Context, msgs []outbox.Message) error {
+	if err := p.incomplete.check(msgs); err != nil {
+		return err
+	}
 	d := p.deliver(ctx, msgs)
 	if d.detached {
 		return outbox.Unavailable(errUnresponsive)
@@ -93,6 +98,9 @@ func (p *publisher) handle(ctx context.Context, msgs []outbox.Message) error {
 		return nil
 	}
 	err := errors.New(cmp.Or(d.result.Error, "the handler gave no reason"))
+	if len(msgs) > 1 {
+		p.incomplete.add(d.result.Incomplete, err)
+	}
 	if len(msgs) > 1 && d.result.Outcome != "unavailable" && ctx.Err() == nil {
 		return outbox.Retryable(err) // the relay splits the batch, and learns the cause from single messages
 	}

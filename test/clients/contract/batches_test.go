@@ -25,6 +25,7 @@ func TestBatches(t *testing.T) {
 			{Name: "poisoned", Kind: batch, Concurrency: 2, MaxAttempts: 3},
 			{Name: "snoozed", Kind: batch, MaxAttempts: 1},
 			{Name: "hung", Kind: batch, Concurrency: 4, TimeoutMS: 1000, MaxAttempts: 2},
+			{Name: "halfway", Kind: batch},
 		}})
 		w.awaitReady()
 		w.part(db, "each message commits once, in key order", testBatchesCommitOnceInOrder)
@@ -32,6 +33,9 @@ func TestBatches(t *testing.T) {
 		w.part(db, "only a poison message spends attempts", testPoisonMessageIsIsolated)
 		w.part(db, "a snooze delays only its key", testSnoozeDelaysOnlyItsKey)
 		w.part(db, "a hung batch is abandoned", testHungBatchIsAbandoned)
+		if lang != golang { // it logs such a commit
+			w.part(db, "a batch that commits halfway fails", testBatchThatCommitsHalfwayFails)
+		}
 	})
 }
 
@@ -126,6 +130,15 @@ func testSnoozeDelaysOnlyItsKey(_ *testing.T, db *database, w *worker) {
 	db.expectTotal("snoozed", len(healthy)+3)
 	w.expectBatched("snoozed", "early", 1)
 	w.expectFirstAttempts("snoozed")
+}
+
+// The inbox has all messages of the batch, so none may count as done when it is split.
+func testBatchThatCommitsHalfwayFails(_ *testing.T, db *database, w *worker) {
+	culprit := numbered("halfway", "a", 1, insert, execute("SELECT 1; COMMIT"), fail("card declined")) // Node refuses a plain COMMIT
+	db.enqueue(between(culprit)...)
+	db.awaitState("failed", culprit)
+	db.expectError(culprit, "a retry will skip it")
+	w.expectBatched("halfway", "a", 1)
 }
 
 // Each split of the batch takes a timeout, so it is small.

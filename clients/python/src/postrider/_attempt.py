@@ -64,7 +64,6 @@ class Attempt:
         self.call = call
         self.messages = messages  # those of the call that are not skipped, each id once
         self.new: list[Received] = []  # those that this transaction has recorded
-        self.is_partly_committed = False
         self.transaction = transaction
         self.handler = handler
         self.failures = failures
@@ -359,8 +358,7 @@ class Attempt:
             if answer == "true":
                 self.result = _outcome.exceeded("wait_timeout", self.result["error"])
         elif answer == "false":
-            self.is_partly_committed = True
-            self.result = _outcome.partly_committed(self.result["error"])
+            self.result = _outcome.partly_committed(self.result["error"], [message.id for message in self.new])
 
     def stop_if_unusable(self, error: BaseException) -> None:
         if isinstance(error, TypeError | NoTransactionError):

@@ -3,6 +3,7 @@
 import traceback
 from datetime import timedelta
 from typing import Any
+from uuid import UUID
 
 from ._drivers import is_instance
 from ._errors import PermanentError, Snooze, UnavailableError
@@ -64,12 +65,13 @@ def exceeded(setting: str, text: str) -> Result:
     return _result("error", f"the server ended the transaction because of {setting}: {advice} ({text})")
 
 
-def partly_committed(text: str) -> Result:
-    return _result(
+def partly_committed(text: str, recorded: list[UUID]) -> Result:
+    result = _result(
         "permanent",
         "the handler committed with an SQL statement, and then failed. Complete its work by hand, "
         f"because the inbox has the message and a retry will skip it ({text})",
     )
+    return {**result, "incomplete": [str(id) for id in recorded]}
 
 
 def _result(outcome: str, text: str) -> Result:

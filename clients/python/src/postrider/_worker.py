@@ -49,7 +49,6 @@ class Route:
     failures: FailureLog
     abandoned: set[Attempt] = field(default_factory=set)  # until they return
     calling: dict[UUID, Attempt] = field(default_factory=dict)  # without a transaction, until they return
-    partly_committed: dict[UUID, _outcome.Result] = field(default_factory=dict)  # by a batch, until it is split
 
     def messages_of(self, call: Call) -> list[Received]:
         """Return the messages that the handler does not skip, and of those with one id the first."""
@@ -66,12 +65,6 @@ class Route:
         earlier = self.calling.get(call.message.id)
         if earlier and earlier.state is State.RUNNING:  # its relay has died, or has lost its lease
             return _outcome.STILL_CALLING
-        # The inbox has these, so they would count as done. Each fails once the relay delivers it alone.
-        for message in call.messages:
-            if result := self.partly_committed.get(message.id):
-                if len(call.messages) == 1:
-                    del self.partly_committed[message.id]
-                return result
         return None
 
     def forget(self, attempt: Attempt) -> None:
@@ -171,8 +164,6 @@ class Worker:
 
     def finish(self, route: Route, attempt: Attempt) -> None:
         route.forget(attempt)
-        if attempt.is_partly_committed and len(attempt.call.messages) > 1:
-            route.partly_committed.update((message.id, attempt.result) for message in attempt.new)
         route.lane.release()
         attempt.report()
 

@@ -161,10 +161,6 @@ class Batches(unittest.TestCase):
                 self.assertEqual(w.handled(), ["b", "a", "c", "d"])
                 self.assertIn("will be split: ValueError: bad order", "".join(w.lines))
 
-    def test_a_batch_that_commits_in_sql_and_then_raises_fails_all_its_messages(self):
-        w = BatchWorker("django", [])
-        self.assertEqual(self.deliver(w, ["a", "commit"], ["a"], ["commit"], ["b"]), ["permanent"] * 3 + ["ok"])
-
     def test_messages_commit_once_and_in_order_around_a_poison_message(self):
         for kind in MAIN:
             with self.subTest(kind), BatchWorker(kind, ["a", "b", "poison", "c"]) as w:
