@@ -117,14 +117,15 @@ func TestProxy(t *testing.T) {
 		brokertest.Wants(t, send(t, open(t, to("down.test")+allow), 1), want, "503")
 
 		// The guard checks the proxy's address, and a receiver's that the URL itself has.
-		before := len(proxy.got())
+		// This needs a new proxy, because spare connections of the publishers above can still arrive.
+		proxy = proxyTo(t, s)
 		brokertest.Wants(t, send(t, open(t, to("hooks.test")), 1), brokertest.ShutOut, "allow=127.0.0.1")
 		other := newServer(t, "127.0.0.2:0", nil)
 		other.Start()
 		private := open(t, to(other.Listener.Addr().String())+allow)
 		brokertest.Wants(t, send(t, private, 1), brokertest.ShutOut, "allow=127.0.0.2")
 		brokertest.CheckFails(t, private, brokertest.Halted, "allow=127.0.0.2")
-		if n := len(proxy.got()) - before; n > 0 {
+		if n := len(proxy.got()); n > 0 {
 			t.Errorf("%s: the proxy has got %d requests that the guard refuses", scheme, n)
 		}
 	}
