@@ -15,19 +15,7 @@ func NewWorkerCollector(worker interface {
 	Stats() relay.Stats
 	Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error)
 }) prometheus.Collector {
-	return collectors{NewCollector(worker.Stats), NewStoreCollector(StoreConfig{Status: worker.Status})}
-}
-
-type collectors []prometheus.Collector
-
-func (all collectors) Describe(ch chan<- *prometheus.Desc) {
-	for _, c := range all {
-		c.Describe(ch)
-	}
-}
-
-func (all collectors) Collect(ch chan<- prometheus.Metric) {
-	for _, c := range all {
-		c.Collect(ch)
-	}
+	both := prometheus.NewRegistry() // a Registry is a Collector
+	both.MustRegister(NewCollector(worker.Stats), NewStoreCollector(StoreConfig{Status: worker.Status}))
+	return both
 }
