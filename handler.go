@@ -75,7 +75,7 @@ type HandlerOptions struct {
 	Start relay.Start
 	// TenantHeader names a header whose values take turns, so that one tenant's backlog delays no other.
 	TenantHeader string
-	// InboxRetention is how long the inbox remembers a message. Older ones cannot be replayed. The default is for ever.
+	// InboxRetention is how long the inbox remembers a message. Older ones cannot be replayed. The default is forever.
 	InboxRetention time.Duration
 }
 

@@ -158,7 +158,7 @@ func (o *once[Tx]) classify(ctx context.Context, reached stage, err error) error
 func (o *once[Tx]) committedByHandler(ctx context.Context, id uuid.UUID, err error) bool {
 	look, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 	defer cancel()
-	committed, lookErr := recorded(look, o.store, o.consumer, id)
+	committed, lookErr := contract.Recorded(look, o.store, o.consumer, id)
 	if lookErr == nil && !committed {
 		return false
 	}
@@ -194,35 +194,13 @@ func (o *once[Tx]) log(ctx context.Context) *slog.Logger {
 // a connection. So the limit is longer than handlers usually keep one.
 const probeTimeout = 10 * time.Second
 
-// errProbed makes the store roll a probe's record back.
-var errProbed = errors.New("inbox: roll back the record of a check")
-
 // probe returns nil if the store can record a message.
 func (o *once[Tx]) probe(ctx context.Context) error {
 	if o.inRelay {
 		ctx = contract.WithNoWait(ctx)
 	}
-	_, err := recordAndRollBack(ctx, o.store, o.consumer, uuid.New())
+	_, err := contract.RecordAndRollBack(ctx, o.store, o.consumer, uuid.New())
 	return err
-}
-
-// recorded implements contract.Inbox.Recorded. It needs no right that a handler does not need.
-func recorded[Tx any](ctx context.Context, store Store[Tx], consumer string, id uuid.UUID) (bool, error) {
-	first, err := recordAndRollBack(contract.WithNoWait(ctx), store, consumer, id)
-	return err == nil && !first, err
-}
-
-func recordAndRollBack[Tx any](ctx context.Context, store Store[Tx], consumer string, id uuid.UUID) (first bool, err error) {
-	err = store.InTx(ctx, func(tx Tx) (err error) {
-		if first, err = store.Record(ctx, tx, consumer, id); err != nil {
-			return err
-		}
-		return errProbed
-	})
-	if errors.Is(err, errProbed) {
-		return first, nil
-	}
-	return false, err
 }
 
 // storeError is the error of a store that cannot be used now.

@@ -57,7 +57,7 @@ func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.M
 	}
 	p.inbox.Attach = p.attach
 	p.inbox.Recorded = func(ctx context.Context, id uuid.UUID) (bool, error) {
-		return recorded(ctx, i.store, i.name, id)
+		return contract.Recorded(ctx, i.store, i.name, id)
 	}
 	if reserver, ok := i.store.(Reserver); ok {
 		p.inbox.Reserve = reserver.Reserve

@@ -32,14 +32,7 @@ func Deliver(t testing.TB, db any, routes ...relay.Route) map[string][]outbox.Me
 // Deliver is the function Deliver for this schema.
 func (s Schema) Deliver(t testing.TB, db any, routes ...relay.Route) map[string][]outbox.Message {
 	t.Helper()
-	readers, err := readersOf(routes)
-	if err != nil {
-		t.Fatalf("outboxtest: %v", err)
-	}
-	from, err := s.open(t.Context(), db)
-	if err != nil {
-		t.Fatalf("outboxtest: %v", err)
-	}
+	from, readers := s.openRoutes(t, db, routes)
 	delivered := map[string][]outbox.Message{}
 	for range mostRounds {
 		idle := true
@@ -55,6 +48,20 @@ func (s Schema) Deliver(t testing.TB, db any, routes ...relay.Route) map[string]
 	}
 	t.Fatalf("outboxtest: new messages still come after %d rounds: do the handlers answer each other's messages?", mostRounds)
 	return nil
+}
+
+// openRoutes returns the store and a reader for each route, or fails the test.
+func (s Schema) openRoutes(t testing.TB, db any, routes []relay.Route) (store, []reader) {
+	t.Helper()
+	readers, err := readersOf(routes)
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	from, err := s.open(t.Context(), db)
+	if err != nil {
+		t.Fatalf("outboxtest: %v", err)
+	}
+	return from, readers
 }
 
 // longLease lets the check of the routes accept a long Route.PublishTimeout.

@@ -49,14 +49,7 @@ func NewWorker[Handler any](t testing.TB, db any, handlers ...Handler) *Worker {
 // NewWorker is the function NewWorker for routes in this schema. A postrider.Handler knows its schema.
 func (s Schema) NewWorker(t testing.TB, db any, routes ...relay.Route) *Worker {
 	t.Helper()
-	readers, err := readersOf(routes)
-	if err != nil {
-		t.Fatalf("outboxtest: %v", err)
-	}
-	from, err := s.open(t.Context(), db)
-	if err != nil {
-		t.Fatalf("outboxtest: %v", err)
-	}
+	from, readers := s.openRoutes(t, db, routes)
 	w := &Worker{t: t, from: from}
 	for i, route := range routes {
 		w.routes = append(w.routes, newWorkerRoute(w, route, readers[i]))
@@ -103,7 +96,7 @@ func (w *Worker) Deliver() map[string][]outbox.Message {
 
 // DeliverWithRetries is like Deliver, but an error uses an attempt, and the clock moves to the next retry
 // until none is left. It returns the messages that have finally failed. An unavailable handler still fails
-// the test, because its messages would wait for ever.
+// the test, because its messages would wait forever.
 func (w *Worker) DeliverWithRetries() []Failure {
 	w.t.Helper()
 	r := report{sent: map[string][]outbox.Message{}, retries: true}

@@ -21,8 +21,6 @@ import (
 // recordTimeout limits the attempts to record a message whose handler has succeeded.
 const recordTimeout = 10 * time.Second
 
-var errChecked = errors.New("roll back the record of a check")
-
 // Inbox is one consumer's inbox.
 type Inbox interface {
 	// Known reports whether the message is recorded. It fails if the message could not be recorded afterwards.
@@ -41,29 +39,15 @@ type storeInbox[Tx any] struct {
 }
 
 func (s storeInbox[Tx]) Known(ctx context.Context, id uuid.UUID) (bool, error) {
-	first, err := s.record(ctx, id, errChecked)
-	if errors.Is(err, errChecked) {
-		return !first, nil
-	}
-	return false, err
+	return contract.Recorded(ctx, s.store, s.consumer, id)
 }
 
 func (s storeInbox[Tx]) Record(ctx context.Context, id uuid.UUID) error {
-	_, err := s.record(ctx, id, nil)
-	return err
-}
-
-// record commits the record, unless rollBack is an error.
-func (s storeInbox[Tx]) record(ctx context.Context, id uuid.UUID, rollBack error) (first bool, err error) {
 	ctx = contract.WithNoWait(ctx)
-	err = s.store.InTx(ctx, func(tx Tx) (err error) {
-		first, err = s.store.Record(ctx, tx, s.consumer, id)
-		if err != nil {
-			return err
-		}
-		return rollBack
+	return s.store.InTx(ctx, func(tx Tx) error {
+		_, err := s.store.Record(ctx, tx, s.consumer, id)
+		return err
 	})
-	return first, err
 }
 
 // Run calls effect unless the inbox knows the message, and records the message if effect succeeds, even
