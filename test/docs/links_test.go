@@ -97,7 +97,8 @@ func TestIndexHasEveryPage(t *testing.T) {
 		t.Fatal(pages, err)
 	}
 	for _, page := range pages {
-		if !strings.Contains(index, "]("+page+")") {
+		// Released binaries print the path of design/worker.md, which only points to the protocol.
+		if page != "design/worker.md" && !strings.Contains(index, "]("+page+")") {
 			t.Errorf("docs/README.md does not link to %s", page)
 		}
 	}

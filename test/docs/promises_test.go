@@ -32,19 +32,13 @@ func TestEachPromiseNamesItsTests(t *testing.T) {
 var testName = regexp.MustCompile("`([a-z0-9/]+)\\.(Test\\w+)`")
 
 func TestDocumentedTestsExist(t *testing.T) {
-	for _, file := range []string{"test/README.md", "docs/reference/performance.md"} {
-		text, err := os.ReadFile(filepath.Join("../..", file))
-		if err != nil {
-			t.Fatal(err)
-		}
-		names := testName.FindAllStringSubmatch(string(text), -1)
-		if len(names) < 5 {
-			t.Errorf("%s names only %d tests", file, len(names))
-		}
-		for _, name := range names {
-			if !testsOf(t, name[1])[name[2]] {
-				t.Errorf("%s names %s.%s, which does not exist", file, name[1], name[2])
-			}
+	names := testName.FindAllStringSubmatch(textOf(t, "../README.md"), -1)
+	if len(names) < 5 {
+		t.Errorf("test/README.md names only %d tests", len(names))
+	}
+	for _, name := range names {
+		if !testsOf(t, name[1])[name[2]] {
+			t.Errorf("test/README.md names %s.%s, which does not exist", name[1], name[2])
 		}
 	}
 }

@@ -94,10 +94,10 @@ func TestSizeOfTheHugeTransaction(t *testing.T) {
 	contains(t, "the command that repeats the run", r.Run.Command, " --huge 123 ", " --db sqlite ")
 }
 
-// checkerOfTheDocs runs the Python program of docs/reference/prove.md.
+// checkerOfTheDocs runs the Python program that comes with the description of the format.
 func checkerOfTheDocs(t *testing.T, r result) string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/reference/prove.md")
+	page, err := os.ReadFile("../../../internal/proof/history/README.md")
 	must(t, err)
 	cmd := exec.Command("python3", "-c", string(regexp.MustCompile("(?s)```python\n(.*?)```").FindSubmatch(page)[1]))
 	cmd.Dir = r.dir
