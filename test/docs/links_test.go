@@ -19,7 +19,7 @@ var (
 func TestLinksBetweenDocuments(t *testing.T) {
 	root := os.DirFS("../..")
 	checked := 0
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "test/README.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "test/README.md", "clients/PROTOCOL.md"} {
 		files, err := fs.Glob(root, pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -127,7 +127,7 @@ func headings(t *testing.T, root fs.FS, file string) map[string]bool {
 // Released binaries print these paths, so they must stay, if only as a link to the page's new location.
 func TestPathsOfReleasedBinaries(t *testing.T) {
 	for _, page := range strings.Fields(`adopt brokers dead-letters kubernetes postgresql prove pubsub streaming
-		brokers/kafka brokers/nats brokers/pubsub brokers/rabbitmq guide/adopt guide/start operate/dashboard operate/deploy
+		brokers/kafka brokers/nats brokers/pubsub brokers/rabbitmq design/worker guide/adopt guide/start operate/dashboard operate/deploy
 		operate/logins operate/mysql operate/postgresql operate/sqlite reference/mysql-sql reference/prove`) {
 		if _, err := os.Stat("../../docs/" + page + ".md"); err != nil {
 			t.Error(err)

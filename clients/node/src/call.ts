@@ -1,4 +1,4 @@
-// One delivery of the relay, from `deliver` to `result`. See "Progress" in docs/design/worker.md.
+// One delivery of the relay, from `deliver` to `result`. See "Progress" in clients/PROTOCOL.md.
 
 /** The relay and the delivery each learn through it what the other has done. */
 export class Call {

@@ -1,4 +1,4 @@
-// One relay process, from spawn to exit. docs/design/worker.md defines the protocol.
+// One relay process, from spawn to exit. clients/PROTOCOL.md defines the protocol.
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';

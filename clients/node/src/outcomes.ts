@@ -2,7 +2,7 @@
 
 import { refuse } from './message.js';
 
-/** The outcome of a delivery. docs/design/worker.md defines the values. */
+/** The outcome of a delivery. clients/PROTOCOL.md defines the values. */
 export interface Result {
   outcome: 'ok' | 'error' | 'permanent' | 'snooze' | 'unavailable' | 'disconnected' | 'held';
   error?: string;

@@ -97,7 +97,7 @@ func (s start) routes() (routes []any, err error) {
 func (s start) check() error {
 	switch {
 	case s.Type != "start":
-		return errors.New(`the first line must have the type "start"; see docs/design/worker.md`)
+		return errors.New(`the first line must have the type "start"; see clients/PROTOCOL.md`)
 	case s.Protocol != protocolVersion:
 		return fmt.Errorf("the package uses worker protocol %d, but postrider %s uses %d; install the same version of both", s.Protocol, version.Describe(), protocolVersion)
 	}

@@ -96,7 +96,7 @@ func readLine(in *bufio.Reader, into any) error {
 		return errParentGone
 	}
 	if err := json.Unmarshal(line, into); err != nil {
-		return advice.Usage(fmt.Errorf("invalid line from the parent process: %w", err), "see docs/design/worker.md")
+		return advice.Usage(fmt.Errorf("invalid line from the parent process: %w", err), "see clients/PROTOCOL.md")
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
 // Package worker is the relay that the Node.js and Python packages run as a child process. Each of its
-// routes delivers to a handler in the parent. docs/design/worker.md describes the protocol.
+// routes delivers to a handler in the parent. clients/PROTOCOL.md describes the protocol.
 package worker
 
 import (

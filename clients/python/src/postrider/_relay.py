@@ -1,4 +1,4 @@
-"""Runs `postrider worker` as a child process, and restarts it. docs/design/worker.md describes the protocol."""
+"""Runs `postrider worker` as a child process, and restarts it. clients/PROTOCOL.md describes the protocol."""
 
 import json
 import logging
