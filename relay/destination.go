@@ -10,6 +10,9 @@ import (
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
+// With a URL such as sqs://{topic}, an outbox.Resolver names the destination of each message. Each destination
+// has its own batches and circuit breaker, but the order of a key spans all of them.
+
 const (
 	// mostCalls is the maximum number of Publish calls that a route with several
 	// destinations makes at the same time. A high Concurrency raises it.

@@ -10,6 +10,13 @@ import (
 // Messages that wait behind a burst of refusals are doubted: later ones pass them, and they can be evicted.
 // Everything in this file needs the route's mutex.
 
+// A route with one destination stops reading during an outage, unless an unread message may get through. It
+// reads on at once after an ambiguous error. Otherwise it does so when the wait between probes has reached its
+// maximum, after about 13 s, provided that probes reach the destination.
+//
+// When the memory is full, all but a few messages of each tenant are evicted, and each probe reloads the newest
+// and a random one. This causes writes only for messages that were parked before.
+
 // newestKept is how many of the newest messages of a line stay for probes, at most.
 const newestKept = 8
 

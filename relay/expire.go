@@ -6,6 +6,10 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
+// The database's clock decides when a message expires. The relay checks when it builds a call, and again after
+// waiting for a rate limit or a handler's connection. A retry is due at the expiry at the latest, which
+// unblocks its key.
+
 // expire ends a message that was discarded, or whose Expires has passed. It returns false for any
 // other message.
 func (w *worker) expire(it *item, now time.Time) bool {

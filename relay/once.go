@@ -15,6 +15,10 @@ import (
 	"github.com/postrider/postrider/relay/internal/aside"
 )
 
+// A single run joins the roster without routes, so it takes no part in handovers or yielding. Before it takes
+// its leases, it fires timers for up to a third of its time. The leases then return only what was due when they
+// were taken.
+
 // Result says what RunOnce has done, and what is left. A message counts once for each of its routes.
 type Result struct {
 	// Sent counts the messages that the broker acknowledged.

@@ -12,6 +12,13 @@ import (
 //
 // Everything in this file needs the route's mutex.
 
+// A run begins when its key has shortestRun waiting messages, and at least as many as its shard has waiting
+// keys. With a rate limit, it has at most a tenth of a second's messages. It ends before a message that has
+// another destination, is expired or discarded, or may have caused a crash.
+//
+// A refused run spends no attempt. If the broker does not say which message is at fault, the run is halved
+// until that message goes alone. After a lost response, the key starts again with single messages.
+
 const (
 	shortestRun = 4
 	firstRun    = 250

@@ -9,6 +9,10 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 )
 
+// If a settle fails, the relay ends the lease, but remembers which messages the broker has acknowledged. If it
+// gets the next lease, it records them without sending them again. Otherwise
+// postrider_duplicates_possible_total counts them. All other outcomes are forgotten, and spend no attempt.
+
 const (
 	// settleSoon is how long outcomes are collected if somebody waits for the commit,
 	// settleLater if nobody does.

@@ -15,6 +15,13 @@ import (
 // divide the shards without it, also those of older versions. Package yield decides when. The
 // relays learn each other's states from their reports.
 
+// A rate limit is never a reason to yield. Ambiguous errors are one once 16 messages in a row are refused. If
+// the destination has never given this relay a clear answer, two refused messages suffice, or one error that
+// raises an alarm, such as a 401 or 404. A relay that has never sent is also stuck after 16 messages have spent
+// their first attempt.
+//
+// A relay that is only troubled, because one of several destinations or a shard fails, yields to nobody.
+
 // readReportsEvery is how often a relay reads the reports of the others, if there are others.
 const readReportsEvery = 2 * time.Second
 

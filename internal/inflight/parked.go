@@ -8,6 +8,10 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
+// The bands take turns within a window. The relay sets it to a quarter of the shard's part of
+// in_flight_messages, up to 500, and at least twice the route's concurrency. Unblocked is guaranteed the whole
+// window, Timed half of it, and the bands of operators' retries and of replays a quarter each.
+
 // Band is a kind of due message. Each band is a separate range of a store's index of due times, so a
 // read of one never scans another.
 type Band = int

@@ -13,6 +13,9 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
+// Polling continues beside the stream, because the stream pauses while the server syncs its disk. A lease with
+// a backlog fills its queue and leaves the stream, so the backlog retains no write-ahead log.
+
 const (
 	// maxStreamedWithoutPoll is how long a lease may go on without a poll. It matters if the
 	// stream hands over so much that the lease always has work, or never waits until the next

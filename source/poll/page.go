@@ -11,6 +11,9 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
+// After a page that is not full, the position moves to the tail, and the numbers without a row become gaps. So
+// the next read does not step over the rows of a large open transaction again.
+
 // readPage reads the next rows of the message table, with at most so many messages of the route
 // (most). The same statement looks for the missing numbers, if there are few. The caller has read
 // the tail before.

@@ -12,6 +12,9 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
+// Outcomes are saved in any order, so a crash repeats only the unsettled messages. The next lease reads those
+// first. Horizons are not saved: its own settles set new ones, which are higher and therefore safe.
+
 const (
 	// maxAgeInCursorRow is how long the cursor row holds missing numbers. After that they get
 	// a row of their own. Most have appeared by then.

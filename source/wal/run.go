@@ -14,6 +14,9 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
+// All relays of an outbox ask for a slot of the same name. The server grants it once, so one relay streams, and
+// the others poll and keep asking.
+
 const (
 	// standbyPause is the pause between two attempts while another relay streams.
 	standbyPause = 2 * time.Second

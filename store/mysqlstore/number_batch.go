@@ -13,6 +13,11 @@ import (
 	"github.com/postrider/postrider/internal/db/shardkey"
 )
 
+// A pass takes four round trips: begin, list and lock, move, and commit. It joins on the primary key with a
+// fixed plan, so it takes no gap lock. Holes in arrival mean nothing to it.
+//
+// If somebody has removed the checks of postrider_outbox, the copy truncates values that are too long.
+
 // The server reads a whole payload to tell its length. So batches grow only while messages are small.
 const (
 	batchAfterError = 8

@@ -10,7 +10,17 @@ import (
 	"time"
 )
 
-// A survey computes the numberer's window. docs/design/mysql.md explains why no row can appear outside it.
+// A survey computes the numberer's window. These steps prove that no row can appear outside it:
+//
+//  1. Read the table's AUTO_INCREMENT value. Later statements draw higher arrivals.
+//  2. See In_use = 0 in SHOW OPEN TABLES. No statement is running, so each lower arrival has its row or never
+//     gets one.
+//  3. List the old window at READ UNCOMMITTED. That finds the rows of open and prepared transactions.
+//  4. List it at READ COMMITTED. That finds the rows whose deletion may still be rolled back.
+//
+// The window does not advance while statements follow each other without a break, or past the 256th uncommitted
+// row. It is forgotten after a restart of the server, a failover or TRUNCATE, and when scans are cheap again.
+// Until then, a row with an explicit, lower arrival is missed.
 
 const (
 	surveyInterval = time.Second

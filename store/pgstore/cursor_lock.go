@@ -8,6 +8,9 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 )
 
+// A source lets four calls at a time wait for a cursor's lock. That protects only larger pools: one of four
+// connections or fewer can still be exhausted.
+
 // rowFreeSQL is true unless another session has locked the cursor's row. It decides only when a
 // statement is sent, so it needs no proof of the history. Its own lock need not reach the disk.
 const rowFreeSQL = `SELECT EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 FOR NO KEY UPDATE SKIP LOCKED)

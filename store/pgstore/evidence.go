@@ -20,6 +20,10 @@ import (
 // not see it. So a statement whose result leads to such a conclusion also proves that it saw every
 // row.
 
+// Every read checks that row-level security does not apply, that the table was not replaced, and that the
+// isolation level is READ COMMITTED. The costlier check for subscriptions and inheritance runs before a number
+// is declared dead, when a lease is taken, during cleanup, and twice a second while leases are idle.
+
 const (
 	// seesAllRowsSQL is true where a statement sees every committed row of a shard's message table
 	// that its snapshot has. It calls functions only, so it adds nothing to the time for planning.

@@ -12,6 +12,10 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
+// Gaps are safe only while the sequence issues numbers in order, and each after its transaction has an id. So
+// the sequence has CACHE 1. A shard stops if the sequence gets a cache or is reset below a row, if the default
+// of seq or xid changes, or if a row has a number that the sequence never issued.
+
 // inspectSQL reads what somebody may have changed about one shard's message table.
 //
 // The statement takes its snapshot first and reads the sequence afterwards. So the sequence had

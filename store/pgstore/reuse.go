@@ -21,6 +21,8 @@ import (
 // transaction that wrote the row here, but only its low 32 bits (PostgreSQL documentation, "System
 // Columns").
 
+// The cursor's column restored exists for compatibility. Only repair.go still reads it, and resets it.
+
 const (
 	nextXidSQL = `pg_snapshot_xmax(pg_current_snapshot())`
 

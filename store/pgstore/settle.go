@@ -16,6 +16,9 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
+// A settle that saves only progress commits asynchronously. One that parks messages commits as the server's
+// synchronous_commit says. Takeovers and stops always wait for the disk.
+
 // Every transaction that settles begins with an update of the cursor's row, if the row still has
 // the lease's token. A takeover updates the same row. So one of the two waits for the other, and a
 // relay that was replaced changes nothing. (A subquery that looks for the token would not wait.)

@@ -9,6 +9,10 @@ import (
 	"time"
 )
 
+// Each shard has a record of its own, with the outcomes of removed routes, the unrouted messages that were
+// discarded, and an index of the unrouted ones for status. PostgreSQL stores it in the table retention. The
+// other stores use postrider_meta, because MySQL grants privileges per table.
+
 // Shard combines the records of all routes on one shard. It is not safe for concurrent use.
 type Shard struct {
 	ShardRow

@@ -10,6 +10,20 @@ import (
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
+// A route changes its topics as follows. test/model/topics checks these rules.
+//
+//  1. A relay subscribes on every cursor before it joins the table member. Its topics are owed above the tail.
+//  2. That transaction marks the lease as outdated. The holder checks the mark whenever it skips a message, and
+//     then takes the lease again. A stream gets a notice in the write-ahead log instead.
+//  3. A lease reads the topics of all subscriptions, for all open numbers, and parks what its relay lacks.
+//     Shards go to the relays of the oldest subscription, or of one that includes its topics.
+//  4. Competing subscriptions need heartbeats, and end after the grace period. Their messages stay owed.
+//  5. A starting relay moves its subscription to the end of the list. A topic that this subscription lacks, and
+//     that no relay in member has, is removed; see removed.go. If a relay takes the topic again, its lease
+//     turns the topic's parked messages into blocked ones before it reads anything.
+//  6. A relay that does not know this package overwrites the columns topics and topics_from. Their copies in
+//     the record reveal that, and the record is then trusted only up to covered_to.
+
 // GraceLeases is the grace period, in leases: how long a subscription outlives its last relay, at least.
 const GraceLeases = 4
 

@@ -2,8 +2,8 @@
 // A sent message has no row of its own, so only this record tells it from one that was passed over.
 // Message states, retention and the search for unrouted messages all derive from it.
 //
-// The rules are the same for all stores, which only implement Tables. See "Coverage" in
-// docs/design/storage.md, and test/model/topics.
+// The rules are the same for all stores, which only implement Tables. See subscription.go,
+// "Coverage" in docs/design/storage.md, and test/model/topics.
 //
 // Times and durations are in microseconds, by the database's clock.
 package coverage

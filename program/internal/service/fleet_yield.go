@@ -11,6 +11,9 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
+// A relay of a fleet does not yield because of messages that spend attempts. Nor does it while the home
+// database is down, because the others would not learn of it.
+
 // fleetYield decides whether a relay of a fleet leaves its databases to others. A database moves with
 // all its routes, so the route in the worst state decides.
 type fleetYield struct {

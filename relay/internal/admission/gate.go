@@ -11,6 +11,8 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 )
 
+// The packages for Node.js and Python divide their pools by the rule of Gate, in budget.ts and _budget.py.
+
 // reserveDivisor limits the places that are kept for idle handlers to a quarter.
 const reserveDivisor = 4
 

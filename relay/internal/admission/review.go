@@ -2,6 +2,10 @@ package admission
 
 import "time"
 
+// A handler is stalled when none of its calls is working, and either it has got no connection for starvedAfter,
+// or all its slots are taken by calls that do not return. Such a call is OverdueAfter past its timeout or
+// cancellation, or has run for HungAfter without a timeout. RouteStats.Stalled and /readyz show it.
+
 // Times in leases.
 const (
 	// starvedAfter is how long a handler may get no connection at all.

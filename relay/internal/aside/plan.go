@@ -6,6 +6,13 @@ import (
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
+// When the memory is full, the slow keys divide an eighth of it by max-min fairness, and so do the slow flows.
+// The rest of their messages is evicted, and reading continues. A route's only flow is left alone, unless one
+// key has a sixteenth of the memory or calls are idle.
+//
+// A message is parked instead of deferred if it cannot be reloaded: if it came from the parked messages, or if
+// its lease is a custom relay.Lease.
+
 const (
 	// slowAfter is how long a message may wait in the default memory before its key or flow counts as slow.
 	// A backlog that moves faster is left alone. A smaller memory, or one with tenants, allows less.

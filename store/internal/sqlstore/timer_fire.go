@@ -12,6 +12,16 @@ import (
 	"github.com/postrider/postrider/internal/db/timers"
 )
 
+// On MySQL, a pass is one READ COMMITTED transaction, with the same timeouts as the numberer's:
+//
+//  1. Lock the row version of postrider_meta with SKIP LOCKED, so that one relay fires at a time.
+//  2. List the due timers without a lock. Lock them by primary key, skipping locked ones.
+//  3. Add earlier timers of their keys, which the list may have missed.
+//  4. Insert them into postrider_outbox, and delete them.
+//
+// Then the relay waits for the skipped timers; see fireContended. SQLite needs only the list and step 4, and
+// inserts into the message tables.
+
 // The limits of one pass. It ends with the timer that reaches passBytes.
 const (
 	passRows  = 1000
@@ -40,7 +50,7 @@ const (
 // Timers lets a relay fire the timers. It is not for applications.
 func (s *Store) Timers() any { return &s.firer }
 
-// firer implements timers.Firer. docs/design/mysql.md describes a pass.
+// firer implements timers.Firer.
 type firer struct {
 	store *Store
 

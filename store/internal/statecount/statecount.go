@@ -8,6 +8,10 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
+// The counts themselves come from the index of states, up to admin.StatusOptions.CountUpTo for each state and
+// shard. No column records the details, such as whether a message is snoozed or was queued by an operator. So
+// each store infers them from a sample of rows, with the conditions in its admin_details.go.
+
 const (
 	// Sample is how many parked messages of one state and shard are read for the details.
 	Sample = 5000

@@ -7,7 +7,7 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// How long each kind of fault may go on delaying messages. The numbers are from docs/design/relay.md, and include
+// How long each kind of fault may go on delaying messages. The numbers are from package relay, and include
 // the relay's jitter of a fifth. They do not shrink in real time.
 const (
 	// probeInterval is the longest wait between two probes of an open circuit breaker.
