@@ -19,7 +19,10 @@ var (
 func TestLinksBetweenDocuments(t *testing.T) {
 	root := os.DirFS("../..")
 	checked := 0
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "test/README.md", "clients/PROTOCOL.md"} {
+	documents := []string{
+		"*.md", "docs/*.md", "docs/*/*.md", "*/README.md", "clients/PROTOCOL.md", "examples/*/README.md", "internal/proof/history/README.md",
+	}
+	for _, pattern := range documents {
 		files, err := fs.Glob(root, pattern)
 		if err != nil {
 			t.Fatal(err)

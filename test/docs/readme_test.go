@@ -18,14 +18,14 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// guide returns the pages that a user reads first: the README, the guide and the brokers.
+// guide returns the pages that a user reads first: the README, the guide, the brokers and the demo.
 func guide(t *testing.T) []string {
 	t.Helper()
 	pages, err := filepath.Glob("../../docs/[gb]*/*.md")
 	if err != nil || len(pages) < 10 {
 		t.Fatal(pages, err)
 	}
-	return append(pages, "../../README.md")
+	return append(pages, "../../README.md", "../../examples/orders/README.md")
 }
 
 // blocks are the code blocks of one language on those pages.
