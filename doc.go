@@ -1,4 +1,5 @@
 // Package postrider enqueues typed messages in your PostgreSQL transactions, and runs their handlers.
+// It is the entry point for Go applications on PostgreSQL.
 //
 //	var Orders = postrider.NewTopic[Order]("orders")
 //
@@ -11,9 +12,16 @@
 //		Orders.Publish("analytics", publisher), // to a broker
 //	)
 //
-// [Migrate] creates the tables. docs/guide/go.md has a complete program. Package telemetry exports
-// metrics, and package outboxtest runs handlers in tests.
+// Create the tables with [Migrate], declare a topic with [NewTopic], write messages with
+// [Topic.Enqueue], and run handlers with [Work]. docs/guide/go.md has a complete program, and
+// docs/guide/concepts.md has a glossary.
 //
-// For MySQL, SQLite or payloads other than JSON, use the packages outbox, inbox and relay, on which this
-// one is built.
+// # Other packages
+//
+//   - For MySQL, SQLite or payloads other than JSON, use [outbox], [inbox] and [relay], on which this
+//     package is built.
+//   - [github.com/postrider/postrider/outboxtest] runs handlers in tests.
+//   - [github.com/postrider/postrider/telemetry] exports Prometheus metrics.
+//   - [github.com/postrider/postrider/clients/go] is a module without dependencies, for a service that
+//     only enqueues.
 package postrider

@@ -6,13 +6,15 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Permanent returns an error with which a handler fails its message at once, without retries.
+// Permanent marks err as permanent. When a handler returns it, the message fails immediately,
+// without retries.
 func Permanent(err error) error { return outbox.Permanent(err) }
 
-// Snooze returns an error with which a handler gets its message again after the delay, which is at least
-// 100 ms. It uses no attempt, and only the message's key waits. reason may be nil.
+// Snooze returns an error that postpones a message. When a handler returns it, the message is delivered
+// again after delay, which is at least 100 ms. A snooze uses no attempt, and only messages with the
+// same key wait. reason may be nil.
 func Snooze(delay time.Duration, reason error) error { return outbox.Snooze(delay, reason) }
 
-// Unavailable returns an error with which a handler says that a service is down. All its messages wait,
-// and use no attempts, until one succeeds again.
+// Unavailable marks err as an outage of a service that the handler depends on. When a handler returns
+// it, all of that handler's messages wait, without using attempts, until one succeeds again.
 func Unavailable(err error) error { return outbox.Unavailable(err) }

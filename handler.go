@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Received is a message as a handler gets it.
+// Received is a decoded message, as passed to a handler.
 type Received[T any] struct {
 	Data    T
 	ID      uuid.UUID
@@ -23,8 +23,9 @@ type Received[T any] struct {
 	Type    string
 	Headers map[string]string
 
-	// Attempt counts from 1. Snoozes and outages do not raise it. With Handler.From, this field and the
-	// following ones are zero, because the broker counts deliveries.
+	// Attempt is the number of this attempt, starting at 1. Snoozes and outages do not increase it.
+	// With Handler.From, this field and the following ones are zero, because the broker counts
+	// deliveries.
 	Attempt int
 	// LastAttempt means that an error fails the message instead of causing a retry.
 	LastAttempt bool
@@ -32,11 +33,12 @@ type Received[T any] struct {
 	EnqueuedAt time.Time
 }
 
-// Handler is something that Work runs. The methods of Topic make one.
+// Handler is a named consumer of a topic, to be run by [Work]. Create one with [Topic.Handle],
+// [Topic.HandleWithoutTx], [Topic.HandleBatch] or [Topic.Publish].
 //
-// Its name identifies its route and its inbox, so it must stay the same. Handlers with the same name share
-// both, which keeps the events of a key in order. They must come from the same method and take different
-// events. An option that one of them sets applies to all.
+// Its name identifies its route and its inbox, so it must not change. Handlers with the same name share
+// both, which keeps the events of a key in order. They must be created by the same method, for
+// different event types. An option set on one of them applies to all.
 type Handler struct {
 	sealed
 }
@@ -54,18 +56,21 @@ type HandlerOptions struct {
 	RetryFactor float64
 	// RetryMax is the longest wait. The default is 5 minutes, or RetryInitial if that is longer.
 	RetryMax time.Duration
-	// RetryJitter is the fraction by which a wait may differ. The default is 0.2, and a negative value means none.
+	// RetryJitter is the fraction by which a wait may randomly vary. The default is 0.2, and a negative
+	// value means none.
 	RetryJitter float64
-	// Timeout ends the context of one call of the function, or of one batch. The default is no limit.
-	// For Publish it is relay.Route.PublishTimeout.
+	// Timeout cancels the context of a handler call, or of a batch, after this duration. The default
+	// is no limit. For Publish it is relay.Route.PublishTimeout.
 	Timeout time.Duration
-	// Concurrency is the most calls that this process runs at the same time. The default is 8.
+	// Concurrency is the maximum number of concurrent calls in this process. The default is 8.
 	Concurrency int
-	// BatchSize is the most messages in a batch of HandleBatch, up to 1000. The default is 100.
+	// BatchSize is the maximum number of messages in a batch of HandleBatch, up to 1000. The
+	// default is 100.
 	BatchSize int
-	// Rate is the most messages per second in this process. The default is no limit.
+	// Rate is the maximum number of messages per second in this process. The default is no limit.
 	Rate float64
-	// TotalRate is the most messages per second in all processes together. The default is no limit.
+	// TotalRate is the maximum number of messages per second in all processes together. The default
+	// is no limit.
 	TotalRate float64
 	// Order is "key", the default, or "none", which lets the messages of a key overtake each other.
 	Order relay.Order
@@ -73,15 +78,18 @@ type HandlerOptions struct {
 	OnFailure relay.OnFailure
 	// Start says where a new handler begins: at the "beginning", the default, or "now".
 	Start relay.Start
-	// TenantHeader names a header whose values take turns, so that one tenant's backlog delays no other.
+	// TenantHeader names the header that identifies a message's tenant. Tenants take turns, so that one
+	// tenant's backlog does not delay the others.
 	TenantHeader string
-	// InboxRetention is how long the inbox remembers a message. Older ones cannot be replayed. The default is forever.
+	// InboxRetention is how long the inbox remembers a message. Older messages cannot be replayed. The
+	// default is forever.
 	InboxRetention time.Duration
 }
 
-// Handle returns a Handler that runs handle in a transaction. Its changes through tx commit exactly once
-// for each message. It must not commit or roll back tx. An error or a panic rolls back, and the message is
-// retried. If handle ignores the end of ctx, its transaction is ended a second later.
+// Handle returns a Handler that runs handle in a transaction. Its changes through tx commit exactly
+// once for each message. It must not commit or roll back tx. An error or a panic rolls the transaction
+// back, and the message is retried. If handle ignores the cancellation of ctx, its transaction is
+// aborted a second later.
 func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.Tx, m Received[T]) error, options ...HandlerOptions) Handler {
 	d := t.define(typed.Handle, name, options)
 	if handle != nil {
@@ -90,9 +98,11 @@ func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.T
 	return Handler{typed.Seal(d)}
 }
 
-// HandleWithoutTx returns a Handler without a transaction, for mail or HTTP requests. handle runs at least once
-// for each message, and holds no connection. The inbox records its success, so a replay does not repeat it, but a
-// crash can. After a timeout, the message's key still waits for handle to return, and nil still means success.
+// HandleWithoutTx returns a Handler that runs without a transaction, for side effects such as email or
+// HTTP requests. handle runs at least once for each message, and holds no database connection. The
+// inbox records its success, so a replay does not repeat the call, but a crash can. After a timeout,
+// later messages with the same key still wait for handle to return, and a nil result still counts as
+// success.
 func (t *Topic[T]) HandleWithoutTx(name string, handle func(ctx context.Context, m Received[T]) error, options ...HandlerOptions) Handler {
 	d := t.define(typed.HandleWithoutTx, name, options)
 	if handle != nil {
@@ -101,9 +111,9 @@ func (t *Topic[T]) HandleWithoutTx(name string, handle func(ctx context.Context,
 	return Handler{typed.Seal(d)}
 }
 
-// HandleBatch is like Handle, with many messages in one transaction. ms is never empty, and has the messages
-// of each key in their order. No message waits for a batch to fill. A batch that fails is split, and an error
-// counts against a message only when that was alone.
+// HandleBatch is like [Topic.Handle], but handles many messages in one transaction. ms is never empty,
+// and has the messages of each key in order. No message waits for a batch to fill. A batch that fails
+// is split, and an error counts against a message only when that message was alone in its batch.
 func (t *Topic[T]) HandleBatch(name string, handle func(ctx context.Context, tx pgx.Tx, ms []Received[T]) error, options ...HandlerOptions) Handler {
 	d := t.define(typed.HandleBatch, name, options)
 	if handle != nil {
@@ -120,15 +130,16 @@ func (t *Topic[T]) Publish(name string, to outbox.Publisher, options ...HandlerO
 	return Handler{typed.Seal(d)}
 }
 
-// Route returns a Handler for any route, such as one with topic patterns or an inbox.Inbox.Publisher.
+// Route returns a Handler for an arbitrary [relay.Route], such as one with topic patterns, or one
+// whose publisher comes from [inbox.Inbox.Publisher].
 func Route(route relay.Route) Handler {
 	return Handler{typed.Seal(typed.Definition{Kind: typed.Route, Name: route.Name, Route: route})}
 }
 
-// From returns a Handler that gets its messages from a broker instead of the outbox. This applies to all
-// handlers with its name. The inbox ignores messages that come twice. The broker and the consumer decide
-// about retries, order and concurrency, so the only options are Timeout and InboxRetention. A batch has
-// one message.
+// From returns a Handler that gets its messages from a broker instead of the outbox. This applies to
+// all handlers with its name. The inbox ignores duplicates. The broker and the consumer decide about
+// retries, order and concurrency, so the only options are Timeout and InboxRetention. A batch has one
+// message.
 func (h Handler) From(consumer inbox.Consumer) Handler {
 	d, _ := typed.Open(h)
 	d.FromBroker, d.Consumer = true, consumer

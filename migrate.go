@@ -10,9 +10,9 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// Migrate creates or upgrades the tables in the schema "postrider". db is a pool or a connection of pgx.
-// Every process may call it at its start, also at the same time. For another schema or number of shards,
-// call pgstore.Migrate.
+// Migrate creates or upgrades the tables in the schema "postrider". db is a pgx pool or connection.
+// Every process may call it at startup, even concurrently. For another schema or number of shards, call
+// pgstore.Migrate.
 func Migrate(ctx context.Context, db pgstore.DB) error {
 	if isNil(db) {
 		return errors.New("postrider: the database is nil: pass a pool or a connection")

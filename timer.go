@@ -13,8 +13,9 @@ import (
 
 // ScheduleOptions are the optional fields of a timer.
 type ScheduleOptions struct {
-	// Latest limits postponement: the timer is due at this time at the latest, however often it is
-	// replaced. A replacement can bring the limit forward, but not lift it. The default is no limit.
+	// Latest limits how far replacements can postpone the timer: it is due at this time at the
+	// latest. A replacement can move the limit earlier, but cannot extend or remove it. The default
+	// is no limit.
 	Latest time.Time
 	// ID is the ID of the timer's message, as in EnqueueOptions. The default is a new one.
 	ID uuid.UUID
@@ -28,7 +29,7 @@ type ScheduleOptions struct {
 // is replaced or cancelled first. Each key has one timer of this topic and event type, so Schedule replaces
 // the one that is waiting. The key must not be empty. If tx rolls back, nothing changes.
 //
-// Schedule takes at most one ScheduleOptions. Its errors are like those of Enqueue.
+// Schedule accepts at most one ScheduleOptions. Its errors are like those of Enqueue.
 func (t *Topic[T]) Schedule(ctx context.Context, tx pgx.Tx, key string, data T, notBefore time.Time, options ...ScheduleOptions) error {
 	return scheduleTimer(ctx, t, pgstore.Pgx{Schema: t.shared.Schema}, tx, key, data, notBefore, options)
 }

@@ -18,10 +18,10 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// Topic stands for the messages of one topic and one event type. Their payload is a T, as encoding/json
-// writes it. If T has the method Validate() error, it checks each payload before it is enqueued and before
-// it is handled. A Validate with another signature is not called, and the declaration logs a warning.
-// A Topic is safe for concurrent use.
+// Topic is a typed handle for the messages of one topic and one event type. Their payload is a T,
+// encoded with encoding/json. If T has the method Validate() error, that method checks each payload
+// before it is enqueued and before it is handled. A Validate with another signature is not called, and
+// the declaration logs a warning. A Topic is safe for concurrent use.
 type Topic[T any] struct {
 	shared  *typed.Topic
 	event   typed.Event
@@ -38,8 +38,8 @@ type TopicOptions struct {
 	Headers func(ctx context.Context, headers map[string]string)
 }
 
-// NewTopic declares a topic, usually in a package's variable. It takes at most one TopicOptions, and
-// panics if the declaration is invalid.
+// NewTopic declares a topic, usually in a package-level variable. It accepts at most one
+// TopicOptions, and panics if the declaration is invalid.
 func NewTopic[T any](name string, options ...TopicOptions) *Topic[T] {
 	o, err := atMostOne(options)
 	if strings.Contains(name, "*") {
@@ -56,9 +56,10 @@ func NewTopic[T any](name string, options ...TopicOptions) *Topic[T] {
 //
 //	var Refunds = postrider.NewEvent[Refund](Orders, "order.refunded")
 //
-// A handler skips the declared types that it does not take. A message of an undeclared type is retried,
-// and finally fails. So declare all events before calling Work. In one worker, topics with the same name
-// share their events. NewEvent panics if the declaration is invalid, or the topic has this type already.
+// A handler skips the declared types that it does not handle. A message of an undeclared type is
+// retried, and finally fails. So declare all events before calling Work. In one worker, topics with the
+// same name share their events. NewEvent panics if the declaration is invalid, or the topic has this
+// type already.
 func NewEvent[T, Other any](topic *Topic[Other], eventType string) *Topic[T] {
 	return declare[T](topic.shared, eventType, topic.headers)
 }
@@ -97,10 +98,10 @@ type EnqueueOptions struct {
 var errNilTx = errors.New("the transaction is nil: begin one, and pass it")
 
 // Enqueue writes a message in tx. It is sent if and only if tx commits. Messages with the same key keep
-// their order, and those with an empty key have none. Enqueue takes at most one EnqueueOptions.
+// their order, and those with an empty key are unordered. Enqueue accepts at most one EnqueueOptions.
 //
 // If the message is invalid, nothing is written, tx stays usable, and the error names the field. After
-// an error of the database, roll tx back.
+// a database error, roll tx back.
 func (t *Topic[T]) Enqueue(ctx context.Context, tx pgx.Tx, key string, data T, options ...EnqueueOptions) error {
 	if isNil(tx) {
 		return t.wrap(errNilTx)
@@ -126,8 +127,9 @@ func (t *Topic[T]) EnqueueSQL(ctx context.Context, tx outbox.SQLTx, key string, 
 	return t.wrap(writer.Enqueue(ctx, tx, m))
 }
 
-// Encode checks the data and returns its message, for an outbox.Writer. That can enqueue many messages in one
-// round trip, large payloads, and on other databases. It does not apply TopicOptions.Headers.
+// Encode validates data and returns it as a message for an [outbox.Writer]. Use a Writer to enqueue
+// many messages in one round trip, for large payloads, or on other databases. Encode does not apply
+// TopicOptions.Headers.
 func (t *Topic[T]) Encode(key string, data T, options ...EnqueueOptions) (outbox.Message, error) {
 	o, err := atMostOne(options)
 	if err != nil {
@@ -150,8 +152,8 @@ func (t *Topic[T]) Encode(key string, data T, options ...EnqueueOptions) (outbox
 	}, nil
 }
 
-// Decode checks a message and returns its data, for a handler of package inbox. It ignores unknown fields,
-// and refuses a message of another topic or type.
+// Decode validates a message and returns its payload, for use in a handler of package inbox. It ignores
+// unknown fields, and rejects a message of another topic or type.
 func (t *Topic[T]) Decode(m outbox.Message) (T, error) {
 	if event := typed.EventOf(m); event != t.event {
 		var zero T

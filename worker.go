@@ -26,14 +26,16 @@ const relayConnections = 8
 type Options struct {
 	// Logger receives the log. The default is slog.Default().
 	Logger *slog.Logger
-	// Lease is how long messages wait for another process after a crash. The default is 15 s.
+	// Lease is the duration of this process's claim on a shard. After a crash, the shard's
+	// messages wait up to this long for another process to take over. The default is 15 s.
 	Lease time.Duration
-	// Drain is the longest time for running handlers and their results after a stop has begun; see
-	// relay.Config.Drain. By default, a handler's context ends half a lease after the stop.
+	// Drain is the maximum time that a graceful shutdown allows for running handlers to finish and
+	// for their results to be recorded; see relay.Config.Drain. By default, a handler's context is
+	// cancelled half a lease after the shutdown begins.
 	Drain time.Duration
 	// Retention says when sent and failed messages are deleted.
 	Retention relay.Retention
-	// Middleware surrounds the handling of each message, the first one outermost. An example is
+	// Middleware wraps the handling of each message, the first one outermost. An example is
 	// tracing.Process. It does not apply to Publish, to Route, or to batches from the outbox.
 	Middleware []inbox.Middleware
 }
@@ -56,8 +58,8 @@ func Work(ctx context.Context, pool *pgxpool.Pool, options Options, handlers ...
 	return w.Run(ctx)
 }
 
-// Worker runs handlers, and reports its readiness and figures. Processes with the same handlers share the
-// work. It is safe for concurrent use.
+// Worker runs handlers, and reports its readiness and statistics. Processes with the same handlers
+// share the work. It is safe for concurrent use.
 type Worker struct {
 	pool    *pgxpool.Pool
 	options Options
@@ -100,11 +102,13 @@ func NewWorker(pool *pgxpool.Pool, options Options, handlers ...Handler) (*Worke
 	return w, nil
 }
 
-// Run works until ctx ends, and then lets running handlers finish. Wait for it before you close the pool.
-// It outlasts outages, and waits for tables that are missing.
+// Run runs the handlers until ctx ends, and then lets running calls finish. Wait for it to return
+// before you close the pool. It keeps running through outages, and waits for missing tables to be
+// created.
 //
-// Run returns nil after a clean stop, and a *relay.UnsettledError if some messages may be sent again. If a
-// broker's consumer can never continue, Run stops the other handlers and returns that error.
+// Run returns nil after a graceful shutdown, and a [*relay.UnsettledError] if some messages may be
+// resent. If a broker's consumer fails unrecoverably, Run stops the other handlers and returns that
+// error.
 func (w *Worker) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()

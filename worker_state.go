@@ -78,7 +78,8 @@ func notReady(route *relay.RouteStats) string {
 	return ""
 }
 
-// Stats returns the figures of this process's routes. They are empty unless the worker is running.
+// Stats returns the statistics of this process's routes. They are empty unless the worker is
+// running.
 func (w *Worker) Stats() relay.Stats {
 	current := w.current.Load()
 	if current == nil || current.relay == nil {

@@ -7,9 +7,9 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 )
 
-// Attempt is what a relay knows about the message that a handler is working on.
+// Attempt describes the relay's current attempt at the message that a handler is processing.
 type Attempt struct {
-	// Number counts from 1. Snoozes and outages do not raise it.
+	// Number starts at 1. Snoozes and outages do not increase it.
 	Number int
 	// Last means that an error fails the message instead of causing a retry.
 	Last bool

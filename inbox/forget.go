@@ -9,18 +9,17 @@ import (
 )
 
 // Forgetter is an optional interface of a Store that can delete old records. The records of
-// dynamoinbox.Store and redisinbox.Store expire by themselves.
+// dynamoinbox.Store and redisinbox.Store expire automatically.
 type Forgetter interface {
-	// Forget deletes the consumer's records that are older than older, by the store's
-	// clock. It uses short transactions. It returns the number of deleted records, also
-	// with an error.
+	// Forget deletes the consumer's records whose age exceeds older, by the store's clock. It uses
+	// short transactions. It returns the number of deleted records, even with an error.
 	//
-	// If a message comes again after its record was deleted, it has its effect again. So
-	// keep records for longer than the broker keeps messages, dead letters included. Also
-	// set inbox_retention on the relay's route to the same time. Then operators cannot
-	// replay older messages.
+	// If a message is redelivered after its record was deleted, it is handled again. So keep
+	// records for longer than the broker keeps messages, dead letters included. Also set
+	// inbox_retention on the relay's route to the same duration, so that operators cannot replay
+	// older messages.
 	//
-	// Forgetting calls Forget at regular times.
+	// [Forgetting] calls Forget periodically.
 	Forget(ctx context.Context, consumer string, older time.Duration) (int64, error)
 }
 
@@ -28,10 +27,10 @@ type Forgetter interface {
 const forgetEvery = time.Hour
 
 // Forgetting is a Consumer that also deletes old records of its inbox. Without it the inbox
-// grows for ever. It calls Store.Forget when it starts and then every hour. Several
-// processes may do this at the same time.
+// grows forever. It calls Store.Forget when it starts and then every hour. Several processes
+// may do this concurrently.
 //
-// An Inbox made by New does this by itself, and needs the consumer's name only once.
+// An Inbox made by New does this automatically, and needs the consumer's name only once.
 type Forgetting struct {
 	// Consumer receives the messages. Required.
 	Consumer
@@ -39,7 +38,7 @@ type Forgetting struct {
 	Store Forgetter
 	// Name is the consumer name that was given to Once. Required.
 	Name string
-	// Keep is how long records are kept; see Forgetter.Forget. The default is 0: for ever.
+	// Keep is how long records are kept; see Forgetter.Forget. The default is 0: forever.
 	Keep time.Duration
 	// Logger logs the errors of Store. After an error, Forgetting tries again an hour
 	// later. The default is slog.Default().

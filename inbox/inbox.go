@@ -1,8 +1,10 @@
-// Package inbox makes the effect of each message happen exactly once per consumer. It
-// stores a record that the consumer has handled the message. The record commits in the same
-// transaction as the effect.
+// Package inbox deduplicates messages, so that each message's effect happens exactly once per
+// consumer. It records that the consumer has handled the message, in the same transaction as the
+// effect.
 //
-// A consuming application combines it with the package of its store and of its broker:
+// Use it to consume on any supported database, or with payloads other than JSON. For typed JSON
+// messages on PostgreSQL, the handlers of [github.com/postrider/postrider] already include an inbox.
+// Start with [New] and [Inbox.Consume], and add the packages of your store and your broker:
 //
 //	billing := inbox.New(pgstore.Inbox{DB: pool}, "billing", inbox.Options{})
 //	err := billing.Consume(ctx, consumer, func(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
@@ -10,8 +12,8 @@
 //		return err
 //	})
 //
-// Only what the function writes through tx happens once. A call to another service can repeat.
-// [Store] lists the stores. [Once] returns a [Handler] for a loop of your own. [Inbox.Publisher]
+// Only what the function writes through tx happens exactly once. A call to another service can repeat.
+// [Store] lists the stores. [Once] returns a [Handler] for your own receive loop. [Inbox.Publisher]
 // lets a relay run the function, without a broker.
 package inbox
 
@@ -23,25 +25,25 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Handler handles one message. After a nil error the message is done, and the broker may
-// forget it. After any other error it stays at the broker and comes again.
+// Handler handles one message. If it returns nil, the message is acknowledged, and the broker
+// may delete it. After an error, the message stays at the broker and is redelivered.
 //
-// An error of class outbox.ClassUnavailable (outbox.Unavailable, outbox.Refused) means that
-// the handler needs something that is away: a database, a mail server, a certificate. The
-// consumers of this module then take no new messages and keep those that they have. They
-// continue when the missing thing is back. The messages spend no delivery, however long
-// this takes.
+// An error of class outbox.ClassUnavailable ([outbox.Unavailable], [outbox.Refused]) means that
+// something the handler depends on is unavailable, such as a database, a mail server or a
+// certificate. This module's consumers then stop receiving, hold the messages that they have,
+// and resume when the outage ends. However long it lasts, it does not count against the
+// messages' delivery limit.
 //
-// A timeout (outbox.TimedOut) is treated in the same way at first. But if other messages
-// are handled while this one times out again, it spends deliveries.
+// A timeout ([outbox.TimedOut]) is treated as an outage at first. But if a message times out
+// again while others succeed, its deliveries count against the limit.
 //
-// An error can tell the consumer when to continue; see Prober.
+// An error can tell the consumer when to resume; see [Prober].
 type Handler func(ctx context.Context, m outbox.Message) error
 
-// Prober is an optional interface of a Handler's error of class outbox.ClassUnavailable, or
-// of an error that it wraps. With it the consumer calls Probe to learn when it can
-// continue. Without it the consumer tries one message from time to time. The errors of
-// handlers made by Once implement Prober.
+// Prober is an optional interface of a Handler's error of class outbox.ClassUnavailable, or of
+// an error that it wraps. With it the consumer calls Probe to learn when it can resume. Without
+// it the consumer tries one message from time to time. The errors of handlers made by Once
+// implement Prober.
 type Prober interface {
 	error
 	// Probe returns nil if the handler can work again.
@@ -50,22 +52,23 @@ type Prober interface {
 
 // Consumer receives messages from a broker. The packages under broker/ implement it.
 type Consumer interface {
-	// Consume calls handle for each message, and may make several calls at the same time.
-	// It acknowledges a message only after handle has returned nil.
+	// Consume calls handle for each message, and may make concurrent calls. It acknowledges a
+	// message only after handle has returned nil.
 	//
-	// When ctx ends, Consume takes no new messages and waits for the running handlers,
-	// whose context is not cancelled. It acknowledges what they finished, and returns nil.
-	// It returns an error only if it can never continue.
+	// When ctx ends, Consume receives no new messages and waits for the running handlers, whose
+	// context is not cancelled. It acknowledges what they finished, and returns nil. It returns an
+	// error only if it fails unrecoverably.
 	Consume(ctx context.Context, handle Handler) error
 }
 
 // Store records which messages a consumer has handled. pgstore.Inbox, pgstore.SQLInbox,
-// sqlitestore.Inbox, memstore.Inbox, dynamoinbox.Store and redisinbox.Store implement it.
+// mysqlstore.Inbox, sqlitestore.Inbox, memstore.Inbox, dynamoinbox.Store and redisinbox.Store
+// implement it.
 type Store[Tx any] interface {
 	// InTx runs fn in a transaction and commits it if fn returns nil.
 	InTx(ctx context.Context, fn func(Tx) error) error
-	// Record records inside tx that consumer handles the message. first is false if this
-	// was recorded before. If another open transaction records the same, Record waits for
-	// it.
+	// Record records inside tx that consumer handles the message. first is false if this was
+	// recorded before. If another open transaction is recording the same message for this
+	// consumer, Record waits for it.
 	Record(ctx context.Context, tx Tx, consumer string, id uuid.UUID) (first bool, err error)
 }

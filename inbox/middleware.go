@@ -23,14 +23,14 @@ func Chain(handle Handler, around ...Middleware) Handler {
 
 // PanicError is the error that a handler's panic is turned into.
 type PanicError struct {
-	Value any    // that was given to panic
-	Stack []byte // of the goroutine that panicked
+	Value any    // the value passed to panic
+	Stack []byte // the stack of the goroutine that panicked
 }
 
 func (p *PanicError) Error() string { return fmt.Sprintf("the handler panicked: %v", p.Value) }
 
 // Recover turns a panic of the handler into a *PanicError. The process continues, and the
-// message comes again. The consumers of this module do this by themselves. Use Recover
+// message is redelivered. The consumers of this module do this automatically. Use Recover
 // inside other middleware and in tests of handlers.
 func Recover(handle Handler) Handler {
 	return func(ctx context.Context, m outbox.Message) (err error) {
@@ -46,14 +46,14 @@ func Recover(handle Handler) Handler {
 	}
 }
 
-// RetryPolicy says how often and when Retry calls a handler again. The zero value of each
-// field stands for its default.
+// RetryPolicy says how often and when Retry calls a handler again. The zero value of each field
+// selects its default.
 type RetryPolicy struct {
 	// Attempts is the maximum number of calls, the first one included. The default is 3.
 	Attempts int
 	// Initial is the wait after the first call. The default is 100 ms.
 	Initial time.Duration
-	// Factor multiplies the wait after each further call. The default is 2.
+	// Factor multiplies the wait after each subsequent call. The default is 2.
 	Factor float64
 	// Max is the longest wait. The default is 5 s, or Initial if that is longer.
 	Max time.Duration
@@ -94,13 +94,11 @@ func (p RetryPolicy) wait(attempts int) time.Duration {
 	return time.Duration(d)
 }
 
-// Retry returns a Middleware that calls the handler again after an error that may pass
-// soon, such as a lock held by another transaction. Meanwhile the message stays with this
-// consumer. Permanent errors and snoozes are not tried again, and nothing is tried after the
-// end of the context.
+// Retry returns a Middleware that calls the handler again after a transient error, such as a
+// lock held by another transaction. Meanwhile the message stays with this consumer. Permanent
+// errors and snoozes are not retried, and nothing is retried after the context has ended.
 //
-// You do not need Retry for outages: consumers wait for their end by themselves (see
-// Handler).
+// You do not need Retry for outages: consumers wait them out automatically (see Handler).
 func Retry(policy RetryPolicy) Middleware {
 	policy = policy.normal()
 	return func(handle Handler) Handler {

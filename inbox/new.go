@@ -12,9 +12,9 @@ import (
 
 // Options are the optional settings of an Inbox.
 type Options struct {
-	// Keep is how long the inbox remembers which messages were handled; see
-	// Forgetter.Forget. The default is 0: for ever. It needs a store that implements
-	// Forgetter, as the stores for PostgreSQL, MySQL and SQLite do.
+	// Keep is how long the inbox remembers which messages were handled; see Forgetter.Forget. The
+	// default is 0: forever. It needs a store that implements Forgetter, as the stores for
+	// PostgreSQL, MySQL and SQLite do.
 	Keep time.Duration
 	// Logger logs errors while old records are deleted, and the errors and panics of a Publisher's
 	// handler. The default is slog.Default(), but a Publisher's handler logs where its relay does.
@@ -30,7 +30,7 @@ type Inbox[Tx any] struct {
 }
 
 // New returns the Inbox of the consumer with this name, such as "billing". All processes that
-// take messages from the same queue must use the same name and the same store. Consumers with
+// consume from the same queue must use the same name and the same store. Consumers with
 // different effects need different names.
 func New[Tx any](store Store[Tx], name string, o Options) *Inbox[Tx] {
 	return &Inbox[Tx]{store, name, o}
@@ -41,8 +41,8 @@ func (i *Inbox[Tx]) Handler(effect func(ctx context.Context, tx Tx, m outbox.Mes
 	return (&once[Tx]{store: i.store, consumer: i.name, effect: effect, logger: i.options.Logger}).handle
 }
 
-// Consume takes messages from a broker and runs effect once for each. It returns when ctx ends,
-// like Consumer.Consume. The middleware is put around the Handler, the first one outermost.
+// Consume receives messages from a broker and runs effect once for each. It returns when ctx
+// ends, like Consumer.Consume. The middleware wraps the Handler, the first one outermost.
 func (i *Inbox[Tx]) Consume(ctx context.Context, from Consumer, effect func(ctx context.Context, tx Tx, m outbox.Message) error, around ...Middleware) error {
 	forgetting, err := i.forgetting()
 	if err != nil {

@@ -20,19 +20,19 @@ import (
 // exactly once per message ID and consumer name. If the message was handled before, the
 // Handler returns nil and does nothing.
 //
-// All processes that take messages from the same queue under the same consumer name must
-// share one store. With two stores, a message that comes twice has its effect twice.
-// Consumers with different effects need different names, even in the same store.
+// All processes that consume from the same queue under the same consumer name must share one store.
+// With two stores, a duplicate can take effect twice. Consumers with different effects need
+// different names, even in the same store.
 //
-// A message without an ID fails with a permanent error. While the store cannot be used, the
-// error has the class outbox.ClassUnavailable and implements Prober. To find this out after
-// an error without a class, the Handler checks whether the store can still record a
-// message, and rolls that record back.
+// A message without an ID fails with a permanent error. While the store cannot be used, the error
+// has the class outbox.ClassUnavailable and implements Prober. To detect such an outage after an
+// unclassified error, the Handler writes a test record to the store and rolls it back.
 //
 // effect should neither commit nor roll back tx. With pgx, a Commit is deferred until effect returns
 // nil. A *sql.Tx commits at once, so the message is done, and a later error is only logged.
 //
-// A message whose payload is still in S3 is unavailable, too. See package largepayload.
+// A message whose payload has not been fetched from S3 also causes an unavailable error. See package
+// largepayload.
 func Once[Tx any](store Store[Tx], consumer string, effect func(ctx context.Context, tx Tx, m outbox.Message) error) Handler {
 	return (&once[Tx]{store: store, consumer: consumer, effect: effect}).handle
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Reserver is an optional interface of a Store whose connections a relay may need too. The stores
-// for PostgreSQL, MySQL and SQLite implement it.
+// Reserver is an optional interface of a Store that may share its connection pool with a relay.
+// The stores for PostgreSQL, MySQL and SQLite implement it. Applications do not need it.
 type Reserver interface {
 	// Reserve waits until one more handler may run and still leave a connection for others.
 	// Inbox.Publisher calls it before each message, and calls release once afterwards. Reserve
@@ -26,28 +26,28 @@ type Reserver interface {
 	Reserve(ctx context.Context) (release func(), err error)
 }
 
-// Publisher returns the publisher of a route that needs no broker. The relay then runs effect in
-// its own process, once for each message. A message is sent when its transaction has committed.
+// Publisher returns the publisher of a route that needs no broker. The relay then runs effect in its
+// own process, once for each message. A message counts as sent when its transaction has committed.
 // effect and the middleware are those of Consume, so the handler can move behind a broker later.
 //
-// Give each handler its own route and its own Inbox. Route.Concurrency is how many messages it
-// handles at the same time; a Reserver may allow fewer. The messages of a key come one after the other.
+// Give each handler its own route and its own Inbox. Route.Concurrency is how many messages it handles
+// concurrently; a Reserver may allow fewer. Messages with the same key are handled sequentially.
 //
-// An error or a panic rolls the transaction back and spends one of the route's attempts. An
-// outbox.Permanent error fails the message at once. After an outbox.Unavailable error, and while
-// the store is unavailable, the route waits and spends no attempt. If another process still runs
-// its handler for a message on PostgreSQL, only that message's key waits, and spends no attempt.
-// The same holds after outbox.Snooze.
+// An error or a panic rolls the transaction back and uses one of the route's attempts. An
+// outbox.Permanent error fails the message at once. After an outbox.Unavailable error, and while the
+// store is unavailable, the route waits and uses no attempt. On PostgreSQL, if another process is still
+// handling a message, only that message's key waits, and uses no attempt. The same holds after
+// outbox.Snooze.
 //
-// effect has no time limit, unless you add Timeout. Its context ends if the relay loses its lease,
-// and half a lease after a stop, a pause or a handover of the shard began. relay.Config.Drain extends that.
+// effect has no time limit, unless you add Timeout. Its context ends if the relay loses its lease, and
+// half a lease after a shutdown, a pause or a shard handover begins. relay.Config.Drain extends that.
 //
 // If effect has not returned a second after its context ended, it is abandoned: its transaction is
-// ended, and the route goes on without it. While four times Route.Concurrency abandoned calls have
+// aborted, and the route continues without it. While four times Route.Concurrency abandoned calls have
 // not returned, the route waits. This needs a store for PostgreSQL, MySQL or SQLite.
 //
 // With Options.Keep the relay deletes old records, and Keep is the default of Route.InboxRetention.
-// relay.New reports wrong options.
+// relay.New reports invalid options.
 func (i *Inbox[Tx]) Publisher(effect func(ctx context.Context, tx Tx, m outbox.Message) error, around ...Middleware) outbox.Publisher {
 	handler := &once[Tx]{store: i.store, consumer: i.name, effect: effect, logger: i.options.Logger, inRelay: true}
 	p := &publisher{

@@ -10,7 +10,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Timeout returns a Middleware that ends the handler's context after d.
+// Timeout returns a Middleware that cancels the handler's context after d.
 //
 // In a consumer it still waits for the handler to return, because the work of a handler that
 // ignores its context cannot be undone. If a late handler returns no error, the message is done.

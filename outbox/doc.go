@@ -1,21 +1,27 @@
-// Package outbox writes messages into the application's own transaction. A message exists if and
+// Package outbox writes messages in the application's own transaction. A message exists if and
 // only if that transaction commits. A relay then sends it to a broker.
+//
+// Use it to enqueue on MySQL or SQLite, payloads other than JSON, or many messages at once. For
+// typed JSON messages on PostgreSQL, [github.com/postrider/postrider] is simpler. Start with
+// [NewWriter], [Writer.Enqueue] and [Message]:
 //
 //	writer := outbox.NewWriter(pgstore.Pgx{})
 //
-//	// In each transaction, beside your own statements:
+//	// In each transaction, alongside your own statements:
 //	err := writer.Enqueue(ctx, tx, outbox.Message{
 //		Topic: "orders", Key: "4711", Type: "order.created", Payload: []byte(`{"total":1990}`),
 //	})
 //
-// This package needs no database driver. The other packages build on its types.
+// Handlers classify their errors with [Permanent], [Unavailable] and [Snooze]. This package needs
+// no database driver. The other packages build on its types.
 //
 // # Packages for applications
 //
 // To enqueue, you need two packages: this one, and store/pgstore, store/mysqlstore or
-// store/sqlitestore. The program postrider is the relay. Add more packages only for these tasks:
+// store/sqlitestore. The postrider command runs the relay. Add more packages only for these
+// tasks:
 //
-//	consume each message once    inbox, your store, and your broker's package below broker/
+//	consume each message once    inbox, your store, and your broker's package under broker/
 //	run a relay in your program  relay and your broker's package; on PostgreSQL also pgrelay
 //	embed or extend postrider    program
 //	test what you enqueue        outboxtest
@@ -24,7 +30,11 @@
 // # Packages for authors of stores and brokers
 //
 // A broker implements [Publisher] and inbox.Consumer. A store implements [Inserter], relay.Store,
-// inbox.Store and admin.Store. Package conformance tests both. The smallest ones to read are
-// broker/membroker and store/memstore. The packages below source/ are the relay's readers for
-// PostgreSQL.
+// inbox.Store and admin.Store. Package conformance tests both. The smallest implementations to
+// read are broker/membroker and store/memstore. The packages under source/ are the relay's
+// readers for PostgreSQL.
+//
+// Applications do not need the optional interfaces of a Publisher ([Resolver], [CallLimiter],
+// [Fencer], [Pipeliner], [Reopener], [Checker], [Endpointer]) or of an Inserter ([KeyLocker],
+// [Scheduler]).
 package outbox

@@ -1,6 +1,7 @@
 package outbox
 
-// Endpoint is the place at a broker that a publisher sends to, or a consumer receives from.
+// Endpoint identifies the broker and the destination that a publisher sends to, or that a
+// consumer receives from.
 type Endpoint struct {
 	// System is the kind of broker, as OpenTelemetry names it: kafka, rabbitmq, aws_sqs, aws.sns,
 	// gcp_pubsub. The others are aws.eventbridge, nats, redis, webhook, and postrider for a handler.
@@ -14,6 +15,6 @@ type Endpoint struct {
 
 // Endpointer is an optional interface of publishers and consumers. Traces use it.
 type Endpointer interface {
-	// Endpoint always returns the same value, and does not wait.
+	// Endpoint always returns the same value, and does not block.
 	Endpoint() Endpoint
 }

@@ -9,13 +9,13 @@ import (
 type Class int
 
 const (
-	// ClassRetryable means that the broker refused the message this time. The message
-	// spends an attempt. The relay tries again with exponential backoff. An error without a
-	// class counts as retryable.
+	// ClassRetryable means that the broker rejected the message this time. The message uses an
+	// attempt. The relay tries again with exponential backoff. An error without a class counts as
+	// retryable.
 	ClassRetryable Class = iota
-	// ClassUnavailable means that the broker cannot be reached, throttles, or refuses every
-	// message (wrong credentials, or a missing destination that does not depend on the
-	// message). The message spends no attempt. The route waits, and continues by itself.
+	// ClassUnavailable means that the broker cannot be reached, is throttling, or rejects every
+	// message (wrong credentials, or a missing destination that does not depend on the message).
+	// The message uses no attempt. The route waits, and resumes automatically.
 	ClassUnavailable
 	// ClassPermanent means that the message itself is wrong: it is too large or invalid, or
 	// the destination named by the message does not exist. The message fails at once.
@@ -33,19 +33,19 @@ func (c Class) String() string {
 	}
 }
 
-// Error adds a class to an error. Broker adapters create it with Retryable, Unavailable,
-// TimedOut, Refused, Ambiguous, Unsent, Fenced and Permanent, because they know their broker.
-// The relay never looks at error texts.
+// Error attaches a [Class] to an error. Publishers create it with [Retryable], [Unavailable],
+// [TimedOut], [Refused], [Ambiguous], [Unsent], [Fenced] and [Permanent], because only they
+// know what their broker's errors mean. The relay never inspects error messages.
 type Error struct {
 	// Class says what the error means for the message. The default is ClassRetryable.
 	Class Class
-	// Timeout means that no answer came in time. The cause may be the broker, or this one
+	// Timeout means that no response arrived in time. The cause may be the broker, or this one
 	// message. The relay publishes another message to find out.
 	Timeout bool
-	// Unsent means that the message was not handed to the broker, and so cannot have
-	// arrived. If Unsent is false, a message without an answer in time may have arrived.
+	// Unsent means that the message was not handed to the broker, and so cannot have arrived. If
+	// Unsent is false, a message that timed out may have arrived.
 	Unsent bool
-	// Alarm means that an operator must act: credentials, rights or the destination are
+	// Alarm means that an operator must act: credentials, permissions or the destination are
 	// missing or wrong. Waiting does not help.
 	Alarm bool
 	// Fenced means that another producer has replaced this one; see Fencer. It says nothing
@@ -54,7 +54,7 @@ type Error struct {
 	// Ambiguous means that the cause may be the destination, or this one message. See the
 	// function Ambiguous.
 	Ambiguous bool
-	// Err is the error itself. Required.
+	// Err is the underlying error. Required.
 	Err error
 }
 
@@ -67,35 +67,37 @@ func Retryable(err error) error { return &Error{Class: ClassRetryable, Err: err}
 // Unavailable returns err with ClassUnavailable.
 func Unavailable(err error) error { return &Error{Class: ClassUnavailable, Err: err} }
 
-// TimedOut returns err with ClassUnavailable and Timeout. Use it when no answer came in
+// TimedOut returns err with ClassUnavailable and Timeout. Use it when no response arrived in
 // time.
 func TimedOut(err error) error {
 	return &Error{Class: ClassUnavailable, Timeout: true, Err: err}
 }
 
-// Refused returns err with ClassUnavailable and Alarm. Use it for an error that stays until
-// an operator fixes the cause.
+// Refused returns err with ClassUnavailable and Alarm. Use it for an outage that lasts until an
+// operator fixes the cause, such as invalid credentials.
 func Refused(err error) error {
 	return &Error{Class: ClassUnavailable, Alarm: true, Err: err}
 }
 
-// Ambiguous returns err with ClassUnavailable and Ambiguous. Use it for an answer that can mean
-// the message or the destination, such as a gateway's 502 or a closed connection. The other marks
-// of err stay. A time-out needs no such mark: the relay treats TimedOut in the same way.
+// Ambiguous returns err with ClassUnavailable and Ambiguous. Use it for an error that either the
+// message or the destination may have caused, such as a gateway's 502 or a closed connection. The
+// other flags of err are preserved. A timeout does not need it: the relay treats [TimedOut] in
+// the same way.
 //
-// Other messages decide. A message that is refused several times, while others get through,
-// spends attempts. If none gets through, the destination is unavailable.
+// The relay decides from the results of other messages. A message that is rejected several times
+// while others succeed uses attempts. If none succeeds, the destination is considered
+// unavailable.
 //
-// Together with Unsent it marks a message that could not be prepared, for example because the
-// store for its payload is unavailable. That message delays only its key, and spends no attempt.
+// Combined with [Unsent], it marks a message that could not be prepared, for example because the
+// store for its payload is unavailable. That message delays only its key, and uses no attempt.
 func Ambiguous(err error) error {
 	e := marksOf(err)
 	e.Class, e.Ambiguous = ClassUnavailable, true
 	return e
 }
 
-// Unsent returns err with Unsent set. Use it for an error that happened before the message
-// was handed to the broker. The class and the other marks of err stay.
+// Unsent returns err with Unsent set. Use it for an error that happened before the message was
+// handed to the broker. The class and the other flags of err are preserved.
 func Unsent(err error) error {
 	e := marksOf(err)
 	e.Unsent = true
@@ -112,16 +114,16 @@ func marksOf(err error) *Error {
 	return &e
 }
 
-// Fenced returns err with ClassUnavailable and Fenced. The error stays until the lease
-// ends; see Fencer.
+// Fenced returns err with ClassUnavailable and Fenced. The error persists until the lease ends;
+// see Fencer.
 func Fenced(err error) error { return &Error{Class: ClassUnavailable, Fenced: true, Err: err} }
 
 // Permanent returns err with ClassPermanent.
 func Permanent(err error) error { return &Error{Class: ClassPermanent, Err: err} }
 
-// ClassOf returns the class of err, which must not be nil. If err has no class, ClassOf
-// returns ClassUnavailable for the end of a context, because that says nothing about the
-// message. For any other error it returns ClassRetryable.
+// ClassOf returns the class of err, which must not be nil. If err has no class, ClassOf returns
+// ClassUnavailable for context.Canceled and context.DeadlineExceeded, because they say nothing
+// about the message. For any other error it returns ClassRetryable.
 func ClassOf(err error) Class {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Class
@@ -132,7 +134,7 @@ func ClassOf(err error) Class {
 	return ClassRetryable
 }
 
-// IsTimeout reports whether err means that no answer came in time.
+// IsTimeout reports whether err means that no response arrived in time.
 func IsTimeout(err error) bool {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Timeout
@@ -140,13 +142,13 @@ func IsTimeout(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded)
 }
 
-// IsAlarm reports whether err stays until an operator acts.
+// IsAlarm reports whether err persists until an operator acts.
 func IsAlarm(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.Alarm
 }
 
-// IsAmbiguous reports whether err has the mark of the function Ambiguous.
+// IsAmbiguous reports whether err was marked by [Ambiguous].
 func IsAmbiguous(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.Ambiguous
@@ -158,8 +160,8 @@ func IsUnsent(err error) bool {
 	return ok && e.Unsent
 }
 
-// IsFenced reports whether the broker rejects everything else that is published under this
-// lease.
+// IsFenced reports whether err means that the publisher is fenced: the broker rejects all
+// further messages under this lease.
 func IsFenced(err error) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && e.Fenced

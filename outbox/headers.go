@@ -11,9 +11,9 @@ type headerFunc func(ctx context.Context, headers map[string]string)
 // WithHeaders returns a Writer that adds headers from the context to every message. It does not
 // change w. If add is nil, it returns w.
 //
-// Each Enqueue calls add once, with a map to fill. Calls may run at the same time. A message's
-// own header wins over an added one with the same name. Added headers count towards the limits
-// of Message.Validate. If w adds headers already, add runs after that.
+// Each Enqueue calls add once, with a map to fill. Calls may run concurrently. A message's own
+// header takes precedence over an added one with the same name. Added headers count towards the
+// limits of Message.Validate. If w adds headers already, add runs after that.
 //
 // With tracing.Headers as add, each message carries the context of its trace.
 func (w *Writer[Tx]) WithHeaders(add func(ctx context.Context, headers map[string]string)) *Writer[Tx] {

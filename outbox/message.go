@@ -12,8 +12,8 @@ const DefaultContentType = "application/json"
 // Message is one row of the outbox. Only Topic is required: the zero value of every other
 // field is valid. Validate checks the limits.
 type Message struct {
-	// ID identifies the message for ever. Consumers use it to detect duplicates. The
-	// default is a new version 7 UUID (RFC 9562), which sorts by time.
+	// ID identifies the message permanently. Consumers use it to detect duplicates. The default is
+	// a new version 7 UUID (RFC 9562), which sorts by time.
 	ID uuid.UUID
 	// Topic is the logical destination. Routes select messages by topic. Required.
 	Topic string
@@ -38,10 +38,9 @@ type Message struct {
 	// CreatedAt is the time of enqueueing, by the database's clock. The store sets it;
 	// writers do not. Brokers do not carry it to consumers.
 	CreatedAt time.Time
-	// Replay is 0 for a message as it was enqueued. When an operator sends a message again,
-	// the relay sets Replay to a number that no other replay of this message has. A broker
-	// that drops duplicates must treat different numbers as different messages. Writers do
-	// not set it.
+	// Replay is 0 for a message as it was enqueued. When an operator replays a message, the relay
+	// sets Replay to a number that no other replay of this message has. A broker that drops
+	// duplicates must treat different numbers as different messages. Writers do not set it.
 	Replay int64
 }
 

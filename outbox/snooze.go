@@ -12,9 +12,9 @@ const (
 	maxSnooze = 10 * 365 * 24 * time.Hour
 )
 
-// Snooze returns an error with which a handler or a publisher asks for the same message again after
-// the delay. The message spends no attempt, and only later messages of its key wait for it. Use it
-// for a rate limit of one tenant, or for data that is not ready yet.
+// Snooze returns an error that postpones a message. When a handler or a publisher returns it, the
+// message is delivered again after delay. The message uses no attempt, and only later messages of
+// its key wait for it. Use it for a rate limit of one tenant, or for data that is not ready yet.
 //
 // The delay is at least 100 ms and at most 10 years. Operators see the reason, which may be nil. The
 // error has ClassRetryable, and may be wrapped.

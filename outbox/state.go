@@ -4,12 +4,12 @@ package outbox
 type State string
 
 const (
-	StatePending   State = "pending"   // waits for its first outcome
+	StatePending   State = "pending"   // waits for the result of its first attempt
 	StateSent      State = "sent"      // the broker has acknowledged it
-	StateRetrying  State = "retrying"  // refused; the relay tries again later
+	StateRetrying  State = "retrying"  // rejected; the relay retries it later
 	StateBlocked   State = "blocked"   // waits behind an earlier message of its key
 	StateScheduled State = "scheduled" // its NotBefore is in the future
-	StateFailed    State = "failed"    // given up by Postrider; stays in the store with its error
+	StateFailed    State = "failed"    // the relay has given up; stays in the store with its error
 	StateExpired   State = "expired"   // its Expires passed before it was sent
-	StateDiscarded State = "discarded" // given up by an operator
+	StateDiscarded State = "discarded" // cancelled by an operator
 )

@@ -7,23 +7,26 @@ import (
 	"time"
 )
 
-// Timer is a message that can be replaced or cancelled until it fires. Its Topic, Key and Type name it:
-// at most one timer waits under each name. It needs a Key, and NotBefore is its due time.
+// Timer is a message that can be replaced or cancelled until it fires. Its Topic, Key and Type identify
+// it: at most one timer with the same three values is waiting. It needs a Key, and NotBefore is its due
+// time.
 //
 // When it is due, a relay enqueues the message. Only then does it join the order of its key.
 type Timer struct {
 	Message
-	// Latest limits postponement: the timer is due at this time at the latest, however often it is
-	// replaced. A replacement can bring the limit forward, but not lift it. The default is no limit.
+	// Latest limits how far replacements can postpone the timer: it is due at this time at the
+	// latest. A replacement can move the limit earlier, but cannot extend or remove it. The default
+	// is no limit.
 	Latest time.Time
 }
 
 // Scheduler is an optional interface of an Inserter. Writer.Schedule and Writer.Cancel need it.
 // After an error the caller must roll the transaction back.
 type Scheduler[Tx any] interface {
-	// Schedule creates the timer, or replaces the waiting one of that name. The timer is valid and has an ID.
+	// Schedule creates the timer, or replaces the waiting one with the same topic, key and type. The timer
+	// is valid and has an ID.
 	Schedule(ctx context.Context, tx Tx, timer Timer) error
-	// Cancel deletes the timer of that name, and reports whether one was waiting.
+	// Cancel deletes the timer with this topic, key and type, and reports whether one was waiting.
 	Cancel(ctx context.Context, tx Tx, topic, key, eventType string) (bool, error)
 }
 
@@ -59,8 +62,8 @@ func (w *Writer[Tx]) Schedule(ctx context.Context, tx Tx, timer Timer) error {
 // Cancel deletes the timer with this topic, key and type inside tx. If it returns true and tx commits, the
 // timer's message is never sent. If tx rolls back, the timer stays.
 //
-// False means that no timer was waiting: it has fired, or was never scheduled. What tx enqueues afterwards
-// under the key follows the fired message. The errors are those of Schedule.
+// False means that no timer was waiting: it has fired, or was never scheduled. Messages that tx then
+// enqueues with this key are ordered after the fired message. The errors are those of Schedule.
 func (w *Writer[Tx]) Cancel(ctx context.Context, tx Tx, topic, key, eventType string) (bool, error) {
 	scheduler, err := w.scheduler()
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// Inserter writes messages inside the caller's transaction. Tx is the transaction type of
-// one driver. So code that passes a connection pool does not compile. pgstore.Pgx,
-// memstore.Store, and the types SQL and AnySQL of the other stores implement it.
+// Inserter writes messages inside the caller's transaction. Tx is the transaction type of one
+// driver, so code that passes a connection pool does not compile. pgstore.Pgx, memstore.Store,
+// and the types SQL and AnySQL of the other stores implement it.
 type Inserter[Tx any] interface {
 	// Insert writes all messages, in order. After an error the caller must roll the
 	// transaction back. The messages are valid and have an ID.
@@ -38,7 +38,7 @@ func NewWriter[Tx any](inserter Inserter[Tx]) *Writer[Tx] {
 
 // WithLargePayloads returns a Writer that accepts payloads of up to MaxLargePayload bytes. It does
 // not change w. The tables must allow them, too: run `postrider migrate up --large-payloads`. Few
-// brokers take such a payload, so give the route the setting large_payloads.
+// brokers accept such a payload, so give the route the setting large_payloads.
 func (w *Writer[Tx]) WithLargePayloads() *Writer[Tx] {
 	return &Writer[Tx]{inserter: w.inserter, addHeaders: w.addHeaders, large: true}
 }
@@ -115,9 +115,9 @@ func (w *Writer[Tx]) writeError(action string, err error) error {
 // LockKeys makes transactions that enqueue under the same keys run one after the other.
 // Then the order of enqueueing is the order of commits.
 //
-// Call it once, with all keys, before you read anything that the order depends on. The
-// locks end with the transaction. You do not need LockKeys if the transaction already holds
-// a row lock on the thing that the key names.
+// Call it once, with all keys, before you read anything that the order depends on. The locks
+// end with the transaction. You do not need LockKeys if the transaction already holds a row
+// lock on the entity that the key identifies.
 //
 // The error is errors.ErrUnsupported if the Inserter does not implement KeyLocker.
 func (w *Writer[Tx]) LockKeys(ctx context.Context, tx Tx, keys ...string) error {

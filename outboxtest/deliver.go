@@ -14,22 +14,23 @@ import (
 	"github.com/postrider/postrider/store/memstore"
 )
 
-// Deliver gives the committed messages to the routes, until none is left. Pass the routes of your
-// production relay: each Publisher gets the messages of its Topics, one by one, with the same fields
-// as there. That includes the messages that handlers enqueue. The messages of a key keep their order.
-// Deliver returns what each route got in this call, by the route's name.
+// Deliver passes the committed messages to the routes until none is left, including those that handlers
+// enqueue. Pass the routes of your production relay: each Publisher receives the messages that match
+// its Topics, one at a time, with the same fields as in production. Messages with the same key keep
+// their order. Deliver returns the messages that each route received in this call, by route name.
 //
-// It fires due timers, and leaves out messages that have expired or are not due yet. It does not retry:
-// any error fails the test. NewWorker has a clock and retries. db is as for Drain.
+// It fires due timers, and skips messages that have expired or are not due yet. It does not retry: any
+// error fails the test. For a clock and retries, use [NewWorker]. db is as for [Drain].
 //
-// A route gets each message once, also across calls. Deliver records that in the inbox, under names
-// that begin with "outboxtest". It does not affect Drain, but handlers commit as in production.
+// A route receives each message once, even across calls. Deliver records this in the inbox, under
+// consumer names that begin with "outboxtest". It does not affect Drain, but handlers commit as in
+// production.
 func Deliver(t testing.TB, db any, routes ...relay.Route) map[string][]outbox.Message {
 	t.Helper()
 	return Schema("").Deliver(t, db, routes...)
 }
 
-// Deliver is the function Deliver for this schema.
+// Deliver is like the function [Deliver], for this schema.
 func (s Schema) Deliver(t testing.TB, db any, routes ...relay.Route) map[string][]outbox.Message {
 	t.Helper()
 	from, readers := s.openRoutes(t, db, routes)

@@ -1,5 +1,7 @@
-// Package outboxtest checks in your tests what an application enqueues. It needs no relay and no
-// broker. It works on PostgreSQL, MySQL, MariaDB, SQLite and memstore.
+// Package outboxtest lets an application's tests check what it enqueues, and run its handlers,
+// without a relay or a broker. It works on PostgreSQL, MySQL, MariaDB, SQLite and memstore.
+//
+// Start with [RequireEnqueued] to test a producer, and with [NewWorker] to test handlers:
 //
 //	// Before the commit:
 //	outboxtest.RequireEnqueued(t, tx, outbox.Message{Topic: "orders", Type: "order.created"})
@@ -13,7 +15,7 @@
 //	// Or run the handlers of typed topics. A Worker also has a clock and retries:
 //	outboxtest.NewWorker(t, pool, handlers...).Deliver()
 //
-// Its functions end the test with t.Fatalf. So call them in the test's own goroutine.
+// Its functions fail the test with t.Fatalf, so call them from the test's own goroutine.
 package outboxtest
 
 import (
@@ -24,7 +26,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Schema has this package's functions for tables in another schema of PostgreSQL:
+// Schema provides this package's functions for tables in another PostgreSQL schema:
 //
 //	outboxtest.Schema("events").Drain(t, db, handle)
 //
@@ -32,37 +34,37 @@ import (
 type Schema string
 
 // RequireEnqueued fails the test unless the open transaction has enqueued exactly the wanted
-// messages, in any order. Without a wanted message it requires that there is none. tx is a pgx.Tx,
+// messages, in any order. If want is empty, it requires that nothing was enqueued. tx is a pgx.Tx,
 // a *memstore.Tx, or an outbox.SQLTx that has QueryContext.
 //
 // Only the fields that a wanted message sets are compared, and only the headers that it names.
 // Payloads are equal if they have the same bytes or the same JSON value. CreatedAt and Replay are
 // ignored.
 //
-// MySQL, MariaDB and SQLite do not tell which transaction wrote a row. There, committed messages
-// count too, until Drain has taken them.
+// MySQL, MariaDB and SQLite do not expose which transaction wrote a row. There, committed messages
+// count too, until Drain has consumed them.
 func RequireEnqueued(t testing.TB, tx any, want ...outbox.Message) {
 	t.Helper()
 	Schema("").RequireEnqueued(t, tx, want...)
 }
 
-// Drain runs the committed messages through handle, one by one, and returns them. The messages of
-// a key keep their order. It also takes the messages that handle enqueues, and fires due timers. It
-// leaves out messages that have expired or are not due yet. An error of handle fails the test. handle may be nil.
-// Drain ignores topics; to test the handlers of routes, use Deliver.
+// Drain runs the committed messages through handle, one by one, and returns them. The messages of a key
+// keep their order. It also processes the messages that handle enqueues, and fires due timers. It skips
+// messages that have expired or are not due yet. An error from handle fails the test. handle may be
+// nil. Drain ignores topics; to test the handlers of routes, use Deliver.
 //
-// db is a pool or connection of pgx, a *memstore.Store, or a value with the method QueryContext
-// of *sql.DB.
+// db is a pgx pool or connection, a *memstore.Store, or a value with the method QueryContext of
+// *sql.DB.
 //
-// Drain takes each message ID once. It records the IDs in the inbox, under the consumer name
-// "outboxtest". It deletes nothing, and does not affect relays. Tests that drain at the same time
-// need a database each.
+// Drain processes each message ID once. It records the IDs in the inbox, under the consumer name
+// "outboxtest". It deletes nothing, and does not affect relays. Tests that drain concurrently need a
+// database each.
 func Drain(t testing.TB, db any, handle inbox.Handler) []outbox.Message {
 	t.Helper()
 	return Schema("").Drain(t, db, handle)
 }
 
-// RequireEnqueued is the function RequireEnqueued for this schema.
+// RequireEnqueued is like the function [RequireEnqueued], for this schema.
 func (s Schema) RequireEnqueued(t testing.TB, tx any, want ...outbox.Message) {
 	t.Helper()
 	got, err := s.enqueued(t.Context(), tx)
@@ -77,7 +79,7 @@ func (s Schema) RequireEnqueued(t testing.TB, tx any, want ...outbox.Message) {
 // mostRounds ends a Drain whose handler answers every message with a new one.
 const mostRounds = 100
 
-// Drain is the function Drain for this schema.
+// Drain is like the function [Drain], for this schema.
 func (s Schema) Drain(t testing.TB, db any, handle inbox.Handler) (drained []outbox.Message) {
 	t.Helper()
 	from, err := s.open(t.Context(), db)

@@ -12,9 +12,10 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// Worker runs production handlers in the test's goroutine, on a clock that the test moves. It follows their
-// options for order, failure, retries, timeouts and batches. A handler gets each message until it is sent,
-// has failed or has expired. That is recorded as for Deliver.
+// Worker runs production handlers in the test's goroutine, on a simulated clock that the test advances.
+// It follows their options for order, failure, retries, timeouts and batches. A handler gets each
+// message until it is sent, has failed or has expired. Deliveries are recorded in the inbox, as by
+// [Deliver].
 type Worker struct {
 	t       testing.TB
 	from    store
@@ -28,12 +29,14 @@ type Failure struct {
 	Handler  string
 	Message  outbox.Message
 	Attempts int
-	Err      error // of the last attempt
+	Err      error // the error of the last attempt
 }
 
-// NewWorker returns a Worker for values of postrider.Handler or relay.Route. For the former, db must be a pool
-// of pgx, and handlers that a broker would feed get the committed messages directly, in place of a
-// Publish with their name. Otherwise db is as for Drain.
+// NewWorker returns a Worker for handlers, which are postrider.Handler or relay.Route values.
+//
+// For postrider.Handler values, db must be a pgx pool. A handler that consumes from a broker
+// (Handler.From) receives the committed messages directly, and replaces a Publish handler with the same
+// name. For routes, db is as for [Drain].
 func NewWorker[Handler any](t testing.TB, db any, handlers ...Handler) *Worker {
 	t.Helper()
 	plan, err := planOf(db, handlers)
@@ -47,7 +50,8 @@ func NewWorker[Handler any](t testing.TB, db any, handlers ...Handler) *Worker {
 	return w
 }
 
-// NewWorker is the function NewWorker for routes in this schema. A postrider.Handler knows its schema.
+// NewWorker is like the function [NewWorker], for routes in this schema. A postrider.Handler does not
+// need it, because it carries its own schema.
 func (s Schema) NewWorker(t testing.TB, db any, routes ...relay.Route) *Worker {
 	t.Helper()
 	from, readers := s.openRoutes(t, db, routes)
@@ -111,9 +115,10 @@ func (w *Worker) DeliverWithRetries() []Failure {
 	}
 }
 
-// Advance moves the clock: for each message and timer that is committed now, d more has passed. Timers
-// fire, delayed and snoozed messages become due for the next Deliver, and others expire. The delay of a later
-// message or timer begins when it is written. Advance runs no handler, and does not change time.Now or the database's clock.
+// Advance moves the simulated clock forward by d, for all messages and timers that are already
+// committed. Timers fire, delayed and snoozed messages become due for the next Deliver, and messages
+// past their deadline expire. The delay of a message or timer that is written later starts when it is
+// written. Advance runs no handler, and does not change time.Now or the database's clock.
 func (w *Worker) Advance(d time.Duration) {
 	w.t.Helper()
 	if d < 0 {

@@ -2,8 +2,8 @@
 // TransactWriteItems call writes both the effect and the record that the message was
 // handled. So either both happen or neither.
 //
-// A consuming application gives the [Store] to package inbox. [Store.CreateTable] creates the table
-// for the records.
+// Create a [Store] with [New], and pass it to [inbox.New]. [Store.CreateTable] creates the table for
+// the records. Consumers that write to a SQL database use their store's inbox instead.
 //
 //	store, err := dynamoinbox.New(dynamoinbox.Config{Client: dynamodb.NewFromConfig(cfg)})
 //	…
@@ -67,10 +67,10 @@ type Config struct {
 	// KeyAttribute is the name of the table's partition key, which is a string. The table
 	// has no sort key. The default is DefaultKeyAttribute.
 	KeyAttribute string
-	// Keep is the minimum time for which records are kept. After that, DynamoDB may delete
-	// them (time to live). Keep must be longer than a copy of a message can exist: add the
-	// retention times of the queue and of its dead-letter queue. The default is 0: records
-	// are kept for ever.
+	// Keep is the minimum time for which records are kept. After that, DynamoDB may delete them
+	// (time to live). Keep must be longer than the time during which a duplicate can arrive: add
+	// the retention times of the queue and of its dead-letter queue. The default is 0: records are
+	// kept forever.
 	Keep time.Duration
 	// TTLAttribute is the name of the attribute with the time at which a record expires, in
 	// seconds since 1970. It is written only if Keep is set. The default is
@@ -111,8 +111,8 @@ func New(c Config) (*Store, error) {
 	return &Store{config: c}, nil
 }
 
-// Tx collects the writes of one transaction. Use it only inside the call of fn that InTx
-// made with it, and only from one goroutine.
+// Tx collects the writes of one transaction. Use it only inside the function that InTx passed
+// it to, and only from one goroutine.
 type Tx struct {
 	items    []types.TransactWriteItem
 	records  map[string]bool // keys of the records in items

@@ -14,9 +14,9 @@ import (
 // tableTimeout is how long CreateTable waits until the table can be used.
 const tableTimeout = 2 * time.Minute
 
-// CreateTable creates the table with on-demand billing and waits until it can be used, for
-// up to 2 minutes. If Config.Keep is set, it also switches time to live on. It is safe to
-// call again: an existing table keeps its other settings.
+// CreateTable creates the table with on-demand billing and waits until it can be used, for up
+// to 2 minutes. If Config.Keep is set, it also enables time to live. It is safe to call again:
+// an existing table keeps its other settings.
 func (s *Store) CreateTable(ctx context.Context) error {
 	_, err := s.config.Client.CreateTable(ctx, &dynamodb.CreateTableInput{
 		TableName:            &s.config.Table,

@@ -1,18 +1,19 @@
 // Package httpinbox receives webhooks: those of Postrider's relay, and of every other sender that
 // follows Standard Webhooks 1.0 (https://www.standardwebhooks.com).
 //
-// A Receiver is an http.Handler that checks the signature and the time of each request. It is also
-// an inbox.Consumer. With an inbox, a request has its effect once, however often it comes.
+// A Receiver is an http.Handler that checks the signature and the timestamp of each request. It is
+// also an inbox.Consumer. With an inbox, a request takes effect once, however often it is delivered.
 //
-// A receiving application serves it, and gives it to its inbox.Inbox:
+// Only applications that receive webhooks need this package. Create a [Receiver] with [New], serve
+// it, and pass it to [inbox.Inbox.Consume]:
 //
 //	receiver, err := httpinbox.New(httpinbox.Config{SecretFile: "hook.key"})
 //	…
 //	mux.Handle("/hooks", receiver)
 //	err = billing.Consume(ctx, receiver, effect)
 //
-// A request with the header webhook-challenge is no message. The Receiver answers it with its first
-// key, and does not call the handler.
+// A request with the header webhook-challenge is not a message. The Receiver answers it with its
+// first key, and does not call the handler.
 //
 // The signature covers the id, the timestamp and the body. It does not cover the topic, the key, the
 // type and the headers of a message, so use TLS.
@@ -38,23 +39,24 @@ type Config struct {
 	// Secrets are the keys: shared secrets (whsec_…), or public Ed25519 keys (whpk_…). A request
 	// needs the signature of one of them. Required, unless SecretFile is set.
 	Secrets []string
-	// SecretFile is a file with one key in each line. It is read for each request.
+	// SecretFile is a file with one key per line. It is read for each request.
 	SecretFile string
 	// EndpointID is the id that the sender has given this receiver. With it, public keys check
 	// signatures of the version v2a, which cover this id. Without it they check v1a.
 	EndpointID string
-	// Tolerance is how far a request's timestamp may be from this machine's clock. The inbox must
-	// remember for longer, or a recorded request could have its effect again. The default is
-	// 5 minutes.
+	// Tolerance is how far a request's timestamp may be from this machine's clock. The inbox's
+	// retention must be longer, or a captured request could be replayed and take effect again. The
+	// default is 5 minutes.
 	Tolerance time.Duration
-	// MaxBytes is the size of the largest body. A body is in memory before its signature can be
-	// checked. The default is outbox.MaxPayload.
+	// MaxBytes is the maximum size of a request body. A body is in memory before its signature can
+	// be checked. The default is outbox.MaxPayload.
 	MaxBytes int64
 	// Logger gets the errors of the handler. The default is slog.Default().
 	Logger *slog.Logger
 }
 
-// Receiver hands the messages of requests to a handler. It is safe for concurrent use.
+// Receiver verifies webhook requests and passes their messages to a handler. It is safe for
+// concurrent use.
 type Receiver struct {
 	cfg  Config
 	keys webhook.Source
@@ -91,8 +93,8 @@ func New(cfg Config) (*Receiver, error) {
 // not listen: give the Receiver to your HTTP server. Only one Consume may run at a time.
 //
 // The sender keeps a message until handle has returned nil, and it decides when to try again. The
-// answer is 204 for nil, 503 for an error of class outbox.ClassUnavailable, 422 for a permanent one,
-// and otherwise 500. It never contains the error's text.
+// response status is 204 for nil, 503 for an error of class outbox.ClassUnavailable, 422 for a
+// permanent one, and otherwise 500. It never contains the error's text.
 func (r *Receiver) Consume(ctx context.Context, handle inbox.Handler) error {
 	c := &consumption{ctx: context.WithoutCancel(ctx), handle: inbox.Recover(handle)}
 	if !r.replace(nil, c) {
@@ -104,7 +106,8 @@ func (r *Receiver) Consume(ctx context.Context, handle inbox.Handler) error {
 	return nil
 }
 
-// Ready reports whether Consume runs and takes requests. Use it for a readiness check.
+// Ready reports whether Consume is running and accepting requests. Use it for a readiness
+// check.
 func (r *Receiver) Ready() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

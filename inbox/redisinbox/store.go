@@ -2,7 +2,8 @@
 // script writes both the effect and the record that the message was handled. Redis runs
 // nothing else in between. So either both happen or neither.
 //
-// A consuming application gives the [Store] to package inbox:
+// Create a [Store] with [New], and pass it to [inbox.New]. Consumers that write to a SQL database use
+// their store's inbox instead.
 //
 //	store, err := redisinbox.New(redisinbox.Config{Client: client})
 //	…
@@ -12,18 +13,16 @@
 //		return nil
 //	})
 //
-// Set maxmemory-policy to noeviction. With any other policy Redis may delete records. A
-// message that comes again then has its effect again.
+// Set maxmemory-policy to noeviction. With any other policy Redis may evict records, and a redelivered
+// message then takes effect again.
 //
-// Records and effects are as durable as the server makes them. With appendonly yes and
-// appendfsync always they survive a crash. Otherwise a crash or a failover can undo both
-// the record and the effect. The message does not come again, because it was already
-// acknowledged.
+// Records and effects are as durable as the server makes them. With appendonly yes and appendfsync
+// always they survive a crash. Otherwise a crash or a failover can undo both the record and the effect.
+// The message is not redelivered, because it was already acknowledged.
 //
-// Redis has no rollback. If it refuses a command of an effect (a wrong type, too few
-// arguments), the commands before it stay done, and the message is not recorded. The
-// message comes again, and those commands run again. So put the command that may be refused
-// first.
+// Redis has no rollback. If it rejects a command of an effect (a wrong type, too few arguments), the
+// commands before it remain applied, and the message is not recorded. The message is redelivered, and
+// those commands run again. So put the command that may be rejected first.
 //
 // In a cluster, all keys of one transaction must be in one slot. Give Config.Prefix a hash
 // tag, and use the same tag in the keys of the effect:
@@ -31,7 +30,7 @@
 //	redisinbox.New(redisinbox.Config{Client: cluster, Prefix: "{shop}:inbox:"})
 //	tx.Do("HINCRBY", "{shop}:sold", product, 1)
 //
-// A cluster needs Redis 7.0 or newer. Older versions do not refuse keys of another slot.
+// A cluster needs Redis 7.0 or newer. Older versions do not reject keys of another slot.
 package redisinbox
 
 import (
@@ -67,10 +66,10 @@ type Config struct {
 	Client redis.UniversalClient
 	// Prefix is the beginning of the keys of all records. The default is DefaultPrefix.
 	Prefix string
-	// Keep is how long records are kept, by Redis's clock. Redis deletes them after that.
-	// Keep must be longer than a copy of a message can exist. Because of replays and dead
-	// letters, that is as long as the outbox and the broker keep messages. The shortest
-	// value is 1 ms. The default is 0: records are kept for ever.
+	// Keep is how long records are kept, by Redis's clock. Redis deletes them after that. Keep
+	// must be longer than the time during which a duplicate can arrive. Because of replays and
+	// dead letters, that is as long as the outbox and the broker keep messages. The shortest value
+	// is 1 ms. The default is 0: records are kept forever.
 	Keep time.Duration
 }
 
@@ -96,8 +95,8 @@ func New(c Config) (*Store, error) {
 	return &Store{config: c}, nil
 }
 
-// Tx collects the commands of one transaction. Use it only inside the call of fn that InTx
-// made with it, and only from one goroutine.
+// Tx collects the commands of one transaction. Use it only inside the function that InTx passed
+// it to, and only from one goroutine.
 type Tx struct {
 	records  []string // keys of the records
 	commands [][]any
@@ -124,9 +123,8 @@ func (tx *Tx) Do(command string, args ...any) {
 // If Redis accepts no writes at the moment (it is a replica, or its memory is full), the
 // error has the class outbox.ClassUnavailable.
 //
-// After an error of Redis or of the network, either everything is written or nothing,
-// unless Redis refused a command. The message comes again, and its record shows whether it
-// was handled.
+// After a Redis or network error, either everything is written or nothing, unless Redis refused
+// a command. The message is redelivered, and its record shows whether it was handled.
 func (s *Store) InTx(ctx context.Context, fn func(*Tx) error) error {
 	for {
 		tx := &Tx{}
