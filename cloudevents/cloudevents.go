@@ -1,5 +1,8 @@
 // Package cloudevents sends messages as CloudEvents 1.0 (https://cloudevents.io).
 //
+// You need it only for a relay that you configure in Go: wrap the route's publisher with
+// [Publisher]. For the postrider command, set the route's format to cloudevents instead.
+//
 // The attributes of an event come from the message:
 //
 //	id                        Message.ID, the same in each attempt
@@ -14,8 +17,8 @@
 // A header such as ce-tenant becomes one more attribute. A message whose content type begins with
 // application/cloudevents is an event already, and is passed on unchanged.
 //
-// An event lacks the attributes whose values are empty. Postrider's own headers stay as they are,
-// so its consumers and inboxes work with events, too.
+// Attributes with empty values are omitted. Postrider's own headers stay as they are, so its
+// consumers and inboxes work with events, too.
 package cloudevents
 
 import (
@@ -49,19 +52,19 @@ type Config struct {
 	Source string
 	// Mode is the content mode. The default is Binary if the transport has it, or else Structured.
 	Mode Mode
-	// JSONData puts the payloads of all JSON types into data in the structured mode, also one of
-	// application/vnd.shop+json. By default only application/json and text/json are there, and the
-	// others are in data_base64.
+	// JSONData makes the structured mode put payloads of every JSON content type, such as
+	// application/vnd.shop+json, into data. By default only application/json and text/json go
+	// there, and the others go into data_base64.
 	JSONData bool
 	// DataRef sends the pointer of a large payload as an event without data, whose attribute dataref
-	// names the object. Put the publisher of package largepayload around this one. Its Fetch cannot
-	// read such events.
+	// names the object. Wrap this publisher in that of package largepayload. Its Fetch cannot read
+	// such events.
 	DataRef bool
 }
 
 // Publisher returns a publisher that turns each message into an event, and gives that to p. A
-// message that cannot be an event fails with a permanent error. Publisher learns the transport from
-// outbox.Endpointer.
+// message that cannot be an event fails with a permanent error. Publisher detects the transport
+// through outbox.Endpointer.
 func Publisher(p outbox.Publisher, cfg Config) (outbox.Publisher, error) {
 	var system string
 	if e, ok := wrap.As[outbox.Endpointer](p); ok {

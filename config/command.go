@@ -13,27 +13,32 @@ import (
 	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
-// Given contains the flags that Load got, ready for a shell and without passwords. Each text
-// of flags is empty or begins with a blank. Config.Command uses them.
+// Given contains the flags that were passed to [Load], quoted for a shell and without
+// passwords. Each string of flags is empty or begins with a space. [Config.Command] uses them.
+// Applications do not need it.
 type Given struct {
 	Database string // the settings file, the database and the schema, which every command but health takes
 	Direct   string // direct_database
-	Relay    string // all others but those for the log
+	Relay    string // all other flags, except those for logging
 
-	// These are the commands of a program that has started postrider, such as Django's manage.py. Program
-	// replaces the word "postrider", Migrate creates the tables, and Work starts a worker. Usually all are empty.
+	// Program, Migrate and Work are the commands of a wrapper that has started postrider, such as Django's
+	// manage.py. Program replaces the word "postrider", Migrate creates the tables, and Work starts a
+	// worker. Usually all are empty.
 	Program, Migrate, Work string
 }
 
-// Command returns a command of postrider that works with the same settings. words are its
-// other words, such as "list --state failed", and perhaps "    # " and a comment. The result
-// has the flags that Load got, so that it can be run as it is printed. Variables and
-// ./postrider.yaml apply to it anyway.
+// Command returns a postrider command line that uses the same settings, for display to operators. words
+// are the subcommand and its arguments, such as "list --state failed", optionally followed by "    # "
+// and a comment. The result includes the flags that were passed to Load, so that it can be run as
+// printed. Environment variables and ./postrider.yaml apply to it anyway.
 //
-// If a flag contains a password, the result names the environment variable with the same
-// value, such as --db "$DATABASE_URL". If there is none, PASSWORD stands in its place.
+// If a flag contains a password, the result names the environment variable with the same value, such as
+// --db "$DATABASE_URL". If there is none, the result has the placeholder PASSWORD.
 //
-// If a program such as Django's manage.py has started postrider, the result is a command of that program.
+// If a wrapper such as Django's manage.py has started postrider, the result is a command of that
+// wrapper.
+//
+// Applications do not need it.
 func (c *Config) Command(words string) string {
 	words, comment, found := strings.Cut(words, "    # ")
 	if found {

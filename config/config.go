@@ -1,9 +1,13 @@
-// Package config reads the operator's settings from command-line flags, POSTRIDER_*
-// variables and a YAML file. A flag wins over a variable, and a variable over the file.
+// Package config reads the relay's settings from command-line flags, POSTRIDER_* environment
+// variables and a YAML file. A flag overrides a variable, and a variable overrides the file.
 //
-// The package checks all settings together and reports all problems at once. Each report
-// says where the problem is and how to fix it. Neither a report nor a printed Config shows
-// a password.
+// An application needs it only to embed the full relay with
+// [github.com/postrider/postrider/program]: call [Load] with an [Input], and pass the resulting
+// [Config] to program.Run. To configure a relay in Go instead, use [relay.Config].
+// docs/reference/settings.md describes every setting.
+//
+// The package validates all settings together and reports all problems at once. Each [Problem]
+// says where it is and how to fix it. Neither a problem nor a printed Config shows a password.
 package config
 
 import (
@@ -42,8 +46,8 @@ type Config struct {
 	Source string
 	// WAL configures the stream of the write-ahead log.
 	WAL WAL
-	// Lease is how long another relay waits before it takes over from a relay that has
-	// crashed. The default is relay.DefaultLease, 15 s.
+	// Lease is the lease duration: how long another relay waits before it takes over from a relay
+	// that has crashed. The default is relay.DefaultLease, 15 s.
 	Lease time.Duration
 	// HTTP is the address on which the relay serves health and metrics. It is empty if the
 	// relay must not listen. The default is DefaultHTTP.
@@ -53,7 +57,8 @@ type Config struct {
 	HTTPSet bool
 	// Retention says when the relay deletes old messages.
 	Retention relay.Retention
-	// RetentionSet means that the operator has set retention.sent. The default yields to the settings of other routes.
+	// RetentionSet means that the operator has set retention.sent. If it is unset, a longer retention of
+	// another route's relays applies.
 	RetentionSet bool
 	// ParkedPendingSet means that the operator has set limits.parked_pending. It then also limits deferred messages.
 	ParkedPendingSet bool
@@ -97,7 +102,7 @@ type Log struct {
 
 // Route sends the messages of some topics to one destination.
 type Route struct {
-	// Name must stay the same, because the route's position belongs to it.
+	// Name must stay the same, because the route's position is stored under it.
 	Name string
 	// Topics are patterns, as relay.Matcher accepts them.
 	Topics    []string
@@ -110,12 +115,12 @@ type Route struct {
 	Retry     Retry
 	// MaxAttemptsSet means that the operator has set retry.max_attempts. Attempts then count at once after HTTP 401 or 403.
 	MaxAttemptsSet bool
-	// TenantHeader names the message header whose values take turns. It may be empty.
+	// TenantHeader names the header that identifies a message's tenant. Tenants take turns. It may
+	// be empty.
 	TenantHeader string
 	// FairQueue makes the tenant the message group on a standard SQS queue or SNS topic.
 	FairQueue bool
-	// InboxRetention is how long the route's consumers remember which messages they have
-	// handled; see relay.Route.
+	// InboxRetention is how long the route's consumers keep their inbox records; see relay.Route.
 	InboxRetention time.Duration
 	Rate           float64 // maximum messages per second; 0: no limit
 	TotalRate      float64 // the same for all relays together
@@ -123,9 +128,9 @@ type Route struct {
 	// PublishTimeout is the maximum duration of one call. The default is half of the lease. For a
 	// webhook it is 0, which means no limit: the URL has a timeout of its own.
 	PublishTimeout time.Duration
-	// Receipts stores where each sent message is at the broker.
+	// Receipts stores the destination and the broker's ID of each sent message.
 	Receipts bool
-	// DeletePrinted lets retention delete the messages that only this stdout: route takes.
+	// DeletePrinted lets retention delete the messages that only this stdout: route matches.
 	DeletePrinted bool
 	// Format is "cloudevents", or empty if messages are sent as they were enqueued. ContentMode and
 	// SourceURI belong to CloudEvents. ContentMode is "binary", "structured", or empty for the
@@ -135,13 +140,13 @@ type Route struct {
 	JSONData, DataRef bool
 	// LargePayloads says which payloads go to S3.
 	LargePayloads LargePayloads
-	// Consumers are those whose inboxes Postrider may read.
+	// Consumers are the route's consumers whose inboxes Postrider may read.
 	Consumers []Consumer
-	// At says where the route is written. Messages about the route show it.
+	// At is the location of the route's definition, for error messages.
 	At string
 }
 
-// Retry says how often and when the relay tries again after a message was refused.
+// Retry says how often and when the relay retries a rejected message.
 type Retry struct {
 	MaxAttempts int           // all attempts, the first one included
 	Initial     time.Duration // wait after the first attempt
@@ -160,26 +165,26 @@ type Input struct {
 	// "limits.in_flight_bytes" or "to".
 	Flags map[string]string
 	// Section is a section of the file whose flags lack the section's name, such as --http for
-	// "dashboard.http". Messages need it. The default is none.
+	// "dashboard.http". Error messages use it. The default is none.
 	Section string
 	// Environ contains variables as "NAME=value", like the result of os.Environ.
 	Environ []string
 	// ReadFile reads the YAML file and the files with secrets. The default is nil: Load
 	// reads them from the disk.
 	ReadFile func(name string) ([]byte, error)
-	// Database makes a missing database a problem.
+	// Database makes the database setting required.
 	Database bool
 	// Fleet means that the caller can work on several databases. Otherwise the setting database
-	// must choose one of them, by its name.
+	// must select one of them, by its name.
 	Fleet bool
-	// Routes makes missing routes a problem.
+	// Routes makes at least one route required.
 	Routes bool
 	// CheckRoute is called for each route whose destination has a valid form. Load reports
 	// every line of its error as a problem. CheckRoute may already create the route's
 	// publisher. The default is nil: there is no further check.
 	CheckRoute func(*Route) error
-	// KeepRefused keeps the routes that CheckRoute refuses, if there is no other problem. The
-	// default is false: such a route is a problem.
+	// KeepRefused keeps the routes that CheckRoute rejects, if there is no other problem. The
+	// default is false: such a route is reported as a problem.
 	KeepRefused bool
 }
 

@@ -26,9 +26,9 @@ type Consumer struct {
 	InboxSchema string
 	// InboxRetention is how long the inbox remembers a message. The default is that of the route.
 	InboxRetention time.Duration
-	// Topics are the patterns of the topics that the consumer takes. The default is "**".
+	// Topics are the patterns of the topics that the consumer subscribes to. The default is "**".
 	Topics []string
-	// Since is the consumer's start. It need not handle messages that were enqueued earlier.
+	// Since is when the consumer started. It need not handle messages that were enqueued earlier.
 	Since time.Time
 }
 

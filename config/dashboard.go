@@ -33,7 +33,7 @@ type Dashboard struct {
 	Operators          []string
 }
 
-// Guarded reports whether users must identify themselves.
+// Guarded reports whether users must authenticate.
 func (d *Dashboard) Guarded() bool {
 	return !d.Token.IsZero() || !d.ViewerToken.IsZero() || d.UserHeader != ""
 }

@@ -33,7 +33,7 @@ const (
 // password.
 type Database struct {
 	Kind string // Postgres, MySQL or SQLite; empty: the setting is missing
-	// URL is set with Postgres, where pgx takes it, and with MySQL.
+	// URL is set for Postgres, in the form that pgx accepts, and for MySQL.
 	URL Secret
 	// Path is the path of the database file. It is set only with SQLite.
 	Path string

@@ -13,12 +13,12 @@ import (
 	"github.com/postrider/postrider/internal/transport/scheme"
 )
 
-// Destination is the place to which a route sends messages, such as sqs://orders.
+// Destination is where a route sends messages, such as sqs://orders.
 type Destination struct {
 	Scheme string // one of Schemes
 	// Name is the text after "scheme://". It is the name or ARN of an SQS queue or SNS topic, or
 	// the rest of a broker's URL, which may contain a password. For stdout: it is empty. The
-	// placeholders {topic}, {key} and {type} stand for values of the message.
+	// placeholders {topic}, {key} and {type} are replaced by fields of the message.
 	Name string
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/text/shellword"
 )
 
-// In a fleet, the limits hold for each database. So their defaults are lower.
+// Default limits in a fleet. They are lower because they apply to each database.
 const (
 	DefaultFleetInFlightBytes    = ByteSize(8 << 20)
 	DefaultFleetInFlightMessages = 2000
@@ -26,8 +26,8 @@ type Fleet struct {
 	// Databases are the databases by name. The Kind of a database is empty if its file in the folder
 	// cannot be used. Config.Warnings then has the reason.
 	Databases map[string]Database
-	// Home is the name of the database with the roster of the relays. It may be empty if
-	// Input.Routes is false.
+	// Home is the name of the database that holds the list of the fleet's running relays. It may
+	// be empty if Input.Routes is false.
 	Home string
 	// RelaysPerDatabase is how many relays work on each database. The default is 1.
 	RelaysPerDatabase int
@@ -36,8 +36,9 @@ type Fleet struct {
 // Names returns the names of the databases in order.
 func (f *Fleet) Names() []string { return slices.Sorted(maps.Keys(f.Databases)) }
 
-// ForDatabase returns the settings for one database of the fleet. Its connections do not read its
-// file again. A fleet does that itself, and keeps the last URL while the file is broken.
+// ForDatabase returns the settings for one database of the fleet. Its connections do not reload
+// the file with the database's URL: the fleet does that itself, and keeps the last URL while the
+// file is invalid. Applications do not need it.
 func (c *Config) ForDatabase(name string, d Database) *Config {
 	one := *c
 	d.again = nil

@@ -16,7 +16,7 @@ import (
 type LargePayloads struct {
 	To    string        // s3://BUCKET/PREFIX; empty: all payloads stay in their messages
 	Above ByteSize      // the largest payload that stays in its message
-	Keep  time.Duration // how long an object is kept; relay.Keep: for ever
+	Keep  time.Duration // how long an object is kept; relay.Keep: forever
 
 	Region     string // the bucket's region; empty: that of the AWS SDK's settings
 	Encryption string // the server-side encryption that uploads ask for; empty: aws:kms with a KMSKey, else none

@@ -12,8 +12,8 @@ import (
 
 // Problem is one problem in the settings.
 type Problem struct {
-	// File, Line and Column say where the problem is. Line and Column count from 1. They
-	// are empty or 0 if the problem is not in a file, or not at one place.
+	// File, Line and Column say where the problem is. Line and Column count from 1. They are empty
+	// or 0 if the problem is not in a file, or has no single location.
 	File         string
 	Line, Column int
 	// Source is the flag or variable with the value, such as "--lease" or
@@ -21,11 +21,11 @@ type Problem struct {
 	Source string
 	// Setting is the path of the setting, such as "routes[1].retry.max". It may be empty.
 	Setting string
-	// What says what is wrong. Mend says how to fix it.
+	// What describes the problem, and Mend is the suggested fix.
 	What, Mend string
 }
 
-// String returns the problem in one line: the place, the setting, what is wrong, and how to
+// String returns the problem in one line: the location, the setting, what is wrong, and how to
 // fix it.
 func (p Problem) String() string {
 	p.Setting, p.What, p.Mend = clean.Cut(p.Setting, mostText), clean.Cut(p.What, mostText), clean.Cut(p.Mend, mostText)
@@ -136,10 +136,10 @@ func (o origin) String() string {
 	return fmt.Sprintf("%s:%d:%d", o.file, o.line, o.column)
 }
 
-// Redact replaces possible passwords in s. These are the part of a URL before its host,
-// unless it is only a user name, and the values of words such as "password". It may hide
-// too much. An unencoded password can contain any character, so Redact removes everything
-// up to the last @. Use it for texts that this program did not write.
+// Redact hides possible passwords in s: the part of a URL before its host, unless that is only
+// a user name, and the values of keywords such as "password". It may hide too much. An
+// unencoded password can contain any character, so Redact removes everything up to the last @.
+// Use it for text from external sources.
 func Redact(s string) string { return brokerurl.Redact(s) }
 
 // quote returns a value of the operator's for a message, without possible passwords.

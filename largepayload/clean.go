@@ -60,8 +60,8 @@ func (s *Store) Run(ctx context.Context) {
 	}
 }
 
-// Clean deletes the objects whose time is over, by the clock of S3. It deletes only objects that a
-// Publisher has uploaded. It makes one request if there are none.
+// Clean deletes the objects whose retention has passed, by S3's clock. It deletes only objects
+// that a Publisher has uploaded. It makes one request if there are none.
 func (s *Store) Clean(ctx context.Context) (deleted int, err error) {
 	pages := s3.NewListObjectsV2Paginator(s.cfg.Client, &s3.ListObjectsV2Input{Bucket: &s.bucket, Prefix: aws.String(s.prefix + untilPrefix)})
 	for more := true; more && pages.HasMorePages(); {

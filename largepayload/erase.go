@@ -13,8 +13,8 @@ import (
 // uploaded matches the key of an object after the prefix. Its group is the message's id.
 var uploaded = regexp.MustCompile(`^(?:kept|` + untilPrefix + `[0-9T-]{13})/([0-9a-f-]{36})-[0-9a-f]{16}$`)
 
-// Erase deletes the objects of the messages with these ids, whether or not their time is over. It
-// lists all objects under Config.URL. A bucket with versioning keeps the old versions.
+// Erase deletes the objects of the messages with these ids, whether or not their retention has
+// passed. It lists all objects under Config.URL. A bucket with versioning keeps the old versions.
 func (s *Store) Erase(ctx context.Context, ids []uuid.UUID) (deleted int, err error) {
 	wanted := make(map[string]bool, len(ids))
 	for _, id := range ids {

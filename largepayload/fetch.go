@@ -28,10 +28,10 @@ const fetchTimeout = 2 * time.Minute
 // handle gets the message as it was enqueued. Other messages pass unchanged. Put Fetch around the
 // inbox's Handler, so that no transaction is open during the download.
 //
-// While S3 cannot be reached or refuses us, the error is unavailable, and the message waits. The
-// error is permanent if the object is missing or archived, is outside of Config.URL, has more than
-// outbox.MaxLargePayload bytes, or is not what was uploaded. Fetch deletes no object, because other
-// consumers may need it.
+// While S3 cannot be reached or denies access, the error has the class outbox.ClassUnavailable, and
+// the message waits. The error is permanent if the object is missing or archived, is outside of
+// Config.URL, has more than outbox.MaxLargePayload bytes, or differs from what was uploaded. Fetch
+// deletes no object, because other consumers may need it.
 func (s *Store) Fetch(handle inbox.Handler) inbox.Handler {
 	return func(ctx context.Context, m outbox.Message) error {
 		if pointer.SizeOf(&m) == "" {

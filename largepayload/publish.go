@@ -27,8 +27,9 @@ import (
 const uploadsAtOnce = 4
 
 // Publisher returns a publisher that uploads large payloads, and then gives the messages to p. If
-// an upload fails, its message and the later ones of its key are not sent, and are unavailable. A
-// message that has a header of a pointer already fails with a permanent error.
+// an upload fails, its message and the later ones of its key are not sent, and get an error of
+// class outbox.ClassUnavailable. A message that already has one of the pointer's headers fails
+// with a permanent error.
 //
 // The publisher's Check also checks the bucket.
 func (s *Store) Publisher(p outbox.Publisher) outbox.Publisher {

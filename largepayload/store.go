@@ -1,5 +1,10 @@
-// Package largepayload keeps large payloads in Amazon S3, or in a server that speaks its protocol.
-// The broker carries a pointer instead. It works with every broker.
+// Package largepayload stores large payloads in Amazon S3 or an S3-compatible server (the claim check
+// pattern). The broker carries a pointer instead. It works with every broker.
+//
+// You need it only if payloads can exceed your broker's size limit. Create a [Store] with [New].
+// Consumers add the middleware [Store.Fetch]. A relay that you configure in Go wraps its publisher with
+// [Store.Publisher], and calls [Store.Run] to delete old objects. For the postrider command, use the
+// route setting large_payloads instead.
 //
 // The pointer has the form of AWS's extended client libraries, so their consumers read it:
 //
@@ -7,13 +12,13 @@
 //	ExtendedPayloadSize       the payload's size in bytes; on SQS and SNS an attribute of type Number
 //	postrider-payload-sha256  the payload's SHA-256, in hexadecimal
 //
-// The object is the payload, byte for byte. Its key is PREFIX/until-2027-01-25T03/ID-HASH. The
-// folder names the hour, in UTC, from which the object may be deleted. So routes with different
-// times can share a prefix.
+// The object is the payload, byte for byte. Its key is PREFIX/until-2027-01-25T03/ID-HASH. The folder
+// names the hour, in UTC, from which the object may be deleted. So routes with different retentions can
+// share a prefix.
 //
 // A relay needs s3:PutObject. To delete old objects it needs s3:ListBucket and s3:DeleteObject. A
-// consumer needs s3:GetObject and s3:ListBucket. Without the latter, S3 reports a missing object as
-// a missing right, and the message waits instead of becoming a dead letter:
+// consumer needs s3:GetObject and s3:ListBucket. Without the latter, S3 reports a missing object as a
+// missing permission, and the message waits instead of becoming a dead letter:
 // https://docs.aws.amazon.com/AmazonS3/latest/API/API_GetObject.html
 package largepayload
 
@@ -38,11 +43,11 @@ import (
 )
 
 const (
-	// DefaultAbove lets every other payload fit into 256 KiB, the smallest limit of a broker. It
-	// fits also in base64, and with the largest headers.
+	// DefaultAbove is the default of Config.Above. A payload up to this size fits into 256 KiB,
+	// the lowest limit of any broker, even in base64 and with the largest headers.
 	DefaultAbove = 128 << 10
-	// DefaultKeep is longer than a message can stay in an SQS queue and then in its dead-letter
-	// queue. Each keeps it for at most 14 days.
+	// DefaultKeep is the default of Config.Keep. It is longer than a message can stay in an SQS
+	// queue and then in its dead-letter queue. Each keeps it for at most 14 days.
 	DefaultKeep = 30 * 24 * time.Hour
 )
 
@@ -57,8 +62,8 @@ type Config struct {
 	// DefaultAbove.
 	Above int
 	// Keep is how long an object is kept after its upload. It must be longer than any consumer may
-	// need to get the message. The default is DefaultKeep. If Keep is negative, objects are kept for
-	// ever.
+	// need to get the message. The default is DefaultKeep. If Keep is negative, objects are kept
+	// forever.
 	Keep time.Duration
 	// Encryption is the server-side encryption that uploads ask for: AES256, aws:kms or
 	// aws:kms:dsse. The default is aws:kms if KMSKey is set. Otherwise the bucket's default applies.
@@ -69,14 +74,14 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Store is a place for payloads. It is safe for concurrent use.
+// Store keeps large payloads in an S3 bucket. It is safe for concurrent use.
 type Store struct {
 	cfg            Config
 	bucket, prefix string // the prefix is empty, or ends with a slash
 	unsent         uploads
 }
 
-// New creates a Store. Its error lists all mistakes in the configuration. New sends nothing.
+// New creates a Store. Its error lists all mistakes in the configuration. New makes no request.
 func New(cfg Config) (*Store, error) {
 	var errs []error
 	if cfg.Client == nil {

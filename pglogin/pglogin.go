@@ -1,12 +1,13 @@
-// Package pglogin logs in to PostgreSQL with credentials that expire. The parameter login of the
-// database's URL chooses them:
+// Package pglogin logs in to PostgreSQL with credentials that expire. The login parameter of the
+// database URL selects the method:
 //
 //	rds-iam      Amazon RDS and Aurora, with the credentials that the AWS SDK finds
 //	azure-entra  Azure Database for PostgreSQL, with the credentials that the Azure SDK finds
 //	command      the output of the command in the variable POSTRIDER_PASSWORD_COMMAND
 //
-// The package links parts of both SDKs into your program. No other package for PostgreSQL needs it.
-// docs/operate/logins.md has the details.
+// Call [Configure] on your pgx configuration. An application with a fixed password does not need
+// this package, which links parts of both SDKs into your program. No other PostgreSQL package
+// depends on it. docs/operate/logins.md has the details.
 package pglogin
 
 import (
@@ -25,13 +26,13 @@ import (
 )
 
 // Configure makes each connection that is opened with c, or with a copy of it, get a valid token as
-// its password. It does nothing if the URL has no parameter login. Call it once, after you have set
-// AfterNetConnect, LookupFunc and OnPgError, if you do. It asks for no token.
+// its password. It does nothing if the URL has no login parameter. Call it once, after you have set
+// AfterNetConnect, LookupFunc and OnPgError, if you do. It does not fetch a token itself.
 //
 // For a pool, pass its ConnConfig. For database/sql, give c to stdlib.OpenDB afterwards.
 //
-// Tokens are renewed in the background, and nothing needs to be closed. If there is no token, the
-// connect fails with a *pgconn.ConnectError that says why. No error contains a token.
+// Tokens are renewed in the background, and nothing needs to be closed. If no token can be
+// obtained, connecting fails with a *pgconn.ConnectError that says why. No error contains a token.
 func Configure(c *pgx.ConnConfig) error {
 	kind := c.RuntimeParams[login.Parameter]
 	err := pgurl.Check(kind, &c.Config)

@@ -1,7 +1,8 @@
 // Package pgrelay creates a relay for PostgreSQL that runs inside your own program.
 //
-// postrider.Work uses it for typed topics. Call it yourself for all of relay.Config, or for RunOnce. The
-// publisher comes from your broker's package.
+// Most applications use [github.com/postrider/postrider.Work] instead, which is built on it. Call [New]
+// yourself if you need all of [relay.Config], or [relay.Relay.RunOnce]. The publisher comes from your
+// broker's package.
 //
 //	r, err := pgrelay.New(pool, pgstore.DefaultSchema, relay.Config{
 //		Routes: []relay.Route{{Name: "orders", Topics: []string{"orders"}, Publisher: publisher}},
@@ -9,7 +10,8 @@
 //	…
 //	err = r.Run(ctx) // until ctx ends
 //
-// SQLite needs no such package: give relay.New the store that sqlitestore.Open returns.
+// MySQL and SQLite need no such package: pass the result of mysqlstore.Open or sqlitestore.Open to
+// [relay.New].
 package pgrelay
 
 import (
@@ -31,7 +33,8 @@ import (
 // pgstore.Watchful. Handlers may share that pool. poll.Config says what a pool needs
 // behind a pooler.
 //
-// For other intervals, or for the write-ahead log, call poll.New and relay.New yourself.
+// For other polling intervals, or to stream the write-ahead log, call poll.New and relay.New
+// yourself.
 func New(pool *pgxpool.Pool, schema pgstore.Schema, config relay.Config) (*relay.Relay, error) {
 	var errs []error
 	if pool == nil {

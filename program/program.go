@@ -1,11 +1,13 @@
-// Package program runs the program postrider from Go.
+// Package program runs the postrider command, or its full relay, from Go.
 //
-// [Run] is "postrider relay" inside your process. It takes the settings that [config.Load] returns,
-// and has all brokers and databases, streaming, health checks, metrics, the dashboard and fleets.
-// [Main] is the whole command line.
+// Use it to embed the relay with all its features in your service, or to build your own postrider
+// binary. [Run] is "postrider relay" inside your process. It takes the settings that [config.Load]
+// returns, and supports all brokers and databases, streaming, health checks, metrics, the dashboard
+// and fleets. [RunOnce] is for cron jobs and AWS Lambda. [Main] is the whole CLI.
 //
-// Importing this package links the clients of all brokers. For a smaller program, or a publisher of
-// your own, use package pgrelay or package relay.
+// Importing this package links the clients of all brokers. Most applications need only
+// [github.com/postrider/postrider.Work]. For a smaller program, or a publisher of your own, use
+// [github.com/postrider/postrider/pgrelay] or [relay].
 package program
 
 import (
@@ -24,8 +26,8 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Build describes a build for "postrider version", the log and traces. An empty field takes what the
-// go command has recorded.
+// Build describes a build for "postrider version", the log and traces. An empty field defaults to
+// the build information that the go command has recorded.
 type Build struct{ Version, Commit, Date string }
 
 // Main runs the command in os.Args, and ends the process with its exit code. It owns the process: it
@@ -43,15 +45,17 @@ type Options struct {
 	// Stdout receives the messages of the destination stdout:. The default is os.Stdout.
 	Stdout io.Writer
 	// Reload reads the settings again. A fleet calls it every 2 seconds, and takes only the list of
-	// databases from the result. After an error the last list holds. Run waits for a running call. The
-	// default is nil: the list never changes.
+	// databases from the result. After an error the previous list stays in effect. Run waits for a
+	// running call. The default is nil: the list never changes.
 	Reload func() (*config.Config, error)
-	// ChangeRoute is the flag --change-route. It lets stdout: and the setting "to" change a stored route.
+	// ChangeRoute is the flag --change-route. It allows changes to a stored route that are usually
+	// mistakes: replacing its destination with stdout:, or resetting its topics or on_failure: hold with
+	// the setting "to".
 	ChangeRoute bool
 }
 
 // Run relays messages until ctx ends. Then it records what it has sent, closes its connections and its
-// HTTP address, and returns nil. If some messages may be sent again, the error contains a
+// HTTP listener, and returns nil. If some messages may be sent again, the error contains a
 // [*relay.UnsettledError].
 //
 // Load c with Database, Routes and Fleet set in [config.Input], and do not change it during the call.
@@ -61,17 +65,18 @@ type Options struct {
 // for a database or a broker that is unavailable. A fleet waits for its databases from the start.
 //
 // Run handles no signals, and sets no memory limit, no default logger and none of the globals of
-// Prometheus or OpenTelemetry. Several calls may run at the same time, each with its own HTTP address.
+// Prometheus or OpenTelemetry. Several calls may run concurrently, each with its own HTTP address.
 func Run(ctx context.Context, c *config.Config, o Options) error {
 	return run(c, o, func(o service.Options) error { return service.Run(ctx, c, o) })
 }
 
-// RunOnce is "postrider relay --once": it sends what is due, deletes old messages, and returns before the
-// deadline of ctx. [relay.Relay.RunOnce] describes the run, its result and its errors. Otherwise it is like
-// [Run], but it always polls, it listens only if the settings have an HTTP address, and it refuses a fleet.
+// RunOnce is "postrider relay --once": it sends what is due, deletes old messages, and returns before
+// the deadline of ctx. [relay.Relay.RunOnce] describes the run, its result and its errors. Otherwise it
+// is like [Run], but it always polls, it listens only if the settings have an HTTP address, and it does
+// not support fleets.
 //
-// RunOnce sends its traces and closes its connections before it returns. So a Lambda function can call it
-// for each event, with the same settings.
+// RunOnce flushes its traces and closes its connections before it returns. So a Lambda function can
+// call it for each event, with the same settings.
 func RunOnce(ctx context.Context, c *config.Config, o Options) (result relay.Result, err error) {
 	err = run(c, o, func(o service.Options) error {
 		got, err := service.RunOnce(ctx, c, o)

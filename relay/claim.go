@@ -14,33 +14,33 @@ const (
 	StartNow       Start = "now"       // with the messages that commit from now on
 )
 
-// Claim is the request for the lease on one shard of one route.
+// Claim is a relay's request for the lease on one shard of one route.
 type Claim struct {
 	// Route is the name of the route. Required.
 	Route string
 	// Shard is the number of the shard, counted from 0.
 	Shard int
-	// Owner names the process. It is unique, and is shown to people. Required.
+	// Owner identifies the process. It is unique, and is shown to operators. Required.
 	Owner string
 	// TTL is how long the lease lasts without a renewal. It must be positive.
 	TTL time.Duration
-	// Topics are the route's patterns, as Matcher accepts them. The store hands out only
-	// messages whose topic matches. The others count as done. At least one is required.
+	// Topics are the route's patterns, as Matcher accepts them. The store delivers only messages
+	// whose topic matches. The others count as done. At least one is required.
 	Topics []string
 	// To is Route.To. The store records it for operators. The default is empty: not known.
 	To string
 	// Start applies if the route has no position on this shard yet. The default is
 	// StartBeginning.
 	Start Start
-	// Hold keeps a key closed after one of its messages has failed (on_failure: hold). A
-	// lease with Hold does not close keys that are already open. A lease without Hold opens
-	// the keys that earlier leases kept closed for this reason. The default is false.
+	// Hold keeps a key blocked after one of its messages has failed (on_failure: hold). A lease
+	// with Hold does not block keys that are already unblocked. A lease without Hold unblocks the
+	// keys that earlier leases kept blocked for this reason. The default is false.
 	Hold bool
 	// InboxRetention is Route.InboxRetention. The default is Keep.
 	InboxRetention time.Duration
-	// Alive means that this process has asked for the shard before, and so has not crashed
-	// since. An earlier lease of the same Owner may have ended without being given up. The
-	// store does not count that as a crash.
+	// Alive means that this process has claimed the shard before, and so has not crashed since. An
+	// earlier lease of the same Owner may have ended without being released. The store does not
+	// count that as a crash.
 	Alive bool
 }
 

@@ -12,8 +12,7 @@ import (
 	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
-// Keep is a value for the fields of Retention and for Route.InboxRetention. It means: for
-// ever.
+// Keep means "forever" in the fields of [Retention] and in Route.InboxRetention.
 const Keep time.Duration = -1
 
 // DefaultRetentionSent is the default of Retention.Sent.
@@ -22,20 +21,22 @@ const DefaultRetentionSent = 24 * time.Hour
 // Retention says how long messages are kept after every route has finished with them. A
 // message that a route has not sent yet is never deleted.
 type Retention struct {
-	// Sent is how long a message is kept after it was due, once every route has sent
-	// it or given it up. If it was sent late, the time counts from about then. An expired or discarded message is kept for this time after it
-	// expired or was discarded. The value Keep means for ever. The shortest duration, 1 ns,
-	// deletes a message as soon as every route has finished with it. The default is
-	// DefaultRetentionSent, 24 h, or a longer time that the relays of another route have set.
+	// Sent is how long a message is kept after it was due, once every route has sent it or given up on it.
+	// If it was sent late, the time counts from about when it was sent. An expired or discarded message is
+	// kept for this long after it expired or was discarded.
+	//
+	// Keep means forever. The shortest duration, 1 ns, deletes a message as soon as every route has
+	// finished with it. The default is DefaultRetentionSent, 24 h, or a longer time that the relays of
+	// another route have set.
 	Sent time.Duration
-	// Failed is how long a message is kept after it failed. It is kept at least until Sent
-	// has passed. A failed message that blocks its key stays until an operator acts. The
-	// default is Keep: for ever.
+	// Failed is how long a message is kept after it failed. It is kept at least until Sent has
+	// passed. A failed message that blocks its key stays until an operator acts. The default is
+	// Keep: forever.
 	Failed time.Duration
 }
 
 // Of returns how long a parked message is kept in the given final state: failed, expired or
-// discarded. Implementations of Cleaner use it.
+// discarded. Applications do not need it.
 func (r Retention) Of(state outbox.State) time.Duration {
 	if state == outbox.StateFailed {
 		return r.Failed
@@ -43,7 +44,7 @@ func (r Retention) Of(state outbox.State) time.Duration {
 	return r.Sent
 }
 
-// Ends returns the final states whose messages are not kept for ever.
+// Ends returns the final states that have a finite retention. Applications do not need it.
 func (r Retention) Ends() (states []outbox.State) {
 	for _, state := range []outbox.State{outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded} {
 		if r.Of(state) >= 0 {
@@ -56,21 +57,21 @@ func (r Retention) Ends() (states []outbox.State) {
 // Cleaner is an optional interface of a Store that can delete old messages. It is safe for
 // concurrent use. Several relays may clean the same store.
 type Cleaner interface {
-	// Clean deletes some of the messages that may be deleted by now. It uses short
-	// transactions, and enqueueing never waits for them. It returns the numbers of deleted
-	// messages, also with an error. All fields of keep must be set: Clean does not fill in
-	// defaults.
+	// Clean deletes some of the messages whose retention has passed. It uses short transactions,
+	// and enqueueing never waits for them. It returns the numbers of deleted messages, even with
+	// an error. All fields of keep must be set: Clean does not fill in defaults.
 	Clean(ctx context.Context, keep Retention) (Cleaned, error)
 }
 
 // Cleaned is the result of one call of Clean.
 type Cleaned struct {
 	Log, Parked int64 // messages deleted from the message tables, and deleted parked messages
-	// More means that there is more to delete or to check at once.
+	// More means that there is more to delete or to check, so Clean can be called again
+	// immediately.
 	More bool
 }
 
-// CleanStats counts the deleting of old messages since New.
+// CleanStats counts the deletions by retention since [New].
 type CleanStats struct {
 	Log, Parked uint64    // messages deleted from the message tables, and deleted parked messages
 	Failures    uint64    // failed calls of Clean

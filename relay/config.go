@@ -26,9 +26,9 @@ const (
 	DefaultRetryJitter      = 0.2
 )
 
-// MaxRoutes is the maximum number of routes that one Relay serves. It has to renew the
-// leases on all their shards. With more routes, run several relays and give each a part of
-// the routes.
+// MaxRoutes is the maximum number of routes that one Relay serves. It has to renew the leases
+// on all their shards. With more routes, run several relays and give each a subset of the
+// routes.
 const MaxRoutes = 2000
 
 // Order says in which order a route sends the messages of one key.
@@ -46,14 +46,14 @@ const (
 type OnFailure string
 
 const (
-	// Release lets the later messages go on. It is the default.
+	// Release lets the later messages proceed. It is the default.
 	Release OnFailure = "release"
 	// Hold blocks the later messages until an operator acts.
 	Hold OnFailure = "hold"
 )
 
-// Config configures a Relay. Store and at least one Route are required. For every other
-// field, the zero value stands for its default.
+// Config configures a Relay. Store and at least one Route are required. For every other field,
+// the zero value selects its default.
 type Config struct {
 	// Store holds the messages. The relay does not close it. Required.
 	Store Store
@@ -64,9 +64,8 @@ type Config struct {
 	// of the relay, the shard's messages wait for up to this time. The default is
 	// DefaultLease, 15 s.
 	Lease time.Duration
-	// Owner names this relay to other relays and to people. It must be unique among the
-	// running relays. The default is made of the host name, the process ID and a random
-	// part.
+	// Owner identifies this relay to other relays and to operators. It must be unique among the
+	// running relays. The default is made of the host name, the process ID and a random part.
 	Owner string
 	// Drain is the maximum time that Run takes to stop after its context has ended. In this
 	// time the relay lets running Publish calls finish, and records their results. The
@@ -78,9 +77,9 @@ type Config struct {
 	Drain time.Duration
 	// Logger receives the relay's log. The default is slog.Default().
 	Logger *slog.Logger
-	// Command returns a command of the program postrider, as the log shows it to operators.
-	// words are its words, such as "resume orders". The result should also have the flags that
-	// name the database. The default is "postrider " and the words.
+	// Command formats a postrider command line that the log suggests to operators. words are the
+	// subcommand and its arguments, such as "resume orders". The result should include the flags
+	// that select the database. The default is "postrider " followed by words.
 	Command func(words string) string
 	// Limits bound what the relay holds in memory.
 	Limits Limits
@@ -90,21 +89,22 @@ type Config struct {
 }
 
 // Limits bound the messages in flight, and those that are set aside for fairness. Each route
-// gets an equal part, and no route can take the part of another.
+// gets an equal share, and cannot use another route's share.
 type Limits struct {
 	// InFlightMessages is the maximum number of messages in flight, over all routes. The
 	// default is DefaultInFlightMessages, 10,000.
 	InFlightMessages int
-	// InFlightBytes is the maximum size of the messages in flight, over all routes. All
-	// parts of a message count: payload, headers, key, topic and types. If messages
-	// suddenly become larger, each shard can exceed the limit by one page. A page has about
-	// PageBytes. The default is DefaultInFlightBytes, 64 MiB.
+	// InFlightBytes is the maximum size of the messages in flight, over all routes. All parts of a
+	// message count: payload, headers, key, topic and types. If messages suddenly become larger,
+	// each shard can exceed the limit by one read, which is about PageBytes. The default is
+	// DefaultInFlightBytes, 64 MiB.
 	InFlightBytes int64
-	// ParkedPending is the maximum number of messages, over all routes, that are set aside
-	// because their key, tenant or destination is slow or unavailable. A route that reaches
-	// its part stops reading, which delays all its newer messages. Stats and the log show it.
-	// By default DefaultParkedPending, 100,000, may be parked in the store, and 100 times
-	// InFlightMessages may be deferred: the relay keeps only their numbers.
+	// ParkedPending is the maximum number of messages, over all routes, that are set aside because
+	// their key, tenant or destination is slow or unavailable. A route that reaches its share
+	// stops reading, which delays all its newer messages. Stats and the log show it. By default,
+	// DefaultParkedPending (100,000) messages may be parked in the store, and 100 times
+	// InFlightMessages may be deferred: they stay in the message table, and the relay keeps only
+	// their sequence numbers.
 	ParkedPending int
 }
 
@@ -117,49 +117,48 @@ type Route struct {
 	Topics []string
 	// Publisher sends the messages. Required.
 	Publisher outbox.Publisher
-	// To says where the messages go, for people who read the log and the reports. It must
-	// not contain secrets. If the Publisher has several destinations, their own names are
-	// shown instead. The store records it, so that `postrider relay --to stdout:` does not
-	// take the route's messages. The default comes from the publishers of the broker packages
-	// and of package inbox. With any other it is empty.
+	// To describes the destination, for logs and reports. It must not contain secrets. If the
+	// Publisher has several destinations, their own names are shown instead. The store records it,
+	// so that `postrider relay --to stdout:` refuses to take over the route's messages. The
+	// default comes from the publishers of the broker packages and of package inbox. With any
+	// other publisher it is empty.
 	To string
 	// Start says where a new route begins. The default is StartBeginning.
 	Start Start
-	// Continue names another route, which this relay does not serve. A new route then takes
-	// over the position and the parked messages of that route, which no longer exists
-	// afterwards. The new route waits while another relay serves the old one. If the old
-	// route does not exist, the new one begins as Start says. The Store must implement
-	// Continuer. The default is empty: nothing is taken over.
+	// Continue renames a route: it is the old name, which this relay must not serve. A new route
+	// then takes over the position and the parked messages of that route, which no longer exists
+	// afterwards. The new route waits while another relay serves the old one. If the old route
+	// does not exist, the new one begins as Start says. The Store must implement Continuer. The
+	// default is empty: nothing is taken over.
 	Continue string
 	// Order says whether the messages of a key keep their order. The default is OrderKey.
 	Order Order
 	// OnFailure says whether a failed message blocks its key. The default is Release.
 	OnFailure OnFailure
-	// TenantHeader names a message header, in any case. Its values take turns, so that the backlog
-	// of one tenant does not delay the others. Messages without the header are one tenant. The
-	// default is empty: all messages are one tenant.
+	// TenantHeader names the header that identifies a message's tenant, case-insensitively.
+	// Tenants take turns, so that the backlog of one tenant does not delay the others. Messages
+	// without the header are one tenant. The default is empty: all messages are one tenant.
 	TenantHeader string
-	// Retry says how often and when the relay tries again after the broker refused a
-	// message. Each field has its own default.
+	// Retry says how often and when the relay retries a message that the broker rejected. Each
+	// field has its own default.
 	Retry RetryPolicy
-	// InboxRetention is how long the inboxes of the route's consumers keep their records.
-	// If they differ, set the shortest time. Operators cannot replay older messages,
-	// because those would have their effect again. If some consumers have no inbox, set the
-	// shortest duration, 1 ns. The default is Keep: the inboxes keep their records for
-	// ever.
+	// InboxRetention is how long the inboxes of the route's consumers keep their records. If they
+	// differ, set the shortest time. Operators cannot replay older messages, because those would
+	// take effect again. If some consumers have no inbox, set the shortest duration, 1 ns. The
+	// default is Keep: the inboxes keep their records forever.
 	InboxRetention time.Duration
 	// Rate is the maximum number of messages per second that this relay publishes on the
 	// route. The default is 0: no limit.
 	Rate float64
 	// TotalRate is the maximum number of messages per second that all relays together publish on
-	// the route. Each relay gets the fraction of it that it holds of the shards. If Rate is set
-	// too, both apply. The default is 0: no limit.
+	// the route. Each relay's share is proportional to the number of shards that it holds. If Rate
+	// is set too, both apply. The default is 0: no limit.
 	TotalRate float64
-	// Concurrency is the maximum number of Publish calls that run at the same time. If the
-	// Publisher has several destinations, the limit applies to each of them. All of them
-	// together have at most 256 calls, or eight times Concurrency if that is more. The
-	// default is DefaultConcurrency, 8. A Publisher that is an outbox.CallLimiter may
-	// choose another number: that of webhooks uses its MaxCalls.
+	// Concurrency is the maximum number of concurrent Publish calls. If the Publisher has several
+	// destinations, the limit applies to each of them. All of them together have at most 256
+	// calls, or eight times Concurrency if that is more. The default is DefaultConcurrency, 8. A
+	// Publisher that is an outbox.CallLimiter may choose another number: the webhook publisher
+	// uses its MaxCalls.
 	Concurrency int
 	// PublishTimeout is the maximum duration of one Publish call. It must be shorter than
 	// the lease by at least 1 s, or by a tenth of a lease that is shorter than 10 s. The
@@ -168,21 +167,22 @@ type Route struct {
 	// If the Publisher is an outbox.CallLimiter, as for webhooks and handlers, a call has one
 	// message. PublishTimeout may then be longer than the lease, and the default is no limit.
 	PublishTimeout time.Duration
-	// Receipts stores where each sent message is at the broker, if the store is a ReceiptKeeper.
-	// It costs one row for each message. The default is false.
+	// Receipts stores a Receipt, with the destination and the broker's ID, for each sent message,
+	// if the store implements ReceiptKeeper. It costs one row per message. The default is false.
 	Receipts bool
-	// DeletePrinted is for a route whose To is "stdout:", in a relay that has only such routes. Beside
-	// routes of other relays, the messages that it prints stay stored as unrouted, because printing may
-	// be just a look at them. With DeletePrinted they count as sent, also the earlier ones, so retention
-	// deletes them. It has no effect on other routes, or if Topics has "**". The default is false.
+	// DeletePrinted applies to a route whose To is "stdout:", in a relay that has only such routes. When
+	// other relays serve other routes, the messages that this route prints stay stored as unrouted,
+	// because printing may be only for inspection. With DeletePrinted they count as sent, including
+	// those printed earlier, so retention deletes them. It has no effect on other routes, or if Topics
+	// contains "**". The default is false.
 	DeletePrinted bool
 }
 
-// RetryPolicy describes exponential backoff. The wait after attempt n is
-// Initial * Factor^(n-1), but at most Max. Jitter changes each wait by a random part.
+// RetryPolicy describes exponential backoff. The wait after attempt n is Initial *
+// Factor^(n-1), but at most Max. Jitter varies each wait randomly.
 type RetryPolicy struct {
 	// MaxAttempts is the number of attempts after which a message fails. The default is
-	// DefaultMaxAttempts, 10. With the default, a webhook's 401 or 403 costs no attempt for a day.
+	// DefaultMaxAttempts, 10. With the default, a webhook's 401 or 403 uses no attempt for a day.
 	MaxAttempts int
 	// Initial is the wait after the first attempt. The default is DefaultRetryInitial, 1 s.
 	Initial time.Duration

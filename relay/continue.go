@@ -18,16 +18,16 @@ import (
 // Continuer is an optional interface of a Store. With it a new route can continue at the
 // position of an old route whose name is no longer used. It is safe for concurrent use.
 type Continuer interface {
-	// Before returns other routes that have read messages of these topics. The new route
-	// would read them again from the beginning. It returns nothing if the route has already
-	// begun.
+	// Before returns the other routes that have already read messages of these topics, which the
+	// new route would read again from the beginning. It returns nothing if the route already has a
+	// position.
 	Before(ctx context.Context, route string, topics []string) ([]Predecessor, error)
 	// Continue moves the position on each shard and the parked messages from the route
 	// named from to the given route. The old route no longer exists afterwards. moved is
 	// false if the new route has already begun, or if the old one does not exist.
 	//
-	// An error that wraps ErrHeld says why the old route cannot be taken yet: a relay
-	// serves it, or it is paused.
+	// An error that wraps ErrHeld says why the old route cannot be taken over yet: a relay serves
+	// it, or it is paused.
 	Continue(ctx context.Context, route, from string) (moved bool, err error)
 }
 
@@ -36,12 +36,12 @@ type Predecessor struct {
 	// Route is the name of the old route.
 	Route string
 	// Messages is the number of messages that the old route has read and that are still in the
-	// message tables. Only messages whose topics both routes take are counted.
+	// message tables. Only messages whose topics both routes match are counted.
 	Messages int64
 }
 
-// MostBefore is the maximum number of messages per shard that Before looks at to count
-// them.
+// MostBefore is the maximum number of messages per shard that Continuer.Before examines for its
+// count.
 const MostBefore = 100_000
 
 const (
@@ -191,8 +191,8 @@ func (r *Relay) has(name string) bool {
 	return false
 }
 
-// AddTo adds p to the predecessor of the same route in all, or appends it. Stores use it to
-// add up their shards.
+// AddTo adds p to the predecessor of the same route in all, or appends it. Stores use it to sum
+// the counts of their shards.
 func (p Predecessor) AddTo(all []Predecessor) []Predecessor {
 	for i := range all {
 		if all[i].Route == p.Route {

@@ -11,21 +11,20 @@ import (
 // mostListed is the maximum number of destinations in RouteStats.
 const mostListed = 20
 
-// DestinationStats describes a destination that is away or slow.
+// DestinationStats describes a destination that is unavailable or slow.
 type DestinationStats struct {
-	// Name is the destination's name as people write it. It is empty if all messages of the
-	// route go there.
+	// Name is the destination's human-readable name. It is empty if all messages of the route go
+	// there.
 	Name string
-	// Since is when the destination went away. It is zero if the destination is only slow.
+	// Since is when the outage began. It is zero if the destination is only slow.
 	Since time.Time
 	// Alarm means that an operator must act. Waiting does not help.
 	Alarm bool
-	// Error is the last error that means that the destination is away. Passwords in URLs
-	// are removed.
+	// Error is the last error that indicated the outage. Passwords in URLs are removed.
 	Error string
-	// Parked is the number of messages that are set aside because of this destination.
-	// Messages that are blocked behind them count too. The relay counts only what it has
-	// seen since it took the shard.
+	// Parked is the number of messages that are set aside because of this destination. Messages
+	// that are blocked behind them count too. The relay counts only what it has seen since it
+	// acquired the shard.
 	Parked int
 }
 

@@ -14,21 +14,21 @@ import (
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
-// PassedCounter is an optional interface of a Lease. It tells which messages the route had
-// already passed when its topics were changed. The route does not send them by itself.
+// PassedCounter is an optional interface of a Lease. It counts the messages that the route had
+// already read past when its topics changed. The route does not send those automatically.
 type PassedCounter interface {
-	// Passed returns the zero Passed if the lease before had the same topics, or if there was
-	// none. It looks at no more than MostBefore messages, the newest. It may run at the same
-	// time as every other method.
+	// Passed returns the zero Passed if the previous lease had the same topics, or if there was
+	// none. It examines at most the newest MostBefore messages. It may run concurrently with any
+	// other method.
 	Passed(ctx context.Context) (Passed, error)
 }
 
-// Passed describes the messages of one shard that a route had passed when its topics were
+// Passed describes the messages of one shard that a route had read past when its topics
 // changed.
 type Passed struct {
-	// Topics are the topics of the lease before.
+	// Topics are the topics of the previous lease.
 	Topics []string
-	// Messages is the number of passed messages by topic, whether or not the route takes the
+	// Messages is the number of these messages by topic, whether or not the route matches the
 	// topic.
 	Messages map[string]int64
 	// More means that there may be older messages, which were not counted.

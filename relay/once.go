@@ -23,37 +23,38 @@ import (
 type Result struct {
 	// Sent counts the messages that the broker acknowledged.
 	Sent uint64 `json:"sent"`
-	// Failed counts the messages that were given up in this run.
+	// Failed counts the messages that failed in this run.
 	Failed uint64 `json:"failed"`
 	// Deleted counts the old messages that were deleted.
 	Deleted uint64 `json:"deleted"`
-	// More means that messages may be left that are due: the time ran out, ShardsBusy is not 0, another
-	// relay was firing timers, or a timer has become due during the run.
-	// Messages that were committed after the run began do not count. Nor do those of a paused route.
+	// More means that due messages may remain: the time ran out, ShardsBusy is not 0, another relay was
+	// firing timers, or a timer has become due during the run. Messages that were committed after the
+	// run began do not count. Nor do those of a paused route.
 	More bool `json:"more"`
 	// NextDue is when the next retry, delayed message or timer is due, by this process's clock. It is zero if
 	// there is none. It covers only the shards that the run has served. For a due timer that an open
 	// transaction has locked, it is a second from now.
 	NextDue time.Time `json:"next_due,omitzero"`
-	// ShardsBusy counts the shards, over all routes, that were left out because another relay has
+	// ShardsBusy counts the shards, over all routes, that were skipped because another relay has
 	// their lease. That relay may have crashed. Its leases then end after Config.Lease.
 	ShardsBusy int `json:"shards_busy"`
-	// Paused names the routes that were left out because they are paused.
+	// Paused names the routes that were skipped because they are paused.
 	Paused []string `json:"paused,omitempty"`
 }
 
-// RunOnce sends what is due, deletes old messages, gives its leases up and returns. It is for cron,
-// AWS Lambda, and databases that sleep. Due are the messages that were committed at the start, retries,
-// delayed messages and timers whose time has come, and the messages of their keys behind them.
+// RunOnce sends the messages that are due, deletes old messages, releases its leases and returns. It is
+// for cron jobs, AWS Lambda, and databases that suspend when idle. It sends the messages that were
+// committed when it started; retries, delayed messages and timers whose time has come; and the messages
+// that wait behind those on their keys.
 //
-// RunOnce returns before the deadline of ctx. Without one it takes at most 50 s. If the time does not
-// suffice, it stops as Run does, in the last quarter of the time. Until then it waits for a store or a
-// broker that is unavailable. It does not wait for an open transaction, a retry, a paused route, or a
-// shard that another relay holds. So runs may overlap, and the order of each key is kept.
+// RunOnce returns before the deadline of ctx, or within 50 s if there is none. If time runs short, it
+// shuts down as Run does, during the last quarter of the time. Until then it waits for an unavailable
+// store or broker. It does not wait for an open transaction, a retry, a paused route, or a shard that
+// another relay holds. Runs may therefore overlap, and order per key is preserved.
 //
-// The Result is valid with an error, too. It is no error that the time ran out, or that messages
-// failed. The error says that a destination was unavailable at the end, that the store failed, or that
-// messages may be published again (*UnsettledError).
+// The Result is valid even with an error. Running out of time is not an error, and neither are failed
+// messages. An error means that a destination was unavailable at the end, that the store failed, or
+// that messages may be published again ([*UnsettledError]).
 //
 // A Relay runs only once, so call New for each run. The stores of this module support RunOnce.
 // With another Store it returns an error.

@@ -11,13 +11,13 @@ import (
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
-// Recaller is an optional interface of a Lease. With it, messages that were parked as
-// pending come back as soon as their destination works again. Without it they come back
-// when their wait is over.
+// Recaller is an optional interface of a Lease. With it, messages that were parked as pending
+// are delivered again as soon as their destination recovers. Without it they are delivered when
+// their wait is over.
 type Recaller interface {
-	// Recall makes the messages with the given numbers due at once, if they are parked as
-	// pending. Others stay as they are. It may run at the same time as Receive, but not as
-	// Settle. Recall does not keep the slice.
+	// Recall makes the messages with the given sequence numbers due immediately, if they are
+	// parked as pending. Others stay as they are. It may run concurrently with Receive, but not
+	// with Settle. Recall does not retain the slice.
 	//
 	// The error is ErrFenced if another relay has taken the lease. In that case nothing has
 	// changed. After any other error, except the end of the context, the Lease must not be

@@ -12,21 +12,21 @@ import (
 )
 
 // ReceiptKeeper is an optional interface of a Store. Routes with Receipts need it. It is safe for
-// concurrent use. If a Lease has it too, the relay calls the lease's method.
+// concurrent use. If a Lease implements it too, the relay calls the lease's method.
 type ReceiptKeeper interface {
 	// KeepReceipts stores receipts of one shard of a route. A receipt replaces the one whose
-	// number is the same modulo ReceiptSlots.
+	// sequence number is the same modulo ReceiptSlots.
 	KeepReceipts(ctx context.Context, route string, shard int, receipts []Receipt) error
 }
 
 // ReceiptSlots is the maximum number of receipts for each shard of a route.
 const ReceiptSlots = 100_000
 
-// Receipt says where a sent message is at the broker.
+// Receipt records where a sent message was delivered: its destination and its ID at the broker.
 type Receipt struct {
 	Seq int64
 	ID  uuid.UUID
-	// Destination is the destination's name as people write it.
+	// Destination is the destination's human-readable name.
 	Destination string
 	// BrokerID is the BrokerID of the outbox.Result.
 	BrokerID string

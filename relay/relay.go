@@ -19,9 +19,9 @@ import (
 // acquireTimeout limits a request that prepares or takes a lease.
 const acquireTimeout = 30 * time.Second
 
-// Relay publishes committed messages. For each shard of each route it receives messages
-// from the store, publishes them, and settles them. Several relays may use the same store.
-// Only one relay at a time works on a shard of a route.
+// Relay publishes committed messages. For each shard of each route it receives messages from
+// the store, publishes them, and settles them (records their outcomes). Several relays may use
+// the same store. Only one relay at a time works on a shard of a route.
 type Relay struct {
 	config  Config
 	backoff *pacing.StoreBackoff
@@ -80,12 +80,13 @@ func New(config Config) (*Relay, error) {
 	return r, nil
 }
 
-// Run relays messages until ctx ends. It does not end when the store or a broker is away.
+// Run relays messages until ctx ends. It keeps running while the store or a broker is
+// unavailable.
 //
-// When ctx ends, Run receives no new messages and lets running Publish calls finish. It
-// records their results and gives its leases up. This takes at most Config.Drain. Run
-// returns nil if everything that the broker acknowledged is recorded. In that case no
-// message is sent twice. Otherwise Run returns an *UnsettledError.
+// When ctx ends, Run receives no new messages and lets running Publish calls finish. It records
+// their results and releases its leases. This takes at most Config.Drain. Run returns nil if
+// everything that the broker acknowledged is recorded. In that case no message is sent twice.
+// Otherwise Run returns an *UnsettledError.
 //
 // A Relay runs only once. A second call returns an error.
 func (r *Relay) Run(ctx context.Context) error {

@@ -13,9 +13,9 @@ import (
 	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
-// Reporter is an optional interface of a Store that keeps a report of each relay's
-// troubles. People can then see them with access to the store alone. It is safe for
-// concurrent use.
+// Reporter is an optional interface of a Store that keeps each relay's report of its current
+// errors. Operators can then see them with access to the store alone. It is safe for concurrent
+// use.
 type Reporter interface {
 	// Report replaces the relay's previous report. The store deletes the report when the
 	// relay leaves the roster. If the relay is not on the roster, the store keeps nothing
@@ -23,16 +23,16 @@ type Reporter interface {
 	Report(ctx context.Context, owner string, r Report) error
 }
 
-// Report lists the troubles and the traffic of a relay. It is stored as JSON.
+// Report describes a relay's current errors and its throughput. It is stored as JSON.
 type Report struct {
 	// At is when the report was made. All times in it are by the relay's clock.
 	At time.Time `json:"at"`
-	// Troubles are the relay's present troubles. It is empty if there are none.
+	// Troubles are the relay's ongoing errors. It is empty if there are none.
 	Troubles []Trouble `json:"troubles"`
-	// Traffic has the first 100 routes of the relay.
+	// Traffic has the throughput of the relay's first 100 routes.
 	Traffic []Traffic `json:"traffic,omitempty"`
-	// Sending tells other relays how well this one can send, by route. A route is there only while
-	// some relay cannot send on it. Sending is nil in the reports of older versions.
+	// Sending tells other relays how well this one can send, by route. A route is included only
+	// while some relay cannot send on it. Sending is nil in the reports of older versions.
 	Sending map[string]string `json:"sending,omitzero"`
 	// Backlogs has the routes on which a key or a tenant has a large backlog.
 	Backlogs []Backlog `json:"backlogs,omitempty"`
@@ -41,15 +41,15 @@ type Report struct {
 	TimerError string `json:"timer_error,omitempty"`
 }
 
-// Trouble is a series of errors from one destination, or from the store about one shard.
+// Trouble is an ongoing series of errors from one destination, or from the store for one shard.
 type Trouble struct {
 	// Route is the name of the route.
 	Route string `json:"route"`
-	// Destination is the destination's name as people write it. It is empty if the route
-	// has only one destination, and that has no name.
+	// Destination is the destination's human-readable name. It is empty if the route has only one
+	// destination, and that has no name.
 	Destination string `json:"destination,omitempty"`
-	// Shard is the shard that stands still because of an error of the store. It is nil if
-	// the trouble comes from a destination.
+	// Shard is the shard that is stalled by a store error. It is nil if the errors come from a
+	// destination.
 	Shard *int `json:"shard,omitempty"`
 	// Recording means that the relay could not record its results on that shard. Otherwise it could not
 	// read the shard, or get or renew its lease.

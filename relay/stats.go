@@ -10,40 +10,39 @@ import (
 // Stats contains the relay's state and its counters since New.
 type Stats struct {
 	Routes []RouteStats // in the order of Config.Routes
-	// StoreFailures counts requests that failed because the store did not answer. They are
-	// made when a route or a shard begins, and most of them ask for leases.
+	// StoreFailures counts requests that failed because the store did not respond. These requests
+	// are made when a route or a shard starts, mostly to acquire leases.
 	StoreFailures uint64
-	// Members is the number of relays that work on the store, this one included, at the
-	// last look. It is 0 if the store does not tell, or if the relay cannot read the
-	// roster.
+	// Members is the number of relays that work on the store, this one included, as of the last
+	// heartbeat. It is 0 if the store does not report it, or if the relay cannot read the roster.
 	Members int
-	// Clean counts the deleting of old messages.
+	// Clean counts the deletions by retention.
 	Clean CleanStats
 	// Timers counts the firing of timers.
 	Timers TimerStats
 }
 
-// RouteStats contains the figures of one route. Counters only grow.
+// RouteStats contains the statistics of one route. Counters only grow.
 type RouteStats struct {
 	Name string
 
-	Received    uint64 // messages that the store handed out
+	Received    uint64 // messages that the store delivered
 	Sent        uint64 // messages that the broker acknowledged
-	Retried     uint64 // refusals after which the relay tries again, and snoozes
+	Retried     uint64 // rejections after which the relay tries again, and snoozes
 	Failed      uint64 // messages that failed
 	Blocked     uint64 // messages parked behind an earlier message of their key
 	Scheduled   uint64 // messages parked until their NotBefore
 	Expired     uint64 // messages whose Expires passed before they were sent
-	Unavailable uint64 // results that mean that the broker is away; they spend no attempt
-	Fenced      uint64 // outdated writes that were refused because another relay has the lease
+	Unavailable uint64 // results that mean that the broker is unavailable; they use no attempt
+	Fenced      uint64 // outdated writes that were rejected because another relay has the lease
 	LeasesLost  uint64 // leases that ended with an error, fenced ones included
 	// DuplicatesPossible counts messages that may have been published without a record of
 	// it. They may be published again.
 	DuplicatesPossible uint64
 
-	InFlight      int // messages received and not settled yet
+	InFlight      int // messages received, without a recorded result
 	InFlightBytes int64
-	// Limits are the route's part of Config.Limits.
+	// Limits are the route's share of Config.Limits.
 	Limits Limits
 	// RateWait is the total time for which publishing has waited because of Route.Rate or TotalRate.
 	RateWait time.Duration
@@ -55,55 +54,56 @@ type RouteStats struct {
 	// Quota is the number of shards that this relay should hold. ShardsHeld reaches it once
 	// other relays have given up the shards above their own quota.
 	Quota int
-	// Begun means that Quota has been calculated.
+	// Begun means that the route has started, and Quota has been calculated.
 	Begun bool
-	// HandedOver counts the shards that this relay gave up with everything settled, because
+	// HandedOver counts the shards that this relay released with all outcomes recorded, because
 	// they were above the quota or the route was paused.
 	HandedOver uint64
 	// Paused means that an operator has paused the route. Its messages wait in the store.
 	Paused bool
-	// SourceBroken means that the route's adopted or captured table no longer makes messages.
+	// SourceBroken means that the route's adopted or captured table no longer produces messages.
 	SourceBroken bool
 	// Yielded means that this relay cannot send on the route, and leaves its shards to other
-	// relays. It takes them back by itself.
+	// relays. It takes them back automatically.
 	Yielded bool
 	// Unfit says why this relay must not replace another relay of the route, as in a rollout: it has
-	// yielded, or it has never reached the destination while another relay may. It is empty if there
-	// is no such reason, and while the route is paused.
+	// yielded, or it has never reached the destination while another relay may be able to. It is
+	// empty if there is no such reason, and while the route is paused.
 	Unfit string
-	// Stuck means that all known destinations are away, and that their messages or a rate limit are
-	// not the cause. It is false while the route is paused.
+	// Stuck means that all known destinations are unavailable, and that the cause is neither their
+	// messages nor a rate limit. It is false while the route is paused.
 	Stuck bool
 	// Stalled says why the route's handler makes no progress: its calls get no database connection, or
 	// do not return. It is empty if there is no such reason. A readiness check should fail while it is set.
 	Stalled string
-	// ShardsFailing lists the shards that stand still because the store's last answer about
-	// them was an error, by number. A shard leaves the list when something on it is
-	// settled, when its lease is renewed, or when another relay holds it.
+	// ShardsFailing lists, by shard number, the shards that are stalled because the last store
+	// request for them failed. A shard leaves the list when an outcome is recorded on it, when its
+	// lease is renewed, or when another relay holds it.
 	ShardsFailing []ShardFailure
 
 	// While the route is paused, or this relay has none of its shards, the fields below up
 	// to ReadingStopped are not set. DestinationsKnown and Pending always are.
 
-	// BreakerOpen means that the broker was away when it was last tried. If the route has
-	// several destinations, at least one of them is away. The others go on.
+	// BreakerOpen means that the circuit breaker is open: the broker was unavailable when it was
+	// last tried. If the route has several destinations, at least one is unavailable, and the
+	// others continue.
 	BreakerOpen bool
-	// BreakerSince is when the broker went away. With several destinations it is the
-	// earliest of these times.
+	// BreakerSince is when the outage began. With several destinations it is the earliest of these
+	// times.
 	BreakerSince time.Time
 	// Alarm means that an operator must act. Waiting does not help.
 	Alarm bool
-	// DestinationsKnown is the number of destinations to which the route has published
-	// lately. DestinationsAway is how many of them are away.
+	// DestinationsKnown is the number of destinations to which the route has published recently.
+	// DestinationsAway is how many of them are unavailable.
 	DestinationsKnown, DestinationsAway int
-	// Destinations lists at most 20 destinations. Those that are away come first, the
+	// Destinations lists at most 20 destinations. Those that are unavailable come first, the
 	// longest outage at the top. Slow ones follow.
 	Destinations []DestinationStats
-	// Pending counts how often a message was parked because its destination was away or
-	// slow, or because it was refused without spending an attempt.
+	// Pending counts how often a message was parked because its destination was unavailable or
+	// slow, or because it was rejected without using an attempt.
 	Pending uint64
-	// ReadingStopped is when the route stopped reading because too many messages were
-	// parked for destinations that are away. It is zero if the route reads.
+	// ReadingStopped is when the route stopped reading because too many messages were parked for
+	// destinations that are unavailable. It is zero if the route reads.
 	ReadingStopped time.Time
 	// LastError is the last error of a Publish call or a lease, without passwords. It is
 	// empty if there was none.
@@ -112,7 +112,7 @@ type RouteStats struct {
 	LastErrorAt time.Time
 }
 
-// ShardFailure says why a shard of a route stands still.
+// ShardFailure says why a shard of a route is stalled.
 type ShardFailure struct {
 	// Shard is the number of the shard.
 	Shard int
@@ -128,7 +128,7 @@ type ShardFailure struct {
 	recording bool // see Trouble.Recording
 }
 
-// Stats returns the relay's present figures. It is safe for concurrent use, before and
+// Stats returns the relay's current statistics. It is safe for concurrent use, before and
 // during Run and after it.
 func (r *Relay) Stats() Stats {
 	out := Stats{StoreFailures: r.backoff.Failures(), Timers: r.timers.snapshot()}

@@ -8,8 +8,9 @@ import "github.com/postrider/postrider/internal/text/topics"
 // no pattern, or if one is empty.
 func Matcher(patterns []string) (func(topic string) bool, error) { return topics.Matcher(patterns) }
 
-// Covers reports whether the patterns old surely match every topic that the patterns match. It
-// may return false although they do. Stores use it when the topics of a route change.
+// Covers reports whether the patterns in old are certain to match every topic that patterns
+// match. It is conservative, and may return false although they do. Stores use it when a
+// route's topics change. Applications do not need it.
 func Covers(old, patterns []string) bool {
 	_, err := Matcher(old)
 	return err == nil && topics.Covers(old, patterns)

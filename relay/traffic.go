@@ -2,17 +2,17 @@ package relay
 
 import "time"
 
-// Traffic says how much a relay sends on one route.
+// Traffic is a relay's throughput on one route.
 type Traffic struct {
 	Route string `json:"route"`
-	// To is the route's destination as people write it. It may be empty.
+	// To is the route's human-readable destination. It may be empty.
 	To string `json:"to,omitempty"`
 	// Sent is the number of messages that the broker has acknowledged since the relay started.
 	Sent uint64 `json:"sent"`
-	// Rate is the number of messages a second, during the last few seconds.
+	// Rate is the number of messages per second, during the last few seconds.
 	Rate float64 `json:"rate"`
-	// MaxAttempts is that of the route's RetryPolicy. FirstWait and LongestWait are its Initial and
-	// its Max, in seconds.
+	// MaxAttempts, FirstWait and LongestWait are the MaxAttempts, Initial and Max of the route's
+	// RetryPolicy. The waits are in seconds.
 	MaxAttempts int     `json:"max_attempts,omitempty"`
 	FirstWait   float64 `json:"first_wait_seconds,omitempty"`
 	LongestWait float64 `json:"longest_wait_seconds,omitempty"`

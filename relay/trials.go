@@ -27,16 +27,16 @@ const (
 	cautiousPage = 100
 )
 
-// DeathCounter is an optional interface of a Lease that counts crashes. Without it, a
-// message that crashes the process does so again and again, for ever.
+// DeathCounter is an optional interface of a Lease that counts crashes. Without it, a message
+// that crashes the process keeps crashing it indefinitely.
 type DeathCounter interface {
-	// Deaths returns how many leases in a row, up to this one, ended in a crash. A lease
-	// that was closed does not count. Neither does a lease whose process came back and
-	// asked for the shard again (Claim.Alive).
+	// Deaths returns how many leases in a row, up to this one, ended in a crash. A lease that was
+	// closed does not count. Neither does a lease whose process stayed alive and claimed the shard
+	// again (Claim.Alive).
 	Deaths() int
-	// Survived says that for as long as a lease lasts, no message was in flight that may
-	// have caused the earlier crashes. With the next Settle the count begins again at 0. Do
-	// not call Survived while Settle is running.
+	// Survived tells the store that, for one full lease duration, no message that may have caused
+	// the earlier crashes was in flight. The next Settle resets the count to 0. Do not call
+	// Survived while Settle is running.
 	Survived()
 }
 

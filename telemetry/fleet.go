@@ -2,11 +2,12 @@ package telemetry
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// FleetStats is what one relay knows about its fleet.
+// FleetStats is what one relay knows about its fleet. Applications do not need it.
 type FleetStats struct {
-	// Relays is the number of relays on the roster, as last seen.
+	// Relays is the number of running relays in the fleet, as last seen.
 	Relays int
-	// HomeUp means that the relay can read the roster.
+	// HomeUp means that the relay can read the list of running relays from the fleet's home
+	// database.
 	HomeUp bool
 	// Yielded means that the relay cannot send, and leaves its databases to other relays.
 	Yielded bool
@@ -16,7 +17,8 @@ type FleetStats struct {
 }
 
 // NewFleetCollector returns a Prometheus collector for a relay that serves several databases. It
-// calls stats at every scrape. stats must be safe for concurrent use.
+// calls stats at every scrape. stats must be safe for concurrent use. Applications do not need
+// it.
 //
 // docs/reference/metrics.md lists the metrics.
 func NewFleetCollector(stats func() FleetStats) prometheus.Collector { return &fleetCollector{stats} }

@@ -1,5 +1,12 @@
-// Package telemetry exports a relay's figures to Prometheus. The package relay does not
-// depend on it. Without it, nothing is collected, and there is no cost.
+// Package telemetry exports the metrics of an embedded relay or worker to Prometheus. The
+// postrider command and package program export them already.
+//
+// For a postrider.Worker, register [NewWorkerCollector]. For a [relay.Relay], register both
+// [NewCollector] and [NewStoreCollector]. [NewTimings] adds the durations of calls.
+// docs/reference/metrics.md lists the metrics.
+//
+// Package relay does not depend on this package, so without it nothing is collected and there
+// is no cost.
 package telemetry
 
 import (

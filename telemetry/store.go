@@ -12,9 +12,9 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// StoreConfig configures a collector of figures that are stored in the database.
+// StoreConfig configures a collector of metrics that are read from the database.
 type StoreConfig struct {
-	// Status asks the store, like (*admin.Admin).Status. Required.
+	// Status queries the store, like (*admin.Admin).Status. Required.
 	Status func(ctx context.Context, o admin.StatusOptions) (admin.Status, error)
 	// MaxAge is how long the collector reuses an answer, or an error, before it asks again.
 	// After a slow answer it waits at least ten times as long as the answer took. The
@@ -30,9 +30,9 @@ type StoreConfig struct {
 // the routes. It asks rarely, and each request has a limited cost. A scrape never waits
 // longer than the timeout.
 //
-// Every relay exports the same figures, so use the maximum over all relays. If the database
-// does not answer, the figures are absent, and postrider_store_up is 0. If only one figure
-// takes too long, only this one is absent, and postrider_unknown_figures counts it. In both cases
+// Every relay exports the same values, so use the maximum over all relays. If the database does not
+// answer, the metrics are absent, and postrider_store_up is 0. If only one value takes too long to
+// read, only that one is absent, and postrider_unknown_figures counts it. In both cases
 // postrider_problems keeps the earlier problems for 10 minutes, so that their alerts do not resolve.
 //
 // docs/reference/metrics.md lists the metrics.

@@ -4,7 +4,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// StreamStats contains the figures of a stream of the write-ahead log.
+// StreamStats contains the statistics of streaming from PostgreSQL's write-ahead log.
+// Applications do not need it.
 type StreamStats struct {
 	// State is the state of the stream. Streaming means that messages come through it.
 	State     string
@@ -12,13 +13,12 @@ type StreamStats struct {
 	// Retained is the number of bytes of the log that the server keeps for the slot. It is
 	// -1 if there is no slot. Limit is the maximum.
 	Retained, Limit int64
-	// Begun counts how often messages began to come through the stream. Lost counts how
-	// often they stopped. GivenUp counts how often the slot was dropped because it retained
-	// too much.
+	// Begun counts how often streaming started. Lost counts how often it stopped. GivenUp counts
+	// how often the slot was dropped because it retained too much.
 	Begun, Lost, GivenUp uint64
 }
 
-// StreamConfig configures a collector of a stream's figures.
+// StreamConfig configures [NewStreamCollector]. Applications do not need it.
 type StreamConfig struct {
 	// States lists all possible values of StreamStats.State.
 	States []string
@@ -26,9 +26,9 @@ type StreamConfig struct {
 	Stats func() StreamStats
 }
 
-// NewStreamCollector returns a Prometheus collector for a stream of the write-ahead log.
-// Only one relay streams at a time, and all relays see the same slot. So use the maximum
-// over all relays.
+// NewStreamCollector returns a Prometheus collector for a stream of the write-ahead log. Only
+// one relay streams at a time, and all relays see the same slot. So use the maximum over all
+// relays. Applications do not need it.
 //
 // docs/reference/metrics.md lists the metrics.
 func NewStreamCollector(cfg StreamConfig) prometheus.Collector { return &streamCollector{cfg} }

@@ -33,8 +33,9 @@ func (c *consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 // handler. Use it where there is no Consumer, as in AWS Lambda, and set Config.Endpoint.
 //
 // The span links to the message's context, and is its child. If the handler's context has a span
-// already, that is the parent instead, unless it comes from the context of a relay's Run. The handler
-// gets the span and the message's baggage. A panic of the handler becomes an error, as with inbox.Recover.
+// already, that is the parent instead, unless that span comes from the context passed to the relay's
+// Run. The handler gets the span and the message's baggage. A panic of the handler becomes an error, as
+// with inbox.Recover.
 func Process(c Config) inbox.Middleware { return newTracer[inbox.Consumer](c, nil).process }
 
 func (t *tracer) process(handle inbox.Handler) inbox.Handler {

@@ -12,7 +12,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// MaxLinks is the largest number of links on a span of a relay: one for each message of a batch.
+// MaxLinks is the maximum number of links on a span of a relay: one for each message of a batch.
 // OpenTelemetry's SDK keeps only 128, unless you raise its LinkCountLimit.
 const MaxLinks = 500
 

@@ -1,9 +1,11 @@
-// Package tracing shows messages in OpenTelemetry's traces. Its spans follow version 1.43.0 of the
+// Package tracing adds OpenTelemetry tracing to messages. Its spans follow version 1.43.0 of the
 // semantic conventions for messaging.
 //
-// An application stores its trace context in each message's headers (Headers). Nothing changes
-// these headers on the way. The relay's span links to that context (Publisher), and the consumer's
-// span continues the trace (Consumer).
+// Use it to follow a trace from the producer to the handler. An application stores its trace
+// context in each message's headers ([Headers]). Nothing changes these headers on the way. The
+// relay's span links to that context ([Publisher]), and the consumer's span continues the trace
+// ([Consumer]). With postrider.Work, set TopicOptions.Headers to [Headers], and add [Process] to
+// Options.Middleware.
 //
 // The package uses only OpenTelemetry's API. Your program sets up the SDK and the exporter.
 package tracing
