@@ -30,7 +30,7 @@ var takes = map[Action]struct{ all, usual []outbox.State }{
 	Replay: {[]outbox.State{outbox.StateSent, Unknown, Skipped, NoRoute}, []outbox.State{outbox.StateSent}},
 }
 
-// Takes returns the states in which the action accepts a message. Stores use it.
+// Takes returns the message states that the action applies to. Applications do not need it.
 func (a Action) Takes() []outbox.State { return takes[a].all }
 
 // ErrTooWide means that a Request names no messages and has no filter. It would affect
@@ -44,23 +44,23 @@ var ErrWrongState = errors.New("wrong state")
 type Request struct {
 	// Action is what to do. Required.
 	Action Action
-	// Filter selects the messages. If it has no States and names no messages, the action
-	// applies to the usual states. These are failed messages for Retry and Release, waiting
-	// and failed ones for Discard, and sent ones for Replay. Messages that are enqueued
-	// after the call began are left out. At least one field is required. Without a Route the action
-	// applies to all routes, so check Counts.FailedElsewhere of a dry run before a Discard.
+	// Filter selects the messages. If it has no States and names no messages, the action applies to
+	// the usual states. These are failed for Retry and Release; retrying, blocked, scheduled and
+	// failed for Discard; and sent for Replay. Messages that are enqueued after the call began are
+	// left out. At least one field is required. Without a Route the action applies to all routes,
+	// so check Counts.FailedElsewhere of a dry run before a Discard.
 	Filter Filter
 	// Wide allows a Filter that is empty, or has only States. The default is false.
 	Wide bool
 	// DryRun finds the messages but changes nothing. The default is false.
 	DryRun bool
-	// Among limits the action to the messages that an earlier dry run found. So it changes
-	// only messages that somebody has seen, even if others fit by now. A discard also skips those
-	// that were failed or expired then, and have been retried since. It reports the timers that have fired
-	// or were replaced since as matched, but not changed. The default is nil: no such limit.
+	// Among limits the action to the messages that an earlier dry run found, so that it changes only
+	// messages that somebody has reviewed, even if others match by now. A discard also skips those that
+	// were failed or expired then, and have been retried since. It reports timers that have since fired or
+	// been replaced as matched, but not changed. The default is nil: no such limit.
 	Among *Found
-	// Force also replays messages that the consumers may have forgotten. These have their
-	// effect again. The default is false.
+	// Force also replays messages that are older than the consumers' inbox retention. These may
+	// take effect again. The default is false.
 	Force bool
 	// SendEarly makes Retry send a discarded message at once, even if its NotBefore is in the future. By
 	// default such a message is scheduled again.
@@ -68,25 +68,26 @@ type Request struct {
 	// IncludeExpired makes Retry and Replay ignore Expires. By default they skip messages that are past
 	// it, unless the Filter names messages or the state expired.
 	IncludeExpired bool
-	// By names who asks, and Note says why. Both are recorded.
+	// By names the operator, and Note gives the reason. Both are recorded in the audit log.
 	By, Note string
-	// Each is called for every message that fits, before Act returns. The default is nil:
+	// Each is called for every message that matches, before Act returns. The default is nil:
 	// nothing is called.
 	Each func(Touched)
 	// Progress is called between the transactions, with the result so far. If it returns an error,
-	// Act stops and returns that error. The Result is then exact. After the end of the context it
-	// may lack the last transaction. The default is nil: nothing is called.
+	// Act stops and returns that error. The Result is then exact. If the context ends instead, the
+	// Result may lack the last transaction. The default is nil: nothing is called.
 	Progress func(Result) error
 }
 
-// Touched is a message that fits a Request.
+// Touched is a message that matches a Request.
 type Touched struct {
 	Item // the message before the action
 	// Changed means that the action was done on the message. It is false on a dry run. It
 	// is also false if the message was being sent, had changed its state in the meantime,
 	// or has a state that the action does not accept.
 	Changed bool `json:"changed"`
-	// Left says why the message was not changed. It is empty if it was, and on a dry run.
+	// Left is the reason why the message was left unchanged. It is empty if it was, and on a dry
+	// run.
 	Left string `json:"left,omitempty"`
 }
 
@@ -94,8 +95,8 @@ type Touched struct {
 type Result struct {
 	Action Action `json:"action"`
 	DryRun bool   `json:"dry_run"`
-	// Matched is the number of messages that fit the request and have a state that the
-	// action accepts.
+	// Matched is the number of messages that match the request and have a state that the action
+	// accepts.
 	Matched int64 `json:"matched"`
 	// Changed is the number of messages on which the action was done.
 	Changed int64 `json:"changed"`
@@ -103,13 +104,14 @@ type Result struct {
 	Counts Counts `json:"counts"`
 	// SkippedExpired is the number of messages that were left out because their Expires has passed.
 	SkippedExpired int64 `json:"skipped_expired,omitempty"`
-	// Forgotten is the number of messages that a replay without Force left out, because the
-	// consumers may have forgotten that they handled them.
+	// Forgotten is the number of messages that a replay without Force skipped, because they are
+	// older than the consumers' inbox retention.
 	Forgotten int64 `json:"forgotten,omitempty"`
-	// Behind is the number of blocked messages that a release lets go, or would on a dry run. It is
-	// 0 if the store is no KeyReader.
+	// Behind is the number of blocked messages that a release unblocks, or would on a dry run. It
+	// is 0 if the store does not implement KeyReader.
 	Behind int64 `json:"behind,omitempty"`
-	// CauseText is the Filter's Cause in words. It is empty if no message has that cause.
+	// CauseText is a human-readable form of the Filter's Cause. It is empty if no message has that
+	// cause.
 	CauseText string `json:"cause_text,omitempty"`
 	// AuditID is the ID of the entry in the audit table. It is 0 if nothing was changed.
 	AuditID int64 `json:"audit_id,omitempty"`
@@ -122,8 +124,8 @@ type Result struct {
 	Found *Found `json:"-"`
 }
 
-// Found is a set of messages that a dry run matched. It takes 24 bytes per message, and 48 and
-// the key per timer.
+// Found is a set of messages that a dry run matched. It uses 24 bytes of memory per message,
+// and 48 bytes plus the key per timer.
 type Found struct {
 	messages foundSet
 	givenUp  foundSet     // for a discard: those that were failed or expired. They are not in messages
@@ -163,8 +165,8 @@ func isGivenUp(item *Item) bool {
 	return item.State == outbox.StateFailed || item.State == outbox.StateExpired
 }
 
-// Act does the action on all messages that fit. It uses transactions of at most
-// MaxOperation messages. Each transaction also records what it did.
+// Act applies the action to all matching messages. It uses transactions of at most MaxOperation
+// messages. Each transaction also records what it did.
 //
 // After discarding pending messages that a relay may have in memory, Act waits until that relay
 // has dropped them. This takes at most the length of its lease.
@@ -427,9 +429,9 @@ func (a *Admin) setPaused(ctx context.Context, route string, paused bool, entry 
 }
 
 // RemoveRoute deletes everything that the store knows about a route: its position and its
-// parked messages. If a relay serves the route again, it begins as a new route. Without
-// force, the error is ErrServed while a relay serves the route. It is ErrNoRoute if the
-// store does not know the route.
+// parked messages. If a relay serves the route again, it starts as a new route. Without force,
+// the error is ErrServed while a relay serves the route. It is ErrNoRoute if the store does not
+// know the route.
 func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, by, note string) (Removed, error) {
 	if err := a.checkRoute(ctx, route); err != nil {
 		return Removed{}, err

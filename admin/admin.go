@@ -1,10 +1,26 @@
-// Package admin is the operators' API for messages and routes: look, retry, release,
-// discard, replay, pause and remove. The command line, an HTTP API and a dashboard can all
-// use it. It needs a store that implements the small interfaces declared here.
+// Package admin is the operator API for messages and routes: inspect, retry, release, discard,
+// replay, pause and remove. The postrider command and the dashboard are built on it.
 //
-// An application needs it only for operators' tools of its own, not to enqueue or consume.
+// An application needs it only to build its own operator tools, not to enqueue or consume. For
+// those, see [github.com/postrider/postrider]. Start with [New], which takes a store such as
+// the result of pgstore.NewAdmin. Then use:
 //
-// Every action is recorded in the table audit, in the same transaction.
+//   - [Admin.Status] and [Status.Findings] for the health of the outbox
+//   - [Admin.List] and [Admin.Show] to find messages
+//   - [Admin.Act] to retry, release, discard or replay them
+//   - [Admin.Pause] and [Admin.Resume] to control routes
+//
+// Every action is recorded in the audit table, in the same transaction.
+//
+// docs/guide/concepts.md has the glossary. A [Place] is what the manual calls a message
+// reference, and a field named Mend holds a suggested fix.
+//
+// # For authors of stores
+//
+// The methods of [Store] and its parts ([Reader], [Changer], [Router], [Auditor]), the types
+// [Operation], [Operate], [Scan] and [Window], and the optional interfaces ([ContentReader],
+// [Historian], [KeyReader], [TailReader], [UnroutedReader]) are the contract between Admin and
+// a store. Applications do not need them.
 package admin
 
 import (
@@ -29,19 +45,20 @@ var (
 type Action string
 
 const (
-	// Retry makes a failed, retrying, expired or discarded message due at once. It starts
-	// again with no attempts spent. See Request.SendEarly and Request.IncludeExpired for the exceptions.
+	// Retry makes a failed, retrying, expired, discarded or postponed pending message due immediately,
+	// with a full set of attempts. See Request.SendEarly and Request.IncludeExpired for the exceptions.
 	Retry Action = "retry"
 	// Release lets a key continue after a failed message, on a route with on_failure: hold.
 	// The message stays failed.
 	Release Action = "release"
-	// Discard gives up a pending, retrying, blocked, scheduled, failed or expired message. Later
+	// Discard gives up on a pending, retrying, blocked, scheduled, failed or expired message. Later
 	// messages of the key continue. An unrouted message is discarded by an Operation with an empty Route.
 	// It also deletes timers, but only if the filter has the state Timer.
 	Discard Action = "discard"
-	// Replay sends again a message that counts as done and is still in its message table. It keeps
-	// no order with other messages of its key and does not block them. A skipped or unrouted message
-	// is sent for the first time: it joins its key's order now, and keeps its NotBefore and Expires.
+	// Replay resends a message that counts as done and is still in its message table. The replay is
+	// unordered: it neither waits for nor blocks other messages of its key. A skipped or unrouted
+	// message is sent for the first time: it joins its key's order now, and keeps its NotBefore and
+	// Expires.
 	Replay Action = "replay"
 )
 
@@ -53,11 +70,12 @@ type Operation struct {
 	Action Action
 	Route  string
 	Shard  int
-	// Seqs are the numbers of the messages, in ascending order and without duplicates.
+	// Seqs are the sequence numbers of the messages, in ascending order and without duplicates.
 	// There are at most MaxOperation.
 	Seqs []int64
-	// IDs are the ids of these messages, in the same order, or nil. After a failover a number may
-	// belong to another message. A store that can fail over leaves such a message unchanged.
+	// IDs are the ids of these messages, in the same order, or nil. After a failover a sequence
+	// number may belong to another message. A store that can fail over leaves such a message
+	// unchanged.
 	IDs []uuid.UUID
 	// KeepNotBefore makes a Retry schedule a discarded message again, with its Expires, if its NotBefore
 	// is in the future. This does not apply to a replay.
@@ -66,19 +84,20 @@ type Operation struct {
 	KeepExpires bool
 }
 
-// Operate does an Operation inside the transaction that also records it. It returns the
-// numbers of the messages that it changed. Every store has one.
+// Operate performs an Operation inside the transaction that also records it. It returns the
+// sequence numbers of the messages that it changed. Every store has one.
 //
-// Operate works whether or not a relay has the lease on the shard. A relay learns of the
-// change within a moment, and nothing is lost. If the relay is settling at the same time,
-// one waits for the other.
+// Operate works whether or not a relay has the lease on the shard. A relay learns of the change
+// shortly, and nothing is lost. If the relay is recording outcomes at the same time, one waits
+// for the other.
 //
 // Operate leaves a message unchanged, and does not return it, if the Action does not accept
 // its state. A message that the relay is publishing at the moment may still be sent. In
 // that case its state becomes sent, whatever the Action was.
 //
 // Discarding a pending message that is not parked differs: it revokes the lease, which the relay
-// notices at its next settle. The message stays discarded even if it was sent until then.
+// notices when it next records outcomes. The message stays discarded even if it was sent in the
+// meantime.
 type Operate[Tx any] func(ctx context.Context, tx Tx, op Operation) (changed []int64, err error)
 
 // Store is what Admin needs from a store.
@@ -91,9 +110,9 @@ type Store interface {
 
 // Changer changes messages.
 type Changer interface {
-	// Change does op and records it in one transaction. It returns the numbers of the
-	// messages that it changed. If entry has no ID, it is new: it gets an ID if anything
-	// was changed. If it has an ID, its count is raised.
+	// Change performs op and records it in one transaction. It returns the sequence numbers of the
+	// messages that it changed. If entry has no ID, it is new: it gets an ID if anything was
+	// changed. If it has an ID, its count is increased.
 	Change(ctx context.Context, op Operation, entry *Entry) (changed []int64, err error)
 }
 
@@ -110,7 +129,7 @@ type Router interface {
 	RemoveRoute(ctx context.Context, route string, force bool, entry *Entry) (Removed, error)
 }
 
-// Auditor returns what operators did.
+// Auditor reads the audit log.
 type Auditor interface {
 	// Audit returns at most limit entries, the newest first. It returns entries with an ID
 	// below before, or the newest ones if before is 0.

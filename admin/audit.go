@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Entry is the record of one operator's action.
+// Entry is the audit log's record of one operator action.
 type Entry struct {
 	// ID grows with every entry.
 	ID int64 `json:"id"`
@@ -25,21 +25,22 @@ type Entry struct {
 	// Count is the number of messages that were changed. For a removed route it is the
 	// number of deleted messages.
 	Count int64 `json:"count"`
-	// Counts divides Count by route. Only its Routes are set. It is nil if the store has not recorded
-	// them, and for an entry that is not about an Action. Only Auditor.Audit sets it.
+	// Counts breaks Count down by route. Only its Routes are set. It is nil if the store has not
+	// recorded them, and for an entry that is not about an Action. Only Auditor.Audit sets it.
 	Counts *Counts `json:"counts,omitempty"`
 	// Note is the reason, in the operator's words.
 	Note string `json:"note,omitempty"`
 }
 
-// Audit returns what operators did, the newest entry first. It returns entries with an ID
-// below before, or the newest ones if before is 0. The default of limit is DefaultLimit,
-// and the maximum is MaxLimit.
+// Audit returns the audit log, newest entry first. It returns entries with an ID below before,
+// or the newest ones if before is 0. The default of limit is DefaultLimit, and the maximum is
+// MaxLimit.
 func (a *Admin) Audit(ctx context.Context, before int64, limit int) ([]Entry, error) {
 	return a.store.Audit(ctx, before, pageSize(limit))
 }
 
-// Entry returns one entry of the audit. The error is ErrNoEntry if there is none with this ID.
+// Entry returns one entry of the audit log. The error is ErrNoEntry if there is none with this
+// ID.
 func (a *Admin) Entry(ctx context.Context, id int64) (Entry, error) {
 	entries, err := a.store.Audit(ctx, id+1, 1)
 	if err != nil {

@@ -13,10 +13,10 @@ import (
 // the largest ones among the messages that it has read, so the numbers are lower bounds.
 type Backlog struct {
 	Route string `json:"route"`
-	// Keys and Tenants have the largest first.
+	// Keys and Tenants are sorted by size, the largest first.
 	Keys    []BacklogEntry `json:"keys,omitempty"`
 	Tenants []BacklogEntry `json:"tenants,omitempty"`
-	// TenantHeader is the header whose values the Tenants are. Older relays do not report it.
+	// TenantHeader is the header that identifies the Tenants. Older relays do not report it.
 	TenantHeader string `json:"tenant_header,omitempty"`
 	// LimitReached means that a relay cannot set more messages aside, so newer ones wait behind the backlog.
 	LimitReached bool `json:"limit_reached,omitempty"`

@@ -24,9 +24,9 @@ const mostCauseText = 120
 // queuedText is the cause of messages that an operator has retried.
 const queuedText = "queued by an operator"
 
-// Cause returns a short name for the reason of the last error. Errors have the same Cause if they
-// have the same class, and their texts differ only in ids, numbers, email addresses and the values
-// that violate a key constraint. All queued messages have the same Cause, whatever their last error was.
+// Cause returns a short fingerprint of the last error. Errors have the same Cause if they have the same
+// class, and their texts differ only in ids, numbers, email addresses and the values that violate a key
+// constraint. All messages with Queued set have the same Cause, whatever their last error was.
 func (s *Standing) Cause() string {
 	reason := s.Class + "\n" + withoutValues(s.Error)
 	if s.Queued {
@@ -140,8 +140,9 @@ var (
 	quoted = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"?`)
 )
 
-// Title describes the group for people. It is the Error of its latest message, or the Text if there is
-// none, with the reason first. For a webhook that is the HTTP status, followed by the response body.
+// Title returns a human-readable description of the group. It is the Error of its latest message, or
+// the Text if there is none, with the reason first. For a webhook that is the HTTP status, followed by
+// the response body.
 func (g *Group) Title() string {
 	if g.Queued {
 		return queuedText

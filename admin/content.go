@@ -8,13 +8,15 @@ import (
 
 // ContentReader is an optional interface of a Store. Without it, Admin reads one message at a time.
 type ContentReader interface {
-	// Contents calls each with the headers, and at least the first most bytes of the payload, of
-	// messages of one shard. It leaves out those that no longer exist. There is at least one item.
-	// Items of one message on several routes follow each other, and need only one call.
+	// Contents calls each with the headers and the payload of the given messages, which belong to
+	// one shard. The payload may be truncated, but not to fewer bytes than the argument most.
+	// Messages that no longer exist are skipped. items is never empty. The items of one message on
+	// several routes are adjacent, and need only one call.
 	Contents(ctx context.Context, items []Item, most int, each func(seq int64, headers map[string]string, payload []byte)) error
 }
 
-// ReadContents asks a ContentReader, and Message of any other store. Wrappers of stores use it.
+// ReadContents calls store.Contents if the store implements [ContentReader], and otherwise
+// store.Message for each item. It is for wrappers of stores. Applications do not need it.
 func ReadContents(ctx context.Context, store Reader, items []Item, most int, each func(int64, map[string]string, []byte)) error {
 	if len(items) == 0 {
 		return nil
@@ -92,8 +94,8 @@ func (a *Admin) sift(ctx context.Context, f *Filter, items []Item, enough int) (
 	return s, nil
 }
 
-// FilterContent returns the items that match the filter's Header and Payload. The items must be of one
-// shard, and sorted by number.
+// FilterContent returns the items that match the filter's Header and Payload. The items must belong to
+// one shard, and be sorted by sequence number.
 func (a *Admin) FilterContent(ctx context.Context, f *Filter, items []Item) (kept []Item, err error) {
 	for len(items) > 0 {
 		read, err := a.sift(ctx, f, items, len(items))

@@ -12,20 +12,24 @@ import (
 type Counts struct {
 	// States counts the messages by their state before the action.
 	States map[outbox.State]int64 `json:"states,omitempty"`
-	// Routes counts them by route. The empty name stands for discarded messages that were unrouted.
+	// Routes counts them by route. The empty name is used for discarded messages that were
+	// unrouted.
 	Routes map[string]int64 `json:"routes,omitempty"`
-	// FailedElsewhere counts by route the messages that a discard cancels although that route would still
-	// send them, and that have failed, or failed an attempt, on another route. Only the final Result has it.
+	// FailedElsewhere counts, by route, the messages that a discard cancels on a route that would still
+	// send them, and that have failed, or failed an attempt, on another route. It is set only in the final
+	// Result.
 	FailedElsewhere map[string]int64 `json:"failed_elsewhere,omitempty"`
-	// Unsent messages are given up before they were sent. NotDue are those with a NotBefore in the future.
+	// Unsent counts the messages that are discarded before they were sent. NotDue counts those with a
+	// NotBefore in the future.
 	Unsent int64 `json:"unsent,omitempty"`
 	NotDue int64 `json:"not_due,omitempty"`
-	// Rescheduled messages wait for their NotBefore. Early ones are sent before it.
+	// Rescheduled counts the messages that wait for their NotBefore. Early counts those that are
+	// sent before it.
 	Rescheduled int64 `json:"rescheduled,omitempty"`
 	Early       int64 `json:"early,omitempty"`
-	// Expired messages are sent although their Expires has passed.
+	// Expired counts the messages that are sent although their Expires has passed.
 	Expired int64 `json:"expired,omitempty"`
-	// OutOfOrder messages may arrive after later messages of their key.
+	// OutOfOrder counts the messages that may arrive after later messages of their key.
 	OutOfOrder int64 `json:"out_of_order,omitempty"`
 }
 

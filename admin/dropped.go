@@ -10,11 +10,11 @@ import (
 	"github.com/postrider/postrider/internal/text/topics"
 )
 
-// Fate says what has become of a dropped message: one that a route has not sent because it lost the
-// topic. On that route, the message has failed, is scheduled, or is unrouted.
+// Fate says what has become of a dropped message: one that a route had not sent when the topic was
+// removed from that route. On that route, the message has failed, is scheduled, or is unrouted.
 type Fate string
 
-// The fates.
+// The values of Fate.
 const (
 	FateSent    Fate = "sent"    // another route has sent it
 	FateWaiting Fate = "waiting" // another route is going to send it
@@ -30,7 +30,8 @@ var fateTexts = map[Fate]string{
 	FateUnsent:  "its topic was removed, and no route has sent it",
 }
 
-// Dropped counts by Fate the messages that have failed on a route because it lost their topic.
+// Dropped counts, by [Fate], the messages that have failed on a route because their topic was
+// removed from it.
 type Dropped struct {
 	Sent    int64 `json:"sent"`
 	Waiting int64 `json:"waiting"`

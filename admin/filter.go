@@ -14,16 +14,17 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Place is the place of a message in its message table. It does not depend on the route.
+// Place is a message reference: the shard and the sequence number that locate a message in its
+// message table. It does not depend on the route.
 type Place struct {
 	Shard int   `json:"shard"`
 	Seq   int64 `json:"seq"`
 }
 
-// String returns the place as SHARD/NUMBER, such as 2/4711.
+// String returns the message reference as SHARD/NUMBER, such as 2/4711.
 func (p Place) String() string { return strconv.Itoa(p.Shard) + "/" + strconv.FormatInt(p.Seq, 10) }
 
-// ParsePlace reads a place that is written as SHARD/NUMBER, such as 2/4711. It returns an
+// ParsePlace parses a message reference written as SHARD/NUMBER, such as 2/4711. It returns an
 // error for any other text.
 func ParsePlace(text string) (Place, error) {
 	shard, seq, found := strings.Cut(text, "/")
@@ -35,22 +36,22 @@ func ParsePlace(text string) (Place, error) {
 	return Place{Shard: int(a), Seq: int64(b)}, nil
 }
 
-// Ref names one message on one route.
+// Ref identifies one message on one route: a route name and a message reference.
 type Ref struct {
 	Route string `json:"route"`
 	Place
 }
 
-// Unknown is the state of a message that the route passed before a relay up to v0.3.0 changed its
-// topics. There is no record of whether the route took the message then.
+// Unknown is the state of a message that the route had read past before a relay of v0.3.0 or
+// earlier changed the route's topics. There is no record of whether the route matched the message
+// then.
 const Unknown outbox.State = "unknown"
 
-// Skipped is the state of a message that the route passed before it took the topic, and that needs no
-// operator: another route handles it, or it has expired or was discarded.
+// Skipped is the state of a message that the route had read past before it subscribed to the topic,
+// and that needs no operator: another route handles it, or it has expired or was discarded.
 const Skipped outbox.State = "skipped"
 
-// States lists all states that a message can have on a route, in the order in which people
-// see them.
+// States lists all states that a message can have on a route, in display order.
 var States = []outbox.State{
 	outbox.StatePending, outbox.StateRetrying, outbox.StateBlocked, outbox.StateScheduled,
 	outbox.StateFailed, outbox.StateExpired, outbox.StateDiscarded, outbox.StateSent, Unknown, Skipped,
@@ -67,46 +68,48 @@ type Filter struct {
 	Route string `json:"route,omitempty"`
 	// States are the states to select. A message may have a different state on each route.
 	States []outbox.State `json:"states,omitempty"`
-	// Topic is a topic, or a pattern like those of routes. If it has no wildcard, `\*` stands for a star
-	// and `\xHH` for a byte, with lower-case digits.
+	// Topic is a topic, or a pattern like those of routes. If it has no wildcard, `\*` matches a literal
+	// asterisk and `\xHH` a byte, in lower-case hexadecimal.
 	Topic string `json:"topic,omitempty"`
 	// Topics selects messages that match one of several topics or patterns. Do not combine it with Topic.
 	Topics []string `json:"topics,omitempty"`
-	// Key must match exactly. With nil, messages of all keys and without a key fit.
+	// Key must match exactly. nil matches every message, with or without a key.
 	Key  *string `json:"key,omitempty"`
 	Type string  `json:"type,omitempty"`
-	// IDs are the IDs of messages. If Places is set too, a message fits if either names it.
+	// IDs are the IDs of messages. If Places is set too, a message matches if either names it.
 	IDs []uuid.UUID `json:"ids,omitempty"`
-	// Places are the places of messages in the message tables.
+	// Places are message references.
 	Places []Place `json:"places,omitempty"`
 	// Since and Until limit when messages were enqueued: at or after Since, and before Until. The
-	// search assumes that numbers in a message table grow with time. It allows for a database clock
-	// that was set back by up to an hour.
+	// search assumes that sequence numbers in a message table grow with time. It allows for a
+	// database clock that was set back by up to an hour.
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
-	// Error is a part of the last error's text. Upper and lower case count as the same. Pending
-	// messages fit Error and Cause only if States names them.
+	// Error is a case-insensitive substring of the last error's text. Pending messages match Error
+	// and Cause only if States includes their state.
 	Error string `json:"error,omitempty"`
 	// Cause is the cause of the last error, as Standing.Cause and Group name it.
 	Cause string `json:"cause,omitempty"`
-	// CauseText is the Cause in words. It selects nothing. Act sets it in the audit's Entry.
+	// CauseText is a human-readable form of Cause. It does not affect the selection. Act sets it
+	// in the audit log's Entry.
 	CauseText string `json:"cause_text,omitempty"`
 	// KeyPrefix is the beginning of the key.
 	KeyPrefix string `json:"key_prefix,omitempty"`
-	// Header is NAME=VALUE, or only NAME for any value. In the name, upper and lower case count as
-	// the same. The audit does not record the value.
+	// Header is NAME=VALUE, or only NAME for any value. The name is case-insensitive. The audit
+	// log does not record the value.
 	Header string `json:"header,omitempty"`
-	// Payload is a part of the payload. Upper and lower case count as the same. The audit does not
-	// record it. Header and Payload read each message that fits the other fields.
+	// Payload is a case-insensitive substring of the payload. The audit log does not record it.
+	// Filtering by Header or Payload reads every message that matches the other fields.
 	Payload string `json:"payload,omitempty"`
-	// Dropped selects the messages that a route has dropped, by their Fate. They fit on that route, and
-	// where they are skipped or unrouted. A message that start: now has left out is then skipped, too.
+	// Dropped selects the messages that a route has dropped, by their Fate. They match on that route,
+	// and wherever they are skipped or unrouted. With this filter, a message that start: now left out
+	// also counts as skipped.
 	Dropped Fate `json:"dropped,omitempty"`
 
 	onRoutes bool // NoRoute selects messages on their routes, as if Route were set
 }
 
-// Validate returns an error if no message can fit the filter.
+// Validate returns an error if no message can match the filter.
 func (f *Filter) Validate() error {
 	for _, s := range f.States {
 		if !slices.Contains(States, s) && s != NoRoute && s != Timer {
@@ -157,14 +160,14 @@ func (f *Filter) fitsError(s *Standing) bool {
 	return (f.Error == "" || strings.Contains(strings.ToLower(s.Error), strings.ToLower(f.Error))) && (f.Cause == "" || f.Cause == s.Cause())
 }
 
-// ParkedOnly reports whether only parked messages can fit. In that case a store does not need to
-// read the message tables. Stores use it.
+// ParkedOnly reports whether only parked messages can match. In that case a store does not need
+// to read the message tables. Applications do not need it.
 func (f *Filter) ParkedOnly() bool {
 	return f.Only(parkedStates...)
 }
 
 // Only reports whether the filter names states and all of them are among the given ones.
-// Stores use it.
+// Applications do not need it.
 func (f *Filter) Only(states ...outbox.State) bool {
 	return len(f.States) > 0 && !slices.ContainsFunc(f.States, func(s outbox.State) bool { return !slices.Contains(states, s) })
 }

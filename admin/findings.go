@@ -15,20 +15,20 @@ const (
 	KindLog      Kind = "log"      // a message table was changed by hand
 	KindDisk     Kind = "disk"     // the database's disk is full
 	KindLocked   Kind = "locked"   // a session of the database holds a lock that relays need
-	KindUnknown  Kind = "unknown"  // some figures took too long to read
+	KindUnknown  Kind = "unknown"  // parts of the Status took too long to read
 	KindStuck    Kind = "stuck"    // messages wait although a relay serves the route
-	KindAway     Kind = "away"     // a relay reports that a destination accepts no messages
-	KindStopped  Kind = "stopped"  // a relay reports that shards stand still because of the database
+	KindAway     Kind = "away"     // a relay reports that a destination is unavailable
+	KindStopped  Kind = "stopped"  // a relay reports that shards are stalled by database errors
 	KindOrphaned Kind = "orphaned" // no relay serves the route
 	KindFailed   Kind = "failed"   // messages have failed
 	KindMixed    Kind = "mixed"    // the relays of the route have different settings
-	KindUnrouted Kind = "unrouted" // no route takes a topic
+	KindUnrouted Kind = "unrouted" // no route matches a topic
 	KindPaused   Kind = "paused"   // an operator has paused the route
 	KindRetrying Kind = "retrying" // messages wait for another attempt
 
 	KindDuplicate Kind = "duplicate" // two routes send a topic to the same destination
 	KindFairness  Kind = "fairness"  // a relay cannot set more of a backlog aside
-	KindInbox     Kind = "inbox"     // a consumer's transaction holds an inbox record for long
+	KindInbox     Kind = "inbox"     // a consumer's transaction holds an inbox record for a long time
 
 	KindTimersOverdue Kind = "timers_overdue" // timers are due, but have not fired
 	KindTimersBroken  Kind = "timers_broken"  // the messages of timers cannot be enqueued
@@ -37,31 +37,32 @@ const (
 // Finding is a fact about a store that an operator should know.
 type Finding struct {
 	Kind Kind `json:"kind"`
-	// Bad means that somebody must act. Otherwise the cause may go away by itself, or is
+	// Bad means that an operator must act. Otherwise the cause may resolve on its own, or is
 	// intended.
 	Bad   bool   `json:"bad"`
 	Route string `json:"route,omitempty"`
-	// CatchingUp means that the backlog of a late route shrinks, or that of overdue timers. The Finding
-	// is Bad all the same, because the messages are late.
+	// CatchingUp means that the backlog of a late route, or of overdue timers, is shrinking. The
+	// Finding is still Bad, because the messages are late.
 	CatchingUp bool `json:"catching_up,omitempty"`
-	// Topic is the topic that no route takes. Only KindUnrouted has it.
+	// Topic is the topic that no route matches. Only KindUnrouted has it.
 	Topic string `json:"topic,omitempty"`
 	// Title says what happened, as a short sentence without a final period and without the route. A
 	// store may leave it empty.
 	Title string `json:"title,omitempty"`
-	// Text describes the finding for people: the Title, the numbers and the effect, and the Error.
-	// Both can contain text from the database, so escape them.
+	// Text is the full human-readable description: the Title, the numbers and the effect, and the
+	// Error. Both can contain text from the database, so escape them.
 	Text string `json:"text"`
-	// Since is when the problem began, or when the oldest message was enqueued that has it. It is
+	// Since is when the problem began, or when the oldest affected message was enqueued. It is
 	// zero if that is not known.
 	Since time.Time `json:"since,omitzero"`
-	// Error has the words of the broker or the database. Text ends with them. It may be empty.
+	// Error is the error message from the broker or the database. Text ends with them. It may be
+	// empty.
 	Error string `json:"error,omitempty"`
 	// Mend is the SQL statement that fixes the problem. It is empty if there is none.
 	Mend string `json:"mend,omitempty"`
-	// Next lists what to do, for people. Each line is a sentence, a command or an SQL statement.
-	// Mend is shown after the first sentences. Next is a string and not a slice, so that Findings
-	// can be compared with ==.
+	// Next lists the next steps for an operator. Each line is a sentence, a command or an SQL
+	// statement. Mend is shown after the first sentences. Next is a string and not a slice, so
+	// that Findings can be compared with ==.
 	Next string `json:"-"`
 }
 
@@ -133,8 +134,8 @@ func messagesAre(n int64, more bool) string {
 	return messages(n, more) + phrase.Choose(n, " is", " are")
 }
 
-// Short formats a duration for people, with at most two units and without units that are zero, such
-// as 3m12s, 59m or 1.5s.
+// Short formats a duration for display, with at most two units and without units that are zero,
+// such as 3m12s, 59m or 1.5s.
 func Short(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch {

@@ -134,8 +134,8 @@ func (r *RouteStatus) runsHandler() bool {
 	return slices.ContainsFunc(r.Destinations, func(to string) bool { return strings.HasPrefix(to, "handler:") })
 }
 
-// OldestWaiting returns since when the oldest message waits that is pending, retrying, blocked or
-// overdue. It is zero if none waits.
+// OldestWaiting returns the time since which the oldest pending, retrying, blocked or overdue
+// message has been waiting. It is zero if none is waiting.
 func (r *RouteStatus) OldestWaiting() time.Time {
 	all := []time.Time{r.OldestPending, r.OldestDue, r.parked(outbox.StateRetrying).Oldest, r.parked(outbox.StateBlocked).Oldest}
 	all = slices.DeleteFunc(all, time.Time.IsZero)
@@ -145,8 +145,8 @@ func (r *RouteStatus) OldestWaiting() time.Time {
 	return slices.MinFunc(all, time.Time.Compare)
 }
 
-// Owners returns the relays that have a lease on the route, without duplicates. If there
-// are none, it returns one text that says so.
+// Owners returns the relays that have a lease on the route, without duplicates. If there are
+// none, it returns a single placeholder string that says so.
 func (r *RouteStatus) Owners() []string {
 	if owners := r.leaseHolders(); owners != nil {
 		return owners

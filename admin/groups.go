@@ -21,17 +21,18 @@ type Group struct {
 	// Cause is the value for Filter.Cause. See Standing.Cause.
 	Cause string `json:"cause"`
 	Class string `json:"class,omitempty"`
-	// Dropped divides the messages that have failed because the route lost their topic.
+	// Dropped is the Fate of the messages, if they failed because their topic was removed from the
+	// route.
 	Dropped Fate `json:"dropped,omitempty"`
 	// Queued means that an operator has retried the messages. They have no Class, Text or Error.
 	Queued bool `json:"queued,omitempty"`
-	// Text is the error, with "#" for ids, numbers and other values. An HTTP status stays.
+	// Text is the error, with "#" for ids, numbers and other values. An HTTP status is preserved.
 	Text  string `json:"text"`
 	Count int64  `json:"count"`
-	// First and Last are when the first and the last message got the state.
+	// First and Last are when the first and the last message entered the state.
 	First time.Time `json:"first_at,omitzero"`
 	Last  time.Time `json:"last_at,omitzero"`
-	// Latest is the last of the messages, and Error is its whole error.
+	// Latest is the reference of the most recent message, and Error is its full error.
 	Latest Place  `json:"latest"`
 	Error  string `json:"error"`
 }
@@ -41,7 +42,7 @@ func (g *Group) Filter() Filter {
 	return Filter{Route: g.Route, States: []outbox.State{g.State}, Cause: g.Cause, Dropped: g.Dropped}
 }
 
-// Groups are messages by cause.
+// Groups is the result of [Admin.Groups]: messages grouped by cause.
 type Groups struct {
 	// Groups has the largest group first.
 	Groups []Group `json:"groups"`
@@ -53,11 +54,11 @@ type Groups struct {
 	Partial bool `json:"partial"`
 }
 
-// Groups counts the messages that fit by route, state and cause. Without Filter.States it counts
+// Groups counts the matching messages by route, state and cause. Without Filter.States it counts
 // failed and retrying messages.
 //
-// It reads each of these messages. So it calls progress now and then with a partial result, and
-// stops if that returns false. progress may be nil. The errors are those of List.
+// Because it reads each of these messages, it calls progress periodically with a partial result,
+// and stops if that returns false. progress may be nil. The errors are those of List.
 func (a *Admin) Groups(ctx context.Context, f Filter, progress func(Groups) bool) (Groups, error) {
 	if err := f.Validate(); err != nil {
 		return Groups{}, err

@@ -9,12 +9,13 @@ import (
 	"github.com/google/uuid"
 )
 
-// Historian is an optional interface of a Store that records what happens to single messages.
+// Historian is an optional interface of a Store that records what happens to individual
+// messages.
 type Historian interface {
-	// History returns what the store has recorded about the message with this place and ID.
+	// History returns what the store has recorded about the message with this reference and ID.
 	History(ctx context.Context, at Place, id uuid.UUID) (History, error)
 	// Changed returns at most limit messages that the action with this audit entry has changed.
-	// They are sorted by route, shard and number, and come after the given one.
+	// They are sorted by route, shard and sequence number, and come after the given one.
 	Changed(ctx context.Context, entry int64, after Ref, limit int) ([]Ref, error)
 }
 
@@ -23,8 +24,8 @@ type History struct {
 	// CommittedAt is when the message's transaction committed. It is zero if the database does
 	// not record that. PostgreSQL does with track_commit_timestamp = on.
 	CommittedAt time.Time `json:"committed_at,omitzero"`
-	// Attempts has the last 20 refused attempts on each route, the oldest first. The store
-	// forgets them when the route has sent the message.
+	// Attempts has the last 20 rejected attempts on each route, the oldest first. The store
+	// deletes them when the route has sent the message.
 	Attempts []Attempt `json:"attempts,omitempty"`
 	// Receipts come from the routes that keep receipts.
 	Receipts []Receipt `json:"receipts,omitempty"`
@@ -32,7 +33,7 @@ type History struct {
 	Actions []Entry `json:"actions,omitempty"`
 }
 
-// Attempt is an attempt to send a message that the broker refused.
+// Attempt is an attempt to send a message that the broker rejected.
 type Attempt struct {
 	Route string `json:"route"`
 	// Number counts from 1, and begins again after an operator's retry.
@@ -43,12 +44,12 @@ type Attempt struct {
 	Error string `json:"error"`
 }
 
-// Receipt says where a sent message is at the broker.
+// Receipt records where a sent message was delivered: its destination and its ID at the broker.
 type Receipt struct {
 	Route       string    `json:"route"`
 	At          time.Time `json:"at"`
 	Destination string    `json:"destination"`
-	// BrokerID is the broker's name for the message, such as Kafka's partition/offset. It is empty
+	// BrokerID is the broker's ID for the message, such as Kafka's partition/offset. It is empty
 	// if the broker gives none.
 	BrokerID string `json:"broker_id"`
 }
@@ -56,14 +57,14 @@ type Receipt struct {
 // Change is a message that an action has changed.
 type Change struct {
 	Ref
-	// Now is the message in its present state. It is nil if the message is no longer stored.
+	// Now is the message in its current state. It is nil if the message is no longer stored.
 	Now *Item `json:"now,omitempty"`
 }
 
 var errNoHistory = fmt.Errorf("this store keeps no history of messages: %w", errors.ErrUnsupported)
 
 // History returns what has happened to a message that Show or ShowPlace has returned. The error is
-// errors.ErrUnsupported if the store is no Historian.
+// errors.ErrUnsupported if the store does not implement Historian.
 func (a *Admin) History(ctx context.Context, d *Detail) (History, error) {
 	if d.Timer != nil { // it has none until it fires
 		return History{}, nil
@@ -77,7 +78,7 @@ func (a *Admin) History(ctx context.Context, d *Detail) (History, error) {
 
 // Changed returns one page of the messages that an action has changed. entry is the ID of its audit
 // entry. after is the last message of the previous page, or the zero Ref. limit works as in Query.
-// The error is errors.ErrUnsupported if the store is no Historian.
+// The error is errors.ErrUnsupported if the store does not implement Historian.
 func (a *Admin) Changed(ctx context.Context, entry int64, after Ref, limit int) ([]Change, error) {
 	historian, ok := a.store.(Historian)
 	if !ok {

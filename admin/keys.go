@@ -25,7 +25,7 @@ type KeyQuery struct {
 // BlockedKeys is the answer to a KeyQuery.
 type BlockedKeys struct {
 	Keys []BlockedKey `json:"keys"`
-	// Total is the number of keys that fit, whatever the limit is.
+	// Total is the number of keys that match, regardless of the limit.
 	Total int64 `json:"total"`
 }
 
@@ -42,7 +42,8 @@ type BlockedKey struct {
 }
 
 // BlockedKeys returns the keys whose messages wait for an earlier message. The error is ErrNoRoute
-// if the store does not know the route, and errors.ErrUnsupported if it is no KeyReader.
+// if the store does not know the route, and errors.ErrUnsupported if it does not implement
+// KeyReader.
 func (a *Admin) BlockedKeys(ctx context.Context, q KeyQuery) (BlockedKeys, error) {
 	reader, ok := a.store.(KeyReader)
 	if !ok {

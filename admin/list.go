@@ -18,8 +18,8 @@ import (
 // Admin works on the messages and routes of one store. It is safe for concurrent use.
 type Admin struct{ store Store }
 
-// New returns an Admin for the store. Its methods return errors of the store such that
-// errors.Is finds them.
+// New returns an Admin for the store. Its methods wrap the store's errors, so errors.Is finds
+// them.
 func New(store Store) *Admin { return &Admin{store} }
 
 // Defaults and limits of Query.
@@ -42,19 +42,19 @@ type Query struct {
 	// Limit is the maximum number of messages on the page, at most MaxLimit. The default is
 	// DefaultLimit, 50.
 	Limit int
-	// Look is about how many messages List looks at. After that the page ends, even if it
-	// is not full. The default is DefaultLook, 2,000,000. Reading a message for Filter.Header or
-	// Filter.Payload counts as 20 messages, and one more for each 128 bytes.
+	// Look is the approximate maximum number of messages that List examines. After that the page
+	// ends, even if it is not full. The default is DefaultLook, 2,000,000. Reading a message for
+	// Filter.Header or Filter.Payload counts as 20 messages, and one more for each 128 bytes.
 	Look int
 }
 
-// Page is one page of a list, in the order of route, shard and number. Timers are in the order of key,
-// topic and type.
+// Page is one page of a list, in the order of route, shard and sequence number. Timers are in the
+// order of key, topic and type.
 type Page struct {
 	Messages []Item `json:"messages"`
 	// Next says where the next page begins. It is nil on the last page. For timers it is opaque.
 	Next *Ref `json:"next"`
-	// Looked is the number of messages that List has looked at.
+	// Looked is the number of messages that List has examined.
 	Looked int `json:"looked_at"`
 	// NotFound lists the messages that the filter names and that do not exist.
 	NotFound []NotFound `json:"not_found,omitempty"`
@@ -62,16 +62,16 @@ type Page struct {
 
 // NotFound is a message that was named and does not exist.
 type NotFound struct {
-	// Message is the message's ID or place.
+	// Message is the message's ID or message reference.
 	Message string `json:"message"`
-	// Why says why it was not found, for people.
+	// Why is the human-readable reason why it was not found.
 	Why string `json:"why"`
 }
 
-// List returns one page of the messages that fit. If you read all pages, you see every
-// message once that exists the whole time and keeps its state. The error is ErrNoRoute if
-// the store does not know the filter's route. It is ErrNotFound if the filter names
-// messages and none of them exists.
+// List returns one page of the matching messages. If you read all pages, you see each message
+// once, provided that it exists throughout and keeps its state. The error is ErrNoRoute if the
+// store does not know the filter's route. It is ErrNotFound if the filter names messages and
+// none of them exists.
 func (a *Admin) List(ctx context.Context, q Query) (Page, error) {
 	if err := q.Filter.Validate(); err != nil {
 		return Page{}, err

@@ -11,11 +11,13 @@ import (
 
 // TailReader is an optional interface of a Store. With it, Newest works even if Status fails.
 type TailReader interface {
-	// Tails returns the highest number in use, by shard. shards is their number.
+	// Tails returns the highest sequence number in use in each shard. shards is the number of
+	// shards.
 	Tails(ctx context.Context, shards int) (map[int]int64, error)
 }
 
-// ReadTails asks a TailReader, and the Status of any other store. Wrappers of stores use it.
+// ReadTails calls store.Tails if the store implements [TailReader], and otherwise derives the
+// result from store.Status. It is for wrappers of stores. Applications do not need it.
 func ReadTails(ctx context.Context, store Reader, shards int) (map[int]int64, error) {
 	if reader, ok := store.(TailReader); ok {
 		return reader.Tails(ctx, shards)
@@ -24,7 +26,7 @@ func ReadTails(ctx context.Context, store Reader, shards int) (map[int]int64, er
 	return status.Tails(), err
 }
 
-// NewestQuery asks for one page of a search from the ends of the message tables.
+// NewestQuery asks for one page of a search that starts with the newest messages.
 type NewestQuery struct {
 	// Filter selects the messages. It must not have IDs, Places or the state Timer.
 	Filter Filter
@@ -34,16 +36,17 @@ type NewestQuery struct {
 	Limit int
 	// ByMessage makes Limit and Looked count a message once, and not once for each route.
 	ByMessage bool
-	// Progress is called now and then with what was found so far. It may be nil.
+	// Progress is called periodically with what was found so far. It may be nil.
 	Progress func(NewestPage)
 }
 
 // NewestPage is the answer to a NewestQuery.
 type NewestPage struct {
 	Messages []Item
-	// Next has the highest number of each shard that is still to be searched. It is nil on the last page.
+	// Next has the highest sequence number of each shard that is still to be searched. It is nil on the
+	// last page.
 	Next []Place
-	// Looked is the number of messages that Newest has looked at. A page ends at about DefaultLook,
+	// Looked is the number of messages that Newest has examined. A page ends at about DefaultLook,
 	// counted as in Query.Look.
 	Looked int
 }

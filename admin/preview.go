@@ -18,8 +18,8 @@ const (
 	previewBatch = 100
 )
 
-// Preview sets Item.Preview of the items. If a payload contains around, in upper or lower case, the
-// preview shows that part. Otherwise it shows the beginning.
+// Preview sets Item.Preview of the items. If a payload contains the text around, compared
+// case-insensitively, the preview shows that part. Otherwise it shows the beginning.
 func (a *Admin) Preview(ctx context.Context, items []Item, around string) error {
 	most := previewBytes + 1
 	if around != "" {

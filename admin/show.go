@@ -13,9 +13,9 @@ import (
 type Detail struct {
 	Place   Place
 	Message outbox.Message
-	// InLog means that the message is still in its message table. Only then can it be sent again.
+	// InLog means that the message is still in its message table. Only then can it be replayed.
 	InLog bool
-	// Routes are the routes that take the message, with its state on each.
+	// Routes are the routes that match the message, with its state on each.
 	Routes []RouteStanding
 	// Timer is the state of a timer, which has no Place and no Routes. It is nil for other messages.
 	Timer *Standing
@@ -37,8 +37,8 @@ func (a *Admin) Show(ctx context.Context, id uuid.UUID) ([]Detail, error) {
 	return all, err
 }
 
-// ShowPlace returns everything about the message at this place. The error is ErrNotFound if
-// there is none.
+// ShowPlace returns everything about the message with this reference. The error is ErrNotFound
+// if there is none.
 func (a *Admin) ShowPlace(ctx context.Context, at Place) (Detail, error) {
 	all, err := a.show(ctx, Filter{Places: []Place{at}})
 	if err != nil {

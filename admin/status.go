@@ -7,29 +7,27 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// StatusOptions limit the cost of a Status. The zero value of each field stands for its
-// default.
+// StatusOptions limit the cost of a Status. The zero value of each field selects its default.
 type StatusOptions struct {
 	// CountUpTo is the maximum number of parked messages to count, for each state in each
 	// shard of a route. The default is 100,000.
 	CountUpTo int
-	// LookBack is how many of the newest messages of each shard are searched for unrouted
-	// ones, as far as no relay has done that. The default is 100,000.
+	// LookBack is how many of the newest messages of each shard are searched for unrouted ones,
+	// unless a relay has already checked them. The default is 100,000.
 	LookBack int
 	// Slot is the name of the relays' replication slot on PostgreSQL, if the setting
 	// wal.slot gives one. Slots whose names begin with postrider_ are always checked. The
 	// default is empty.
 	Slot string
-	// MaxRetained is the number of bytes of its write-ahead log that the server may keep
-	// for a slot (wal.max_retained). More than half of it makes a Finding. The default is 1
-	// GiB.
+	// MaxRetained is the number of bytes of its write-ahead log that the server may keep for a
+	// slot (wal.max_retained). More than half of it causes a Finding. The default is 1 GiB.
 	MaxRetained int64
 	// RoutesOnly lets the store leave out everything for which it must read messages. The routes,
 	// their shards and the relays remain. The default is false.
 	RoutesOnly bool
 }
 
-// Normal returns the options with all defaults filled in. Stores use it.
+// Normal returns the options with all defaults filled in. Applications do not need it.
 func (o StatusOptions) Normal() StatusOptions {
 	if o.CountUpTo <= 0 {
 		o.CountUpTo = 100_000
@@ -51,13 +49,14 @@ type Status struct {
 	Routes []RouteStatus `json:"routes"`
 	// Relays are the relays that are alive.
 	Relays []RelayStatus `json:"relays"`
-	// RelaySeen is when the last relay stopped, or began to count as gone. It is zero if that is
-	// not known.
+	// RelaySeen is when the last relay stopped, or was first considered dead. It is zero if that
+	// is not known.
 	RelaySeen time.Time `json:"-"`
 	// Backlogs has the routes on which these relays report a large backlog of a key or tenant, by name.
 	Backlogs []Backlog `json:"backlogs,omitempty"`
-	// Unrouted lists the topics of messages in the state NoRoute. It leaves out those that a stdout:
-	// route with named topics prints, unless another route takes or owes them. Found has a note then.
+	// Unrouted lists the topics of messages in the state NoRoute. It omits those that a stdout: route
+	// with named topics prints, unless another route matches them or is responsible for them. Found
+	// then has a note.
 	Unrouted []Unrouted `json:"unrouted"`
 	Stored   Stored     `json:"stored"`
 	// Timers is zero for a store that has none.
@@ -68,7 +67,7 @@ type Status struct {
 	Slots []Slot `json:"slots,omitempty"`
 	// Log lists harmful changes that were made to the message tables by hand.
 	Log []LogProblem `json:"log,omitempty"`
-	// Unknown names the figures that took too long to read. They are zero or too low.
+	// Unknown names the parts of the Status that took too long to read. They are zero or too low.
 	Unknown []Figure `json:"unknown,omitempty"`
 	// Found contains further findings of the store. Findings returns them with the others.
 	Found []Finding `json:"-"`
@@ -88,7 +87,7 @@ const (
 	FigureProblems      Figure = "problems" // there may be problems that Findings does not show
 )
 
-// Knows reports whether the figure could be read.
+// Knows reports whether that part of the Status could be read.
 func (s *Status) Knows(f Figure) bool { return !slices.Contains(s.Unknown, f) }
 
 // Route returns the route with this name, or nil.
@@ -101,7 +100,8 @@ func (s *Status) Route(name string) *RouteStatus {
 	return nil
 }
 
-// Tails returns the highest number in use of each shard that a route has begun.
+// Tails returns the highest sequence number in use in each shard that a route has started to
+// read.
 func (s *Status) Tails() map[int]int64 {
 	all := map[int]int64{}
 	for i := range s.Routes {
@@ -114,8 +114,8 @@ func (s *Status) Tails() map[int]int64 {
 
 // Stored is the size and age of the stored messages, sent ones included.
 type Stored struct {
-	// Bytes is the size of the messages on the disk. If they share a file with other data,
-	// it is the size of the file. It is 0 if the store does not tell.
+	// Bytes is the size of the messages on the disk. If they share a file with other data, it is
+	// the size of the file. It is 0 if the store does not report it.
 	Bytes int64 `json:"bytes"`
 	// Oldest is when the oldest message in the message tables was enqueued. It is zero if they are
 	// empty.
@@ -178,36 +178,38 @@ type RouteStatus struct {
 	Backlog int64 `json:"backlog"`
 	// BacklogAtLeast means that the backlog is larger, because a part of it was not counted to its end.
 	BacklogAtLeast bool `json:"backlog_at_least,omitempty"`
-	// Pending is how many messages of the route's topics wait for their first outcome.
+	// Pending is how many messages of the route's topics wait for their first result.
 	Pending int64 `json:"pending"`
 	// PendingEstimated is the part of Pending that was not counted. It comes from a sample if the route
-	// has more than 32,768 unread messages of any topic. If the store could not look at them in time,
+	// has more than 32,768 unread messages of any topic. If the store could not examine them in time,
 	// it is the number of all of them.
 	PendingEstimated int64 `json:"pending_estimated,omitempty"`
 	// PendingAtLeast means that more messages wait than Pending says. StatusOptions.CountUpTo limits
 	// the count of those that are parked or replayed.
 	PendingAtLeast bool `json:"pending_at_least,omitempty"`
 	// Trend says how the backlog changes. It is nil if no message has waited for 5 seconds, or if
-	// there is no earlier look to compare with. Stores leave it nil: see Status.SetTrends.
+	// there is no earlier Status to compare with. Stores leave it nil: see Status.SetTrends.
 	Trend *Trend `json:"trend,omitempty"`
 	// OldestPending is when the oldest of these messages was enqueued. For a replayed
 	// message it is when the replay was requested. It is zero if no message waits.
 	OldestPending time.Time `json:"oldest_pending_at,omitzero"`
-	// OldestDue is when the parked message became due that has been due for the longest
-	// time. It is zero if none is due.
+	// OldestDue is the earliest due time among the parked messages that are due. It is zero if
+	// none is due.
 	OldestDue time.Time `json:"oldest_due_at,omitzero"`
 	// Parked counts the parked messages by state.
 	Parked []StateCount `json:"parked"`
-	// Dropped divides those that have failed because the route lost their topic. It is nil if there are none.
+	// Dropped breaks down the messages that failed because their topic was removed from the route. It is
+	// nil if there are none.
 	Dropped *Dropped `json:"dropped,omitempty"`
-	// LastError is the error of the parked message with the highest number. Messages that an operator has
-	// queued, or that only wait for their turn or for the end of an outage, have none.
+	// LastError is the error of the parked message with the highest sequence number. Messages that an
+	// operator has retried (see Standing.Queued), or that only wait for their turn or for the end of an
+	// outage, have none.
 	LastError   string    `json:"last_error,omitempty"`
 	LastErrorAt time.Time `json:"last_error_at,omitzero"`
-	// Troubles are the troubles that the route's relays report. Those of one relay follow
-	// each other, the oldest first.
+	// Troubles are the ongoing errors that the route's relays report, grouped by relay, the oldest
+	// first.
 	Troubles []Trouble `json:"troubles,omitempty"`
-	// Traffic is what each of the route's relays sends. Older relays do not report it.
+	// Traffic is the throughput of each of the route's relays. Older relays do not report it.
 	Traffic []Traffic `json:"traffic,omitempty"`
 }
 
@@ -220,11 +222,11 @@ type ShardStatus struct {
 	// topics.
 	Topics     []string  `json:"topics"`
 	LeaseUntil time.Time `json:"lease_until,omitzero"`
-	// Position is the number up to which the shard was read.
+	// Position is the sequence number up to which the shard was read.
 	Position int64 `json:"position"`
-	// Tail is the highest number in use.
+	// Tail is the highest sequence number in use.
 	Tail int64 `json:"tail"`
-	// Unsettled is how many numbers up to Position have no outcome yet.
+	// Unsettled is how many sequence numbers up to Position have no recorded result yet.
 	Unsettled int64 `json:"unsettled"`
 	// To is the destination of the newest lease, without secrets. It is empty if it is not known:
 	// older relays record none, and relay.Route.To is optional.
@@ -233,7 +235,7 @@ type ShardStatus struct {
 	OnFailure string `json:"on_failure,omitempty"`
 }
 
-// Add adds a shard and its settings to the route. Stores use it.
+// Add adds a shard and its settings to the route. Applications do not need it.
 func (r *RouteStatus) Add(s ShardStatus) {
 	if s.Topics == nil {
 		s.Topics = []string{}
@@ -259,7 +261,7 @@ type RelayStatus struct {
 	Owner    string    `json:"owner"`
 	Routes   []string  `json:"routes"`
 	JoinedAt time.Time `json:"joined_at"`
-	// Expires is when the relay counts as gone if it gives no further sign of life.
+	// Expires is when the relay is considered dead unless it sends another heartbeat.
 	Expires time.Time `json:"expires_at"`
 	// Timers is what the relay reports about timers: "firing", "behind" (more are due than it fires at once),
 	// "denied" or "failing". It is empty if the relay fires none, like versions up to 0.4.0. TimerError is
@@ -274,8 +276,9 @@ type StateCount struct {
 	Count int64        `json:"count"`
 	// AtLeast means that there are more messages than Count says.
 	AtLeast bool `json:"at_least,omitempty"`
-	// Oldest is when the oldest message was enqueued, among those with the lowest numbers. A message that
-	// was scheduled counts from when it became due, and one that an operator has retried from the retry.
+	// Oldest is when the oldest message was enqueued, among those with the lowest sequence numbers. A
+	// message that was scheduled counts from when it became due, and one that an operator has retried
+	// from the retry.
 	Oldest time.Time `json:"oldest_at,omitzero"`
 	// Queued is how many retrying messages an operator has retried, and no relay has attempted since. QueuedAt
 	// is the time of the oldest of these retries. Snoozed is how many retrying messages are snoozed. Both
@@ -286,7 +289,8 @@ type StateCount struct {
 	// Due is how many scheduled messages are due.
 	Due int64 `json:"due,omitempty"`
 	// Recent is how many expired messages have expired in the last hour, among the 5,000 with the highest
-	// numbers in each shard. RecentAtLeast means that there may be more. LastAt is when the last one expired.
+	// sequence numbers in each shard. RecentAtLeast means that there may be more. LastAt is when the last
+	// one expired.
 	Recent        int64     `json:"recent,omitempty"`
 	RecentAtLeast bool      `json:"recent_at_least,omitempty"`
 	LastAt        time.Time `json:"last_at,omitzero"`
@@ -345,7 +349,8 @@ type Unrouted struct {
 	Newest   time.Time `json:"newest_at"`
 	// AtLeast means that there may be more messages.
 	AtLeast bool `json:"at_least,omitempty"`
-	// Route takes the topic by now, or owed them when its topic was removed. It is empty if there is no such route.
+	// Route is a route that now matches the topic, or that was responsible for these messages when the
+	// topic was removed from it. It is empty if there is no such route.
 	Route string `json:"route,omitempty"`
 }
 

@@ -19,8 +19,8 @@ import (
 // Timer is the state of a timer: a message that waits outside the message tables until it is due. See
 // outbox.Timer. It has no route and no Place, and its CreatedAt is when it was last scheduled.
 //
-// A Filter selects timers only if Timer is its only state. It cannot also have a Route, Places, a Cause or
-// Dropped. The only action is Discard, which deletes a timer permanently.
+// A Filter selects timers only if Timer is its only state. It cannot also have a Route, Places, a Cause
+// or Dropped. The only action on timers is Discard, which deletes a timer permanently.
 const Timer outbox.State = "timer"
 
 func (f *Filter) selectsTimers() bool { return slices.Contains(f.States, Timer) }

@@ -12,12 +12,13 @@ import (
 
 // Trend says how the backlog of a route changes.
 type Trend struct {
-	// PerSecond is by how many messages a second Backlog grows. It is negative if Backlog shrinks,
-	// and 0 if it hardly changes.
+	// PerSecond is the growth of Backlog in messages per second. It is negative if Backlog
+	// shrinks, and 0 if it hardly changes.
 	PerSecond float64 `json:"per_second"`
-	// SecondsLeft is about when the backlog will be gone, at this pace. It is 0 unless the route is
-	// catching up: the backlog shrinks because messages are sent, and neither its oldest part nor a hot key is
-	// left behind, nor most of it waits for messages that have failed an attempt.
+	// SecondsLeft estimates the time until the backlog is cleared at the current rate. It is 0 unless the
+	// route is catching up, which means that the backlog shrinks because messages are sent, that neither
+	// its oldest part nor a hot key is left behind, and that most of it is not waiting for messages that
+	// have failed an attempt.
 	SecondsLeft int64 `json:"seconds_left,omitempty"`
 }
 
@@ -37,8 +38,9 @@ const (
 	reportNoise = 1.5
 )
 
-// StatusWithTrends is like Status. But if relays work on a backlog, it looks again after 2 seconds,
-// or after 6 if they send slowly or have a hot key. It returns that Status with its trends.
+// StatusWithTrends is like Status. But if relays work on a backlog, it reads the Status again after
+// 2 seconds, or after 6 if they send slowly or have a hot key. It returns that Status with its
+// trends.
 func (a *Admin) StatusWithTrends(ctx context.Context, o StatusOptions) (Status, error) {
 	first, err := a.Status(ctx, o)
 	if err != nil || !slices.ContainsFunc(first.Routes, func(r RouteStatus) bool { return r.isWorkedOn(first.At) }) {
@@ -61,9 +63,10 @@ func (a *Admin) StatusWithTrends(ctx context.Context, o StatusOptions) (Status, 
 	return second, err
 }
 
-// SetTrends gives each route with a backlog its Trend. earlier are looks with the same
-// StatusOptions, the oldest first. A route is compared with the oldest one since it last stopped or
-// began to send, or an operator retried or replayed its messages. That must be at least 2 seconds old.
+// SetTrends sets the Trend of each route that has a backlog. earlier are previous Status values, read
+// with the same StatusOptions, the oldest first. Each route is compared with the oldest of them that
+// was read since the route last stopped or started sending, or since an operator last retried or
+// replayed its messages. That Status must be at least 2 seconds old.
 func (s *Status) SetTrends(earlier ...*Status) {
 	for i := range s.Routes {
 		r := &s.Routes[i]

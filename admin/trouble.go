@@ -5,24 +5,25 @@ import (
 	"time"
 )
 
-// Trouble is a series of errors that a relay reports about a route. The errors come from
-// one destination, or from the database about one shard.
+// Trouble is an ongoing series of errors that a relay reports about a route. The errors come
+// from one destination, or from the database about one shard.
 type Trouble struct {
 	// Relay is the relay that reports it.
 	Relay string `json:"relay"`
-	// Destination is the destination's name as people write it. It is empty if the route
-	// has only one destination, and that has no name.
+	// Destination is the destination's human-readable name. It is empty if the route has only one
+	// destination, and that has no name.
 	Destination string `json:"destination,omitempty"`
-	// Shard is the shard that stands still because of the database. It is nil if the
-	// trouble comes from a destination.
+	// Shard is the shard that is stalled by a database error. It is nil if the errors come from a
+	// destination.
 	Shard *int `json:"shard,omitempty"`
-	// Recording means that the relay could not record its results on that shard. Otherwise it could not read
-	// the shard, or get or renew its lease, or it is an older relay, which reports no difference.
+	// Recording means that the relay could not record its results on that shard. Otherwise it could not
+	// read the shard, or get or renew its lease, or it is an older relay, which does not distinguish these
+	// cases.
 	Recording bool `json:"recording,omitempty"`
 	// Class is the class of the last error:
-	//   - "unavailable": the destination accepts no messages. Messages lose no attempt.
-	//   - "retryable" and "permanent": the destination refuses messages.
-	//   - "store": the database refuses the relay.
+	//   - "unavailable": the destination accepts no messages. Messages use no attempt.
+	//   - "retryable" and "permanent": the destination rejects messages.
+	//   - "store": the database rejects the relay's requests.
 	Class string `json:"class"`
 	// Alarm means that an operator must act. Waiting does not help.
 	Alarm bool `json:"alarm"`
@@ -36,17 +37,17 @@ type Trouble struct {
 	Count int `json:"count"`
 }
 
-// Stops reports whether the trouble makes messages wait.
+// Stops reports whether these errors make messages wait.
 func (t *Trouble) Stops() bool { return t.Class == "unavailable" || t.Class == "store" }
 
-// Traffic says how much one relay sends on a route.
+// Traffic is one relay's throughput on a route.
 type Traffic struct {
 	Relay string `json:"relay"`
-	// To is the route's destination as people write it. It may be empty.
+	// To is the route's human-readable destination. It may be empty.
 	To string `json:"to,omitempty"`
 	// Sent is the number of messages that the relay has sent since it started.
 	Sent uint64 `json:"sent"`
-	// Rate is the number of messages a second, during the last few seconds.
+	// Rate is the number of messages per second, during the last few seconds.
 	Rate float64 `json:"rate"`
 	// MaxAttempts is the number of attempts after which a message fails. The waits between them grow
 	// from FirstWait to at most LongestWait, in seconds. Older relays report none of these.
@@ -61,9 +62,8 @@ type Traffic struct {
 }
 
 // AddReport adds a relay's report to the routes and relays of the Status. report is a relay.Report as
-// JSON. at is when the store received it, by the database's clock. AddReport ignores a
-// report that it cannot read, because the relay writes the next one within seconds. Stores
-// use it.
+// JSON. at is when the store received it, by the database's clock. AddReport ignores a report that it
+// cannot read, because the relay writes the next one within seconds. Applications do not need it.
 func (s *Status) AddReport(owner string, at time.Time, report []byte) {
 	var r struct {
 		At       time.Time `json:"at"`

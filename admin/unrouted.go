@@ -13,11 +13,12 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// NoRoute is the state of a message that no route has taken, or that a route owes and has passed over.
-// It stays until an operator replays or discards it.
+// NoRoute is the state of a message that is unrouted: no route has matched it, or a route that is
+// responsible for it has read past it. It stays until an operator replays or discards it.
 //
-// If Filter.States names NoRoute and Filter.Route is empty, each such message comes once, with an empty
-// Route, after those of all routes. Otherwise it appears on the routes that take or owe its topic.
+// If Filter.States names NoRoute and Filter.Route is empty, each such message appears once, with an
+// empty Route, after those of all routes. Otherwise it appears on the routes that match its topic or
+// are responsible for it.
 const NoRoute outbox.State = "unrouted"
 
 // UnroutedReader is an optional interface of a Store. Without it, no message has the state NoRoute.

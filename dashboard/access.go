@@ -22,13 +22,14 @@ const nameHeader = "Postrider-User"
 type User struct {
 	// Name is recorded with each action.
 	Name string
-	// Operator means that the user may act. Other users are viewers.
+	// Operator means that the user may perform actions, such as retry and discard. Other users are
+	// viewers.
 	Operator bool
 }
 
 // Access says who may use the dashboard. Without Identify, a token or UserHeader, only requests from
-// this machine to a loopback address are served, and they may act. With any of them, requests from
-// this machine must identify themselves, too.
+// this machine to a loopback address are served, and they have operator rights. With any of them,
+// requests from this machine must authenticate, too.
 type Access struct {
 	// Identify returns the user whom your own authentication has found. ok is false if there is none.
 	Identify func(*http.Request) (user User, ok bool)
@@ -37,14 +38,15 @@ type Access struct {
 	// Programs send the header "Authorization: Bearer TOKEN". Each has at least MinToken bytes.
 	Token, ViewerToken string
 
-	// UserHeader is the header in which a proxy sends the user's name. It counts only in requests
-	// that come from Proxies.
+	// UserHeader is the header in which a proxy sends the user's name. It is trusted only in
+	// requests that come from Proxies.
 	UserHeader string
 	Proxies    []netip.Prefix
-	// Operators are the names in UserHeader that may act. "*" stands for all. The others are viewers.
+	// Operators are the names in UserHeader that have operator rights. "*" matches everyone. The
+	// others are viewers.
 	Operators []string
 
-	// LocalName is the name of users who need no identification. The default is "dashboard".
+	// LocalName is the name of users who need no authentication. The default is "dashboard".
 	LocalName string
 }
 

@@ -1,7 +1,11 @@
 // Package dashboard serves web pages and a JSON API for operators. They show what is wrong with an
-// outbox, and let operators retry, discard, release, replay, pause and resume. docs/operate/dashboard.md is
-// the manual.
+// outbox, and let operators retry, discard, release, replay, pause and resume.
 //
+// The postrider command already serves the dashboard, so you need this package only to mount it in your
+// own HTTP server. Create a [Dashboard] with [New], restrict it with [Access], and call [Dashboard.Run]
+// while you serve it. docs/operate/dashboard.md is the manual.
+package dashboard
+
 // A request goes through these files:
 //
 //	access.go  who asks, and what they may do
@@ -13,7 +17,6 @@
 //	figure.go  reads in the background, so that a page never waits long
 //	action.go  counts messages, waits for a confirmation, and changes them
 //	fleet.go   the page that lists the databases of a fleet
-package dashboard
 
 import (
 	"cmp"
@@ -35,9 +38,10 @@ import (
 type Config struct {
 	// Store is the outbox, such as the result of pgstore.NewAdmin.
 	Store admin.Store
-	// Name stands at the top of each page, so that people can tell outboxes apart.
+	// Name is shown at the top of each page, so that people can tell outboxes apart.
 	Name string
-	// Access says who may look and who may act. By default only this machine may.
+	// Access says who may view the dashboard and who may perform actions. By default only this
+	// machine may.
 	Access Access
 	// ReadOnly makes every user a viewer.
 	ReadOnly bool
@@ -48,9 +52,9 @@ type Config struct {
 	// MaxAge is how long a message may wait before that is a problem. The default is
 	// admin.DefaultMaxAge, 1 minute.
 	MaxAge time.Duration
-	// Status limits the cost of the figures. Here the default of CountUpTo is 10,000.
+	// Status limits the cost of the status queries. Here the default of CountUpTo is 10,000.
 	Status admin.StatusOptions
-	// Connections is the maximum number of calls to Store at the same time. The default is 2.
+	// Connections is the maximum number of concurrent calls to Store. The default is 2.
 	Connections int
 	// Doctor checks the setup. Without it there is no page for that.
 	Doctor func(context.Context) ([]Check, error)
@@ -58,7 +62,8 @@ type Config struct {
 	Steps func(admin.Finding) []string
 	// Explain returns the text that users see for an error of Store. The default is its Error.
 	Explain func(error) string
-	// Consumers is set by the program postrider, from its settings. Without it no page shows consumers.
+	// Consumers is set by the postrider command, from its settings. Without it no page shows consumers.
+	// Applications do not need it.
 	Consumers overview.Consumers
 }
 
@@ -140,7 +145,7 @@ func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	d.handler.ServeHTTP(w, r)
 }
 
-// Run collects the figures for the charts until ctx ends. Then it ends all actions and streams, and
+// Run collects the samples for the charts until ctx ends. Then it ends all actions and streams, and
 // waits for the calls that the dashboard makes in the background. Call it once. It returns nil.
 func (d *Dashboard) Run(ctx context.Context) error {
 	defer d.work.end()
