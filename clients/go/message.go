@@ -19,7 +19,7 @@ type Message struct {
 	Key string
 	// Type is the event type, such as "order.created".
 	Type string
-	// Payload arrives byte for byte. It may have 16 MiB, or 64 MiB after
+	// Payload arrives byte for byte. The limit is 16 MiB, or 64 MiB after
 	// `postrider migrate up --large-payloads`.
 	Payload []byte
 	// ContentType describes Payload. The default is application/json.

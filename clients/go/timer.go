@@ -15,12 +15,13 @@ const (
 	cancelSQL = `SELECT 1 WHERE %s.cancel($1::pg_catalog.text, $2::pg_catalog.text, $3::pg_catalog.text)`
 )
 
-// Timer is a message that can be replaced or cancelled until it fires. Its Topic, Key and Type name it:
-// at most one timer waits under each name. It needs a Key, and NotBefore is its due time.
+// Timer is a message that can be replaced or cancelled until it fires. Its Topic, Key and Type identify
+// it: at most one timer with the same three values is waiting. It needs a Key, and NotBefore is its due
+// time.
 type Timer struct {
 	Message
-	// Latest limits postponement: the timer is due at this time at the latest, however often it is
-	// replaced. The default is no limit.
+	// Latest limits how far replacements can postpone the timer: it is due at this time at the
+	// latest. The default is no limit.
 	Latest time.Time
 }
 

@@ -3,8 +3,13 @@
 //
 //	err := postrider.Pgx(tx).Enqueue(ctx, postrider.Message{Topic: "orders", Key: id, Payload: event})
 //
-// Its module requires no other module, so adding it changes none of a service's dependencies.
-// Broker consumers, embedded relays, MySQL and SQLite need github.com/postrider/postrider.
+// It is the thin client, for services that leave publishing to a separate relay. Wrap your transaction
+// with [Pgx] or [SQL], and call [Tx.Enqueue]. Consumers skip duplicates with [Tx.Record]. Create the
+// tables first, with `postrider migrate up`.
+//
+// Its module requires no other module, so adding it changes none of a service's dependencies. Typed
+// topics, handlers, broker consumers, embedded relays, MySQL and SQLite need
+// [github.com/postrider/postrider].
 package postrider
 
 import (
@@ -30,7 +35,8 @@ type PgxTx[Tag any] interface {
 	Rollback(ctx context.Context) error
 }
 
-// Tx calls Postrider's SQL functions in a transaction that the caller ends. Create it with Pgx or SQL.
+// Tx calls Postrider's SQL functions in a transaction that the caller commits or rolls back. Create it
+// with Pgx or SQL.
 type Tx struct {
 	exec   func(ctx context.Context, query string, args ...any) (rows int64, err error)
 	schema string
