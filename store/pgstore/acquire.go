@@ -82,10 +82,14 @@ type taker struct {
 	shared bool // it works for a batch, and leaves out what could delay that
 }
 
-// Acquire takes the lease and loads the state. earlier comes from the Cursor that this process had
-// on the shard before. It is nil if there was none. The error is relay.ErrHeld if another owner has
-// the lease. It wraps ErrNoSchema if the message table is missing. A *relay.ShardError says what
-// somebody has to mend first, or what Acquire has mended by itself. Then the next call succeeds.
+// Acquire takes the lease on one shard of one route and loads its state. earlier is the result of
+// [Cursor.Stood] for this process's previous Cursor on the shard, or nil if there was none.
+//
+// The error is relay.ErrHeld if another owner holds the lease, and wraps ErrNoSchema if the message
+// table is missing. A *relay.ShardError describes either a problem that an operator must repair
+// first, or one that Acquire has just repaired itself. After the repair, the next call succeeds.
+//
+// Applications do not need it.
 func Acquire(ctx context.Context, db DB, schema Schema, claim relay.Claim, earlier *Stood) (*Cursor, error) {
 	t := taker{schema: schema, shard: claim.Shard, owner: claim.Owner, ttl: claim.TTL, start: claim.Start}
 	r := request{claim: claim, earlier: earlier, subscriber: coverage.RequestOf(ctx)}

@@ -12,8 +12,8 @@ import (
 	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
-// Admin lets operators read and change what the store holds. It implements admin.Store.
-// It is safe for concurrent use.
+// Admin lets operators inspect and change messages and routes. It implements admin.Store: pass it
+// to admin.New, which calls its methods. It is safe for concurrent use.
 type Admin struct {
 	db     DB
 	schema Schema
@@ -21,9 +21,9 @@ type Admin struct {
 
 var _ admin.Store = (*Admin)(nil)
 
-// NewAdmin returns an Admin for the tables of a schema. db is usually a pool. Reading needs
-// the right to read the tables. Acting needs the rights that docs/operate/postgresql.md grants to an
-// operator.
+// NewAdmin returns an Admin for the tables of a schema. db is usually a pool. Reading requires the
+// privilege to read the tables. Actions require the privileges that docs/operate/postgresql.md
+// grants to an operator.
 func NewAdmin(db DB, schema Schema) *Admin { return &Admin{db: db, schema: schema} }
 
 // statementTimeout is how long one statement may run before the server ends it. Our statements
@@ -57,9 +57,9 @@ const (
 	nowSQL = `SELECT clock_timestamp()`
 )
 
-// Layout returns the number of shards, the names of the routes, how long their consumers
-// remember messages, and the database's time. It implements admin.Reader. The error wraps
-// ErrNoSchema if the tables are missing.
+// Layout returns the number of shards, the names of the routes, their consumers' inbox retention,
+// and the database's time. It implements admin.Reader. The error wraps ErrNoSchema if the tables
+// are missing.
 func (a *Admin) Layout(ctx context.Context) (admin.Layout, error) {
 	status, err := CheckSchema(ctx, a.db, a.schema)
 	if outdated.Tolerate(err) != nil {
@@ -87,7 +87,7 @@ func (a *Admin) Layout(ctx context.Context) (admin.Layout, error) {
 	return layout, nil
 }
 
-// Tails returns the highest number in use, by shard. It implements admin.TailReader.
+// Tails returns the highest sequence number in use on each shard. It implements admin.TailReader.
 func (a *Admin) Tails(ctx context.Context, shards int) (map[int]int64, error) {
 	return Tails(ctx, a.db, a.schema, shardsUpTo(shards))
 }

@@ -34,14 +34,15 @@ func (a *Admin) write(ctx context.Context, fn func(tx pgx.Tx) error) error {
 	})
 }
 
-// MayAct reports whether the role may write audit entries, which each action needs.
+// MayAct reports whether the role may write audit entries, which every operator action requires.
+// Applications do not need it.
 func (a *Admin) MayAct(ctx context.Context) (may bool, err error) {
 	err = a.db.QueryRow(ctx, `SELECT has_any_column_privilege($1::text, 'INSERT')`, a.schema.Table("audit")).Scan(&may)
 	return may, err
 }
 
-// Change does the operation and records it, in one transaction. It returns the numbers of the
-// messages that it changed. It implements admin.Changer.
+// Change applies an operator's action and writes its audit entry, in one transaction. It returns
+// the sequence numbers of the messages that it changed. It implements admin.Changer.
 func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Entry) (changed []int64, err error) {
 	written := *entry
 	err = a.write(ctx, func(tx pgx.Tx) error {
@@ -105,7 +106,8 @@ func (a *Admin) skipTaken(ctx context.Context, tx pgx.Tx) error {
 	return errors.Join(err, savepoint.Rollback(ctx))
 }
 
-// Audit returns what operators did, the newest entry first. It implements admin.Auditor.
+// Audit returns the audit log of operators' actions, newest entry first. It implements
+// admin.Auditor.
 func (a *Admin) Audit(ctx context.Context, before int64, limit int) ([]admin.Entry, error) {
 	rows, err := a.db.Query(ctx, a.schema.sql(auditSQL), before, limit)
 	if err == nil {

@@ -36,10 +36,12 @@ const (
 	idSlack = 10 * time.Second
 )
 
-// Find returns the places of the messages with this id. It implements admin.Reader.
+// Find returns the message references (shard and sequence number) of the messages with this id. It
+// implements admin.Reader.
 //
-// It looks at the parked messages first. A version 7 id tells when it was made, so Find then looks
-// at messages that were enqueued at that time. At last it reads all message tables.
+// It searches the parked messages first. A UUIDv7 contains its creation time, so for such an id
+// Find next searches the messages enqueued around that time. As a last resort it scans all message
+// tables.
 func (a *Admin) Find(ctx context.Context, id uuid.UUID) ([]admin.Place, error) {
 	places, err := a.find(ctx, id)
 	if err != nil {
@@ -121,9 +123,10 @@ func (a *Admin) findBackwards(ctx context.Context, id uuid.UUID, shard int) (pla
 	}
 }
 
-// Message returns a message as an application enqueued it. It reads the message table first, and
-// then the parked messages. inLog is true if the message table still has it. The error wraps
-// admin.ErrNotFound if there is no such message. It implements admin.Reader.
+// Message returns the message with the given message reference, as an application enqueued it. It
+// reads the message table first, and then the parked messages. inLog is true if the message table
+// still has it. The error wraps admin.ErrNotFound if there is no such message. It implements
+// admin.Reader.
 func (a *Admin) Message(ctx context.Context, at admin.Place) (m outbox.Message, inLog bool, err error) {
 	m, err = scanMessage(a.db.QueryRow(ctx, a.schema.LogSQL(messageSQL, at.Shard), at.Seq))
 	if err == nil {

@@ -40,8 +40,8 @@ const (
 	hasRightSQL = `SELECT has_table_privilege($1::text, $2::text)`
 )
 
-// History returns what is recorded about a message. It leaves out receipts and actions if the role
-// may not read them. It implements admin.Historian.
+// History returns what is recorded about a message. It omits receipts and actions if the role may
+// not read them. It implements admin.Historian.
 func (a *Admin) History(ctx context.Context, at admin.Place, id uuid.UUID) (h admin.History, err error) {
 	err = a.read(ctx, func(tx pgx.Tx) error {
 		var batch pgx.Batch
@@ -69,7 +69,8 @@ func (a *Admin) History(ctx context.Context, at admin.Place, id uuid.UUID) (h ad
 	return h, nil
 }
 
-// Changed returns the messages that an action has changed. It implements admin.Historian.
+// Changed returns the messages that were changed by the action with the given audit entry. It
+// implements admin.Historian.
 func (a *Admin) Changed(ctx context.Context, entry int64, after admin.Ref, limit int) (refs []admin.Ref, err error) {
 	rows, err := a.db.Query(ctx, a.schema.sql(changedMessagesSQL), entry, after.Route, after.Shard, after.Seq, limit)
 	if err == nil {

@@ -47,8 +47,8 @@ var removeRestSQL = []string{
 // removePage is how many parked messages one transaction deletes.
 const removePage = 5000
 
-// SetPaused pauses a route, or lets it go on. changed is false if nothing had to be changed.
-// It implements admin.Router.
+// SetPaused pauses or resumes a route. changed is false if the route was already in that state. It
+// implements admin.Router.
 func (a *Admin) SetPaused(ctx context.Context, route string, paused bool, entry *admin.Entry) (changed bool, err error) {
 	written := *entry
 	err = a.write(ctx, func(tx pgx.Tx) error {
@@ -74,10 +74,9 @@ func (a *Admin) SetPaused(ctx context.Context, route string, paused bool, entry 
 	return changed, nil
 }
 
-// RemoveRoute deletes everything that the store has about a route. It implements
-// admin.Router. The cursors go last. So an interrupted removal can be seen, and another call
-// can finish it. The error wraps admin.ErrServed if a relay serves the route, unless force
-// is true.
+// RemoveRoute deletes all stored state of a route. It implements admin.Router. The cursors are
+// deleted last, so an interrupted removal remains visible and another call can finish it. The error
+// wraps admin.ErrServed if a relay serves the route, unless force is true.
 func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, entry *admin.Entry) (admin.Removed, error) {
 	removed, err := a.removeRoute(ctx, route, force, entry)
 	if err != nil {

@@ -18,8 +18,8 @@ const scanUnroutedSQL = `WITH looked AS MATERIALIZED (SELECT seq FROM {log} WHER
 			NULL::timestamptz AS due_at, NULL::timestamptz AS changed_at, false AS holds, 0::bigint AS replay, ''::text AS error_class
 		FROM {log} WHERE seq > $3 AND seq <= (SELECT max(seq) FROM looked) AND topic = ANY ($14::text[]))` + scanResultSQL
 
-// ScanUnrouted returns the next messages of a shard that are unrouted, or that no route lists. It
-// implements admin.UnroutedReader.
+// ScanUnrouted returns the next messages of a shard that are unrouted, or that Scan returns for no
+// route. It implements admin.UnroutedReader.
 func (a *Admin) ScanUnrouted(ctx context.Context, s admin.Scan) (admin.Window, error) {
 	return a.Scan(ctx, s)
 }

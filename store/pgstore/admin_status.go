@@ -54,8 +54,9 @@ const (
 	recentTopicsSQL = `SELECT topic, count(*), max(created_at) FROM (SELECT topic, created_at FROM {log} ORDER BY seq DESC LIMIT $1) AS n GROUP BY topic`
 )
 
-// Status returns figures about the routes, the relays and the stored messages. It implements
-// admin.Reader. A figure that takes too long is left out, and Status.Unknown names it.
+// Status returns statistics about the routes, the relays and the stored messages. It implements
+// admin.Reader. A value that takes too long to compute is omitted, and listed in
+// admin.Status.Unknown.
 func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
 	o = o.Normal()
 	layout, err := CheckSchema(ctx, a.db, a.schema)

@@ -59,7 +59,8 @@ const (
 	deletePatience = 5 * time.Second
 )
 
-// Timers is for this module's tools. Other programs cannot use its result.
+// Timers gives Postrider's operator tools access to the timers. The result has an internal type.
+// Applications do not need it.
 func (a *Admin) Timers() any { return timerTable{a} }
 
 type timerTable struct{ admin *Admin }

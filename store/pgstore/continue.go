@@ -41,8 +41,9 @@ var moveRouteSQL = []string{
 	`UPDATE {s}.cursor SET route = $1, token = gen_random_uuid() WHERE route = $2`,
 }
 
-// Before returns the routes that have read messages with these topics. A new route would read
-// those messages again. It returns nothing if the route has begun. See relay.Continuer.
+// Before returns the other routes that have already read messages with these topics, which the new
+// route would read again. It returns nothing if route has already started reading. See
+// relay.Continuer. Applications do not need it.
 func Before(ctx context.Context, db DB, schema Schema, shards int, route string, topics []string) (all []relay.Predecessor, err error) {
 	var nothing bool
 	if err := db.QueryRow(ctx, schema.sql(nothingToCountSQL), route).Scan(&nothing); err != nil || nothing {
@@ -61,9 +62,10 @@ func Before(ctx context.Context, db DB, schema Schema, shards int, route string,
 	return all, nil
 }
 
-// Continue gives route everything that the store has about an older route, named from. moved is
-// false if the new route has begun already, or if the older one does not exist. The error wraps
-// relay.ErrHeld while a relay serves the older one, or while that is paused. See relay.Continuer.
+// Continue moves all stored state of the old route, from, to the new one, route. moved is false if
+// the new route has already started reading, or if the old one does not exist. The error wraps
+// relay.ErrHeld while the old route is paused or a relay serves it. See relay.Continuer.
+// Applications do not need it.
 func Continue(ctx context.Context, db DB, schema Schema, route, from string) (moved bool, err error) {
 	err = schema.takeOver(ctx, db, RouteShard{Route: from, Shard: allShards}, pgtx.Patience, func(tx pgx.Tx) error {
 		if err := pgtx.FitLeases(ctx, tx, schema.Table("cursor")); err != nil {

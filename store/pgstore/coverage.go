@@ -53,7 +53,8 @@ const (
 	saveShardSQL = `UPDATE {s}.retention SET coverage = $2::text::jsonb WHERE shard = $1`
 )
 
-// Coverage is for this module's relay. Other programs cannot use its result.
+// Coverage gives the relay access to the record of which topics each route has read. The result has
+// an internal type. Applications do not need it.
 func Coverage(db DB, schema Schema) any { return coverageTables{coverageReader{db, schema}, db} }
 
 // coverageTables implements coverage.Tables.

@@ -32,9 +32,10 @@ var sharedClose = &shared{ends: true, sql: `WITH ended AS (UPDATE {s}.cursor SET
 		unmarked AS (UPDATE {s}.mark AS c SET token = gen_random_uuid() WHERE c.route = ANY (ARRAY(SELECT route FROM ended)) AND c.shard = {shard} AND ` + ownSQL + `)
 	SELECT route FROM ended`}
 
-// Cursor is the lease on one shard of one route, with the state that was loaded under it. The
-// sources that read the message table use it (source/poll). Only one goroutine at a time may call
-// Settle and Close. If Deadline is called at the same time as these, the caller needs a lock.
+// Cursor is the lease on one shard of one route, with the state that was loaded when it was
+// acquired. Package source/poll uses it to read the message table. Only one goroutine at a time may
+// call Settle and Close. To call Deadline concurrently with them, the caller needs its own lock.
+// Applications do not need it.
 type Cursor struct {
 	pool       DB // statements here prove nothing; see the method DB
 	schema     Schema
@@ -53,43 +54,45 @@ type Cursor struct {
 	passed     passed
 	repaired   error // says what the takeover has repaired
 
-	// Pos is the reading position when the lease was taken. Every number up to it has an
-	// outcome, or is in Unsettled or Gaps.
+	// Pos is the read position when the lease was acquired. Every sequence number up to it has a
+	// saved outcome, or is in Unsettled or Gaps.
 	Pos int64
-	// Unsettled are the numbers up to Pos without an outcome, except those in Gaps.
+	// Unsettled holds the sequence numbers up to Pos that have no saved outcome, except those in
+	// Gaps.
 	Unsettled numset.Set
-	// Gaps are groups of missing numbers, by the id of the group.
+	// Gaps holds groups of sequence numbers whose rows have not appeared yet, keyed by group id.
 	Gaps map[int64]numset.Set
-	// Tail is the highest number that the sequence had given out when the lease was taken.
+	// Tail is the highest number that the shard's sequence had issued when the lease was acquired.
 	Tail int64
-	// Log is the OID of the message table when the lease was taken.
+	// Log is the OID of the message table when the lease was acquired.
 	Log uint32
-	// Origin stands for the server and the sequence when the lease was taken. Numbers from another
-	// origin mean other messages.
+	// Origin identifies the server and the sequence when the lease was acquired. With a different
+	// origin, the same sequence numbers refer to different messages.
 	Origin int64
-	// Closed is how many parked messages keep each key closed.
+	// Closed holds, for each key, the number of parked messages that block it.
 	Closed map[string]int
-	// AnyParked is false if no message was parked when the lease was taken.
+	// AnyParked is false if no message was parked when the lease was acquired.
 	AnyParked bool
 }
 
-// Token returns the token that marks this lease.
+// Token returns the lease's fencing token. Applications do not need it.
 func (c *Cursor) Token() uuid.UUID { return c.token }
 
-// Deaths returns how many leases in a row before this one ended in a crash. A call of Survived
-// starts the count again.
+// Deaths returns how many consecutive leases before this one ended in a crash. Survived resets the
+// count. Applications do not need it.
 func (c *Cursor) Deaths() int { return c.deaths }
 
-// Survived makes the next Settle reset the count of crashes to 0.
+// Survived makes the next Settle reset the crash count to 0. Applications do not need it.
 func (c *Cursor) Survived() { c.survived = true }
 
-// Deadline returns when the lease ends unless it is renewed. It is a time of this process's
-// clock. It counts from the moment before the last renewal was sent.
+// Deadline returns when the lease expires unless it is renewed, by this process's clock. It is
+// measured from just before the last renewal was sent. Applications do not need it.
 func (c *Cursor) Deadline() time.Time { return c.deadline }
 
-// Close gives the lease up, and its commit waits for the disk. If the lease was lost, Close
-// does nothing. It writes no position, so it needs no proof of the history: a standby that was
-// promoted has the lease, too, and the next relay need not wait for it.
+// Close releases the lease with a synchronous commit. If the lease was already lost, Close does
+// nothing. It writes no position, so it does not verify that the server is the one that granted the
+// lease. It therefore also releases the lease on a promoted standby, where the next relay then need
+// not wait for it to expire. Applications do not need it.
 func (c *Cursor) Close(ctx context.Context) error {
 	found := true
 	err := c.shareOr(ctx, sharedClose, func() error {

@@ -10,18 +10,18 @@ import (
 	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
-// Doctor asks a server about everything that may keep Postrider from working. It changes nothing.
-// Each question runs in a short transaction of its own. If the role may not know one thing, it
-// still gets the other answers. Doctor works on a standby, through a pooler and with any
-// search_path. It reads only catalogs, statistics and a bounded part of each message table. It is
-// safe for concurrent use.
+// Doctor runs the queries behind `postrider doctor`: it inspects a server for anything that could
+// keep Postrider from working, and changes nothing. Each query runs in its own short transaction,
+// so a missing privilege for one does not affect the others. Doctor works on a standby, through a
+// pooler and with any search_path. It reads only catalogs, statistics and a bounded part of each
+// message table. It is safe for concurrent use. Applications do not need it.
 type Doctor struct {
 	db     DB
 	schema Schema
 }
 
-// NewDoctor returns a Doctor for the tables of a schema. The tables need not exist. db is
-// usually a pool.
+// NewDoctor returns a Doctor for the tables of a schema. The tables need not exist. db is usually a
+// pool. Applications do not need it.
 func NewDoctor(db DB, schema Schema) *Doctor { return &Doctor{db: db, schema: schema} }
 
 // askTimeout is how long a statement of one question may run. The answers take milliseconds,
@@ -51,7 +51,7 @@ func (d *Doctor) ask(ctx context.Context, about string, fn func(ctx context.Cont
 	return nil
 }
 
-// ServerFacts is what a server says about itself.
+// ServerFacts describes a server's version and settings. Applications do not need it.
 type ServerFacts struct {
 	Version  string // for example 15.14
 	Number   int    // for example 150014
@@ -61,7 +61,7 @@ type ServerFacts struct {
 	Managed string
 	// WALLevel is the setting wal_level. Streaming the write-ahead log needs the value logical.
 	WALLevel string
-	// Senders is how many connections replicate now. MaxSenders is the highest number allowed.
+	// Senders is the current number of replication connections, and MaxSenders their limit.
 	Senders, MaxSenders int
 	// MaxSlots is the setting max_replication_slots.
 	MaxSlots int
@@ -70,14 +70,14 @@ type ServerFacts struct {
 	SynchronousStandbys string
 	// SynchronousCommit is the setting synchronous_commit of this session.
 	SynchronousCommit string
-	// Unsafe names the settings fsync and full_page_writes if they are off. A crash may then
-	// lose commits. On Neon it is empty, because durability comes from its storage service
+	// Unsafe lists which of the settings fsync and full_page_writes are off. A crash may then lose
+	// commits. On Neon it is empty, because durability comes from its storage service
 	// (https://neon.tech/docs/reference/compatibility).
 	Unsafe []string
-	// Autovacuum is true if autovacuum is on, and so are the statistics that it needs.
+	// Autovacuum is true if both autovacuum and the statistics that it needs are enabled.
 	Autovacuum bool
-	// FreezeMaxAge is the setting autovacuum_freeze_max_age. At the age FailsafeAge, the server
-	// drops all other work to freeze rows. Both are numbers of transactions.
+	// FreezeMaxAge is the setting autovacuum_freeze_max_age. FailsafeAge is the age at which vacuum
+	// skips all other work to freeze rows. Both are measured in transactions.
 	FreezeMaxAge, FailsafeAge int64
 	// OldestDatabase is the database with the oldest transaction ids. OldestAge is their age, as
 	// a number of transactions.
@@ -97,7 +97,7 @@ const serverFactsSQL = `SELECT current_setting('server_version'), current_settin
 		current_setting('autovacuum_freeze_max_age')::bigint, greatest(coalesce(current_setting('vacuum_failsafe_age', true), '1600000000')::bigint, current_setting('autovacuum_freeze_max_age')::bigint * 105 / 100), o.datname::text, age(o.datfrozenxid)::bigint
 	FROM (SELECT datname, datfrozenxid FROM pg_database ORDER BY age(datfrozenxid) DESC LIMIT 1) AS o`
 
-// Server returns what the server says about itself.
+// Server returns the server's version and settings. Applications do not need it.
 func (d *Doctor) Server(ctx context.Context) (f ServerFacts, err error) {
 	err = d.ask(ctx, "read the server's settings", func(ctx context.Context, tx pgx.Tx) error {
 		return tx.QueryRow(ctx, serverFactsSQL).Scan(&f.Version, &f.Number, &f.Database, &f.Standby, &f.Managed, &f.WALLevel, &f.Senders, &f.MaxSenders,
@@ -109,8 +109,8 @@ func (d *Doctor) Server(ctx context.Context) (f ServerFacts, err error) {
 // clockReads is how often Clock asks for the time. The fastest answer is the most exact one.
 const clockReads = 5
 
-// Clock returns how far the server's clock is ahead of this machine's. within is how far off
-// that result may be: half of the time that the answer took.
+// Clock returns how far the server's clock is ahead of this machine's. within is the margin of
+// error: half of the query's round-trip time. Applications do not need it.
 func (d *Doctor) Clock(ctx context.Context) (ahead, within time.Duration, err error) {
 	err = d.ask(ctx, "compare the clocks", func(ctx context.Context, tx pgx.Tx) error {
 		for i := range clockReads {
@@ -130,22 +130,23 @@ func (d *Doctor) Clock(ctx context.Context) (ahead, within time.Duration, err er
 	return ahead, within, err
 }
 
-// RoleFacts is what a role may do to the server.
+// RoleFacts describes a role's server-wide privileges and settings. Applications do not need it.
 type RoleFacts struct {
-	// Name is the role that statements run as. Login is the role that logged in. The right to
-	// replicate is that of Login.
+	// Name is the role that statements run as (current_user). Login is the role that logged in
+	// (session_user). The replication privilege is that of Login.
 	Name, Login string
 	Superuser   bool
 	// Replication is true if the role may replicate: as a superuser, by its attribute
 	// REPLICATION, or as a member of the role ReplicationBy.
 	Replication   bool
 	ReplicationBy string
-	// ReadsStatistics is true if the role sees what other sessions do.
+	// ReadsStatistics is true if the role can see the activity of other sessions.
 	ReadsStatistics bool
-	// ReadOnly is true if the role's transactions can write only when they say so.
+	// ReadOnly is true if the role's transactions are read-only by default
+	// (default_transaction_read_only).
 	ReadOnly bool
-	// LosesCommits names the roles and databases for which synchronous_commit is off. The names
-	// are in the form that ALTER ROLE and ALTER DATABASE take, with the word ROLE or DATABASE.
+	// LosesCommits lists the roles and databases for which synchronous_commit is off. Each entry
+	// can follow the word ALTER in a statement, and begins with ROLE or DATABASE.
 	LosesCommits []string
 }
 
@@ -162,7 +163,8 @@ const roleFactsSQL = `SELECT current_user::text, session_user::text, r.rolsuper,
 	FROM pg_roles AS r LEFT JOIN (SELECT rolname::text AS member FROM pg_roles AS p WHERE p.rolname = 'rds_replication' AND pg_has_role(session_user, p.oid, 'MEMBER')) AS m ON true
 	WHERE r.rolname = session_user`
 
-// Role returns what the role may do to the server.
+// Role returns the server-wide privileges and settings of the connection's role.
+// Applications do not need it.
 func (d *Doctor) Role(ctx context.Context) (f RoleFacts, err error) {
 	err = d.ask(ctx, "read the role's attributes", func(ctx context.Context, tx pgx.Tx) error {
 		return tx.QueryRow(ctx, roleFactsSQL).Scan(&f.Name, &f.Login, &f.Superuser, &f.Replication, &f.ReplicationBy, &f.ReadsStatistics, &f.ReadOnly, &f.LosesCommits)
@@ -170,8 +172,9 @@ func (d *Doctor) Role(ctx context.Context) (f RoleFacts, err error) {
 	return f, err
 }
 
-// Identifier returns a name as a quoted SQL identifier.
+// Identifier returns a name as a quoted SQL identifier. Applications do not need it.
 func Identifier(name string) string { return pgx.Identifier{name}.Sanitize() }
 
-// Literal returns a text as an SQL literal. Every session reads it alike, whatever its settings.
+// Literal returns text as an SQL string literal that has the same meaning in every session,
+// whatever its settings. Applications do not need it.
 func Literal(text string) string { return escapeLiteral(text) }

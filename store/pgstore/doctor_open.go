@@ -8,26 +8,26 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// OpenTransaction is a transaction that is open on the server.
+// OpenTransaction is a transaction that is open on the server. Applications do not need it.
 type OpenTransaction struct {
-	// Age is how long it has been open. It is -1 if the role may not know.
+	// Age is how long it has been open. It is -1 if the role lacks the privilege to see that.
 	Age time.Duration
-	// PID is the server's process. It is 0 for a prepared transaction, whose name is in
+	// PID is the backend's process id. It is 0 for a prepared transaction, whose name is in
 	// Prepared.
 	PID      int
 	Prepared string
 	Database string
-	// Here is true if the transaction is in the database of the tables.
+	// Here is true if the transaction is in the database that holds Postrider's tables.
 	Here              bool
 	User, Application string
-	// State is what the session does. It is empty if the role may not know, and for a prepared
-	// transaction.
+	// State is the session's state in pg_stat_activity. It is empty if the role lacks the privilege
+	// to see it, and for a prepared transaction.
 	State string
-	// HasID is true if the transaction has written. A replication slot that is being created
-	// waits for such a transaction.
+	// HasID is true if the transaction has written, and so has a transaction id. A replication slot
+	// that is being created waits for such a transaction.
 	HasID bool
-	// Holds is how many transactions have begun since the oldest state of the data that this
-	// one can still see. Vacuum has to keep that state. 0 means that it keeps nothing.
+	// Holds is how far this transaction holds back vacuum: the number of transactions that have
+	// begun since the oldest state of the data that it can still see. 0 means not at all.
 	Holds int64
 }
 
@@ -46,8 +46,8 @@ const openSQL = `SELECT coalesce(extract(epoch FROM clock_timestamp() - a.xact_s
 	FROM pg_prepared_xacts AS p
 	LIMIT $1`
 
-// Open returns the open transactions of the whole server, the oldest first. Those whose age the
-// role may not know come last. Of these, the one with the highest Holds comes first.
+// Open returns the open transactions of the whole server, oldest first. Those whose age the role
+// cannot see come last, in descending order of Holds. Applications do not need it.
 func (d *Doctor) Open(ctx context.Context) (open []OpenTransaction, err error) {
 	err = d.ask(ctx, "read the open transactions", func(ctx context.Context, tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, openSQL, maxOpenTransactions)

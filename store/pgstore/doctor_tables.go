@@ -9,17 +9,17 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TableFacts is about one of Postrider's tables.
+// TableFacts describes one of Postrider's tables. Applications do not need it.
 type TableFacts struct {
 	Name string
-	// Bytes is its size on the disk, with its indexes.
+	// Bytes is its size on disk, including its indexes.
 	Bytes int64
 	// Live and Dead are numbers of rows, as the server's statistics estimate them.
 	Live, Dead int64
 	// FreezeAge is the age of the table's oldest transaction id. At the age FreezeMaxAge, the
-	// server freezes the table on its own. Both are numbers of transactions.
+	// server freezes the table automatically. Both are measured in transactions.
 	FreezeAge, FreezeMaxAge int64
-	// NoAutovacuum is true if somebody has switched autovacuum off for the table.
+	// NoAutovacuum is true if autovacuum is disabled for the table.
 	NoAutovacuum bool
 }
 
@@ -30,7 +30,8 @@ const tablesSQL = `SELECT c.relname::text, coalesce(pg_total_relation_size(c.oid
 	FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace LEFT JOIN pg_class AS t ON t.oid = c.reltoastrelid
 	WHERE n.nspname = $1::text AND c.relkind = 'r' ORDER BY c.relname`
 
-// Tables returns the tables of the schema, sorted by name. The role needs no rights on them.
+// Tables returns the tables of the schema, sorted by name. The role needs no privileges on them.
+// Applications do not need it.
 func (d *Doctor) Tables(ctx context.Context) (tables []TableFacts, err error) {
 	err = d.ask(ctx, "read the sizes of the tables", func(ctx context.Context, tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, tablesSQL, d.schema.Name())
@@ -45,8 +46,8 @@ func (d *Doctor) Tables(ctx context.Context) (tables []TableFacts, err error) {
 // recentTopicsLimit is how many of the newest messages of each shard Topics reads.
 const recentTopicsLimit = 1000
 
-// Topics returns the topics of recent messages, sorted, each once. shards is the number of
-// shards.
+// Topics returns the distinct topics of recent messages, sorted. shards is the number of shards.
+// Applications do not need it.
 func (d *Doctor) Topics(ctx context.Context, shards int) (topics []string, err error) {
 	parts := make([]string, shards)
 	for shard := range parts {
@@ -62,15 +63,16 @@ func (d *Doctor) Topics(ctx context.Context, shards int) (topics []string, err e
 	return topics, err
 }
 
-// RightsFacts is what a relay with this role could not do.
+// RightsFacts describes the privileges that a role lacks to run a relay.
+// Applications do not need it.
 type RightsFacts struct {
 	// Role is the name of the role.
 	Role string
-	// Reading lists GRANT statements for the rights that the role lacks to read the message tables.
-	// Writing lists those that it also needs to keep a relay's state.
+	// Reading lists GRANT statements for the privileges that the role lacks to read the message
+	// tables. Writing lists those that it also lacks to save a relay's state.
 	Reading, Writing []string
-	// Hidden lists tables, as SQL identifiers. Row level security hides rows of these tables
-	// from the role. A relay would take the hidden rows for rolled back.
+	// Hidden lists, as SQL identifiers, the tables in which row-level security hides rows from the
+	// role. A relay would treat the hidden rows as rolled back.
 	Hidden []string
 }
 
@@ -115,8 +117,8 @@ type grantedRights struct {
 	rights     []string
 }
 
-// Rights returns what a relay with this role could not do. It leaves out tables that do not
-// exist.
+// Rights returns the privileges that the connection's role lacks to run a relay. It skips tables
+// that do not exist. Applications do not need it.
 func (d *Doctor) Rights(ctx context.Context) (f RightsFacts, err error) {
 	var schema, function bool
 	var all []grantedRights

@@ -16,7 +16,7 @@ const dueSoonSQL = `WITH RECURSIVE earliest AS (
 			WHERE due_at IS NOT NULL AND (route, shard) > (e.route, e.shard) ORDER BY route, shard, due_at LIMIT 1) AS next)
 	SELECT route, shard FROM earliest WHERE due_at <= statement_timestamp() + $1::bigint * interval '1 microsecond'`
 
-// RouteShard names one shard of one route.
+// RouteShard names one shard of one route. Applications do not need it.
 type RouteShard struct {
 	Route string
 	Shard int
@@ -24,6 +24,7 @@ type RouteShard struct {
 
 // DueSoon reports, for each of the given shards, whether parked messages are due, or will be due
 // within the given time. The server's clock decides. One statement reads one row of each shard.
+// Applications do not need it.
 func DueSoon(ctx context.Context, db Querier, schema Schema, of []RouteShard, within time.Duration) ([]bool, error) {
 	rows, err := db.Query(ctx, schema.sql(dueSoonSQL), within.Microseconds())
 	if err != nil {

@@ -66,7 +66,7 @@ const (
 // eraseLockWait limits the wait for a lock, because all relays wait behind an erasure.
 const eraseLockWait = 3 * time.Second
 
-// Eraser returns what 'postrider erase' needs. It is not for other programs.
+// Eraser returns the operations behind `postrider erase`. Applications do not need it.
 func (a *Admin) Eraser() erasure.Store { return eraser{a} }
 
 type eraser struct{ *Admin }

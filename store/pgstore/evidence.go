@@ -48,8 +48,9 @@ const (
 // stateTables hold what each route still needs.
 var stateTables = []string{"cursor", "gap", "parked", "member"}
 
-// Sees is an SQL condition. It is true where a statement that reads the shard's message table at
-// READ COMMITTED sees every committed row of it, and that table has this OID.
+// Sees returns an SQL condition for a statement that reads the shard's message table at READ
+// COMMITTED. It is true if the statement sees every committed row, and the table's OID is log.
+// Applications do not need it.
 func (s Schema) Sees(shard int, log uint32) string {
 	if planted.Is(planted.HiddenIsDead) {
 		return "true"
@@ -57,9 +58,10 @@ func (s Schema) Sees(shard int, log uint32) string {
 	return s.LogSQL(seesAllRowsSQL, shard) + fmt.Sprintf(" AND %s::text::regclass = %d", s.logLiteral(shard), log)
 }
 
-// Owns is an SQL condition. It is true where every row of the shard's message table comes from a
-// transaction that drew its number here. It takes longer than Sees: only a statement that declares
-// numbers dead needs it.
+// Owns returns an SQL condition that is true if every row of the shard's message table got its
+// sequence number on this server: the table has no subscription and no child table. It is more
+// expensive than Sees, and is needed only by statements that conclude that a missing row will never
+// appear. Applications do not need it.
 func (s Schema) Owns(shard int) string { return s.LogSQL(ownsAllRowsSQL, shard) }
 
 // cleanSQL fills in a statement that deletes messages. {proven} becomes a condition. It is true
@@ -75,7 +77,8 @@ func (s Schema) cleanSQL(statement string, shard int) string {
 // logLiteral returns the message table's name as an SQL literal, which functions take.
 func (s Schema) logLiteral(shard int) string { return "'" + quoteLiteral(s.Log(shard)) + "'" }
 
-// Isolation returns the isolation level that single statements have in the session that answers.
+// Isolation returns the isolation level of statements outside an explicit transaction, in the
+// session that runs the query. Applications do not need it.
 func Isolation(ctx context.Context, db Querier) (level string, err error) {
 	err = db.QueryRow(ctx, `SELECT current_setting('transaction_isolation')`).Scan(&level)
 	return level, err
@@ -88,9 +91,9 @@ const changedSQL = `SELECT EXISTS (SELECT FROM unnest($3::text[]) AS t (name) WH
 	OR row_security_active(l.id::oid) OR EXISTS (SELECT FROM pg_catalog.pg_subscription_rel WHERE srrelid = l.id::oid)
 	OR EXISTS (SELECT FROM pg_catalog.pg_inherits WHERE inhparent = l.id::oid))`
 
-// Changed reports whether something keeps this role from seeing all of these message tables, or all
-// that the state tables say about their messages. logs has the OID that each shard's message table
-// had when its lease was taken. Inspect says what has changed.
+// Changed reports whether anything keeps this role from seeing all rows of these message tables, or
+// of the tables that hold the routes' state. logs maps each shard to the OID that its message table
+// had when its lease was acquired. [Inspect] reports what has changed. Applications do not need it.
 func Changed(ctx context.Context, db Querier, schema Schema, logs map[int]uint32) (changed bool, err error) {
 	names, ids := make([]string, 0, len(logs)), make([]int64, 0, len(logs))
 	for shard, id := range logs {

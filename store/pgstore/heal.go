@@ -30,10 +30,10 @@ const lockLeaseSQL = `SELECT true FROM {s}.cursor WHERE route = $1 AND shard = $
 // healPage is how many keys one call of Heal looks at.
 const healPage = 1000
 
-// Heal finds keys whose blocked messages wait for nothing, and lets these keys go on. There are
-// such keys only after somebody has deleted or changed parked rows by hand. Heal looks at up to
-// 1000 keys that come after the given one. next is the key to give to the next call. It is empty
-// after the last key. The error wraps relay.ErrFenced if the lease is lost.
+// Heal unblocks keys whose blocked messages have nothing left to wait for. Such keys exist only
+// after parked rows were deleted or changed by hand. Heal checks up to 1000 keys that sort after
+// the given one. Pass next to the following call; it is empty after the last key. The error wraps
+// relay.ErrFenced if the lease is lost. Applications do not need it.
 func (c *Cursor) Heal(ctx context.Context, after string) (next string, err error) {
 	var keys []string
 	err = c.shareOr(ctx, sharedNoneBlocked, func() (err error) {

@@ -36,8 +36,9 @@ const undefinedFunction = "42883"
 // forgetPage is how many records one transaction deletes.
 const forgetPage = 1000
 
-// Inbox records what consumers have handled, in the transaction of the handler's effect. If
-// Schema is empty, it is DefaultSchema. Inbox is safe for concurrent use.
+// Inbox records which messages consumers have handled, in the same transaction as the handler's own
+// writes. Pass it to inbox.New. An empty Schema means DefaultSchema. Inbox is safe for concurrent
+// use.
 type Inbox struct {
 	DB     DB
 	Schema Schema
@@ -49,8 +50,9 @@ var (
 	_ inbox.Reserver      = Inbox{}
 )
 
-// Reserve implements inbox.Reserver. If DB is a *pgxpool.Pool, all handlers together leave a quarter
-// of its connections free, and at least one of two or more. Any other DB has no limit.
+// Reserve implements inbox.Reserver. If DB is a *pgxpool.Pool, the handlers together leave a
+// quarter of its connections free, and at least one unless the pool has only one. Any other DB has
+// no limit.
 func (i Inbox) Reserve(ctx context.Context) (release func(), err error) {
 	return places.Take(ctx, i)
 }
@@ -63,9 +65,9 @@ func (i Inbox) PoolLimit() (pool any, connections, handlers int) {
 	return nil, 0, 0
 }
 
-// InTx runs fn in a transaction of its own. Some errors say nothing about the statements: the
-// server shuts down, it lacks connections, memory or disk, it is a standby and takes no writes,
-// or the connection breaks. Such an error has the class outbox.ClassUnavailable.
+// InTx runs fn in a new transaction. Errors that the statements did not cause have the class
+// outbox.ClassUnavailable: the server is shutting down, is out of connections, memory or disk, or
+// is a read-only standby, or the connection broke.
 func (i Inbox) InTx(ctx context.Context, fn func(pgx.Tx) error) error {
 	if message := contract.TransactionOf(ctx); message != nil {
 		var ended endedTx
@@ -111,9 +113,10 @@ func isServers(code string) bool {
 	return strings.HasPrefix(code, "08") || strings.HasPrefix(code, "53") || strings.HasPrefix(code, "57P") || code == "25006"
 }
 
-// Record notes that the consumer has handled the message. It returns false if that was recorded
-// already. If another transaction is recording the same, Record waits until that one ends, except
-// in the handler of a route. The error wraps ErrNoSchema if the table is missing.
+// Record records in tx that the consumer has handled the message. It returns false if that was
+// already recorded. If another transaction is recording the same message, Record waits for it to
+// end, except when it is called for a route's handler. The error wraps ErrNoSchema if the table is
+// missing.
 func (i Inbox) Record(ctx context.Context, tx pgx.Tx, consumer string, id uuid.UUID) (bool, error) {
 	query := func(statement string, args ...any) pgx.Row { return tx.QueryRow(ctx, statement, args...) }
 	if own, ok := tx.(*handlerTx); ok && own.record != nil {
@@ -139,9 +142,9 @@ func explainNoInbox(schema Schema, err error) error {
 	return err
 }
 
-// Forget deletes the consumer's records that are older than the given time. It returns how many
-// it deleted, also with an error. It needs the right to delete from the table. It implements
-// inbox.Forgetter.
+// Forget deletes the consumer's records that are older than the given duration. It returns how many
+// it deleted, even if it also returns an error. It requires the DELETE privilege on the table. It
+// implements inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
 	return forgetInPages(consumer, func() (int64, error) {
 		tag, err := i.DB.Exec(ctx, i.Schema.sql(forgetHandledSQL), consumer, older.Microseconds(), forgetPage)

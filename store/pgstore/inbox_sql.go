@@ -16,9 +16,8 @@ import (
 	"github.com/postrider/postrider/store/internal/places"
 )
 
-// SQLInbox is Inbox for database/sql. Both use the same table, so a consumer can change from one
-// to the other. DB is required. If Schema is empty, it is DefaultSchema. SQLInbox is safe for
-// concurrent use.
+// SQLInbox is Inbox for database/sql. Both use the same table, so a consumer can switch between
+// them. DB is required. An empty Schema means DefaultSchema. SQLInbox is safe for concurrent use.
 type SQLInbox struct {
 	DB     *sql.DB
 	Schema Schema
@@ -41,7 +40,7 @@ func (i SQLInbox) PoolLimit() (pool any, connections, handlers int) {
 	return places.SQLLimit(i.DB)
 }
 
-// InTx runs fn in a transaction of its own; see Inbox.InTx.
+// InTx runs fn in a new transaction; see Inbox.InTx.
 func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 	var ended endedTx
 	done := false
@@ -72,7 +71,7 @@ func pgxInterrupter(driverConn any) func() {
 	return nil
 }
 
-// Record notes that the consumer has handled the message; see Inbox.Record.
+// Record records in tx that the consumer has handled the message; see Inbox.Record.
 func (i SQLInbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (bool, error) {
 	if contract.IsNoWait(ctx) {
 		return tryRecord(i.Schema, consumer, id, func(statement string, args ...any) pgx.Row { return tx.QueryRowContext(ctx, statement, args...) })
@@ -81,7 +80,7 @@ func (i SQLInbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uu
 	return n == 1, explainNoInbox(i.Schema, err)
 }
 
-// Forget deletes the consumer's records that are older than the given time; see Inbox.Forget.
+// Forget deletes the consumer's records that are older than the given duration; see Inbox.Forget.
 func (i SQLInbox) Forget(ctx context.Context, consumer string, older time.Duration) (int64, error) {
 	return forgetInPages(consumer, func() (int64, error) {
 		return sqltx.Affected(i.DB.ExecContext(ctx, i.Schema.sql(forgetHandledSQL), consumer, older.Microseconds(), forgetPage))

@@ -39,8 +39,9 @@ const defaultOfSQL = `(SELECT pg_get_expr(adbin, adrelid) FROM pg_catalog.pg_att
 // they last an hour.
 const minNumbersLeft = 1 << 32
 
-// Inspect looks for changes that somebody made to a shard's message table by hand. Each problem has
-// the statement that mends it. If Stops is true, relays would miss messages.
+// Inspect looks for manual changes to a shard's message table. Each problem comes with the
+// statement that repairs it. If a problem's Stops is true, relays would miss messages.
+// Applications do not need it.
 func Inspect(ctx context.Context, db Querier, schema Schema, shard int) ([]admin.LogProblem, error) {
 	_, problems, err := inspectTable(ctx, db, schema, shard)
 	if err != nil || problems != nil {
@@ -96,7 +97,8 @@ func (s Schema) messageTable(shard int) storetext.MessageTable {
 	return storetext.MessageTable{Shard: shard, Name: s.Log(shard), Sequence: s.LogSequence(shard)}
 }
 
-// CheckLog returns an error if Inspect finds a problem that would make relays miss messages.
+// CheckLog returns an error if Inspect finds a problem in the shard's message table that would make
+// relays miss messages. Applications do not need it.
 func CheckLog(ctx context.Context, db Querier, schema Schema, shard int) error {
 	problems, err := Inspect(ctx, db, schema, shard)
 	if err != nil {
@@ -115,9 +117,9 @@ func problemText(p admin.LogProblem) string {
 	return p.String()
 }
 
-// WentBack returns the error for a sequence that is behind what a route has read. New messages
-// would get numbers that count as done. tail is the sequence's last number, and pos the route's
-// position.
+// WentBack returns the error for a sequence that was reset below a route's position, so that new
+// messages would get sequence numbers that count as already processed. tail is the sequence's last
+// number, and pos the route's position. Applications do not need it.
 func (s Schema) WentBack(route string, shard int, tail, pos int64) error {
 	return logError(s.wentBack(route, shard, tail, pos))
 }

@@ -13,7 +13,7 @@ const largePayloadsSQL = `ALTER DOMAIN {s}.message_payload DROP CONSTRAINT IF EX
 ALTER DOMAIN {s}.message_payload DROP CONSTRAINT IF EXISTS "a payload has at most 67108864 bytes";
 ALTER DOMAIN {s}.message_payload ADD CONSTRAINT "a payload has at most 67108864 bytes" CHECK (pg_catalog.octet_length(value) OPERATOR(pg_catalog.<=) 67108864) NOT VALID`
 
-// AllowLargePayloads lets the tables take payloads of up to outbox.MaxLargePayload bytes. Call it
+// AllowLargePayloads lets the tables accept payloads of up to outbox.MaxLargePayload bytes. Call it
 // after Migrate, as the owner of the tables. Applications and relays keep running. A second call
 // changes nothing. See also outbox.Writer.WithLargePayloads.
 func AllowLargePayloads(ctx context.Context, db DB, schema Schema) error {

@@ -24,17 +24,17 @@ const (
 		WHERE route = $1 AND shard = $2 AND token = $3 RETURNING ctid::text`
 )
 
-// Stood is where a lease stood when somebody deleted its cursor's row. The next lease in the same
-// process goes on there. If it began where the route's Start says, relay.StartNow would skip
-// messages that were not sent yet.
+// Stood is the last known position of a lease whose cursor row was deleted. The next lease in the
+// same process resumes from it. Starting from the route's Start instead would, with relay.StartNow,
+// skip unsent messages. Applications do not need it.
 type Stood struct {
 	pos, started, topicsFrom int64
 	unsettled                numset.Set
 	lastArrival              int64 // the highest arrival number of the shard's parked messages
 }
 
-// Stood returns where the lease stood, if its cursor's row is gone and that is known. Otherwise it
-// returns nil. Call it after Close.
+// Stood returns the lease's last position if its cursor row is known to have been deleted, and
+// otherwise nil. Call it after Close. Applications do not need it.
 func (c *Cursor) Stood() *Stood {
 	if !c.rowDeleted {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// These are the columns of a message table's row, in the order in which a LogDecoder takes them.
+// These constants are the indexes of a message table's columns, in the order that a LogDecoder
+// expects. Applications do not need them.
 const (
 	LogSeq = iota
 	LogTopic
@@ -27,21 +28,23 @@ const (
 	LogXid // optional
 )
 
-// LogColumns are the names of the columns, in the same order.
+// LogColumns holds the names of a message table's columns, indexed by LogSeq and the constants
+// after it. Applications do not need it.
 var LogColumns = [...]string{"seq", "topic", "id", "key", "type", "content_type", "headers", "payload", "created_at", "not_before", "expires", "xid"}
 
-// LogList is a list for SELECT. It has all columns except xid.
+// LogList is the SELECT list of all columns of a message table except xid.
+// Applications do not need it.
 var LogList = strings.Join(LogColumns[:LogXid], ", ")
 
-// LogDecoder turns a message table's rows, in PostgreSQL's binary format, into messages. This is
-// faster than scanning the values one by one. The decoder keeps texts that are the same in most
-// rows. Only one goroutine at a time may use it.
+// LogDecoder decodes a message table's rows from PostgreSQL's binary format into messages, which is
+// faster than scanning each value. It interns strings that most rows share. It is not safe for
+// concurrent use. Applications do not need it.
 type LogDecoder struct {
 	topics, types, contentTypes interner
 }
 
-// Decode fills in the message from the values of a row, and returns the message's number. It
-// copies what it needs, so the caller may reuse the values.
+// Decode fills in m from the values of a row, and returns the message's sequence number. It copies
+// what it needs, so the caller may reuse values. Applications do not need it.
 func (d *LogDecoder) Decode(values [][]byte, m *outbox.Message) (seq int64, err error) {
 	if seq, err = BinaryNumber(values[LogSeq]); err != nil {
 		return 0, fmt.Errorf("seq: %w", err)
@@ -71,9 +74,9 @@ func (d *LogDecoder) Decode(values [][]byte, m *outbox.Message) (seq int64, err 
 	return seq, nil
 }
 
-// StateAt returns the state of a new message at the time now of the server's clock. The state is
-// expired, scheduled or pending. If somebody wrote a later time than now into created_at, StateAt
-// sets CreatedAt to now. The relay relies on that.
+// StateAt returns the state of a new message (expired, scheduled or pending) at the time now, by
+// the server's clock. If m.CreatedAt is later than now, StateAt sets it to now. The relay relies on
+// that. Applications do not need it.
 func StateAt(now time.Time, m *outbox.Message) outbox.State {
 	if m.CreatedAt.After(now) {
 		m.CreatedAt = now
@@ -88,7 +91,8 @@ func StateAt(now time.Time, m *outbox.Message) outbox.State {
 	}
 }
 
-// BinaryNumber reads a bigint or an xid8. Any value that does not have 8 bytes is an error.
+// BinaryNumber decodes a bigint or an xid8 from PostgreSQL's binary format. A value that is not 8
+// bytes long is an error. Applications do not need it.
 func BinaryNumber(value []byte) (int64, error) {
 	if len(value) != 8 {
 		return 0, fmt.Errorf("a number of %d bytes", len(value))
@@ -99,9 +103,9 @@ func BinaryNumber(value []byte) (int64, error) {
 // y2k is the time from which PostgreSQL's timestamps count, in microseconds since 1970.
 var y2k = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC).UnixMicro()
 
-// BinaryTime reads a timestamptz, which is a number of microseconds since 2000. Null becomes the
-// zero time. The lowest and the highest number mean infinity (PostgreSQL's datatype/timestamp.h),
-// which is an error.
+// BinaryTime decodes a timestamptz from PostgreSQL's binary format, which is microseconds since
+// 2000. NULL becomes the zero time. The lowest and the highest value mean infinity (PostgreSQL's
+// datatype/timestamp.h), and are an error. Applications do not need it.
 func BinaryTime(value []byte) (time.Time, error) {
 	if value == nil {
 		return time.Time{}, nil
@@ -116,7 +120,8 @@ func BinaryTime(value []byte) (time.Time, error) {
 	return time.UnixMicro(y2k + n).UTC(), nil
 }
 
-// SinceY2K returns a time as PostgreSQL writes it: microseconds since 2000.
+// SinceY2K returns t in PostgreSQL's binary timestamp format: microseconds since 2000.
+// Applications do not need it.
 func SinceY2K(t time.Time) int64 { return t.UnixMicro() - y2k }
 
 // interner keeps one copy of each text that many messages share.

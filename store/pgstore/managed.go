@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// These are services that run PostgreSQL. On their servers, settings and rights are given in
-// other ways.
+// These constants name the managed PostgreSQL services, which have their own ways to change
+// settings and grant privileges. Applications do not need them.
 const (
 	ManagedRDS      = "rds" // also Aurora
 	ManagedCloudSQL = "cloudsql"
@@ -17,7 +17,8 @@ const (
 const managedSQL = `coalesce((SELECT min(m.kind) FROM (VALUES ('rds_superuser', 'rds'), ('cloudsqlsuperuser', 'cloudsql'), ('azure_pg_admin', 'azure')) AS m (role, kind)
 			JOIN pg_catalog.pg_roles AS r ON r.rolname::text = m.role), '')`
 
-// ReadManaged returns the service that runs the server. It is empty if none of these does.
+// ReadManaged returns the managed service that runs the server: ManagedRDS, ManagedCloudSQL,
+// ManagedAzure, or "" for any other server. Applications do not need it.
 func ReadManaged(ctx context.Context, db Querier) (kind string, err error) {
 	if err := db.QueryRow(ctx, "SELECT "+managedSQL).Scan(&kind); err != nil {
 		return "", fmt.Errorf("find out which service runs the server: %w", err)
@@ -25,8 +26,9 @@ func ReadManaged(ctx context.Context, db Querier) (kind string, err error) {
 	return kind, nil
 }
 
-// SettingAdvice says how to change a setting of the server. managed is the service that runs the
-// server. restart says that the server has to restart for the change.
+// SettingAdvice returns instructions for changing a server setting. managed is the result of
+// [ReadManaged]. restart is true if the change requires a server restart.
+// Applications do not need it.
 func SettingAdvice(managed, name, value string, restart bool) string {
 	where := ""
 	switch managed {
@@ -56,8 +58,8 @@ func SettingAdvice(managed, name, value string, restart bool) string {
 	return advice
 }
 
-// ReplicationAdvice returns the SQL that lets a role replicate. managed is the service that runs
-// the server.
+// ReplicationAdvice returns the SQL that allows a role to replicate. managed is the result of
+// [ReadManaged]. Applications do not need it.
 func ReplicationAdvice(managed, role string) string {
 	if managed == ManagedRDS {
 		return "GRANT rds_replication TO " + Identifier(role)

@@ -42,11 +42,14 @@ const (
 		WHERE expires <= clock_timestamp()) AS gone (at) WHERE isfinite(at) HAVING count(*) > 0`
 )
 
-// Look puts the relay on the roster, or keeps it there, and returns the roster. It writes only if
-// the relay's row is gone or wrong, or if a third of ttl has passed since the last write. So most
-// calls need no transaction id. The error wraps ErrNewerSchema if a later version has migrated the
-// tables and this version cannot use them. Such a relay must not count, because it cannot take a
-// shard. See relay.Sharer.
+// Look registers the relay or renews its registration, and returns the roster: the running relays
+// and the paused routes. It writes only if the relay's row is missing or out of date, or if a third
+// of ttl has passed since the last write, so most calls use no transaction id. See relay.Sharer.
+//
+// The error wraps ErrNewerSchema if a later version has migrated the tables and this version cannot
+// use them. Such a relay must not be on the roster, because it cannot acquire a shard.
+//
+// Applications do not need it.
 func Look(ctx context.Context, db DB, schema Schema, self relay.Member, ttl time.Duration) (relay.Roster, error) {
 	roster, known, fresh, err := readRoster(ctx, db, schema, self, ttl)
 	if err != nil {
@@ -104,7 +107,7 @@ func readRoster(ctx context.Context, db DB, schema Schema, self relay.Member, tt
 	return roster, known, fresh, err
 }
 
-// Leave takes the relay off the roster. See relay.Sharer.
+// Leave removes the relay's registration. See relay.Sharer. Applications do not need it.
 func Leave(ctx context.Context, db DB, schema Schema, owner string) error {
 	if _, err := db.Exec(ctx, schema.sql(leaveSQL), owner); err != nil {
 		return fmt.Errorf("deregister this relay: %w", err)

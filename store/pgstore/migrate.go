@@ -17,7 +17,7 @@ import (
 // DefaultShards is the number of shards of a new store.
 const DefaultShards = 4
 
-// MaxShards is the highest number of shards. Each shard has a table of its own.
+// MaxShards is the maximum number of shards. Each shard has its own table.
 const MaxShards = 64
 
 // DefaultMigrateTimeout is how long Migrate keeps trying, unless Options.Timeout is set.
@@ -26,25 +26,25 @@ const DefaultMigrateTimeout = 5 * time.Minute
 // minServer is the first server with multirange types (PostgreSQL 14).
 const minServer = 140000
 
-// Options are for Migrate, MigrateInbox, Script and RolesScript. The zero value is ready to use.
+// Options configures Migrate, MigrateInbox, Script and RolesScript. The zero value is ready to use.
 type Options struct {
 	Schema Schema // DefaultSchema if empty
 	// Shards is the number of shards of a new store, from 1 to MaxShards. It cannot be changed
-	// later. 0 means DefaultShards for a new store, and the present number for an existing one.
+	// later. 0 means DefaultShards for a new store, and the current number for an existing one.
 	Shards int
 	// Timeout is how long Migrate keeps trying while other transactions hold locks that it
 	// needs. The default is DefaultMigrateTimeout.
 	Timeout time.Duration
-	// Waiting, if set, is called after each attempt that gave way to other transactions. Migrate
-	// calls it in its own goroutine.
+	// Waiting, if set, is called after each attempt that gave up waiting for other transactions'
+	// locks. It runs on the goroutine that called Migrate.
 	Waiting func(Wait)
-	// From is the version that the tables have. Script leaves out the migrations up to it. 0
-	// means that there are no tables.
+	// From is the tables' current version. Script omits the migrations up to it. 0 means that there
+	// are no tables.
 	From int
-	// NoTransaction leaves BEGIN and COMMIT out of Script and RolesScript. It is for tools that
-	// run a script in a transaction of their own.
+	// NoTransaction omits BEGIN and COMMIT from Script and RolesScript, for tools that run a script
+	// in their own transaction.
 	NoTransaction bool
-	// RestoreFunctions makes Migrate replace the bodies of functions that somebody has edited.
+	// RestoreFunctions makes Migrate restore the bodies of functions that were edited by hand.
 	RestoreFunctions bool
 }
 
@@ -59,7 +59,7 @@ func (o Options) validate() error {
 	return errors.Join(errs...)
 }
 
-// DB is a connection or a pool of pgx.
+// DB is a pgx connection or pool, such as *pgx.Conn or *pgxpool.Pool.
 type DB interface {
 	Begin(ctx context.Context) (pgx.Tx, error)
 	BeginTx(ctx context.Context, opts pgx.TxOptions) (pgx.Tx, error)
@@ -79,7 +79,7 @@ const (
 	firstPause, longestPause = lockWait, 10 * time.Second
 )
 
-// ErrLocked means that other transactions held locks until the time-out.
+// ErrLocked means that other transactions held locks on the tables until Options.Timeout expired.
 var ErrLocked = errors.New("long-running transactions hold locks on the tables")
 
 // errBusy means that an attempt ended because of the locks of other transactions.
@@ -87,20 +87,21 @@ var errBusy = errors.New("other transactions hold locks")
 
 // Migrate brings the schema up to date and returns the names of the migrations that it applied.
 //
-// Everything happens in one transaction. If anything ends it early, nothing has changed. A second
-// call does nothing. If several processes call Migrate at once, one of them does the work and the
-// others wait.
+// It runs in one transaction, so an error or interruption changes nothing. A second call does
+// nothing. If several processes call Migrate at once, one of them does the work and the others
+// wait.
 //
-// Programs of the version before keep running meanwhile. They would have to wait behind a
-// migration that waits for its locks. So an attempt gives up after half a second without the
-// locks. Migrate tries again until the time-out, and then returns an error that wraps ErrLocked.
+// Programs that use the previous version can keep running. Their statements would queue behind a
+// migration that is waiting for locks, so each attempt waits for its locks for at most half a
+// second. Migrate retries until Options.Timeout, and then returns an error that wraps ErrLocked.
 //
-// Migrate also repairs functions whose question marks a migration tool has rewritten, and completes a
-// schema-only dump if all its tables are empty. The result lists these, too. Other edits of a function
-// stay, unless a migration redefines it or Options.RestoreFunctions is set; Doctor.ChangedFunctions
-// finds them. Functions keep their owner, privileges, SECURITY DEFINER and SET clauses.
+// Migrate also repairs functions whose question marks a migration tool has rewritten, and completes
+// a schema-only dump if all its tables are empty. The result lists these, too. Other edits to a
+// function are kept, unless a migration redefines it or Options.RestoreFunctions is set;
+// Doctor.ChangedFunctions finds them. Functions keep their owner, privileges, SECURITY DEFINER and
+// SET clauses.
 //
-// Migrate does not change a schema that a later version has migrated. The error wraps
+// Migrate does not change a schema that a later version of Postrider has migrated. The error wraps
 // ErrNewerSchema only if this version cannot use that schema.
 func Migrate(ctx context.Context, db DB, opts Options) ([]string, error) {
 	h, err := knownMigrations()

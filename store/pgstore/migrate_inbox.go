@@ -24,9 +24,9 @@ func withOptionalInbox(text string) string {
 }
 
 // MigrateInbox creates only the inbox's table and functions, and the schema if that is missing. It
-// is for the database of a consumer that enqueues nothing. created is false if the table was there
-// already. Missing functions are added then, if the role may create them. Go does not need them.
-// A later Migrate adds the other tables and keeps the inbox's records.
+// is for the database of a consumer that enqueues nothing. created is false if the table already
+// existed. In that case it adds any missing functions, if the role may create them; Go consumers do
+// not need them. A later Migrate adds the other tables and keeps the inbox's records.
 //
 // Like Migrate, it works in one transaction, and several processes may call it at once.
 // Options.Shards must be 0.

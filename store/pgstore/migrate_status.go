@@ -15,24 +15,25 @@ import (
 // ErrNoSchema means that the tables, or some of them, are missing.
 var ErrNoSchema = errors.New("the outbox tables are missing: create them with 'postrider migrate up'")
 
-// ErrNewerSchema means that a later version has migrated the schema, and that this version cannot
-// use its tables any more.
+// ErrNewerSchema means that a later version of Postrider has migrated the schema, and this version
+// can no longer use its tables.
 var ErrNewerSchema = errors.New("the outbox tables were migrated by a later version: use that version of postrider")
 
-// Status is what a schema has, and which migrations it lacks.
+// Status describes a schema's version and its pending migrations.
 type Status struct {
 	Version int // of the last migration that was applied; 0 if there are no tables
 	Known   int // the latest version that this program knows
-	// CompatibleFrom is the lowest version that a program must know to use the tables. It is
-	// Version if the tables do not say, and 0 if there are no tables.
+	// CompatibleFrom is the lowest version that a program must know to use the tables. It equals
+	// Version if the tables do not record it, and 0 if there are no tables.
 	CompatibleFrom int
 	Shards         int      // 0 if there are no tables
 	Pending        []string // names of the migrations that are missing
 }
 
-// ReadStatus returns what the schema has, and which migrations it lacks. A missing schema lacks
-// all of them. The error wraps ErrNewerSchema if a later version has migrated the schema and this
-// version cannot use it. The Status is valid then, too.
+// ReadStatus returns the schema's version and its pending migrations. db is a pgx pool, connection
+// or transaction. If the schema does not exist, all migrations are pending. The error wraps
+// ErrNewerSchema if a later version has migrated the schema and this version cannot use it; the
+// Status is still valid in that case.
 func ReadStatus(ctx context.Context, db rowQuerier, schema Schema) (Status, error) {
 	h, err := knownMigrations()
 	if err != nil {
@@ -106,8 +107,9 @@ func checkCompatible(compatibleFrom string) error {
 }
 
 // CheckSchema returns an error if this program cannot use the tables. It wraps ErrNoSchema if they
-// are missing or lack a migration. It wraps ErrNewerSchema if they have a migration that shuts
-// this program out. A running program calls it to find out that the tables were migrated.
+// are missing or lack a migration. It wraps ErrNewerSchema if they have a migration that is
+// incompatible with this program. A running program can call it to detect that the tables were
+// migrated.
 func CheckSchema(ctx context.Context, db Querier, schema Schema) (Status, error) {
 	status, err := ReadStatus(ctx, db, schema)
 	switch {
@@ -120,8 +122,8 @@ func CheckSchema(ctx context.Context, db Querier, schema Schema) (Status, error)
 	return status, err
 }
 
-// Members returns the relays at work, sorted by owner. A relay that has shown no sign of life for
-// as long as a lease lasts is left out.
+// Members returns the running relays, sorted by owner. It omits relays that have sent no heartbeat
+// for the duration of a lease. Applications do not need it.
 func Members(ctx context.Context, db Querier, schema Schema) ([]admin.RelayStatus, error) {
 	rows, err := db.Query(ctx, schema.sql(membersSQL))
 	if err == nil {

@@ -9,10 +9,10 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Wait says which transactions an attempt to migrate gave way to.
+// Wait describes a migration attempt that gave up waiting for locks; see Options.Waiting.
 type Wait struct {
-	// Holders are transactions that hold locks and were open during the whole attempt. There are
-	// at most five, the oldest first. There are none if short transactions followed each other.
+	// Holders lists up to five transactions that hold locks and were open during the whole attempt,
+	// oldest first. It is empty if the locks were held by a series of short transactions.
 	Holders []Holder
 	// Pause is the time until the next attempt.
 	Pause time.Duration
@@ -64,7 +64,7 @@ func scanHolder(row pgx.CollectableRow) (h Holder, err error) {
 	return h, err
 }
 
-// HeldBy returns in one line who holds the locks.
+// HeldBy returns a one-line description of the transactions that hold the locks.
 func (w Wait) HeldBy() string {
 	if len(w.Holders) == 0 {
 		return "short transactions, one after the other"
@@ -76,7 +76,7 @@ func (w Wait) HeldBy() string {
 	return strings.Join(all, "; ")
 }
 
-// String describes the transaction: its process, its user, what it does, and since when.
+// String describes the transaction: its process id, user, state and start time.
 func (h Holder) String() string {
 	var b strings.Builder
 	if h.PID == 0 {

@@ -58,23 +58,25 @@ const (
 	nextEndSQL = ` AND due_at < 'infinity' ORDER BY due_at LIMIT 1) AS next ON true`
 )
 
-// DueQuery selects parked messages for Cursor.ReadDue.
+// DueQuery selects parked messages for Cursor.ReadDue. Applications do not need it.
 type DueQuery struct {
 	// Limit is the maximum number of messages.
 	Limit int
-	// Except are the numbers to leave out.
+	// Except lists sequence numbers to exclude.
 	Except []int64
-	// Room is the maximum number of messages from each band: retried by an operator, unblocked, replayed,
-	// and timed. First is the index of the band that comes first.
+	// Room is the maximum number of messages from each band (kind of due message): retried by an
+	// operator, unblocked, replayed, and timed. First is the index of the band that is read first.
 	Room  [inflight.Bands]int
 	First int
-	// SkipScheduled leaves out scheduled messages. The search ends after a few thousand of them.
+	// SkipScheduled excludes scheduled messages. The search stops after skipping a few thousand of
+	// them.
 	SkipScheduled bool
 	// ScheduledUpTo, unless zero, selects only messages that are scheduled up to that time.
 	ScheduledUpTo time.Time
 }
 
-// DuePage is the result of Cursor.ReadDue. Its times are the server's, and zero means none.
+// DuePage is the result of Cursor.ReadDue. Its times are by the server's clock, and a zero time
+// means none. Applications do not need it.
 type DuePage struct {
 	// Rows are ordered by band, due time and arrival.
 	Rows []relay.Delivery
@@ -86,22 +88,24 @@ type DuePage struct {
 	Full bool
 	// Now is the time of the read.
 	Now time.Time
-	// Next is how long it takes until another message becomes due. It is negative if none will.
+	// Next is the time until another message becomes due. It is negative if none will.
 	Next time.Duration
 	// NextScheduled is the due time of that message if it is a scheduled one. With ScheduledUpTo, it is
 	// a lower bound for all scheduled messages after Rows.
 	NextScheduled time.Time
 }
 
-// TakenAt returns when the lease was taken, by the server's clock.
+// TakenAt returns when the lease was acquired, by the server's clock. Applications do not need it.
 func (c *Cursor) TakenAt() time.Time { return c.takenAt }
 
-// Due returns parked messages that are due. It returns up to max of them, and no more once they
-// have relay.PageBytes bytes. Messages of one key come in their order. The numbers in except are
-// left out. If timed is true, only messages that waited for a time are returned.
+// Due returns up to max parked messages that are due, and stops early once they total
+// relay.PageBytes bytes. Messages of one key are in order. The sequence numbers in except are
+// excluded. If timed is true, it returns only messages that were waiting for a point in time.
 //
-// next is how long it takes until another message becomes due, by the server's clock. It is negative
-// if none is scheduled.
+// next is the time until another message becomes due, by the server's clock. It is negative if none
+// is scheduled.
+//
+// Applications do not need it.
 func (c *Cursor) Due(ctx context.Context, max int, timed bool, except []int64) (due []relay.Delivery, next time.Duration, err error) {
 	q := DueQuery{Limit: max, Except: except}
 	for band := range q.Room {
@@ -125,7 +129,8 @@ func (q *DueQuery) rows(singleRun bool) (string, []any) {
 	return bandRowsSQL(singleRun, q.SkipScheduled), args
 }
 
-// ReadDue is like Due, but can tell scheduled messages from the others.
+// ReadDue is like Due, but distinguishes scheduled messages from the others.
+// Applications do not need it.
 func (c *Cursor) ReadDue(ctx context.Context, q DueQuery) (DuePage, error) {
 	var (
 		batch         pgx.Batch

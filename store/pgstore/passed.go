@@ -34,8 +34,9 @@ func (c *Cursor) notePassed(topics []string) {
 	c.passed = passed{topics, c.lastState.started, c.Pos, formatMultirange(waiting)}
 }
 
-// Passed counts the messages that the route had passed when this lease changed its topics. It may
-// run at the same time as every other method. See relay.PassedCounter.
+// Passed counts the messages that the route had already read past when this lease changed its
+// topics. It may run concurrently with any other method. See relay.PassedCounter.
+// Applications do not need it.
 func (c *Cursor) Passed(ctx context.Context) (relay.Passed, error) {
 	if c.passed.topics == nil {
 		return relay.Passed{}, nil

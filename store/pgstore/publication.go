@@ -9,26 +9,28 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// PublicationFacts is about the publication that a stream reads.
+// PublicationFacts describes the PostgreSQL publication that streaming reads.
+// Applications do not need it.
 type PublicationFacts struct {
 	Exists  bool
 	Inserts bool // it publishes inserts
-	// Lacks are the message tables that it does not publish. Filtered are those of which it leaves
-	// out rows or columns.
+	// Lacks lists the message tables that it does not publish. Filtered lists those from which it
+	// omits rows or columns.
 	Lacks, Filtered []string
 	// Shared is true if it also publishes other tables.
 	Shared bool
-	// Made changes whenever somebody creates the publication again, or changes it.
+	// Made is an opaque value that changes whenever the publication is recreated or altered.
 	Made string
 	// May is true if the role may create the publication, or make the change that it needs.
 	May bool
-	// Mend is the statement that creates or corrects the publication. It is empty if the
-	// publication is right. It is also empty if the publication is Shared, because a change could
-	// harm others.
+	// Mend is the statement that creates or repairs the publication. It is empty if the publication
+	// is correct. It is also empty if the publication is Shared, because a change could harm its
+	// other users.
 	Mend string
 }
 
-// Whole reports whether the publication has every insert into every message table.
+// Whole reports whether the publication includes every insert into every message table.
+// Applications do not need it.
 func (f *PublicationFacts) Whole() bool {
 	return f.Exists && f.Inserts && len(f.Lacks)+len(f.Filtered) == 0
 }
@@ -51,7 +53,7 @@ const (
 )
 
 // ReadPublication describes the publication with this name, and whether it publishes every insert
-// into the message tables. shards is the number of shards.
+// into the message tables. shards is the number of shards. Applications do not need it.
 func ReadPublication(ctx context.Context, db Querier, schema Schema, name string, shards int) (PublicationFacts, error) {
 	f, err := readPublication(ctx, db, schema, name, shards)
 	if err != nil {
@@ -118,7 +120,8 @@ func (f *PublicationFacts) mend(schema Schema, name string, shards int) string {
 	return ""
 }
 
-// Publication does the same as ReadPublication, with the limits of a Doctor.
+// Publication is like [ReadPublication], but runs in a short transaction like the Doctor's other
+// queries. Applications do not need it.
 func (d *Doctor) Publication(ctx context.Context, name string, shards int) (f PublicationFacts, err error) {
 	err = d.ask(ctx, "read publication "+name, func(ctx context.Context, tx pgx.Tx) error {
 		f, err = readPublication(ctx, tx, d.schema, name, shards)

@@ -15,9 +15,9 @@ const (
 		AND state || '' = 'pending' AND EXISTS (SELECT FROM {s}.cursor WHERE route = $1 AND shard = $2 AND token = $4)`
 )
 
-// Recall makes the messages with these numbers due at once, if they are parked as pending. The
-// error is relay.ErrFenced if another relay has taken over. Then nothing has changed. See
-// relay.Recaller.
+// Recall makes the messages with these sequence numbers due immediately, if they are parked as
+// pending. If another relay has taken over, the error is relay.ErrFenced and nothing is changed.
+// See relay.Recaller. Applications do not need it.
 func (c *Cursor) Recall(ctx context.Context, seqs []int64) error {
 	var held int
 	err := c.locking(ctx, func() error {

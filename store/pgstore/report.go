@@ -17,7 +17,8 @@ const (
 		WHERE expires > clock_timestamp() AND report IS NOT NULL AND reported_at IS NOT NULL ORDER BY owner COLLATE "C"`
 )
 
-// Report stores what troubles a relay. See relay.Reporter.
+// Report stores a relay's report of its current problems and traffic. See relay.Reporter.
+// Applications do not need it.
 func Report(ctx context.Context, db DB, schema Schema, owner string, r relay.Report) error {
 	text, err := json.Marshal(r)
 	if err == nil {
@@ -29,7 +30,8 @@ func Report(ctx context.Context, db DB, schema Schema, owner string, r relay.Rep
 	return nil
 }
 
-// Reports returns the last report of each relay on the roster, as JSON, by owner.
+// Reports returns the latest report of each running relay as JSON, keyed by owner.
+// Applications do not need it.
 func Reports(ctx context.Context, db DB, schema Schema) (map[string][]byte, error) {
 	all := map[string][]byte{}
 	var owner, report string

@@ -108,7 +108,8 @@ const (
 )
 
 // Cleaner deletes messages that no route needs any more. Several Cleaners may work on the same
-// tables, since only one at a time cleans a shard. Only one goroutine at a time may use a Cleaner.
+// tables, since only one at a time cleans a shard. A single Cleaner is not safe for concurrent use.
+// Applications do not need it.
 type Cleaner struct {
 	db     DB
 	schema Schema
@@ -123,7 +124,8 @@ type cleanedShard struct {
 	origin   int64 // where the last page was cleaned; see Cursor.Origin
 }
 
-// NewCleaner returns a Cleaner for a store with that many shards.
+// NewCleaner returns a Cleaner for a store with the given number of shards.
+// Applications do not need it.
 func NewCleaner(db DB, schema Schema, shards int) *Cleaner {
 	c := &Cleaner{db: db, schema: schema, shards: make([]cleanedShard, shards)}
 	for i := range c.shards {
@@ -133,7 +135,7 @@ func NewCleaner(db DB, schema Schema, shards int) *Cleaner {
 }
 
 // Clean deletes messages that are older than the retention: one page of each shard's message table,
-// and one page of parked messages. See relay.Cleaner.
+// and one page of parked messages. See relay.Cleaner. Applications do not need it.
 func (c *Cleaner) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned, error) {
 	return sweep.Clean(ctx, sweep.Tables{Shards: len(c.shards), CleanLog: c.cleanLog, CleanParked: c.cleanParked}, keep)
 }

@@ -72,14 +72,14 @@ func noneReusedSQL(which string) string {
 
 var sharedReuseCheck = &shared{sql: noneReusedSQL(namedSQL + ` AND ` + provenSQL)}
 
-// FarNumber is a number that no sequence reaches by counting, even at a million a second for a
-// hundred thousand years. Higher numbers were set by hand.
+// FarNumber is a sequence number too high to be reached by counting, even at a million per second
+// for a hundred thousand years. Any higher number was set by hand. Applications do not need it.
 const FarNumber = math.MaxInt64 / 2
 
-// CheckReuse returns an error if numbers that count as done were given out again, to messages that
-// no relay has read. This happens after TRUNCATE … RESTART IDENTITY or setval, or when somebody
-// chooses a number by hand. CheckReuse looks at about 1000 rows. The next Acquire repairs what it
-// has found, or says how.
+// CheckReuse returns an error if sequence numbers that count as already processed were reissued to
+// messages that no relay has read. This happens after TRUNCATE … RESTART IDENTITY or setval, or
+// when a row is inserted with an explicit number. CheckReuse examines about 1000 rows. The next
+// Acquire repairs the problem, or says how to. Applications do not need it.
 func (c *Cursor) CheckReuse(ctx context.Context) error {
 	return c.shareOr(ctx, sharedReuseCheck, func() error {
 		problem, err := c.findReused(ctx, c.DB())

@@ -25,7 +25,8 @@ var errRevoked = fmt.Errorf("%w: %w", relay.ErrFenced, contract.ErrRevoked)
 
 var _ contract.RevocationReader = (*Admin)(nil)
 
-// RevokedUntil lets package admin wait for the relays after a discard. It is not for other programs.
+// RevokedUntil returns when a lease that was revoked, for example by a discard, expires. Package
+// admin uses it to wait for the relays. Applications do not need it.
 func (a *Admin) RevokedUntil(ctx context.Context, route string, shard int) (time.Time, error) {
 	var end pgtype.Timestamptz
 	err := a.db.QueryRow(ctx, a.schema.sql(revokedUntilSQL), route, shard).Scan(&end)

@@ -15,7 +15,7 @@ import (
 //go:embed roles.sql
 var rolesText string
 
-// Roles are the names of the roles that share the work on a schema. An empty name means the
+// Roles are the names of the roles that Postrider uses on a schema. An empty name selects the
 // default.
 type Roles struct {
 	Owner    string // owns the schema and migrates it; default postrider_owner
@@ -56,12 +56,12 @@ func (r Roles) validate() error {
 	return errors.Join(errs...)
 }
 
-// RolesScript returns the SQL that creates the roles and gives each of them exactly the rights that
-// it needs. Existing roles are used as they are. The script may run again, and has to run again
-// after a migration. It does not change what other roles may do in the schema.
+// RolesScript returns the SQL that creates the roles and grants each exactly the privileges that it
+// needs. Existing roles are used as they are. The script is safe to rerun, and must be rerun after
+// a migration. It does not change other roles' privileges on the schema.
 //
-// Only Schema, Shards and NoTransaction of the options count. Shards must be the number that the
-// schema has. 0 means DefaultShards. With a wrong number, the script fails and changes nothing.
+// It uses only Schema, Shards and NoTransaction from opts. Shards must match the schema's number of
+// shards; 0 means DefaultShards. With a wrong number, the script fails and changes nothing.
 func RolesScript(opts Options, roles Roles) (string, error) {
 	errs := []error{opts.validate(), roles.validate()}
 	if name := opts.Schema.Name(); name == "public" || unsafeInScript(name) {

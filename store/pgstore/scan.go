@@ -7,13 +7,13 @@ import (
 	"github.com/postrider/postrider/store/internal/headers"
 )
 
-// Nullables are the columns of a message that may be null.
+// Nullables holds the scan targets for a message's nullable columns. Applications do not need it.
 type Nullables struct {
 	Headers            *string
 	NotBefore, Expires *time.Time
 }
 
-// Into sets the fields of the message whose columns are not null.
+// Into copies the columns that are not NULL into m. Applications do not need it.
 func (n *Nullables) Into(m *outbox.Message) {
 	if n.Headers != nil {
 		m.Headers = Headers(*n.Headers)
@@ -26,7 +26,8 @@ func (n *Nullables) Into(m *outbox.Message) {
 	}
 }
 
-// Headers returns the headers of a message from the text in the column.
+// Headers parses a message's headers from the text of the column headers.
+// Applications do not need it.
 func Headers(text string) map[string]string {
 	parsed, err := headers.Parse(text)
 	if err != nil {

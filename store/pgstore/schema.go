@@ -1,19 +1,31 @@
-// Package pgstore keeps messages in PostgreSQL 14 or later. Applications enqueue into append-only
-// message tables, one for each shard. Relays and consumers have their cursors, parked messages and
-// inbox beside them.
+// Package pgstore stores the outbox and the inbox in PostgreSQL 14 or later. Applications enqueue
+// into append-only message tables, one per shard. The relays' cursors and parked messages, and the
+// consumers' inbox, are in the same schema.
 //
-// An application needs only a few names of this package. Most others are for the relay and for
-// operators' tools.
+// Most applications do not import this package, because the root package
+// [github.com/postrider/postrider] uses it for them. Import it for payloads other than JSON, for
+// another schema or number of shards, or to use the packages outbox, inbox and relay directly:
 //
 //	_, err := pgstore.Migrate(ctx, pool, pgstore.Options{}) // or run `postrider migrate up`
 //	…
 //	writer := outbox.NewWriter(pgstore.Pgx{})
 //	err = writer.Enqueue(ctx, tx, outbox.Message{Topic: "orders", Key: "4711", Payload: payload})
 //
-// [Pgx] enqueues in a pgx.Tx, [SQL] in a *sql.Tx, and [AnySQL] in the transactions of libraries such
-// as sqlx or ent. A consumer gives [Inbox] or [SQLInbox] to package inbox.
+// # Where to start
 //
-// To run a relay inside your program, use [github.com/postrider/postrider/pgrelay.New].
+//   - [Migrate] creates or upgrades the tables.
+//   - [Pgx] enqueues in a pgx.Tx, [SQL] in a *sql.Tx, and [AnySQL] in a transaction of a library
+//     such as sqlx or ent.
+//   - [Inbox] (pgx) and [SQLInbox] (database/sql) deduplicate a consumer's messages. Pass one to
+//     inbox.New.
+//
+// To run a relay inside your program, use [github.com/postrider/postrider/pgrelay.New], and
+// configure its pool with [Watchful]. [NewAdmin] gives access to status and to operators' actions.
+// [Script] and [RolesScript] return SQL for your own migration tool.
+//
+// Most other names are exported only for Postrider's own CLI, relay and sources, and their comments
+// say "Applications do not need it." docs/design/storage.md explains their terms, such as cursor,
+// tail, gap and settle.
 package pgstore
 
 import (
@@ -30,7 +42,7 @@ import (
 // DefaultSchema is the schema of the tables, unless a setting names another one.
 const DefaultSchema = "postrider"
 
-// Schema is the name of the schema that holds the tables. Capitals in the name count. The zero
+// Schema is the name of the schema that holds the tables. The name is case-sensitive. The zero
 // value means DefaultSchema.
 type Schema string
 
@@ -42,7 +54,7 @@ func (s Schema) Name() string {
 	return string(s)
 }
 
-// Validate returns an error if the name cannot be the name of a schema.
+// Validate returns an error if the name is not a valid schema name.
 func (s Schema) Validate() error {
 	name := s.Name()
 	switch {
@@ -62,13 +74,15 @@ func (s Schema) quoted() string { return pgx.Identifier{s.Name()}.Sanitize() }
 // Table returns the name of a table or function of the schema as an SQL identifier.
 func (s Schema) Table(name string) string { return pgx.Identifier{s.Name(), name}.Sanitize() }
 
-// LogName returns the name of a shard's message table.
+// LogName returns the name of a shard's message table. Applications do not need it.
 func LogName(shard int) string { return fmt.Sprintf("log_%d", shard) }
 
 // Log returns the name of a shard's message table as an SQL identifier.
+// Applications do not need it.
 func (s Schema) Log(shard int) string { return s.Table(LogName(shard)) }
 
-// LogSequence returns the name of the sequence of a shard's numbers as an SQL identifier.
+// LogSequence returns the name of the sequence that numbers a shard's messages, as an SQL
+// identifier. Applications do not need it.
 func (s Schema) LogSequence(shard int) string { return s.Table(LogName(shard) + "_seq") }
 
 // sql fills in a statement: {s} becomes the schema.
@@ -76,9 +90,10 @@ func (s Schema) sql(statement string) string {
 	return strings.ReplaceAll(statement, "{s}", s.quoted())
 }
 
-// LogSQL fills in a statement on one shard's message table. {s} becomes the schema, {log} the table
-// and {seq} its sequence. {logname} and {seqname} become the names of the two as SQL literals.
-// {shard} becomes the shard's number, and {origin} an expression for Cursor.Origin.
+// LogSQL expands the placeholders in a statement on one shard's message table. {s} becomes the
+// schema, {log} the table and {seq} its sequence. {logname} and {seqname} become the names of the
+// last two as SQL literals. {shard} becomes the shard's number, and {origin} an expression for
+// Cursor.Origin. Applications do not need it.
 func (s Schema) LogSQL(statement string, shard int) string {
 	// Building a strings.Replacer would cost more than sending the statement.
 	var filled strings.Builder

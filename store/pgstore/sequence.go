@@ -18,9 +18,9 @@ type rowQuerier interface {
 	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 }
 
-// Tails returns the highest number that each shard's sequence has given out, by shard. It is 0 if
-// the sequence has given out none. One statement reads them all. If a number up to the tail is not
-// in the message table, its transaction is still open or was rolled back.
+// Tails returns each shard's tail: the highest number that its sequence has issued, or 0 if it has
+// issued none. One statement reads them all. If a sequence number up to the tail is not in the
+// message table, its transaction is still open or was rolled back. Applications do not need it.
 func Tails(ctx context.Context, db Querier, schema Schema, shards []int) (map[int]int64, error) {
 	rows, err := db.Query(ctx, tailsSQL(schema, shards))
 	if err != nil {
@@ -35,16 +35,17 @@ func Tails(ctx context.Context, db Querier, schema Schema, shards []int) (map[in
 	return tails, nil
 }
 
-// TailColumn is an SQL expression for the tail, in a SELECT from a shard's sequence. {seqname} is
-// the name of that sequence.
+// TailColumn is an SQL expression for the tail (see [Tails]), in a SELECT from a shard's sequence.
+// {seqname} is the name of that sequence.
 //
-// The function pg_sequence_last_value reads the sequence under its lock. The column last_value may
-// be up to 32 numbers ahead, while nextval writes its record to the write-ahead log
-// (nextval_internal in PostgreSQL's sequence.c). Nobody has drawn these numbers yet. A relay would
-// take them for drawn and missing, and later for dead.
+// It uses pg_sequence_last_value, which reads the sequence under its lock. The column last_value
+// can be up to 32 too high while nextval writes its record to the write-ahead log (nextval_internal
+// in PostgreSQL's sequence.c). Those numbers have not been issued yet, but a relay would treat them
+// as issued and missing, and later as rolled back.
 //
-// While a sequence was never called, the function returns null and last_value is 1. Then the tail
-// is 0.
+// Before the first nextval, the function returns NULL and last_value is 1, so the tail is 0.
+//
+// Applications do not need it.
 const TailColumn = `coalesce(pg_sequence_last_value({seqname}::regclass), last_value - 1)`
 
 func tailsSQL(schema Schema, shards []int) string {

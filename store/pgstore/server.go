@@ -8,17 +8,18 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// ErrStandby means that the server is a standby. Nothing can be written there. Every number that
-// the standby has not replayed yet would look dead.
+// ErrStandby means that the server is a standby. A relay cannot write there, and would treat every
+// message that the standby has not replayed yet as rolled back. Applications do not need it.
 var ErrStandby = errors.New("the database is a standby, but Postrider needs the primary")
 
 // serverSQL also returns the first table in which a policy hides rows from the session.
 const serverSQL = `SELECT pg_is_in_recovery(), (SELECT min(relname::text) FROM pg_catalog.pg_class
 	WHERE relnamespace = $1::text::regnamespace AND relrowsecurity AND row_security_active(oid))`
 
-// CheckServer returns an error if a relay cannot trust what it reads on this server. The error is
-// ErrStandby on a standby. It is also an error if a policy hides rows of any table from this role,
-// because a number that the role does not see counts as rolled back.
+// CheckServer returns an error if a relay cannot trust what it reads on this server. On a standby
+// the error is ErrStandby. It also fails if a row-level security policy hides rows of any table
+// from this role, because a message that the role cannot see counts as rolled back.
+// Applications do not need it.
 func CheckServer(ctx context.Context, db Querier, schema Schema) error {
 	return schema.scanServer(db.QueryRow(ctx, serverSQL, schema.quoted()))
 }

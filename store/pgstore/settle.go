@@ -61,33 +61,36 @@ var sharedSettle = &shared{sql: forEachRoute(setProgressSQL) + ` WHERE ctid = AN
 // divisionByZero is PostgreSQL's code for that error.
 const divisionByZero = "22012"
 
-// Progress is what a settle writes about the reading position.
+// Progress is the read position and related state that [Cursor.Settle] saves.
+// Applications do not need it.
 type Progress struct {
-	// Pos is the reading position. Every number up to it has an outcome, or is in Unsettled or in a
-	// gap.
+	// Pos is the read position. Every sequence number up to it has an outcome, or is in Unsettled
+	// or in a gap.
 	Pos int64
-	// Unsettled are the numbers up to Pos without an outcome, except those in gaps.
+	// Unsettled holds the sequence numbers up to Pos that have no outcome, except those in gaps.
 	Unsettled numset.Set
-	// Gaps are the groups of missing numbers that have changed, by their ids. An empty group is
-	// deleted.
+	// Gaps holds the groups of missing sequence numbers that have changed, keyed by group id. An
+	// empty group is deleted.
 	Gaps map[int64]numset.Set
-	// Checked is a number, and CheckedXid a transaction id. Every transaction that was given a
-	// number up to Checked has an id below CheckedXid, unless the sequence has gone back since. If
-	// CheckedXid is 0, nothing new is known.
+	// Checked is a sequence number, and CheckedXid a transaction id. Every transaction that got a
+	// sequence number up to Checked has an id below CheckedXid, unless the sequence has since been
+	// reset. A CheckedXid of 0 leaves both saved values unchanged.
 	Checked    int64
 	CheckedXid uint64
-	// Seen is greater than the ids of the transactions whose numbers up to Pos count as done. If it
-	// is 0, nothing new is known. It is not simply the snapshot of this transaction. The sequence
-	// may have gone back, and then new messages have old numbers.
+	// Seen is greater than the id of every transaction whose sequence numbers up to Pos count as
+	// processed. 0 leaves the saved value unchanged. The snapshot of the settling transaction
+	// cannot replace it, because after a sequence reset new messages have old numbers.
 	Seen uint64
-	// Promote says, by key, how many blocked messages are due once nothing closes it. The default is 16.
+	// Promote holds, for each key, how many of its blocked messages become due once nothing blocks
+	// the key. The default is 16.
 	Promote map[string]int
 }
 
-// Settle writes the progress and the outcomes in one transaction, and extends the lease. xid is the
-// id of that transaction. It is greater than the id of every transaction that had drawn a number
-// before the call. The error wraps relay.ErrFenced if another relay has taken over. Then nothing
-// was written. Settle also writes nothing on another server than the one that gave the lease.
+// Settle saves the progress and the outcomes, and renews the lease, in one transaction. xid is the
+// id of that transaction. It is greater than the id of every transaction that got a sequence number
+// before the call. If another relay has taken over, the error wraps relay.ErrFenced and nothing is
+// written. Settle also writes nothing on a server other than the one that granted the lease.
+// Applications do not need it.
 func (c *Cursor) Settle(ctx context.Context, p Progress, outcomes []relay.Outcome) (xid uint64, err error) {
 	sent := time.Now()
 	changes := parkedChangesOf(outcomes, c.claim.Hold)

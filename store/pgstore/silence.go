@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	// DefaultSilence is how long a statement waits for the next sign of life. No statement of a
-	// relay takes that long, and a takeover waits only for a settle.
+	// DefaultSilence is the default timeout of [Watchful]: how long a statement waits for any data
+	// from the server. None of a relay's statements takes that long, and a lease takeover waits
+	// only for a running [Cursor.Settle].
 	DefaultSilence = 5 * time.Second
 	// connectTimeout is how long one attempt to connect to one address takes at most, if no other
 	// setting limits it.
@@ -29,25 +30,27 @@ const (
 	impatientAfter = time.Minute
 )
 
-// Watchful makes a relay notice in time that its database is away, or has become another one. It
-// ends connections that nothing else would end. Call it before the pool is created, after all other
-// settings. silence is how long a connection waits for any sign of life. 0 means DefaultSilence.
+// Watchful configures a pool to close unresponsive connections, so that a relay quickly notices
+// that its database is unavailable or has been replaced, as in a failover. Call it after all other
+// settings, and before creating the pool. silence is how long a connection waits for any data from
+// the server. 0 means DefaultSilence.
 //
-// If a connection waits for an answer, and nothing arrives for that long, it is closed. So are the
-// other connections of the pool that have received nothing for half of that time. If an address has
-// moved, or a network drops packets, nobody tells the relay that they are dead.
+// A connection that is waiting for a response and receives nothing for that long is closed. So are
+// the pool's other connections that have received nothing for half of that time, because nothing
+// else reports them as dead when an address moves or the network drops packets.
 //
-// If the relay can connect again, and the new connection is silent too, then the server is slow and
-// not away. So the relay waits longer: up to four times silence, until no answer was slow for a minute.
+// If the relay can reconnect but the new connection times out too, the server is slow rather than
+// unavailable. The timeout then grows to up to four times silence, until no response has been slow
+// for a minute.
 //
-// A session may refuse what a relay has to do, because of statement_timeout, lock_timeout or a
-// read-only transaction. Its connection is not used again. A session keeps the settings that its
-// role or database had when it began, so only a new session gets better ones.
+// A connection is also discarded when a statement fails because of statement_timeout, lock_timeout
+// or a read-only transaction. A session keeps the settings that its role or database had when it
+// began, so only a new session picks up corrected ones.
 //
-// A connection that a route's handler has acquired with its context has no limit, and stays open
-// after these errors. It is still closed with the others when one of them gets no answer.
+// A connection that a route's handler acquires with the handler's context has no timeout, and stays
+// open after these errors. It is still closed with the others when one of them times out.
 //
-// One attempt to connect takes at most 5 s, or what connect_timeout in the URL says.
+// Each connection attempt is limited to 5 s, or to connect_timeout if the URL sets it.
 func Watchful(config *pgxpool.Config, silence time.Duration) {
 	if silence == 0 {
 		silence = DefaultSilence

@@ -9,40 +9,44 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// SlotFacts is about one replication slot.
+// SlotFacts describes one replication slot. Applications do not need it.
 type SlotFacts struct {
 	Name string
-	// Plugin decodes the write-ahead log for a logical slot, and Database is that slot's database.
-	// Both are empty for a physical slot.
+	// Plugin and Database are the output plugin and the database of a logical slot. Both are empty
+	// for a physical slot.
 	Plugin, Database string
 	Temporary        bool
-	// PID is the server's process that serves the slot's reader. It is 0 if nobody reads.
+	// PID is the id of the server process that serves the slot's reader. It is 0 if the slot is
+	// inactive.
 	PID int
 	// Status is wal_status: reserved, extended, unreserved or lost.
 	Status string
 	// Retained is how many bytes of the write-ahead log the server keeps for the slot. It is -1 if
 	// it keeps none.
 	Retained int64
-	// Confirmed is the position up to which the reader has confirmed, in bytes.
+	// Confirmed is the position in the write-ahead log that the reader has confirmed, in bytes.
 	Confirmed int64
-	// Since is when somebody last read from the slot. It is zero while somebody reads, and on
-	// servers before PostgreSQL 17, which do not tell.
+	// Since is when the slot was last read. It is zero while the slot is active, and before
+	// PostgreSQL 17, which is the first version to report it.
 	Since time.Time
 }
 
-// StreamPlugin decodes the write-ahead log for a stream. It comes with PostgreSQL.
+// StreamPlugin is the logical decoding plugin that streaming uses. It ships with PostgreSQL.
+// Applications do not need it.
 const StreamPlugin = "pgoutput"
 
-// Streams reports whether a stream of that database could have made the slot.
+// Streams reports whether a relay that streams from that database could have created the slot: it
+// belongs to the database and uses StreamPlugin. Applications do not need it.
 func (s *SlotFacts) Streams(database string) bool {
 	return s.Plugin == StreamPlugin && s.Database == database
 }
 
-// Lasting reports whether the slot is of that kind and stays when its reader ends.
+// Lasting reports whether Streams is true and the slot is not temporary, so that it outlives its
+// reader. Applications do not need it.
 func (s *SlotFacts) Lasting(database string) bool { return s.Streams(database) && !s.Temporary }
 
 // Lost reports whether the server has removed a part of the write-ahead log that it should have
-// kept for the slot.
+// kept for the slot. Applications do not need it.
 func (s *SlotFacts) Lost() bool { return s.Status == "lost" }
 
 // slotFactsSQL reads some columns by name, because not all versions have them.
@@ -52,7 +56,7 @@ const slotFactsSQL = `SELECT s.slot_name::text, coalesce(s.plugin::text, ''), co
 		coalesce(pg_wal_lsn_diff(s.confirmed_flush_lsn, '0/0'), 0)::bigint, (to_jsonb(s) ->> 'inactive_since')::timestamptz
 	FROM pg_catalog.pg_replication_slots AS s WHERE $1::text = '' OR s.slot_name = $1::text ORDER BY s.slot_name`
 
-// Slots returns all replication slots of the server, sorted by name.
+// Slots returns all replication slots of the server, sorted by name. Applications do not need it.
 func (d *Doctor) Slots(ctx context.Context) (slots []SlotFacts, err error) {
 	err = d.ask(ctx, "read the replication slots", func(ctx context.Context, tx pgx.Tx) error {
 		rows, err := tx.Query(ctx, slotFactsSQL, "")
@@ -66,6 +70,7 @@ func (d *Doctor) Slots(ctx context.Context) (slots []SlotFacts, err error) {
 }
 
 // ReadSlot returns the replication slot with that name, or nil if there is none.
+// Applications do not need it.
 func ReadSlot(ctx context.Context, db Querier, name string) (*SlotFacts, error) {
 	rows, err := db.Query(ctx, slotFactsSQL, name)
 	var s SlotFacts

@@ -44,7 +44,8 @@ const (
 // insufficientPrivilege is the code of an error (PostgreSQL documentation, "Error Codes").
 const insufficientPrivilege = "42501"
 
-// TimerFirer is for this module's relay. Other programs cannot use its result.
+// TimerFirer returns what the relay uses to fire due timers. The result has an internal type.
+// Applications do not need it.
 func TimerFirer(db DB, schema Schema) any { return &firer{db: db, schema: schema} }
 
 type firer struct {

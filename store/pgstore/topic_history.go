@@ -11,7 +11,8 @@ import (
 
 var _ contract.TopicHistoryReader = (*Admin)(nil)
 
-// TopicHistory lets package dashboard hide the payloads of a route's former topics. It is not for other programs.
+// TopicHistory lets package dashboard hide the payloads of a route's former topics.
+// Applications do not need it.
 func (a *Admin) TopicHistory(ctx context.Context, route string) (history contract.TopicHistory, err error) {
 	err = a.read(ctx, func(tx pgx.Tx) error {
 		history, err = coverage.ReadTopicHistory(ctx, a.schema.coverage(tx), route)

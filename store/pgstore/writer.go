@@ -20,9 +20,10 @@ const (
 	lockKeysSQL = `SELECT {s}.lock_keys(VARIADIC ARRAY(SELECT pg_catalog.json_array_elements_text($1::pg_catalog.text::pg_catalog.json)))`
 )
 
-// Pgx enqueues messages in a pgx.Tx. It implements outbox.Inserter and outbox.KeyLocker. The zero
-// value uses DefaultSchema. It is safe for concurrent use. It works in every mode in which pgx
-// sends statements, and with any search_path. The session's client_encoding must be UTF8.
+// Pgx enqueues messages in a pgx.Tx. Pass it to outbox.NewWriter. It implements outbox.Inserter and
+// outbox.KeyLocker. The zero value uses DefaultSchema. It is safe for concurrent use. It works in
+// every pgx query execution mode, and with any search_path. The session's client_encoding must be
+// UTF8.
 type Pgx struct{ Schema Schema }
 
 var (
@@ -30,8 +31,8 @@ var (
 	_ outbox.KeyLocker[pgx.Tx] = Pgx{}
 )
 
-// Insert sends all messages in one round trip. The first Insert of a connection needs one more, to
-// ask for the number of shards. The error wraps ErrNoSchema if the tables are missing.
+// Insert sends all messages in one round trip. The first Insert on a connection needs a second one,
+// to look up the number of shards. The error wraps ErrNoSchema if the tables are missing.
 func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error {
 	logs, err := p.insertStatements(ctx, tx)
 	if err != nil {

@@ -11,13 +11,13 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// DirectSQL is like AnySQL, but sends a plain INSERT. That costs the server less than the function
-// enqueue. It cannot find the number of shards out as Pgx does, because a transaction of
-// database/sql does not tell to which database it belongs.
+// DirectSQL is like AnySQL, but sends a plain INSERT, which costs the server less than the SQL
+// function enqueue. Unlike Pgx, it cannot look up the number of shards, because a database/sql
+// transaction does not identify its database.
 type DirectSQL struct {
 	Schema Schema
-	// Shards is the number of shards that the tables have. Required. Another number leads to an
-	// error, and never to a wrong shard.
+	// Shards is the number of shards that the tables have. Required. A wrong number causes an
+	// error, and never puts a message into the wrong shard.
 	Shards int
 }
 

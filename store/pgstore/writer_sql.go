@@ -15,7 +15,8 @@ import (
 // uses DefaultSchema. It is safe for concurrent use.
 type SQL struct{ Schema Schema }
 
-// AnySQL is like SQL, but also takes the transactions of sqlx, bun, GORM and ent; see outbox.SQLTx.
+// AnySQL is like SQL, but also accepts the transactions of sqlx, bun, GORM and ent; see
+// outbox.SQLTx.
 type AnySQL struct{ Schema Schema }
 
 var (
