@@ -22,8 +22,8 @@ var _ admin.Store = (*Admin)(nil)
 // NewAdmin returns an Admin for the store.
 func NewAdmin(s *Store) *Admin { return &Admin{s} }
 
-// Layout returns the number of shards, the names of the routes, how long their consumers remember
-// messages, and the time. It implements admin.Reader.
+// Layout returns the number of shards, the names of the routes, their consumers' inbox retention,
+// and the time. It implements admin.Reader.
 func (a *Admin) Layout(context.Context) (admin.Layout, error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
@@ -52,7 +52,8 @@ func (s *Store) routes(now time.Time) []string {
 	return slices.Compact(names)
 }
 
-// Find returns the places of the messages with this id. It implements admin.Reader.
+// Find returns the message references (shard and sequence number) of the messages with this id. It
+// implements admin.Reader.
 func (a *Admin) Find(_ context.Context, id uuid.UUID) (places []admin.Place, err error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
@@ -66,8 +67,8 @@ func (a *Admin) Find(_ context.Context, id uuid.UUID) (places []admin.Place, err
 	return places, nil
 }
 
-// Message returns a message as an application enqueued it. The error wraps admin.ErrNotFound if
-// there is no such message. It implements admin.Reader.
+// Message returns the message with the given message reference, as an application enqueued it. The
+// error wraps admin.ErrNotFound if there is no such message. It implements admin.Reader.
 func (a *Admin) Message(_ context.Context, at admin.Place) (m outbox.Message, inLog bool, err error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
@@ -80,8 +81,8 @@ func (a *Admin) Message(_ context.Context, at admin.Place) (m outbox.Message, in
 	return m, true, nil
 }
 
-// Change does the operation and records it. It returns the numbers of the messages that it changed.
-// It implements admin.Changer.
+// Change applies an operator's action and writes its audit entry. It returns the sequence numbers
+// of the messages that it changed. It implements admin.Changer.
 func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Entry) (changed []int64, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -118,7 +119,8 @@ func (s *Store) recordRoute(id int64, route string, count int64) {
 	entry.Counts = &admin.Counts{Routes: routes}
 }
 
-// Audit returns what operators did, the newest entry first. It implements admin.Auditor.
+// Audit returns the audit log of operators' actions, newest entry first. It implements
+// admin.Auditor.
 func (a *Admin) Audit(_ context.Context, before int64, limit int) (entries []admin.Entry, err error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()
@@ -132,7 +134,7 @@ func (a *Admin) Audit(_ context.Context, before int64, limit int) (entries []adm
 	return entries, nil
 }
 
-// SetPaused pauses a route, or lets it go on. changed is false if nothing had to be changed. It
+// SetPaused pauses or resumes a route. changed is false if the route was already in that state. It
 // implements admin.Router.
 func (a *Admin) SetPaused(_ context.Context, route string, paused bool, entry *admin.Entry) (changed bool, err error) {
 	a.store.mu.Lock()
@@ -144,8 +146,8 @@ func (a *Admin) SetPaused(_ context.Context, route string, paused bool, entry *a
 	return true, nil
 }
 
-// RemoveRoute deletes everything that the store has about a route. The error wraps admin.ErrServed
-// if a relay serves the route, unless force is true. It implements admin.Router.
+// RemoveRoute deletes all stored state of a route. The error wraps admin.ErrServed if a relay
+// serves the route, unless force is true. It implements admin.Router.
 func (a *Admin) RemoveRoute(ctx context.Context, route string, force bool, entry *admin.Entry) (removed admin.Removed, err error) {
 	s := a.store
 	s.mu.Lock()

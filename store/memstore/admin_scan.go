@@ -55,13 +55,13 @@ func (a *Admin) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error)
 	return w, unrouted.SetFates(ctx, a.store.coverage(), scan, w.Items)
 }
 
-// ScanUnrouted returns the next messages of a shard that no route takes. It implements
+// ScanUnrouted returns the next messages of a shard that match no route. It implements
 // admin.UnroutedReader.
 func (a *Admin) ScanUnrouted(ctx context.Context, scan admin.Scan) (admin.Window, error) {
 	return a.Scan(ctx, scan)
 }
 
-// Tails returns the highest number in use, by shard. It implements admin.TailReader.
+// Tails returns the highest sequence number in use on each shard. It implements admin.TailReader.
 func (a *Admin) Tails(context.Context, int) (map[int]int64, error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/store/internal/unrouted"
 )
 
-// Status returns figures about the routes, the relays and the stored messages. It implements
+// Status returns statistics about the routes, the relays and the stored messages. It implements
 // admin.Reader.
 func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
 	status, err := a.status(ctx, o)

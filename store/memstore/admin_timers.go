@@ -18,7 +18,8 @@ import (
 // timerLockWait is how long Delete waits for the transactions that have locked its timers.
 const timerLockWait = 5 * time.Second
 
-// Timers lets operators read and delete the timers. It is not for applications.
+// Timers lets Postrider's operator tools read and delete the timers. The result has an internal
+// type. Applications do not need it.
 func (a *Admin) Timers() any { return adminTimers{a.store} }
 
 // adminTimers implements timers.Table.

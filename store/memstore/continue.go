@@ -18,8 +18,9 @@ func (s *Store) begun(route string) bool {
 	return false
 }
 
-// Before returns the routes that have read messages with these topics. A new route would read those
-// messages again. It returns nothing if the route has begun. It implements relay.Continuer.
+// Before returns the other routes that have already read messages with these topics, which the new
+// route would read again. It returns nothing if route has already started reading. It implements
+// relay.Continuer.
 func (s *Store) Before(_ context.Context, route string, topics []string) (all []relay.Predecessor, err error) {
 	match, err := relay.Matcher(topics)
 	if err != nil {
@@ -42,10 +43,9 @@ func (s *Store) Before(_ context.Context, route string, topics []string) (all []
 	return all, nil
 }
 
-// Continue gives route everything that the store has about an older route, named from. moved is
-// false if the new route has begun already, or if the older one does not exist. The error wraps
-// relay.ErrHeld while a relay serves the older one, or while that is paused. It implements
-// relay.Continuer.
+// Continue moves all stored state of the old route, from, to the new one, route. moved is false if
+// the new route has already started reading, or if the old one does not exist. The error wraps
+// relay.ErrHeld while the old route is paused or a relay serves it. It implements relay.Continuer.
 func (s *Store) Continue(_ context.Context, route, from string) (moved bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,7 +14,8 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Coverage is for this module's relay. Other programs cannot use its result.
+// Coverage gives the relay access to the record of which topics each route has read. The result has
+// an internal type. Applications do not need it.
 func (s *Store) Coverage() any { return coverageTables{s, false} }
 
 // coverageTables implements coverage.Tables, and coverage.Writer while the Store is locked.

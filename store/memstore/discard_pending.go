@@ -25,7 +25,8 @@ func (s *Store) discardPending(ctx context.Context, c *cursor, op admin.Operatio
 
 var _ contract.RevocationReader = (*Admin)(nil)
 
-// RevokedUntil lets package admin wait for the relays after a discard. It is not for other programs.
+// RevokedUntil returns when a lease that was revoked, for example by a discard, expires. Package
+// admin uses it to wait for the relays. Applications do not need it.
 func (a *Admin) RevokedUntil(_ context.Context, route string, shard int) (time.Time, error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 )
 
-// Inbox remembers, in Store, which messages a consumer has handled. It implements inbox.Store[*Tx].
-// It is safe for concurrent use.
+// Inbox records in Store which messages a consumer has handled. It implements inbox.Store[*Tx]. It
+// is safe for concurrent use.
 type Inbox struct{ Store *Store }
 
 // InTx runs fn in a transaction. It commits the transaction if fn returns nil. If fn returns an
@@ -33,9 +33,9 @@ func (i Inbox) InTx(ctx context.Context, fn func(*Tx) error) error {
 	return tx.Commit()
 }
 
-// Record notes in tx that the consumer handles the message. first is false if that was noted
-// before. If another open transaction has noted the same, Record waits until that one ends. It
-// returns an error if ctx ends first.
+// Record records in tx that the consumer has handled the message. first is false if that was
+// already recorded. If another open transaction has recorded the same message, Record waits for it
+// to end. It returns an error if ctx ends first.
 func (i Inbox) Record(ctx context.Context, tx *Tx, consumer string, id uuid.UUID) (first bool, err error) {
 	s, r := i.Store, inboxKey{consumer, id}
 	err = s.waitUntilFree(ctx, tx, func() *Tx {

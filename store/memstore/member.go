@@ -22,8 +22,8 @@ type member struct {
 	reportedAt time.Time
 }
 
-// Look puts the relay on the roster, or keeps it there, and returns the roster. It implements
-// relay.Sharer.
+// Look registers the relay or renews its registration, and returns the roster: the running relays
+// and the paused routes. It implements relay.Sharer.
 func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
 	if err := ctx.Err(); err != nil {
 		return relay.Roster{}, err
@@ -49,7 +49,8 @@ func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) 
 	return roster, nil
 }
 
-// Report stores what troubles the relay. It implements relay.Reporter.
+// Report stores the relay's report of its current problems and traffic. It implements
+// relay.Reporter.
 func (s *Store) Report(_ context.Context, owner string, r relay.Report) error {
 	text, err := json.Marshal(r)
 	if err != nil {
@@ -64,7 +65,8 @@ func (s *Store) Report(_ context.Context, owner string, r relay.Report) error {
 	return nil
 }
 
-// Reports returns the last report of each relay on the roster, as JSON, by owner.
+// Reports returns the latest report of each running relay as JSON, keyed by owner.
+// Applications do not need it.
 func (s *Store) Reports(context.Context) (map[string][]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -77,7 +79,7 @@ func (s *Store) Reports(context.Context) (map[string][]byte, error) {
 	return all, nil
 }
 
-// Leave takes the relay off the roster. It implements relay.Sharer.
+// Leave removes the relay's registration. It implements relay.Sharer.
 func (s *Store) Leave(_ context.Context, owner string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +107,7 @@ func (s *Store) setPaused(route string, paused bool, p pause) bool {
 	return true
 }
 
-// SetPaused pauses a route, or lets it go on. No relay reads a paused route.
+// SetPaused pauses or resumes a route. No relay reads a paused route.
 func (s *Store) SetPaused(route string, paused bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

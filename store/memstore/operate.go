@@ -12,8 +12,8 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Operate does what an operator asks for, and returns the numbers of the messages that it changed.
-// See admin.Operate.
+// Operate applies an operator's action, and returns the sequence numbers of the messages that it
+// changed. See admin.Operate.
 func (s *Store) Operate(ctx context.Context, op admin.Operation) (changed []int64, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

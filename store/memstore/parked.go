@@ -246,9 +246,10 @@ type Parked struct {
 	State    outbox.State
 	Attempts int
 	Error    string
-	// Due is when the message is handed out. It is zero if something else has to happen first.
+	// Due is when the message is next handed to a relay. It is zero if the message waits for
+	// something other than a time.
 	Due time.Time
-	// Closes is true if the message keeps its key closed.
+	// Closes is true if the message blocks later messages of its key.
 	Closes bool
 }
 

@@ -1,9 +1,10 @@
 // Package memstore keeps messages in memory. It is a small but real store for examples and tests.
-// It has transactions, leases with tokens, and parked messages. Insert draws the numbers, so late
-// commits and gaps happen as they do in a database. Nothing survives the process, and no message is
-// ever deleted.
+// It has transactions, leases with fencing tokens, and parked messages. Insert assigns sequence
+// numbers before the commit, so late commits and gaps occur as they do in a database. Nothing
+// survives the process, and no message is ever deleted.
 //
-// An application needs it only in tests. Authors of stores can read it as a model.
+// Applications need it only in tests. Start with [New], [Store.Begin] and [Store.Messages], and use
+// [Inbox] for a consumer. Authors of stores can read it as a reference implementation.
 //
 //	store := memstore.New(memstore.Options{})
 //	tx := store.Begin()
@@ -30,7 +31,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// DefaultShards is the number of shards if Options names none.
+// DefaultShards is the number of shards if Options.Shards is not set.
 const DefaultShards = 4
 
 // ErrTxDone means that the transaction has already ended.
@@ -38,8 +39,8 @@ var ErrTxDone = errors.New("memstore: the transaction has already ended")
 
 // Options are the settings of a Store. The zero value is ready to use.
 type Options struct {
-	// Shards is the number of parts into which the messages are divided. Each has its own lease,
-	// and all messages of a key are in one of them. Anything less than 1 means DefaultShards.
+	// Shards is the number of partitions of the outbox. Each has its own lease, and all messages of
+	// a key are in one of them. Anything less than 1 means DefaultShards.
 	Shards int
 }
 
@@ -90,8 +91,8 @@ func New(options Options) *Store {
 // Shards returns the number of shards.
 func (s *Store) Shards(context.Context) (int, error) { return len(s.shards), nil }
 
-// Insert writes the messages in tx. It draws their numbers at once, in this order. The messages are
-// invisible to others until tx commits.
+// Insert writes the messages in tx. It assigns their sequence numbers immediately, in the given
+// order. The messages are invisible to others until tx commits.
 func (s *Store) Insert(_ context.Context, tx *Tx, msgs []outbox.Message) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,7 +123,7 @@ func asStored(t time.Time) time.Time {
 	return t.Truncate(time.Microsecond).UTC()
 }
 
-// Messages returns all committed messages, sorted by shard and then by number.
+// Messages returns all committed messages, sorted by shard and then by sequence number.
 func (s *Store) Messages() []outbox.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -170,7 +171,7 @@ type Tx struct {
 func (s *Store) Begin() *Tx { return &Tx{store: s, done: make(chan struct{})} }
 
 // Messages returns the messages that the transaction has enqueued, sorted by shard and then by
-// number. It returns ErrTxDone if the transaction has ended.
+// sequence number. It returns ErrTxDone if the transaction has ended.
 func (tx *Tx) Messages() ([]outbox.Message, error) {
 	s := tx.store
 	s.mu.Lock()
@@ -182,11 +183,12 @@ func (tx *Tx) Messages() ([]outbox.Message, error) {
 }
 
 // Commit makes everything that the transaction wrote visible at once. It returns ErrTxDone if the
-// transaction has ended before.
+// transaction has already ended.
 func (tx *Tx) Commit() error { return tx.end(txCommitted) }
 
-// Rollback undoes what the transaction wrote. The numbers that it drew stay gaps for ever. If the
-// transaction has ended before, Rollback does nothing and returns ErrTxDone. So it can be deferred.
+// Rollback undoes the transaction's writes. Its sequence numbers remain gaps forever. If the
+// transaction has already ended, Rollback does nothing and returns ErrTxDone, so it is safe to
+// defer.
 func (tx *Tx) Rollback() error { return tx.end(txRolledBack) }
 
 func (tx *Tx) end(state txState) error {

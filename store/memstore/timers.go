@@ -106,7 +106,8 @@ func compareDue(a, b *timer) int {
 	return cmp.Or(a.NotBefore.Compare(b.NotBefore), cmp.Compare(a.arrival, b.arrival))
 }
 
-// Timers lets a relay fire the timers. It is not for applications.
+// Timers returns what the relay uses to fire due timers. The result has an internal type.
+// Applications do not need it.
 func (s *Store) Timers() any { return firer{s} }
 
 // firer implements timers.Firer.

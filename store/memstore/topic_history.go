@@ -9,7 +9,8 @@ import (
 
 var _ contract.TopicHistoryReader = (*Admin)(nil)
 
-// TopicHistory lets package dashboard hide the payloads of a route's former topics. It is not for other programs.
+// TopicHistory lets package dashboard hide the payloads of a route's former topics.
+// Applications do not need it.
 func (a *Admin) TopicHistory(ctx context.Context, route string) (contract.TopicHistory, error) {
 	a.store.mu.Lock()
 	defer a.store.mu.Unlock()

@@ -10,11 +10,12 @@ import (
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
-// Admin returns the store for operators. It has all optional interfaces of package admin, and works
-// until Close.
+// Admin returns the store's admin.Store, for operators. It implements all optional interfaces of
+// package admin, and works until Close.
 //
-// Lists show a message once it has a number. If no relay has done so, the store first numbers new
-// messages for up to two seconds. That needs the privileges of an operator. Status counts the rest.
+// A message is listed only once it has a sequence number. So the admin.Store first runs the
+// sequencer for up to two seconds, on new messages that no relay has numbered yet. That requires an
+// operator's privileges. Status also counts the messages that remain unnumbered.
 func (s *Store) Admin() admin.Store {
 	return adminStore{sqlstore.NewAdmin(s.engine, s.engine.db), s.engine}
 }

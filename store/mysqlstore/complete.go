@@ -40,8 +40,9 @@ func tablesOf(h migration.History, shards int) (tables []string) {
 	return tables
 }
 
-// CheckTables returns an error if tables of version v were dropped. It names them, and says what may
-// be lost. It skips tables that the user may not read. Migrate makes the same check.
+// CheckTables returns an error if tables of version v were dropped. The error names them, and says
+// what may be lost. It skips tables that the user may not read. Migrate makes the same check.
+// Applications do not need it.
 func CheckTables(ctx context.Context, db *sql.DB, v Version) error { return checkTables(ctx, db, v) }
 
 func checkTables(ctx context.Context, q sqltx.Querier, v Version) error {

@@ -13,8 +13,8 @@ import (
 	"github.com/postrider/postrider/internal/db/mysqlurl"
 )
 
-// ErrReadOnly means that the server takes no writes. It is a replica, or the old primary of a
-// switchover.
+// ErrReadOnly means that the server does not accept writes. It is a replica, or the old primary of
+// a switchover.
 var ErrReadOnly = errors.New("the server is read-only: connect to the primary")
 
 const (

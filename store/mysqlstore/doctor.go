@@ -9,10 +9,10 @@ import (
 )
 
 // CheckServer returns an error that wraps ErrUnsupported if Postrider does not work on the server.
-// Migrate and Open make the same check.
+// Migrate and Open make the same check. Applications do not need it.
 func CheckServer(ctx context.Context, db *sql.DB) error { return checkServer(ctx, db) }
 
-// Members returns the running relays, even if migrations are missing.
+// Members returns the running relays, even if migrations are missing. Applications do not need it.
 func Members(ctx context.Context, db *sql.DB) ([]admin.RelayStatus, error) {
 	return sqlstore.Members(ctx, sqlstore.MySQL, db)
 }

@@ -20,7 +20,8 @@ import (
 // connection. It is safe for concurrent use.
 type SQL struct{}
 
-// AnySQL is like SQL, but also takes the transactions of sqlx, bun, GORM and ent; see outbox.SQLTx.
+// AnySQL is like SQL, but also accepts the transactions of sqlx, bun, GORM and ent; see
+// outbox.SQLTx.
 type AnySQL struct{}
 
 var (

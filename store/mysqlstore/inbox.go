@@ -17,10 +17,11 @@ import (
 	"github.com/postrider/postrider/store/internal/places"
 )
 
-// Inbox records what consumers have handled, in the transaction of the handler's effect. Migrate
-// or MigrateInbox creates its tables. Inbox is safe for concurrent use.
+// Inbox records which messages consumers have handled, in the same transaction as the handler's own
+// writes. Pass it to inbox.New. Migrate or MigrateInbox creates its tables. Inbox is safe for
+// concurrent use.
 type Inbox struct {
-	// DB is the database in which the consumer's effects happen. It is required.
+	// DB is the database that the consumer's handler writes to. It is required.
 	DB *sql.DB
 }
 
@@ -33,8 +34,8 @@ var (
 // inboxBuckets is the number of rows in postrider_inbox_lock. Programs in all languages rely on it.
 const inboxBuckets = 4096
 
-// Reserve implements inbox.Reserver. If DB.SetMaxOpenConns limits the pool, all handlers together
-// leave a quarter of its connections free, and at least one of two or more.
+// Reserve implements inbox.Reserver. If DB.SetMaxOpenConns limits the pool, the handlers together
+// leave a quarter of its connections free, and at least one unless the pool has only one.
 func (i Inbox) Reserve(ctx context.Context) (release func(), err error) {
 	return places.Take(ctx, i)
 }
@@ -44,10 +45,10 @@ func (i Inbox) PoolLimit() (pool any, connections, handlers int) {
 	return places.SQLLimit(i.DB)
 }
 
-// Record notes in tx that the consumer handles the message. It must be the transaction's first
-// write. first is false if the message was noted before. If another transaction is noting the same,
-// Record waits until that one ends, except in the handler of a route. The error wraps ErrNoTables
-// if the tables are missing.
+// Record records in tx that the consumer has handled the message. It must be the transaction's
+// first write. first is false if the message was already recorded. If another transaction is
+// recording the same message, Record waits for it to end, except when it is called for a route's
+// handler. The error wraps ErrNoTables if the tables are missing.
 func (Inbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
 	if contract.IsNoWait(ctx) {
 		first, err = tryRecord(ctx, tx, consumer, id)
@@ -96,8 +97,8 @@ const (
 	STRAIGHT_JOIN postrider_inbox AS i FORCE INDEX (PRIMARY) ON i.id = UNHEX(j.id)` + isOldRecordSQL
 )
 
-// Forget deletes the consumer's records that are older than the given time. It returns how many it
-// deleted, also with an error. It implements inbox.Forgetter.
+// Forget deletes the consumer's records that are older than the given duration. It returns how many
+// it deleted, even if it also returns an error. It implements inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
 	for deleted := int64(forgetPage); deleted == forgetPage; n += deleted {
 		if deleted, err = i.forgetOldest(ctx, []byte(consumer), older.Microseconds()); err != nil {

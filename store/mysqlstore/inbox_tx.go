@@ -30,11 +30,11 @@ var unavailableCodes = append([]uint16{
 }, readOnlyCodes...)
 
 // InTx runs fn in a transaction. It commits if fn returns nil, and otherwise rolls back. If fn
-// ignores the error of a deadlock, nothing is committed, and the error is ErrTransactionEnded.
-// fn must not run statements that commit by themselves, such as CREATE TABLE or TRUNCATE.
+// ignores the error of a deadlock, nothing is committed, and the error is ErrTransactionEnded. fn
+// must not run statements that commit implicitly, such as CREATE TABLE or TRUNCATE.
 //
 // The error has the class outbox.ClassUnavailable if the connection breaks, or if the server shuts
-// down, is read-only, or lacks connections, memory or disk.
+// down, is read-only, or is out of connections, memory or disk.
 func (i Inbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 	if i.DB == nil {
 		return errors.New("mysqlstore: inbox: DB is nil")

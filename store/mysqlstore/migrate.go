@@ -18,8 +18,8 @@ const defaultShards, maxShards = 4, 64
 
 // Options are the settings of Migrate.
 type Options struct {
-	// Shards is the number of shards. It cannot be changed later. 0 means the number that the tables
-	// have, or 4. The highest is 64.
+	// Shards is the number of shards. It cannot be changed later. 0 means the current number for
+	// existing tables, and 4 for new ones. The maximum is 64.
 	Shards int
 	// Logger gets warnings. The default is slog.Default().
 	Logger *slog.Logger
@@ -36,18 +36,19 @@ func (o Options) check() error {
 
 // Migrate creates Postrider's tables in the database of db, or brings them up to date.
 //
-// The server cannot roll changes of tables back. After an error, or if the process is killed, call
+// The server cannot roll back DDL statements. After an error, or if the process is killed, call
 // Migrate again: the tables get their new version only when they are complete. Several processes
 // may call Migrate at once, and applications may keep running.
 //
-// When it adds the table of timers, it grants that to existing roles, if the user may. If the user may
-// not create that table, Migrate logs a warning and succeeds. Everything except timers then works, and
-// each later call tries again.
+// When Migrate adds the timers table, it grants privileges on it to the existing roles, if the
+// database user is allowed to. If the user may not create that table, Migrate logs a warning and
+// succeeds. Everything except timers then works, and each later call tries again.
 //
 // Migrate completes a schema-only dump if all its tables are empty. It fails if a table was dropped.
 //
-// Migrate does not change tables that a later version has migrated. The error wraps ErrNewer only
-// if this version cannot use them. It wraps ErrUnsupported if the server is not supported.
+// Migrate does not change tables that a later version of Postrider has migrated. The error wraps
+// ErrNewer only if this version cannot use them. It wraps ErrUnsupported if the server is not
+// supported.
 func Migrate(ctx context.Context, db *sql.DB, o Options) error {
 	if err := o.check(); err != nil {
 		return err
@@ -102,7 +103,7 @@ func Migrate(ctx context.Context, db *sql.DB, o Options) error {
 }
 
 // MigrateInbox creates only the inbox's tables. It is for the database of a consumer that enqueues
-// nothing. created is false if they were there already. A later Migrate adds the other tables and
+// nothing. created is false if they already existed. A later Migrate adds the other tables and
 // keeps the inbox's records. Several processes may call it at once.
 func MigrateInbox(ctx context.Context, db *sql.DB) (created bool, err error) {
 	err = inMigration(ctx, db, func(conn *sql.Conn, h migration.History) error {
@@ -124,10 +125,11 @@ const (
 	timerPayloadCheck = "postrider_timer_payload_has_at_most_16777216_bytes"
 )
 
-// AllowLargePayloads lets the tables take payloads of up to outbox.MaxLargePayload bytes. Call it
+// AllowLargePayloads lets the tables accept payloads of up to outbox.MaxLargePayload bytes. Call it
 // after Migrate. It copies no row, so applications and relays can keep running. A second call
 // changes nothing. The server's max_allowed_packet must be larger than the payloads. See also
-// outbox.Writer.WithLargePayloads. Timers keep their limit if the user has no privileges on their table.
+// outbox.Writer.WithLargePayloads. Timers keep their limit if the user has no privileges on their
+// table.
 func AllowLargePayloads(ctx context.Context, db *sql.DB) error {
 	return inMigration(ctx, db, func(conn *sql.Conn, _ migration.History) error {
 		v, err := version(ctx, conn)

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// Roles are the names of the roles that share the work on a database. An empty name means the
+// Roles are the names of the roles that Postrider uses on a database. An empty name selects the
 // default. A role belongs to the whole server, so give each database its own.
 type Roles struct {
 	Owner    string // changes the tables; default postrider_owner
@@ -81,13 +81,13 @@ UPDATE %spostrider_meta SET value = -1 WHERE name = 'shards' AND value <> %d;
 `
 
 // RolesScript returns the SQL that creates the roles, and gives each the privileges that it needs
-// in the database. Existing roles are used as they are, so the script may run again. An empty
-// database means that of the connection which runs the script.
+// in the database. Existing roles are used as they are, so the script is safe to rerun. An empty
+// database means the current database of the connection that runs the script.
 //
 // shards must be the number that the tables have. 0 means 4. With a wrong number, the
 // script's first statement fails.
 //
-// The script also creates the table of timers, if no migration has.
+// The script also creates the timers table, if no migration has done so.
 func RolesScript(database string, shards int, roles Roles) (string, error) {
 	list := roles.list()
 	if err := errors.Join(Options{Shards: shards}.check(), checkScriptNames(database, list)); err != nil {

@@ -34,9 +34,9 @@ DELETE FROM postrider_member WHERE @postrider_version < %[1]d;
 `
 )
 
-// Script returns the SQL that does what Migrate does, for tables of the version from or a later one.
-// 0 means that there may be none. 0 shards means 4. The script fails on older tables, or with another
-// number of shards. It is safe to run again, also after an interruption.
+// Script returns SQL that is equivalent to Migrate, for tables at version from or later. If from is
+// 0, the tables need not exist. If shards is 0, it means 4. The script fails on older tables, or on
+// tables with a different number of shards. It is safe to rerun, even after an interruption.
 func Script(from, shards int) (string, error) {
 	if err := (Options{Shards: shards}).check(); err != nil {
 		return "", err

@@ -27,11 +27,12 @@ type sharedStore = sqlstore.Store
 // connections is the size of a Store's pool.
 const connections = 16
 
-// Open connects to a migrated database. The Store has a pool of its own, of up to 16 connections,
-// because it changes their session settings. It takes address, login and TLS from config.
+// Open connects to a migrated database, with the address, credentials and TLS settings in config.
+// The Store has its own pool of up to 16 connections, because it changes their session settings.
 //
-// From its first use by a relay until Close, the Store gives numbers to new messages in the
-// background. The error wraps ErrNoTables, ErrNewer or ErrUnsupported if that is the reason.
+// From its first use by a relay until Close, the Store runs the sequencer in the background, which
+// assigns sequence numbers to new messages. The error wraps ErrNoTables, ErrNewer or ErrUnsupported
+// if that is the cause.
 func Open(ctx context.Context, config *mysql.Config) (*Store, error) {
 	c, err := newConnector(config)
 	if err != nil {
@@ -52,7 +53,7 @@ func Open(ctx context.Context, config *mysql.Config) (*Store, error) {
 	return &Store{sqlstore.NewStore(e, shards, e.db, e.db), e}, nil
 }
 
-// SetMaxConnections changes the size of the Store's pool. It is at least 2.
+// SetMaxConnections changes the size of the Store's pool. A value below 2 means 2.
 func (s *Store) SetMaxConnections(n int) {
 	s.engine.db.SetMaxOpenConns(max(n, 2))
 	s.engine.db.SetMaxIdleConns(max(n, 2))
@@ -65,8 +66,8 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	return s.sharedStore.Acquire(ctx, claim)
 }
 
-// Look puts the relay on the roster, or keeps it there, and returns the roster. It implements
-// relay.Sharer.
+// Look registers the relay or renews its registration, and returns the roster: the running relays
+// and the paused routes. It implements relay.Sharer.
 func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
 	s.serve(ttl)
 	return s.sharedStore.Look(ctx, self, ttl)

@@ -11,7 +11,8 @@ import (
 	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
-// ErrUnsupported means that Postrider cannot keep its promises on this kind or version of server.
+// ErrUnsupported means that Postrider cannot provide its guarantees on this kind or version of
+// server.
 var ErrUnsupported = errors.New("this server is not supported")
 
 const supportedServers = "MySQL 8.0.28, MariaDB 10.11 or a later version, with one server that writes"

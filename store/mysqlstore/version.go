@@ -24,18 +24,18 @@ var knownMigrations = sync.OnceValues(func() (migration.History, error) { return
 // ErrNoTables means that the tables are missing, or lack a migration.
 var ErrNoTables = errors.New("the outbox tables are missing: create them with 'postrider migrate up'")
 
-// ErrNewer means that a later version has migrated the tables, and that this version cannot use
-// them any more.
+// ErrNewer means that a later version of Postrider has migrated the tables, and this version can no
+// longer use them.
 var ErrNewer = errors.New("the outbox tables were migrated by a later version: use that version of postrider")
 
-// Version says which version a database's tables have, and which migrations they lack.
+// Version describes the schema version of a database's tables, and their pending migrations.
 type Version struct {
 	// Have is the version of the tables in the database. It is 0 if there are none.
 	Have int
 	// Known is the latest version that this program knows.
 	Known int
-	// CompatibleFrom is the lowest version that a program must know to use the tables. It is Have
-	// if the tables do not say, and 0 if there are no tables.
+	// CompatibleFrom is the lowest version that a program must know to use the tables. It equals
+	// Have if the tables do not record it, and 0 if there are no tables.
 	CompatibleFrom int
 	// Pending are the names of the migrations that are missing.
 	Pending []string
@@ -49,7 +49,7 @@ func (v Version) Usable() error {
 	return migration.Version(v).Usable(ErrNewer, ErrNoTables)
 }
 
-// Status returns the version of the tables of db, also if it is newer than this program. It changes
+// Status returns the version of the tables of db, even if it is newer than this program. It changes
 // nothing.
 func Status(ctx context.Context, db *sql.DB) (Version, error) {
 	v, err := version(ctx, db)

@@ -28,14 +28,15 @@ func NewAdmin(db *sql.DB) *Admin { return &Admin{sqlstore.NewAdmin(database{}, d
 // ErrNoTables means that the tables, or some of them, are missing.
 var ErrNoTables = errors.New("the outbox tables are missing: create them with 'postrider migrate up'")
 
-// Operate does what an operator asks for, in the transaction tx. It returns the numbers of the
-// messages that it changed. See admin.Operate.
+// Operate applies an operator's action in the transaction tx. It returns the sequence numbers of
+// the messages that it changed. See admin.Operate. Applications do not need it.
 func Operate(ctx context.Context, tx *sql.Tx, op admin.Operation) (changed []int64, err error) {
 	return sqlstore.Operate(ctx, sqlstore.SQLite, tx, op)
 }
 
-// Members returns the relays at work, sorted by owner. A relay that has shown no sign of life for
-// as long as a lease lasts is left out. Members also works with tables that lack migrations.
+// Members returns the running relays, sorted by owner. It omits relays that have sent no heartbeat
+// for the duration of a lease. Members also works with tables that lack migrations.
+// Applications do not need it.
 func Members(ctx context.Context, db *sql.DB) (members []admin.RelayStatus, err error) {
 	return sqlstore.Members(ctx, sqlstore.SQLite, db)
 }

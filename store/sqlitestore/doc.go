@@ -1,5 +1,7 @@
-// Package sqlitestore is an outbox in one SQLite file. It is for applications whose database is
-// such a file. It keeps the same contract as the outbox on PostgreSQL, and needs no server.
+// Package sqlitestore stores the outbox and the inbox in one SQLite file. It keeps the same
+// contract as the outbox on PostgreSQL, and needs no server. Applications whose database is SQLite
+// use it with the packages outbox, inbox and relay, because the root package supports only
+// PostgreSQL.
 //
 //	store, err := sqlitestore.Open(ctx, "shop.db", sqlitestore.Options{})
 //	…
@@ -7,8 +9,9 @@
 //	…
 //	err = outbox.NewWriter(sqlitestore.SQL{}).Enqueue(ctx, tx, outbox.Message{Topic: "orders"})
 //
-// To run a relay in the application, give the store to relay.New. A consumer gives [Inbox] to
-// package inbox.
+// Start with [Open], which creates and migrates the file. Enqueue with [SQL], or with [AnySQL] for
+// a library such as GORM. To run a relay in the application, pass the [Store] to relay.New. A
+// consumer passes [Inbox] to inbox.New.
 //
 // # What the application's connections need
 //
@@ -16,20 +19,20 @@
 // returns a data source name with all settings that this needs. [Store.DB] is a pool that was
 // opened with them:
 //
-//   - journal_mode=WAL: reading messages and writing orders do not wait for each other.
+//   - journal_mode=WAL: the relay's reads and the application's writes do not block each other.
 //   - synchronous=FULL: a commit survives a power failure. With NORMAL, the newest commits can be
-//     lost, messages and orders together.
+//     lost, with both their messages and the application's data.
 //   - busy_timeout: SQLite has one writer at a time, and the others have to wait.
-//   - _txlock=immediate: a transaction waits for its turn when it begins. A transaction that begins
-//     as a reader and writes later can fail at once, with SQLITE_BUSY. This happens if another one
-//     has written in between.
+//   - _txlock=immediate: a transaction waits for the write lock when it begins. A transaction that
+//     begins as a reader and writes later can fail at once, with SQLITE_BUSY. This happens if
+//     another one has written in between.
 //   - foreign_keys=ON: Postrider does not need it, but most applications want it.
 //
 // Keep transactions short. While one transaction writes, no other can write, and the relay cannot
 // renew its leases. The file must be on a local disk.
 //
-// Open every pool that stays open with [OpenDB]. It notices when somebody moves another file to the
-// path, for example a restored backup.
+// Open every long-lived pool with [OpenDB]. It detects when the file is replaced, for example by a
+// restored backup.
 //
 // # Other programs and other libraries
 //
@@ -39,38 +42,39 @@
 // Within one process, only one SQLite library may have the file open. This package uses
 // modernc.org/sqlite. When a second library closes the file, the operating system drops the locks
 // of both, and the file is damaged (https://www.sqlite.org/howtocorrupt.html, 2.3). An application
-// with another library may enqueue with [SQL], if the relay is a process of its own.
+// with another library may enqueue with [SQL], if the relay runs in a separate process.
 //
 // # How it works
 //
-// SQLite has one writer at a time. So the order of the numbers is the order of the commits, and no
-// number can appear late. Each shard has a message table of its own. Its numbers come from
-// AUTOINCREMENT, which never uses a number twice.
+// SQLite has one writer at a time, so sequence numbers are in commit order and no message can
+// appear late. Each shard has its own message table. Its sequence numbers come from AUTOINCREMENT,
+// which never reuses one.
 //
-// A route has one row for each shard, its cursor. The row says how far the route has read, and
-// which numbers up to there have no outcome yet. It also has the lease with its token. Every settle
-// begins with an update of that row, if the row still has the token. Messages that must wait or
-// were given up are in postrider_parked. All times are from the database's clock, in microseconds.
+// A route has one row for each shard, its cursor. The row holds the route's position, the sequence
+// numbers up to it that are unsettled (have no saved outcome), and the lease with its fencing
+// token. Every settle, the transaction that saves outcomes and the position, begins with an update
+// of that row that is conditional on the token. Parked messages are in postrider_parked. All times
+// are from the database's clock, in microseconds.
 //
-// A relay that waits asks for PRAGMA data_version every 2 to 25 ms. This shows the commits of other
-// processes, too. After a commit, the relay reads the last number of each message table. Only
+// An idle relay polls PRAGMA data_version every 2 to 25 ms, which also reveals the commits of other
+// processes. After a commit, the relay reads the last sequence number of each message table. Only
 // leases whose table has grown look for new messages. All leases look for parked messages once a
 // second.
 //
-// Leases write in common transactions. While one of these runs, the writes for the next one are
+// The leases' writes are batched: while one transaction runs, the writes for the next are
 // collected. So a process can renew thousands of leases.
 //
-// Taking a lease and settling do not wait for the disk (synchronous=NORMAL). After a power failure
-// the newest of these commits may be lost. Then their messages are sent again. The processes that
-// had the leases are gone then, too. Giving a lease up does wait for the disk, so nothing is sent
-// again after a clean stop. If a process is killed, no settle is lost.
+// Acquiring a lease and settling do not wait for the disk (synchronous=NORMAL). After a power
+// failure the newest of these commits may be lost. Their messages are then resent; the processes
+// that held the leases did not survive either. Releasing a lease does wait for the disk, so nothing
+// is resent after a graceful shutdown. If a process is killed, no settle is lost.
 //
 // # Which driver
 //
 // modernc.org/sqlite and github.com/ncruces/go-sqlite3 both build without a C compiler, statically,
-// with SQLite 3.54.1. One run measured them in turns, on two cores that other programs kept busy,
-// with payloads of 200 bytes. The table has medians of 5 rounds (range), and the processor time for
-// each operation. Other programs disturb that time less:
+// with SQLite 3.54.1. One benchmark run measured them alternately, on two cores that other programs
+// kept busy, with payloads of 200 bytes. The table has medians of 5 rounds (range), and the CPU
+// time per operation, which the other programs affect less:
 //
 //	cd bench && go run ./sqlite -rounds 5 -span 400ms
 //
@@ -84,10 +88,12 @@
 //	binary, stripped                     +5.0 MB                      +6.0 MB
 //	memory of 16 connections             +3.6 MB                      +8.1 MB
 //
-// Neither driver is faster for this work. We use modernc, because it reads a little faster and takes
-// less memory. Its waits for a lock also end with their context, so a relay stops when it is told to.
+// Neither driver is faster for this work. We use modernc, because it reads a little faster and
+// takes less memory. Its lock waits also end when their context is cancelled, so a relay can shut
+// down promptly.
 //
-// One message table for all shards, with an index on shard and number, gives 97k rows/s. A table per
-// shard gives 213k. For writers, there is no difference beyond the noise. With a table per shard, the
-// numbers within a shard are dense. That also keeps the set of unsettled numbers short.
+// One message table for all shards, with an index on shard and number, gives 97k rows/s. A table
+// per shard gives 213k. For writers, there is no difference beyond the noise. With a table per
+// shard, the sequence numbers within a shard are contiguous. That also keeps the set of unsettled
+// numbers short.
 package sqlitestore

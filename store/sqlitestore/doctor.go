@@ -14,15 +14,15 @@ import (
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
-// FileFacts is about a database file.
+// FileFacts describes a database file. Applications do not need it.
 type FileFacts struct {
 	// JournalMode has to be wal. Otherwise readers and writers wait for each other.
 	JournalMode string
-	// Bytes is the size of the file. Free is how many of these bytes new rows can use.
+	// Bytes is the size of the file. Free is how many of these bytes are available for new rows.
 	Bytes, Free int64
 }
 
-// ReadFile returns facts about the database file. It changes nothing.
+// ReadFile returns facts about the database file. It changes nothing. Applications do not need it.
 func ReadFile(ctx context.Context, db *sql.DB) (f FileFacts, err error) {
 	err = db.QueryRowContext(ctx, `PRAGMA journal_mode`).Scan(&f.JournalMode)
 	if err == nil {
@@ -35,13 +35,14 @@ func ReadFile(ctx context.Context, db *sql.DB) (f FileFacts, err error) {
 }
 
 // ErrCheckTookLong means that QuickCheck could not read the whole file within its limit.
+// Applications do not need it.
 var ErrCheckTookLong = errors.New("the file is too large to check in the time allowed")
 
 // maxDamage is how many damaged places QuickCheck names at most.
 const maxDamage = 5
 
-// QuickCheck reads the whole file and returns what is damaged, in SQLite's words. After limit it
-// gives up and returns ErrCheckTookLong. Writers do not wait for it.
+// QuickCheck reads the whole file and returns SQLite's description of any corruption. After limit
+// it gives up and returns ErrCheckTookLong. It does not block writers. Applications do not need it.
 func QuickCheck(ctx context.Context, db *sql.DB, limit time.Duration) (damage []string, err error) {
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -65,7 +66,8 @@ func QuickCheck(ctx context.Context, db *sql.DB, limit time.Duration) (damage []
 	return damage, nil
 }
 
-// Topics returns the topics of recent messages, sorted, each once. shards is the number of shards.
+// Topics returns the distinct topics of recent messages, sorted. shards is the number of shards.
+// Applications do not need it.
 func Topics(ctx context.Context, db *sql.DB, shards int) (topics []string, err error) {
 	return sqlstore.Topics(ctx, sqlstore.SQLite, db, shards)
 }

@@ -18,8 +18,8 @@ import (
 // uses another SQLite library while this package has the same file open in this process.
 type SQL struct{}
 
-// AnySQL is like SQL, but also takes the transactions of sqlx, bun, GORM and ent; see outbox.SQLTx.
-// Insert also needs the method QueryContext of *sql.Tx, which all of them have.
+// AnySQL is like SQL, but also accepts the transactions of sqlx, bun, GORM and ent; see
+// outbox.SQLTx. Insert also needs the method QueryContext of *sql.Tx, which all of them have.
 type AnySQL struct{}
 
 var (

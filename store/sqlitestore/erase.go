@@ -11,7 +11,7 @@ import (
 	"github.com/postrider/postrider/internal/erasure"
 )
 
-// Eraser returns what 'postrider erase' needs. It is not for other programs.
+// Eraser returns the operations behind `postrider erase`. Applications do not need it.
 func (a *Admin) Eraser() erasure.Store { return eraser{a.sharedAdmin.Eraser(), a.db} }
 
 type eraser struct {

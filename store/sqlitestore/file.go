@@ -18,16 +18,16 @@ import (
 	"modernc.org/sqlite"
 )
 
-// OpenDB is like sql.Open("sqlite", dsn), for pools that stay open. It notices when another file
-// takes the place of the database, for example a restored backup. A pool of sql.Open would go on
-// reading and writing the deleted file.
+// OpenDB is like sql.Open("sqlite", dsn), for long-lived pools. It detects when the database file
+// is replaced, for example by a restored backup. A pool from sql.Open would keep reading and
+// writing the deleted file.
 //
 // After such a change, the pool opens the new file. A transaction that began on the old file fails
 // at its commit. Every call fails while the file is missing. Every call also fails while the -wal
-// or -shm of the old file lies beside the new one, because SQLite would mix the two files. The
+// or -shm of the old file remains next to the new one, because SQLite would mix the two files. The
 // errors say so.
 //
-// Pass a name that [DSN] made. You may add parameters to it.
+// Pass a data source name from [DSN]. You may add parameters to it.
 func OpenDB(dsn string) (*sql.DB, error) {
 	base, err := sqlite.NewConnector(dsn)
 	if err != nil {

@@ -14,11 +14,11 @@ import (
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
-// Inbox records what consumers have handled, in the transaction of the handler's effect. The
-// database must be migrated. Inbox is safe for concurrent use.
+// Inbox records which messages consumers have handled, in the same transaction as the handler's own
+// writes. Pass it to inbox.New. The database must be migrated. Inbox is safe for concurrent use.
 type Inbox struct {
-	// DB is the database in which the consumer's effects happen. It is Store.DB, or a pool of
-	// OpenDB. It is required.
+	// DB is the database that the consumer's handler writes to: Store.DB, or a pool from OpenDB. It
+	// is required.
 	DB *sql.DB
 }
 
@@ -55,9 +55,9 @@ func (i Inbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 	return err
 }
 
-// Record notes in tx that the consumer handles the message. first is false if that was noted
-// before. Only one transaction writes at a time, so Record waits for another one that notes the
-// same.
+// Record records in tx that the consumer has handled the message. first is false if that was
+// already recorded. Only one transaction writes at a time, so Record waits for any other that is
+// recording the same message.
 func (Inbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (first bool, err error) {
 	if err := checkLibrary(ctx, tx); err != nil {
 		return false, fmt.Errorf("sqlitestore: %w", err)
@@ -69,8 +69,8 @@ func (Inbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UU
 	return n == 1, nil
 }
 
-// Forget deletes the consumer's records that are older than the given time. It returns how many it
-// deleted, also with an error. It implements inbox.Forgetter.
+// Forget deletes the consumer's records that are older than the given duration. It returns how many
+// it deleted, even if it also returns an error. It implements inbox.Forgetter.
 func (i Inbox) Forget(ctx context.Context, consumer string, older time.Duration) (n int64, err error) {
 	for {
 		deleted, err := sqltx.Affected(i.DB.ExecContext(ctx, forgetHandledSQL, consumer, older.Microseconds(), forgetPage))

@@ -10,7 +10,7 @@ import (
 const largePayloadsSQL = `UPDATE sqlite_schema SET sql = replace(sql, 'length(payload) <= 16777216', 'length(payload) <= 67108864')
 	WHERE type = 'table' AND name GLOB 'postrider_log_[0-9]*'`
 
-// AllowLargePayloads lets the tables take payloads of up to outbox.MaxLargePayload bytes. Call it
+// AllowLargePayloads lets the tables accept payloads of up to outbox.MaxLargePayload bytes. Call it
 // after Migrate. It works in one transaction and copies no row, so applications and relays can keep
 // running. A second call changes nothing. See also outbox.Writer.WithLargePayloads.
 func AllowLargePayloads(ctx context.Context, db *sql.DB) error {

@@ -15,24 +15,24 @@ import (
 	"github.com/postrider/postrider/store/internal/migration"
 )
 
-// DefaultShards is the number of shards of a new store if Options names none.
+// DefaultShards is the number of shards of a new store if Options.Shards is 0.
 const DefaultShards = 4
 
-// MaxShards is the highest number of shards. Each shard has a table and a lease for each route.
+// MaxShards is the maximum number of shards. Each shard has a table and a lease for each route.
 const MaxShards = 64
 
-// ErrNewer means that a later version has migrated the tables, and that this version cannot use
-// them any more.
+// ErrNewer means that a later version of Postrider has migrated the tables, and this version can no
+// longer use them.
 var ErrNewer = errors.New("the outbox tables were migrated by a later version: use that version of postrider")
 
-// Version says which version a database's tables have, and which migrations they lack.
+// Version describes the schema version of a database's tables, and their pending migrations.
 type Version struct {
 	// Have is the version of the tables in the database. It is 0 if there are none.
 	Have int
 	// Known is the latest version that this program knows.
 	Known int
-	// CompatibleFrom is the lowest version that a program must know to use the tables. It is Have
-	// if the tables do not say, and 0 if there are no tables.
+	// CompatibleFrom is the lowest version that a program must know to use the tables. It equals
+	// Have if the tables do not record it, and 0 if there are no tables.
 	CompatibleFrom int
 	// Pending are the names of the migrations that are missing.
 	Pending []string
@@ -49,12 +49,12 @@ func (v Version) Usable() error {
 // Migrate creates Postrider's tables in db, or brings them up to date.
 //
 // It does everything in one transaction. After an error, or if the process is killed, nothing has
-// changed. Several processes may call Migrate at once, and programs of the version before may keep
-// running. Migrate waits for a transaction that writes, until the busy time-out.
+// changed. Several processes may call Migrate at once, and programs that use the previous version
+// may keep running. Migrate waits for a transaction that writes, until the busy timeout.
 //
-// The number of shards counts only when the tables are created. A different number later is an
-// error. Migrate does not change tables that a later version has migrated. The error wraps ErrNewer
-// only if this version cannot use those tables.
+// The number of shards is set when the tables are created. A different number later is an error.
+// Migrate does not change tables that a later version of Postrider has migrated. The error wraps
+// ErrNewer only if this version cannot use those tables.
 func Migrate(ctx context.Context, db *sql.DB, o Options) error {
 	h, err := knownMigrations()
 	if err != nil {
@@ -116,14 +116,14 @@ func connect(ctx context.Context, db *sql.DB) (*sql.Conn, error) {
 	}
 }
 
-// IsBusy reports whether an error means that others kept the database locked until the busy
-// time-out.
+// IsBusy reports whether err means that other connections kept the database locked until the busy
+// timeout.
 func IsBusy(err error) bool {
 	busy, ok := errors.AsType[*sqlite.Error](err)
 	return ok && busy.Code()&0xff == sqlite3.SQLITE_BUSY
 }
 
-// Status returns the version of the tables of db, also if it is newer than this program. It changes
+// Status returns the version of the tables of db, even if it is newer than this program. It changes
 // nothing.
 func Status(ctx context.Context, db *sql.DB) (Version, error) {
 	v, err := version(ctx, db)
@@ -133,13 +133,13 @@ func Status(ctx context.Context, db *sql.DB) (Version, error) {
 	return v, nil
 }
 
-// Script returns the SQL that does on an empty database what Migrate does. It is for people who
-// read it or run it themselves, in one transaction. 0 shards means DefaultShards.
+// Script returns SQL that is equivalent to Migrate on an empty database, to review or to run
+// yourself in one transaction. If shards is 0, it means DefaultShards.
 func Script(shards int) (string, error) { return ScriptFrom(0, shards) }
 
-// ScriptFrom is like Script, for tables that have a version already. 0 means that there are none.
-// The script fails on tables of another version, or with another number of shards. Then it has to
-// be rolled back.
+// ScriptFrom is like Script, but upgrades tables from the given version. Version 0 means that there
+// are no tables. The script fails on tables with a different version or number of shards, and its
+// transaction must then be rolled back.
 func ScriptFrom(version, shards int) (string, error) {
 	if err := (Options{Shards: shards}).check(); err != nil {
 		return "", err

@@ -22,8 +22,8 @@ func withOptionalInbox(text string) string {
 const lacksInboxSQL = `SELECT count(*) = 0 FROM sqlite_schema WHERE type = 'table' AND name = 'postrider_inbox'`
 
 // MigrateInbox creates only the inbox's table. It is for the database of a consumer that enqueues
-// nothing. created is false if the table was there already. A later Migrate adds the other tables
-// and keeps the inbox's records.
+// nothing. created is false if the table already existed. A later Migrate adds the other tables and
+// keeps the inbox's records.
 //
 // Like Migrate, it works in one transaction, and several processes may call it at once.
 func MigrateInbox(ctx context.Context, db *sql.DB) (created bool, err error) {

@@ -36,7 +36,7 @@ func (SQL) Cancel(ctx context.Context, tx *sql.Tx, topic, key, eventType string)
 	return AnySQL{}.Cancel(ctx, tx, topic, key, eventType)
 }
 
-// Schedule creates or replaces a timer. It needs of tx what Insert needs.
+// Schedule creates or replaces a timer. It has the same requirements for tx as Insert.
 func (AnySQL) Schedule(ctx context.Context, tx outbox.SQLTx, timer outbox.Timer) error {
 	headers, err := encodeHeaders(timer.Headers)
 	if err != nil {
@@ -51,7 +51,8 @@ func (AnySQL) Schedule(ctx context.Context, tx outbox.SQLTx, timer outbox.Timer)
 	return err
 }
 
-// Cancel deletes a timer, and reports whether one was waiting. It needs of tx what Insert needs.
+// Cancel deletes a timer, and reports whether one was waiting. It has the same requirements for tx
+// as Insert.
 func (AnySQL) Cancel(ctx context.Context, tx outbox.SQLTx, topic, key, eventType string) (bool, error) {
 	deleted, err := changeTimer(ctx, tx, cancelSQL, key, topic, eventType)
 	return deleted > 0, err

@@ -134,7 +134,7 @@ func DSN(path string, pragmas ...string) string {
 
 // DB returns a pool for the application's own tables and transactions. It was opened with OpenDB.
 // It belongs to the Store, so do not close it. It has at most 32 connections, which SetMaxOpenConns
-// can change. While you are in a transaction, read through that transaction.
+// can change. Inside a transaction, run your queries on the transaction rather than on the pool.
 func (s *Store) DB() *sql.DB { return s.appDB }
 
 // Close closes the Store's connections, DB included.
