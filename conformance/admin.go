@@ -14,9 +14,8 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Admin tests implementations of admin.Store. It tests what operators see of messages and
-// routes, and what they do with them. It does so with and without a relay that has the lease.
-// It needs Harness.Admin.
+// Admin tests implementations of admin.Store: how operators see messages and routes, and their
+// actions on them, both with and without a relay that holds the lease. It needs Harness.Admin.
 func Admin[Tx any](t *testing.T, factory Factory[Tx]) {
 	for _, group := range []struct {
 		name  string

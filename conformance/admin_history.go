@@ -13,7 +13,7 @@ import (
 )
 
 // AdminHistory tests a store that is an admin.KeyReader, an admin.Historian and a
-// relay.ReceiptKeeper, and that keeps the class of errors. It needs Harness.Admin.
+// relay.ReceiptKeeper, and that stores the class of each error. It needs Harness.Admin.
 func AdminHistory[Tx any](t *testing.T, factory Factory[Tx]) {
 	runStoreTests(t, factory, []storeTest[Tx]{
 		{name: "failures by cause", run: testCauses[Tx]},

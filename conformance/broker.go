@@ -17,44 +17,46 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// BrokerHarness is one new, empty queue (or what the broker calls it), with a publisher and
-// consumers. It also tells the suites what they must know about the broker.
+// BrokerHarness is one new, empty queue (or the broker's equivalent), with a publisher and
+// consumers. It also describes the broker's properties to the suites.
 type BrokerHarness struct {
 	// Publisher publishes every message to the queue, whatever its topic and key are.
 	Publisher outbox.Publisher
 	// Consumer creates another consumer of the queue. Each message goes to only one of the
 	// consumers.
 	Consumer func(t testing.TB) inbox.Consumer
-	// Refuses reports whether the broker refuses a message. With nil, the broker accepts all
+	// Refuses reports whether the broker rejects a message. If it is nil, the broker accepts all
 	// messages.
 	Refuses func(m outbox.Message) bool
 	// MaxBytes is the largest payload that the broker accepts, if that is less than
-	// outbox.MaxPayload. With 0, the broker accepts every payload that an outbox can hold.
+	// outbox.MaxPayload. If it is 0, the broker accepts every payload that an outbox can hold.
 	MaxBytes int
-	// OrderPerKey means that the broker keeps the order of messages with the same key, if they
-	// are published one after the other. They are then handled one after the other, too.
+	// OrderPerKey means that the broker keeps the order of messages with the same key, if they are
+	// published sequentially. They are then handled sequentially, too.
 	OrderPerKey bool
-	// Hidden is how long the broker hides a message from other consumers, unless the consumer
-	// extends this time. With 0, the message stays hidden as long as the consumer lives.
+	// Hidden is the visibility timeout: how long the broker hides a delivered message from other
+	// consumers, unless the consumer extends it. If it is 0, the message stays hidden as long as
+	// the consumer lives.
 	Hidden time.Duration
 	// Left returns how many messages wait in the queue or are being handled.
 	Left func(ctx context.Context) (int, error)
-	// Poison adds something to the queue that no consumer can decode. It is nil if that is
-	// impossible.
+	// Poison adds something to the queue that no consumer can decode. Leave it nil if the harness
+	// cannot do that.
 	Poison func(ctx context.Context) error
-	// Hang makes the broker stop answering until resume is called. It is nil if that is
-	// impossible.
+	// Hang makes the broker stop responding until resume is called. Leave it nil if the harness
+	// cannot do that.
 	Hang func() (resume func())
-	// Picky makes the destination refuse each message whose type is the given word, without saying
-	// that the message is at fault: it closes the connection, or a gateway answers 502. This lasts
-	// until end is called, which may happen twice. Picky is nil if that is impossible.
+	// Picky makes the destination reject each message whose type is word, without indicating that
+	// the message is at fault: it closes the connection, or a gateway responds with 502. This lasts
+	// until end is called, which must be safe to call twice. Leave it nil if the harness cannot do
+	// that.
 	Picky func(word string) (end func())
-	// Slow makes each answer of the broker that late, until end is called. It is nil if that is
-	// impossible.
+	// Slow delays each response of the broker by late, until end is called. Leave it nil if the
+	// harness cannot do that.
 	Slow func(late time.Duration) (end func())
 }
 
-// BrokerFactory creates a new, empty queue. It registers its own clean-up with t.
+// BrokerFactory creates a new, empty queue. It registers its own cleanup with t.
 type BrokerFactory func(t testing.TB) BrokerHarness
 
 // brokerPatience is how long the broker suites wait for something that must happen.

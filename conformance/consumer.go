@@ -16,8 +16,8 @@ import (
 )
 
 // Consumer tests implementations of inbox.Consumer. A message must be acknowledged after its
-// handler has succeeded, and not before. Otherwise it must come again. A stop must let running
-// handlers finish, and must lose no message.
+// handler has succeeded, and not before. Otherwise it must be redelivered. A shutdown must let
+// running handlers finish, and must lose no message.
 func Consumer(t *testing.T, factory BrokerFactory) {
 	runBrokerTests(t, factory, true, []brokerTest{
 		{"acknowledged only after success", consumeAcknowledges},

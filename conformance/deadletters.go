@@ -14,26 +14,26 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// DeadLettersHarness is a new, empty place for dead letters.
+// DeadLettersHarness is a new, empty dead-letter queue.
 type DeadLettersHarness struct {
 	DeadLetters inbox.DeadLetters
-	// Dead is the name of the place. Source is the queue (or what the broker calls it) whose
-	// dead letters go there. Other is another queue. All names have the form that Redrive.To
-	// takes.
+	// Dead is the name of the dead-letter queue. Source is the queue (or the broker's equivalent)
+	// whose dead letters go there. Other is another queue. All names have the form that
+	// inbox.Redrive.To accepts.
 	Dead, Source, Other string
-	// NoSource means that the broker does not say from where a dead letter came.
+	// NoSource means that the broker does not record where a dead letter came from.
 	NoSource bool
 	// Bury publishes the messages to Source and makes them dead letters.
 	Bury func(t testing.TB, msgs []outbox.Message)
-	// Cut closes the connection as soon as DeadLetters deletes a message. The broker does not
-	// receive that request. heal ends this.
+	// Cut makes the connection close as soon as DeadLetters tries to delete a message, so that the
+	// broker never receives that request. This lasts until heal is called.
 	Cut func() (heal func())
 	// Take removes and returns the messages that wait in Source or Other.
 	Take func(t testing.TB, name string) []outbox.Message
 }
 
-// DeadLetters tests implementations of inbox.DeadLetters. List must change nothing. A message
-// that is being moved must always be in one of the two places, whatever happens.
+// DeadLetters tests implementations of inbox.DeadLetters. List must change nothing. A message that
+// is being moved must always be in the dead-letter queue or in its destination, whatever happens.
 func DeadLetters(t *testing.T, factory func(t testing.TB) DeadLettersHarness) {
 	for _, test := range []struct {
 		name string

@@ -13,22 +13,22 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// InboxHarness is one new, empty inbox, and an effect that it guards.
+// InboxHarness is one new, empty inbox, and a side effect that the inbox must make happen exactly
+// once.
 type InboxHarness[Tx any] struct {
 	// Store is the store under test.
 	Store inbox.Store[Tx]
-	// Effect has an effect inside tx that can be counted. If it is called twice, the count is
-	// 2.
+	// Effect performs a countable side effect inside tx. If it is called twice, the count is 2.
 	Effect func(ctx context.Context, tx Tx, consumer string, id uuid.UUID) error
 	// Effects returns how many effects were committed.
 	Effects func(ctx context.Context, consumer string, id uuid.UUID) (int, error)
-	// Guard makes the store fail to delete the records of a message, until end is called. It is
-	// required if Store is an inbox.Forgetter.
+	// Guard makes deleting the inbox records of a message fail, until end is called. It is required
+	// if Store is an inbox.Forgetter.
 	Guard func(t testing.TB, id uuid.UUID) (end func())
 }
 
-// Inbox tests implementations of inbox.Store. The factory creates a new, empty inbox and
-// registers its own clean-up with t.
+// Inbox tests implementations of inbox.Store. The factory creates a new, empty inbox and registers
+// its own cleanup with t.
 func Inbox[Tx any](t *testing.T, factory func(t testing.TB) InboxHarness[Tx]) {
 	for _, test := range []struct {
 		name string

@@ -16,8 +16,8 @@ func (acceptAll) Publish(_ context.Context, msgs []outbox.Message) []outbox.Resu
 	return make([]outbox.Result, len(msgs))
 }
 
-// ManyRoutes checks that one relay serves so many routes within the given time. enqueue commits
-// one message of topic "orders", which all of them send.
+// ManyRoutes checks that one relay with count routes sends a message on all of them within the
+// given time. enqueue must commit one message with the topic "orders", which every route matches.
 func ManyRoutes(t *testing.T, store relay.Store, count int, within time.Duration, enqueue func()) {
 	t.Helper()
 	routes := make([]relay.Route, count)

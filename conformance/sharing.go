@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/relay"
 )
 
-// Sharing tests stores that implement relay.Sharer. It tests which relays are on the roster, in
+// Sharing tests stores that implement relay.Sharer. It tests which relays are listed as running, in
 // which order and for how long, and which routes are paused. It needs Harness.SetPaused.
 func Sharing[Tx any](t *testing.T, factory Factory[Tx]) {
 	runStoreTests(t, factory, sharingTests[Tx]())

@@ -1,9 +1,14 @@
-// Package conformance holds test suites for implementations of the project's interfaces. Store
-// and Source test the stores of messages, Inbox the records of consumers. Publisher and
-// Consumer test the brokers. An implementation's own test calls a suite in one line. Only tests
-// import this package.
+// Package conformance holds test suites for implementations of Postrider's interfaces. It is for
+// authors of a store, an inbox or a broker. Applications do not need it: they test with package
+// outboxtest.
 //
-// It is for people who write a store or a broker. Applications test with package outboxtest.
+// Import it only from tests. Fill in a harness, and call each suite that applies:
+//
+//   - For an outbox store, fill in [Harness] and start with [Store], which includes [Source] and
+//     [Enqueue]. [Sharing], [Retention], [Admin] and [AdminHistory] test its other interfaces.
+//   - For an inbox, fill in [InboxHarness] and call [Inbox].
+//   - For a broker, fill in [BrokerHarness] and call [Publisher] and [Consumer]. [DeadLetters]
+//     tests its dead-letter queue.
 package conformance
 
 import (
@@ -48,8 +53,8 @@ type Harness[Tx any] struct {
 	SetPaused func(ctx context.Context, route string, paused bool) error
 	// Admin gives operators access to the same data. The suite Admin needs it.
 	Admin admin.Store
-	// Operate performs an operator's request in a transaction of its own, as admin.Operate
-	// describes. The default is Admin.Change.
+	// Operate performs an operator's action in its own transaction, as admin.Operate describes. The
+	// default is Admin.Change.
 	Operate func(ctx context.Context, op admin.Operation) (changed []int64, err error)
 	// Now returns the time of the store's clock.
 	Now func(ctx context.Context) (time.Time, error)
@@ -57,20 +62,21 @@ type Harness[Tx any] struct {
 	// Tests of later behaviour are skipped, so an update of Postrider does not fail a store that
 	// has not changed. The default is "0.3.0".
 	//
-	// With 0.4.0, a scheduled message joins its key at its time, admin.StateCount has LastError, a
-	// retried or replayed message is not overdue, and a parked message stays in its message table.
-	// With 0.5.0, admin.StateCount has Queued, Snoozed, Due and Recent, a retried message counts from the
-	// retry, and neither it nor one that only waits for its turn gives a LastError.
+	// With 0.4.0, a scheduled message enters its key's order when it becomes due, admin.StateCount
+	// has LastError, a retried or replayed message is not overdue, and a parked message stays in
+	// its message table. With 0.5.0, admin.StateCount has Queued, Snoozed, Due and Recent, a
+	// retried message's age counts from the retry, and neither it nor a message that is only
+	// waiting for its turn sets LastError.
 	Version string
 }
 
-// Factory creates a new, empty store with the given number of shards. It registers its own
-// clean-up with t. Several tests may call it at the same time.
+// Factory creates a new, empty store with the given number of shards. It registers its own cleanup
+// with t. Several tests may call it at the same time.
 type Factory[Tx any] func(t testing.TB, shards int) Harness[Tx]
 
-// Store tests implementations of relay.Store: transactions that enqueue, shards, leases,
-// fencing, routes, and the state after a lease has changed hands. It includes Enqueue. It also
-// includes Source, since every Lease must pass that.
+// Store tests implementations of relay.Store: transactions that enqueue, shards, leases, fencing,
+// routes, and the state after a lease was taken over. It includes Enqueue. It also includes Source,
+// since every Lease must pass that.
 func Store[Tx any](t *testing.T, factory Factory[Tx]) {
 	for _, group := range []struct {
 		name  string

@@ -1,6 +1,7 @@
 // Package source defines how a stream of committed rows feeds the leases of a relay.
 //
-// It is for authors of stores; applications do not need it.
+// Applications do not need it. It is for authors of stores: package source/wal implements [Stream],
+// and package source/poll implements [Follower].
 package source
 
 import (
@@ -11,25 +12,27 @@ import (
 )
 
 // LSN is a position in PostgreSQL's write-ahead log, in bytes from its start.
+// Applications do not need it.
 type LSN uint64
 
-// Stream reports messages as they commit, in the order of their commits. Package source/wal
-// implements it. It is safe for concurrent use.
+// Stream reports messages as they commit, in commit order. Package source/wal implements it. It is
+// safe for concurrent use. Applications do not need it.
 type Stream interface {
-	// Live reports whether messages arrive now. Follow is useful only while they do.
+	// Live reports whether the stream is currently delivering messages. Follow is useful only while
+	// it is.
 	Live() bool
-	// Follow subscribes f to one shard. From now on the stream hands over every message of
-	// the shard when it reaches the commit. This ends when leave is called, or when the
-	// stream calls f.Lost.
+	// Follow subscribes f to one shard. From then on the stream delivers each message of the shard
+	// when it reaches the message's commit, until leave is called or the stream calls f.Lost.
 	//
-	// The stream may already have passed a commit that no SELECT shows yet. f does not get
-	// the messages of such a commit.
+	// The stream may already have passed a commit that is not yet visible to a SELECT. f does not
+	// get the messages of such a commit.
 	//
-	// leave may be called more than once. It does not wait for a call to f that is running.
+	// leave may be called more than once. It does not wait for a running call to f.
 	Follow(shard int, f Follower) (leave func())
 }
 
 // Size returns the approximate size of a message in bytes: payload, key and headers.
+// Applications do not need it.
 func Size(m *outbox.Message) int {
 	n := len(m.Payload) + len(m.Key)
 	for name, value := range m.Headers {
@@ -38,23 +41,25 @@ func Size(m *outbox.Message) int {
 	return n
 }
 
-// Follower receives the messages of one shard from a Stream. The stream calls Committed once
-// at a time, in order. No method may block.
+// Follower receives the messages of one shard from a Stream. The stream calls Committed in order,
+// and never concurrently. No method may block.
 //
 // A follower may also have a method Origin() int64, which returns pgstore.Cursor.Origin. If the
-// shard has another origin on the stream's server, the stream calls Lost and hands nothing over.
+// shard has a different origin on the stream's server, the stream calls Lost and delivers nothing.
+//
+// Applications do not need it.
 type Follower interface {
-	// Committed hands over messages of one or more transactions, marked as Streamed. Other
-	// messages of the shard commit later, or were handed over before.
+	// Committed delivers the messages of one or more transactions, marked as Streamed. All other
+	// messages of the shard either commit later or were already delivered.
 	//
-	// from is a position in the write-ahead log. Everything before it was handed over
-	// earlier. next is greater than the id of each transaction. late is the time between the
-	// last commit and the moment when the server sent it.
+	// from is a position in the write-ahead log; everything before it was already delivered. next
+	// is greater than the id of each of the transactions. late is the delay between the last commit
+	// and the moment when the server sent it.
 	//
-	// The follower may keep and change the slice, but not the data that its rows point to.
+	// The follower may keep and modify the slice, but not the data that its rows point to.
 	Committed(rows []relay.Delivery, from LSN, next uint64, late time.Duration)
-	// Lost reports that some messages may not arrive: the stream has ended or hangs. The
-	// stream may call it at any time. The follower ignores what is handed over after it.
+	// Lost reports that some messages may not arrive, because the stream has ended or stalled. The
+	// stream may call it at any time. The follower ignores anything delivered afterwards.
 	Lost()
 	// Settled returns the position up to which the server may delete its write-ahead log, as far as
 	// this follower is concerned. all is true if the follower needs none of it. The stream may call

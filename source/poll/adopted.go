@@ -64,7 +64,8 @@ func (l *lease) markAdopted(ctx context.Context, outcomes []relay.Outcome) error
 	return &relay.ShardError{Err: err}
 }
 
-// BrokenSources returns, by route, why an adopted or captured table no longer makes messages. A relay calls it regularly.
+// BrokenSources returns, for each affected route, why an adopted or captured table no longer
+// produces messages. A relay calls it regularly. Applications do not need it.
 func (s *Store) BrokenSources(ctx context.Context) (map[string]string, error) {
 	all, err := adopted.All(ctx, s.cfg.Pool, s.cfg.Schema.Name())
 	if err != nil {

@@ -8,29 +8,32 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// Look puts the relay on the roster or keeps it there, and returns the roster. It implements
-// relay.Sharer.
+// Look registers the relay or renews its registration, and returns the roster: the running relays
+// and the paused routes. It implements relay.Sharer.
 func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
 	s.followAddress(ctx)
 	return pgstore.Look(ctx, s.cfg.Pool, s.cfg.Schema, self, ttl)
 }
 
-// Leave takes the relay off the roster. It implements relay.Sharer.
+// Leave removes the relay's registration. It implements relay.Sharer.
 func (s *Store) Leave(ctx context.Context, owner string) error {
 	return pgstore.Leave(ctx, s.cfg.Pool, s.cfg.Schema, owner)
 }
 
-// Report stores the relay's current troubles. It implements relay.Reporter.
+// Report stores the relay's report of its current problems and traffic. It implements
+// relay.Reporter.
 func (s *Store) Report(ctx context.Context, owner string, r relay.Report) error {
 	return pgstore.Report(ctx, s.cfg.Pool, s.cfg.Schema, owner, r)
 }
 
-// Reports returns the last report of each relay on the roster, as JSON, by owner.
+// Reports returns the latest report of each running relay as JSON, keyed by owner.
+// Applications do not need it.
 func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
 	return pgstore.Reports(ctx, s.cfg.Pool, s.cfg.Schema)
 }
 
-// KeepReceipts stores where sent messages are at the broker. It implements relay.ReceiptKeeper.
+// KeepReceipts stores the destination and the broker's id of sent messages. It implements
+// relay.ReceiptKeeper.
 func (s *Store) KeepReceipts(ctx context.Context, route string, shard int, receipts []relay.Receipt) error {
 	return pgstore.KeepReceipts(ctx, s.cfg.Pool, s.cfg.Schema, route, shard, receipts)
 }

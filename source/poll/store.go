@@ -1,15 +1,17 @@
 // Package poll finds committed messages by polling PostgreSQL.
 //
-// Applications call pgrelay.New, and need this package only for other intervals or for streaming.
+// Most applications do not need it, because postrider.Work and pgrelay.New set it up for them. Use
+// it to change the polling intervals or to add streaming: call [New] with a [Config], and pass the
+// [Store] to relay.New.
 //
-// It hands out every committed message, and none that was rolled back. It keeps the order of
-// each key. A transaction that stays open does not delay the messages of other transactions,
-// whether it runs in this database or elsewhere in the cluster.
+// It delivers every committed message, and none that was rolled back. It keeps the order of each
+// key. A transaction that stays open does not delay the messages of other transactions, whether it
+// runs in this database or elsewhere in the cluster.
 //
-// Poll reads rows in the order of their numbers. A missing number belongs to a transaction
-// that is still open or was rolled back. Poll remembers it as a gap. It looks for the number
-// again until the row appears, or until it can prove that the number is dead: its row will
-// never appear. docs/design/storage.md describes the whole protocol.
+// Rows are read in the order of their sequence numbers. A missing number belongs to a transaction
+// that is still open or was rolled back, and is remembered as a gap. The store keeps looking for it
+// until the row appears, or until it can prove that the row never will. docs/design/storage.md
+// describes the whole protocol.
 package poll
 
 import (
@@ -39,12 +41,12 @@ type Config struct {
 	// Pool is the connection pool. Required. Each lease uses up to two connections at a time,
 	// and the store uses one more.
 	//
-	// Behind a pooler that shares sessions, the pool must not use named statements: set
-	// pgx.QueryExecModeCacheDescribe. The search_path of the pool's role must not name a
-	// schema before pg_catalog.
+	// Behind a pooler that shares sessions, the pool must not use named prepared statements: set
+	// pgx.QueryExecModeCacheDescribe. The search_path of the pool's role must not name a schema
+	// before pg_catalog.
 	//
 	// A wrapper of a *pgxpool.Pool must also forward Config and Reset. Without them the relay
-	// cannot leave a former primary that still answers, and warns at startup.
+	// cannot disconnect from a former primary that still responds, and warns at startup.
 	Pool pgstore.DB
 	// Stream reports committed messages sooner than a poll does. The default is no stream.
 	// The caller starts and stops it.
@@ -57,17 +59,19 @@ type Config struct {
 	MinInterval, MaxInterval time.Duration
 	// IdleInterval is the longest pause while the store is idle. It saves work if one process reads
 	// many databases. The store is idle until its first message, and again when it has had none for
-	// IdleAfter. The default of IdleInterval is 0: the store is never idle. That of IdleAfter is 1 min.
+	// IdleAfter. IdleInterval defaults to 0, which means that the store is never idle. IdleAfter
+	// defaults to 1 minute.
 	IdleInterval, IdleAfter time.Duration
 	// PageSize is the maximum number of rows that one statement reads. The default is 2000.
 	PageSize int
-	// InlineGaps is the number of missing numbers up to which every read looks for all of
-	// them. If more are missing, a separate pass looks for them, and only when a snapshot
-	// shows that some may have appeared or may be dead. The default is 1000.
+	// InlineGaps is the maximum number of missing sequence numbers that every read looks for. If
+	// more are missing, a separate pass looks for them, and only when a snapshot shows that some
+	// may have been committed or rolled back. The default is 1000.
 	InlineGaps int
 }
 
-// Store is a relay.Store on PostgreSQL. It is safe for concurrent use.
+// Store is a relay.Store on PostgreSQL. Pass it to relay.New, which calls its methods. It is safe
+// for concurrent use.
 type Store struct {
 	cfg       Config
 	pace      *pace
@@ -106,8 +110,8 @@ type sharingPool struct {
 func (p sharingPool) Batches() *batching.Queue { return &p.store.batches }
 func (p sharingPool) LockWaits() chan struct{} { return p.store.lockWaits }
 
-// New checks the configuration and fills in the defaults. It does not connect. Its error
-// lists every mistake.
+// New validates the configuration and fills in the defaults. It does not connect. Its error lists
+// every problem in the configuration.
 func New(cfg Config) (*Store, error) {
 	var errs []error
 	if cfg.Pool == nil {
@@ -147,7 +151,8 @@ func New(cfg Config) (*Store, error) {
 	}, nil
 }
 
-// Idle reports whether the store polls rarely now; see Config.IdleInterval.
+// Idle reports whether the store is currently polling at its idle rate; see Config.IdleInterval.
+// Applications do not need it.
 func (s *Store) Idle() bool { return s.pace.idle() }
 
 // Shards reads the number of shards from the database. It returns pgstore.ErrNoSchema if
@@ -184,9 +189,9 @@ func (s *Store) opened(ctx context.Context) (int, *watch, error) {
 	return int(s.shards.Load()), s.watch, nil
 }
 
-// Acquire takes the lease of one shard of one route. It returns relay.ErrHeld if another
-// relay holds the lease. It also returns an error if something could hide messages from the
-// lease, or if numbers of the shard were given out again; see pgstore.Acquire.
+// Acquire takes the lease of one shard of one route. It returns relay.ErrHeld if another relay
+// holds the lease. It also returns an error if something could hide messages from the lease, or if
+// sequence numbers of the shard were reissued; see pgstore.Acquire.
 func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	lease, err := s.acquire(ctx, claim)
 	return lease, markUnreachable(err)
@@ -250,10 +255,12 @@ func (s *Store) remember(at pgstore.RouteShard, stood *pgstore.Stood) {
 	}
 }
 
-// Coverage is for this module's relay. Other programs cannot use its result.
+// Coverage gives the relay access to the record of which topics each route has read. The result has
+// an internal type. Applications do not need it.
 func (s *Store) Coverage() any { return pgstore.Coverage(s.cfg.Pool, s.cfg.Schema) }
 
-// Timers is for this module's relay. Other programs cannot use its result.
+// Timers returns what the relay uses to fire due timers. The result has an internal type.
+// Applications do not need it.
 func (s *Store) Timers() any { return wakingFirer{s.firer.(timers.Firer), s} }
 
 // Clean deletes old messages. It implements relay.Cleaner.

@@ -8,7 +8,7 @@ import (
 	"github.com/postrider/postrider/source"
 )
 
-// Live reports whether messages arrive by the stream. It implements source.Stream.
+// Live reports whether the stream is currently delivering messages. It implements source.Stream.
 func (s *Stream) Live() bool { return s.live.Load() }
 
 // follower is a follower that has not lost the stream. Its address identifies one

@@ -32,8 +32,7 @@ const (
 // errStandby means that another relay has the slot.
 var errStandby = errors.New("another relay streams")
 
-// Run streams until ctx ends. When the stream breaks, Run waits and begins a new one. Call it
-// once.
+// Run streams until ctx ends. When the stream breaks, Run waits and starts a new one. Call it once.
 func (s *Stream) Run(ctx context.Context) {
 	failures := 0
 	for ctx.Err() == nil {

@@ -14,15 +14,15 @@ import (
 	"github.com/postrider/postrider/store/pgstore"
 )
 
-// DefaultPublication returns the default name of the publication. It is the name of the
-// schema.
+// DefaultPublication returns the default name of the publication. It is the name of the schema.
+// Applications do not need it.
 func DefaultPublication(schema pgstore.Schema) string {
 	return shorten(schema.Name(), schema.Name())
 }
 
-// DefaultSlot returns the default name of the slot. All databases of a server share one set of
-// slot names. So the name contains the name of the database, and that of the schema unless it
-// is pgstore.DefaultSchema.
+// DefaultSlot returns the default name of the slot. All databases of a server share one set of slot
+// names. So the name contains the name of the database, and that of the schema unless it is
+// pgstore.DefaultSchema. Applications do not need it.
 func DefaultSlot(database string, schema pgstore.Schema) string {
 	name := "postrider_" + database
 	if schema.Name() != pgstore.DefaultSchema {

@@ -1,15 +1,15 @@
-// Package wal streams messages to the relay as PostgreSQL commits them. It uses logical
-// replication (pgoutput), so it needs no statement. A message arrives about a millisecond
-// after its commit.
+// Package wal streams messages to the relay as PostgreSQL commits them. It uses logical replication
+// (pgoutput) instead of queries. A message arrives about a millisecond after its commit.
 //
-// An application needs it only to add streaming to a relay in its own process.
+// Most applications do not need it. Use it only to add streaming to a relay in your own process:
+// create a [Stream] with [New], set it as poll.Config.Stream, and call [Stream.Run].
 //
-// A Stream only adds to polling. The tables still hold every message, and polls still read
-// them. So the stream may begin, break and end at any time. No message is lost or sent twice
-// because of it.
+// A Stream only supplements polling. The tables still hold every message, and polls still read
+// them. So the stream may start, break and stop at any time without losing or duplicating a
+// message.
 //
-// Stream.Status tells what the server lacks for streaming, and why a stream has ended. See
-// also docs/design/storage.md.
+// [Stream.Status] reports what the server lacks for streaming, and why a stream has ended. See also
+// docs/design/storage.md.
 package wal
 
 import (
@@ -30,9 +30,9 @@ import (
 // DefaultMaxRetained is the default of Config.MaxRetained: 1 GiB.
 const DefaultMaxRetained = 1 << 30
 
-// Login updates the login of a database connection. config.Database implements it.
+// Login supplies current credentials for a database connection. config.Database implements it.
 type Login interface {
-	// Renew writes the present login into the configuration.
+	// Renew writes the current credentials into the configuration.
 	Renew(*pgconn.Config) error
 }
 
@@ -41,8 +41,8 @@ type Config struct {
 	// Pool runs the statements. Required. Set it up with pgstore.Watchful, so that it notices
 	// dead connections.
 	Pool pgstore.DB
-	// Conn says how to connect for replication. Required. The connection must not go through
-	// a pooler. Its role needs the attribute REPLICATION. The Stream does not change Conn.
+	// Conn configures the replication connection. Required. The connection must not go through a
+	// pooler. Its role needs the attribute REPLICATION. The Stream does not change Conn.
 	Conn *pgconn.Config
 	// Login updates a copy of Conn before each connection, for example with a new password.
 	// The default is to use Conn as it is.
@@ -54,12 +54,12 @@ type Config struct {
 	// databases of a server share one set of slot names. The defaults come from DefaultSlot
 	// and DefaultPublication.
 	Slot, Publication string
-	// PublishedOnly streams only if the publication exists already. By default the Stream
-	// creates the publication, if its role may do so.
+	// PublishedOnly makes the Stream run only if the publication already exists. By default the
+	// Stream creates the publication, if its role may do so.
 	PublishedOnly bool
-	// MaxRetained is how many bytes of the write-ahead log the server may keep for the slot.
-	// Above that the Stream drops the slot, so that the server's disk does not fill up. Then
-	// it makes a new one. The default is DefaultMaxRetained.
+	// MaxRetained is how many bytes of the write-ahead log the server may keep for the slot. Above
+	// that the Stream drops the slot, so that the server's disk does not fill up. It then creates a
+	// new one. The default is DefaultMaxRetained.
 	MaxRetained int64
 	// Logger gets a line whenever the stream begins or ends. The default is not to log.
 	Logger *slog.Logger
@@ -90,16 +90,16 @@ var _ source.Stream = (*Stream)(nil)
 type State string
 
 const (
-	// Streaming means that messages arrive by the stream.
+	// Streaming means that the stream is delivering messages.
 	Streaming State = "streaming"
-	// Behind means that the stream is later than polling: it has just begun, is late, or
-	// hangs.
+	// Behind means that the stream lags behind polling: it has just started, is delayed, or has
+	// stalled.
 	Behind State = "behind"
-	// Standby means that another relay streams.
+	// Standby means that another relay is streaming.
 	Standby State = "standby"
-	// Waiting means that the Stream tries again soon.
+	// Waiting means that the Stream will retry soon.
 	Waiting State = "waiting"
-	// Refused means that the server or the role does not allow a stream. Somebody has to
+	// Refused means that the server's settings or the role do not allow streaming. An operator must
 	// change that.
 	Refused State = "refused"
 )
@@ -109,7 +109,7 @@ const (
 type Status struct {
 	State State
 	Since time.Time // when State changed last
-	// Reason says why State is not Streaming. Remedy is the SQL or the setting that helps, or
+	// Reason says why State is not Streaming. Remedy is the SQL or the setting that fixes it, or
 	// empty if there is none.
 	Reason, Remedy string
 	// Slot and Publication are the names in use.
@@ -119,7 +119,7 @@ type Status struct {
 	// Retained is how many bytes of the write-ahead log the server keeps for the slot. It is
 	// -1 if there is no slot.
 	Retained int64
-	// Begun counts how often State became Streaming, and Lost how often that ended. GivenUp
+	// Begun counts how often State became Streaming, and Lost how often it left that state. GivenUp
 	// counts how often the Stream dropped the slot because of Config.MaxRetained.
 	Begun, Lost, GivenUp uint64
 }
@@ -127,8 +127,8 @@ type Status struct {
 // notBegun is the reason in the first Status.
 const notBegun = "it has not begun yet"
 
-// New checks the configuration and fills in the defaults. It does not connect. Its error
-// lists every mistake.
+// New validates the configuration and fills in the defaults. It does not connect. Its error lists
+// every problem in the configuration.
 func New(cfg Config) (*Stream, error) {
 	var errs []error
 	if cfg.Pool == nil {
