@@ -1,7 +1,7 @@
 // Package eventbridgebroker publishes messages to an event bus of Amazon EventBridge.
 //
-// An application needs it only to run a relay in its own process. Give the publisher to a
-// relay.Route:
+// An application needs it only to run a relay in its own process. Start with [NewPublisher], and
+// pass the publisher to postrider.Topic.Publish or a relay.Route:
 //
 //	publisher, err := eventbridgebroker.NewPublisher(eventbridgebroker.PublisherConfig{
 //		Client: eventbridge.NewFromConfig(cfg), Bus: "shop",
@@ -23,18 +23,19 @@
 // as the same JSON, but not byte for byte. Every other payload is in data_base64. With the encoding
 // Base64, all payloads are there.
 //
-// EventBridge gives each copy of a message another event id. Recognize duplicates by postrider_id.
-// EventBridge keeps no order.
+// EventBridge gives each copy of a message a different event id. Recognize duplicates by
+// postrider_id. EventBridge does not preserve order.
 //
 // # Consumers
 //
-// Let a rule send the events to an SQS queue, and set sqsbroker.ConsumerConfig.EventBridge.
+// Create a rule that sends the events to an SQS queue, and set
+// sqsbroker.ConsumerConfig.EventBridge.
 //
 // # Permissions
 //
 // A publisher needs events:PutEvents on the bus. It should also have events:DescribeEventBus.
 // EventBridge acknowledges events for a bus that does not exist, and drops them. So the publisher
-// looks for the bus before its first event, and again after each minute. Without that right it
-// cannot, and Check warns. With events:ListRules, Check also warns of a bus without rules. With
-// events:ListTargetsByRule, it warns of a rule without targets.
+// checks that the bus exists before its first event, and again every minute. Without that
+// permission it cannot, and Check warns. With events:ListRules, Check also warns of a bus without
+// rules. With events:ListTargetsByRule, it warns of a rule without targets.
 package eventbridgebroker

@@ -22,7 +22,8 @@ import (
 // https://docs.aws.amazon.com/eventbridge/latest/APIReference/API_PutEvents.html
 // https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-putevents.html#eb-putevent-size
 const (
-	// MaxEventBytes is the limit for one event. Its source, detail type, detail and time count.
+	// MaxEventBytes is the limit for one event. The size includes its source, detail type, detail
+	// and time.
 	MaxEventBytes = 1<<20 - 1
 	// maxRequestBytes is the limit for several events. A request must have "less than 1 MB". This
 	// number is below both meanings of that. A larger event is sent alone, and EventBridge decides.
@@ -47,7 +48,7 @@ const (
 // DefaultSource is the source of events if the configuration names none.
 const DefaultSource = "postrider"
 
-// Encoding says how a payload gets into an event's detail.
+// Encoding selects how a payload is encoded in an event's detail.
 type Encoding = awsmsg.Encoding
 
 const (
@@ -55,24 +56,24 @@ const (
 	Base64 = awsmsg.Base64 // every payload is in data_base64, and arrives byte for byte
 )
 
-// PublisherConfig says where and how to publish.
+// PublisherConfig configures a Publisher.
 type PublisherConfig struct {
 	// Client is the caller's client. Required. If the bus's ARN names another region, the Publisher
 	// uses that region.
 	Client *eventbridge.Client
-	// Bus is the name or ARN of the event bus. Required. {topic}, {key} and {type} stand for the
-	// message's own values. If Bus contains one of them and the bus does not exist, the message
-	// fails permanently. Otherwise a missing bus concerns all messages: they are unavailable, and
-	// an alarm is raised.
+	// Bus is the name or ARN of the event bus. Required. {topic}, {key} and {type} are replaced by
+	// the message's values. If Bus contains one of them and the bus does not exist, the message
+	// fails permanently. Otherwise a missing bus affects all messages: their errors have the class
+	// outbox.ClassUnavailable, and an alarm is raised.
 	Bus string
 	// Source is the source of the events, such as com.example.shop. The default is DefaultSource.
 	Source string
 	// Encoding is the encoding of payloads. The default is Raw.
 	Encoding Encoding
-	// Concurrency is the largest number of requests that one Publish sends at the same time. The
+	// Concurrency is the maximum number of requests that one Publish call sends concurrently. The
 	// default is 4.
 	Concurrency int
-	// Logger warns of each event that the bus takes, but that is too large for an SQS queue. The
+	// Logger warns of each event that the bus accepts, but that is too large for an SQS queue. The
 	// default is slog.Default().
 	Logger *slog.Logger
 }
@@ -86,8 +87,8 @@ var (
 	_ outbox.Checker   = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher sends nothing.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// sends nothing.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	var errs [5]error
 	if cfg.Client == nil {
@@ -140,7 +141,8 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "aws.eventbridge", Destination: p.sender.Template.String()}
 }
 
-// RouteTo returns the default of relay.Route.To. It has no secrets.
+// RouteTo returns the destination's URL without secrets, which is the default of relay.Route.To.
+// Applications do not need it.
 func (p *Publisher) RouteTo() string { return "eventbridge://" + p.sender.Template.String() }
 
 // detailType cuts off a type that is too long. The detail has all of it.

@@ -6,8 +6,8 @@ import (
 	"github.com/postrider/postrider/internal/transport/brokerurl"
 )
 
-// ParseURL reads eventbridge://BUS?source=SOURCE. BUS is a name or an ARN, and the source is
-// optional. Add the client to the result, and give it to NewPublisher.
+// ParseURL parses eventbridge://BUS?source=SOURCE. BUS is a name or an ARN, and the source is
+// optional. Add the client to the result, and pass it to NewPublisher.
 func ParseURL(text string) (PublisherConfig, error) {
 	u, err := brokerurl.ParseName("eventbridge", text, "source")
 	if err != nil {

@@ -15,11 +15,11 @@ import (
 	"github.com/postrider/postrider/inbox"
 )
 
-// ConsumerConfig says what to consume, and how.
+// ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
-	// Client says how to connect to the cluster: kgo.SeedBrokers, TLS and SASL. Required. It
-	// may also contain kgo.ClientID, kgo.InstanceID and kgo.SessionTimeout. The Consumer's own
-	// settings (topics, group, balancing, commits) override it.
+	// Client holds the options for connecting to the cluster: kgo.SeedBrokers, TLS and SASL.
+	// Required. It may also contain kgo.ClientID, kgo.InstanceID and kgo.SessionTimeout. The
+	// Consumer's own settings (topics, group, balancing, commits) override it.
 	Client []kgo.Opt
 	// Group is the consumer group. Required. The members of a group share the partitions. A new
 	// group begins with the oldest record.
@@ -27,41 +27,40 @@ type ConsumerConfig struct {
 	// Topics are the topics to consume. Required. The consumer waits for topics that do not
 	// exist yet.
 	Topics []string
-	// Handlers is the largest number of messages that are handled at the same time. The default
-	// is 20.
+	// Handlers is the maximum number of messages that are handled concurrently. The default is 20.
 	Handlers int
-	// MaxDeliveries is how often a message is handled before it goes to the dead-letter topic.
-	// Only this process counts. The count begins again if the message goes to another consumer,
-	// or if this process restarts. The default is 5.
+	// MaxDeliveries is how many times a message is handled before it goes to the dead-letter topic.
+	// The count is kept in this process, so it resets if the message goes to another consumer or
+	// the process restarts. The default is 5.
 	MaxDeliveries int
-	// DeadLetters is the topic for failed messages. It must exist. The default is the record's
-	// own topic and ".dlq".
+	// DeadLetters is the topic for failed messages. It must exist. The default is the record's own
+	// topic with the suffix ".dlq".
 	DeadLetters string
-	// RetryInitial is the pause after a handler has failed for the first time. Each further
-	// pause is four times as long, up to RetryMax. Meanwhile the other messages of the key
-	// wait, and other keys go on. A message with a permanent error is not tried again. The
-	// defaults are 1 second and 5 minutes.
+	// RetryInitial is the delay after a handler's first failure. Each further delay is four times
+	// as long, up to RetryMax. Meanwhile the other messages of the key wait, while other keys
+	// continue. A message with a permanent error is not retried. The defaults are 1 second and 5
+	// minutes.
 	RetryInitial, RetryMax time.Duration
-	// CommitDelay is how long a handled message waits, so that others are committed together
-	// with it. The default is 20 milliseconds.
+	// CommitDelay is how long the commit of a handled message is delayed, to batch it with others.
+	// The default is 20 milliseconds.
 	CommitDelay time.Duration
 	// RebalanceTimeout is how long the group waits for a member that must give up partitions.
 	// The handlers of these partitions have three quarters of this time to finish. If a handler
 	// takes longer, another consumer may handle its message at the same time. The default is 1
 	// minute.
 	RebalanceTimeout time.Duration
-	// StopTimeout is how long a failed commit is tried again after the stop. It does not limit
+	// StopTimeout is how long a failed commit is retried during shutdown. It does not limit
 	// handlers. The default is 30 seconds.
 	StopTimeout time.Duration
 	// Logger logs the errors of handlers and of Kafka. The default is slog.Default().
 	Logger *slog.Logger
-	// IDHeader names the header with the message's id, for records without a postrider-id.
-	// Debezium's is "id". An inbox handles only one record with each id. An id that is no UUID
+	// IDHeader names the header that holds the message id in records without a postrider-id.
+	// Debezium's is "id". An inbox handles only one record with each id. An id that is not a UUID
 	// needs to be unique only within its topic.
 	//
-	// By default, a UUID in the header "id" counts only in Debezium's own topics, which begin with
-	// "outbox.event.". Elsewhere it could be the id of an order, not that of a message. The id of
-	// any other record follows from its topic, partition and offset.
+	// By default, a UUID in the header "id" is used only in Debezium's own topics, which begin with
+	// "outbox.event.". Elsewhere it could be the id of an order rather than of a message. The id of
+	// any other record is derived from its topic, partition and offset.
 	IDHeader string
 }
 
@@ -98,8 +97,8 @@ type Consumer struct {
 
 var _ inbox.Consumer = (*Consumer)(nil)
 
-// NewConsumer creates a Consumer. Its error lists all mistakes in the configuration.
-// NewConsumer sends nothing.
+// NewConsumer creates a Consumer. Its error lists all problems in the configuration. NewConsumer
+// sends nothing.
 func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	var check consume.Check
 	if len(cfg.Client) == 0 {
@@ -138,11 +137,10 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 // Consume implements inbox.Consumer. While no broker can be reached, or a topic does not exist,
 // it logs the error and keeps trying.
 //
-// Messages of one key are handled one after the other. If a handler returns an error or panics,
-// the message is handled again before the following ones of its key (see RetryInitial). A
-// message becomes a dead letter after MaxDeliveries, after a permanent error, or if it cannot
-// be decoded. If the dead-letter topic does not take it, the message is not acknowledged and is
-// tried again.
+// Messages of one key are handled sequentially. If a handler returns an error or panics, the
+// message is handled again before the following ones of its key (see RetryInitial). A message
+// becomes a dead letter after MaxDeliveries, after a permanent error, or if it cannot be decoded.
+// If the dead-letter topic does not accept it, the message is not acknowledged and is retried.
 //
 // A commit contains two things for each partition: the offset of the first message that is not
 // done, and the offsets of later messages that are done. The next owner of the partition skips
@@ -150,12 +148,11 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 // still being handled at the end of RebalanceTimeout. After a crash, it also repeats messages
 // that were handled since the last commit.
 //
-// At a stop, Consume waits for the running handlers, commits, and leaves the group. The next
-// consumer gets the messages that wait for another try. If some handled messages could not be
-// committed, the error says how many will come again.
+// On shutdown, Consume waits for the running handlers, commits, and leaves the group. The next
+// consumer gets the messages that are waiting for a retry. If some handled messages could not be
+// committed, the error says how many will be redelivered.
 //
-// If somebody deletes a topic and creates it again, Consume continues with the new one, from its
-// beginning.
+// If a topic is deleted and recreated, Consume continues with the new one, from its beginning.
 func (c *Consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 	for {
 		session, endSession := context.WithCancel(ctx)

@@ -24,7 +24,7 @@ const (
 	HeaderSourceTopic     = "postrider-source-topic"
 	HeaderSourcePartition = "postrider-source-partition"
 	HeaderSourceOffset    = "postrider-source-offset"
-	// HeaderDeliveries is how often the message was handled.
+	// HeaderDeliveries is how many times the message was handled.
 	HeaderDeliveries = "postrider-deliveries"
 )
 

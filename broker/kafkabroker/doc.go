@@ -1,7 +1,8 @@
 // Package kafkabroker publishes messages to Apache Kafka and consumes them from it.
 //
-// An application needs it to consume, or to run a relay in its own process. Give the publisher to a
-// relay.Route, and the consumer to inbox.Inbox.Consume:
+// An application needs it only to consume, or to run a relay in its own process. Start with
+// [OpenPublisher] and [OpenConsumer]. Pass the publisher to postrider.Topic.Publish or a
+// relay.Route, and the consumer to postrider.Handler.From or inbox.Inbox.Consume:
 //
 //	publisher, closePublisher, err := kafkabroker.OpenPublisher("kafka://localhost:9092/orders")
 //
@@ -30,16 +31,16 @@
 //
 // # Order
 //
-// Messages with the same key go to the same partition of a topic. The partition follows from
-// the hash (Murmur2) that Kafka's own clients use. If somebody raises the topic's number of
-// partitions, keys move to other partitions. Then the order of a key holds only within each
-// partition. Messages without a key are spread over all partitions. The Consumer handles the
-// messages of a key one after the other.
+// Messages with the same key go to the same partition of a topic. The partition is chosen with the
+// hash (Murmur2) that Kafka's own clients use. If the topic's number of partitions is increased,
+// keys move to other partitions. Then the order of a key holds only within each partition. Messages
+// without a key are spread over all partitions. The Consumer handles the messages of a key
+// sequentially.
 //
 // # Durability and duplicates
 //
-// Kafka acknowledges a message once all in-sync replicas have it. The topic's
-// min.insync.replicas says how many these are at least.
+// Kafka acknowledges a message once all in-sync replicas have it. The topic's min.insync.replicas
+// is the minimum number of those.
 //
 // The producer is idempotent: if the client sends a record again after a connection broke,
 // Kafka stores it once. If a Publish gave up because its context ended, Kafka may still store
@@ -54,8 +55,9 @@
 // splits a refused batch into halves and sends them again, until it has found the message that
 // causes the error.
 //
-// The Publisher creates no topics. If a topic is missing, the messages wait and an alarm is
-// raised. If the message's own topic, key or type named the topic, the message fails instead.
+// The Publisher creates no topics. If a topic is missing, the messages wait and an alarm is raised.
+// If a placeholder ({topic}, {key} or {type}) produced the name of the topic, the message fails
+// instead.
 //
 // A topic also refuses records whose timestamp is too far ahead (message.timestamp.after.max.ms, an
 // hour by default since Kafka 4). The timestamp is the time of publishing. So if a topic refuses
@@ -73,12 +75,12 @@
 // # Connections and permissions
 //
 // A Publisher uses the caller's client, which reconnects by itself. A Consumer creates its own
-// client from the given options, since each member of a group needs a client of its own.
-// OpenPublisher and OpenConsumer create the client from a URL:
+// client from the given options, since each member of a group needs its own client. OpenPublisher
+// and OpenConsumer create the client from a URL:
 //
 //	kafka://user:password@host:9092,host2:9092/topic?tls=true&sasl=scram-sha-512
 //
-// OpenPublisher lists the other logins: OAuth, and IAM on Amazon MSK.
+// OpenPublisher lists the other authentication methods: OAuth, and IAM on Amazon MSK.
 //
 // A publisher needs WRITE and DESCRIBE on the topics. Before Kafka 2.8 it also needs
 // IDEMPOTENT_WRITE on the cluster. A consumer needs READ and DESCRIBE on its topics, READ on
@@ -91,17 +93,16 @@
 // With a transactional id, Kafka refuses them: see Publisher.Fence. The relay then publishes
 // each batch in a transaction. A shard has one transaction at a time.
 //
-// Consumers must read only committed records (isolation.level=read_committed), as a Consumer
-// does. Other consumers also see the refused records. If a relay leaves a transaction open,
-// consumers wait until the next owner of its shard publishes, for at most 40 seconds. The end
-// of a transaction takes an offset. So tools that subtract offsets count one or more records
-// too many.
+// Consumers must read only committed records (isolation.level=read_committed), as a Consumer does.
+// Other consumers also see the refused records. If a relay leaves a transaction open, consumers
+// wait until the next owner of its shard publishes, for at most 40 seconds. The end of a
+// transaction uses up an offset, so tools that subtract offsets count one or more records too many.
 //
 // Fencing also needs WRITE on the transactional ids that begin with the configured one, and
 // Kafka 2.5 or newer.
 //
 // # Tests
 //
-// The tests run on Apache Kafka 4.3, with one node and with three. Errors on demand come from
-// kfake, the in-memory broker of the client library.
+// The tests run on Apache Kafka 4.3, with one node and with three. Injected errors come from kfake,
+// the in-memory broker of the client library.
 package kafkabroker

@@ -21,10 +21,10 @@ import (
 // records wait.
 const transactionTimeout = 40 * time.Second
 
-// Fence implements outbox.Fencer. It returns a publisher for one lease. That publisher has a
-// client of its own and publishes in transactions, with the transactional id
-// PREFIX-route-shard. Once the publisher of the next lease has published, Kafka rejects this
-// one. Without a PublisherConfig.TransactionalID, Fence returns nil and nothing is fenced.
+// Fence implements outbox.Fencer. It returns a publisher for one lease. That publisher has its own
+// client and publishes in transactions, with the transactional id PREFIX-route-shard. Once the
+// publisher of the next lease has published, Kafka rejects this one. Without a
+// PublisherConfig.TransactionalID, Fence returns nil and nothing is fenced.
 func (p *Publisher) Fence(route string, shard int) (outbox.Publisher, func()) {
 	if p.transactionalID == "" {
 		return nil, nil

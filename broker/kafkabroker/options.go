@@ -33,7 +33,7 @@ const linger = 5 * time.Millisecond
 // With these options the client
 //
 //   - is an idempotent producer and waits for all in-sync replicas
-//   - can give up a record that was sent; otherwise a record without an answer would block
+//   - can abandon a record that was already sent; otherwise a record without a response would block
 //     its partition
 //   - uses the partition that a row of an adopted table names
 //   - sends as soon as it has the records of a call, and does not compress

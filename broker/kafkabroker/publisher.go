@@ -18,20 +18,20 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// PublisherConfig says where and how to publish.
+// PublisherConfig configures a Publisher.
 type PublisherConfig struct {
 	// Client is the caller's client, created with PublisherOptions. Required. The caller closes
 	// it after the last Publish. Do not use it to produce other records.
 	Client *kgo.Client
-	// Topic is the topic to which messages are published. Required. {topic}, {key} and {type}
-	// stand for the message's own values. The Publisher creates no topics.
+	// Topic is the topic to which messages are published. Required. {topic}, {key} and {type} are
+	// replaced by the message's values. The Publisher creates no topics.
 	Topic string
-	// TransactionalID makes Kafka reject a relay that has lost its lease; see Publisher.Fence.
-	// It is the beginning of all transactional ids of this outbox. No other producer of the
-	// cluster may use ids that begin like this. By default there is no fencing.
+	// TransactionalID makes Kafka reject a relay that has lost its lease; see Publisher.Fence. It
+	// is the prefix of all transactional ids of this outbox. No other producer in the cluster may
+	// use ids with this prefix. By default there is no fencing.
 	TransactionalID string
-	// LeaseClient says how the clients of leases connect to the cluster: kgo.SeedBrokers, TLS,
-	// SASL and so on. Required with a TransactionalID.
+	// LeaseClient holds the connection options of the clients that Fence creates, one per lease:
+	// kgo.SeedBrokers, TLS, SASL and so on. Required with a TransactionalID.
 	LeaseClient []kgo.Opt
 	// Tombstones gives a message with a key and an empty payload a null value. A compacted topic
 	// then deletes the key's earlier records. By default the value is empty, and deletes nothing.
@@ -69,8 +69,8 @@ var (
 	_ outbox.Fencer    = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher sends nothing: the client connects when the first message is published.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// sends nothing: the client connects when the first message is published.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	h, clientErr := checkClient(cfg.Client)
 	template, templateErr := destination.New(cfg.Topic, topicRules)
@@ -92,13 +92,13 @@ func newPublisher(client *kgo.Client, h *health, template *destination.Template)
 // refuses a batch because of its content, Publish sends it again in parts. So an error always
 // concerns the message itself. BrokerID is partition/offset.
 //
-// Publish returns when ctx ends. It returns earlier if no broker can be reached for 2 seconds,
-// or if none accepts the login. Messages that were sent by then may still arrive later, so do
+// Publish returns when ctx ends. It returns earlier if no broker can be reached for 2 seconds, or
+// if none accepts the credentials. Messages that were sent by then may still arrive later, so do
 // not change the payloads afterwards.
 //
-// Messages of one call with the same key are sent in order, each after the acknowledgement of
-// the one before. If one of them must be tried again, the following ones are not sent, and
-// their errors have the same class. A permanent failure does not stop the following ones.
+// Messages of one call with the same key are sent in order, each after the acknowledgement of the
+// previous one. If one of them must be retried, the later ones are not sent, and get errors of the
+// same class. A permanent failure does not stop the later ones.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	return p.publish(ctx, msgs, nil)
 }

@@ -41,8 +41,8 @@ func keepsRuns(client *kgo.Client) bool {
 	return client.OptValue(kgo.RecordPartitioner) == partitioner{} && client.OptValue(kgo.StreamingCompression) == false
 }
 
-// Pipeline implements outbox.Pipeliner. It returns nil if the client has a kgo.RecordPartitioner of
-// its own, or kgo.StreamingCompression.
+// Pipeline implements outbox.Pipeliner, which sends several messages of one key in one round trip.
+// It returns nil if the client has a custom kgo.RecordPartitioner, or kgo.StreamingCompression.
 func (p *Publisher) Pipeline(self outbox.Publisher) func(context.Context, []outbox.Message) []outbox.Result {
 	if self != p || !keepsRuns(p.client) {
 		return nil

@@ -42,8 +42,8 @@ const (
 )
 
 // OpenPublisher creates a Publisher and its client from a URL. The returned function closes the
-// client. OpenPublisher does not connect: if the cluster is away, Publish returns an
-// unavailable error. The URL has the form
+// client. OpenPublisher does not connect: if the cluster is unavailable, Publish returns errors of
+// the class outbox.ClassUnavailable. The URL has the form
 //
 //	kafka://[user[:password]@]host[:port][,host[:port]…]/topic[?parameter=value&…]
 //
@@ -102,16 +102,16 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	return p, func() error { client.Close(); return nil }, nil
 }
 
-// OpenConsumer creates a Consumer from a URL and cfg. The URL has the form that OpenPublisher
-// takes. Its path may name several topics, separated by commas. OpenConsumer does not connect.
-// The returned function does nothing, since Consume closes its client. Besides OpenPublisher's
-// parameters for the connection, the URL takes
+// OpenConsumer creates a Consumer from a URL and cfg. The URL has the same form as for
+// OpenPublisher. Its path may name several topics, separated by commas. OpenConsumer does not
+// connect. The returned function does nothing, since Consume closes its client. Besides
+// OpenPublisher's connection parameters, the URL accepts
 //
 //	group         the consumer group
 //	dead_letters  the topic for failed messages
 //	id_header     the header with the id, in records of other programs
 //
-// The topics and these three may be in the URL or in cfg. cfg has everything else.
+// The topics and these three may be in the URL or in cfg. All other settings come from cfg.
 func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, error) {
 	u, opts, err := parseURL(text, paramGroup, paramDeadLetters, paramIDHeader)
 	if err != nil {

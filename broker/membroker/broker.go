@@ -1,7 +1,8 @@
-// Package membroker is a broker in memory, for examples and tests. It has named queues, a
+// Package membroker is an in-memory broker, for examples and tests. It has named queues, a
 // Publisher, and a Consumer with redelivery. Nothing survives the process.
 //
-// An application needs it only in tests. Authors of brokers can read it as a model.
+// Applications need it only in tests. Start with [New], [Publisher] and [Consumer]. Authors of
+// brokers can read it as a reference implementation.
 //
 //	broker := membroker.New()
 //	publisher := &membroker.Publisher{Broker: broker}                // for a relay.Route
@@ -21,8 +22,8 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Broker holds queues. A queue exists as soon as somebody names it. A Broker is safe for
-// concurrent use. Create it with New.
+// Broker holds queues. A queue is created on first use. A Broker is safe for concurrent use. Create
+// it with New.
 type Broker struct {
 	mu            sync.Mutex
 	queues        map[string]*queue
@@ -124,7 +125,7 @@ type Publisher struct {
 	After func(ctx context.Context, m outbox.Message) error
 }
 
-// Publish implements outbox.Publisher. It publishes the messages in order, one after the other.
+// Publish implements outbox.Publisher. It publishes the messages in order, one at a time.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	results := make([]outbox.Result, len(msgs))
 	for i, m := range msgs {

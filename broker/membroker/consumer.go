@@ -23,16 +23,16 @@ const (
 // Consumer receives messages from a queue. It implements inbox.Consumer. Set its fields before
 // its first use.
 type Consumer struct {
-	// Broker and Queue say from where messages come. Required.
+	// Broker and Queue are the source of the messages. Required.
 	Broker *Broker
 	Queue  string
-	// Concurrency is the largest number of handlers that run at the same time. The default is
+	// Concurrency is the maximum number of handlers that run concurrently. The default is
 	// DefaultConcurrency.
 	Concurrency int
 	// Redelivery is how long a message stays invisible after its handler has failed. The
 	// default is DefaultRedelivery.
 	Redelivery time.Duration
-	// MaxReceives is how often a message is delivered before it goes to the queue DeadLetters.
+	// MaxReceives is how many times a message is delivered before it goes to the queue DeadLetters.
 	// By default there is no limit.
 	MaxReceives int
 	// DeadLetters is the queue for failed messages. Required with MaxReceives.
@@ -42,8 +42,8 @@ type Consumer struct {
 	Logger *slog.Logger
 }
 
-// Consume implements inbox.Consumer. A panic of the handler counts as a failure. While the
-// handler is unavailable, its messages wait, and Consume takes no others.
+// Consume implements inbox.Consumer. A panic of the handler counts as a failure. While the handler
+// reports an outage (outbox.Unavailable), its messages wait, and Consume receives no others.
 func (c *Consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 	if err := c.check(); err != nil {
 		return err

@@ -15,9 +15,9 @@ import (
 
 var _ outbox.Checker = (*Publisher)(nil)
 
-// Check implements outbox.Checker. It checks that a stream takes the subject, or that the
-// configured stream exists. It warns if the stream drops messages because no consumer takes
-// them. For that warning the user must be allowed to publish to $JS.API.STREAM.INFO.S and
+// Check implements outbox.Checker. It checks that a stream's subjects match the configured subject,
+// or that the configured stream exists. It warns if the stream drops messages because no consumer
+// matches them. For that warning the user must be allowed to publish to $JS.API.STREAM.INFO.S and
 // $JS.API.CONSUMER.LIST.S, where S is the stream.
 func (p *Publisher) Check(ctx context.Context) (outbox.Checked, error) {
 	found := outbox.Checked{Partly: p.subject.Derived()}

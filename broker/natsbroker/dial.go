@@ -7,10 +7,10 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Dial connects to the server of a URL. The URL has the form that OpenPublisher takes. Use Dial
-// for other work than publishing and consuming, such as creating streams. It takes the URL's
-// parameters for the connection and ignores the subject. The options in more override those of
-// the URL. The caller closes the connection.
+// Dial connects to the server of a URL. The URL has the same form as for OpenPublisher. Use Dial
+// for work other than publishing and consuming, such as creating streams. It uses the URL's
+// connection parameters and ignores the subject. The options in more override those of the URL. The
+// caller closes the connection.
 func Dial(text string, more ...nats.Option) (*nats.Conn, error) {
 	_, server, err := parse(text)
 	if err != nil {

@@ -1,7 +1,8 @@
 // Package natsbroker publishes messages to NATS JetStream and consumes them from there.
 //
-// An application needs it to consume, or to run a relay in its own process. Give the publisher to a
-// relay.Route, and the consumer to inbox.Inbox.Consume:
+// An application needs it only to consume, or to run a relay in its own process. Start with
+// [OpenPublisher] and [OpenConsumer]. Pass the publisher to postrider.Topic.Publish or a
+// relay.Route, and the consumer to postrider.Handler.From or inbox.Inbox.Consume:
 //
 //	publisher, closePublisher, err := natsbroker.OpenPublisher("nats://localhost:4222/orders")
 //
@@ -31,7 +32,7 @@
 //   - means something to NATS
 //   - is in the table above
 //
-// NotBefore, Expires and CreatedAt belong to the outbox and are not sent. A Consumer also takes
+// NotBefore, Expires and CreatedAt belong to the outbox and are not sent. A Consumer also accepts
 // messages that other programs published.
 //
 // # Where a message goes
@@ -39,9 +40,9 @@
 // A message goes to a subject. The configured subject may contain {topic}, {key} and {type}.
 // Dots in their values separate parts of the subject, like other dots.
 //
-// A stream must take the subject. The Publisher creates none. If no stream takes the subject,
-// the messages wait and an alarm is raised. If the message's own topic, key or type named the
-// subject, the message fails instead. With PublisherConfig.Stream, that stream must take every
+// A stream must match the subject; the Publisher creates no streams. If none matches, the messages
+// wait and an alarm is raised. If a placeholder ({topic}, {key} or {type}) produced the name of the
+// subject, the message fails instead. With PublisherConfig.Stream, that stream must match every
 // message. While it does not exist, all messages wait.
 //
 // The server limits a message with its headers to max_payload (1 MiB by default). A stream
@@ -52,39 +53,38 @@
 //
 // # Lost messages and duplicates
 //
-// JetStream acknowledges a message once most replicas of the stream have it. The replicas write
-// it to disk up to sync_interval later (2 minutes by default). So a stream with one replica
-// survives a crash of the server. If the machine loses power, the messages of that interval are
-// lost.
+// JetStream acknowledges a message once a majority of the replicas of the stream have it. The
+// replicas write it to disk up to sync_interval later (2 minutes by default). So a stream with one
+// replica survives a crash of the server. If the machine loses power, the messages of that interval
+// are lost.
 //
 // If it is unknown whether a message arrived, the relay sends it again. The stream drops the
-// duplicate if the first one arrived within the duplicate window (2 minutes by default). Make
-// the window as long as a relay may need to come back. In any case, the inbox makes the effect
-// happen once.
+// duplicate if the first one arrived within the duplicate window (2 minutes by default). Make the
+// window as long as a relay may need to recover. In any case, the inbox makes the effect happen
+// once.
 //
 // # Order
 //
-// A stream keeps the order of the messages of one Publish call, and of calls that follow one
-// another. One Consumer handles the messages of a key one after the other, in that order.
-// Several Consumers of a group do not wait for each other.
+// A stream keeps the order of the messages of one Publish call, and across consecutive calls. One
+// Consumer handles the messages of a key sequentially, in that order. Several Consumers of a group
+// do not wait for each other.
 //
-// If a Consumer crashes or loses its connection, its messages come again after ClaimTimeout,
-// behind messages that came meanwhile. If a Consumer stops, it gives its messages back, and
-// they come first.
+// If a Consumer crashes or loses its connection, its messages are redelivered after ClaimTimeout,
+// after messages that arrived meanwhile. If a Consumer shuts down, it releases its messages, and
+// they are redelivered first.
 //
 // # Groups, failed messages, dead letters
 //
 // A group is a durable pull consumer of the stream. If it does not exist, Consume creates it,
-// and it begins with the oldest message. This also happens after somebody has deleted it: then
-// every message in the stream comes again. A Consumer keeps a failed message and tries it again
-// later. The following messages of the key wait.
+// starting at the oldest message. This also happens after it was deleted: every message in the
+// stream is then redelivered. A Consumer keeps a failed message and retries it later. The following
+// messages of the key wait.
 //
-// JetStream has no dead letters. If a message has failed for good, the Consumer publishes it to
-// another subject ("dead." and the stream's name) and then acknowledges it. It adds the headers
-// postrider-error, postrider-source, postrider-source-subject, postrider-source-sequence,
-// postrider-group and postrider-deliveries. A stream must take that subject. Until one does,
-// the message stays in its stream. To try a dead letter again, publish it to its original
-// subject.
+// JetStream has no dead letters. After a message's last failure, the Consumer publishes it to
+// another subject ("dead." followed by the stream's name) and then acknowledges it. It adds the
+// headers postrider-error, postrider-source, postrider-source-subject, postrider-source-sequence,
+// postrider-group and postrider-deliveries. A stream must match that subject. Until one does, the
+// message stays in its stream. To retry a dead letter, publish it to its original subject.
 //
 // # Connections
 //
@@ -96,8 +96,8 @@
 //	tls://user@host/orders?password_file=/run/secrets/nats&ca_file=ca.pem
 //	nats://host/orders.*?stream=ORDERS&group=mail&creds_file=/run/secrets/mail.creds
 //
-// The path is the subject. For a consumer it may contain * and >, or be empty. A password
-// without a user is a token. All URLs take these parameters:
+// The path is the subject. For a consumer it may contain * and >, or be empty. A password without a
+// user is a token. All URLs accept these parameters:
 //
 //	stream         the stream
 //	password_file  a file with the password or the token, read for each connection
@@ -108,20 +108,21 @@
 //	               the client's certificate, PEM, read for each connection
 //	server_name    the name in the server's certificate, if it is not the host
 //
-// Consumers also take group and dead_letters.
+// Consumers also accept group and dead_letters.
 //
 // # Permissions
 //
 // The user of a publisher must be allowed to
 //
 //   - publish to its subjects
-//   - publish to $JS.API.STREAM.NAMES, which tells a missing stream from one without a leader
+//   - publish to $JS.API.STREAM.NAMES, which distinguishes a missing stream from one without a
+//     leader
 //   - subscribe to _INBOX.>
-//   - optionally, publish to $JS.API.STREAM.INFO.* and $JS.API.CONSUMER.LIST.*: then Check
-//     also warns of a stream that drops messages because no consumer takes them
+//   - optionally, publish to $JS.API.STREAM.INFO.* and $JS.API.CONSUMER.LIST.*: then Check also
+//     warns of a stream that drops messages because no consumer matches them
 //
-// The user of a consumer must be allowed to subscribe to _INBOX.>, to publish to its dead
-// letters, and to publish to these subjects, where S is the stream and G the group:
+// The user of a consumer must be allowed to subscribe to _INBOX.>, to publish to its dead-letter
+// subject, and to publish to these subjects, where S is the stream and G the group:
 //
 //	$JS.API.STREAM.INFO.S
 //	$JS.API.CONSUMER.INFO.S.G

@@ -20,14 +20,14 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// Server says how to connect to NATS.
+// Server holds the settings for connecting to NATS.
 type Server struct {
-	// URLs are the servers, in the form that nats.Connect takes, such as
-	// nats://one:4222,nats://other:4222. Required. One server of a cluster is enough, but it
-	// must be reachable for the first connection.
+	// URLs are the servers, in the form that nats.Connect accepts, such as
+	// nats://one:4222,nats://other:4222. Required. One server of a cluster is enough, but it must
+	// be reachable for the first connection.
 	URLs string
-	// Options are further options of nats.Connect: credentials, certificates, time-outs,
-	// handlers. The package's own settings for reconnecting override them.
+	// Options are further options of nats.Connect: credentials, certificates, timeouts, handlers.
+	// The package's own settings for reconnecting override them.
 	Options []nats.Option
 }
 

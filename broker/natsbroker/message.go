@@ -25,7 +25,7 @@ const (
 	HeaderSourceSubject  = "postrider-source-subject"
 	HeaderSourceSequence = "postrider-source-sequence"
 	HeaderGroup          = "postrider-group"
-	// HeaderDeliveries is how often the message was handled.
+	// HeaderDeliveries is how many times the message was handled.
 	HeaderDeliveries = "postrider-deliveries"
 )
 

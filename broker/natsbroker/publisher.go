@@ -16,22 +16,23 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// PublisherConfig says where and how to publish.
+// PublisherConfig configures a Publisher.
 type PublisherConfig struct {
 	// Server is the NATS server. Required.
 	Server Server
-	// Subject is the subject to which messages are published. Required. {topic}, {key} and
-	// {type} stand for the message's own values. A stream must take the subject: the Publisher
-	// creates none.
+	// Subject is the subject to which messages are published. Required. {topic}, {key} and {type}
+	// are replaced by the message's values. A stream must match the subject; the Publisher creates
+	// no streams.
 	Subject string
-	// Stream is the stream that must take the messages. If another stream takes the subject,
-	// the message is refused. The default is any stream.
+	// Stream is the stream that must store the messages. If another stream matches the subject, the
+	// message is refused. The default is any stream.
 	Stream string
-	// Window is the largest number of messages that wait for acknowledgements at the same time,
-	// in all calls together. The default is 4000.
+	// Window is the maximum number of messages that wait for acknowledgements at the same time, in
+	// all calls together. The default is 4000.
 	Window int
-	// AckTimeout is how long a message waits for its acknowledgement. After that the message
-	// counts as unavailable and makes room for others. The default is 10 seconds.
+	// AckTimeout is how long a message waits for its acknowledgement. After that its error has the
+	// class outbox.ClassUnavailable, and it no longer counts toward Window. The default is 10
+	// seconds.
 	AckTimeout time.Duration
 }
 
@@ -57,8 +58,8 @@ var (
 	_ outbox.Resolver  = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher does not connect: the first Publish does.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// does not connect: the first Publish does.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	subject, err := destination.New(cfg.Subject, subjectRules)
 	errs := []error{cfg.Server.check(), err}
@@ -127,9 +128,9 @@ func checkName(kind, name string) error {
 // Publish returns when ctx ends. Messages that were sent by then may still arrive later, so do
 // not change the payloads afterwards.
 //
-// Messages of one call with the same key are sent in order, each after the acknowledgement of
-// the one before. If one of them must be tried again, the following ones are not sent, and
-// their errors have the same class. A permanent failure does not stop the following ones.
+// Messages of one call with the same key are sent in order, each after the acknowledgement of the
+// previous one. If one of them must be retried, the later ones are not sent, and get errors of the
+// same class. A permanent failure does not stop the later ones.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	c := &call{Publisher: p, results: make([]outbox.Result, len(msgs)), changed: make(chan struct{}, 1)}
 	items := make([]item, 0, len(msgs))
@@ -162,7 +163,7 @@ func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox
 // if all messages go to one subject.
 func (p *Publisher) Destination(m *outbox.Message) string { return p.subject.Destination(m) }
 
-// Close closes the connection. Calls that are under way, and later ones, return errors.
+// Close closes the connection. Calls in progress, and later ones, return errors.
 func (p *Publisher) Close() error {
 	p.link.close()
 	return nil

@@ -26,8 +26,8 @@ const (
 	paramDeadLetters = "dead_letters"
 )
 
-// OpenPublisher creates a Publisher from a URL and returns it with its Close. The package's
-// comment describes the URL. OpenPublisher does not connect: if the server is away, Publish
+// OpenPublisher creates a Publisher from a URL and returns it with its Close method. The package
+// comment describes the URL. OpenPublisher does not connect: if the server is unavailable, Publish
 // returns the error.
 func OpenPublisher(text string) (*Publisher, func() error, error) {
 	u, server, err := parse(text, paramStream)
@@ -45,9 +45,9 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	return p, p.Close, nil
 }
 
-// OpenConsumer creates a Consumer from a URL and cfg. The URL names the server. It may also
-// name the subject, stream, group and dead letters. cfg has everything else. The returned
-// function does nothing, since Consume closes what it opens.
+// OpenConsumer creates a Consumer from a URL and cfg. The URL names the server. It may also name
+// the subject, stream, group and dead-letter subject. All other settings come from cfg. The
+// returned function does nothing, since Consume closes what it opens.
 func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, error) {
 	u, server, err := parse(text, paramStream, paramGroup, paramDeadLetters)
 	if err != nil {

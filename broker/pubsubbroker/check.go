@@ -36,8 +36,8 @@ const fewestDeliveries, mostDeliveries = 5, 100
 // subscription, or if a dead-letter topic of a subscription has none. It also warns of a dead-letter
 // policy that allows fewer than 100 deliveries.
 //
-// If the topic's name depends on the message, Check asks for an arbitrary name. Any answer shows that
-// Pub/Sub can be reached and accepts the credentials.
+// If the topic's name depends on the message, Check asks for an arbitrary name. Any response shows
+// that Pub/Sub can be reached and accepts the credentials.
 func (p *Publisher) Check(ctx context.Context) (found outbox.Checked, err error) {
 	topic, err := p.topic.Expand(&outbox.Message{Topic: sample, Key: sample, Type: sample})
 	if err != nil {

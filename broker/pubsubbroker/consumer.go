@@ -16,7 +16,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// ConsumerConfig says what to consume, and how.
+// ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
 	// Client is the caller's client. Required.
 	Client *pubsub.Client
@@ -24,29 +24,28 @@ type ConsumerConfig struct {
 	// as projects/shop/subscriptions/mail. Required.
 	Subscription string
 	// DeadLetters is the topic for failed messages. It needs a subscription. The default is the
-	// name of Subscription and ".dead", in the client's project.
+	// name of Subscription with the suffix ".dead", in the client's project.
 	DeadLetters string
-	// Handlers is the largest number of messages that are handled at the same time. The default
-	// is 20.
+	// Handlers is the maximum number of messages that are handled concurrently. The default is 20.
 	Handlers int
-	// Prefetch is the largest number of messages that the consumer holds. These are being handled,
-	// wait for an earlier message of their key, or wait to be handled again. The default is five
-	// times Handlers.
+	// Prefetch is the maximum number of messages that the consumer holds. That includes messages
+	// that are being handled, waiting for an earlier message of their key, or waiting for a retry.
+	// The default is five times Handlers.
 	Prefetch int
 	// ClaimTimeout is the acknowledgement deadline that the consumer asks for, in whole seconds,
 	// rounded up. The consumer renews its claims in time, so the timeout matters only after a crash.
 	// The default is 30 seconds, the maximum 10 minutes.
 	ClaimTimeout time.Duration
-	// MaxDeliveries is how often a message is handled before it goes to the dead letters. Only this
-	// process counts. The count begins again if the message goes to another consumer, or if this
+	// MaxDeliveries is how many times a message is handled before it becomes a dead letter. The
+	// count is kept in this process, so it resets if the message goes to another consumer or the
 	// process restarts. The default is 5.
 	MaxDeliveries int
-	// RetryInitial is the pause after a handler has failed for the first time. Each further pause
-	// is four times as long, up to RetryMax. Meanwhile the other messages of the key wait, and other
-	// keys go on. A message with a permanent error is not tried again. The defaults are 1 second and
-	// 5 minutes.
+	// RetryInitial is the delay after a handler's first failure. Each further delay is four times
+	// as long, up to RetryMax. Meanwhile the other messages of the key wait, while other keys
+	// continue. A message with a permanent error is not retried. The defaults are 1 second and 5
+	// minutes.
 	RetryInitial, RetryMax time.Duration
-	// StopTimeout is how long a failed acknowledgement is tried again after the stop. It does not
+	// StopTimeout is how long a failed acknowledgement is retried during shutdown. It does not
 	// limit handlers. The default is 30 seconds.
 	StopTimeout time.Duration
 	// Logger logs the errors of handlers and of Pub/Sub. The default is slog.Default().
@@ -68,7 +67,7 @@ type Consumer struct{ cfg ConsumerConfig }
 
 var _ inbox.Consumer = (*Consumer)(nil)
 
-// NewConsumer creates a Consumer. Its error lists all mistakes in the configuration. NewConsumer
+// NewConsumer creates a Consumer. Its error lists all problems in the configuration. NewConsumer
 // sends nothing.
 func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	var check consume.Check
@@ -105,13 +104,13 @@ func (c *Consumer) Endpoint() outbox.Endpoint {
 // exist, it logs the error and keeps trying.
 //
 // If a handler returns an error or panics, the consumer keeps the message and handles it again (see
-// RetryInitial). A message becomes a dead letter after MaxDeliveries, after a permanent error, or if
-// it cannot be decoded. Consume first publishes it to the dead letters and then acknowledges it.
-// Messages of one key are handled one after the other, in the order in which they came.
+// RetryInitial). A message becomes a dead letter after MaxDeliveries, after a permanent error, or
+// if it cannot be decoded. Consume first publishes it to the dead-letter topic and then
+// acknowledges it. Messages of one key are handled sequentially, in the order of their arrival.
 //
-// At a stop, Consume gives back the messages that are not being handled. Messages that Pub/Sub has
-// just sent in an answer come again after the subscription's deadline. If some handled messages
-// could not be acknowledged, the error says how many will come again.
+// On shutdown, Consume releases the messages that are not being handled. Messages in a response
+// that was still in transit are redelivered after the subscription's deadline. If some handled
+// messages could not be acknowledged, the error says how many will be redelivered.
 func (c *Consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 	s := newSession(ctx, c, handle)
 	if err := s.Run(ctx, s); err != nil {

@@ -1,7 +1,8 @@
 // Package pubsubbroker publishes messages to Google Cloud Pub/Sub and consumes them from it.
 //
-// An application needs it to consume, or to run a relay in its own process. Give the publisher to a
-// relay.Route, and the consumer to inbox.Inbox.Consume:
+// An application needs it only to consume, or to run a relay in its own process. Start with
+// [OpenPublisher] and [OpenConsumer]. Pass the publisher to postrider.Topic.Publish or a
+// relay.Route, and the consumer to postrider.Handler.From or inbox.Inbox.Consume:
 //
 //	publisher, closePublisher, err := pubsubbroker.OpenPublisher("pubsub://shop/orders")
 //
@@ -20,8 +21,9 @@
 //	(header names)      the headers, one attribute each
 //	postrider-headers   all headers as one JSON object, if they do not fit
 //
-// Pub/Sub takes 100 attributes with values of 1,024 bytes, and no names that begin with goog. If
-// the JSON object is longer, it continues in postrider-headers-2, postrider-headers-3 and so on.
+// Pub/Sub accepts up to 100 attributes with values of up to 1,024 bytes, and no names that begin
+// with goog. If the JSON object is longer, it continues in postrider-headers-2, postrider-headers-3
+// and so on.
 //
 // # Order
 //
@@ -46,7 +48,8 @@
 // # Permissions
 //
 // A publisher needs roles/pubsub.publisher on the topic. A consumer needs roles/pubsub.subscriber
-// on the subscription, and roles/pubsub.publisher on the topic of the dead letters. A topic without
-// subscriptions drops its messages. To notice that, both also need roles/pubsub.viewer on the topic.
-// With that role on the subscriptions and their dead-letter topics, Publisher.Check checks these too.
+// on the subscription, and roles/pubsub.publisher on the dead-letter topic. A topic without
+// subscriptions drops its messages. To notice that, both also need roles/pubsub.viewer on the
+// topic. With that role on the subscriptions and their dead-letter topics, Publisher.Check checks
+// these too.
 package pubsubbroker

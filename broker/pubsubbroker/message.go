@@ -35,7 +35,7 @@ const (
 	AttributeError = "postrider-error"
 	// AttributeSource is the full name of the subscription.
 	AttributeSource = "postrider-source"
-	// AttributeDeliveries is how often the message was handled.
+	// AttributeDeliveries is how many times the message was handled.
 	AttributeDeliveries = "postrider-deliveries"
 )
 

@@ -17,20 +17,20 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// PublisherConfig says where and how to publish.
+// PublisherConfig configures a Publisher.
 type PublisherConfig struct {
 	// Client is the caller's client. Required.
 	Client *pubsub.Client
 	// Topic is the name of a topic in the client's project, or a full name such as
-	// projects/shop/topics/orders. Required. {topic}, {key} and {type} stand for the message's own
-	// values. If Topic contains one of them and the topic does not exist, the message fails
-	// permanently. Otherwise a missing topic concerns all messages: they are unavailable, and an
-	// alarm is raised.
+	// projects/shop/topics/orders. Required. {topic}, {key} and {type} are replaced by the
+	// message's values. If Topic contains one of them and the topic does not exist, the message
+	// fails permanently. Otherwise a missing topic affects all messages: their errors have the
+	// class outbox.ClassUnavailable, and an alarm is raised.
 	Topic string
 	// Unordered sends no ordering keys. That is faster, because all messages of a request must have
 	// the same ordering key.
 	Unordered bool
-	// Concurrency is the largest number of requests that one Publish sends at the same time. The
+	// Concurrency is the maximum number of requests that one Publish call sends concurrently. The
 	// default is 64.
 	Concurrency int
 }
@@ -47,8 +47,8 @@ var (
 	_ outbox.Resolver  = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher sends nothing.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// sends nothing.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	topic, err := topicTemplate(cfg.Topic)
 	errs := []error{err}
@@ -78,7 +78,8 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: system, Destination: p.topic.String()}
 }
 
-// RouteTo returns the default of relay.Route.To. It has no secrets.
+// RouteTo returns the destination's URL without secrets, which is the default of relay.Route.To.
+// Applications do not need it.
 func (p *Publisher) RouteTo() string { return p.to }
 
 // system is the name of Pub/Sub in OpenTelemetry.
@@ -94,12 +95,11 @@ type item struct {
 	result  *outbox.Result
 }
 
-// Publish implements outbox.Publisher. Each message has its own result. If Pub/Sub refuses a request
-// because of its content, Publish sends each of its messages again alone.
+// Publish implements outbox.Publisher. Each message has its own result. If Pub/Sub refuses a
+// request because of its content, Publish resends each of its messages individually.
 //
-// Messages with the same key are sent in order. If one of them must be tried again, the following
-// ones are not sent, and their errors have the same class. A permanent failure does not stop the
-// following ones.
+// Messages with the same key are sent in order. If one of them must be retried, the later ones are
+// not sent, and get errors of the same class. A permanent failure does not stop the later ones.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	results := make([]outbox.Result, len(msgs))
 	lines := map[line][]item{}

@@ -28,9 +28,9 @@ const (
 	paramDeadLetters  = "dead_letters"
 )
 
-// OpenPublisher creates a Publisher and its client from a URL. The package's comment describes the
+// OpenPublisher creates a Publisher and its client from a URL. The package comment describes the
 // URL. The returned function closes the client. OpenPublisher fails if it finds no credentials. If
-// Pub/Sub is away, Publish returns the error.
+// Pub/Sub is unavailable, Publish returns the error.
 func OpenPublisher(text string) (*Publisher, func() error, error) {
 	u, err := brokerurl.ParseName(scheme, text, paramRegion, paramOrderingKeys)
 	if err != nil {
@@ -54,9 +54,9 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	return p, client.Close, nil
 }
 
-// OpenConsumer creates a Consumer and its client from a URL and cfg. The subscription and the dead
-// letters may be in the URL or in cfg. cfg has everything else. The returned function closes the
-// client.
+// OpenConsumer creates a Consumer and its client from a URL and cfg. The subscription and the
+// dead-letter topic may be in the URL or in cfg. All other settings come from cfg. The returned
+// function closes the client.
 func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, error) {
 	u, err := brokerurl.ParseName(scheme, text, paramRegion, paramSubscription, paramDeadLetters)
 	if err != nil {

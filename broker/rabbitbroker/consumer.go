@@ -13,40 +13,39 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 )
 
-// ConsumerConfig says what to consume, and how.
+// ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
 	// Server is the RabbitMQ server. Required.
 	Server Server
 	// Queue is the name of a classic queue or a quorum queue. Required. If the queue does not
 	// exist, the consumer waits for it.
 	Queue string
-	// Handlers is the largest number of messages that the consumer holds (RabbitMQ's prefetch).
-	// They are handled at the same time, except those that wait for an earlier message of their
-	// key or for another try. The default is 20.
+	// Handlers is the maximum number of messages that the consumer holds (RabbitMQ's prefetch).
+	// They are handled concurrently, except those that wait for an earlier message of their key or
+	// for a retry. The default is 20.
 	Handlers int
-	// MaxDeliveries is how often a message is tried before it goes to the dead letters.
+	// MaxDeliveries is how many times a message is handled before it becomes a dead letter.
 	//
-	// By default RabbitMQ decides: the consumer gives a failed message back each time. A quorum
-	// queue with x-delivery-limit then moves it to its own dead-letter exchange. Any other
-	// queue delivers it for ever.
+	// By default RabbitMQ decides: the consumer requeues a message after each failure. A quorum
+	// queue with x-delivery-limit then moves it to its own dead-letter exchange. Any other queue
+	// redelivers it forever.
 	MaxDeliveries int
-	// DeadLetterExchange and DeadLetterKey say where a message goes after MaxDeliveries. Its
-	// header postrider-error holds the error. With MaxDeliveries, at least one of them is
-	// required. Without the exchange, the key names a queue. Without the key, the message keeps
-	// its own routing key.
+	// DeadLetterExchange and DeadLetterKey determine where a message goes after MaxDeliveries. Its
+	// header postrider-error holds the error. With MaxDeliveries, at least one of them is required.
+	// Without the exchange, the key names a queue. Without the key, the message keeps its own
+	// routing key.
 	DeadLetterExchange, DeadLetterKey string
-	// RetryInitial is the pause after a handler has failed for the first time. Each further
-	// pause is four times as long, up to RetryMax. A permanent error is outbox.Permanent or a
-	// message that cannot be decoded. After one, the pause is always RetryInitial if the number
-	// of tries is limited, so that the message becomes a dead letter soon. The defaults are 1
-	// second and 5 minutes.
+	// RetryInitial is the delay after a handler's first failure. Each further delay is four times
+	// as long, up to RetryMax. A permanent error is outbox.Permanent or a message that cannot be
+	// decoded. After one, the delay is always RetryInitial if the number of deliveries is limited,
+	// so that the message becomes a dead letter soon. The defaults are 1 second and 5 minutes.
 	RetryInitial, RetryMax time.Duration
-	// AckTimeout is the server's consumer_timeout. If a message is not acknowledged by then,
-	// the server closes the channel and takes back all its messages. So a message that is being
-	// tried again is given back after three quarters of this time. If a handler runs that long,
-	// the consumer logs a warning. The default is RabbitMQ's default, 30 minutes.
+	// AckTimeout is the server's consumer_timeout. If a message is not acknowledged by then, the
+	// server closes the channel and requeues all its messages. So the consumer requeues a message
+	// that it is retrying after three quarters of this time. If a handler runs that long, the
+	// consumer logs a warning. The default is RabbitMQ's default, 30 minutes.
 	AckTimeout time.Duration
-	// StopTimeout is how long a stop waits for RabbitMQ. It does not limit handlers. The
+	// StopTimeout is how long a shutdown waits for RabbitMQ. It does not limit handlers. The
 	// default is 30 seconds.
 	StopTimeout time.Duration
 	// Logger logs the errors of handlers and of RabbitMQ. The default is slog.Default().
@@ -65,8 +64,8 @@ type Consumer struct{ cfg ConsumerConfig }
 
 var _ inbox.Consumer = (*Consumer)(nil)
 
-// NewConsumer creates a Consumer. Its error lists all mistakes in the configuration.
-// NewConsumer does not connect: Consume does.
+// NewConsumer creates a Consumer. Its error lists all problems in the configuration. NewConsumer
+// does not connect: Consume does.
 func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	var check consume.Check
 	server, err := cfg.Server.withDefaults()
@@ -105,14 +104,14 @@ func (cfg *ConsumerConfig) maxHold() time.Duration { return cfg.AckTimeout / 4 *
 // Consume implements inbox.Consumer. While it cannot reach RabbitMQ, or the queue does not
 // exist, it logs the error and keeps trying.
 //
-// If a handler returns an error or panics, or if a message cannot be decoded, the consumer
-// holds the message for a while (see RetryInitial). With MaxDeliveries it then handles the
-// message again. Without MaxDeliveries it gives the message back to the queue. Messages of one
-// key are handled one after the other, in the order in which they came. They wait while an
-// earlier one is tried again.
+// If a handler returns an error or panics, or if a message cannot be decoded, the consumer holds
+// the message for a while (see RetryInitial). With MaxDeliveries it then handles the message again.
+// Without MaxDeliveries it requeues the message. Messages of one key are handled sequentially, in
+// the order of their arrival. They wait while an earlier one is retried.
 //
-// At a stop, Consume gives back the messages that are not being handled. If RabbitMQ did not
-// learn that some handled messages are done, the error says how many will come again.
+// On shutdown, Consume releases the messages that are not being handled. If RabbitMQ did not
+// receive the acknowledgement of some handled messages, the error says how many will be
+// redelivered.
 func (c *Consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 	consuming := newConsumption(ctx, c.cfg, handle)
 	defer consuming.closeDeadLetters()

@@ -7,9 +7,9 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// Dial connects to the server of a URL. The URL has the form that OpenPublisher takes. Use Dial
-// for other work than publishing and consuming, such as declaring exchanges and queues. It
-// takes the URL's parameters for the connection. The caller closes the connection.
+// Dial connects to the server of a URL. The URL has the same form as for OpenPublisher. Use Dial
+// for work other than publishing and consuming, such as declaring exchanges and queues. It uses the
+// URL's connection parameters. The caller closes the connection.
 func Dial(ctx context.Context, text string) (*amqp.Connection, error) {
 	_, server, err := parse(text)
 	if err == nil {

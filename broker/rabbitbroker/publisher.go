@@ -13,30 +13,31 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// PublisherConfig says where and how to publish.
+// PublisherConfig configures a Publisher.
 type PublisherConfig struct {
 	// Server is the RabbitMQ server. Required.
 	Server Server
-	// Exchange is the exchange to which messages are published. {topic}, {key} and {type} stand
-	// for the message's own values. The default is RabbitMQ's default exchange. There the
+	// Exchange is the exchange to which messages are published. {topic}, {key} and {type} are
+	// replaced by the message's values. The default is RabbitMQ's default exchange. There the
 	// routing key is the name of a queue, so RoutingKey is required.
 	Exchange string
 	// RoutingKey is the routing key. It may contain the same placeholders. The default is
 	// {topic}.
 	//
-	// If no queue takes a message, its destination is missing. If neither Exchange nor
-	// RoutingKey has a placeholder, this concerns all messages: they are unavailable, and an
-	// alarm is raised. Otherwise the message fails permanently. The same applies to an exchange
-	// that does not exist, but there only Exchange counts.
+	// If a message matches no queue, its destination is missing. If neither Exchange nor RoutingKey
+	// has a placeholder, this affects all messages: their errors have the class
+	// outbox.ClassUnavailable, and an alarm is raised. Otherwise the message fails permanently. The
+	// same applies to an exchange that does not exist, but then only placeholders in Exchange
+	// matter.
 	RoutingKey string
-	// Unrouted makes a message count as sent if no queue takes it. RabbitMQ drops the message.
+	// Unrouted makes a message count as sent if it matches no queue. RabbitMQ drops the message.
 	// Use it if subscribers come and go. By default such a message is an error.
 	Unrouted bool
-	// Window is the largest number of messages of one Publish that wait for confirms at the
-	// same time. The default is 1024.
+	// Window is the maximum number of messages of one Publish that wait for confirms at the same
+	// time. The default is 1024.
 	Window int
-	// Channels is the largest number of Publish calls that run at the same time. Each has an
-	// AMQP channel. Other calls wait. The default is 64.
+	// Channels is the maximum number of Publish calls that run at the same time. Each has an AMQP
+	// channel. Other calls wait. The default is 64.
 	Channels int
 }
 
@@ -63,8 +64,8 @@ var (
 	_ outbox.Resolver  = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher does not connect: the first Publish does.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// does not connect: the first Publish does.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	var errs [5]error
 	server, err := cfg.Server.withDefaults()
@@ -105,21 +106,22 @@ func rules(kind string) destination.Rules {
 	}
 }
 
-// Publish implements outbox.Publisher. It sends messages in order, without waiting for the
-// confirms of earlier ones. Each message has its own result: acknowledged, returned because no
-// queue takes it, or refused.
+// Publish implements outbox.Publisher. It sends messages in order, without waiting for the confirms
+// of earlier ones. Each message has its own result: acknowledged, returned because it matches no
+// queue, or refused.
 //
-// RabbitMQ closes the channel if a message is too large, if its exchange does not exist, or if
-// we may not publish there. It does not say which message it was. So Publish sends the messages
-// without an answer again, one by one, and some of them may arrive twice. Other calls have
-// their own channels.
+// RabbitMQ closes the channel if a message is too large, if its exchange does not exist, or if the
+// user may not publish there. It does not say which message was the cause. So Publish resends the
+// unconfirmed messages, one by one, and some of them may arrive twice. Other calls have their own
+// channels.
 //
-// While RabbitMQ is short of memory or disk space, it accepts no messages, and every message is
-// unavailable at once. Messages that were sent before may still arrive.
+// While RabbitMQ is short of memory or disk space, it accepts no messages, and every message
+// immediately gets an error of the class outbox.ClassUnavailable. Messages that were sent before
+// may still arrive.
 //
-// If RabbitMQ refuses a message (basic.nack), a queue is full or its node is down. The message is
-// then unavailable. But if RabbitMQ takes most of the other messages, the refused message is
-// retryable, so that the others do not wait for it.
+// If RabbitMQ refuses a message (basic.nack), a queue is full or its node is down. The error then
+// has the class outbox.ClassUnavailable. But if RabbitMQ accepts most of the other messages, the
+// error is retryable, so that the others do not wait for it.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	j := &job{items: make([]*item, len(msgs)), results: make([]outbox.Result, len(msgs)), states: make([]state, len(msgs))}
 	for i := range msgs {
@@ -169,7 +171,7 @@ func (p *Publisher) Destination(m *outbox.Message) string {
 	return p.exchange.Destination(m)
 }
 
-// Close closes the connection. Calls that are under way return errors.
+// Close closes the connection. Calls in progress return errors.
 func (p *Publisher) Close() error { return p.sender.close() }
 
 // isSpecialName reports whether a name leads to RabbitMQ itself, or directly to a client that

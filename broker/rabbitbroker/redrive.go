@@ -15,7 +15,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// DeadLettersConfig names a queue of dead letters.
+// DeadLettersConfig names a dead-letter queue.
 type DeadLettersConfig struct {
 	// Server is the RabbitMQ server. Required.
 	Server Server
@@ -23,15 +23,16 @@ type DeadLettersConfig struct {
 	Queue string
 }
 
-// DeadLetters is a queue of dead letters. They may come from RabbitMQ or from a Consumer. It
+// DeadLetters is a dead-letter queue. Its messages may come from RabbitMQ or from a Consumer. It
 // implements inbox.DeadLetters.
 //
-// In AMQP, the only way to look at a message is to receive it. List and Redrive give the
-// messages that stay back to their places at the end. Until then no other consumer gets them.
+// In AMQP, the only way to look at a message is to receive it. When they finish, List and Redrive
+// requeue the remaining messages at their original positions. Until then no other consumer gets
+// them.
 //
 // Before RabbitMQ 4.3, a quorum queue counts this as a delivery. After too many deliveries
 // (x-delivery-limit, 20 by default since RabbitMQ 4.0) it drops the message. So from the 15th
-// delivery on, List and Redrive replace the message with a copy, which comes to the end of the
+// delivery on, List and Redrive replace the message with a copy, which goes to the end of the
 // queue. This needs the permission to write to the default exchange. A lower limit still drops
 // messages.
 type DeadLetters struct {
@@ -41,7 +42,7 @@ type DeadLetters struct {
 
 var _ inbox.DeadLetters = (*DeadLetters)(nil)
 
-// NewDeadLetters creates a DeadLetters. Its error lists all mistakes in the configuration.
+// NewDeadLetters creates a DeadLetters. Its error lists all problems in the configuration.
 // NewDeadLetters does not connect.
 func NewDeadLetters(cfg DeadLettersConfig) (*DeadLetters, error) {
 	server, err := cfg.Server.withDefaults()
@@ -54,8 +55,8 @@ func NewDeadLetters(cfg DeadLettersConfig) (*DeadLetters, error) {
 	return &DeadLetters{server, cfg.Queue}, nil
 }
 
-// OpenDeadLetters creates a DeadLetters from a URL. The URL has the form that OpenConsumer
-// takes. OpenDeadLetters does not connect.
+// OpenDeadLetters creates a DeadLetters from a URL. The URL has the same form as for OpenConsumer.
+// OpenDeadLetters does not connect.
 func OpenDeadLetters(text string) (*DeadLetters, error) {
 	u, server, err := parse(text, paramQueue)
 	if err != nil {
@@ -193,9 +194,9 @@ func (d *DeadLetters) List(ctx context.Context, most int) (letters []inbox.DeadL
 	return letters, in != nil, err
 }
 
-// Redrive implements inbox.DeadLetters. To is a queue's name. Redrive acknowledges a message
-// here only after RabbitMQ has confirmed its copy. If a message fails again and comes back
-// during the call, it is not moved a second time, provided that it has a message id.
+// Redrive implements inbox.DeadLetters. To is a queue's name. Redrive acknowledges a message in the
+// dead-letter queue only after RabbitMQ has confirmed its copy. If a message fails again and comes
+// back during the call, it is not moved a second time, provided that it has a message id.
 //
 // Messages that are not selected, or cannot be moved, stay unacknowledged until the end. If
 // that takes longer than RabbitMQ's consumer_timeout (30 minutes), RabbitMQ ends the call. The

@@ -29,10 +29,10 @@ const (
 	locale       = "en_US" // RabbitMQ has no other
 )
 
-// Server says how to connect to RabbitMQ. A publisher and a consumer have separate connections.
-// While RabbitMQ is short of memory, it stops reading from connections that publish.
+// Server holds the settings for connecting to RabbitMQ. A publisher and a consumer have separate
+// connections. While RabbitMQ is short of memory, it stops reading from connections that publish.
 type Server struct {
-	// Addrs are the nodes of the cluster, each as host:port. Required. One node that answers is
+	// Addrs are the nodes of the cluster, each as host:port. Required. One reachable node is
 	// enough.
 	Addrs []string
 	// VHost is the virtual host. The default is "/".
@@ -41,7 +41,7 @@ type Server struct {
 	// password may change. By default there is none.
 	User     string
 	Password func() (string, error)
-	// External means that the certificate in TLS identifies us (SASL EXTERNAL). The server
+	// External means that the certificate in TLS identifies the client (SASL EXTERNAL). The server
 	// needs the plugin rabbitmq_auth_mechanism_ssl for this.
 	External bool
 	// TLS is the configuration for TLS. By default the connection is not encrypted. Without a

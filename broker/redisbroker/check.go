@@ -13,8 +13,8 @@ import (
 
 var _ outbox.Checker = (*Publisher)(nil)
 
-// Check implements outbox.Checker. It looks for the stream only with MustExist. Without it,
-// Redis creates a missing stream.
+// Check implements outbox.Checker. It checks that the stream exists only if MustExist is set,
+// because otherwise Redis creates a missing stream.
 func (p *Publisher) Check(ctx context.Context) (outbox.Checked, error) {
 	found, stream := outbox.Checked{Partly: p.stream.Derived()}, p.stream.String()
 	var pinged *redis.StatusCmd

@@ -6,10 +6,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// OpenClient creates a client from a URL. The URL has the form that OpenPublisher takes. Use
-// the client for other work than publishing and consuming, such as looking at streams.
-// OpenClient takes the URL's parameters for the connection. It does not connect. The caller
-// closes the client.
+// OpenClient creates a client from a URL. The URL has the same form as for OpenPublisher. Use the
+// client for work other than publishing and consuming, such as looking at streams. OpenClient uses
+// the URL's connection parameters. It does not connect. The caller closes the client.
 func OpenClient(text string) (*redis.Client, error) {
 	_, options, err := parse(text)
 	if err != nil {

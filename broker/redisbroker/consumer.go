@@ -14,42 +14,40 @@ import (
 	"github.com/postrider/postrider/inbox"
 )
 
-// ConsumerConfig says what to consume, and how.
+// ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
-	// Client is the caller's client. Required. Leave its time-outs on, as they are by default.
-	// The consumer uses one of its connections to wait for entries.
+	// Client is the caller's client. Required. Leave its timeouts on, as they are by default. The
+	// consumer uses one of its connections to wait for entries.
 	Client redis.UniversalClient
 	// Stream is the stream's name. Required.
 	Stream string
 	// Group is the consumer group. Required. The consumers of a group share its entries. If the
-	// group does not exist, Consume creates it, and it begins with the oldest entry. Consume
-	// also creates the stream if it is missing.
+	// group does not exist, Consume creates it, starting at the oldest entry. Consume also creates
+	// the stream if it is missing.
 	Group string
-	// Handlers is the largest number of messages that are handled at the same time. The default
-	// is 20.
+	// Handlers is the maximum number of messages that are handled concurrently. The default is 20.
 	Handlers int
-	// Prefetch is the largest number of messages that the consumer holds. These are being
-	// handled, wait for an earlier message of their key, or wait to be handled again. The
-	// default is five times Handlers.
+	// Prefetch is the maximum number of messages that the consumer holds. That includes messages
+	// that are being handled, waiting for an earlier message of their key, or waiting for a retry.
+	// The default is five times Handlers.
 	Prefetch int
 	// WaitTime is how long Redis waits for entries before it answers a request. If no entry
-	// comes, a stop takes as long. The default is 1 second.
+	// arrives, a shutdown can take this long. The default is 1 second.
 	WaitTime time.Duration
-	// ClaimTimeout is how long a consumer may be silent before another one takes its entries.
-	// The consumer renews its claims every third of this time, so the timeout matters only
-	// after a crash. The default is 30 seconds.
+	// ClaimTimeout is how long a consumer may be silent before another one claims its entries. The
+	// consumer renews its claims every third of this time, so the timeout matters only after a
+	// crash. The default is 30 seconds.
 	ClaimTimeout time.Duration
-	// MaxDeliveries is how often a message is delivered before it goes to the dead letters.
-	// Redis counts, so the count goes on if another consumer takes the message. The default is
-	// 5.
+	// MaxDeliveries is how many times a message is delivered before it becomes a dead letter. Redis
+	// keeps the count, so it continues if another consumer claims the message. The default is 5.
 	MaxDeliveries int
-	// DeadLetters is the stream for failed messages. The default is the stream's name and
-	// ":dead".
+	// DeadLetters is the stream for failed messages. The default is the stream's name with the
+	// suffix ":dead".
 	DeadLetters string
-	// RetryInitial is the pause after a handler has failed for the first time. Each further
-	// pause is four times as long, up to RetryMax. Meanwhile the other messages of the key
-	// wait, and other keys go on. A message with a permanent error is not tried again. The
-	// defaults are 1 second and 5 minutes.
+	// RetryInitial is the delay after a handler's first failure. Each further delay is four times
+	// as long, up to RetryMax. Meanwhile the other messages of the key wait, while other keys
+	// continue. A message with a permanent error is not retried. The defaults are 1 second and 5
+	// minutes.
 	RetryInitial, RetryMax time.Duration
 	// Delete deletes entries from the stream once they are acknowledged. Use it only if the
 	// stream has one group: other groups never get the deleted entries.
@@ -58,8 +56,8 @@ type ConsumerConfig struct {
 	// is deleted from the group. A name with pending entries is never deleted. A negative value
 	// keeps all names. The default is 1 hour.
 	ForgetConsumers time.Duration
-	// StopTimeout is how long a failed acknowledgement is tried again after the stop. It does
-	// not limit handlers. The default is 30 seconds.
+	// StopTimeout is how long a failed acknowledgement is retried during shutdown. It does not
+	// limit handlers. The default is 30 seconds.
 	StopTimeout time.Duration
 	// Logger logs the errors of handlers and of Redis. The default is slog.Default().
 	Logger *slog.Logger
@@ -82,8 +80,8 @@ type Consumer struct{ cfg ConsumerConfig }
 
 var _ inbox.Consumer = (*Consumer)(nil)
 
-// NewConsumer creates a Consumer. Its error lists all mistakes in the configuration.
-// NewConsumer sends nothing.
+// NewConsumer creates a Consumer. Its error lists all problems in the configuration. NewConsumer
+// sends nothing.
 func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	var check consume.Check
 	check.Report(checkClient(cfg.Client))
@@ -116,14 +114,14 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 // trying.
 //
 // If a handler returns an error or panics, the entry stays pending and the consumer handles it
-// again (see RetryInitial). A message becomes a dead letter after MaxDeliveries, after a
-// permanent error, or if it cannot be decoded. Consume first adds it to the dead letters and
-// then acknowledges it. Messages of one key are handled one after the other, in the order in
-// which they came. They wait while an earlier one is tried again.
+// again (see RetryInitial). A message becomes a dead letter after MaxDeliveries, after a permanent
+// error, or if it cannot be decoded. Consume first adds it to the dead-letter stream and then
+// acknowledges it. Messages of one key are handled sequentially, in the order of their arrival.
+// They wait while an earlier one is retried.
 //
-// At a stop, Consume gives back the messages that are not being handled, and the next consumer
-// takes them at once. If Redis did not confirm the acknowledgement of some handled messages,
-// the error says how many will come again.
+// On shutdown, Consume releases the messages that are not being handled, and the next consumer
+// claims them immediately. If Redis did not confirm the acknowledgement of some handled messages,
+// the error says how many will be redelivered.
 func (c *Consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 	return newSession(ctx, c, handle).run(ctx)
 }

@@ -1,8 +1,9 @@
 // Package redisbroker publishes messages to Redis streams and consumes them from there. It
 // needs Redis 7.0 or newer.
 //
-// An application needs it to consume, or to run a relay in its own process. Give the publisher to a
-// relay.Route, and the consumer to inbox.Inbox.Consume:
+// An application needs it only to consume, or to run a relay in its own process. Start with
+// [OpenPublisher] and [OpenConsumer]. Pass the publisher to postrider.Topic.Publish or a
+// relay.Route, and the consumer to postrider.Handler.From or inbox.Inbox.Consume:
 //
 //	publisher, closePublisher, err := redisbroker.OpenPublisher("redis://localhost:6379?stream=orders")
 //
@@ -23,21 +24,20 @@
 //	                    name of another field
 //	payload             Message.Payload, byte for byte
 //
-// An empty value has no field, except the payload. Redis stores any bytes, so every value
-// arrives unchanged. NotBefore, Expires and CreatedAt belong to the outbox and are not sent. A
-// Consumer also takes entries that other programs added. It derives their message ID from the
-// entry's id.
+// An empty value has no field, except the payload. Redis stores any bytes, so every value arrives
+// unchanged. NotBefore, Expires and CreatedAt belong to the outbox and are not sent. A Consumer
+// also accepts entries that other programs added. It derives their message ID from the entry's id.
 //
 // # Where a message goes
 //
 // A message goes to a stream. The configured name may contain {topic}, {key} and {type}. Braces
 // have no other meaning there, so the name cannot have a hash tag.
 //
-// If the stream does not exist, Redis creates it. This loses nothing: a group that comes later
-// begins with the oldest entry. But nobody notices a mistyped name, or a stream that was
-// deleted by mistake. Set MustExist to get an error instead.
+// If the stream does not exist, Redis creates it. This loses nothing: a group that is created later
+// starts at the oldest entry. But nobody notices a mistyped name, or a stream that was deleted by
+// mistake. Set MustExist to get an error instead.
 //
-// Redis takes values up to proto-max-bulk-len (512 MiB by default). A larger message fails
+// Redis accepts values up to proto-max-bulk-len (512 MiB by default). A larger message fails
 // permanently.
 //
 // # What can be lost
@@ -50,14 +50,14 @@
 //     second
 //   - without appendonly: everything since the last snapshot
 //
-// Replicas receive a message after the acknowledgement. A failover loses the acknowledged
-// messages that the new primary did not have yet. WaitReplicas makes this less likely: the
-// Publisher waits until replicas have the message in memory. It does not exclude it, since
-// Redis may choose another replica.
+// Replicas receive a message after the acknowledgement. A failover loses the acknowledged messages
+// that the new primary did not have yet. WaitReplicas makes this less likely: the Publisher waits
+// until replicas have the message in memory. It does not rule it out, since Redis may choose
+// another replica.
 //
-// If too few replicas have a message in time, the message counts as unavailable and is sent
-// again, though it is in the stream. Redis does not remove duplicates: a message that is sent
-// again is in the stream twice. The inbox makes its effect happen once.
+// If too few replicas have a message in time, its error has the class outbox.ClassUnavailable and
+// it is resent, though it is in the stream. Redis does not remove duplicates: a message that is
+// sent again is in the stream twice. The inbox makes its effect happen once.
 //
 // # Trimming
 //
@@ -73,32 +73,31 @@
 // Or let a single group delete the entries that it has handled (ConsumerConfig.Delete). Watch
 // the group's lag (XINFO GROUPS).
 //
-// If maxmemory is reached and Redis may evict nothing, messages are unavailable until there is
-// room, and an alarm is raised. With another policy than noeviction, Redis may drop whole
-// streams.
+// If maxmemory is reached and Redis may evict nothing, messages wait until there is room, and an
+// alarm is raised. With a policy other than noeviction, Redis may drop whole streams.
 //
 // # Order
 //
-// A stream keeps the order of the messages of one Publish call, and of calls that follow one
-// another. One Consumer handles the messages of a key one after the other, in that order.
-// Several consumers of a group do not wait for each other.
+// A stream keeps the order of the messages of one Publish call, and across consecutive calls. One
+// Consumer handles the messages of a key sequentially, in that order. Several consumers of a group
+// do not wait for each other.
 //
-// If a consumer crashes, its messages come again after ClaimTimeout, behind messages that
-// others received meanwhile. If a consumer stops, it gives its messages back, and they come
-// first.
+// If a consumer crashes, its messages are redelivered after ClaimTimeout, behind messages that
+// others received meanwhile. If a consumer shuts down, it releases its messages, and they are
+// redelivered first.
 //
 // # Groups, failed messages, dead letters
 //
-// If a group does not exist, Consume creates it, and it begins with the oldest entry. This also
-// happens after somebody has deleted the group or its stream: then every entry in the stream
-// comes again. Redis counts deliveries, so the count goes on with another consumer.
+// If a group does not exist, Consume creates it, starting at the oldest entry. This also happens
+// after the group or its stream was deleted: every entry in the stream is then redelivered. Redis
+// counts deliveries, so the count continues with another consumer.
 //
-// If a message has failed for good, the Consumer adds it to the stream of dead letters and then
-// acknowledges it. If the consumer crashes in between, the dead letter is there twice. The
-// default name is the stream's name and ":dead". The entry keeps its fields and gets
+// After a message's last failure, the Consumer adds it to the dead-letter stream and then
+// acknowledges it. If the consumer crashes in between, the dead letter is there twice. The default
+// name is the stream's name with the suffix ":dead". The entry keeps its fields and gets
 // postrider-error, postrider-source (the stream), postrider-source-id, postrider-group and
-// postrider-deliveries. DeadLetters lists the dead letters. It also adds them to their stream
-// again, which gives them another chance.
+// postrider-deliveries. [DeadLetters] lists the dead letters, and redrives them to their original
+// stream.
 //
 // # Connections
 //
@@ -117,7 +116,7 @@
 //	redis://user@host/?stream=orders&group=mail&password_file=/run/secrets/redis
 //
 // The path is the number of the database. A password without a user is the password of Redis's
-// default user. All URLs take these parameters:
+// default user. All URLs accept these parameters:
 //
 //	stream         the stream
 //	password_file  a file with the password, read for each connection
@@ -126,8 +125,8 @@
 //	               the client's certificate, PEM, read for each connection
 //	server_name    the name in the server's certificate, if it is not the host
 //
-// Publishers also take maxlen (entries), maxage (such as 72h), must_exist=true, wait_replicas
-// and wait_timeout. Consumers also take group and dead_letters.
+// Publishers also accept maxlen (entries), maxage (such as 72h), must_exist=true, wait_replicas and
+// wait_timeout. Consumers also accept group and dead_letters.
 //
 // # Permissions
 //
@@ -137,7 +136,7 @@
 //   - on its stream: XREADGROUP, XACK, XCLAIM, XAUTOCLAIM, XPENDING and XRANGE
 //   - on its stream, to create the group and to delete old consumers: XGROUP, XINFO, EVAL
 //     and EVALSHA
-//   - on the dead letters: XADD
+//   - on the dead-letter stream: XADD
 //   - with Delete: XDEL, MULTI and EXEC
 //
 // For example:

@@ -7,7 +7,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// These are the fields of an entry besides those for the message's own values.
+// These are the fields of an entry besides those that hold the message's metadata.
 const (
 	// FieldPayload is the payload.
 	FieldPayload = "payload"
@@ -18,7 +18,7 @@ const (
 	FieldSource   = "postrider-source"
 	FieldSourceID = "postrider-source-id"
 	FieldGroup    = "postrider-group"
-	// FieldDeliveries is how often Redis delivered the entry.
+	// FieldDeliveries is how many times Redis delivered the entry.
 	FieldDeliveries = "postrider-deliveries"
 )
 

@@ -16,21 +16,21 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// PublisherConfig says where and how to publish.
+// PublisherConfig configures a Publisher.
 type PublisherConfig struct {
 	// Client is the caller's client: for one server, for a primary behind sentinels, or for a
-	// cluster. Required. Leave its time-outs on, as they are by default.
+	// cluster. Required. Leave its timeouts on, as they are by default.
 	//
 	// Switch its retries off (MaxRetries: -1). If a connection breaks, go-redis otherwise sends
 	// the whole pipeline again. Then all its messages are in the stream twice, also those that
 	// Redis had acknowledged. A client for a cluster needs retries to follow slots that move.
 	Client redis.UniversalClient
-	// Stream is the name of the stream. Required. {topic}, {key} and {type} stand for the
-	// message's own values.
+	// Stream is the name of the stream. Required. {topic}, {key} and {type} are replaced by the
+	// message's values.
 	Stream string
-	// MustExist makes Publish fail if the stream does not exist. By default Redis creates it.
-	// If the name came from the message, the error is permanent. Otherwise it concerns all
-	// messages: they are unavailable, and an alarm is raised.
+	// MustExist makes Publish fail if the stream does not exist. By default Redis creates it. If
+	// Stream has a placeholder, the error is permanent. Otherwise it affects all messages: their
+	// errors have the class outbox.ClassUnavailable, and an alarm is raised.
 	MustExist bool
 	// MaxLen and MaxAge limit the stream. Only one of them may be set. Whenever a message is
 	// added, Redis drops the oldest entries beyond about MaxLen entries, or those older than
@@ -63,8 +63,8 @@ var (
 	_ outbox.Resolver  = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher sends nothing: the client connects when the first message is published.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// sends nothing: the client connects when the first message is published.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	var errs []error
 	report := func(err error) {
@@ -135,9 +135,9 @@ var streamRules = destination.Rules{
 // Publish returns when ctx ends. Messages that were sent by then may still arrive later, so do
 // not change the payloads afterwards.
 //
-// Messages of one call with the same key are sent in order, each after the acknowledgement of
-// the one before. If one of them must be tried again, the following ones are not sent, and
-// their errors have the same class. A permanent failure does not stop the following ones.
+// Messages of one call with the same key are sent in order, each after the acknowledgement of the
+// previous one. If one of them must be retried, the later ones are not sent, and get errors of the
+// same class. A permanent failure does not stop the later ones.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	c := &call{Publisher: p, results: make([]outbox.Result, len(msgs))}
 	items := make([]item, 0, len(msgs))

@@ -18,7 +18,7 @@ import (
 // pageSize is how many dead letters are read in one request.
 const pageSize = 100
 
-// DeadLettersConfig names a stream of dead letters.
+// DeadLettersConfig names a dead-letter stream.
 type DeadLettersConfig struct {
 	// Client is the caller's client. Required.
 	Client redis.UniversalClient
@@ -26,14 +26,14 @@ type DeadLettersConfig struct {
 	Stream string
 }
 
-// DeadLetters is a stream of dead letters. It implements inbox.DeadLetters. List changes
-// nothing. Redrive adds dead letters to their original stream again. All groups of that stream
-// receive them, also groups that have handled them.
+// DeadLetters is a dead-letter stream. It implements inbox.DeadLetters. List changes nothing.
+// Redrive adds dead letters to their original stream again. All groups of that stream receive them,
+// including groups that have already handled them.
 type DeadLetters struct{ cfg DeadLettersConfig }
 
 var _ inbox.DeadLetters = (*DeadLetters)(nil)
 
-// NewDeadLetters creates a DeadLetters. Its error lists all mistakes in the configuration.
+// NewDeadLetters creates a DeadLetters. Its error lists all problems in the configuration.
 // NewDeadLetters sends nothing.
 func NewDeadLetters(cfg DeadLettersConfig) (*DeadLetters, error) {
 	var errs []error
@@ -49,8 +49,8 @@ func NewDeadLetters(cfg DeadLettersConfig) (*DeadLetters, error) {
 	return &DeadLetters{cfg}, nil
 }
 
-// OpenDeadLetters creates a DeadLetters and its client from a URL. The URL has the form that
-// OpenConsumer takes. The returned function closes the client.
+// OpenDeadLetters creates a DeadLetters and its client from a URL. The URL has the same form as for
+// OpenConsumer. The returned function closes the client.
 func OpenDeadLetters(text string) (*DeadLetters, func() error, error) {
 	u, options, err := parse(text, paramStream)
 	if err != nil {
@@ -99,9 +99,9 @@ func (d *DeadLetters) List(ctx context.Context, most int) (letters []inbox.DeadL
 	return letters, len(found) > most, err
 }
 
-// Redrive implements inbox.DeadLetters. To is a stream's name. Redrive adds each dead letter to
-// its stream and then deletes it here. Messages that become dead letters meanwhile are left for
-// the next call.
+// Redrive implements inbox.DeadLetters. To is a stream's name. Redrive adds each dead letter to its
+// stream and then deletes it from the dead-letter stream. Messages that become dead letters
+// meanwhile are left for the next call.
 func (d *DeadLetters) Redrive(ctx context.Context, r inbox.Redrive) (inbox.Redriven, error) {
 	m, err := redrive.New(r)
 	if err != nil {

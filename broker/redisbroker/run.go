@@ -42,8 +42,8 @@ const (
 	scriptPause = time.Minute
 )
 
-// Pipeline implements outbox.Pipeliner. A run is one Lua script, so it needs the permission EVAL.
-// Without that, the messages of a key are sent one at a time.
+// Pipeline implements outbox.Pipeliner. Several messages of one key are sent in one Lua script,
+// which requires the permission EVAL. Without it, they are sent one at a time.
 func (p *Publisher) Pipeline(self outbox.Publisher) func(context.Context, []outbox.Message) []outbox.Result {
 	if self != p {
 		return nil

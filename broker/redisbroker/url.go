@@ -30,9 +30,9 @@ const (
 	paramDeadLetters = "dead_letters"
 )
 
-// OpenPublisher creates a Publisher and its client from a URL. The package's comment describes
-// the URL. The returned function closes the client. OpenPublisher does not connect: if the
-// server is away, Publish returns the error.
+// OpenPublisher creates a Publisher and its client from a URL. The package comment describes the
+// URL. The returned function closes the client. OpenPublisher does not connect: if the server is
+// unavailable, Publish returns the error.
 func OpenPublisher(text string) (*Publisher, func() error, error) {
 	u, options, err := parse(text, paramStream, paramMaxLen, paramMaxAge, paramMustExist, paramWaitReplicas, paramWaitTimeout)
 	if u == nil {
@@ -62,9 +62,9 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	return p, client.Close, nil
 }
 
-// OpenConsumer creates a Consumer and its client from a URL and cfg. The URL has the form that
-// OpenPublisher takes. The stream, group and dead letters may be in the URL or in cfg. cfg has
-// everything else. The returned function closes the client.
+// OpenConsumer creates a Consumer and its client from a URL and cfg. The URL has the same form as
+// for OpenPublisher. The stream, group and dead-letter stream may be in the URL or in cfg. All
+// other settings come from cfg. The returned function closes the client.
 func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, error) {
 	u, options, err := parse(text, paramStream, paramGroup, paramDeadLetters)
 	if err != nil {

@@ -1,7 +1,7 @@
 // Package snsbroker publishes messages to Amazon SNS.
 //
-// An application needs it only to run a relay in its own process. Give the publisher to a
-// relay.Route:
+// An application needs it only to run a relay in its own process. Start with [NewPublisher], and
+// pass the publisher to postrider.Topic.Publish or a relay.Route:
 //
 //	publisher, err := snsbroker.NewPublisher(snsbroker.PublisherConfig{
 //		Client: sns.NewFromConfig(cfg), STS: sts.NewFromConfig(cfg), Topic: "orders",
@@ -9,14 +9,14 @@
 //
 // # How a message looks in SNS
 //
-// A message looks as in SQS; see the comment of package sqsbroker. The payload, or its base64,
-// is the SNS message. Type, id, topic, key, content type and headers are in at most ten message
-// attributes. Values that SNS does not accept are refused or encoded in the same way.
+// A message has the same format as in SQS; see the comment of package sqsbroker. The payload, or
+// its base64, is the SNS message. Type, id, topic, key, content type and headers are in at most ten
+// message attributes. Values that SNS does not accept are refused or encoded in the same way.
 //
-// So if an SQS queue is subscribed with raw message delivery, it holds what sqsbroker would
-// have sent to it. sqsbroker.Consumer then returns the same message, byte for byte. Without raw
-// message delivery, SNS puts the message and its attributes into a JSON object.
-// sqsbroker.ConsumerConfig.Envelope opens it. Filter policies of subscriptions see the
+// So if an SQS queue is subscribed with raw message delivery, it holds what sqsbroker would have
+// sent to it. sqsbroker.Consumer then returns the same message, byte for byte. Without raw message
+// delivery, SNS puts the message and its attributes into a JSON object.
+// sqsbroker.ConsumerConfig.Envelope unwraps it. Filter policies of subscriptions see the
 // attributes, such as EventType.
 //
 // # FIFO topics

@@ -20,22 +20,22 @@ import (
 
 // These are the limits of SNS.
 const (
-	// DefaultMaxBytes is the limit for one message, and for all messages of one request
-	// together, if the topic has no attribute MaximumMessageSize. MaxMessageBytes is the
-	// largest value of that attribute. Both are in bytes. The body counts, and the name, type
-	// and value of every attribute.
+	// DefaultMaxBytes is the limit for one message, and for all messages of one request together,
+	// if the topic has no attribute MaximumMessageSize. MaxMessageBytes is the largest value of
+	// that attribute. Both are in bytes. The size includes the body, and the name, type and value
+	// of every attribute.
 	// https://docs.aws.amazon.com/sns/latest/api/API_PublishBatch.html
 	// https://docs.aws.amazon.com/sns/latest/dg/large-message-payloads.html
 	DefaultMaxBytes = 256 << 10
 	MaxMessageBytes = 1 << 20
 
-	// MaxBatch is the largest number of messages in one request. MaxAttributes is the largest
+	// MaxBatch is the maximum number of messages in one request. MaxAttributes is the maximum
 	// number of attributes that a message may have to reach a queue with raw message delivery.
 	MaxBatch      = awsmsg.MaxBatch
 	MaxAttributes = awsmsg.MaxAttributes
 )
 
-// Encoding says how a payload becomes an SNS message.
+// Encoding selects how a payload is encoded in the SNS message.
 type Encoding = awsmsg.Encoding
 
 const (
@@ -43,31 +43,32 @@ const (
 	Base64 = awsmsg.Base64 // the message is the payload in standard base64; for payloads that are not text
 )
 
-// PublisherConfig says where and how to publish.
+// PublisherConfig configures a Publisher.
 type PublisherConfig struct {
 	// Client is the caller's client. Required.
 	Client *sns.Client
-	// Topic is the name or ARN of the topic. Required. {topic}, {key} and {type} stand for the
-	// message's own values. If Topic contains one of them and the topic does not exist, the
-	// message fails permanently. Otherwise a missing topic concerns all messages: they are
-	// unavailable, and an alarm is raised.
+	// Topic is the name or ARN of the topic. Required. {topic}, {key} and {type} are replaced by
+	// the message's values. If Topic contains one of them and the topic does not exist, the message
+	// fails permanently. Otherwise a missing topic affects all messages: their errors have the
+	// class outbox.ClassUnavailable, and an alarm is raised.
 	Topic string
 	// STS is the caller's client for STS. It is required if Topic is a name. The first Publish
 	// uses it to find the account of the topic.
 	STS *sts.Client
 	// Encoding is the encoding of payloads. The default is Raw.
 	Encoding Encoding
-	// Concurrency is the largest number of requests that one Publish sends at the same time.
-	// The default is 4.
+	// Concurrency is the maximum number of requests that one Publish call sends concurrently. The
+	// default is 4.
 	Concurrency int
 	// MaxBytes is the topic's MaximumMessageSize, in bytes. It limits messages and requests. It
 	// may be at most MaxMessageBytes. By default, a request with several messages has at most
 	// DefaultMaxBytes. A larger message is sent alone, and fails permanently if the topic does
 	// not accept it.
 	MaxBytes int
-	// TenantHeader names a message header, in any case. On a standard topic its value becomes the
-	// message group, for SQS fair queues. A value that AWS would refuse is replaced by its SHA-256.
-	// Messages without the header share one group. FIFO topics ignore it. The default is no group.
+	// TenantHeader is the name of a message header, matched case-insensitively. On a standard topic
+	// its value becomes the message group, for SQS fair queues. A value that AWS would refuse is
+	// replaced by its SHA-256. Messages without the header share one group. FIFO topics ignore it.
+	// The default is no group.
 	TenantHeader string
 }
 
@@ -79,8 +80,8 @@ var (
 	_ outbox.Resolver  = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher sends nothing.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// sends nothing.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	var errs [6]error
 	t := &topics{client: cfg.Client, account: account{sts: cfg.STS}}
@@ -110,16 +111,14 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	return &Publisher{sender: s}, nil
 }
 
-// Publish implements outbox.Publisher. Each message has its own result, so one refused message
-// does not affect the others. If SNS refuses a whole request because of its content, Publish
-// sends each of its messages again alone. A result without an error means that SNS has stored
-// the message. SNS then delivers it to the subscriptions, which have their own dead-letter
-// queues.
+// Publish implements outbox.Publisher. Each message has its own result, so one refused message does
+// not affect the others. If SNS refuses a whole request because of its content, Publish resends
+// each of its messages individually. A result without an error means that SNS has stored the
+// message. SNS then delivers it to the subscriptions, which have their own dead-letter queues.
 //
 // On FIFO topics, messages of one call with the same key are sent in order, each after the
-// acknowledgement of the one before. If one of them must be tried again, the following ones are
-// not sent, and their errors have the same class. A permanent failure does not stop the
-// following ones.
+// acknowledgement of the previous one. If one of them must be retried, the later ones are not sent,
+// and get errors of the same class. A permanent failure does not stop the later ones.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	return p.sender.Publish(ctx, msgs)
 }

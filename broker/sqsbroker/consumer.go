@@ -19,32 +19,31 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 )
 
-// ConsumerConfig says what to consume, and how.
+// ConsumerConfig configures a Consumer.
 type ConsumerConfig struct {
-	// Client is the caller's client. Required. If its HTTP client has a time-out, that must be
+	// Client is the caller's client. Required. If its HTTP client has a timeout, that must be
 	// longer than WaitTime.
 	Client *sqs.Client
 	// Queue is the name, URL or ARN of the queue. Required.
 	Queue string
 	// Envelope means that the queue is subscribed to an SNS topic without raw message delivery.
-	// Then the body is a JSON object of SNS that contains the payload and the attributes. A
-	// message with another body cannot be decoded.
+	// Then the body is SNS's JSON envelope that contains the payload and the attributes. A message
+	// with another body cannot be decoded.
 	//
-	// The Consumer does not detect such objects itself, since anybody who can choose a payload
-	// could write one. If a message has its own attribute postrider-id, it was delivered raw,
-	// and the Consumer takes it as it is. So you can switch raw delivery on while messages
-	// wait.
+	// The Consumer does not detect envelopes automatically, since anybody who can choose a payload
+	// could forge one. If a message has its own attribute postrider-id, it was delivered raw, and
+	// the Consumer uses it as it is. So you can switch raw delivery on while messages wait.
 	Envelope bool
-	// EventBridge means that a rule of EventBridge sends its events to the queue, unchanged. The
-	// Consumer takes the message out of each event; see package eventbridgebroker. If another
-	// program sent the event, its id is the message's id, and its detail the payload. A message with
-	// the attribute postrider-id is taken as it is.
+	// EventBridge means that an EventBridge rule sends its events to the queue, unchanged. The
+	// Consumer extracts the message from each event; see package eventbridgebroker. If another
+	// program sent the event, its id is the message's id, and its detail the payload. A message
+	// with the attribute postrider-id is used as it is.
 	EventBridge bool
-	// Handlers is the largest number of messages that are handled at the same time. The
-	// consumer receives no more than that. The default is 20.
+	// Handlers is the maximum number of messages that are handled concurrently. The consumer
+	// receives no more than that. The default is 20.
 	Handlers int
-	// Pollers is the largest number of receive requests at the same time. The default is one
-	// for every ten handlers.
+	// Pollers is the maximum number of concurrent receive requests. The default is one for every
+	// ten handlers.
 	Pollers int
 	// WaitTime is how long SQS waits for messages before it answers a request, in whole
 	// seconds. The maximum and the default are 20 seconds.
@@ -54,21 +53,20 @@ type ConsumerConfig struct {
 	// so the timeout matters only after a crash. SQS hides a message for at most 12 hours in
 	// all. The default is 30 seconds, the maximum 12 hours.
 	VisibilityTimeout time.Duration
-	// RetryInitial is the pause after a handler has failed for the first time, in whole
-	// seconds, rounded up. Each further pause is four times as long, up to RetryMax. A
-	// permanent error is outbox.Permanent or a message that cannot be decoded. After one, the
-	// pause is always RetryInitial, so that the queue's maxReceiveCount soon moves the message
-	// to the dead-letter queue. With a negative RetryInitial, the message comes again when its
-	// VisibilityTimeout is over. The default of RetryInitial is 1 second. The default of
-	// RetryMax is 5 minutes, or RetryInitial if that is longer. If both are set, no pause is
-	// longer than RetryMax, not even the first.
+	// RetryInitial is the delay after a handler's first failure, in whole seconds, rounded up. Each
+	// further delay is four times as long, up to RetryMax. A permanent error is outbox.Permanent or
+	// a message that cannot be decoded. After one, the delay is always RetryInitial, so that the
+	// queue's maxReceiveCount soon moves the message to the dead-letter queue. With a negative
+	// RetryInitial, the message is redelivered when its VisibilityTimeout expires. The default of
+	// RetryInitial is 1 second. The default of RetryMax is 5 minutes, or RetryInitial if that is
+	// longer. If both are set, no delay is longer than RetryMax, not even the first.
 	RetryInitial, RetryMax time.Duration
-	// DeleteDelay is how long a handled message waits, so that others are deleted together with
-	// it. The default is 20 milliseconds.
+	// DeleteDelay is how long the deletion of a handled message is delayed, to batch it with
+	// others. The default is 20 milliseconds.
 	DeleteDelay time.Duration
-	// StopTimeout is how long a failed deletion is tried again after the stop. If a message is
-	// handled later than that, its deletion is tried once. StopTimeout does not limit handlers.
-	// The default is 30 seconds.
+	// StopTimeout is how long a failed deletion is retried during shutdown. If a message is handled
+	// later than that, its deletion is tried once. StopTimeout does not limit handlers. The default
+	// is 30 seconds.
 	StopTimeout time.Duration
 	// Logger logs the errors of handlers and of SQS. The default is slog.Default().
 	Logger *slog.Logger
@@ -95,8 +93,8 @@ type Consumer struct {
 
 var _ inbox.Consumer = (*Consumer)(nil)
 
-// NewConsumer creates a Consumer. Its error lists all mistakes in the configuration.
-// NewConsumer sends nothing.
+// NewConsumer creates a Consumer. Its error lists all problems in the configuration. NewConsumer
+// sends nothing.
 func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 	var check consume.Check
 	if cfg.Client == nil {
@@ -128,14 +126,14 @@ func NewConsumer(cfg ConsumerConfig) (*Consumer, error) {
 // Consume implements inbox.Consumer. While it cannot reach SQS, or the queue does not exist, it
 // logs the error and keeps trying.
 //
-// If a handler returns an error or panics, or if a message cannot be decoded, the message stays
-// in the queue and comes again (see RetryInitial). The queue's own redrive policy moves it to
-// the dead-letter queue. On FIFO queues, the messages of a group are handled one after the
-// other. If one fails, the messages behind it are given back unhandled.
+// If a handler returns an error or panics, or if a message cannot be decoded, the message stays in
+// the queue and is redelivered (see RetryInitial). The queue's own redrive policy moves it to the
+// dead-letter queue. On FIFO queues, the messages of a group are handled sequentially. If one
+// fails, the messages behind it are released unhandled.
 //
-// A stop aborts the requests for messages. If SQS has just sent messages in an answer, they
-// come again after VisibilityTimeout. If some handled messages could not be deleted, the error
-// says how many will come again.
+// A shutdown aborts the receive requests. Messages in a response that was still in transit are
+// redelivered after VisibilityTimeout. If some handled messages could not be deleted, the error
+// says how many will be redelivered.
 func (c *Consumer) Consume(ctx context.Context, handle inbox.Handler) error {
 	log := consume.NewLog(ctx, c.cfg.Logger, "queue", c.queue.name)
 	url, ok := c.lookUp(ctx, log)

@@ -37,21 +37,20 @@ type DeadLettersConfig struct {
 	Queue string
 	// Envelope and EventBridge have the same meaning as in ConsumerConfig.
 	Envelope, EventBridge bool
-	// Hidden is how long List and Redrive hide a message from others, in whole seconds, rounded
-	// up. They make the message visible again when they end. They may run for longer than this.
-	// The default is 5 minutes, the maximum 12 hours.
+	// Hidden is the visibility timeout: how long List and Redrive hide a message from others, in
+	// whole seconds, rounded up. They make the message visible again when they end. They may run
+	// for longer than this. The default is 5 minutes, the maximum 12 hours.
 	Hidden time.Duration
 }
 
-// DeadLetters is a dead-letter queue. It implements inbox.DeadLetters. SQS counts a look at a
-// message as a delivery. So be careful if the dead-letter queue has a dead-letter queue of its
-// own.
+// DeadLetters is a dead-letter queue. It implements inbox.DeadLetters. SQS counts listing a message
+// as a delivery. So be careful if the dead-letter queue has a dead-letter queue of its own.
 //
 // On a FIFO queue, a moved message gets its message id from the dead-letter queue as its
 // deduplication id. So two redrives within five minutes send it only once. A message keeps its
-// group, and the messages of a group are moved in order. While some messages of a group are
-// being looked at, SQS delivers no others of that group. So List may not show a whole group. If
-// a message stays, those behind it stay too.
+// group, and the messages of a group are moved in order. While some messages of a group are held by
+// List or Redrive, SQS delivers no others of that group. So List may not show a whole group. If a
+// message is not moved, neither are the later ones of its group.
 //
 // If SQS does not name a message's source, and exactly one queue uses the dead-letter queue, then
 // DeadLetter.Source is the URL of that queue. This needs the permission
@@ -63,7 +62,7 @@ type DeadLetters struct {
 
 var _ inbox.DeadLetters = (*DeadLetters)(nil)
 
-// NewDeadLetters creates a DeadLetters. Its error lists all mistakes in the configuration.
+// NewDeadLetters creates a DeadLetters. Its error lists all problems in the configuration.
 // NewDeadLetters sends nothing.
 func NewDeadLetters(cfg DeadLettersConfig) (*DeadLetters, error) {
 	c, err := NewConsumer(ConsumerConfig{Client: cfg.Client, Queue: cfg.Queue, Envelope: cfg.Envelope, EventBridge: cfg.EventBridge})

@@ -1,7 +1,8 @@
 // Package sqsbroker publishes messages to Amazon SQS and consumes them from it.
 //
-// An application needs it to consume, or to run a relay in its own process. Give the publisher to a
-// relay.Route, and the consumer to inbox.Inbox.Consume:
+// An application needs it only to consume, or to run a relay in its own process. Start with
+// [NewPublisher] and [NewConsumer]. Pass the publisher to postrider.Topic.Publish or a relay.Route,
+// and the consumer to postrider.Handler.From or inbox.Inbox.Consume:
 //
 //	client := sqs.NewFromConfig(cfg)
 //	publisher, err := sqsbroker.NewPublisher(sqsbroker.PublisherConfig{Client: client, Queue: "orders"})
@@ -39,8 +40,8 @@
 // # Messages that SQS refuses
 //
 // SQS refuses an empty body, control characters other than tab, line feed and carriage return,
-// U+FFFE, U+FFFF, and bytes that are not UTF-8. With Raw, such a message fails permanently
-// before it is sent, and the error names the place.
+// U+FFFE, U+FFFF, and bytes that are not UTF-8. With Raw, such a message fails permanently before
+// it is sent, and the error gives the field and the byte offset.
 //
 // With Base64, every payload can be sent. If the type, topic, key or content type contains such
 // characters, it becomes a Binary attribute. An empty payload becomes the body "-", with
@@ -53,14 +54,14 @@
 // Otherwise it is the hexadecimal SHA-256 of the key. Without a key it is the message id, so
 // the message waits for no other.
 //
-// The deduplication id is the message id. If an operator sends a message again, the number of
-// the replay is added. Without it, AWS would drop the message.
+// The deduplication id is the message id. If an operator replays a message, the number of the
+// replay is added. Without it, AWS would drop the message.
 //
 // # Unavailable handlers
 //
-// While the handler is unavailable (see inbox.Handler), the Consumer keeps the messages that it
-// has received hidden, for up to 12 hours. It receives no others. So an outage does not
-// increase any message's receive count.
+// While the handler reports an outage (see inbox.Handler), the Consumer keeps the messages that it
+// has received hidden, for up to 12 hours. It receives no others. So an outage does not increase
+// any message's receive count.
 //
 // # Queues subscribed to an SNS topic
 //

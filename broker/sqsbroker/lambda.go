@@ -15,18 +15,18 @@ import (
 	"github.com/postrider/postrider/inbox"
 )
 
-// Lambda handles the SQS events of an AWS Lambda function. Give its method Handle to lambda.Start.
+// Lambda handles the SQS events of an AWS Lambda function. Pass its Handle method to lambda.Start.
 // It sends no requests to SQS. It is safe for concurrent use.
 //
 // The function's event source mapping must have ReportBatchItemFailures. Without it, AWS ignores
-// the answer and also deletes the messages that failed.
+// the response and also deletes the messages that failed.
 type Lambda struct {
-	// Handler handles each message. Make it with inbox.Inbox.Handler, so that each effect happens
+	// Handler handles each message. Create it with inbox.Inbox.Handler, so that each effect happens
 	// once. Required.
 	Handler inbox.Handler
-	// Envelope opens the envelopes of SNS; see ConsumerConfig.Envelope. The default is false.
+	// Envelope unwraps SNS envelopes; see ConsumerConfig.Envelope. The default is false.
 	Envelope bool
-	// EventBridge opens events; see ConsumerConfig.EventBridge. The default is false.
+	// EventBridge unwraps EventBridge events; see ConsumerConfig.EventBridge. The default is false.
 	EventBridge bool
 	// Logger logs each message that fails. The default is slog.Default().
 	Logger *slog.Logger
@@ -36,10 +36,10 @@ type Lambda struct {
 // function's time.
 const lambdaReserve = 500 * time.Millisecond
 
-// Handle calls the Handler for one record after the other. It returns the records that must come
-// again: those that cannot be decoded, and those whose Handler fails or panics. On a FIFO queue it
-// stops at the first such record, and returns it and all after it. Each failure spends a delivery,
-// whatever its class is.
+// Handle calls the Handler for each record in turn. It returns the records that must be
+// redelivered: those that cannot be decoded, and those whose Handler fails or panics. On a FIFO
+// queue it stops at the first such record, and returns it and all after it. Each failure counts as
+// a delivery, whatever the class of its error.
 //
 // The Handler's context ends up to half a second before the function's deadline. Handle then also
 // returns the records that it has not begun.

@@ -13,27 +13,28 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// PublisherConfig says where and how to publish.
+// PublisherConfig configures a Publisher.
 type PublisherConfig struct {
 	// Client is the caller's client. Required. If the queue's ARN names another region, the
 	// Publisher uses that region.
 	Client *sqs.Client
-	// Queue is the name, URL or ARN of the queue. Required. {topic}, {key} and {type} stand for
-	// the message's own values. If Queue contains one of them and the queue does not exist, the
-	// message fails permanently. Otherwise a missing queue concerns all messages: they are
-	// unavailable, and an alarm is raised.
+	// Queue is the name, URL or ARN of the queue. Required. {topic}, {key} and {type} are replaced
+	// by the message's values. If Queue contains one of them and the queue does not exist, the
+	// message fails permanently. Otherwise a missing queue affects all messages: their errors have
+	// the class outbox.ClassUnavailable, and an alarm is raised.
 	Queue string
 	// Encoding is the encoding of payloads. The default is Raw.
 	Encoding Encoding
-	// Concurrency is the largest number of requests that one Publish sends at the same time.
-	// The default is 4.
+	// Concurrency is the maximum number of requests that one Publish call sends concurrently. The
+	// default is 4.
 	Concurrency int
 	// MaxBytes replaces MaxMessageBytes and MaxBatchBytes for endpoints or regions with lower
 	// limits. By default those constants apply.
 	MaxBytes int
-	// TenantHeader names a message header, in any case. On a standard queue its value becomes the
-	// message group, for SQS fair queues. A value that AWS would refuse is replaced by its SHA-256.
-	// Messages without the header share one group. FIFO queues ignore it. The default is no group.
+	// TenantHeader is the name of a message header, matched case-insensitively. On a standard queue
+	// its value becomes the message group, for SQS fair queues. A value that AWS would refuse is
+	// replaced by its SHA-256. Messages without the header share one group. FIFO queues ignore it.
+	// The default is no group.
 	TenantHeader string
 }
 
@@ -45,8 +46,8 @@ var (
 	_ outbox.Resolver  = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher sends nothing: the first Publish looks up the queue.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// sends nothing: the first Publish looks up the queue.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	var errs [5]error
 	if cfg.Client == nil {
@@ -69,14 +70,13 @@ func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	return &Publisher{sender: s}, nil
 }
 
-// Publish implements outbox.Publisher. Each message has its own result, so one refused message
-// does not affect the others. If SQS refuses a whole request because of its content, Publish
-// sends each of its messages again alone.
+// Publish implements outbox.Publisher. Each message has its own result, so one refused message does
+// not affect the others. If SQS refuses a whole request because of its content, Publish resends
+// each of its messages individually.
 //
 // On FIFO queues, messages of one call with the same key are sent in order, each after the
-// acknowledgement of the one before. If one of them must be tried again, the following ones are
-// not sent, and their errors have the same class. A permanent failure does not stop the
-// following ones.
+// acknowledgement of the previous one. If one of them must be retried, the later ones are not sent,
+// and get errors of the same class. A permanent failure does not stop the later ones.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	return p.sender.Publish(ctx, msgs)
 }

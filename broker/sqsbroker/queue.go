@@ -89,9 +89,9 @@ func (q queueRef) lookUp(ctx context.Context, client *sqs.Client) (string, error
 	return aws.ToString(out.QueueUrl), nil
 }
 
-// QueueRetention returns how long a queue keeps a message that nobody deletes. The queue is
-// given by name, URL or ARN. QueueRetention needs the permission sqs:GetQueueAttributes. Its
-// errors have the same classes as those of Publisher.Publish.
+// QueueRetention returns how long a queue keeps a message that nobody deletes. The queue is given
+// by name, URL or ARN. QueueRetention needs the permission sqs:GetQueueAttributes. Its errors have
+// the same classes as those of Publisher.Publish. Applications do not need it.
 func QueueRetention(ctx context.Context, client *sqs.Client, queue string) (time.Duration, error) {
 	url, err := QueueURL(ctx, client, queue)
 	if err != nil {

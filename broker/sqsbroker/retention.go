@@ -12,10 +12,10 @@ import (
 	"github.com/postrider/postrider/internal/awsmsg"
 )
 
-// DeadLetterRetention returns how long the dead-letter queue of a queue keeps a message, or 0
-// if there is no dead-letter queue. The queue is given by name, URL or ARN. DeadLetterRetention
-// needs the permission sqs:GetQueueAttributes on both queues. Its errors have the same classes
-// as those of Publisher.Publish.
+// DeadLetterRetention returns how long the dead-letter queue of a queue keeps a message, or 0 if
+// there is no dead-letter queue. The queue is given by name, URL or ARN. DeadLetterRetention needs
+// the permission sqs:GetQueueAttributes on both queues. Its errors have the same classes as those
+// of Publisher.Publish. Applications do not need it.
 func DeadLetterRetention(ctx context.Context, client *sqs.Client, queue string) (time.Duration, error) {
 	url, err := QueueURL(ctx, client, queue)
 	if err != nil {

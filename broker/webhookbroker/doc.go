@@ -1,29 +1,29 @@
 // Package webhookbroker sends each message as a signed HTTP request, as Standard Webhooks 1.0
 // describes it (https://www.standardwebhooks.com). Package httpinbox is a receiver for it.
 //
-// An application needs it only to run a relay in its own process. Give the publisher to a
-// relay.Route:
+// An application needs it only to run a relay in its own process. Start with [OpenPublisher], and
+// pass the publisher to postrider.Topic.Publish or a relay.Route:
 //
 //	publisher, closePublisher, err := webhookbroker.OpenPublisher(
 //		"https://shop.example/hooks#secret_file=hook.key")
 //
 // # URL
 //
-// The path and the query belong to the receiver. Postrider's parameters stand behind a #, and are
-// not sent:
+// The path and the query belong to the receiver. Postrider's parameters are in the fragment, after
+// the #, and are not sent:
 //
 //	https://shop.example/hooks/{topic}?tenant=north#secret_file=/run/secrets/hook&max_calls=4
 //
-// {topic}, {key} and {type} in the path stand for the message's own values, percent-encoded. The
+// {topic}, {key} and {type} in the path are replaced by the message's values, percent-encoded. The
 // parameters are:
 //
-//	secret_file     a file with the keys that sign, one in each line; read for each call
+//	secret_file     a file with the signing keys, one per line; read for each call
 //	signed=false    sends without signatures, instead of secret_file
-//	allow           addresses and ranges that may be called though they are not public, with commas
-//	timeout         how long to wait for an answer, also beyond a relay's lease; default: 15s
+//	allow           non-public addresses and ranges that may be called, separated by commas
+//	timeout         how long to wait for a response, even beyond a relay's lease; default: 15s
 //	max_calls       how many requests one URL gets at a time; default: 16
-//	password_file   with a user in the URL the password for Basic, without one a token for Bearer
-//	headers_file    a file with fixed headers, one "Name: value" in each line; read for each call
+//	password_file   the Basic password if the URL has a user, otherwise a Bearer token
+//	headers_file    a file with fixed headers, one "Name: value" per line; read for each call
 //	endpoint_id     Ed25519 keys also sign in the version v2a, for the receiver with this id
 //	proxy           http://HOST:PORT of a proxy for all requests
 //	proxy_login_file
@@ -44,12 +44,12 @@
 //	postrider-key       Message.Key
 //	EventType           Message.Type
 //	postrider-headers   Message.Headers, as one JSON object
-//	traceparent         the message's header of that name, once more
+//	traceparent         the message's header of that name, repeated
 //
 // If a field has characters that HTTP would change, its value is in base64, and "-base64" is added
 // to the name.
 //
-// # Answer
+// # Response
 //
 //	2xx                           sent
 //	410                           permanent, and the URL is stopped: see Publisher.Reopen
@@ -68,7 +68,8 @@
 // # Addresses
 //
 // A Publisher connects only to public addresses, unless Allow names others. It checks the address
-// that it is about to dial, not an earlier answer of the name server. It ignores HTTP_PROXY and
-// HTTPS_PROXY. With the parameter proxy it checks the proxy's address, and the receiver's only if the
-// URL has an address or localhost as its host. The proxy must refuse other names of private addresses.
+// that it is about to dial, not an earlier DNS result. It ignores HTTP_PROXY and HTTPS_PROXY. With
+// the parameter proxy it checks the proxy's address, and the receiver's only if the URL has an
+// address or localhost as its host. The proxy itself must refuse other host names that resolve to
+// private addresses.
 package webhookbroker

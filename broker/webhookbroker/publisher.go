@@ -18,23 +18,23 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// PublisherConfig says where and how to publish. A parameter of the URL wins over the field.
+// PublisherConfig configures a Publisher. A parameter in the URL overrides the corresponding field.
 type PublisherConfig struct {
-	// URL is the receiver's URL, as the package's comment describes it. Required.
+	// URL is the receiver's URL, as described in the package comment. Required.
 	URL string
-	// Secrets are the keys that sign: shared secrets (whsec_…), or private Ed25519 keys (whsk_…).
-	// Each request has a signature of each key. Required, unless SecretFile or Unsigned is set.
+	// Secrets are the signing keys: shared secrets (whsec_…), or private Ed25519 keys (whsk_…).
+	// Each request has one signature per key. Required, unless SecretFile or Unsigned is set.
 	Secrets []string
-	// SecretFile is a file with one key in each line. It is read for each call of Publish.
+	// SecretFile is a file with one key per line. It is read for each call of Publish.
 	SecretFile string
 	// Unsigned sends requests without a signature.
 	Unsigned bool
-	// Allow lists the addresses that may be called though they are not public. The default is none.
+	// Allow lists non-public addresses that may be called. The default is none.
 	Allow []netip.Prefix
-	// Timeout limits one request, with its connection and its answer. The wait for one of MaxCalls
-	// does not count. The default is 15 seconds.
+	// Timeout limits one request, including connecting and reading the response. Time spent waiting
+	// because of MaxCalls does not count. The default is 15 seconds.
 	Timeout time.Duration
-	// MaxCalls is how many requests one path gets at a time. The default is 16.
+	// MaxCalls is the maximum number of concurrent requests to one path. The default is 16.
 	MaxCalls int
 	// TLS is the configuration of TLS. The default trusts the system's certificates.
 	TLS *tls.Config
@@ -66,8 +66,8 @@ var (
 	_ outbox.Endpointer  = (*Publisher)(nil)
 )
 
-// NewPublisher creates a Publisher. Its error lists all mistakes in the configuration.
-// NewPublisher sends nothing.
+// NewPublisher creates a Publisher. Its error lists all problems in the configuration. NewPublisher
+// sends nothing.
 func NewPublisher(cfg PublisherConfig) (*Publisher, error) {
 	u, err := cfg.readURL()
 	if u == nil {
@@ -116,9 +116,9 @@ func newTransport(cfg *PublisherConfig) *http.Transport {
 
 // Publish implements outbox.Publisher. It makes one request for each message.
 //
-// Messages of one call with the same key and path are sent in order, each after the answer to the
-// one before. If one of them must be tried again, the following ones are not sent, and their errors
-// have the same class. A permanent failure does not stop the following ones.
+// Messages of one call with the same key and path are sent in order, each after the response to the
+// previous one. If one of them must be retried, the later ones are not sent, and get errors of the
+// same class. A permanent failure does not stop the later ones.
 func (p *Publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	c := &call{Publisher: p, results: make([]outbox.Result, len(msgs))}
 	var err error
@@ -157,8 +157,8 @@ func (p *Publisher) CallLimits(int) (calls int, timeout time.Duration) {
 	return p.cfg.MaxCalls, p.cfg.Timeout
 }
 
-// Reopen implements outbox.Reopener. After the answer 410, the messages for that path fail without
-// a request. Reopen ends this for the path of m. A new Publisher knows of no stopped path.
+// Reopen implements outbox.Reopener. After a 410 response, a path is stopped: its messages fail
+// without a request. Reopen resumes the path of m. A new Publisher starts with no stopped paths.
 func (p *Publisher) Reopen(m *outbox.Message) {
 	if path, _, err := p.path.of(m); err == nil {
 		p.endpoints.reopen(path)
@@ -170,7 +170,8 @@ func (p *Publisher) Endpoint() outbox.Endpoint {
 	return outbox.Endpoint{System: "webhook", Destination: p.path.shown.String()}
 }
 
-// RouteTo returns the default of relay.Route.To. It has no secrets.
+// RouteTo returns the destination's URL without secrets, which is the default of relay.Route.To.
+// Applications do not need it.
 func (p *Publisher) RouteTo() string { return brokerurl.Shown(p.cfg.URL) }
 
 // Close closes the connections that are not in use. It always returns nil.

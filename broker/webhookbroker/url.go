@@ -25,8 +25,8 @@ const (
 	paramEndpointID  = "endpoint_id"
 )
 
-// OpenPublisher creates a Publisher from a URL. The package's comment describes the URL. The
-// returned function closes the connections. OpenPublisher does not connect.
+// OpenPublisher creates a Publisher from a URL. The package comment describes the URL. The returned
+// function closes the connections. OpenPublisher does not connect.
 func OpenPublisher(text string) (*Publisher, func() error, error) {
 	p, err := NewPublisher(PublisherConfig{URL: text})
 	if err != nil {

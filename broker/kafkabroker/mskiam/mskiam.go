@@ -1,9 +1,10 @@
-// Package mskiam logs in to Amazon MSK by IAM, with the credentials that the AWS SDK finds. Import
-// it to use sasl=aws-msk-iam in the URLs of kafkabroker:
+// Package mskiam authenticates to Amazon MSK with IAM, using the credentials that the AWS SDK
+// finds. Import it to use sasl=aws-msk-iam in the URLs of kafkabroker:
 //
 //	import _ "github.com/postrider/postrider/broker/kafkabroker/mskiam"
 //
-// It is a package of its own, so that other users of Kafka do not link the AWS SDK.
+// It exports nothing, and only applications on MSK need it. It is a separate package so that other
+// users of Kafka do not link the AWS SDK.
 package mskiam
 
 import (
