@@ -90,6 +90,9 @@ type HandlerOptions struct {
 // once for each message. It must not commit or roll back tx. An error or a panic rolls the transaction
 // back, and the message is retried. If handle ignores the cancellation of ctx, its transaction is
 // aborted a second later.
+//
+// A call of tx.Commit logs a warning, and is deferred until handle returns nil. Returning nil after a
+// rollback or a failed statement is an error, and so is returning while a query is unfinished.
 func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.Tx, m Received[T]) error, options ...HandlerOptions) Handler {
 	d := t.define(typed.Handle, name, options)
 	if handle != nil {

@@ -41,10 +41,14 @@ type Reserver interface {
 //
 // effect has no time limit, unless you add Timeout. Its context ends if the relay loses its lease, and
 // half a lease after a shutdown, a pause or a shard handover begins. relay.Config.Drain extends that.
+// Timeout always uses an attempt, whereas Route.PublishTimeout uses one only while other messages succeed.
 //
 // If effect has not returned a second after its context ended, it is abandoned: its transaction is
 // aborted, and the route continues without it. While four times Route.Concurrency abandoned calls have
 // not returned, the route waits. This needs a store for PostgreSQL, MySQL or SQLite.
+// On SQLite, and on PostgreSQL with a driver other than pgx, the relay first waits for a statement that
+// was not given ctx. If pgstore.Inbox has a wrapper instead of a *pgxpool.Pool, the transaction ends,
+// but the call still counts against Route.Concurrency.
 //
 // With Options.Keep the relay deletes old records, and Keep is the default of Route.InboxRetention.
 // relay.New reports invalid options.

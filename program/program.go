@@ -66,6 +66,9 @@ type Options struct {
 //
 // Run handles no signals, and sets no memory limit, no default logger and none of the globals of
 // Prometheus or OpenTelemetry. Several calls may run concurrently, each with its own HTTP address.
+//
+// The process's OTEL_, AWS_ and PG variables apply. The trace exporter and go-redis use their own
+// loggers. Idle AWS and OpenTelemetry connections, and a blocked write to Options.Stdout, can outlast Run.
 func Run(ctx context.Context, c *config.Config, o Options) error {
 	return run(c, o, func(o service.Options) error { return service.Run(ctx, c, o) })
 }

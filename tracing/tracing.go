@@ -8,6 +8,19 @@
 // Options.Middleware.
 //
 // The package uses only OpenTelemetry's API. Your program sets up the SDK and the exporter.
+//
+// # Attributes
+//
+//	messaging.system                 kafka, rabbitmq, aws_sqs, aws.sns, aws.eventbridge, gcp_pubsub, nats, redis, webhook
+//	messaging.operation.name, .type  send, process, settle
+//	messaging.destination.name       absent when consuming several Kafka topics
+//	messaging.destination.template   a destination with placeholders; it also names the span
+//	messaging.consumer.group.name    on Kafka, NATS and Redis
+//	messaging.message.id             the message's ID; in a batch, on each link
+//	messaging.batch.message_count    for two or more messages
+//	error.type                       of the first error: retryable, permanent, unavailable, timeout
+//	postrider.route                  the route
+//	postrider.database               the database, in a fleet
 package tracing
 
 import (

@@ -18,6 +18,8 @@ import (
 
 // SQLInbox is Inbox for database/sql. Both use the same table, so a consumer can switch between
 // them. DB is required. An empty Schema means DefaultSchema. SQLInbox is safe for concurrent use.
+//
+// If DB comes from stdlib.OpenDBFromPool, call its SetMaxOpenConns with the pool's size.
 type SQLInbox struct {
 	DB     *sql.DB
 	Schema Schema

@@ -13,6 +13,8 @@ const busy = new Set<unknown>();
  *
  * The handler makes its changes with `tx`. If it throws, its changes and the record are undone, even
  * if you catch the error and commit. In one transaction, only one call may run at a time.
+ *
+ * While another consumer holds the message, the call waits 10 seconds and then throws.
  */
 export function once<Tx extends Transaction, M extends { id: string }>(
   tx: Tx,

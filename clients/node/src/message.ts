@@ -10,7 +10,10 @@ export type Key = string | number | bigint | null;
 export interface NewMessage {
   /** Routes select messages by it. */
   topic: string;
-  /** Bytes go as they are, a string as UTF-8, anything else as JSON. */
+  /**
+   * Bytes go as they are, a string as UTF-8, anything else as JSON. In JSON, undefined properties are omitted, and a
+   * bigint keeps its digits. Values that JSON would corrupt are refused, such as NaN, a Map or nested bytes.
+   */
   payload: unknown;
   /** Messages with the same key keep their order. */
   key?: Key | undefined;

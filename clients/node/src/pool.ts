@@ -14,6 +14,9 @@ export type Pool<Tx> =
  * Runs `work` in a transaction on a pool of pg or mysql2/promise, and commits unless it throws.
  * It waits for an `enqueue` that `work` has not awaited, and rolls back if that fails.
  * Afterwards `tx` rejects queries, so a late one cannot reach another transaction.
+ *
+ * It also waits for `lockKeys` and `once`, but sees only calls on the `tx` that it gave to `work`. The function `once`
+ * and a handler's transaction wait in the same way.
  */
 export async function transaction<Tx, T>(pool: Pool<Tx>, work: (tx: Tx) => PromiseLike<T>): Promise<T> {
   const loan = await borrow(pool);

@@ -26,6 +26,9 @@ const isFetch = (request: IncomingMessage | Request): request is Request => has(
  * verified message, and then responds with 204. Mount it before any body parser. The handler's errors go
  * to `onError`, by default console.error. They give 503 if the database is unavailable, 502 for a socket
  * error of unknown origin, and otherwise 500.
+ *
+ * After a 502, the relay compares with other messages to tell whether this one is at fault. A failed connect of Knex,
+ * MikroORM, pg-promise or TypeORM gives 502 too, because it looks like any other socket error outside `once`.
  */
 export function webhookReceiver(
   options: WebhookOptions & { onError?: (error: unknown) => void },

@@ -17,7 +17,10 @@ import type { Runner } from './typed-handler.js';
 interface DrainOptions extends Options {
   /** Also handles messages of committed transactions. It needs SELECT on the message tables. Always so on MySQL. */
   committed?: boolean;
-  /** The test's clock. It decides which timers, scheduled messages, snoozes and retries are due, and which have expired. */
+  /**
+   * The test's clock. It decides which timers, scheduled messages, snoozes and retries are due, and which have expired.
+   * It is also the `enqueuedAt` of the messages that handlers enqueue.
+   */
   now?: Date;
   /** Retries without backoff, and rethrows only the error with which a message fails. */
   retry?: boolean;
@@ -35,6 +38,13 @@ const maxTimerMs = 2 ** 31 - 1;
 /**
  * Runs the handlers in `tx` on the messages that it has enqueued, and on those that the handlers enqueue
  * in turn. Returns the number of messages that they have handled. A handler's error undoes that call, and is rethrown.
+ *
+ * After a snooze or an error, a message and its key wait for a call with a later `now`. Without `retry`, a handler of
+ * raw messages differs: its snoozes are rethrown too, and it runs again in the next call.
+ *
+ * `drain` sees a handler's own options, and not the defaults of `work`. `timeoutSeconds` runs in real time: it fires
+ * `signal`, and `drain` waits for the handler to return. The attempt then fails, unless a handler without a
+ * transaction succeeds.
  */
 export function drain<Tx extends Transaction>(tx: Tx, handlers: Drained<Tx>, options?: DrainOptions): Promise<number>;
 /** PGlite can stand in for pg, if the handlers use only `tx.query`. */

@@ -76,7 +76,13 @@ export interface Topic<Input, Data = Parsed<Input>> {
 
 /** Declares a topic with JSON payloads. Only the compiler checks their type. */
 export function topic<Data>(name: string, options?: TopicOptions): Topic<Data>;
-/** Declares a topic whose payloads a Standard Schema checks, when they are enqueued and when they arrive. */
+/**
+ * Declares a topic whose payloads a Standard Schema checks, when they are enqueued and when they arrive.
+ *
+ * Go writes `null` for an empty slice or map, and Go and Python for an optional field without a value. Where the
+ * schema refuses that `null`, it gets `[]`, `undefined` or `{}` instead. `z.coerce` turns `null` into a value, so
+ * combine it with `.nullish()`.
+ */
 export function topic<Input, Data>(
   name: string,
   schema: StandardSchema<Input, Data>,

@@ -36,9 +36,19 @@ const firstCheckMs = 2000;
 /**
  * Runs each handler for each message of its topics, on connections of `pool`. Its transaction commits once for
  * each message, in the order of the message's key. Resolves when the worker is running, or waits for the database.
+ *
+ * A handler sees the AsyncLocalStorage values of this call.
+ *
+ * For the most throughput with pg, omit `transaction` and set `concurrency` above the pool's size. A waiting message
+ * then begins in the round trip of the previous commit.
  */
 export function work<Tx extends Transaction>(options: PoolOptions<Tx>): Promise<Worker>;
-/** Runs several handlers, in the transactions of an ORM or another driver. */
+/**
+ * Runs several handlers, in the transactions of an ORM or another driver.
+ *
+ * For handlers that are written inside the call, name the type once: `work<Prisma.TransactionClient>({ … })`. With
+ * Drizzle, it is `Parameters<Parameters<typeof db.transaction>[0]>[0]`.
+ */
 // eslint-disable-next-line @typescript-eslint/unified-signatures -- a union would not infer Tx
 export function work<Tx extends Transaction>(options: SeveralOptions<Tx>): Promise<Worker>;
 /** Runs one handler, in the transactions of an ORM or another driver. */

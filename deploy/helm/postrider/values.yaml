@@ -80,6 +80,7 @@ dashboard:
     requests: {cpu: 20m, memory: 48Mi}
     limits: {memory: 192Mi}
 
+# With create: false, all pods use the account in name.
 serviceAccount:
   create: true
   name: ""         # the default is the release's

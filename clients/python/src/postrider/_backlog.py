@@ -43,7 +43,14 @@ class Progress:
 
 
 class Clock:
-    """The time of a test. It also remembers which messages wait or have failed, from one `drain` to the next."""
+    """The time of a test. It also remembers which messages wait or have failed, from one `drain` to the next.
+
+    A clock does not change datetime.now(), so the time that it skips counts for `not_before`, `latest` and `expires`
+    only from when they were set. A timer for datetime.now(UTC) plus 30 minutes fires after 30 more minutes of the
+    clock, whatever it skipped before. For fixed dates, pass `now` to `drain` instead.
+
+    A time that plain SQL sets counts from the previous `drain`, so call that after each `advance`.
+    """
 
     def __init__(self) -> None:
         self._skipped = SkippedTime()

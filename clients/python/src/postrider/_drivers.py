@@ -37,7 +37,10 @@ class NoTransactionError(RuntimeError):
 
 
 class Tx(Protocol):
-    """A connection of psycopg, Django or SQLAlchemy, or a Session. Pools and engines cannot commit."""
+    """A connection of psycopg, Django or SQLAlchemy, or a Session. Pools and engines cannot commit.
+
+    Like AsyncTx, it has no query methods. Use it for a parameter that you only pass on to this package.
+    """
 
     def commit(self) -> None: ...
 

@@ -32,6 +32,10 @@ class Message:
 
     A payload of bytes is sent as it is, a str as UTF-8, and anything else as JSON. The default
     content type follows from that. Times need a time zone. Without an id, each enqueue makes a new one.
+
+    In JSON, UUID, Decimal and Django's lazy text become strings, dates and times ISO 8601, enums their values, and
+    dataclasses and pydantic models (by alias) objects. For other types, pass `encoder` to `enqueue`. NaN and dict keys
+    other than strings are refused.
     """
 
     topic: str

@@ -95,6 +95,8 @@ def once(tx: T, consumer: str, message: M, handler: Callable[[T, M], None], /, *
     If the handler raises, its changes and the record are rolled back, even if you commit tx
     afterwards. The handler must not end tx. Acknowledge the message after the commit.
     The handler of a Topic gets the message with its data.
+
+    While another consumer holds the message, this waits 10 seconds and raises.
     """
     function = for_consumer(handler)
     if inspect.iscoroutinefunction(handler):

@@ -72,6 +72,8 @@ class Topic(Generic[T]):
         """Write a message, and return its id. It is sent if tx commits, after the earlier messages of its key.
 
         Bad data raises ValueError, which names the field. Nothing is written then, and tx stays usable.
+        That includes data that a handler would not get back as it is: a value in a field that is excluded, masked as a
+        secret, aliased in only one direction, changed again by a validator or __post_init__, or added by a subclass.
         """
         return _sync.enqueue(tx, self._message(key, data, fields), schema=self._event.schema)
 

@@ -39,8 +39,13 @@ def work(
     that database. `transaction` returns a context manager for a connection or a transaction, as pool.connection,
     Session.begin and Django's transaction.atomic do.
 
+    Handlers leave part of a pool free for the application. For that, the worker recognizes psycopg's and asyncpg's
+    pools, SQLAlchemy's engines and session makers, and Django's `pool` option, also inside a functools.partial.
+    Each call of a handler gets its own copy of the caller's context variables.
+
     A handler for raw messages is a mapping with `name`, `topics` and `handler`, and optionally its own `concurrency`,
-    `timeout` and `route`. A single one can be given as keywords instead.
+    `timeout` (a timedelta) and `route`. Its `route` replaces single keys of the worker's. A single mapping can be given
+    as keywords instead.
 
     This blocks until `stop` is set or, without `stop`, until SIGINT or SIGTERM. It then lets running
     handlers finish. With `once`, it returns when nothing is due.

@@ -26,7 +26,8 @@ def find_handlers(using: str = "default") -> list[Handler | Mapping[str, Any]]:
     """Return what postrider_work runs on a database without further arguments, for `postrider.testing.drain`.
 
     These are the handlers in the modules `handlers`, `models` and `tasks` of each installed app, and one for each queue
-    of the task backends.
+    of the task backends. In a package `handlers`, all submodules are imported except `tests`, `test_*`, `conftest` and
+    `__main__`.
     """
     return [handler for _, handler in unique([*of_apps(), *of_queues(using)])]
 

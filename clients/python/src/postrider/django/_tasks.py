@@ -34,6 +34,12 @@ class TaskBackend(BaseTaskBackend):
 
     OPTIONS takes the options of a handler, which apply to each queue, and `database`, an alias in DATABASES.
     By default, a task that raises has 10 attempts.
+
+    A task's arguments are JSON values, without NaN, and with only strings as dict keys. `enqueue` raises TypeError if
+    they do not fit the function. With `takes_context`, the result lacks the errors and worker ids of earlier attempts.
+
+    `task_started` and `task_finished` are sent for each attempt. The status is READY if the task will run again. A
+    receiver's exception is only logged.
     """
 
     supports_defer = True
