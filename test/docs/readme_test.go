@@ -196,3 +196,17 @@ func TestReadmeQuotesTheQuickStarts(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRecipeDeduplicatesAnEnqueue(t *testing.T) {
+	pool := connect(t, pgtest.Database(t))
+	if _, err := pgstore.Migrate(t.Context(), pool, pgstore.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	recipe := blocksOf(t, "../../docs/guide/enqueue.md", "sql", "The message")[0]
+	for _, want := range []int64{1, 0} {
+		result, err := pool.Exec(t.Context(), recipe)
+		if err != nil || result.RowsAffected() != want {
+			t.Errorf("enqueued %d messages, want %d: %v", result.RowsAffected(), want, err)
+		}
+	}
+}
