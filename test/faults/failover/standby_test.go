@@ -291,7 +291,7 @@ func TestAPreparedTransactionCommitsOnTheNewPrimary(t *testing.T) {
 	p.next.delivers(p.to)
 }
 
-// An earlier version has skipped messages. The manual's commands find them, and send them.
+// An earlier version has skipped messages. The changelog's commands find them, and send them.
 func TestSkippedMessagesAreReplayed(t *testing.T) {
 	t.Parallel()
 	s, to := newServer(t, pgtest.Server(t)), newReceiver(t)
@@ -304,7 +304,7 @@ func TestSkippedMessagesAreReplayed(t *testing.T) {
 	s.exec(`UPDATE postrider.cursor SET pos = coalesce(pg_sequence_last_value(format('postrider.log_%s_seq', shard)::regclass), 0), seen = pg_current_xact_id()`)
 	s.await(allSent)
 
-	shell := exec.CommandContext(t.Context(), "sh", "-ec", block(t, "operate/upgrade.md", "Messages that an earlier version has skipped", "sh"))
+	shell := exec.CommandContext(t.Context(), "sh", "-ec", block(t, "../CHANGELOG.md", "Messages that an earlier version has skipped", "sh"))
 	shell.Env = programs.Environment(t, "POSTRIDER_DATABASE="+s.url, "FROM="+from.Format(time.RFC3339), "UNTIL="+time.Now().Add(time.Minute).Format(time.RFC3339),
 		"PATH="+filepath.Dir(programs.Path(programs.Postrider))+":"+os.Getenv("PATH"))
 	if out, err := shell.CombinedOutput(); err != nil || !strings.Contains(string(out), s.messages()[0].ID) {
