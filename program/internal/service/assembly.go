@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/db/outdated"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/consumers"
 	"github.com/postrider/postrider/program/internal/database"
@@ -50,7 +51,9 @@ func (s *shared) assemble(ctx context.Context, c *config.Config, name string, o 
 
 	routes, metrics := slices.Clone(s.routes), prometheus.Registerer(s.registry)
 	if s.handlers.Open != nil {
-		routes = append(routes, s.handlers.routes(c, db, store)...)
+		var handlers []outbox.Publisher
+		store, handlers = s.handlers.Open(db, store)
+		routes = append(routes, handlerRoutes(c, handlers)...)
 	}
 	if name == "" {
 		s.traces.add(routes)

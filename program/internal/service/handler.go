@@ -17,8 +17,8 @@ import (
 
 // Handlers replace the destinations of a relay's routes.
 type Handlers struct {
-	// Open returns the publisher of each route, once the database has been checked.
-	Open func(database.Database, relay.Store) []outbox.Publisher
+	// Open returns the store for the relay and the publisher of each route, once the database has been checked.
+	Open func(database.Database, relay.Store) (relay.Store, []outbox.Publisher)
 	// Waiting is called after each failed check of the database. If it is nil, the first failure ends the relay.
 	Waiting func()
 	// Server gets the paths of the relay.
@@ -62,8 +62,8 @@ func runHandlers(ctx context.Context, c *config.Config, o Options, h Handlers) (
 	return err
 }
 
-func (h Handlers) routes(c *config.Config, db database.Database, store relay.Store) (routes []relay.Route) {
-	for i, publisher := range h.Open(db, store) {
+func handlerRoutes(c *config.Config, handlers []outbox.Publisher) (routes []relay.Route) {
+	for i, publisher := range handlers {
 		route := publishers.Route(&c.Routes[i], publisher)
 		route.To = "" // the relay names handlers itself
 		routes = append(routes, route)

@@ -25,7 +25,7 @@ const (
 // Meanwhile the log and /readyz give the reason.
 func (s *shared) relayWhenAvailable(ctx context.Context, c *config.Config) error {
 	opened, open := false, s.handlers.Open
-	s.handlers.Open = func(db database.Database, store relay.Store) []outbox.Publisher {
+	s.handlers.Open = func(db database.Database, store relay.Store) (relay.Store, []outbox.Publisher) {
 		opened = true
 		return open(db, store)
 	}

@@ -16,7 +16,6 @@ import (
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/owner"
-	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
@@ -120,7 +119,7 @@ type running struct {
 
 type opened struct {
 	db    database.Database
-	store relay.Store
+	store *withdrawable
 }
 
 func (w *worker) startRelay() running {
@@ -136,10 +135,11 @@ func (w *worker) startRelay() running {
 			w.waiting.Do(func() { w.parent.send(output{Type: "waiting"}) })
 		}
 	}
-	handlers.Open = func(db database.Database, store relay.Store) []outbox.Publisher {
-		r.opened.Store(&opened{db, store})
+	handlers.Open = func(db database.Database, store relay.Store) (relay.Store, []outbox.Publisher) {
+		o := &opened{db, newWithdrawable(store)}
+		r.opened.Store(o)
 		w.ready.Do(func() { w.parent.send(output{Type: "ready", Owner: w.start.Owner}) })
-		return w.publishers(db, detached)
+		return o.store, w.publishers(db, detached)
 	}
 	go func() {
 		if w.start.Once {
@@ -219,10 +219,7 @@ func (w *worker) abandon(r running) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
 	defer cancel()
-	var err error
-	if members, ok := wrap.As[relay.Sharer](o.store); ok {
-		err = members.Leave(ctx, w.start.Owner)
-	}
+	err := o.store.withdraw(ctx, w.start.Owner)
 	for _, h := range w.start.allHandlers() {
 		err = cmp.Or(o.db.ExpireLeases(ctx, h.Name, w.start.Owner), err)
 	}

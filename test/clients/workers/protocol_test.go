@@ -152,6 +152,26 @@ func TestCrashesAreCountedWithoutWaitingForTheLease(t *testing.T) {
 	})
 }
 
+// The locked cursors keep the child alive after it has deregistered, while its relay still runs.
+func TestOrphanDoesNotRegisterAgain(t *testing.T) {
+	slow(t)
+	d := postgres(t)
+	c := ready(t, d.url, object{"settings": longLease})
+	d.await(4, "SELECT count(*) FROM @cursor WHERE owner <> ''")
+	d.await(1, "SELECT count(*) FROM @member")
+	tx := must(d.Begin())
+	defer tx.Rollback()
+	must(tx.Exec("SELECT FROM " + d.prefix + "cursor FOR UPDATE"))
+	check(t, c.stdin.Close())
+	c.exit()
+
+	var members int
+	check(t, d.QueryRow("SELECT count(*) FROM "+d.prefix+"member WHERE expires > now()").Scan(&members))
+	if members != 0 {
+		t.Error("the child is still registered, so other workers would leave its shards alone")
+	}
+}
+
 // The shell is the parent, and the test stands for a forked process that has inherited the pipe.
 func TestOrphanExitsAlthoughItsPipeIsOpen(t *testing.T) {
 	slow(t)
