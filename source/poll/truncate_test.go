@@ -29,7 +29,7 @@ func TestTablesEmptiedUnderLoad(t *testing.T) {
 	}{
 		{`TRUNCATE {s}.log_0`, "", false},
 		{`DELETE FROM {s}.log_0`, "", false},
-		{`TRUNCATE {s}.log_0 RESTART IDENTITY`, "was altered or restarted", true},
+		{`TRUNCATE {s}.log_0 RESTART IDENTITY`, "sequence was altered", true}, // a poll or a settle notices it
 		{`TRUNCATE {s}.cursor`, "fenced=true", false},
 		{`TRUNCATE {s}.mark`, "may have lost recent commits", false},
 		{`TRUNCATE {s}.parked, {s}.gap, {s}.member, {s}.retention, {s}.route`, "", false},
