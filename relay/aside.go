@@ -45,6 +45,7 @@ func (r *route) newAsideLimits() aside.Limits {
 		Page:                   r.page,
 		Calls:                  r.Concurrency,
 		Tenants:                r.TenantHeader != "",
+		Fragments:              r.relay.sizes.Fragments,
 		Parked:                 r.limits.ParkedPending,
 		ParkedIncludesDeferred: r.relay.explicit.parkedPending,
 	}

@@ -77,11 +77,11 @@ func (r *route) sweep() {
 			delete(r.destinations, d.name)
 			d.forgotten()
 		}
-		if len(r.destinations) < mostKnown {
+		if len(r.destinations) < r.relay.sizes.Destinations {
 			break
 		}
 	}
-	r.sweepAt = max(mostKnown, 2*len(r.destinations))
+	r.sweepAt = max(r.relay.sizes.Destinations, 2*len(r.destinations))
 }
 
 // add gives the destination the messages of one more outlet.

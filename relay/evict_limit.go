@@ -87,7 +87,7 @@ func (w *worker) noteFragments(now time.Time) {
 	if w.aside.Deferred.Len() > 0 {
 		w.aside.fragments = w.can.reloader.Fragments()
 	}
-	if !aside.IsScattered(w.aside.fragments) || now.Before(w.aside.nextDefragment) {
+	if !w.r.asideLimits.IsScattered(w.aside.fragments) || now.Before(w.aside.nextDefragment) {
 		return
 	}
 	w.aside.nextDefragment = now.Add(defragmentEvery)
@@ -105,5 +105,5 @@ func (w *worker) noteFragments(now time.Time) {
 func (w *worker) settlePause() time.Duration {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	return min(aside.SettlePause(w.aside.fragments), w.r.relay.config.Lease/20)
+	return min(w.r.asideLimits.SettlePause(w.aside.fragments), w.r.relay.config.Lease/20)
 }

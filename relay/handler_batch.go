@@ -72,7 +72,7 @@ func (b *growingBatch) fits(it *item) bool {
 	if len(b.items) == 0 {
 		return true
 	}
-	return len(b.items) < min(b.limit, b.w.maxBatchOf(it)) && b.bytes+it.size <= batchBytes
+	return len(b.items) < min(b.limit, b.w.maxBatchOf(it)) && b.bytes+it.size <= b.w.r.relay.sizes.BatchBytes
 }
 
 func (b *growingBatch) add(it *item) {

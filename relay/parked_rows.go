@@ -60,10 +60,10 @@ func (w *worker) inheritedMessage(row contract.ParkedRow) aside.Message {
 
 // listParked calls each for about limit rows at most, with the route's mutex. It reports whether these were all.
 func (w *worker) listParked(state outbox.State, limit int, each func(contract.ParkedRow)) (complete bool) {
-	after := int64(0)
-	for listed := 0; listed < limit; listed += listPage {
+	after, page := int64(0), w.r.relay.sizes.ListPage
+	for listed := 0; listed < limit; listed += page {
 		ctx, cancel := context.WithTimeout(w.ctx, w.r.relay.config.Lease/3)
-		rows, err := w.can.lister.ListParked(ctx, string(state), after, listPage)
+		rows, err := w.can.lister.ListParked(ctx, string(state), after, page)
 		cancel()
 		if err != nil {
 			w.r.log.Debug("cannot list parked messages", "shard", w.shard, "error", describe(err))
@@ -75,7 +75,7 @@ func (w *worker) listParked(state outbox.State, limit int, each func(contract.Pa
 			after = row.Seq
 		}
 		w.r.mu.Unlock()
-		if len(rows) < listPage {
+		if len(rows) < page {
 			return true
 		}
 	}

@@ -31,6 +31,7 @@ type Relay struct {
 
 	can        storeCapabilities // set when the run begins
 	tables     coverage.Tables   // of can; nil: the store has none
+	sizes      contract.Sizes    // set when the run begins
 	began      time.Time         // when the run began
 	once       *singleRun        // nil: the relay runs until it is stopped
 	drain      time.Duration     // how long a stop may take
@@ -109,7 +110,7 @@ func (r *Relay) begin(once *singleRun, drain time.Duration) error {
 
 // relayUntil works until ctx ends, and then stops.
 func (r *Relay) relayUntil(ctx context.Context) error {
-	r.run, r.began = ctx, time.Now()
+	r.run, r.began, r.sizes = ctx, time.Now(), sizesOf(ctx)
 	r.can = resolveStore(r.config.Store)
 	r.tables = r.can.coverageTables()
 	r.timers.firer = r.can.timerFirer()

@@ -151,7 +151,7 @@ func (w *worker) addToReload(plan *reload, l *aside.List, slots int) {
 		part.sampled = w.promoteSamples(l)
 	}
 	for seq, size := range l.All() {
-		if slots <= 0 || len(plan.seqs) >= r.page || plan.room.Bytes >= PageBytes {
+		if slots <= 0 || len(plan.seqs) >= r.page || plan.room.Bytes >= r.relay.sizes.ReloadBytes {
 			break
 		}
 		if w.aside.pinned.items[seq] == nil {

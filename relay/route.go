@@ -115,7 +115,7 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	}
 	r.errors = trouble.NewDestinationErrors(r.To)
 	r.outages = trouble.NewOutageLog(r.log, subject, r.errors, r.share.works)
-	r.destinations, r.sweepAt, r.aside.stuck = make(map[string]*destination), mostKnown, make(map[*destination]struct{})
+	r.destinations, r.sweepAt, r.aside.stuck = make(map[string]*destination), relay.sizes.Destinations, make(map[*destination]struct{})
 	r.budget = budget.New(messages, r.limits.InFlightBytes, shards, r.makeRoom)
 	r.asideLimits = r.newAsideLimits()
 	r.failing = shardFailures{route: r.Name, relay: relay, log: r.log, figures: &r.figures}

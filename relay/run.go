@@ -71,7 +71,7 @@ func (o *outlet) runLength(head *item, ready int, now time.Time) int {
 	}
 	n, bytes := 0, int64(0)
 	for it := head; n < most; it = it.turn.next {
-		if bytes += it.size; bytes > runBytes || !o.mayJoinRun(it, now) {
+		if bytes += it.size; bytes > r.relay.sizes.RunBytes || !o.mayJoinRun(it, now) {
 			break
 		}
 		n++

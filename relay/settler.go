@@ -147,7 +147,7 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 	w := s.w
 	for {
 		part := outcomes[recorded:]
-		part = part[:together(part)]
+		part = part[:together(part, w.r.relay.sizes.SettleRows)]
 		// It is tried after the deadline, too. If nobody has taken the shard, that saves
 		// repetitions. If somebody has, the store refuses it, and it is counted.
 		left := time.Until(w.lease.Deadline())
@@ -166,11 +166,11 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 }
 
 // together is how many of the outcomes one call records.
-func together(outcomes []Outcome) int {
+func together(outcomes []Outcome, maxRows int) int {
 	rows := 0
 	for i := range outcomes {
 		if o := &outcomes[i]; o.Delivery.Parked || o.Parks() {
-			if rows++; rows > rowsTogether {
+			if rows++; rows > maxRows {
 				return i
 			}
 		}

@@ -1,10 +1,26 @@
 package relay
 
 import (
+	"context"
 	"fmt"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
 )
+
+// sizesOf returns the built-in limits of a relay that runs with ctx.
+func sizesOf(ctx context.Context) contract.Sizes {
+	s := contract.SizesOf(ctx)
+	orDefault(&s.BatchBytes, batchBytes)
+	orDefault(&s.RunBytes, runBytes)
+	orDefault(&s.ReloadBytes, PageBytes)
+	orDefault(&s.SettleRows, rowsTogether)
+	orDefault(&s.ListPage, listPage)
+	orDefault(&s.Destinations, mostKnown)
+	orDefault(&s.Fragments, aside.ParkFragments)
+	return s
+}
 
 func sizeOf(m *outbox.Message) int64 {
 	return int64(len(m.Payload) + len(m.Key) + len(m.Topic) + len(m.Type) + len(m.ContentType) + headersSize(m))

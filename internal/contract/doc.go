@@ -35,6 +35,7 @@
 //	WithStepTimeout  relay            largepayload
 //	WithSubscription relay            stores
 //	WithYield        program          relay
+//	WithSizes        the simulation   relay
 //	WithNoWait       inbox            inbox stores
 //	WithHandler      inbox            pgstore.Watchful
 //	WithAckWatcher   tracing          consumers

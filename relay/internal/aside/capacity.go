@@ -9,9 +9,9 @@ const (
 	// deferredPerSlot limits Backlog.Entries, unless the limit of parked messages is explicit. They then take about
 	// as much memory as the default room for messages.
 	deferredPerSlot = 100
-	// Each settle writes the ranges of unsettled numbers. From parkFragments ranges on, it is cheaper to
-	// park deferred messages. If they are too many for that, maxFragments is the limit.
-	parkFragments, maxFragments = 500, 10_000
+	// Each settle writes the ranges of unsettled numbers. From ParkFragments ranges on, it is cheaper to
+	// park deferred messages. If they are too many for that, the limit is maxFragmentsFactor times as high.
+	ParkFragments, maxFragmentsFactor = 500, 20
 	// fragmentPause is the pause between two settles for each range. It limits their writes to about 1 MB/s.
 	fragmentPause = 20 * time.Microsecond
 	// resumeBelow is the part of a limit below which the route no longer counts as stopped. Without a margin,
@@ -48,7 +48,7 @@ func (c *Capacity) Review(t Totals, l Limits, now time.Time) {
 		c.evictable = c.parkable - t.Deferred
 		load = ratio(t.Binding+t.Deferred, l.Parked)
 	}
-	load = max(load, ratio(t.Fragments, maxFragments))
+	load = max(load, ratio(t.Fragments, maxFragmentsFactor*l.Fragments))
 
 	c.full = load >= 1
 	switch {
@@ -82,6 +82,6 @@ func (c *Capacity) Use(s State, messages int) {
 }
 
 // SettlePause returns how long a settle must wait after one that has written so many ranges.
-func SettlePause(fragments int) time.Duration {
-	return time.Duration(max(fragments-parkFragments, 0)) * fragmentPause
+func (l Limits) SettlePause(fragments int) time.Duration {
+	return time.Duration(max(fragments-l.Fragments, 0)) * fragmentPause
 }

@@ -22,8 +22,8 @@ func TestRouteIsFullAtAnyOfItsLimits(t *testing.T) {
 		{"not those that only reading can end", limits, Totals{Parked: 1000}, 80_000, 0, false},
 		{"entries", limits, Totals{Entries: 80_000}, 0, 1000, true},
 		{"ranges", limits, Totals{Fragments: 10_000}, 80_000, 1000, true},
-		{"a tiny memory defers as many as it parks", Limits{Slots: 1, Parked: 1000}, Totals{}, 1000, 1000, false},
-		{"a huge memory does not overflow", Limits{Slots: math.MaxInt, Parked: 1}, Totals{}, 2_147_483_600, 1, false},
+		{"a tiny memory defers as many as it parks", Limits{Slots: 1, Parked: 1000, Fragments: ParkFragments}, Totals{}, 1000, 1000, false},
+		{"a huge memory does not overflow", Limits{Slots: math.MaxInt, Parked: 1, Fragments: ParkFragments}, Totals{}, 2_147_483_600, 1, false},
 		{"below an explicit limit", explicit, Totals{Parked: 400, Binding: 400, Deferred: 599}, 1, 600, false},
 		{"at an explicit limit", explicit, Totals{Parked: 400, Binding: 400, Deferred: 600}, 0, 600, true},
 	} {
@@ -68,6 +68,6 @@ func TestEvictionsUseTheCapacityBetweenReviews(t *testing.T) {
 }
 
 func TestManyRangesSlowTheSettlesDown(t *testing.T) {
-	check(t, "no ranges", SettlePause(0), 0)
-	check(t, "1,500 ranges", SettlePause(1500), 20*time.Millisecond)
+	check(t, "no ranges", limits.SettlePause(0), 0)
+	check(t, "1,500 ranges", limits.SettlePause(1500), 20*time.Millisecond)
 }

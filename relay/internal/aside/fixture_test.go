@@ -10,7 +10,7 @@ import (
 
 // limits is the fixture of most tests. Slow owners share 100 slots, and 10 returned messages. The patience is
 // 200 ms, and 800 ms with a crowd.
-var limits = Limits{Slots: 800, Bytes: 8000, Page: 80, Calls: 4, Parked: 1000}
+var limits = Limits{Slots: 800, Bytes: 8000, Page: 80, Calls: 4, Parked: 1000, Fragments: ParkFragments}
 
 var now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 

@@ -62,6 +62,7 @@ type Limits struct {
 	Calls   int   // concurrent calls to a destination
 	Tenants bool  // tenants take turns
 
+	Fragments              int  // see ParkFragments
 	Parked                 int  // messages that may be parked
 	ParkedIncludesDeferred bool // the operator has chosen that limit
 }

@@ -42,7 +42,7 @@ type Scattered struct {
 }
 
 // IsScattered reports whether so many ranges of unsettled numbers may be worth a Scattered plan.
-func IsScattered(fragments int) bool { return fragments >= parkFragments }
+func (l Limits) IsScattered(fragments int) bool { return fragments >= l.Fragments }
 
 func (u Scattered) plan(Limits, time.Time) (moves []Move) {
 	parkable := u.Parkable

@@ -39,8 +39,8 @@ func TestMostScatteredListsAreParked(t *testing.T) {
 }
 
 func TestFewRangesAreNotScattered(t *testing.T) {
-	check(t, "499 ranges", IsScattered(499), false)
-	check(t, "500 ranges", IsScattered(500), true)
+	check(t, "499 ranges", limits.IsScattered(499), false)
+	check(t, "500 ranges", limits.IsScattered(500), true)
 }
 
 func TestArrivalJoinsTheParkedMessagesOfItsFlow(t *testing.T) {

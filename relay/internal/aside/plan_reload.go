@@ -34,7 +34,7 @@ type ListUse struct {
 
 func (u Lists) plan(l Limits, _ time.Time) (moves []Move) {
 	quota, spare := l.Quota(u.Owners), u.Spare
-	rows := u.reloadable()
+	rows := u.reloadable(l)
 	crowded := u.Owners > l.Shared()
 	turns := 0
 	if crowded {
@@ -68,7 +68,7 @@ func (u Lists) plan(l Limits, _ time.Time) (moves []Move) {
 
 // reloadable returns all rows, unless the unsettled numbers have too many ranges. Then it leaves out those
 // whose reload could add more.
-func (u Lists) reloadable() (rows []int) {
+func (u Lists) reloadable(l Limits) (rows []int) {
 	oldest := 0
 	for i, row := range u.Rows {
 		if row.First() < u.Rows[oldest].First() {
@@ -76,7 +76,7 @@ func (u Lists) reloadable() (rows []int) {
 		}
 	}
 	for i, row := range u.Rows {
-		if u.Fragments < maxFragments || i == oldest || row.Parking {
+		if u.Fragments < maxFragmentsFactor*l.Fragments || i == oldest || row.Parking {
 			rows = append(rows, i)
 		}
 	}
