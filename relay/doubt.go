@@ -2,7 +2,9 @@ package relay
 
 import (
 	"cmp"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
@@ -10,9 +12,9 @@ import (
 // Messages that wait behind a burst of refusals are doubted: later ones pass them, and they can be evicted.
 // Everything in this file needs the route's mutex.
 
-// A route with one destination stops reading during an outage, unless an unread message may get through. It
-// reads on at once after an ambiguous error. Otherwise it does so when the wait between probes has reached its
-// maximum, after about 13 s, provided that probes reach the destination.
+// During an outage, the route searches the backlog for a message that may get through. It does so at once after an
+// ambiguous error. Otherwise it begins when the wait between probes has reached its maximum, after about 13 s,
+// provided that probes reach the destination. Until then, a route with one destination stops reading.
 //
 // When the memory is full, all but a few messages of each tenant are evicted, and each probe reloads the newest
 // and a random one. This causes writes only for messages that were parked before.
@@ -23,9 +25,24 @@ const newestKept = 8
 // pooled is the flow of the doubted messages of tenants that are too many to have a share each.
 var pooled = schedule.Flow{Class: schedule.Doubted}
 
-// searching reports whether the route must read on although its only destination accepts nothing, because
+// searching reports whether the route must read on although the destination accepts nothing, because
 // an unread message may get through.
-func (d *destination) searching() bool { return d.name == "" && d.health.Searching() }
+func (d *destination) searching() bool { return d.health.Searching() }
+
+// slotsInDoubt counts the memory of the lines that have waited since the given time for a destination in doubt.
+func (r *route) slotsInDoubt(since time.Time) (n int) {
+	for d := range r.aside.stuck {
+		if !d.health.InDoubt() {
+			continue
+		}
+		for _, l := range d.lines() {
+			if l.Items()[0].page.at.Before(since) {
+				n += r.slotsOf(math.MaxInt, l.Items()...)
+			}
+		}
+	}
+	return n
+}
 
 // doubt moves the waiting messages into the class schedule.Doubted. The newest are spared, up to about
 // the given number of slots.

@@ -29,6 +29,9 @@ func (r *route) evict(now time.Time) {
 	if r.hasOlder(now.Add(-patience)) || r.hasDeferred() {
 		r.evictKeys(now)
 		lines := r.evictLines(now)
+		if r.asideLimits.Spare(r.slotsInDoubt(now.Add(-patience))) < 0 {
+			r.parkUnavailable(aside.Outages{MemoryFull: true, SearchFailed: true}, now)
+		}
 		pause = time.Duration(lines) * pausePerLine
 	}
 	if r.aside.Evictable() == before {

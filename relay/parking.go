@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
@@ -25,8 +26,9 @@ func (r *route) parkUnavailable(usage aside.Outages, now time.Time) {
 	}
 	var away []*destination
 	usage.Troubled = len(r.aside.stuck)
+	sparesDoubt := usage.SparesDoubt(r.asideLimits)
 	for d := range r.aside.stuck {
-		if d.name == "" || !d.isAway() || d.waiting() == 0 {
+		if d.name == "" || !d.isAway() || d.waiting() == 0 || (sparesDoubt && d.health.InDoubt()) {
 			continue
 		}
 		away = append(away, d)
@@ -43,21 +45,12 @@ func (r *route) parkUnavailable(usage aside.Outages, now time.Time) {
 	}
 }
 
-// parkWaiting keeps no new message with a key, because others could line up behind it. The key of a
-// message that was parked before is closed, so later ones wait in the store.
+// parkWaiting parks the destination's waiting messages, except for at most keep.
 func (d *destination) parkWaiting(keep int, now time.Time) {
-	if d.health.WantsProbe(now) {
-		keep = max(keep, 1)
-	}
+	kept := d.keptForProbes(keep, now)
 	for _, o := range d.outlets {
-		excess := o.remove(func(it *item) bool {
-			opensKey := it.key != "" && !it.delivery.Parked
-			if keep <= 0 || opensKey {
-				return true
-			}
-			keep -= it.lineLength()
-			return false
-		}, o.queue.Lines()...)
+		mayPark := func(it *item) bool { return !slices.Contains(kept, it) && !o.w.losesOrderAside(it) }
+		excess := o.remove(mayPark, o.queue.Lines()...)
 		if len(excess) == 0 {
 			continue
 		}
@@ -101,6 +94,9 @@ func (o *outlet) explain(why aside.Reason) string {
 	name, lastError := "", ""
 	if o.to.name != "" {
 		name = describeName(o.to.name)
+		if o.to.isAway() { // also if the message only waits for its turn in a search
+			why.Cause = aside.Outage
+		}
 	}
 	if err := o.w.r.errors.Of(o.to.name).Err; err != nil {
 		lastError = describe(err)

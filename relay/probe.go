@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -94,6 +95,31 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
 		return at
 	}
 	return d.chooseNext(lines, anyItem)
+}
+
+// keptForProbes chooses up to n messages that stay in memory while the others are parked. The newest message of each
+// tenant comes first, in the order of their turns. A probe that is due gets one of any size, but without followers.
+func (d *destination) keptForProbes(n int, now time.Time) (kept []*item) {
+	lines := d.lines()
+	slices.SortStableFunc(lines, func(a, b *line) int {
+		return cmp.Compare(d.health.LastTried(a.Flow().Tenant), d.health.LastTried(b.Flow().Tenant))
+	})
+	var newest, others []*item
+	for _, l := range lines {
+		newest = append(newest, slices.MaxFunc(l.Items(), compareAge))
+		others = append(others, l.Items()...)
+	}
+	room, isDue := d.r.asideLimits.Shared()/len(d.r.aside.stuck), d.health.WantsProbe(now)
+	for _, it := range append(newest, others...) {
+		slots := d.r.slotsOf(room+1, it)
+		fits := len(kept) < n && slots <= room
+		needed := len(kept) == 0 && isDue && it.lineLength() == 1
+		if (fits || needed) && !slices.Contains(kept, it) {
+			kept = append(kept, it)
+			room -= slots
+		}
+	}
+	return kept
 }
 
 func (d *destination) wasTried(l *line) bool { return d.health.LastTried(l.Flow().Tenant) > 0 }

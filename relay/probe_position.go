@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 
@@ -86,12 +87,10 @@ func newer(a, b spot) spot {
 	return a
 }
 
-func (it *item) olderThan(other *item) bool {
-	a, b := it.delivery, other.delivery
-	if a.Message.CreatedAt.Equal(b.Message.CreatedAt) {
-		return a.Seq < b.Seq
-	}
-	return a.Message.CreatedAt.Before(b.Message.CreatedAt)
+func (it *item) olderThan(other *item) bool { return compareAge(it, other) < 0 }
+
+func compareAge(a, b *item) int {
+	return cmp.Or(a.delivery.Message.CreatedAt.Compare(b.delivery.Message.CreatedAt), cmp.Compare(a.delivery.Seq, b.delivery.Seq))
 }
 
 // chooseRandom gives each waiting message the same chance, including the deferred ones of the lines' flows. A

@@ -22,11 +22,21 @@ type Outages struct {
 	Bytes      int64 // their size
 	Returned   int   // parked messages in memory, on one shard and for any destination
 	MemoryFull bool
+	// SearchFailed means that destinations in doubt keep too much memory after an eviction.
+	SearchFailed bool
 }
+
+// SparesDoubt reports whether the destinations are left out whose messages may be the cause of their outage. Their
+// backlog is deferred instead, which lets probes choose from all of it. It is parked only if it would still keep
+// other destinations from the memory, or from their parked messages.
+func (u Outages) SparesDoubt(l Limits) bool { return !u.SearchFailed && !u.fillsWindow(l) }
+
+// fillsWindow is about the parked messages that a lease hands out.
+func (u Outages) fillsWindow(l Limits) bool { return u.Returned > l.Page/8 }
 
 func (u Outages) plan(l Limits, _ time.Time) []Move {
 	fillsMemory := u.Waiting > l.Slots/outagePart || u.Bytes > l.Bytes/outagePart
-	fillsWindow := u.Longest > keptForProbes && u.Returned > l.Page/8 // of the parked messages that a lease hands out
+	fillsWindow := u.Longest > keptForProbes && u.fillsWindow(l)
 	if u.Waiting > 0 && (u.MemoryFull || fillsMemory || fillsWindow) {
 		return []Move{{Kind: Park, Slots: min(l.Slots/outagePart/u.Troubled, keptForProbes)}}
 	}

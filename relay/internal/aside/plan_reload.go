@@ -98,17 +98,16 @@ func (u Lists) freeTurns(l Limits) int {
 // demand returns how many slots an owner needs, once it has used up half of its quota. wantsSpare means that
 // it has a use for spare memory, too.
 func (u Lists) demand(row ListUse, quota int) (slots int, wantsSpare bool) {
-	used := row.Used
+	used, parking := row.Used, row.Parking && u.MayPark
 	switch {
 	case row.Closed && u.Uncommitted:
 		return 0, false
 	case row.Closed: // its messages are blocked at once
 		used = 0
 	case row.To == nil:
-	case row.To.Unavailable && row.To.InFlight && !row.InLine: // other flows supply the probes
+	case row.To.Unavailable && row.To.InFlight && !row.InLine && !parking: // other flows supply the probes
 		return 0, false
 	default:
-		parking := row.Parking && u.MayPark
 		if parking && u.Pinned && !u.Uncommitted {
 			used = 0
 		}
