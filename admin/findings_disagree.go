@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/internal/text/topics"
 )
 
 // longestRollout is how long relays of one route may have different settings. Kubernetes waits as
@@ -66,18 +67,21 @@ func (s *Status) disagreements(r *RouteStatus) (all []Finding) {
 // differentTopics returns a Finding if relays hold leases with different topics. Only relays up to v0.3.0 do.
 func (r routeCheck) differentTopics() []Finding {
 	var relays []string
-	lists := map[string]bool{}
+	var first []string
+	differ := false
 	for _, s := range r.Shards {
 		if s.Owner == "" {
 			continue
 		}
-		list := strings.Join(s.Topics, ",")
-		lists[list] = true
-		if relay := s.Owner + " has " + list; !slices.Contains(relays, relay) {
+		if relays == nil {
+			first = s.Topics
+		}
+		differ = differ || !topics.Same(first, s.Topics)
+		if relay := s.Owner + " has " + strings.Join(s.Topics, ","); !slices.Contains(relays, relay) {
 			relays = append(relays, relay)
 		}
 	}
-	if len(lists) < 2 {
+	if !differ {
 		return nil
 	}
 	f := Finding{Kind: KindMixed, Bad: true, Title: "its " + r.sender() + "s subscribe to different topics"}
