@@ -62,7 +62,9 @@ type database struct {
 	// enqueue writes the messages in a transaction, which then stays open for a while.
 	enqueue func(msgs []outbox.Message, open time.Duration, rollback bool) error
 	// timers begins a transaction for timers.
-	timers       func() (timerTx, error)
+	timers func() (timerTx, error)
+	// snapshot begins a read-only transaction. It is nil if such a transaction has no effect on the store.
+	snapshot     func() (end func() error, err error)
 	singleWriter bool // an open transaction would be an outage of the store
 }
 
@@ -152,7 +154,8 @@ func createPostgres(t *testing.T, shards int) database {
 	_, err = pgstore.Migrate(ctx, app, pgstore.Options{Shards: shards})
 	must(t, err)
 	return database{
-		admin: pgstore.NewAdmin(app, pgstore.DefaultSchema),
+		admin:    pgstore.NewAdmin(app, pgstore.DefaultSchema),
+		snapshot: func() (func() error, error) { return postgresSnapshot(ctx, app) },
 		connect: func() (full.CommonStore, func(), error) {
 			pool, err := pgxpool.New(ctx, url)
 			if err != nil {
@@ -176,7 +179,8 @@ func createMySQL(t *testing.T, f mysqltest.Flavor, shards int) database {
 	must(t, err)
 	t.Cleanup(func() { must(t, operator.Close()) })
 	return database{
-		admin: operator.Admin(),
+		admin:    operator.Admin(),
+		snapshot: func() (func() error, error) { return mysqlSnapshot(t.Context(), app) },
 		connect: func() (full.CommonStore, func(), error) {
 			s, err := mysqlstore.Open(t.Context(), config)
 			return s, func() { _ = s.Close() }, err

@@ -43,10 +43,7 @@ func startedIn(calls []call, s span) []call {
 
 // destination names where a route sends a message.
 func (c *checker) destination(route int, m *message) string {
-	if c.plan.Routes[route].Receiver.PerTopic {
-		return m.topic
-	}
-	return ""
+	return c.plan.Routes[route].Receiver.destination(m.topic, m.key)
 }
 
 // charges checks each number of attempts that a relay has recorded, also if the message arrives in the end.

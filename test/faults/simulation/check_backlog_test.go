@@ -33,6 +33,7 @@ func (w *world) watchBacklog() <-chan struct{} {
 		var earlier admin.Status
 		var earlierAt time.Duration
 		for ; w.fakeTime && w.events.Load() > 0; time.Sleep(lookEvery) {
+			w.watchMemory()
 			at := w.now()
 			status, err := w.admin.Status(w.ctx, admin.StatusOptions{})
 			if !w.ok("status", err) {

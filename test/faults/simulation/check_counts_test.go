@@ -14,11 +14,13 @@ func (c *checker) relayCounts() {
 			c.report(violation{rule: ruleRelayCount, route: route}, "at %v, a relay reports %s", c.seen.to, fmt.Sprintf(format, args...))
 		}
 		byKey, waiting := c.waitingOn(name)
+		limit := c.plan.Limits.ParkedPending / len(c.plan.Routes)
+		atLimit := c.plan.Limits.ParkedPending > 0 && waiting > limit*9/10 // with the messages of held keys
 		for _, s := range c.statsOf(name) {
 			if s.InFlight != 0 || s.InFlightBytes != 0 || !s.OldestInFlight.IsZero() {
 				wrong("%d messages and %d bytes in flight", s.InFlight, s.InFlightBytes)
 			}
-			if !s.ReadingStopped.IsZero() {
+			if !s.ReadingStopped.IsZero() && !atLimit {
 				wrong("that it has stopped reading")
 			}
 			if s.BreakerOpen || s.DestinationsAway != 0 {
@@ -33,6 +35,9 @@ func (c *checker) relayCounts() {
 		for _, b := range c.seen.backlogs {
 			if b.Route == name {
 				checkBacklog(b, byKey, waiting, wrong)
+				if b.LimitReached && !atLimit {
+					wrong("that it can set no more messages aside")
+				}
 			}
 		}
 	}
@@ -80,8 +85,5 @@ func checkBacklog(b relay.Backlog, byKey map[string]int, all int, wrong func(str
 		if tenant.Messages > all {
 			wrong("%d messages of tenant %s, but %d wait in all", tenant.Messages, tenant.Name, all)
 		}
-	}
-	if b.LimitReached {
-		wrong("that it can set no more messages aside")
 	}
 }

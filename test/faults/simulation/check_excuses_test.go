@@ -3,8 +3,6 @@ package simulation
 import (
 	"slices"
 	"time"
-
-	"github.com/postrider/postrider/relay"
 )
 
 // How long each kind of fault may go on delaying messages. The numbers are from package relay, and include
@@ -57,7 +55,7 @@ func (t *timeline) outageTimes(destination string) []span {
 func (t *timeline) faultTimes() (all []span) {
 	for _, l := range t.past.relays {
 		for _, f := range l.faults {
-			f.to = max(f.from+t.scale(relay.DefaultLease), f.to+storeBackoff)
+			f.to = max(f.from+t.scale(t.plan.lease()), f.to+storeBackoff)
 			if crashes := t.faults(f.from); crashes > 1 {
 				f.to += trialTime << min(crashes-2, maxTrialDoublings)
 			}
@@ -139,7 +137,7 @@ func (t *timeline) lowered(l *lifetime) (all []span) {
 			}
 		}
 	}
-	lease := t.scale(relay.DefaultLease)
+	lease := t.scale(t.plan.lease())
 	for _, lapse := range handlers {
 		cancelled := lapse.answer == hang && lapse.length() >= lease/3
 		if !cancelled || !l.faultIn(span{lapse.to - lease, lapse.to}) {
@@ -155,7 +153,7 @@ func (t *timeline) lowered(l *lifetime) (all []span) {
 
 // freedAt returns when the route's handler is certainly free of a limit that was set at the given time.
 func (t *timeline) freedAt(l *lifetime, lowered time.Duration) time.Duration {
-	lease, lastLong := t.scale(relay.DefaultLease), lowered
+	lease, lastLong := t.scale(t.plan.lease()), lowered
 	for _, a := range t.calls(t.route) {
 		switch {
 		case a.by != l:

@@ -66,7 +66,7 @@ func (c *checker) clockLag(m *message, a *attempt) time.Duration {
 // stopped reports whether a pause or a discard must have reached the relay before the attempt.
 func (c *checker) stopped(route int, d *delivery, a *attempt) bool {
 	reached := func(at time.Duration) bool {
-		return a.from > at+actionDelay+c.slack() && !a.by.faultIn(span{at - c.scale(relay.DefaultLease), a.from})
+		return a.from > at+actionDelay+c.slack() && !a.by.faultIn(span{at - c.scale(c.plan.lease()), a.from})
 	}
 	pauses := c.past.routes[route].pauses[a.by.routes[route].Settings.Name]
 	return slices.ContainsFunc(pauses, func(p span) bool { return reached(p.from) && a.from < p.to }) ||

@@ -29,6 +29,7 @@ const (
 	ruleOperator   rule = "operator"    // 8: pause, discard, retry and erase take effect
 	ruleReplay     rule = "replay"      // 8: a replayed message is sent again
 	ruleRetention  rule = "retention"   // 9: nothing is deleted early
+	ruleLimit      rule = "limit"       // 9: a relay keeps its limits
 	ruleUnchanged  rule = "unchanged"   // 10
 	ruleBatch      rule = "batch"       // a handler's batch has at most its size, and no message that has spent attempts
 	ruleTold       rule = "told"        // a handler learns the true attempt and enqueue time
@@ -93,6 +94,8 @@ func (c *checker) slack() time.Duration {
 	return time.Second
 }
 
+func (c *checker) longestRoundTrip() time.Duration { return 2 * c.scale(c.plan.Latency) }
+
 func (c *checker) report(v violation, format string, args ...any) {
 	v.text = fmt.Sprintf(format, args...)
 	c.violations = append(c.violations, v)
@@ -112,6 +115,7 @@ func (c *checker) history() {
 		c.backlog(route)
 		if c.timed {
 			c.waiting(route, keys)
+			c.rates(route)
 		}
 	}
 	c.timers()

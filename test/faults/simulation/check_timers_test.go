@@ -13,6 +13,8 @@ const (
 	timerDelay = 1100 * time.Millisecond
 	// firingBackoff is how long a relay may wait before it fires again after a fault.
 	firingBackoff = 6 * time.Second
+	// fullScanPause is the longest time between two scans of all timers.
+	fullScanPause = time.Minute
 )
 
 // timers checks that only fired timers are sent, and that they fire on time. A fired one is a message, to
@@ -31,12 +33,34 @@ func (c *checker) timers() {
 			c.report(v, "fires at %v, before its time %v", m.tx.to, t.due)
 		case slices.ContainsFunc(t.locked, func(s span) bool { return s.from < m.tx.from && m.tx.to < s.to }):
 			c.report(v, "fires at %v, while a transaction has locked it", m.tx.to)
-		case c.timed:
-			if left := c.leftWaiting(t); left.length() > timerDelay+c.slack() {
+		case c.overtakes(t) != nil:
+			c.report(v, "fires at %v, before %s, which was due earlier", m.tx.to, c.overtakes(t).message)
+		case c.timed && !c.past.needsFullScan(t):
+			if left := c.leftWaiting(t); left.length() > timerDelay+c.slack()+c.longestRoundTrip() {
 				c.report(v, "is due, but not fired from %v to %v", left.from, left.to)
 			}
 		}
 	}
+}
+
+// overtakes returns a timer of the same key that should have fired before t, or nil.
+func (c *checker) overtakes(t *timer) *timer {
+	firing := t.message.tx.span
+	for _, other := range c.past.timers {
+		waited := other.committed < firing.from && other.message.tx.from > firing.to
+		if other.fate != timerFired || !waited || other.message.key != t.message.key || other.due >= t.due {
+			continue
+		}
+		if !slices.ContainsFunc(other.locked, firing.overlaps) {
+			return other
+		}
+	}
+	return nil
+}
+
+// needsFullScan reports whether the timer was scheduled for the distant past while an old snapshot made scans slow.
+func (h *history) needsFullScan(t *timer) bool {
+	return t.due < t.committed-time.Minute && slices.ContainsFunc(h.snapshots, func(s span) bool { return s.plus(fullScanPause).contains(t.committed) })
 }
 
 // leftWaiting returns the longest time in which one relay could have fired the timer.

@@ -11,7 +11,7 @@ import (
 )
 
 // grace is how long a topic is owed after its last relay has gone, at least.
-func (c *checker) grace() time.Duration { return c.scale(4 * relay.DefaultLease) }
+func (c *checker) grace() time.Duration { return c.scale(4 * c.plan.lease()) }
 
 // mayBeAbandoned reports whether the route may have passed the message over, or failed it, for want of a
 // relay that takes its topic.
@@ -79,7 +79,7 @@ func (c *checker) mustBeRemoved(index int, topic string, during span) bool {
 		}
 		gone, lastStart = max(gone, l.to), max(lastStart, l.serving.from)
 		if len(l.faults) > 0 { // it may stay on the roster
-			gone = max(gone, l.to+c.scale(relay.DefaultLease))
+			gone = max(gone, l.to+c.scale(c.plan.lease()))
 		}
 	}
 	return gone <= during.from && slices.ContainsFunc(c.past.relays, func(l *lifetime) bool {
@@ -90,7 +90,7 @@ func (c *checker) mustBeRemoved(index int, topic string, during span) bool {
 // mayBlockForTopic reports whether the message's key may wait for the end of a grace period. The start
 // of the wait does not count, because the topic's last relay may have gone only then.
 func (c *checker) mayBlockForTopic(route int, m *message, wait span) bool {
-	later := span{min(wait.from+c.scale(relay.DefaultLease), wait.to), wait.to}
+	later := span{min(wait.from+c.scale(c.plan.lease()), wait.to), wait.to}
 	return m.tx.from < wait.to && c.mayBeAbandoned(route, m, wait.to+c.grace()) && !c.mustBeRemoved(route, m.topic, later)
 }
 

@@ -153,8 +153,11 @@ func (t *timeline) busy(holder *lifetime) cover {
 }
 
 // atLimit reports whether a route's backlog exceeded what the plan lets a relay set aside. That takes an
-// explicit limit, or a store that can neither reload messages nor limit the parked ones.
+// explicit limit, a store that can neither reload messages nor limit the parked ones, or huge messages.
 func (t *timeline) atLimit(during span) bool {
+	if t.plan.oneMessageFillsMemory() {
+		return true
+	}
 	limit := t.plan.Limits.ParkedPending
 	if limit == 0 && !t.plan.Minimal {
 		return false

@@ -15,38 +15,33 @@ type tables struct {
 func (s *store) Coverage() any { return tables{s.p, s.inner.Coverage().(coverage.Tables)} }
 
 func (t tables) Cursors(ctx context.Context, shard int, routes []string) ([]*coverage.Cursor, error) {
-	return query(t.p, func() ([]*coverage.Cursor, error) { return t.inner.Cursors(ctx, shard, routes) })
+	return query(ctx, t.p, "Cursors", func() ([]*coverage.Cursor, error) { return t.inner.Cursors(ctx, shard, routes) })
 }
 
 func (t tables) Shard(ctx context.Context, shard int) (coverage.ShardRow, error) {
-	return query(t.p, func() (coverage.ShardRow, error) { return t.inner.Shard(ctx, shard) })
+	return query(ctx, t.p, "Shard", func() (coverage.ShardRow, error) { return t.inner.Shard(ctx, shard) })
 }
 
 func (t tables) Topics(ctx context.Context, shard int, in coverage.Range, limit int) ([]coverage.Group, error) {
-	return query(t.p, func() ([]coverage.Group, error) { return t.inner.Topics(ctx, shard, in, limit) })
+	return query(ctx, t.p, "Topics", func() ([]coverage.Group, error) { return t.inner.Topics(ctx, shard, in, limit) })
 }
 
 func (t tables) Messages(ctx context.Context, shard int, in coverage.Range, topic string, each func(coverage.Message)) error {
-	return exec(t.p, func() error { return t.inner.Messages(ctx, shard, in, topic, each) })
+	return exec(ctx, t.p, "Messages", func() error { return t.inner.Messages(ctx, shard, in, topic, each) })
 }
 
 func (t tables) Scheduled(ctx context.Context, shard int, route string, limit int) ([]coverage.Group, error) {
-	return query(t.p, func() ([]coverage.Group, error) { return t.inner.Scheduled(ctx, shard, route, limit) })
+	return query(ctx, t.p, "Scheduled", func() ([]coverage.Group, error) { return t.inner.Scheduled(ctx, shard, route, limit) })
 }
 
 func (t tables) Parked(ctx context.Context, shard int, route string, in coverage.Range, each func(coverage.Parked)) error {
-	return exec(t.p, func() error { return t.inner.Parked(ctx, shard, route, in, each) })
+	return exec(ctx, t.p, "Parked", func() error { return t.inner.Parked(ctx, shard, route, in, each) })
 }
 
 func (t tables) Failed(ctx context.Context, shard int, route string, limit int, each func(coverage.Parked)) error {
-	return exec(t.p, func() error { return t.inner.Failed(ctx, shard, route, limit, each) })
+	return exec(ctx, t.p, "Failed", func() error { return t.inner.Failed(ctx, shard, route, limit, each) })
 }
 
 func (t tables) Write(ctx context.Context, fn func(coverage.Writer) error) error {
-	return exec(t.p, func() error {
-		if err := t.inner.Write(ctx, fn); err != nil {
-			return err
-		}
-		return t.p.w.respond(ctx)
-	})
+	return exec(ctx, t.p, "Subscribe", func() error { return t.inner.Write(ctx, fn) })
 }

@@ -31,11 +31,27 @@ func (w *world) config() []route { return *w.deployed.Load() }
 // crash kills a process, and restarts it if it is a replica.
 func (w *world) crash(p *process) {
 	p.kill()
+	w.supervise(p, func() {})
+}
+
+// terminate tells a process to stop, and restarts it afterwards if it is a replica.
+func (w *world) terminate(p *process) {
+	from := w.now()
+	w.locked(p.signal)
+	w.supervise(p, func() {
+		<-p.exited
+		w.locked(func() { w.handovers = append(w.handovers, span{from, w.now()}) })
+	})
+}
+
+// supervise replaces a process after a second, if it is still a replica then. It calls first before that.
+func (w *world) supervise(p *process, first func()) {
 	for _, r := range w.replicas {
 		w.spawn(func() {
 			w.sleep(time.Second)
 			r.changing.do(func() {
 				if r.Load() == p && !w.closing.Load() {
+					first()
 					r.Store(w.start(lifetime{routes: p.routes}))
 				}
 			})

@@ -35,6 +35,21 @@ func refusedAfter(first answer) plan {
 	}}
 }
 
+// amongRefused has one message of a tenant in the middle of another's refused backlog, on a route with a placeholder.
+func amongRefused(refusal answer, backlog, memory int) plan {
+	return plan{
+		Limits: relay.Limits{InFlightMessages: memory},
+		Routes: oneRoute(relay.Route{TenantHeader: tenantHeader}, webhook, receiver{Placeholder: perTopic, Latency: 20 * time.Millisecond}),
+		Steps: []step{
+			{Do: outage{Load: "older", Answer: refusal, Until: "good", For: 20 * time.Minute}},
+			{Do: outage{Load: "newer", Answer: refusal, Until: "good", For: 20 * time.Minute}},
+			{time.Second, burst("older", backlog, backlog)},
+			{time.Second + time.Millisecond, burst("good", 1, 1)},
+			{time.Second + 2*time.Millisecond, burst("newer", memory, memory)},
+		},
+	}
+}
+
 // parkedForTheirTurn has a tenant's scheduled messages parked, and then ends the lease.
 func parkedForTheirTurn(count int, end step) plan {
 	scheduled := burst("scheduled", count, count)
@@ -80,6 +95,18 @@ var fairnessPlans = []directed{
 		{Do: trickle("bad", 800, 40*time.Second)},
 		{15 * time.Second, trickle("quiet", 6, 24*time.Second)},
 	}}},
+	{name: "one-tenant-gets-502-with-a-placeholder", on: onMemory, plan: amongRefused(gateway, 1100, 100)},
+	{name: "one-tenant-gets-503-with-a-placeholder", on: onMemory, plan: amongRefused(unavailable, 1100, 100)},
+	// Each tenant would keep one message for probes, which is more than the memory holds.
+	{name: "large-messages-of-a-destination-in-doubt", on: onMemory, plan: plan{
+		Limits: relay.Limits{InFlightMessages: 1000, InFlightBytes: 64 << 10},
+		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics, TenantHeader: tenantHeader}, Mode: webhook, Receiver: receiver{Placeholder: perTopic}}},
+		Steps: []step{
+			{Do: outage{Topic: "a", Answer: gateway, For: time.Minute}},
+			{time.Second, load{Name: "large", Topics: onlyA, Count: 200, PerTransaction: 200, Keys: 200, OwnKeys: true, Tenants: 40, Bytes: 16 << 10}},
+			{2 * time.Second, load{Name: "other", Topics: []string{"b"}, Count: 20, Keys: 20, Over: 40 * time.Second}},
+		},
+	}},
 	{name: "refusals-stop-crash-trials", on: onMemory, plan: plan{Routes: tenantWebhook, Steps: []step{
 		{Do: outage{Answer: gateway, For: 25 * time.Second}},
 		{Do: outage{Load: "older", Answer: gateway, Until: "good", For: 6 * time.Minute}},
@@ -100,7 +127,7 @@ var fairnessPlans = []directed{
 	}},
 
 	{name: "parked-turns-after-a-kill", on: onMemory, plan: parkedForTheirTurn(3500, step{7 * time.Second, kill{}})},
-	{name: "parked-turns-after-a-cut", on: onMemory, plan: parkedForTheirTurn(3500, step{7 * time.Second, cut{}})},
+	{name: "parked-turns-after-a-cut", on: onMemory, plan: parkedForTheirTurn(3500, step{7 * time.Second, interrupt{Statement: "Settle", By: cut}})},
 	{name: "parked-turns-after-an-erasure", on: onSQLite, plan: parkedForTheirTurn(1200, step{6500 * time.Millisecond, erase{Key: "scheduled-k1199"}})},
 
 	{name: "hot-keys-outnumber-the-calls", on: onMemory, plan: plan{
@@ -131,7 +158,7 @@ var fairnessPlans = []directed{
 
 	{name: "discarding-a-destination-that-is-gone", on: onMemory, plan: plan{
 		Limits: relay.Limits{InFlightMessages: 100},
-		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{PerTopic: true}}},
+		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{Placeholder: perTopic}}},
 		Steps: []step{
 			{Do: gone{Topic: "a", DiscardAfter: 4 * time.Minute}},
 			{time.Second, load{Name: "m", Topics: topics, Count: 900, PerTransaction: 100, Keyless: 100, Over: 5 * time.Second}},

@@ -47,11 +47,6 @@ var directedPlans = []directed{
 		{Do: deploy{Change: "Topics", Overlap: 40 * time.Second}},
 		{Do: load{Name: "new", Topics: []string{newTopic}, Count: 200, Keys: 200, Over: 35 * time.Second}},
 	}}},
-	{name: "stop-while-a-lease-is-taken", on: onMemory, plan: plan{Latency: 800 * time.Millisecond, Routes: plain, Steps: []step{
-		{Do: restart{}},
-		{400 * time.Millisecond, restart{}},
-		{Do: load{Name: "m", Topics: onlyA, Count: 5}},
-	}}},
 	{name: "topic-change-hides-unrouted", plan: plan{Retention: relay.Retention{Sent: time.Second}, Routes: plain, Steps: []step{
 		{Do: load{Name: "m", Topics: []string{"a", newTopic}, Count: 20}},
 		{10 * time.Second, deploy{Change: "Topics"}},
@@ -110,7 +105,7 @@ var directedPlans = []directed{
 		{5 * time.Second, load{Name: "m", Topics: onlyA, Count: 30, PerTransaction: 30, Expiring: 100, Lifetime: 25 * time.Second}},
 	}}},
 	{name: "lost-commit-swallows-replay", plan: plan{Routes: plain, Steps: []step{
-		{Do: cut{Committed: true}},
+		{Do: interrupt{Statement: "Settle", By: cut, Committed: true}},
 		{Do: load{Name: "m", Topics: onlyA, Count: 1}},
 		{5 * time.Second, act{Action: admin.Replay, Percent: 100}},
 	}}},
@@ -147,7 +142,7 @@ var directedPlans = []directed{
 		{10 * time.Second, load{Name: "m", Topics: onlyA, Count: 1}},
 	}}},
 	{name: "idle-destination-prevents-yield", long: true, plan: plan{
-		Shards: 2, Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{PerTopic: true, Latency: 3 * time.Second}}},
+		Shards: 2, Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{Placeholder: perTopic, Latency: 3 * time.Second}}},
 		Steps: []step{
 			{Do: misconfigured{Answer: forbidden}},
 			{15 * time.Second, load{Name: "brief", Topics: []string{"b"}, Count: 8, PerTransaction: 8, Keys: 100, Expiring: 100, Lifetime: 2 * time.Second}},
@@ -192,7 +187,7 @@ var directedPlans = []directed{
 	}}},
 	{name: "slow-destination", long: true, plan: plan{
 		Limits: relay.Limits{InFlightMessages: 100, ParkedPending: 100},
-		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{PerTopic: true, SlowTopic: "a"}}},
+		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{Placeholder: perTopic, SlowTopic: "a"}}},
 		Steps: []step{
 			{Do: load{Name: "m", Topics: topics, Count: 900, PerTransaction: 10, Keys: 1000, Over: 10 * time.Second}},
 			{4 * time.Second, outage{Topic: "b", Answer: unavailable, For: 30 * time.Second}},

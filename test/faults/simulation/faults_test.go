@@ -41,14 +41,6 @@ func (e partition) run(w *world) {
 	w.sleep(e.For)
 }
 
-// cut breaks the connection during a relay's next Settle of outcomes, before or after the commit.
-type cut struct {
-	Relay     int
-	Committed bool
-}
-
-func (c cut) run(w *world) { w.replica(c.Relay).Load().nextCut.Store(&c) }
-
 // misconfigured adds a relay with a wrong address or secret. Without For it stays until the next deploy,
 // or until the other relays have sent everything.
 type misconfigured struct {

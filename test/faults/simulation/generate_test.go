@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 )
@@ -39,7 +40,6 @@ func generate(seed int64) plan {
 	r := testsize.Rand(seed, "plan")
 	p := plan{
 		Seed: seed, Shards: 1 + r.IntN(4), Relays: pick(r, 1, 2, 2, 3, 5), Minimal: rarely(r, 12, true),
-		Limits:    relay.Limits{InFlightMessages: pick(r, 0, 0, 1, 40, 200), InFlightBytes: rarely[int64](r, 8, 64<<10), ParkedPending: rarely(r, 5, 30)},
 		Retention: relay.Retention{Sent: pick(r, 0, relay.Keep, time.Nanosecond, 20*time.Second), Failed: rarely(r, 5, 20*time.Second)},
 	}
 	for i := range pick(r, 1, 1, 2, 3) {
@@ -81,11 +81,57 @@ func generate(seed int64) plan {
 	}
 	p.Steps = append(p.Steps, generateNeighbour(r, len(p.Routes))...)
 	for i := range p.Routes {
-		p.Routes[i].BatchSize = pick(r, 0, 5, 100)
+		p.Routes[i].BatchSize = pick(r, 0, 5, 5, 100)
 	}
+	p.Steps = append(p.Steps, generateBacklog(r, &p)...)
 	p.Steps = append(p.Steps, generateTimers(r, p)...)
+	if r.IntN(2) == 0 {
+		p.Steps = append(p.Steps, step{upTo(r, horizon/4), oldSnapshot{For: upTo(r, horizon)}})
+	}
+	drawSizes(r, &p)
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
+}
+
+// drawSizes gives each size a value between tiny and ordinary. Zero is the ordinary one.
+func drawSizes(r *rand.Rand, p *plan) {
+	const tinyMemory = 2 << 10 // some messages are larger
+	p.Limits = relay.Limits{
+		InFlightMessages: pick(r, 0, 1, 16, 40, 200), InFlightBytes: pick[int64](r, 0, 0, 0, tinyMemory, 64<<10),
+		ParkedPending: rarely(r, 5, 30),
+	}
+	if p.Limits.InFlightBytes == tinyMemory { // the relay measures memory in slots of at least a byte
+		p.Limits.InFlightMessages = 40
+	}
+	p.Sizes = contract.Sizes{
+		BatchBytes: pick[int64](r, 0, 100, 1000), RunBytes: pick[int64](r, 0, 300, 1000), ReloadBytes: pick[int64](r, 0, 100),
+		SettleRows: pick(r, 0, 1, 5), ListPage: pick(r, 0, 1, 5), Destinations: pick(r, 0, 2, 10), Fragments: pick(r, 0, 1, 5),
+	}
+	p.Lease = pick(r, 0, 0, 3*time.Second, 6*time.Second)
+	p.Latency = pick[time.Duration](r, 0, 0, 2, 20, 200) * time.Millisecond
+	p.Page = pick(r, 0, 0, 1, 7)
+	if p.Latency > 20*time.Millisecond { // in small portions, such a store could not keep up with a load
+		p.Page, p.Sizes.SettleRows = 0, 0
+	}
+	for i, s := range p.Steps {
+		if l, ok := s.Do.(load); ok {
+			l.Bytes = pick(r, 0, 200, 200, 4000)
+			p.Steps[i].Do = l
+		}
+	}
+}
+
+// generateBacklog sometimes returns a load that comes faster than the first route sends it, so that keys have long
+// lines of followers. Some of its messages are scheduled, and join those lines.
+func generateBacklog(r *rand.Rand, p *plan) []step {
+	if r.IntN(3) > 0 {
+		return nil
+	}
+	p.Routes[0].Receiver.Latency = pick[time.Duration](r, 100, 300) * time.Millisecond
+	return []step{{upTo(r, horizon), load{
+		Name: "backlog", Topics: pick(r, topics, topics[:1], topics[:1]), Count: 150, Over: upTo(r, 4*time.Second),
+		Keys: pick(r, 1, 2, 6), Tenants: pick(r, 0, 1, 3), PerTransaction: pick(r, 1, 10), Scheduled: pick(r, 0, 5, 20), Delay: upTo(r, 2*time.Second),
+	}}}
 }
 
 // generateNeighbour sometimes returns a tenant with keys of its own that could take the others' turns: it has a
@@ -119,9 +165,9 @@ func generateRoute(r *rand.Rand, i int) route {
 			Retry: relay.RetryPolicy{MaxAttempts: rarely(r, 2, 3)}, Rate: rarely(r, 6, pick(r, 10.0, 100)),
 			Concurrency: pick(r, 0, 0, 1, 3), Receipts: rarely(r, 4, true),
 		},
-		Mode: pick(r, modes...),
+		Mode: pick(r, batches, runs, runs, fenced, webhook, webhook, handler, handler, handler),
 		Receiver: receiver{
-			PerTopic: rarely(r, 2, true), Latency: pick[time.Duration](r, 1, 20, 100) * time.Millisecond,
+			Placeholder: pick(r, "", "", perTopic, perTopic, perKey), Latency: pick[time.Duration](r, 1, 20, 100) * time.Millisecond,
 			SlowTopic: rarely(r, 6, pick(r, topics...)), Limit: rarely(r, 6, 20),
 			Retry: percent(), Fail: percent(), LostAck: percent(), Gateway: percent(),
 			Hang: rarely(r, 6, 1), Long: rarely(r, 4, 1), Panic: rarely(r, 12, 1), Crash: rarely(r, 12, 1),
@@ -138,7 +184,7 @@ func generateLoad(r *rand.Rand, name string) load {
 		Name: name, Topics: pick(r, topics, topics, topics[:1]), Count: pick(r, 5, 50, 250), Over: rarely(r, 2, upTo(r, 5*time.Second)),
 		Keys: pick(r, 1, 3, 20, 200), Hot: rarely(r, 3, 80), Keyless: rarely(r, 3, 10),
 		PerTransaction: pick(r, 1, 5, 50), Open: rarely(r, 4, upTo(r, 3*time.Second)), Rollback: rarely(r, 2, 10),
-		Scheduled: rarely(r, 4, 20), Delay: upTo(r, 20*time.Second), Expiring: rarely(r, 4, 20), Lifetime: upTo(r, 20*time.Second),
+		Scheduled: rarely(r, 2, 20), Delay: upTo(r, 20*time.Second), Expiring: rarely(r, 4, 20), Lifetime: upTo(r, 20*time.Second),
 	}
 }
 
@@ -156,7 +202,10 @@ func eventKinds(r *rand.Rand, p *plan) []eventKind {
 		{4, func() event { return restart{Relay: anyRelay(), Down: rarely(r, 3, length())} }},
 		{2, func() event { return freeze{Relay: anyRelay(), For: length()} }},
 		{2, func() event { return partition{Relay: anyRelay(), All: rarely(r, 2, true), For: length()} }},
-		{12, func() event { return cut{Relay: anyRelay(), Committed: rarely(r, 2, true)} }},
+		{12, func() event { return interrupt{Statement: "Settle", By: cut, Committed: rarely(r, 2, true)} }},
+		{6, func() event {
+			return interrupt{Statement: pick(r, statements...), By: pick(r, interruptions...), Committed: rarely(r, 2, true)}
+		}},
 		{2, func() event {
 			return outage{Route: anyRoute(), Topic: rarely(r, 2, pick(r, topics...)), For: length(), Answer: pick(r, unreachable, unavailable, gateway, hang)}
 		}},

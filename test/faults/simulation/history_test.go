@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -21,12 +22,16 @@ type history struct {
 	routes    []*routeHistory
 	relays    []*lifetime
 	handovers []span // from when a relay starts or is told to stop, or a route is paused, until that is over
+	snapshots []span
+	struck    []interrupt
+	outcomes  map[string]bool // the kinds that relays have recorded
 }
 
 type message struct {
 	id                 uuid.UUID
 	name, topic, key   string
 	load, tenant       string
+	padding            int           // bytes of the payload after the name
 	shard              int           // known once a lease has handed it out
 	notBefore, expires time.Duration // 0: not set
 	tx                 *transaction
@@ -39,6 +44,8 @@ type transaction struct {
 	span
 	rollback bool
 }
+
+func (m *message) payload() []byte { return []byte(m.name + strings.Repeat(" ", m.padding)) }
 
 func (m *message) committed() bool { return !m.tx.rollback && m.tx.to != forever }
 
@@ -112,7 +119,7 @@ type lifetime struct {
 	exitErr    error
 	leasesLeft int             // that it had not released when it exited
 	backlogs   []relay.Backlog // of its last report
-	busy       [][]span        // by route: calls that used up its concurrency or its memory
+	busy       [][]span        // by route: calls that used up its concurrency or its memory, and waits for a slow store
 }
 
 // answer is a receiver's response to one message.

@@ -17,6 +17,7 @@ type load struct {
 	Topics []string
 	Count  int
 	Over   time.Duration // 0: a burst
+	Bytes  int           // the largest payload has about this size
 
 	Keys    int  // k0, k1, …
 	OwnKeys bool // no other load has its keys, and its messages go to them in turn
@@ -75,7 +76,10 @@ func (l load) message(w *world, tx *transaction, i int, random *rand.Rand) outbo
 	if chance(l.Keyless) {
 		m.key = ""
 	}
-	out := outbox.Message{ID: m.id, Topic: m.topic, Key: m.key, Payload: []byte(m.name)}
+	if l.Bytes > 0 {
+		m.padding = random.IntN(l.Bytes) >> random.IntN(4) // most are much smaller
+	}
+	out := outbox.Message{ID: m.id, Topic: m.topic, Key: m.key, Payload: m.payload()}
 	if chance(l.Scheduled) {
 		m.notBefore = tx.from + w.scale(l.Delay)
 		out.NotBefore = w.epoch.Add(m.notBefore)

@@ -41,7 +41,7 @@ func (o *outage) hits(m *message) bool {
 
 // beginOutage needs the mutex.
 func (w *world) beginOutage(o outage, length time.Duration) *refusing {
-	if !w.plan.Routes[o.Route].Receiver.PerTopic {
+	if w.plan.Routes[o.Route].Receiver.Placeholder != perTopic {
 		o.Topic = ""
 	}
 	r := &refusing{outage: o, span: span{w.now(), w.now()}.plus(length)}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -18,18 +19,37 @@ type plan struct {
 	Limits    relay.Limits
 	Retention relay.Retention
 	Drain     time.Duration
-	Minimal   bool          // the store hides all its optional interfaces
-	Latency   time.Duration // between the commit of a lease or a subscription, and its response
+	Minimal   bool // the store hides all its optional interfaces
+	Sizes     contract.Sizes
+	Page      int // the most messages that the store reads at once
+	Lease     time.Duration
+	Latency   time.Duration // the average round trip to the store
 	Routes    []route
 	Steps     []step
 }
 
+func (p plan) lease() time.Duration { return cmp.Or(p.Lease, relay.DefaultLease) }
+
 // window returns a number of messages that surely fit into a route's part of a relay's memory. Idle shards
 // reserve much of that part.
 func (p plan) window() int {
-	const messageBytes = 1 << 10
+	messageBytes := max(1<<10, 2*p.largestPayload())
 	messages := cmp.Or(p.Limits.InFlightMessages, relay.DefaultInFlightMessages)
-	return min(messages, int(cmp.Or(p.Limits.InFlightBytes, relay.DefaultInFlightBytes)/messageBytes)) / len(p.Routes) / 3
+	return min(messages, int(cmp.Or(p.Limits.InFlightBytes, relay.DefaultInFlightBytes))/messageBytes) / len(p.Routes) / 3
+}
+
+func (p plan) largestPayload() (bytes int) {
+	for _, s := range p.Steps {
+		if l, ok := s.Do.(load); ok {
+			bytes = max(bytes, l.Bytes)
+		}
+	}
+	return bytes
+}
+
+// oneMessageFillsMemory reports whether a route may be unable to read on while a single message waits.
+func (p plan) oneMessageFillsMemory() bool {
+	return p.Limits.InFlightBytes > 0 && 3*p.largestPayload() > int(p.Limits.InFlightBytes)/len(p.Routes)
 }
 
 // step starts an event. Events run concurrently.
@@ -76,13 +96,28 @@ func (m mode) perMessage() bool { return m == webhook || m == handler }
 
 // receiver describes what a route sends to.
 type receiver struct {
-	PerTopic  bool          // each topic is a destination of its own
-	Latency   time.Duration // of a call
-	SlowTopic string        // calls with this topic take a second longer
-	Limit     int           // it answers 429 above this many messages a second
+	Placeholder placeholder   // each of its values is a destination of its own
+	Latency     time.Duration // of a call
+	SlowTopic   string        // calls with this topic take a second longer
+	Limit       int           // it answers 429 above this many messages a second
 
 	// The percentages of messages whose first attempts meet each fault.
 	Retry, Fail, LostAck, Gateway, Hang, Long, Panic, Crash, Snooze int
+}
+
+type placeholder string
+
+const perTopic, perKey placeholder = "{topic}", "{key}"
+
+// destination names where a message goes.
+func (r receiver) destination(topic, key string) string {
+	switch r.Placeholder {
+	case perTopic:
+		return topic
+	case perKey:
+		return "key:" + key
+	}
+	return ""
 }
 
 // changes has a change for each field of relay.Route.
@@ -103,7 +138,7 @@ var changes = map[string]func(*route){
 	"Rate":           func(r *route) { toggle(&r.Settings.Rate, 20) },
 	"TotalRate":      func(r *route) { toggle(&r.Settings.TotalRate, 20) },
 	"Concurrency":    func(r *route) { toggle(&r.Settings.Concurrency, 2) },
-	"PublishTimeout": func(r *route) { toggle(&r.Settings.PublishTimeout, 4*time.Second) },
+	"PublishTimeout": func(r *route) { toggle(&r.Settings.PublishTimeout, 2*time.Second) },
 	"DeletePrinted":  func(r *route) { toggle(&r.Settings.DeletePrinted, true) },
 	"Receipts":       func(r *route) { toggle(&r.Settings.Receipts, true) },
 }

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -16,12 +16,11 @@ import (
 // calls to the store and the receivers.
 type process struct {
 	*lifetime
-	w       *world
-	relays  []*relay.Relay // nil if it could not start
-	cancel  func()
-	exited  chan struct{}
-	joined  sync.Once // the roster
-	nextCut atomic.Pointer[cut]
+	w      *world
+	relays []*relay.Relay // nil if it could not start
+	cancel func()
+	exited chan struct{}
+	joined sync.Once // the roster
 
 	// The world's mutex guards these.
 	dead                          bool
@@ -30,7 +29,7 @@ type process struct {
 
 // start runs a relay. Of life it needs routes, refused and once.
 func (w *world) start(life lifetime) *process {
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(contract.WithSizes(context.Background(), w.plan.Sizes))
 	p := &process{lifetime: &life, w: w, cancel: cancel, exited: make(chan struct{})}
 	w.locked(func() {
 		p.name, p.span, p.serving = fmt.Sprint("relay", len(w.relays)), span{w.now(), forever}, span{forever, forever}
@@ -39,7 +38,9 @@ func (w *world) start(life lifetime) *process {
 	})
 	inner, disconnect, err := w.db.connect()
 	if err == nil {
-		p.relays, err = newRelays(p.config(&store{p, inner}))
+		var relays []*relay.Relay
+		relays, err = newRelays(p.config(&store{p, inner}))
+		w.locked(func() { p.relays = relays })
 	}
 	if !w.ok("start a relay", err) {
 		close(p.exited)
@@ -63,6 +64,16 @@ func (w *world) start(life lifetime) *process {
 		})
 	}()
 	return p
+}
+
+// running returns the process's relays, unless it is starting or has exited.
+func (p *process) running() (relays []*relay.Relay) {
+	p.w.locked(func() {
+		if p.to == forever {
+			relays = p.relays
+		}
+	})
+	return relays
 }
 
 func (p *process) run(ctx context.Context) error {
@@ -107,7 +118,7 @@ func (p *process) config(s relay.Store) relay.Config {
 		s = struct{ relay.Store }{s}
 	}
 	c := relay.Config{
-		Store: s, Owner: p.name, Lease: w.scale(relay.DefaultLease), Limits: w.plan.Limits, Logger: w.logger().With("relay", p.name),
+		Store: s, Owner: p.name, Lease: w.scale(w.plan.lease()), Limits: w.plan.Limits, Logger: w.logger().With("relay", p.name),
 		Retention: relay.Retention{Sent: w.scale(w.plan.Retention.Sent), Failed: w.scale(w.plan.Retention.Failed)}, Drain: w.scale(w.plan.Drain),
 	}
 	for i, r := range p.routes {

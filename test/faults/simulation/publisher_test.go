@@ -27,7 +27,7 @@ type fence struct{ shard, epoch int }
 func newPublisher(p *process, index int) outbox.Publisher {
 	base := &publisher{route: p.routes[index], p: p, index: index, calls: map[string]int{}, held: new(int)}
 	var out outbox.Publisher = base
-	if base.Receiver.PerTopic {
+	if base.Receiver.Placeholder != "" {
 		out = resolver{layer{out, base}}
 	}
 	if base.Mode != handler {
@@ -76,7 +76,9 @@ var (
 	_ contract.HandlerPublisher = inProcess{}
 )
 
-func (resolver) Destination(m *outbox.Message) string { return m.Topic }
+func (r resolver) Destination(m *outbox.Message) string {
+	return r.base.Receiver.destination(m.Topic, m.Key)
+}
 
 func (c checkable) Check(context.Context) (_ outbox.Checked, err error) {
 	c.base.p.alive()

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -31,7 +32,7 @@ type request struct {
 func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) []outbox.Result {
 	w := p.p.w
 	requests, takes := p.begin(ctx, msgs, run)
-	defer p.occupy(msgs)()
+	defer p.occupy(msgs, run)()
 	if slices.ContainsFunc(requests, func(r request) bool { return r.planned == crashed }) {
 		w.crash(p.p)
 	}
@@ -66,7 +67,7 @@ func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) 
 	}
 	for i, sent := range msgs {
 		m := w.byID[sent.ID]
-		if string(sent.Payload) != m.name || sent.Key != m.key || sent.Topic != m.topic {
+		if !bytes.Equal(sent.Payload, m.payload()) || sent.Key != m.key || sent.Topic != m.topic {
 			w.errors = append(w.errors, violation{rule: ruleUnchanged, route: p.index, message: m, text: fmt.Sprintf("is published as %+v", sent)})
 		}
 		d := &m.on[p.index]
@@ -78,7 +79,7 @@ func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) 
 		case r.planned == hang:
 			takes = callTimeout
 		case r.planned == long:
-			takes = max(takes, relay.DefaultLease+5*time.Second)
+			takes = max(takes, w.plan.lease()+5*time.Second)
 		case m.topic == p.Receiver.SlowTopic:
 			takes = max(takes, p.Receiver.Latency+time.Second)
 		}
@@ -132,15 +133,13 @@ func (p *publisher) end(requests []request, all answer) (results []outbox.Result
 }
 
 // occupy counts a running call, and records it if the relay has no room for another.
-func (p *publisher) occupy(msgs []outbox.Message) (release func()) {
-	w, destination, size := p.p.w, "", len(msgs)
-	if p.Receiver.PerTopic {
-		destination = msgs[0].Topic
-	}
+func (p *publisher) occupy(msgs []outbox.Message, run bool) (release func()) {
+	w, destination, size := p.p.w, p.Receiver.destination(msgs[0].Topic, msgs[0].Key), len(msgs)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p.calls[destination]++
 	*p.held += size
+	p.watchCall(msgs, run, p.calls[destination])
 	from := w.now()
 	busy := p.Mode == fenced || p.calls[destination] >= cmp.Or(p.Settings.Concurrency, relay.DefaultConcurrency) || *p.held >= w.plan.window()
 	return func() {

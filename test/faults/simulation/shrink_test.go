@@ -38,7 +38,7 @@ func (p plan) valid() bool {
 }
 
 // required are the fields that have no default.
-var required = []string{"Seed", "Name", "Change", "Action", "Answer"}
+var required = []string{"Seed", "Name", "Change", "Action", "Answer", "Statement", "By"}
 
 // variants returns copies of a value in which one element is removed, or one field is zero or halved.
 func variants(v reflect.Value) (all []reflect.Value) {

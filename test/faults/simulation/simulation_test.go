@@ -90,6 +90,7 @@ func TestRandomPlans(t *testing.T) {
 		}
 		var mu sync.Mutex
 		messages, arrivals, empty, plansWith := 0, 0, 0, map[string]int{}
+		reached, finished := reach{}, 0
 		together(t, b, names, func(t *testing.T, i int) {
 			w := verify(t, b, generate(first+int64(i)), optionsFor(b))
 			mu.Lock()
@@ -98,12 +99,17 @@ func TestRandomPlans(t *testing.T) {
 			if w.arrivals == 0 {
 				empty++
 			}
+			finished++
+			reached.add(w)
 			for bug := range w.bugs() {
 				plansWith[bug]++
 			}
 		})
 		if empty > len(names)/100 {
 			t.Errorf("%d of %d plans deliver no message", empty, len(names))
+		}
+		if ranAll := len(names) >= b.plansInCI() && finished == len(names); ranAll && !t.Failed() {
+			reached.require(t, b)
 		}
 		t.Logf("%d plans, %d messages, %d arrivals; plans with known bugs: %v", len(names), messages, arrivals, plansWith)
 	})
@@ -115,12 +121,26 @@ func (b backend) plans() int {
 		return *planCount
 	case b.name == inMemory.name && testsize.Quick():
 		return 30
+	case !testsize.Full():
+		return b.plansInCI()
 	case b.name == inMemory.name:
-		return testsize.Pick(100, 5000)
+		return 5000
 	case b.fakeTime:
-		return testsize.Pick(1, 300)
+		return 300
 	}
-	return testsize.Pick(3, 100)
+	return 100
+}
+
+func (b backend) plansInCI() int {
+	switch b.name {
+	case inMemory.name:
+		return 200
+	case sqliteFakeTime.name:
+		return 1
+	case postgres.name:
+		return 4
+	}
+	return 3
 }
 
 func TestDirectedPlans(t *testing.T) {

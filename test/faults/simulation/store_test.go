@@ -1,12 +1,13 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/contract/full"
 	"github.com/postrider/postrider/internal/db/coverage"
@@ -17,8 +18,6 @@ import (
 var (
 	_ full.Store = (*store)(nil)
 	_ full.Lease = (*lease)(nil)
-
-	errNoConnection = &relay.UnreachableError{Err: errors.New("simulated loss of the connection")}
 )
 
 // store is a process's connection to the database. It embeds nothing and has no Unwrap, so no call
@@ -28,37 +27,12 @@ type store struct {
 	inner full.CommonStore
 }
 
-// query makes a call to the database. A fault can strike before it, or before its response.
-func query[T any](p *process, call func() (T, error)) (result T, err error) {
-	if !p.connected() {
-		return result, errNoConnection
-	}
-	response, err := call()
-	if !p.connected() {
-		return result, errNoConnection
-	}
-	return response, err
-}
-
-// respond delays the response to a commit. A caller that gives up meanwhile never learns the result.
-func (w *world) respond(ctx context.Context) error {
-	if w.plan.Latency > 0 && !backoff.Pause(ctx, w.scale(w.plan.Latency)) {
-		return ctx.Err()
-	}
-	return nil
-}
-
-func exec(p *process, call func() error) error {
-	_, err := query(p, func() (struct{}, error) { return struct{}{}, call() })
-	return err
-}
-
 func (s *store) Shards(ctx context.Context) (int, error) {
-	return query(s.p, func() (int, error) { return s.inner.Shards(ctx) })
+	return query(ctx, s.p, "Shards", func() (int, error) { return s.inner.Shards(ctx) })
 }
 
 func (s *store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
-	return query(s.p, func() (relay.Lease, error) {
+	return query(ctx, s.p, "Acquire", func() (relay.Lease, error) {
 		inner, err := s.inner.Acquire(ctx, claim)
 		w := s.p.w
 		if err == nil || ctx.Err() != nil { // a cancelled request may have created the route
@@ -71,6 +45,7 @@ func (s *store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 			return nil, err
 		}
 		l := &lease{store: s, inner: inner.(full.CommonLease), route: s.routeIndex(claim.Route), shard: claim.Shard}
+		l.lastScheduled = map[string]time.Duration{}
 		w.logf("%s takes shard %d of %s", s.p.name, claim.Shard, claim.Route)
 		w.locked(func() {
 			w.openLeases[l], s.p.acquired = true, append(s.p.acquired, w.now())
@@ -79,9 +54,6 @@ func (s *store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 				r.began = min(r.began, w.now())
 			}
 		})
-		if err := w.respond(ctx); err != nil {
-			return nil, err
-		}
 		if w.plan.Minimal {
 			return struct{ relay.Lease }{l}, nil
 		}
@@ -94,7 +66,7 @@ func (s *store) routeIndex(name string) int {
 }
 
 func (s *store) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
-	roster, err := query(s.p, func() (relay.Roster, error) { return s.inner.Look(ctx, self, ttl) })
+	roster, err := query(ctx, s.p, "Look", func() (relay.Roster, error) { return s.inner.Look(ctx, self, ttl) })
 	if err == nil {
 		s.p.joined.Do(func() { s.p.w.spawn(s.p.noteReady) })
 	}
@@ -102,15 +74,15 @@ func (s *store) Look(ctx context.Context, self relay.Member, ttl time.Duration) 
 }
 
 func (s *store) Leave(ctx context.Context, owner string) error {
-	return exec(s.p, func() error { return s.inner.Leave(ctx, owner) })
+	return exec(ctx, s.p, "Leave", func() error { return s.inner.Leave(ctx, owner) })
 }
 
 func (s *store) Before(ctx context.Context, route string, topics []string) ([]relay.Predecessor, error) {
-	return query(s.p, func() ([]relay.Predecessor, error) { return s.inner.Before(ctx, route, topics) })
+	return query(ctx, s.p, "Before", func() ([]relay.Predecessor, error) { return s.inner.Before(ctx, route, topics) })
 }
 
 func (s *store) Continue(ctx context.Context, route, from string) (bool, error) {
-	return query(s.p, func() (bool, error) {
+	return query(ctx, s.p, "Continue", func() (bool, error) {
 		began := s.p.w.now()
 		moved, err := s.inner.Continue(ctx, route, from)
 		if r := s.p.w.routes[s.routeIndex(route)]; moved {
@@ -124,7 +96,7 @@ func (s *store) Continue(ctx context.Context, route, from string) (bool, error) 
 }
 
 func (s *store) Report(ctx context.Context, owner string, r relay.Report) error {
-	err := exec(s.p, func() error { return s.inner.Report(ctx, owner, r) })
+	err := exec(ctx, s.p, "Report", func() error { return s.inner.Report(ctx, owner, r) })
 	if err == nil && owner == s.p.name {
 		s.p.w.locked(func() { s.p.backlogs = r.Backlogs })
 	}
@@ -132,11 +104,11 @@ func (s *store) Report(ctx context.Context, owner string, r relay.Report) error 
 }
 
 func (s *store) Reports(ctx context.Context) (map[string][]byte, error) {
-	return query(s.p, func() (map[string][]byte, error) { return s.inner.Reports(ctx) })
+	return query(ctx, s.p, "Reports", func() (map[string][]byte, error) { return s.inner.Reports(ctx) })
 }
 
 func (s *store) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned, error) {
-	return query(s.p, func() (relay.Cleaned, error) {
+	return query(ctx, s.p, "Clean", func() (relay.Cleaned, error) {
 		if cleaner, ok := s.inner.(relay.Cleaner); ok {
 			return cleaner.Clean(ctx, keep)
 		}
@@ -145,7 +117,7 @@ func (s *store) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned,
 }
 
 func (s *store) KeepReceipts(ctx context.Context, route string, shard int, receipts []relay.Receipt) error {
-	return exec(s.p, func() error {
+	return exec(ctx, s.p, "KeepReceipts", func() error {
 		if keeper, ok := s.inner.(relay.ReceiptKeeper); ok {
 			return keeper.KeepReceipts(ctx, route, shard, receipts)
 		}
@@ -156,7 +128,7 @@ func (s *store) KeepReceipts(ctx context.Context, route string, shard int, recei
 func (*store) SetupWarning() string { return "" }
 
 func (s *store) BrokenSources(ctx context.Context) (map[string]string, error) {
-	return query(s.p, func() (map[string]string, error) {
+	return query(ctx, s.p, "BrokenSources", func() (map[string]string, error) {
 		if checker, ok := s.inner.(contract.SourceChecker); ok {
 			return checker.BrokenSources(ctx)
 		}
@@ -169,11 +141,14 @@ type lease struct {
 	inner full.CommonLease
 	route int
 	shard int
+
+	lastScheduled map[string]time.Duration // by key: when it last handed out a scheduled message
 }
 
 // failed records an error that ends the lease. An overloaded machine can cause one, too. Without overload,
 // a revocation is no excuse for a repeat.
 func (l *lease) failed(err error) error {
+	l.store.p.w.note("Revoked", errors.Is(err, contract.ErrRevoked))
 	if p := l.store.p; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, coverage.ErrOutdated) && !(p.w.timed && errors.Is(err, contract.ErrRevoked)) {
 		p.w.locked(func() {
 			if !p.dead {
@@ -186,30 +161,38 @@ func (l *lease) failed(err error) error {
 
 func (l *lease) Receive(ctx context.Context, most int) ([]relay.Delivery, error) {
 	w := l.store.p.w
-	page, err := query(l.store.p, func() ([]relay.Delivery, error) { return l.inner.Receive(ctx, most) })
-	w.locked(func() {
-		for _, d := range page {
-			if m := w.byID[d.Message.ID]; m != nil {
-				m.on[l.route].readAt, m.shard = w.now(), l.shard
-			}
-		}
+	most = min(most, cmp.Or(w.plan.Page, most))
+	var found time.Duration
+	page, err := query(ctx, l.store.p, "Receive", func() ([]relay.Delivery, error) {
+		defer func() { found = w.now() }()
+		return l.inner.Receive(ctx, most)
 	})
+	w.locked(func() { l.watchPage(page, most) })
+	if len(page) > 0 {
+		l.waited(found - w.scale(w.plan.Latency))
+	}
 	return page, l.failed(err)
 }
 
-func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+// waited records that messages have waited for the store's latency since the given time.
+func (l *lease) waited(since time.Duration) {
 	p := l.store.p
-	return l.failed(exec(p, func() error {
+	if p.w.plan.Latency > 0 {
+		p.w.locked(func() { p.busy[l.route] = append(p.busy[l.route], span{since, p.w.now()}) })
+	}
+}
+
+func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+	p, kind := l.store.p, statement("Renew")
+	if len(outcomes) > 0 {
+		kind = "Settle"
+		defer l.waited(p.w.now())
+	}
+	return l.failed(exec(ctx, p, kind, func() error {
 		l.noteCharges(outcomes)
+		p.w.locked(func() { l.watchSettle(outcomes) })
 		defer l.noteDeparture(p.w.now(), outcomes)
-		c := p.nextCut.Load()
-		if c == nil || len(outcomes) == 0 || !p.nextCut.CompareAndSwap(c, nil) {
-			return l.inner.Settle(ctx, outcomes)
-		}
-		if c.Committed {
-			_ = l.inner.Settle(ctx, outcomes)
-		}
-		return errNoConnection
+		return l.inner.Settle(ctx, outcomes)
 	}))
 }
 
@@ -229,44 +212,55 @@ func (l *lease) noteCharges(outcomes []relay.Outcome) {
 
 func (l *lease) Close(ctx context.Context) error {
 	w := l.store.p.w
-	return l.failed(exec(l.store.p, func() error {
+	return l.failed(exec(ctx, l.store.p, "Close", func() error {
 		w.locked(func() { delete(w.openLeases, l) })
 		return l.inner.Close(ctx)
 	}))
 }
 
 func (l *lease) Recall(ctx context.Context, seqs []int64) error {
-	return l.failed(exec(l.store.p, func() error { return l.inner.Recall(ctx, seqs) }))
+	l.store.p.w.note("Recall", true)
+	return l.failed(exec(ctx, l.store.p, "Recall", func() error { return l.inner.Recall(ctx, seqs) }))
 }
 
 func (l *lease) Reload(ctx context.Context, seqs []int64) ([]relay.Delivery, error) {
-	page, err := query(l.store.p, func() ([]relay.Delivery, error) { return l.inner.Reload(ctx, seqs) })
+	w := l.store.p.w
+	defer l.waited(w.now())
+	seqs = seqs[:min(len(seqs), cmp.Or(w.plan.Page, len(seqs)))]
+	page, err := query(ctx, l.store.p, "Reload", func() ([]relay.Delivery, error) { return l.inner.Reload(ctx, seqs) })
+	w.locked(func() { l.watchReload(page) })
 	return page, l.failed(err)
 }
 
-func (l *lease) Fragments() int { return l.inner.Fragments() }
+func (l *lease) Fragments() int {
+	w, n := l.store.p.w, l.inner.Fragments()
+	w.note("Fragments", n >= cmp.Or(w.plan.Sizes.Fragments, math.MaxInt))
+	return n
+}
 
 func (l *lease) Passed(ctx context.Context) (relay.Passed, error) {
-	return query(l.store.p, func() (relay.Passed, error) { return l.inner.Passed(ctx) })
+	return query(ctx, l.store.p, "Passed", func() (relay.Passed, error) { return l.inner.Passed(ctx) })
 }
 
 func (l *lease) Discarded(ctx context.Context, seqs []int64) (map[int64]string, error) {
-	return query(l.store.p, func() (map[int64]string, error) { return l.inner.Discarded(ctx, seqs) })
+	return query(ctx, l.store.p, "Discarded", func() (map[int64]string, error) { return l.inner.Discarded(ctx, seqs) })
 }
 
 func (l *lease) HadParked() bool { return l.inner.HadParked() }
 
 func (l *lease) ListParked(ctx context.Context, state string, after int64, limit int) ([]contract.ParkedRow, error) {
-	return query(l.store.p, func() ([]contract.ParkedRow, error) { return l.inner.ListParked(ctx, state, after, limit) })
+	rows, err := query(ctx, l.store.p, "ListParked", func() ([]contract.ParkedRow, error) { return l.inner.ListParked(ctx, state, after, limit) })
+	l.store.p.w.note("ListPage", len(rows) == limit)
+	return rows, err
 }
 
 func (l *lease) Finish(ctx context.Context) (contract.NextDue, error) {
-	return query(l.store.p, func() (contract.NextDue, error) { return l.inner.Finish(ctx) })
+	return query(ctx, l.store.p, "Finish", func() (contract.NextDue, error) { return l.inner.Finish(ctx) })
 }
 
 func (l *lease) KeepReceipts(ctx context.Context, route string, shard int, receipts []relay.Receipt) error {
 	if keeper, ok := l.inner.(relay.ReceiptKeeper); ok {
-		return exec(l.store.p, func() error { return keeper.KeepReceipts(ctx, route, shard, receipts) })
+		return exec(ctx, l.store.p, "KeepReceipts", func() error { return keeper.KeepReceipts(ctx, route, shard, receipts) })
 	}
 	return l.store.KeepReceipts(ctx, route, shard, receipts)
 }

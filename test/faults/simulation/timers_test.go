@@ -49,6 +49,7 @@ type timerLoad struct {
 	Over    time.Duration
 
 	Delay    time.Duration // the longest; a tenth of the timers are due already
+	Overdue  int           // percent of the timers, whose time was an hour ago
 	Latest   time.Duration // from each action; 0: no limit
 	Cancel   int           // percent of the actions
 	Rollback int           // percent
@@ -79,6 +80,9 @@ func (l timerLoad) act(w *world, name timers.Name, n int, last *timer, random *r
 	cancels, rollback := random.IntN(100) < l.Cancel, random.IntN(100) < l.Rollback
 	open := rarely(random, 3, l.Open)
 	delay := time.Duration(random.Int64N(int64(l.Delay)+1)) - l.Delay/10
+	if l.Overdue > 0 && random.IntN(100) < l.Overdue {
+		delay -= time.Hour
+	}
 	var tx timerTx
 	var waiting, next *timer
 	begin := func() {
@@ -201,7 +205,7 @@ func (s *store) Timers() any { return firer{s.p, s.inner.Timers().(timers.Firer)
 
 func (f firer) Fire(ctx context.Context) (timers.Pass, error) {
 	w := f.p.w
-	return query(f.p, func() (pass timers.Pass, err error) {
+	pass, err := query(ctx, f.p, "Fire", func() (pass timers.Pass, err error) {
 		w.firing.do(func() {
 			began := w.now()
 			pass, err = f.inner.Fire(context.WithoutCancel(ctx)) // a cancelled pass could commit after it has returned
@@ -214,6 +218,8 @@ func (f firer) Fire(ctx context.Context) (timers.Pass, error) {
 		}
 		return pass, err
 	})
+	w.note("FireFailed", err != nil && ctx.Err() == nil)
+	return pass, err
 }
 
 // noteFired records that the waiting timers which have left the table were enqueued, in the order of their due times.
@@ -239,12 +245,12 @@ func (w *world) noteFired(by *process, began time.Duration) {
 
 // generateTimers sometimes returns a load of timers.
 func generateTimers(r *rand.Rand, p plan) []step {
-	if p.Minimal || r.IntN(3) > 0 {
+	if p.Minimal || r.IntN(2) > 0 {
 		return nil
 	}
 	return []step{{Do: timerLoad{
 		Name: "timer", Topics: topics, Timers: pick(r, 3, 12), Keys: pick(r, 1, 3, 12), Actions: pick(r, 2, 6), Over: horizon,
-		Delay: upTo(r, 15*time.Second), Latest: rarely(r, 2, upTo(r, 15*time.Second)),
+		Delay: upTo(r, 15*time.Second), Overdue: pick(r, 10, 50), Latest: rarely(r, 2, upTo(r, 15*time.Second)),
 		Cancel: pick(r, 10, 40), Rollback: pick(r, 0, 25), Open: rarely(r, 2, upTo(r, 5*time.Second)),
 	}}}
 }

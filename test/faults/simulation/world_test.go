@@ -35,12 +35,14 @@ type world struct {
 	events    atomic.Int64 // that are running
 	closing   atomic.Bool
 	observed  *observation // last, by settle
+	notes     sync.Map     // see note
 
 	mu sync.Mutex // guards what follows, and all that it points to
 	history
 	receivers  []receiverState
 	processes  []*process
 	openLeases map[*lease]bool
+	interrupts []*interrupt // that wait for their statement
 	arrivals   int
 	progressed time.Duration // when something new arrived last
 	acted      time.Duration // when an operator last did something new
@@ -76,7 +78,7 @@ func newWorld(t *testing.T, b backend, p plan, o options) *world {
 		deploying: newLock(), operating: newLock(), firing: newLock(), openLeases: map[*lease]bool{},
 	}
 	w.admin, w.epoch, w.byID = admin.New(w.db.admin), time.Now(), map[uuid.UUID]*message{}
-	w.origin = w.epoch
+	w.origin, w.outcomes = w.epoch, map[string]bool{}
 	w.deployed.Store(&p.Routes)
 	for range p.Routes {
 		w.receivers = append(w.receivers, receiverState{epochs: map[int]int{}})

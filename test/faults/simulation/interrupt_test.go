@@ -1,0 +1,50 @@
+package simulation
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/relay"
+)
+
+// busyPlan makes its relays run each kind of statement after its fourth second.
+func busyPlan(i interrupt) plan {
+	settings := relay.Route{TenantHeader: tenantHeader, Concurrency: 1, Receipts: true}
+	scheduled := burst("scheduled", 60, 60)
+	scheduled.Scheduled, scheduled.Delay = 100, 2*time.Second
+	return plan{
+		Shards: 2, Relays: 2, Limits: relay.Limits{InFlightMessages: 48},
+		Routes: oneRoute(settings, webhook, receiver{Latency: 400 * time.Millisecond, Retry: 10}),
+		Steps: []step{
+			{Do: scheduled},
+			{Do: burst("early", 60, 30)},
+			{Do: timerLoad{Name: "timer", Topics: onlyA, Timers: 2, Actions: 3, Over: 10 * time.Second, Delay: 3 * time.Second}},
+			{4 * time.Second, i},
+			{5 * time.Second, burst("m", 60, 4)},
+			{8 * time.Second, act{Action: admin.Discard, Percent: 5}},
+		},
+	}
+}
+
+// CI interrupts each statement after its commit, because the relay then does not know the result.
+func TestEachStatementIsInterrupted(t *testing.T) {
+	testsize.Slow(t)
+	var all []interrupt
+	var names []string
+	for _, kind := range statements {
+		for _, by := range interruptions {
+			for _, committed := range []bool{true, false}[:testsize.Pick(1, 2)] {
+				all = append(all, interrupt{kind, by, committed})
+				names = append(names, fmt.Sprint(kind, "/", by, "/", committed))
+			}
+		}
+	}
+	together(t, inMemory, names, func(t *testing.T, i int) {
+		if w := verify(t, inMemory, busyPlan(all[i]), optionsFor(inMemory)); len(w.struck) == 0 {
+			t.Error("the plan does not run the statement")
+		}
+	})
+}
