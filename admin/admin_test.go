@@ -50,7 +50,7 @@ func TestFindings(t *testing.T) {
 		"bad paused paused: paused by anna 2h ago. 3 messages will wait until you resume it. The oldest has been waiting for 1h.",
 		"bad mixed mixed: its relays subscribe to different topics. Each skips the messages of the topics that it lacks. Now relay-1 has a,b, relay-2 has b.",
 		"bad failed failing: 1 message failed. Failed messages are kept, but are not retried automatically. Error: no such queue",
-		"bad failed holding: 2 messages failed. Failed messages are kept, but are not retried automatically. 31 messages are blocked behind an earlier message of the same key. Error: too large",
+		"bad failed holding: 2 messages failed. Failed messages are kept, but are not retried automatically. 31 messages are blocked behind an earlier message of the same key. Only those behind a failed message wait until you act. Error: too large",
 		"bad unrouted : no route subscribes to topic lost. 2 messages are unsent, the newest enqueued 1m ago.",
 		"note slot : a slot keeps much",
 		"note orphaned idle: no relay is running for it. No messages are waiting.",

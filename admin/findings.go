@@ -91,7 +91,9 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 		add(slowDatabase(slow))
 	}
 	for _, f := range slices.Concat(s.Found, s.duplicates(), s.fairnessLimits()) {
-		add(f)
+		if !namesTimerHolder(f) {
+			add(f)
+		}
 	}
 	diskFull := slices.ContainsFunc(s.Found, func(f Finding) bool { return f.Kind == KindDisk })
 	for i := range s.Routes {

@@ -19,8 +19,8 @@ func (r routeCheck) failed() []Finding {
 	f := Finding{Kind: KindFailed, Bad: true, Since: c.Oldest, Error: r.lastErrorOf(outbox.StateFailed)}
 	f.Title = messages(c.Count, c.AtLeast) + " failed"
 	blocked := ""
-	if r.OnFailure != "release" {
-		blocked = r.blocked()
+	if r.failuresHold() && r.blocked() != "" {
+		blocked = r.blocked() + " Only those behind a failed message wait until you act."
 	}
 	f.describe("Failed messages are kept, but are not retried automatically.", blocked, r.Dropped.text())
 	switch {

@@ -51,25 +51,30 @@ func (r routeCheck) whereToLook() string {
 	case r.rate() > 0:
 		return "The relay is sending, but too slowly. Check the destination's response time and the route's rate limit, or add a relay."
 	}
-	return "Read the relay's log, and check whether the destination responds slowly. Restarting a frozen relay is safe."
+	return r.waitOrRestart()
 }
 
 func (r routeCheck) lateBlocked() Finding {
 	f := r.stuck("messages are late behind earlier messages of their keys")
-	f.describe(r.waiting(), r.trend(), "None of the earlier messages has an error.", r.servedBy())
-	f.Next = phrase.Steps(r.command("keys", "", "shows what each key is waiting for"), r.readTheLog())
+	f.describe(r.waiting(), r.trend(), "No error that could block them is that old.", r.servedBy())
+	f.Next = phrase.Steps(r.command("keys", "", "shows what each key is waiting for"), r.waitOrRestart())
 	return f
 }
 
 func (r routeCheck) overdue() Finding {
 	f := r.stuck("messages are overdue by " + r.age(r.OldestDue))
 	f.describe("Their scheduled time or their next attempt is due, but they have not been sent.", r.servedBy())
-	f.Next = phrase.Steps(r.readTheLog(), r.command("list", "--state scheduled,retrying --wide", "shows the messages and their due times"))
+	f.Next = phrase.Steps(r.waitOrRestart(), r.command("list", "--state scheduled,retrying --wide", "shows the messages and their due times"))
 	return f
 }
 
-func (r routeCheck) readTheLog() string {
-	return "Read the " + r.sender() + "'s log. If it shows no activity, restart the " + r.sender() + "."
+// waitOrRestart suggests a restart only if nothing shows that messages are being sent.
+func (r routeCheck) waitOrRestart() string {
+	shrinks := r.Trend != nil && r.Trend.PerSecond < 0
+	if shrinks || r.rate() > 0 {
+		return "The " + r.sender() + " is at work, so look again in a minute. If the backlog does not shrink, read the " + r.sender() + "'s log."
+	}
+	return "Read the " + r.sender() + "'s log, and check whether its calls are slow. If it shows no activity, restart the " + r.sender() + "."
 }
 
 // trend returns a sentence about the backlog's trend, if that is known.
@@ -90,7 +95,7 @@ func (r routeCheck) servedBy() string {
 
 func (r routeCheck) denied(t Trouble) Finding {
 	f := r.stuck("the destination denies some messages")
-	f.Bad, f.Error = r.isLate() || r.tooOld(r.OldestDue), t.Error
+	f.Bad, f.Error = r.isLate(), t.Error
 	f.describe(r.waiting(), "Denied messages are retried automatically, and later messages of their keys wait.",
 		"After a day, each denial uses up an attempt, until the message fails.")
 	f.Next = phrase.Steps("Fix the credential or the permission at the destination.",

@@ -27,7 +27,8 @@ func (r routeCheck) findings() []Finding {
 	return slices.Concat(r.delays(), r.differentTopics(), r.failed(), r.retrying(), r.expired())
 }
 
-// delays returns why the route's messages wait. The first reason that applies hides the others.
+// delays returns why the route's messages wait. The first reason that applies hides the others, so each
+// must be Bad if isLate.
 func (r routeCheck) delays() []Finding {
 	if r.Paused {
 		return []Finding{r.paused()}
@@ -42,20 +43,19 @@ func (r routeCheck) delays() []Finding {
 		return outages
 	}
 	denial := slices.IndexFunc(r.Troubles, func(t Trouble) bool { return t.Alarm && !t.Stops() })
-	anyLate := r.isLate() || r.blockedAreLate()
 	switch {
 	case denial >= 0 && r.Pending > 0:
 		return []Finding{r.denied(r.Troubles[denial])}
-	case anyLate && r.Trend.Left() > 0:
+	case !r.isLate():
+		return nil
+	case r.Trend.Left() > 0:
 		return []Finding{r.catchingUp()}
-	case r.isLate():
+	case r.pendingAreLate():
 		return []Finding{r.late()}
 	case r.blockedAreLate():
 		return []Finding{r.lateBlocked()}
-	case r.tooOld(r.OldestDue):
-		return []Finding{r.overdue()}
 	}
-	return nil
+	return []Finding{r.overdue()}
 }
 
 func (r routeCheck) tooOld(at time.Time) bool { return Age(at, r.now) > r.maxAge }
@@ -65,15 +65,23 @@ func (r routeCheck) age(at time.Time) string { return Short(Age(at, r.now)) }
 
 // isLate reports whether a message that could be sent has waited for too long.
 func (r routeCheck) isLate() bool {
+	return r.pendingAreLate() || r.blockedAreLate() || r.tooOld(r.OldestDue)
+}
+
+// pendingAreLate includes the messages that an operator has retried.
+func (r routeCheck) pendingAreLate() bool {
 	return r.tooOld(r.OldestPending) || r.tooOld(r.parked(outbox.StateRetrying).QueuedAt)
 }
 
-// blockedAreLate reports whether blocked messages have waited for too long, and no error explains it.
+// blockedAreLate reports whether blocked messages have waited for too long, and no Bad finding explains it.
+// The counts do not say what each waits for, but that cannot be a much younger message.
 func (r routeCheck) blockedAreLate() bool {
+	since := r.parked(outbox.StateBlocked).Oldest
+	mayBlock := func(c StateCount) bool { return c.Oldest.Sub(since) <= r.maxAge }
 	retrying := r.parked(outbox.StateRetrying)
-	explained := r.parked(outbox.StateFailed).Count > 0 || retrying.Count > retrying.Queued
-	freed := retrying.Queued > 0 && !r.tooOld(retrying.QueuedAt) // an operator has only just retried their first message
-	return r.tooOld(r.parked(outbox.StateBlocked).Oldest) && !explained && !freed
+	behindRetry := retrying.Count > retrying.Queued && r.tooOld(retrying.Oldest) && mayBlock(retrying)
+	behindFailure := r.failuresHold() && mayBlock(r.parked(outbox.StateFailed))
+	return r.tooOld(since) && !behindRetry && !behindFailure
 }
 
 // hasParkedWork reports whether parked messages need a relay, now or later.

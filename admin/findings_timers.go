@@ -43,6 +43,8 @@ func (s *Status) overdueTimers() Finding {
 	behind := s.relaysThatReport(timers.ReportBehind)
 	failing := s.relaysThatReport(timers.ReportFailing)
 	denied := s.relaysThatReport(timers.ReportDenied)
+	firing := s.relaysThatReport(timers.ReportFiring)
+	holder := slices.IndexFunc(s.Found, namesTimerHolder)
 	switch {
 	case len(s.Relays) == 0:
 		f.describe("No relay or worker is running.", kept)
@@ -51,15 +53,18 @@ func (s *Status) overdueTimers() Finding {
 		f.CatchingUp = true
 		f.describe("Many were due at once, and relay " + behind[0].Owner + " is firing them.")
 		f.Next = "Wait. The oldest timers fire first."
+	case len(firing) > 0 && holder >= 0:
+		f.describe(phrase.Capital(s.Found[holder].Text), "Until it ends, "+describeTimer(t.FirstOverdue)+" cannot fire.")
+		f.Mend, f.Next = s.Found[holder].Mend, s.Found[holder].Next+"\n"+phrase.Steps(listTimer(t.FirstOverdue))
 	case len(failing) > 0:
 		f.Error = failing[0].TimerError
 		f.describe("Relay "+failing[0].Owner+" fails to fire timers.", kept)
 		f.Next = "Fix the cause that the error names. The relay tries again automatically."
-	case len(s.relaysThatReport(timers.ReportFiring)) > 0:
+	case len(firing) > 0:
 		f.describe("Relays are firing timers, so an open transaction has probably replaced or cancelled "+describeTimer(t.FirstOverdue)+".",
-			"That timer cannot fire until the transaction ends.")
-		f.Next = phrase.Steps("Let that transaction commit or roll back. If there is none, read the relay's log. Restarting a frozen relay is safe.",
-			"postrider doctor    # looks for long transactions", listTimer(t.FirstOverdue))
+			"Its session is not known. On MySQL, that needs the privileges to see locks.")
+		f.Next = phrase.Steps("Let the transaction that has changed this timer commit or roll back. It need not be the oldest one.",
+			"If there is none, restart the relay, which may be frozen.", listTimer(t.FirstOverdue))
 	case slices.ContainsFunc(s.relaysThatReport(""), s.hasJustStarted):
 		f.describe("A relay has just started, and has not reported whether it fires timers.", kept)
 		f.Next = "Look again in a few seconds."
@@ -72,6 +77,9 @@ func (s *Status) overdueTimers() Finding {
 	}
 	return f
 }
+
+// namesTimerHolder reports whether a store's finding says who has locked the first overdue timer.
+func namesTimerHolder(f Finding) bool { return f.Kind == KindTimersOverdue }
 
 func (s *Status) relaysThatReport(state string) []RelayStatus {
 	return slices.DeleteFunc(slices.Clone(s.Relays), func(r RelayStatus) bool { return r.Timers != state })

@@ -50,7 +50,7 @@ func (r routeCheck) outage(title string, t Trouble) Finding {
 	f.describe(r.waiting(), keptUnlessExpired, probes)
 	f.Next = advice
 	if !r.runsHandler() {
-		f.Next = phrase.Steps(advice, "postrider doctor    # on the relay's machine, with its configuration: tests the destination")
+		f.Next = phrase.Steps(advice, "postrider doctor    # on the relay's machine, with its configuration: tests the connection, but sends no message")
 	}
 	return f
 }

@@ -69,7 +69,8 @@ type Status struct {
 	Log []LogProblem `json:"log,omitempty"`
 	// Unknown names the parts of the Status that took too long to read. They are zero or too low.
 	Unknown []Figure `json:"unknown,omitempty"`
-	// Found contains further findings of the store. Findings returns them with the others.
+	// Found contains further findings of the store. Findings returns them with the others, and one of
+	// KindTimersOverdue as the cause of that problem.
 	Found []Finding `json:"-"`
 }
 

@@ -192,7 +192,8 @@ func (r *RouteStatus) trendSince(before *RouteStatus, passed time.Duration) *Tre
 	}
 	shrinksBySending := r.sends() && sent && change+ended < 0
 	oldestMoves := r.OldestPending.After(before.OldestPending) || !r.standsStill(before)
-	mostIsHeld := 2*r.held() > r.backlog() && r.held() >= before.held()
+	heldBefore := max(before.held(), before.parked(outbox.StateBlocked).Count) // a first error adds all blocked ones
+	mostIsHeld := 2*r.held() > r.backlog() && r.held() >= heldBefore
 	if shrinksBySending && oldestMoves && !mostIsHeld {
 		t.SecondsLeft = roughly(float64(r.backlog()) / -t.PerSecond)
 	}
@@ -213,11 +214,15 @@ func (r *RouteStatus) ended() (n int64) {
 // includes all blocked ones, because the counts do not say what each of them waits for.
 func (r *RouteStatus) held() int64 {
 	retrying := r.rejected() + r.parked(outbox.StateRetrying).Snoozed
-	failureHolds := r.OnFailure != "release" && r.parked(outbox.StateFailed).Count > 0
-	if retrying == 0 && !failureHolds {
+	if retrying == 0 && !r.failuresHold() {
 		return 0
 	}
 	return retrying + r.parked(outbox.StateBlocked).Count
+}
+
+// failuresHold reports whether the route has failed messages that may block their keys.
+func (r *RouteStatus) failuresHold() bool {
+	return r.OnFailure != "release" && r.parked(outbox.StateFailed).Count > 0
 }
 
 // mayHaveSent is false if each relay of the route reports that it has sent nothing since the earlier look.

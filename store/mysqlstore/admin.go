@@ -43,7 +43,7 @@ func (a adminStore) Status(ctx context.Context, o admin.StatusOptions) (admin.St
 	s, err := a.Admin.Status(ctx, o)
 	if err == nil {
 		s.Found = append(s.Found, a.engine.snapshotFindings(ctx, s.At)...)
-		s.Found = append(s.Found, a.engine.lockFindings(ctx, s.At)...)
+		s.Found = append(s.Found, a.engine.lockFindings(ctx, &s)...)
 		s.Found = append(s.Found, a.engine.inboxFindings(ctx)...)
 	}
 	return s, err

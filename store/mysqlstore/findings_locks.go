@@ -34,8 +34,9 @@ const (
 	lockPatience = 2 * time.Second
 )
 
-// lockFindings reports the first lock that holds up overdue work. It reports nothing if it cannot tell.
-func (e *engine) lockFindings(caller context.Context, now time.Time) []admin.Finding {
+// lockFindings reports the first lock that holds up overdue work, or else that of the first overdue timer.
+// It reports nothing if it cannot tell.
+func (e *engine) lockFindings(caller context.Context, status *admin.Status) []admin.Finding {
 	limit := 3 * lockPatience
 	if end, ok := caller.Deadline(); ok {
 		limit = min(limit, time.Until(end)*3/4)
@@ -46,6 +47,7 @@ func (e *engine) lockFindings(caller context.Context, now time.Time) []admin.Fin
 
 	type suspect struct{ what, route, row string }
 	var suspects []suspect
+	now := status.At
 	query := fmt.Sprintf(overdueSQL, e.numberer.window.Load().oldestSQL("created_at", 1))
 	_ = sqltx.EachRow(ctx, e.db, query, []any{now.UnixMicro(), now.UnixMicro()}, func(scan func(...any) error) error {
 		var s suspect
@@ -59,6 +61,14 @@ func (e *engine) lockFindings(caller context.Context, now time.Time) []admin.Fin
 			continue
 		}
 		return []admin.Finding{storetext.MySQLLock(s.route, s.what, holder.connection())}
+	}
+	if status.Timers.Overdue == 0 || limit <= lockPatience {
+		return nil
+	}
+	timer := &status.Timers.FirstOverdue
+	row := fmt.Sprintf("postrider_timer WHERE message_key = x'%x' AND topic = x'%x' AND type = x'%x'", timer.Key, timer.Topic, timer.Type)
+	if holder, _ := e.waitForRow(ctx, row); holder.id != 0 {
+		return []admin.Finding{storetext.MySQLTimerHolder(holder.connection())}
 	}
 	return nil
 }

@@ -69,6 +69,7 @@ func (a *Admin) Status(ctx context.Context, o admin.StatusOptions) (admin.Status
 		return admin.Status{}, fmt.Errorf("read the routes' state: %w", a.withLockers(ctx, err))
 	}
 	timerstatus.Add(ctx, a, o, &r.status)
+	r.status.Found = append(r.status.Found, a.timerFindings(ctx, &r.status.Timers)...)
 	return r.status, nil
 }
 

@@ -44,6 +44,9 @@ groups:
             max by (namespace, database, route) (postrider_problems{kind=~"stuck|away|stopped",level=~"error|late"})
             or max by (namespace, database, route) (postrider_oldest_pending_age_seconds) > 60
               and on (namespace, database, route) postrider_problems{kind="orphaned",level="error"}
+            or max by (namespace, database, route) (postrider_oldest_parked_age_seconds{state="blocked"}) > 60
+              and on (namespace, database, route) postrider_problems{kind="orphaned",level="error"}
+              unless on (namespace, database, route) postrider_problems{kind=~"failed|retrying",level="error"}
             or max by (namespace, database, route) (postrider_oldest_pending_age_seconds) > 60
               unless on (namespace, database, route) postrider_route_paused > 0
               unless on (namespace, database) postrider_problems

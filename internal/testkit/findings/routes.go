@@ -46,6 +46,7 @@ func idleExamples() []Example {
 		example("a route has no relay", route("analytics", allTopics, orphaned, pending(17657, 12*time.Minute))),
 		example("a route with topics has no relay and no backlog", route("archive", orphaned)),
 		example("a handler has no worker", route("charge-card", handler, orphaned, pending(31, 12*time.Minute), parked(outbox.StateScheduled, 4, time.Hour, ""))),
+		example("blocked messages have no relay", route("returns", orphaned, parked(outbox.StateBlocked, 700, time.Hour, ""))),
 		example("a route was just paused", route("crm", paused(20*time.Second, "anna", "the queue moves"), pending(5, 20*time.Second))),
 		example("a pause was forgotten", route("newsletter", paused(2*time.Hour, "anna", ""), pending(1400, 2*time.Hour))),
 		example("adopt has paused a route", route("legacy", paused(10*time.Minute, admin.PausedByAdopt, ""))),
@@ -61,6 +62,9 @@ func lateExamples() []Example {
 		example("messages are late for no known reason", route("reports", pending(9, 2*time.Minute))),
 		example("a handler is slow", route("resize-image", handler, pending(9, 2*time.Minute), trend(0, 0))),
 		example("blocked messages are late", route("stock", parked(outbox.StateBlocked, 7, 3*time.Minute, ""))),
+		example("errors are younger than the blocked messages", route("picking",
+			parked(outbox.StateBlocked, 700, time.Hour, ""), parked(outbox.StateRetrying, 1, 10*time.Second, serverError))),
+		example("a hot key is being sent", route("packing", parked(outbox.StateBlocked, 9000, 3*time.Minute, ""), trend(-159, 0))),
 		example("scheduled messages are overdue", route("reminders", parked(outbox.StateScheduled, 20, time.Hour, ""),
 			func(r *admin.RouteStatus) { r.OldestDue = ago(5 * time.Minute) })),
 		example("a backlog delays other tenants", route("webhooks", pending(17657, 30*time.Second))).with(func(s *admin.Status) {

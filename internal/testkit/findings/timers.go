@@ -25,9 +25,13 @@ func noRelay(s *admin.Status) { s.Relays, s.RelaySeen = nil, ago(12*time.Minute)
 func timerExamples() []Example {
 	broken := timer
 	broken.Error = `new row for relation "log_2" violates check constraint "small_payload"`
+	transaction := storetext.Transaction{PID: 6120, VirtualID: "5/77", Session: `pid 6120, application "shop" of shop, idle in transaction`}
+	connection := storetext.Connection{ID: 612, User: "shop", Host: "10.0.4.2:51844"}
 	return []Example{
 		example("timers: only older relays run").with(overdue(3, "")),
 		example("timers: a transaction holds one").with(overdue(1, timers.ReportFiring)),
+		found("timers: a known transaction holds one", storetext.PostgresTimerHolder(transaction)).with(overdue(1, timers.ReportFiring)),
+		found("timers: a known connection holds one", storetext.MySQLTimerHolder(connection)).with(overdue(1, timers.ReportFiring)),
 		example("timers: a burst is being fired").with(overdue(timers.CountLimit, timers.ReportBehind)),
 		example("timers: the relay lacks a privilege").with(overdue(3, timers.ReportDenied)),
 		example("timers: the relay fails").with(overdue(3, timers.ReportFailing)).with(func(s *admin.Status) {

@@ -33,15 +33,19 @@ func (p Problem) stopsTimers() bool {
 	return stopsWrites && p.Bad && p.Route == ""
 }
 
-// WaitingTimers returns the number of waiting timers in words. It is empty if there are none, or if
-// that is not known.
+// WaitingTimers returns the number of waiting and overdue timers in words. It is empty if there are none,
+// or if that is not known.
 func WaitingTimers(s *admin.Status) string {
-	switch n := s.Timers.Waiting; {
-	case n == 0:
+	t := &s.Timers
+	if t.Waiting == 0 {
 		return ""
-	case s.Timers.AtLeast:
-		return "at least " + phrase.Count(n, "timer") + " waiting"
-	default:
-		return phrase.Count(n, "timer") + " waiting"
 	}
+	text := phrase.Count(t.Waiting, "timer") + " waiting"
+	if t.Overdue > 0 {
+		text += ", " + phrase.Number(t.Overdue) + " overdue"
+	}
+	if t.AtLeast {
+		return "at least " + text
+	}
+	return text
 }

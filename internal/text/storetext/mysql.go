@@ -61,6 +61,13 @@ func MySQLInboxHolder(holder Connection) admin.Finding {
 	return describe(admin.KindInbox, inboxTitle, "The message is locked by "+holder.String()+". "+inboxEffect, waitOrKill(inboxStep, holder)...)
 }
 
+// MySQLTimerHolder reports the connection that has locked the first overdue timer.
+func MySQLTimerHolder(holder Connection) admin.Finding {
+	f := describe(admin.KindTimersOverdue, timerTitle, "It belongs to "+holder.String()+".", waitOrKill(timerStep, holder)...)
+	f.Mend = killSQL(holder.ID)
+	return f
+}
+
 const snapshotEffect = "The rows are in postrider_outbox. They use disk space, and slow down commands and the start of a relay. No message is lost."
 
 // Snapshot reports a connection whose snapshot keeps many deleted rows.

@@ -51,6 +51,12 @@ func PostgresInboxHolder(holder Transaction) admin.Finding {
 	return f
 }
 
+// PostgresTimerHolder reports the transaction that has locked the first overdue timer.
+func PostgresTimerHolder(holder Transaction) admin.Finding {
+	f := describe(admin.KindTimersOverdue, timerTitle, "It belongs to "+holder.Session+".", timerStep)
+	return fixedBy(f, holder.EndSQL(), endComment)
+}
+
 // PostgresReadOnly reports a server or database whose transactions are read-only by default.
 func PostgresReadOnly() admin.Finding {
 	return bad(KindReadOnly, "the database is read-only", "Its setting default_transaction_read_only is on. "+readOnlyEffect,

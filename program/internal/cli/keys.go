@@ -148,7 +148,7 @@ func whyStopped(r *admin.RouteStatus) string {
 	case r.Orphaned:
 		return "The keys of " + subject(r) + " continue when a relay or worker runs it again."
 	case inOutage(r):
-		return "The keys of " + subject(r) + " are waiting for an outage to end, and then continue automatically. Wait, and leave their messages alone."
+		return "The keys of " + subject(r) + " are waiting for an outage to end, and then continue automatically, unless their HEAD has failed. Leave their waiting messages alone."
 	}
 	return ""
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +82,39 @@ func TestInAnOutageTheAdviceIsToWait(t *testing.T) {
 	o.reportOutage()
 	o.prints("keys", "waiting for an outage to end", intervention)
 	o.prints("status", `(?s)has been unavailable for 1h.*3 messages are waiting.*BACKLOG.*\nshop +orders +3 `, intervention)
+}
+
+func TestStatusCountsTheBlockedMessagesThatNeedAnOperator(t *testing.T) {
+	var msgs []outbox.Message
+	for key := range statusLines + 1 {
+		msgs = append(msgs, slices.Repeat([]outbox.Message{{Topic: "orders", Key: fmt.Sprint(key)}}, 3)...)
+	}
+	o := newServedOutbox(t, "sqs://q", msgs...)
+	var outcomes []relay.Outcome
+	for i, d := range o.got {
+		outcome := relay.Outcome{Delivery: d, State: outbox.StateBlocked}
+		if i%3 == 0 {
+			outcome.State, outcome.RetryAfter = outbox.StatePending, time.Hour
+		}
+		outcomes = append(outcomes, outcome)
+	}
+	outcomes[len(outcomes)-3].State = outbox.StateFailed // of a key that status does not list
+	o.check(o.lease.Settle(t.Context(), outcomes))
+	o.reportOutage()
+	o.prints("status", "route shop: 2 of 12 blocked messages wait until you act on a failed message", "leave their messages alone")
+}
+
+func TestTheHeaderCountsOverdueTimers(t *testing.T) {
+	o := newServedOutbox(t, "sqs://q")
+	o.schedule("late", "", -time.Hour)
+	o.schedule("early", "", time.Hour)
+	o.prints("status", "\n2 timers waiting\n", "overdue")
+	db, err := sqlitestore.OpenDB(strings.TrimPrefix(o.db, "sqlite:"))
+	o.check(err)
+	defer db.Close()
+	_, err = db.Exec("UPDATE postrider_timer SET created_at = created_at - ?", time.Hour.Microseconds())
+	o.check(err)
+	o.prints("status", "\n2 timers waiting, 1 overdue\n", "No problems")
 }
 
 func TestKeysOffersCommandsForAHeadWithAnError(t *testing.T) {

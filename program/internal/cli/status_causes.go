@@ -3,10 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -16,6 +18,9 @@ const (
 	// keys it prints.
 	statusCounts = 10_000
 	statusLines  = 5
+	// mostHolders is how many failed messages a route may have for status to count the messages behind
+	// them. Each costs a query.
+	mostHolders = 200
 	// causesTimeout is how long status waits for the groups and the keys.
 	causesTimeout = 3 * time.Second
 )
@@ -25,6 +30,8 @@ type causes struct {
 	Failures    *admin.Groups      `json:"failures,omitempty"`
 	BlockedKeys *admin.BlockedKeys `json:"blocked_keys,omitempty"`
 	Error       string             `json:"causes_error,omitempty"`
+
+	held []string // lines about the blocked messages that need an operator
 }
 
 // readCauses returns no error, because the status itself has worked.
@@ -47,10 +54,32 @@ func (o *office) readCauses(ctx context.Context, s *admin.Status) (c causes) {
 			c.BlockedKeys = &all
 		}
 	}
+	if !o.json && !o.p.inFleet {
+		c.held = o.heldLines(ctx, s)
+	}
 	if err := cmp.Or(groupsErr, keysErr); err != nil {
 		c.Error = texts.Error(err)
 	}
 	return c
+}
+
+// heldLines says for each route how many blocked messages are behind failed ones. A release would free
+// exactly those. It leaves out a route that it cannot count.
+func (o *office) heldLines(ctx context.Context, s *admin.Status) (lines []string) {
+	for i := range s.Routes {
+		r := &s.Routes[i]
+		failed, _ := r.Count(outbox.StateFailed)
+		blocked, capped := r.Count(outbox.StateBlocked)
+		if failed == 0 || failed > mostHolders || blocked == 0 || capped || len(lines) == statusLines {
+			continue
+		}
+		release, err := o.Act(ctx, admin.Request{Action: admin.Release, Filter: admin.Filter{Route: r.Name}, DryRun: true})
+		if n := min(release.Behind, blocked); err == nil {
+			lines = append(lines, fmt.Sprintf("%s: %s of %s %s until you act on a failed message", subject(r),
+				phrase.Number(n), phrase.Count(blocked, "blocked message"), phrase.Choose(n, "waits", "wait")))
+		}
+	}
+	return lines
 }
 
 func (o *office) printCauses(c causes, s *admin.Status) error {
@@ -59,7 +88,7 @@ func (o *office) printCauses(c causes, s *admin.Status) error {
 		errs = append(errs, printLines(o.p.Stdout, ""), o.printGroups(*c.Failures, statusLines, false, s.At))
 	}
 	if c.BlockedKeys != nil {
-		errs = append(errs, printLines(o.p.Stdout, ""), o.printKeys(*c.BlockedKeys, false, s))
+		errs = append(errs, printLines(o.p.Stdout, ""), o.printKeys(*c.BlockedKeys, false, s), printLines(o.p.Stdout, c.held...))
 	}
 	if c.Error != "" {
 		errs = append(errs, printLines(o.p.Stdout, "", "The failure causes and blocked keys could not be read completely: "+texts.Safe(c.Error)))

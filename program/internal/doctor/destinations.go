@@ -86,6 +86,10 @@ func forgets(r *config.Route) bool {
 // checkDestinations reports whether the destinations answer. One that is away is only a warning:
 // relays wait for it, and perhaps only they can reach it.
 func checkDestinations(f *facts) []Finding {
+	away := map[string]bool{}
+	for _, p := range f.status.is.Findings(0) {
+		away[p.Route] = away[p.Route] || p.Kind == admin.KindAway
+	}
 	var found []Finding
 	for i, d := range f.destinations {
 		r, answer := &f.Config.Routes[i], &d.answer.is
@@ -100,6 +104,9 @@ func checkDestinations(f *facts) []Finding {
 		case d.answer.err != nil:
 			found = append(found, warning(to+"cannot be reached or used from this machine. If relays have the same problem, messages wait in the outbox. Error: "+texts.Error(d.answer.err),
 				"Check the URL, the credentials and the destination itself. If only the relay's machine has access, run doctor there.")...)
+		case away[r.Name]:
+			found = append(found, warning(to+"accepts connections, but relays report an outage on this route. This check sends no message, so it cannot show that.",
+				"Follow the steps for the route above, which has the relay's error.")...)
 		case len(answer.Warnings) > 0:
 		case answer.Partly:
 			found = append(found, fine(to+"is reachable (only the connection was checked, because the name depends on the message)")...)

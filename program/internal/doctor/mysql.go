@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -117,8 +116,8 @@ func (m *mysqlFacts) account() string {
 
 func checkMySQLRights(f *facts) []Finding {
 	m := &f.mysql
-	if err := cmp.Or(m.lacking.err, f.timerRights.err); err != nil {
-		return cannotTell(err)
+	if m.lacking.err != nil {
+		return cannotTell(m.lacking.err)
 	}
 	var grants []string
 	say, text := warning, lacksTimers
@@ -138,6 +137,8 @@ func checkMySQLRights(f *facts) []Finding {
 	switch {
 	case grants != nil:
 		return say("user "+m.user+text, slices.Insert(grants, 0, "If relays connect as this user, grant it the role postrider_relay, or run as an administrator:")...)
+	case f.timerRights.err != nil:
+		return cannotTell(f.timerRights.err)
 	case f.usable():
 		return fine("user " + m.user + hasPrivileges)
 	}
@@ -147,6 +148,8 @@ func checkMySQLRights(f *facts) []Finding {
 func checkMySQLTransactions(f *facts) []Finding {
 	o, err := f.mysql.oldest.is, f.mysql.oldest.err
 	switch {
+	case f.timerSeemsHeld():
+		return seeTimers()
 	case errors.Is(err, sql.ErrNoRows):
 		return fine("no transaction is open")
 	case mysqlDenied(err):

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,8 +80,8 @@ const (
 
 // checkRights checks whether the role may do on the tables what a relay does.
 func checkRights(f *facts) []Finding {
-	if err := cmp.Or(f.rights.err, f.timerRights.err); err != nil {
-		return cannotTell(err)
+	if f.rights.err != nil {
+		return cannotTell(f.rights.err)
 	}
 	r := &f.rights.is
 	var found []Finding
@@ -103,6 +102,8 @@ func checkRights(f *facts) []Finding {
 		return append(found, wrong("role "+r.Role+lacksRead, grants...)...)
 	case len(r.Writing) > 0:
 		return append(found, warning("role "+r.Role+lacksWrite, grants...)...)
+	case f.timerRights.err != nil:
+		return append(found, cannotTell(f.timerRights.err)...)
 	case len(f.timerRights.is) > 0:
 		return append(found, warning("role "+r.Role+lacksTimers, grants...)...)
 	case found == nil && f.has&tables != 0:

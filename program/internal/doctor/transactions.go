@@ -22,6 +22,10 @@ func checkTransactions(f *facts) []Finding {
 	if f.transactions.err != nil {
 		return cannotTell(f.transactions.err)
 	}
+	elsewhere := named("transactions elsewhere", f.oldest(false, "in other databases"))
+	if f.timerSeemsHeld() {
+		return append(seeTimers(), elsewhere...)
+	}
 	hidden := 0
 	for _, o := range f.transactions.is {
 		if o.Age < 0 {
@@ -35,7 +39,7 @@ func checkTransactions(f *facts) []Finding {
 			"GRANT pg_read_all_stats TO "+pgstore.Identifier(role.Name)+"    -- optional. The role can then also read the queries of other roles")
 	}
 	found = append(found, f.oldest(true, "in this database")...)
-	return append(found, named("transactions elsewhere", f.oldest(false, "in other databases"))...)
+	return append(found, elsewhere...)
 }
 
 // oldest checks the oldest open transaction of this database, or of the other databases.

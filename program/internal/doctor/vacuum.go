@@ -80,10 +80,15 @@ func checkVacuum(f *facts) []Finding {
 
 // checkFreezing checks the age of the oldest transaction IDs.
 func checkFreezing(f *facts) []Finding {
-	if f.sizes.err != nil || len(f.sizes.is) == 0 {
-		return nil // the check of the space says so
-	}
 	schema, server := f.schema(), &f.server.is
+	var found []Finding
+	if server.OldestAge > server.FailsafeAge {
+		text := fmt.Sprintf("database %s is close to transaction ID wraparound: its oldest ID is %s old. %s", server.OldestDatabase, transactions(server.OldestAge), wraparound)
+		found = wrong(text, vacuumBlockers, fmt.Sprintf("VACUUM    -- now, as a superuser in database %q", server.OldestDatabase))
+	}
+	if f.sizes.err != nil || len(f.sizes.is) == 0 {
+		return found // the check of the space says so
+	}
 	oldest := slices.MaxFunc(f.sizes.is, func(a, b pgstore.TableFacts) int { return cmp.Compare(a.FreezeAge, b.FreezeAge) })
 	var late []string
 	for _, t := range f.sizes.is {
@@ -92,14 +97,9 @@ func checkFreezing(f *facts) []Finding {
 		}
 	}
 	age := fmt.Sprintf("the oldest transaction ID in the outbox tables is %s old (table %s)", transactions(oldest.FreezeAge), oldest.Name)
-	var found []Finding
 	if late != nil {
-		found = warning(age+", but vacuum should have frozen it after "+transactions(oldest.FreezeMaxAge)+". "+wraparound,
-			vacuumBlockers, "VACUUM (FREEZE) "+strings.Join(late, ", ")+vacuumIsSafe)
-	}
-	if server.OldestAge > server.FailsafeAge {
-		text := fmt.Sprintf("database %s is close to transaction ID wraparound: its oldest ID is %s old. %s", server.OldestDatabase, transactions(server.OldestAge), wraparound)
-		found = append(found, wrong(text, vacuumBlockers, fmt.Sprintf("VACUUM    -- now, as a superuser in database %q", server.OldestDatabase))...)
+		found = append(found, warning(age+", but vacuum should have frozen it after "+transactions(oldest.FreezeMaxAge)+". "+wraparound,
+			vacuumBlockers, "VACUUM (FREEZE) "+strings.Join(late, ", ")+vacuumIsSafe)...)
 	}
 	if found == nil {
 		return fine(age + ", far from wraparound")

@@ -171,6 +171,8 @@ func TestOneCauseFiresOneAlert(t *testing.T) {
 		{name: "backlog", example: "a backlog grows", alert: "PostriderLate"},
 		{name: "retrying", example: "messages keep failing their attempts", alert: "PostriderProblem", onlyNew: true}, // one poison message pages nobody
 		{name: "blocked", example: "blocked messages are late", alert: "PostriderLate", onlyNew: true},
+		{name: "blocked, with errors", example: "errors are younger than the blocked messages", alert: "PostriderLate", onlyNew: true},
+		{name: "blocked, without a relay", example: "blocked messages have no relay", alert: "PostriderLate", onlyNew: true},
 		{name: "no relay", example: "a route has no relay", alert: "PostriderLate"},
 		{name: "unused route", example: "a route with topics has no relay and no backlog", alert: "PostriderOrphaned"},
 		{name: "pause", example: "a pause was forgotten", alert: "PostriderPauseForgotten"},
