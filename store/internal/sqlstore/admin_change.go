@@ -8,12 +8,15 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/sqltx"
 )
 
 const (
 	addAuditSQL   = `INSERT INTO postrider_audit (at, who, action, route, filter, count, note) VALUES ({now}, ?, ?, ?, ?, ?, ?)`
 	addedAuditSQL = `SELECT id, at FROM postrider_audit WHERE id = {sqlite}last_insert_rowid(){mysql}(SELECT last_insert_id()){end}`
-	raiseAuditSQL = `UPDATE postrider_audit SET count = count + ? WHERE id = ?`
+	// raiseAuditSQL also proves that this server has all earlier transactions of the action. After a
+	// failover the entry may have a lower count, or its number may belong to another action.
+	raiseAuditSQL = `UPDATE postrider_audit SET count = ? WHERE id = ? AND at = ? AND count = ?`
 	auditSQL      = `SELECT id, at, who, action, route, filter, count, note FROM postrider_audit WHERE ?1 = 0 OR id < ?1 ORDER BY id DESC LIMIT ?2`
 )
 
@@ -41,14 +44,11 @@ func (a *Admin) Change(ctx context.Context, op admin.Operation, entry *admin.Ent
 func recordEntry(ctx context.Context, tx *transaction, entry *admin.Entry, count int64) error {
 	entry.Count += count
 	if entry.ID != 0 {
-		result, err := tx.ExecContext(ctx, raiseAuditSQL, count, entry.ID)
-		if err != nil {
-			return err
+		n, err := sqltx.Affected(tx.ExecContext(ctx, raiseAuditSQL, entry.Count, entry.ID, entry.At.UnixMicro(), entry.Count-count))
+		if err == nil && n == 0 {
+			err = errors.New("the audit entry of this action was deleted, or the database failed over and lost a part of the action: run it again")
 		}
-		if n, err := result.RowsAffected(); err != nil || n == 0 {
-			return errors.Join(errors.New("the audit entry of this action was deleted"), err)
-		}
-		return nil
+		return err
 	}
 	var filter sql.NullString
 	if entry.Filter != nil {

@@ -98,6 +98,9 @@ func (a *Admin) removeRoute(ctx context.Context, route string, force bool, entry
 		removed.Parked += n
 	}
 	return removed, a.db.inTx(ctx, func(tx *transaction) error {
+		if err := recordEntry(ctx, tx, entry, 0); err != nil { // fails on a server that lacks the earlier steps
+			return err
+		}
 		_, err1 := tx.ExecContext(ctx, removeCursorSQL, route)
 		_, err2 := tx.ExecContext(ctx, removeRouteSQL, route)
 		return errors.Join(err1, err2, unmarkStart(ctx, tx, route))
