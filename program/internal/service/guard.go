@@ -14,6 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/routeguard"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/relay"
@@ -102,14 +103,21 @@ type printingStore struct {
 	mu      sync.Mutex
 	looked  time.Time // when the last look began; the process may have been frozen before it ended
 	refused bool
+	doubt   error // why the last look has shown nothing, if another look may
 }
 
 func (s *printingStore) Unwrap() relay.Store { return s.Store }
 
-// Acquire takes no shard that another relay has sent to a broker.
+// Acquire takes no shard that another relay has sent to a broker, and none while that is in doubt.
 func (s *printingStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	if s.diverts(ctx) {
 		return nil, context.Canceled
+	}
+	s.mu.Lock()
+	doubt := s.doubt
+	s.mu.Unlock()
+	if doubt != nil {
+		return nil, fmt.Errorf("check that no printed route has another destination: %w", doubt)
 	}
 	return s.Store.Acquire(ctx, claim)
 }
@@ -122,7 +130,12 @@ func (s *printingStore) diverts(ctx context.Context) bool {
 	defer s.mu.Unlock()
 	if !s.refused && asked.Sub(s.looked) > guardValid {
 		s.looked = time.Now()
-		if conflict, _ := findConflict(ctx, s.config, s.db, routeguard.Diverts); conflict != nil {
+		conflict, err := findConflict(ctx, s.config, s.db, routeguard.Diverts)
+		s.doubt = nil
+		if databases.FaultOf(err) == 0 { // a known fault lasts, such as a missing privilege, or the store reports it too
+			s.doubt = err
+		}
+		if conflict != nil {
 			s.refused = true
 			s.stop(refusal(conflict))
 		}

@@ -1,0 +1,48 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/relay"
+)
+
+// unreadableRoutes is a database whose stored routes cannot be read.
+type unreadableRoutes struct {
+	database.Database
+	err error
+}
+
+func (d unreadableRoutes) Admin(context.Context, bool) (admin.Store, error) { return nil, d.err }
+
+// grantingStore counts the shards that it gives out.
+type grantingStore struct {
+	relay.Store
+	granted int
+}
+
+func (s *grantingStore) Acquire(context.Context, relay.Claim) (relay.Lease, error) {
+	s.granted++
+	return nil, nil
+}
+
+func TestAPrintingRelayTakesNoShardAfterItsCheckTimedOut(t *testing.T) {
+	denied := &pgconn.PgError{Code: "42501"} // a role that can never check
+	for lookErr, want := range map[error]int{context.DeadlineExceeded: 0, denied: 2} {
+		store := &grantingStore{}
+		printing := &printingStore{Store: store, db: unreadableRoutes{err: lookErr}}
+		for shard := range 2 { // they share one look
+			if _, err := printing.Acquire(t.Context(), relay.Claim{Shard: shard}); errors.Is(err, lookErr) != (want == 0) {
+				t.Errorf("after %v, shard %d: %v", lookErr, shard, err)
+			}
+		}
+		if store.granted != want {
+			t.Errorf("after %v, the relay took %d shards, want %d", lookErr, store.granted, want)
+		}
+	}
+}
