@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
 const (
@@ -26,7 +27,7 @@ const (
 // write runs fn in a transaction whose commit waits for the disk, whatever the server's
 // setting is. So a crash cannot undo what an operator was told.
 func (a *Admin) write(ctx context.Context, fn func(tx pgx.Tx) error) error {
-	return a.schema.write(ctx, a.db, func(tx pgx.Tx) error {
+	return a.schema.write(ctx, a.db, pgtx.Write, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, durableSQL); err != nil {
 			return err
 		}

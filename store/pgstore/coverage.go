@@ -64,7 +64,7 @@ type coverageTables struct {
 }
 
 func (t coverageTables) Write(ctx context.Context, fn func(coverage.Writer) error) error {
-	return t.schema.write(ctx, t.pool, func(tx pgx.Tx) error { return fn(t.schema.coverage(tx)) })
+	return t.schema.write(ctx, t.pool, pgtx.Write, func(tx pgx.Tx) error { return fn(t.schema.coverage(tx)) })
 }
 
 type coverageReader struct {

@@ -63,7 +63,7 @@ func (c *Cursor) blockedKeys(ctx context.Context, after string) ([]string, error
 
 // orderKeys decides again which blocked messages of the keys are due.
 func (c *Cursor) orderKeys(ctx context.Context, keys []string) error {
-	err := pgtx.Run(ctx, c.DB(), pgtx.Write, c.claim.TTL, func(tx pgx.Tx) error {
+	err := pgtx.Run(ctx, c.DB(), pgtx.Bookkeeping, c.claim.TTL, func(tx pgx.Tx) error {
 		var held bool
 		err := tx.QueryRow(ctx, c.schema.sql(lockLeaseSQL), c.claim.Route, c.claim.Shard, c.token).Scan(&held)
 		if errors.Is(err, pgx.ErrNoRows) {

@@ -9,9 +9,11 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/store/internal/places"
 )
@@ -46,7 +48,7 @@ func (i SQLInbox) PoolLimit() (pool any, connections, handlers int) {
 func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 	var ended endedTx
 	done := false
-	handler := sqltx.Handler{DB: i.DB, Who: "pgstore: inbox", Interrupter: pgxInterrupter}
+	handler := sqltx.Handler{DB: i.DB, Who: "pgstore: inbox", Interrupter: pgxInterrupter, DisableCancel: pgxDisableCancel}
 	rollbackErr, err := handler.Run(ctx, timed(&ended.took, func(tx *sql.Tx) error {
 		err := fn(tx)
 		done = err == nil
@@ -63,12 +65,27 @@ func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 
 // pgxInterrupter implements sqltx.Handler.Interrupter for the driver of pgx.
 func pgxInterrupter(driverConn any) func() {
+	if conn := pgConnOf(driverConn); conn != nil {
+		return func() { severConn(conn) }
+	}
+	return nil
+}
+
+// pgxDisableCancel implements sqltx.Handler.DisableCancel for the driver of pgx.
+func pgxDisableCancel(driverConn any) (enable func()) {
+	if conn := pgConnOf(driverConn); conn != nil {
+		return pgtx.DisableCancel(conn)
+	}
+	return func() {}
+}
+
+// pgConnOf returns nil for a connection of another driver.
+func pgConnOf(driverConn any) *pgconn.PgConn {
 	switch conn := driverConn.(type) {
 	case interface{ Conn() *pgx.Conn }:
-		pgConn := conn.Conn().PgConn()
-		return func() { severConn(pgConn) }
+		return conn.Conn().PgConn()
 	case interface{ Raw() driver.Conn }: // a wrapper such as that of github.com/XSAM/otelsql
-		return pgxInterrupter(conn.Raw())
+		return pgConnOf(conn.Raw())
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
 // cancelTimeout limits the request that cancels an abandoned statement.
@@ -23,6 +24,7 @@ var errUnfinished = errors.New("the handler returned while a query of its transa
 type handlerTx struct {
 	pgx.Tx
 	message    *contract.Transaction
+	db         pgtx.DB       // has begun it
 	pooled     *pgxpool.Conn // nil unless the inbox has acquired the connection itself
 	record     *recordResult // not nil if the record was sent with BEGIN, until Record has taken it
 	rolledBack bool
@@ -58,7 +60,7 @@ const (
 
 // runHandler is InTx for the transaction of a message. broke says that it has lost its connection.
 func (i Inbox) runHandler(ctx context.Context, message *contract.Transaction, fn func(pgx.Tx) error) (broke bool, err error) {
-	tx := &handlerTx{message: message}
+	tx := &handlerTx{message: message, db: i.DB}
 	defer tx.release(ctx)
 	if err := i.begin(ctx, tx); err != nil {
 		return false, err
@@ -83,7 +85,7 @@ func (i Inbox) runHandler(ctx context.Context, message *contract.Transaction, fn
 		err = contract.ErrRolledBack
 	}
 	if err == nil {
-		err = tx.Tx.Commit(ctx)
+		err = pgtx.Commit(ctx, tx.db, tx.Tx)
 		return closed || isBroken(err), err
 	}
 	rollbackErr := tx.Tx.Rollback(ctx)
@@ -105,6 +107,7 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 		return err
 	}
 	conn, message := tx.pooled.Conn(), tx.message
+	tx.db = conn
 	if store, ok := message.Store.(Inbox); !ok || store != i || !message.InRelay || message.Batch != nil {
 		tx.Tx, err = conn.Begin(ctx)
 		return err

@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/db/pgtx"
 )
 
 // largePayloadsSQL locks no table and reads no row. The new check need not be validated, because
@@ -20,7 +22,7 @@ func AllowLargePayloads(ctx context.Context, db DB, schema Schema) error {
 	if _, err := CheckSchema(ctx, db, schema); err != nil {
 		return err
 	}
-	err := schema.write(ctx, db, func(tx pgx.Tx) error {
+	err := schema.write(ctx, db, pgtx.Write, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, migrateLockSQL, schema.Name()); err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/db/coverage"
+	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/internal/sweep"
 )
@@ -144,7 +145,7 @@ func (c *Cleaner) Clean(ctx context.Context, keep relay.Retention) (relay.Cleane
 func (c *Cleaner) cleanLog(ctx context.Context, shard int, keep relay.Retention) (deleted int64, more bool, err error) {
 	s := &c.shards[shard]
 	begun := time.Now()
-	err = c.schema.write(ctx, c.db, func(tx pgx.Tx) error {
+	err = c.schema.write(ctx, c.db, pgtx.Bookkeeping, func(tx pgx.Tx) error {
 		var mine bool
 		if err := tx.QueryRow(ctx, cleanLockSQL, c.schema.Name(), shard).Scan(&mine); err != nil || !mine {
 			return err

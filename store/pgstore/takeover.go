@@ -28,7 +28,7 @@ const allShards = -1
 
 // takeoverMode is for a transaction that waits so long for a lock, and whose commit waits for the disk.
 func takeoverMode(wait time.Duration) pgtx.Mode {
-	return pgtx.Write.With(pgtx.LockWaitSQL(wait)).With(durableSQL)
+	return pgtx.Bookkeeping.With(pgtx.LockWaitSQL(wait)).With(durableSQL)
 }
 
 // takeOver runs take, which locks the cursor at, in a transaction. It does not wait long for a lock,

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"syscall"
 	"time"
 
@@ -37,10 +38,19 @@ const (
 	Write    Mode = "BEGIN ISOLATION LEVEL READ COMMITTED"
 	Read     Mode = "BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY"
 	Snapshot Mode = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" // all statements see one state
+	// Bookkeeping is Write for what a failover may lose without harm, such as a lease. Its commit can be
+	// cancelled, so that a missing standby does not fill the server with sessions that nobody waits for.
+	Bookkeeping Mode = Write + " /* bookkeeping */"
 )
 
 // With adds a statement without arguments, which runs in the round trip of Begin.
 func (m Mode) With(statement string) Mode { return m + "; " + Mode(statement) }
+
+// isWrite reports whether m is Write, with or without more statements.
+func (m Mode) isWrite() bool {
+	begin, _, _ := strings.Cut(string(m), ";")
+	return Mode(begin) == Write
+}
 
 // DB is a connection or a pool of pgx.
 type DB interface {
@@ -59,16 +69,20 @@ func Begin(ctx context.Context, db DB, mode Mode, lease time.Duration) (pgx.Tx, 
 }
 
 // Run runs work in a transaction of Begin, and commits it if work returns nil. The error wraps
-// ErrEnded if the server has ended the transaction.
+// ErrEnded if the server has ended the transaction. If the commit gets no answer, nobody knows its result.
 func Run(ctx context.Context, db DB, mode Mode, lease time.Duration, work func(pgx.Tx) error) error {
 	tx, err := Begin(ctx, db, mode, lease)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback(ctx) //nolint:errcheck // if it fails, pgx closes the connection
-	if err = work(tx); err == nil {
-		err = tx.Commit(ctx) // if this gets no answer, nobody knows whether it has committed
-	} else if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.ErrUnexpectedEOF) {
+	err = work(tx)
+	switch {
+	case err == nil && mode.isWrite():
+		err = Commit(ctx, db, tx)
+	case err == nil:
+		err = tx.Commit(ctx)
+	case errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("%w, because the connection was lost: %w", ErrEnded, err)
 	}
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == idleTimeout {

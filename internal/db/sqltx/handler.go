@@ -20,6 +20,8 @@ type Handler struct {
 	// Interrupter returns a function that ends the connection's statement from another goroutine and breaks
 	// the connection, or nil. Without one, an abandoned transaction ends after its statement.
 	Interrupter func(driverConn any) func()
+	// DisableCancel keeps the driver from cancelling the commit on the server, until enable is called. It may be nil.
+	DisableCancel func(driverConn any) (enable func())
 }
 
 // Run is like the function Run, and serves the contract.Transaction of ctx. rollbackErr is the error of a
@@ -42,13 +44,31 @@ func (h Handler) Run(ctx context.Context, fn func(*sql.Tx) error) (rollbackErr, 
 		}
 		return rollbackErr, err
 	}
-	if err = tx.Commit(); err == nil {
+	if err = h.commit(conn, tx); err == nil {
 		return nil, nil
 	}
 	if NoteEnded(ctx, err) {
 		return nil, contract.ErrRolledBack
 	}
 	return nil, fmt.Errorf("%s: commit: %w", h.Who, err)
+}
+
+// commit touches the driver's connection only within Raw, because database/sql may be rolling back meanwhile.
+func (h Handler) commit(conn *sql.Conn, tx *sql.Tx) error {
+	if h.DisableCancel == nil {
+		return tx.Commit()
+	}
+	enable := func() {}
+	_ = conn.Raw(func(driverConn any) error {
+		enable = h.DisableCancel(driverConn)
+		return nil
+	})
+	err := tx.Commit()
+	_ = conn.Raw(func(any) error { // it fails only if the connection is closed
+		enable()
+		return nil
+	})
+	return err
 }
 
 func (h Handler) begin(ctx context.Context) (conn *sql.Conn, tx *sql.Tx, err error) {

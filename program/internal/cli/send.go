@@ -97,7 +97,7 @@ func sendError(c *config.Config, err error, firstID uuid.UUID) error {
 	next := "nothing was enqueued"
 	switch {
 	case errors.Is(err, database.ErrInDoubt) && firstID != uuid.Nil:
-		next = c.Command("show " + firstID.String() + "    # if it exists, all messages are enqueued; otherwise none")
+		next = c.Command("show " + firstID.String() + "    # if it exists, all messages are enqueued; otherwise none, unless the commit still waits for a standby")
 	case databases.IsDenied(err):
 		next += ". This command needs the role postrider_writer: see " + databases.Manual(c)
 	default:

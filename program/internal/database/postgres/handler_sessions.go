@@ -12,10 +12,12 @@ import (
 // A handler's transaction holds an advisory lock for its inbox record; see tryRecord in package pgstore.
 // A role may terminate its own sessions, and those of others with pg_signal_backend (PostgreSQL
 // documentation, "Server Signaling Functions"). It sees xact_start only in its own, unless it has pg_read_all_stats.
+// A commit that waits for a standby is left alone, for the reason that pgtx.DisableCancel gives.
 const terminateHandlerSQL = `SELECT coalesce(bool_or(pg_catalog.pg_terminate_backend(pid)), false)
 	FROM pg_catalog.pg_locks AS l JOIN pg_catalog.pg_stat_activity AS a USING (pid)
 	WHERE l.granted AND l.locktype = 'advisory' AND a.datname = pg_catalog.current_database()
 		AND (l.classid::bigint << 32 | l.objid::bigint) = pg_catalog.hashtextextended($1::text, 0)
+		AND a.wait_event IS DISTINCT FROM 'SyncRep'
 		AND a.xact_start <= pg_catalog.clock_timestamp() - $2::bigint * interval '1 millisecond'`
 
 // reset_val is the value from the server, database and role, without the relay's own change. Both settings
