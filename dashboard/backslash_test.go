@@ -8,25 +8,12 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
 )
 
 func TestListsTakeABackslashBeforeAStarAsAPatternButActionsDoNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		check := func(err error) {
-			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-		ctx, store := t.Context(), memstore.New(memstore.Options{Shards: 1})
-		tx := store.Begin()
-		check(outbox.NewWriter(store).Enqueue(ctx, tx, outbox.Message{Topic: `App\Events\Paid`}))
-		check(tx.Commit())
-		lease, err := store.Acquire(ctx, relay.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{`App\Events\*`}})
-		check(err)
-		check(lease.Close(ctx))
+		store := storeWith(t, `App\Events\*`, outbox.Message{Topic: `App\Events\Paid`})
 		time.Sleep(time.Second)
 		d := start(t, Config{Store: memstore.NewAdmin(store)})
 

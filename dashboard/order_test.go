@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
 )
 
@@ -52,20 +51,8 @@ func TestRetryIgnoresAnEmptyFieldIfAnotherSelects(t *testing.T) {
 
 func TestConfirmationAndResultShowTheSameCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		check := func(err error) {
-			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-		ctx, store := t.Context(), memstore.New(memstore.Options{Shards: 1})
-		tx := store.Begin()
-		check(outbox.NewWriter(store).Enqueue(ctx, tx,
-			outbox.Message{Topic: "a", NotBefore: time.Now().Add(time.Hour)}, outbox.Message{Topic: "b", Expires: time.Now().Add(time.Second)}, outbox.Message{Topic: "c"}))
-		check(tx.Commit())
-		lease, err := store.Acquire(ctx, relay.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{"**"}})
-		check(err)
-		check(lease.Close(ctx))
+		store := storeWith(t, "**",
+			outbox.Message{Topic: "a", NotBefore: time.Now().Add(time.Hour)}, outbox.Message{Topic: "b", Expires: time.Now().Add(time.Second)}, outbox.Message{Topic: "c"})
 		time.Sleep(2 * time.Second)
 
 		d := start(t, Config{Store: memstore.NewAdmin(store)})

@@ -2,13 +2,17 @@ package dashboard
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
 )
 
@@ -25,6 +29,29 @@ func start(t *testing.T, c Config) *Dashboard {
 	}
 	untilEnd(t, d.Run)
 	return d
+}
+
+// storeWith returns a store with these messages, and with a route r that has read none of them.
+func storeWith(t *testing.T, topic string, msgs ...outbox.Message) *memstore.Store {
+	t.Helper()
+	store := memstore.New(memstore.Options{Shards: 1})
+	enqueueAll(t, store, msgs...)
+	lease, err := store.Acquire(t.Context(), relay.Claim{Route: "r", Owner: "o", TTL: time.Hour, Topics: []string{topic}})
+	if err == nil {
+		err = lease.Close(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return store
+}
+
+func enqueueAll(t *testing.T, store *memstore.Store, msgs ...outbox.Message) {
+	t.Helper()
+	tx := store.Begin()
+	if err := errors.Join(outbox.NewWriter(store).Enqueue(t.Context(), tx, msgs...), tx.Commit()); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func untilEnd(t *testing.T, run func(context.Context) error) {
