@@ -107,8 +107,8 @@ type Result struct {
 	// Forgotten is the number of messages that a replay without Force skipped, because they are
 	// older than the consumers' inbox retention.
 	Forgotten int64 `json:"forgotten,omitempty"`
-	// Behind is the number of blocked messages that a release unblocks, or would on a dry run. It
-	// is 0 if the store does not implement KeyReader.
+	// Behind is the number of blocked messages that a release or a discard unblocks, or would on a dry
+	// run, without those that it discards. It is 0 if the store does not implement KeyReader.
 	Behind int64 `json:"behind,omitempty"`
 	// CauseText is a human-readable form of the Filter's Cause. It is empty if no message has that
 	// cause.
@@ -212,7 +212,7 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	}
 	entry := &Entry{By: r.By, Action: string(r.Action), Route: asked.Route, Filter: &asked, Note: r.Note}
 	var failed error
-	revoked, freed, cancelled := revocations{}, freedKeys{}, discarded{}
+	revoked, freed, cancelled := revocations{}, newFreedKeys(), discarded{}
 	if r.Action == Discard && r.Filter.Route == "" && len(layout.Routes) > 1 {
 		each := r.Each
 		r.Each = func(m Touched) {
@@ -322,8 +322,7 @@ func (a *Admin) change(ctx context.Context, r *Request, result *Result, freed fr
 		touched = append(touched, Touched{Item: items[i], Left: left})
 	}
 	result.Matched += int64(len(op.Seqs))
-	behind, err := a.behind(ctx, op, touched) // before a relay sends them
-	if err != nil {
+	if err := freed.read(ctx, a.store, op, touched); err != nil {
 		return err
 	}
 	var changed []int64
@@ -333,11 +332,6 @@ func (a *Admin) change(ctx context.Context, r *Request, result *Result, freed fr
 			return err
 		}
 	}
-	for seq, key := range behind {
-		if r.DryRun || slices.Contains(changed, seq) {
-			result.Behind += freed.add(key)
-		}
-	}
 	result.Counts.detach()
 	for _, t := range touched {
 		if t.Changed = slices.Contains(changed, t.Seq); t.Left == "" && !r.DryRun && !t.Changed {
@@ -345,6 +339,7 @@ func (a *Admin) change(ctx context.Context, r *Request, result *Result, freed fr
 		}
 		if t.Left == "" {
 			result.Counts.add(r, &t.Item, layout.Now)
+			result.Behind += freed.add(&t.Item)
 		}
 		if r.Each != nil {
 			r.Each(t)

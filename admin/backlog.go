@@ -21,6 +21,7 @@ type Backlog struct {
 	// LimitReached means that a relay cannot set more messages aside, so newer ones wait behind the backlog.
 	LimitReached bool `json:"limit_reached,omitempty"`
 	// SuggestOrderNone means that the Keys are sent in order to a destination that keeps no order.
+	// It is false with on_failure: hold, which has no effect without order.
 	SuggestOrderNone bool `json:"suggest_order_none,omitempty"`
 }
 
@@ -51,7 +52,7 @@ func (s *Status) addBacklog(reported Backlog) {
 	if len(to) == 0 && len(route.Traffic) > 0 { // not every store records them
 		to = []string{route.Traffic[0].To}
 	}
-	b.SuggestOrderNone = len(b.Keys) > 0 && len(to) == 1 && scheme.Unordered(to[0])
+	b.SuggestOrderNone = len(b.Keys) > 0 && len(to) == 1 && scheme.Unordered(to[0]) && route.OnFailure != "hold"
 }
 
 func mergeEntries(all, more []BacklogEntry, combine func(x, y int64) int64) []BacklogEntry {

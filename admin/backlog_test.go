@@ -27,6 +27,14 @@ func TestBacklogsOfRelaysAreMerged(t *testing.T) {
 	}
 }
 
+func TestOrderNoneIsNotSuggestedForARouteThatHoldsKeys(t *testing.T) {
+	s := admin.Status{Routes: []admin.RouteStatus{{Name: "r", Destinations: []string{"sqs://q"}, OnFailure: "hold"}}}
+	s.AddReport("a", time.Time{}, []byte(`{"backlogs": [{"route": "r", "keys": [{"name": "k", "messages": 200}]}]}`))
+	if s.Backlogs[0].SuggestOrderNone {
+		t.Error("order: none would let messages pass a failed one")
+	}
+}
+
 func TestDeniedKeysAreAFinding(t *testing.T) {
 	now := time.Now()
 	for age, bad := range map[time.Duration]bool{time.Second: false, time.Hour: true} {

@@ -93,6 +93,9 @@ func (a action) Summary() []string { return admintext.Counts(a.Counts) }
 // Effects says what the action does to the counted messages.
 func (a action) Effects() []string { return admintext.Effects(a.Action, a.Counts) }
 
+// Freed warns about the blocked messages that a discard lets go.
+func (a action) Freed() []string { return admintext.Freed(a.Action, a.Behind, a.State == ready) }
+
 // FailedElsewhere warns about the routes that would still send messages that have failed on another.
 func (a action) FailedElsewhere() []string { return admintext.FailedElsewhere(a.Counts) }
 
@@ -273,8 +276,11 @@ func (d *Dashboard) act(ctx context.Context, a *action, r admin.Request) {
 
 func (a *action) count(r admin.Result) {
 	a.Counts, a.SkippedExpired = r.Counts, r.SkippedExpired
+	if r.DryRun || a.Action == admin.Discard {
+		a.Behind = r.Behind
+	}
 	if a.Changed, a.AuditID = r.Changed, r.AuditID; r.DryRun {
-		a.Matched, a.Forgotten, a.Behind, a.Filter.CauseText = r.Matched, r.Forgotten, r.Behind, r.CauseText
+		a.Matched, a.Forgotten, a.Filter.CauseText = r.Matched, r.Forgotten, r.CauseText
 	}
 }
 

@@ -78,6 +78,9 @@ func (m message) Handle() string {
 // Erased reports whether an operator has erased the message.
 func (m message) Erased() bool { return m.Expires.Equal(erased.Expires) }
 
+// ReplaceInOrder is the advice for a message that blocks its key.
+func (message) ReplaceInOrder() string { return admintext.ReplaceInOrder }
+
 // hide removes the payload, the header values and the answers of receivers.
 func (m *message) hide() {
 	names := map[string]string{}

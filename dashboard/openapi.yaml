@@ -755,7 +755,7 @@ components:
         state: {type: string, enum: [counting, ready, running, done, stopped, failed]}
         matched: {type: integer, format: int64, description: "The action changes no other messages"}
         forgotten: {type: integer, format: int64, description: "Left out of a replay without force"}
-        behind: {type: integer, format: int64, description: "The blocked messages that a release lets go"}
+        behind: {type: integer, format: int64, description: "The blocked messages that a release or a discard lets go"}
         changed: {type: integer, format: int64}
         audit_id: {type: integer, format: int64}
         by: {type: string}

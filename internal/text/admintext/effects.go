@@ -33,15 +33,33 @@ func Effects(action admin.Action, c admin.Counts) (sentences []string) {
 		add(all > 0, "The failed messages stay failed. Consumers get the later messages of their keys without them.")
 	case admin.Discard:
 		add(all > unrouted, "Discarded messages are not sent, unless they are already in flight. Later messages of their keys continue.")
-		add(all > unrouted, "To undo this, retry the discarded messages before retention deletes them.")
+		add(all > unrouted, "To undo this, retry the discarded messages before retention deletes them. That does not restore the order of their keys.")
 		add(unrouted > 0, "A retry cannot restore unrouted messages. "+
 			"To send them after all, add their topic to a route and replay that route's skipped messages before retention deletes them.")
 		add(unrouted > 0, "Until then, a route that gets their topic before it has read that far still sends them.")
 	case admin.Replay:
 		again := c.States[outbox.StateSent] + c.States[admin.Unknown]
 		add(again > 0, "Sent messages are sent again, in no particular order. A consumer's inbox ignores those that it still remembers.")
-		add(all > again, "Skipped and unrouted messages are sent for the first time, in key order, after those that the route has already sent.")
+		add(all > again, "Skipped and unrouted messages are sent for the first time, after those that the route has already sent. "+
+			"They keep their key order, unless the route has order: none.")
 		add(all > 0, "A message that has been sent cannot be recalled.")
+	}
+	return sentences
+}
+
+// ReplaceInOrder says how to replace a message that blocks others.
+const ReplaceInOrder = "To replace a message and keep the order, first discard the later unsent messages of its key, then the message itself, " +
+	"and enqueue them all again in order."
+
+// Freed returns sentences about the blocked messages that a discard lets go, or nil. preview means that
+// the operator can still choose otherwise.
+func Freed(action admin.Action, behind int64, preview bool) []string {
+	if action != admin.Discard || behind == 0 {
+		return nil
+	}
+	sentences := []string{"The discard frees " + phrase.Count(behind, "blocked message") + ", which the relay sends before any replacement that you enqueue."}
+	if preview {
+		sentences = append(sentences, ReplaceInOrder)
 	}
 	return sentences
 }

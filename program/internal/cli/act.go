@@ -67,11 +67,11 @@ func (r *releaseCommand) Run(p *process, ctx context.Context) error {
 type discardCommand struct{ actFlags }
 
 func (*discardCommand) Help() string {
-	return `Cancels retrying, blocked, scheduled and failed messages, and unblocks the messages behind them. With --state or message IDs, it also discards pending, expired and unrouted messages. A message in flight may still arrive.
+	return `Cancels retrying, blocked, scheduled and failed messages, and unblocks the messages behind them, also with on_failure: hold. Those are sent before any replacement that you enqueue. With --state or message IDs, it also discards pending, expired and unrouted messages. A message in flight may still arrive.
 
 Without --route, it discards on all routes. If a message has failed on one route and another would still send it, the command asks first. Scripts then need --route or --yes.
 
-To undo it, run retry --state discarded before retention deletes the messages. For unrouted messages, add their topic to a route and run replay --state skipped instead.
+To undo it, run retry --state discarded before retention deletes the messages. That does not restore their order. For unrouted messages, add their topic to a route and run replay --state skipped instead.
 
 Timers are selected only with --state timer. Discarding deletes them, and cannot be undone.
 
@@ -97,7 +97,7 @@ type replayCommand struct {
 func (*replayCommand) Help() string {
 	return `Resends sent messages that are still stored, in no particular order. Inboxes deduplicate them. Messages older than the route's inbox_retention need --force, and those past their expiry need --include-expired or their IDs.
 
-With --state unrouted or skipped, it sends messages from before the route subscribed to their topic. These keep their key order, not_before and expires.
+With --state unrouted or skipped, it sends messages from before the route subscribed to their topic. These keep their not_before and expires, and their key order unless the route has order: none.
 
 Without --route, a message is resent on every route that has sent it.
 
@@ -150,6 +150,7 @@ func (a *actFlags) mayAct(ctx context.Context, o *office, request admin.Request)
 		what += " (" + texts.Safe(result.CauseText) + ")"
 	}
 	details := append(countLines(result.Counts, result.SkippedExpired), admintext.Effects(request.Action, result.Counts)...)
+	details = append(details, admintext.Freed(request.Action, result.Behind, true)...)
 	next := "use --dry-run to list them, or --yes to do it"
 	if warning := a.failedElsewhere(o, &request, result); warning != nil {
 		details, next = append(details, warning...), "use --route to choose one route, or --yes to discard on all of them"
@@ -219,14 +220,15 @@ func (a *actFlags) carryOut(ctx context.Context, o *office, request admin.Reques
 }
 
 // notes returns the lines that follow a result. listed counts the messages that matched, including skipped ones.
-func (a *actFlags) notes(ctx context.Context, o *office, request *admin.Request, result admin.Result, listed int) (lines []string) {
+func (a *actFlags) notes(ctx context.Context, o *office, request *admin.Request, result admin.Result, listed int) []string {
+	lines := admintext.Freed(request.Action, result.Behind, request.DryRun)
 	switch {
 	case listed == 0:
 		return a.explainNoMatch(ctx, o, request)
 	case request.DryRun && request.Filter.Only(admin.Timer):
 		return admintext.Effects(request.Action, result.Counts)
 	case len(result.FailedOn) > 0 && request.DryRun:
-		return a.failedElsewhere(o, request, result)
+		return append(lines, a.failedElsewhere(o, request, result)...)
 	case len(a.Messages) > 0 && len(result.Counts.Routes) > 1:
 		lines = append(lines, "Without --route, "+string(request.Action)+" applies to every route of a message.")
 	}

@@ -114,7 +114,7 @@ func headline(r admin.Result, skipped int, noun string) string {
 	return line
 }
 
-// andBehind continues a sentence about a release with the messages that it lets go.
+// andBehind continues a sentence about a release or a discard with the messages that it lets go.
 func andBehind(r admin.Result, verb string) string {
 	if r.Behind == 0 {
 		return ""

@@ -246,6 +246,9 @@ func (r *eraseResult) details(preview bool) []string {
 	if r.Matched+r.TimersMatched+len(r.AuditCleared) > 0 {
 		lines = append(lines, "  status hides the relays' current errors until they recur")
 	}
+	if r.Counts.Unsent > 0 {
+		lines = append(lines, "Later messages of the same keys are sent without the erased ones, also with on_failure: hold.")
+	}
 	if preview && r.TimersMatched > 0 {
 		lines = append(lines, "Timers are deleted, and never fire. To keep them and the unsent messages, use --state sent.")
 	} else if preview && r.Counts.Unsent > 0 {

@@ -37,7 +37,7 @@ func TestAPageSaysWhyAnOrderNeverArrived(t *testing.T) {
 	o.Poison(refused, "no postcode")
 	o.Enqueue(blocked, unrouted)
 
-	c.page(pageOf(refused), 200, "no postcode", "the route has not delivered it", "enqueue a corrected one")
+	c.page(pageOf(refused), 200, "no postcode", "the route has not delivered it", "keep the order")
 	c.page(pageOf(blocked), 200, "no postcode", "Open the message that blocks it")
 	c.page(pageOf(unrouted), 200, "<code>order</code> matches no route", "orders</a> subscribes to <code>orders")
 	c.page(pageOf(lost), 200, "probably lost")
