@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/outbox"
 )
@@ -17,6 +18,7 @@ type stateTab struct {
 	Name, Address string
 	Count         string // empty if it is not counted
 	Covers        string // follows a Count that leaves out a part of the list
+	Warning       string
 	Current       bool
 }
 
@@ -58,6 +60,10 @@ func (v *view) timerTab(counted bool) stateTab {
 	tab.Address = v.AmongTimers()
 	if counted {
 		tab.Count = v.TimerCount()
+	}
+	if status := v.Status(); counted && status.OK && status.Value.Timers.Overdue > 0 {
+		overdue := status.Value.Timers.Overdue
+		tab.Warning = atLeast(overdue, overdue >= timers.CountLimit) + " overdue"
 	}
 	return tab
 }

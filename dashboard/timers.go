@@ -3,12 +3,14 @@ package dashboard
 import (
 	"context"
 	"math"
+	"time"
 
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/text/admintext"
 )
 
 // timerPlace stands for the place that a timer gets when it fires: after all stored messages.
@@ -63,6 +65,11 @@ func (v *view) TimerCount() string {
 		return "?"
 	}
 	return status.Value.TimerCount()
+}
+
+// Overdue returns by how much a timer is overdue. It is empty if it is not.
+func (v *view) Overdue(s admin.Standing, scheduled time.Time) string {
+	return admintext.Overdue(s, scheduled, v.d.now())
 }
 
 // Noun returns the word for what the filter in the address selects.

@@ -65,6 +65,18 @@ func TestTimersHaveATabAndPages(t *testing.T) {
 	})
 }
 
+func TestOverdueTimersAreMarked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, anna, _ := withTimers(t, Config{})
+		time.Sleep(time.Hour + 30*time.Second)
+		lacks(t, d, "GET /messages?state=timer", "overdue")
+		lacks(t, d, "GET /message?id="+anna, "overdue")
+		time.Sleep(5*time.Minute - 31*time.Second)
+		shows(t, d, "GET /messages?state=timer", ">2 overdue<", ">overdue by 5m<")
+		shows(t, d, "GET /message?id="+anna, "It is overdue by 5m.")
+	})
+}
+
 func TestTheAPIListsTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, anna, ben := withTimers(t, Config{})

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -17,4 +18,14 @@ func Due(m *admin.Item, now time.Time) time.Time {
 		return m.NotBefore
 	}
 	return time.Time{}
+}
+
+// Overdue returns a text such as "overdue by 5m" for a timer that the status counts as overdue. It is
+// empty for other timers and for messages. scheduled is when the timer was last scheduled.
+func Overdue(s admin.Standing, scheduled, now time.Time) string {
+	late := min(now.Sub(s.DueAt), now.Sub(scheduled))
+	if s.State != admin.Timer || s.Error != "" || late <= timers.OverdueAfter {
+		return ""
+	}
+	return "overdue by " + admin.Short(late)
 }

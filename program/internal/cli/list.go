@@ -226,10 +226,15 @@ func messageCells(m *admin.Item, layout admin.Layout, wide bool) []string {
 	if m.Holds {
 		state += " (blocks its key)"
 	}
+	overdue := admintext.Overdue(m.Standing, m.CreatedAt, layout.Now)
 	switch due := admintext.Due(m, layout.Now); {
 	case due.IsZero():
+	case wide && overdue != "":
+		state += " (due " + due.UTC().Format(time.RFC3339) + ", " + overdue + ")"
 	case wide:
 		state += " (due " + due.UTC().Format(time.RFC3339) + ")"
+	case overdue != "":
+		state += " (" + overdue + ")"
 	case due.After(layout.Now):
 		state += " (due in " + admin.Short(due.Sub(layout.Now)) + ")"
 	default:

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -139,7 +140,7 @@ func (o *office) addMessageRows(ctx context.Context, t *table, d *admin.Detail, 
 
 func addTimerRows(t *table, d *admin.Detail, layout admin.Layout) {
 	m, due := &d.Message, d.Timer.DueAt
-	when := ago(due, layout.Now, admin.Short) + " ago"
+	when := cmp.Or(admintext.Overdue(*d.Timer, m.CreatedAt, layout.Now), ago(due, layout.Now, admin.Short)+" ago")
 	if due.After(layout.Now) {
 		when = "in " + admin.Short(due.Sub(layout.Now))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
@@ -153,4 +154,20 @@ func TestEraseSaysThatItCouldNotCheckTimers(t *testing.T) {
 	script := must(t, "", "migrate", "print", "--roles", "--shards", "2", "--db", db)
 	exec(t, connect(t, db), strings.ReplaceAll(script, "postrider_", strings.TrimSuffix(role, "operator")))
 	operator.run(0, "erase --key anna --yes", "and 1 timer")
+}
+
+func TestListAndShowMarkAnOverdueTimer(t *testing.T) {
+	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	layout, timer := admin.Layout{Now: now}, admin.Standing{State: admin.Timer, DueAt: now.Add(-5 * time.Minute)}
+	// The second timer was scheduled just now, for a time in the past.
+	for scheduled, want := range map[time.Time]int{now.Add(-time.Hour): 3, now: 0} {
+		var out strings.Builder
+		table, m := newTable(&out), admin.Item{CreatedAt: scheduled, Standing: timer}
+		table.row(messageCells(&m, layout, false)...)
+		table.row(messageCells(&m, layout, true)...)
+		addTimerRows(table, &admin.Detail{Message: outbox.Message{CreatedAt: scheduled}, Timer: &timer}, layout)
+		if err := table.flush(); err != nil || strings.Count(out.String(), "overdue by 5m") != want {
+			t.Errorf("want %d marks: %v\n%s", want, err, &out)
+		}
+	}
 }
