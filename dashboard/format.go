@@ -25,6 +25,7 @@ var formats = template.FuncMap{
 	"brief":       func(most int, text string) string { return admintext.Brief(text, most) },
 	"capital":     capital,
 	"cause":       admintext.Cause,
+	"class":       admintext.Class,
 	"reason":      admintext.ReasonFirst,
 	"steps":       admintext.Steps,
 	"aroundFlags": aroundFlags,

@@ -30,6 +30,15 @@ func Reason(s admin.Standing) string { return ReasonFirst(Cause(s)) }
 // ReasonFirst returns an error with its reason first, as the groups of failures show it.
 func ReasonFirst(err string) string { return (&admin.Group{Error: err}).Title() }
 
+// Class returns the word for an error's class. People would read "retryable" as a promise of another
+// attempt, also beside a message that has used up its attempts.
+func Class(class string) string {
+	if class == outbox.ClassRetryable.String() {
+		return "temporary"
+	}
+	return class
+}
+
 // Relays store these texts for messages that they have postponed. See aside.Reason in package relay.
 const (
 	waitMarker        = "waits for "

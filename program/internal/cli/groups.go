@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/admintext"
 	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/texts"
@@ -40,7 +41,7 @@ func (o *office) printGroups(all admin.Groups, most int, wide bool, now time.Tim
 		if all.Partial {
 			count += "+"
 		}
-		t.row(g.Cause, texts.Safe(g.Route), texts.Safe(string(g.State)), texts.Safe(g.Class), count, ago(g.First, now, admin.Short), ago(g.Last, now, admin.Short), cell(g.Title(), 100, wide))
+		t.row(g.Cause, texts.Safe(g.Route), texts.Safe(string(g.State)), texts.Safe(admintext.Class(g.Class)), count, ago(g.First, now, admin.Short), ago(g.Last, now, admin.Short), cell(g.Title(), 100, wide))
 		rest -= g.Count
 	}
 	if err := t.flush(); err != nil {

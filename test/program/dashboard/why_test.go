@@ -48,3 +48,18 @@ func TestAPageSaysWhyAnOrderNeverArrived(t *testing.T) {
 	c.page("", 200, `name="q"`, "See the messages")
 	c.page("message?id=held", 400, `href="messages?q=held"`)
 }
+
+func TestAFailedMessageIsNotCalledRetryable(t *testing.T) {
+	t.Parallel()
+	o := incident.SQLite(t)
+	o.Relay("one")
+	m := incident.Order("k")
+	o.Poison(m, "no postcode")
+	c := newClient(t, o.Dashboard(dashboard.Config{}))
+	for _, text := range []string{c.page("message?id="+m.ID.String(), 200, "Failed attempts"), c.page("failures", 200, "no postcode"), c.says(o, "list --group")} {
+		if !strings.Contains(text, "temporary") || strings.Contains(text, "retryable error") {
+			t.Errorf("the class is not called temporary: %s", text)
+		}
+	}
+	c.api("GET /failures", "", 200, `"class":"retryable"`)
+}
