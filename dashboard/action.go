@@ -109,6 +109,9 @@ func (a action) OnlyWhereFailed() (all []admin.Filter) {
 	return all
 }
 
+// List returns the address of the list with the action's filter. It is not limited to the chosen messages.
+func (a action) List() string { return address("messages", parameters(a.Filter), "message", "") }
+
 // MatchedNone reports whether the count has found no message at all, not even one that it skips.
 func (a action) MatchedNone() bool { return a.State == ready && a.Matched == 0 && len(a.Skipped) == 0 }
 

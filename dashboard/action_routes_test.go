@@ -143,3 +143,18 @@ func TestDiscardPagePromisesNoRetryOfUnroutedMessages(t *testing.T) {
 		}
 	})
 }
+
+func TestAnActionLeadsBackToItsList(t *testing.T) {
+	for _, step := range []string{"start", "stop"} {
+		withTwoRoutes(t, func(f twoRoutes) {
+			page := f.prepare("/actions?key=k&route=billing&state=failed action=discard&chosen=0/1")
+			ask(f.d, "POST "+page+" step="+step)
+			synctest.Wait()
+			shows(f.T, f.d, "GET "+page, `href="messages?key=k&amp;route=billing&amp;state=failed">Back to the list`)
+		})
+	}
+	withTwoRoutes(t, func(f twoRoutes) {
+		page := f.prepare(`/actions?key=//example.com/"><b>&state=failed action=discard`)
+		shows(f.T, f.d, "GET "+page, `href="messages?key=%2F%2Fexample.com%2F%22%3E%3Cb%3E&amp;state=failed">Back to the list`)
+	})
+}
