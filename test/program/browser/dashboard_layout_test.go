@@ -205,14 +205,14 @@ func TestOverviewWithTwentyProblems(t *testing.T) {
 	b.audit("20 problems")
 
 	b.see(phone)
-	b.inFirstScreen("#worst")
-	b.inFirstScreen("#charts")
+	b.inFirstScreen(".problem summary")
 	if wider := b.overflow(); wider > 0 {
 		t.Errorf("%d pixels too wide", wider)
 	}
 	if broken := eval[[]string](b, brokenFlags); len(broken) > 0 {
 		t.Errorf("lines break inside of %q", broken)
 	}
+	eval[bool](b, `document.querySelector("#charts").scrollIntoView(), true`)
 	x, y = b.centreOf(".cursor")
 	for _, touch := range []input.DispatchTouchEventParams{{Type: "touchStart", TouchPoints: []*input.TouchPoint{{X: x, Y: y}}}, {Type: "touchEnd", TouchPoints: []*input.TouchPoint{}}} {
 		if _, err := chromedp.Call(b.ctx, input.DispatchTouchEvent, touch); err != nil {
@@ -231,6 +231,19 @@ func TestOverviewWithTwentyProblems(t *testing.T) {
 			t.Errorf("%s: copied %q from %q", prepare, pasted, shown)
 		}
 	}
+}
+
+func TestAPhoneShowsTheAdviceBeforeTheCharts(t *testing.T) {
+	t.Parallel()
+	o := incident.SQLite(t)
+	o.Relay("relay-1")
+	o.Poison(incident.Order("customer-7"), "the request timed out after 7.5s")
+	b := newTab(t, look{width: 390, height: 844})
+	b.visit(o.Dashboard(dashboard.Config{Name: "postgres://db.example/shop"}))
+	b.sees("What to do")
+	b.inFirstScreen(".todo .button")
+	b.inFirstScreen(".todo .command")
+	b.shoot("dashboard-phone-advice")
 }
 
 // brokenFlags lists the flags in commands that stand on two lines, or says that it has found no flag.
@@ -296,7 +309,7 @@ func TestScreenshotsOfTheDashboard(t *testing.T) {
 				if wider := b.overflow(); wider > 0 {
 					t.Errorf("/%s, %s: %d pixels too wide", page, size, wider)
 				}
-				if page == "" {
+				if page == "" && (problems == 0 || l == laptop) {
 					b.inFirstScreen(".chart:last-child")
 				}
 				if *screenshots != "" {
