@@ -48,10 +48,15 @@ func (r *route) logFailed() {
 }
 
 func (r *route) newFailedSummary() *summaryLog {
+	fix := "fix the cause, then retry or discard them"
+	if r.keyed && r.OnFailure == Hold {
+		fix = "they block the later messages of their keys (on_failure: hold); fix the cause, then retry them to keep the order, " +
+			"or release or discard them to send the later ones first"
+	}
 	return &summaryLog{
 		log:      r.log,
 		text:     "more messages failed and are not retried automatically; they stay in the outbox",
-		fix:      "fix the cause, then retry or discard them; to see them, run " + r.listCommand(outbox.StateFailed),
+		fix:      fix + "; to see them, run " + r.listCommand(outbox.StateFailed),
 		ownLines: failedLines,
 	}
 }
