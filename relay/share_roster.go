@@ -105,13 +105,14 @@ func (l *rosterWatch) look(ctx context.Context) {
 	default:
 		// Log only the second failure in a row. By then it is known whether the whole store
 		// is away, and the log shows that anyway.
-		if l.failing && !l.said && !l.relay.backoff.Away() {
-			l.relay.config.Logger.Warn("cannot read the list of running relays, so shards are not rebalanced", "error", describe(err),
+		onlyRoster := l.failing && !isUnreachable(err) && !l.relay.backoff.Away()
+		if onlyRoster && !l.said {
+			l.relay.config.Logger.Warn("cannot read the list of running relays, so shards are not rebalanced, and pauses are not noticed", "error", describe(err),
 				"fix", trouble.CheckDatabase(l.relay.config.Command))
 			l.said = true
 		}
 		l.failing = true
-		if time.Since(l.seen) > l.relay.config.Lease && !l.relay.backoff.Away() {
+		if onlyRoster && time.Since(l.seen) > l.relay.config.Lease {
 			// The store works, but not its roster. A relay that cannot see the others must
 			// not leave their shards without a reader.
 			l.apply(Roster{Members: []Member{l.self}, Paused: l.relay.pausedRoutes()})

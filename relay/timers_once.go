@@ -58,11 +58,8 @@ func (o *singleRun) fireLast(ctx context.Context, r *Relay) {
 	ctx, cancel := context.WithTimeout(ctx, 2*r.config.Lease)
 	defer cancel()
 	pass, err := r.timers.fire(ctx)
-	if err != nil && pass.Fired == 0 {
-		return
-	}
 	left := leftAfter(pass)
-	if pass.Fired > 0 {
+	if pass.Fired > 0 || err != nil { // a pass without an answer may have committed
 		left.more, left.nextDue = true, time.Now()
 	}
 	o.noteTimers(left)

@@ -307,6 +307,18 @@ func TestOnceReportsTimersThatHandlersSchedule(t *testing.T) {
 	}
 }
 
+func TestOnceReportsMoreIfItsLastPassHasNoAnswer(t *testing.T) {
+	withTimers(t, func(t *testing.T, f *timerFixture) {
+		f.answerWith(func(context.Context) (timers.Pass, error) {
+			f.always(timers.Pass{}, context.DeadlineExceeded)
+			return timers.Pass{}, nil
+		})
+		if got, _, _ := runOnce(t, f, orders(f)); !got.More {
+			t.Errorf("the pass may have committed, but the result is %+v", got)
+		}
+	})
+}
+
 func TestOnceSkipsNoTimerOfARouteThatStartsNow(t *testing.T) {
 	withTimers(t, func(t *testing.T, f *timerFixture) {
 		f.schedule(0, "before the first run")
