@@ -29,7 +29,7 @@ func (r *route) evict(now time.Time) {
 	if r.hasOlder(now.Add(-patience)) || r.hasDeferred() {
 		r.evictKeys(now)
 		lines := r.evictLines(now)
-		if r.asideLimits.Spare(r.slotsInDoubt(now.Add(-patience))) < 0 {
+		if r.asideLimits.StopsReaders(r.slotsInDoubt(now.Add(-patience))) {
 			r.parkUnavailable(aside.Outages{MemoryFull: true, SearchFailed: true}, now)
 		}
 		pause = time.Duration(lines) * pausePerLine

@@ -3,6 +3,7 @@ package relay_test
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -219,6 +220,44 @@ func TestWithoutSightOfTheRoster(t *testing.T) {
 		f.has("orders", map[string]int{"a": 4})
 		f.end()
 	})
+}
+
+// failingLooks loses the first looks at its roster.
+type failingLooks struct {
+	*memstore.Store
+	left *atomic.Int32
+	err  error
+}
+
+func (s failingLooks) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+	if s.left.Add(-1) >= 0 {
+		return relay.Roster{}, s.err
+	}
+	return s.Store.Look(ctx, self, ttl)
+}
+
+func TestAFailedFirstLookEndsNoPause(t *testing.T) {
+	for name, c := range map[string]struct {
+		failures int32
+		err      error
+	}{
+		"a broken connection": {1, errAway},
+		"an outage":           {10, &relay.UnreachableError{Err: errAway}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := failingLooks{memstore.New(memstore.Options{Shards: 1}), new(atomic.Int32), c.err}
+				store.left.Store(c.failures)
+				store.SetPaused("orders", true)
+				enqueue(t, store.Store, message("k", 1))
+				r, _ := start(t, relay.Config{Store: store, Routes: []relay.Route{orders(&membroker.Publisher{Broker: membroker.New()})}})
+				time.Sleep(time.Minute)
+				if s := r.Stats().Routes[0]; s.Sent > 0 || !s.Paused {
+					t.Errorf("sent: %d, paused: %t", s.Sent, s.Paused)
+				}
+			})
+		})
+	}
 }
 
 // Rows of the roster that somebody deletes cost nothing.

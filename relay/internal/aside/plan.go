@@ -75,6 +75,9 @@ func (l Limits) Shared() int { return max(l.Slots/8, 1) }
 // Spare returns how many more slots messages can take before a shard may have to stop reading.
 func (l Limits) Spare(used int) int { return 3*l.Shared() - used }
 
+// StopsReaders is like a negative Spare, but also holds in a memory of fewer than eight slots.
+func (l Limits) StopsReaders(used int) bool { return used > l.Slots/8*3 }
+
 // Quota returns the slots of each key or flow that has evicted messages on a shard.
 func (l Limits) Quota(owners int) int { return max(l.Shared()/max(owners, 1), minQuota) }
 
