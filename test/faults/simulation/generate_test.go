@@ -86,7 +86,7 @@ func generate(seed int64) plan {
 	p.Steps = append(p.Steps, generateBacklog(r, &p)...)
 	p.Steps = append(p.Steps, generateTimers(r, p)...)
 	if r.IntN(2) == 0 {
-		p.Steps = append(p.Steps, step{upTo(r, horizon/4), oldSnapshot{For: upTo(r, horizon)}})
+		p.Steps = append(p.Steps, step{upTo(r, horizon/4), oldSnapshot{For: horizon/2 + upTo(r, horizon)}})
 	}
 	drawSizes(r, &p)
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })

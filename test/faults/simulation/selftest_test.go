@@ -96,6 +96,9 @@ var falsifiedBacklogs = []struct {
 		{time.Second, burst("bad", 1, 1)},
 		{3 * time.Minute, burst("good", 1, 1)},
 	}}, func(first, last *message) { last.tx.span = first.tx.plus(time.Second); last.tx.from = last.tx.to }},
+	{"rate", ruleLimit, plan{Routes: plain, Steps: []step{{Do: burst("m", 20, 20)}}}, func(first, _ *message) {
+		first.on[0].first.by.routes = oneRoute(relay.Route{Rate: 1}, batches, receiver{})
+	}},
 	{"batch size", ruleBatch, twoInABatch, func(first, _ *message) { first.on[0].first.batch++ }},
 	{"attempt after a batch", ruleAttempts, twoInABatch, func(first, _ *message) {
 		d := &first.on[0]

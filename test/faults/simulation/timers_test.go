@@ -250,7 +250,7 @@ func generateTimers(r *rand.Rand, p plan) []step {
 	}
 	return []step{{Do: timerLoad{
 		Name: "timer", Topics: topics, Timers: pick(r, 3, 12), Keys: pick(r, 1, 3, 12), Actions: pick(r, 2, 6), Over: horizon,
-		Delay: upTo(r, 15*time.Second), Overdue: pick(r, 10, 50), Latest: rarely(r, 2, upTo(r, 15*time.Second)),
+		Delay: upTo(r, 15*time.Second), Overdue: pick(r, 30, 60), Latest: rarely(r, 2, upTo(r, 15*time.Second)),
 		Cancel: pick(r, 10, 40), Rollback: pick(r, 0, 25), Open: rarely(r, 2, upTo(r, 5*time.Second)),
 	}}}
 }
