@@ -250,7 +250,8 @@ func TestAFailedFirstLookEndsNoPause(t *testing.T) {
 				store.left.Store(c.failures)
 				store.SetPaused("orders", true)
 				enqueue(t, store.Store, message("k", 1))
-				r, _ := start(t, relay.Config{Store: store, Routes: []relay.Route{orders(&membroker.Publisher{Broker: membroker.New()})}})
+				r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{orders(&membroker.Publisher{Broker: membroker.New()})}})
+				defer stop()
 				time.Sleep(time.Minute)
 				if s := r.Stats().Routes[0]; s.Sent > 0 || !s.Paused {
 					t.Errorf("sent: %d, paused: %t", s.Sent, s.Paused)
