@@ -111,7 +111,7 @@ func (o *outlet) pullBatch(l *line, now time.Time) []*item {
 func (o *outlet) addFollowers(b *growingBatch, head *item, most int, now time.Time) {
 	w := o.w
 	for it := head.turn.next; it != nil && most > 0; it, most = it.turn.next, most-1 {
-		mayJoin := o.mayJoinRun(it, now) && o.to.takesBatches(w.r.flowOf(it).Class) && !w.overtakesRetried(it)
+		mayJoin := o.mayJoinRun(it, now) && o.to.takesBatches(w.r.flowOf(it).Class)
 		if !mayJoin || !b.fits(it) {
 			return
 		}
