@@ -48,6 +48,9 @@ func (c *checker) mayBeRemoved(index int, topic string, during span) bool {
 		return false
 	}
 	taken := c.taken(index, topic)
+	for i := range taken { // of two relays that start at the same moment, either may come first
+		taken[i].from += clockGrain
+	}
 	for _, l := range c.past.relays {
 		if l.routes[index].Off || l.routes[index].takes(topic) {
 			continue

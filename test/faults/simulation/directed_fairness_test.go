@@ -148,6 +148,15 @@ var fairnessPlans = []directed{
 	{name: "retried-messages-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{},
 		step{Do: outage{Load: "m", Answer: permanent, For: 20 * time.Second}},
 	)},
+	// A refused head has its followers parked, and they come back by themselves in any order.
+	{name: "retried-messages-in-runs", on: onMemory, plan: plan{
+		Routes: oneRoute(relay.Route{Concurrency: 1}, runs, receiver{Latency: 300 * time.Millisecond, Gateway: 15}),
+		Steps: []step{
+			{Do: outage{Load: "m", Answer: permanent, For: 45 * time.Second}},
+			{time.Second, burst("m", 480, 12)},
+			{50 * time.Second, act{Action: admin.Retry, Percent: 100}},
+		},
+	}},
 	{name: "retried-messages-on-a-minimal-store", on: onMemory, plan: minimal(retriedTogether(relay.Route{},
 		step{Do: outage{Load: "m", Answer: permanent, For: 20 * time.Second}},
 	))},

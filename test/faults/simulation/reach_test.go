@@ -196,5 +196,8 @@ func (w *world) hasLockedTimer() bool {
 }
 
 func (w *world) hasOverdueTimerInSnapshot() bool {
-	return slices.ContainsFunc(w.timers, func(t *timer) bool { return t.fate == timerFired && w.needsFullScan(t) })
+	lastStart := w.relays[len(w.relays)-1].from // a new relay begins with a full scan
+	return slices.ContainsFunc(w.timers, func(t *timer) bool {
+		return t.fate == timerFired && t.committed > lastStart && w.needsFullScan(t)
+	})
 }

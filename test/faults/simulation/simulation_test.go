@@ -138,7 +138,7 @@ func (b backend) plansInCI() int {
 	case sqliteFakeTime.name:
 		return 1
 	case postgres.name:
-		return 4
+		return 8
 	}
 	return 3
 }
