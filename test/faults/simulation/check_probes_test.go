@@ -92,8 +92,10 @@ func (t *timeline) allowedProbes(w wait, s *silence, part span) int {
 	tenant := t.tenantOf(m, sender)
 	refused := s.search.refused[tenant]
 	newestIsAcceptable := refused == nil || refused.newest < m.joins().from
+	// A new holder gets the refused messages first. In a tiny memory, they can use up the probes that do not wait.
+	crowdedOut := w.holder() == nil && t.plan.window() < keySlots
 	switch {
-	case newestIsAcceptable && !s.certain && !t.mayNeedTrial(m, part.from):
+	case newestIsAcceptable && !s.certain && !crowdedOut && !t.mayNeedTrial(m, part.from):
 		return 0 // some probes do not wait
 	case newestIsAcceptable:
 		return s.search.tenants * fewProbes
