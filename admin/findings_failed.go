@@ -30,10 +30,14 @@ func (r routeCheck) failed() []Finding {
 		f.Next = phrase.Steps("Their topic was removed from the route. Find out which of them still have to be sent.",
 			r.command("list", "--state failed --group", "shows which of them no route has sent"))
 	default:
+		discards := "instead, if nobody needs them: they are never sent"
+		if r.failuresHold() {
+			discards += ", and the later messages of their keys continue"
+		}
 		f.Next = phrase.Steps(
 			r.command("list", "--state failed", "shows the messages and their errors"),
 			r.command("retry", "", "after you have fixed the cause"),
-			r.command("discard", "--state failed", "instead, if nobody needs them: they are never sent"))
+			r.command("discard", "--state failed", discards))
 	}
 	return []Finding{f}
 }

@@ -136,7 +136,7 @@ func (s *Status) unroutedFinding(u Unrouted) Finding {
 	case topics.Match(route.Topics, u.Topic):
 		f.Title = "older messages of topic " + name + " were skipped"
 		f.describe(unsent, "The route did not subscribe to the topic when it read them.", kept)
-		f.Next = phrase.Steps(replay+"    # sends them in key order, but after newer messages that were already sent", discard+neverSent)
+		f.Next = phrase.Steps(replay+"    # sends them, but after newer messages that were already sent", discard+neverSent)
 	default:
 		f.Title = "topic " + name + " was removed before all its messages were sent"
 		f.describe(unsent, kept)

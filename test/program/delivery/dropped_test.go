@@ -167,7 +167,7 @@ func TestAdviceForScheduledAndUnreadMessagesOfAMovedTopic(t *testing.T) {
 		discardScheduled := advice(d, "discard --route", "is going to send")
 		d.Run(1, discardScheduled+" --yes", "no messages match")
 		d.Run(1, "discard --route notify --state failed,unrouted --dropped sent --yes", "no messages match") // as in the manual
-		d.Run(0, advice(d, "replay", "sends them in key order")+" --yes")
+		d.Run(0, advice(d, "replay", "sends them, but after newer")+" --yes")
 		d.Run(0, advice(d, "replay", "schedules those")+" --yes")
 		d.Await("the new route has sent the unread ones", func() bool { return d.Count("--route texts --state sent") == 4 })
 		expect(d, "scheduled on the new route", d.Count("--route texts --state scheduled"), 3)
