@@ -20,8 +20,8 @@ type OpenTransaction struct {
 	// Here is true if the transaction is in the database that holds Postrider's tables.
 	Here              bool
 	User, Application string
-	// State is the session's state in pg_stat_activity. It is empty if the role lacks the privilege
-	// to see it, and for a prepared transaction.
+	// State is the session's state in pg_stat_activity, or "waiting for a synchronous standby". It is
+	// empty if the role lacks the privilege to see it, and for a prepared transaction.
 	State string
 	// HasID is true if the transaction has written, and so has a transaction id. A replication slot
 	// that is being created waits for such a transaction.
@@ -37,7 +37,7 @@ const maxOpenTransactions = 10_000
 // Every role sees the ids and snapshots of others, but not their times and states. The
 // transactions of vacuum are left out, because they hold nothing up.
 const openSQL = `SELECT coalesce(extract(epoch FROM clock_timestamp() - a.xact_start) * 1e6, -1)::bigint, a.pid, '', coalesce(a.datname::text, ''), coalesce(a.datname = current_database(), false),
-		coalesce(a.usename::text, ''), coalesce(a.application_name, ''), coalesce(a.state, ''), a.backend_xid IS NOT NULL,
+		coalesce(a.usename::text, ''), coalesce(a.application_name, ''), ` + sessionStateSQL + `, a.backend_xid IS NOT NULL,
 		greatest(coalesce(age(a.backend_xid), 0), coalesce(age(a.backend_xmin), 0))::bigint
 	FROM pg_stat_activity AS a
 	WHERE a.pid <> pg_backend_pid() AND a.usesysid IS NOT NULL AND a.backend_type IS DISTINCT FROM 'autovacuum worker' AND (a.backend_xid IS NOT NULL OR a.backend_xmin IS NOT NULL OR a.xact_start IS NOT NULL)

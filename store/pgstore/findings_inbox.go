@@ -17,7 +17,7 @@ const inboxHoldersSQL = `WITH l AS MATERIALIZED (SELECT * FROM pg_locks), writer
 		SELECT l.pid, l.virtualtransaction FROM l JOIN pg_class AS c ON c.oid = l.relation
 		WHERE l.mode = 'RowExclusiveLock' AND l.database = (SELECT oid FROM pg_database WHERE datname = current_database())
 			AND c.relnamespace = to_regnamespace($1) AND c.relname = 'inbox')
-	SELECT a.pid, writer.virtualtransaction, coalesce(a.application_name, ''), coalesce(a.usename::text, ''), coalesce(a.state, ''), a.xact_start
+	SELECT a.pid, writer.virtualtransaction, coalesce(a.application_name, ''), coalesce(a.usename::text, ''), ` + sessionStateSQL + `, a.xact_start
 	FROM writer JOIN pg_stat_activity AS a USING (pid)
 	WHERE NOT EXISTS (SELECT FROM l WHERE l.pid = a.pid AND NOT l.granted)
 		AND (a.state = 'idle in transaction' AND a.state_change <= clock_timestamp() - $2 * interval '1 microsecond'

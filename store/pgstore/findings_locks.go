@@ -17,6 +17,9 @@ import (
 )
 
 const (
+	// sessionStateSQL is the state of the session a. It is empty if the role lacks the privilege to see it.
+	sessionStateSQL = `CASE a.wait_event WHEN 'SyncRep' THEN '` + storetext.AwaitsStandby + `' ELSE coalesce(a.state, '') END`
+
 	// lockersSQL finds the transactions that have locked rows of the table cursor, or one of our tables
 	// as a whole. If such a transaction waits itself, the statement returns the one at the head of
 	// the queue in its place. It reads none of our tables, and needs no privileges.
@@ -26,7 +29,7 @@ const (
 				AND (c.relname = 'cursor' AND l.mode IN ('RowShareLock', 'RowExclusiveLock')
 					OR c.relname ~ '^(log_[0-9]+|cursor|parked|gap|mark|member|route|meta)$' AND l.mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock'))
 			UNION SELECT first, tab, unnest(pg_blocking_pids(pid)) FROM chain)
-		SELECT a.pid, v.virtualxid, coalesce(a.application_name, ''), coalesce(a.usename::text, ''), coalesce(a.state, ''), a.xact_start, min(chain.tab::text),
+		SELECT a.pid, v.virtualxid, coalesce(a.application_name, ''), coalesce(a.usename::text, ''), ` + sessionStateSQL + `, a.xact_start, min(chain.tab::text),
 			ARRAY(SELECT transactionid::text FROM l WHERE l.granted AND l.locktype = 'transactionid' AND l.pid = ANY (array_agg(chain.first))),
 			(SELECT min(waitstart) FROM l WHERE NOT l.granted AND a.pid = ANY (pg_blocking_pids(l.pid))), clock_timestamp()
 		FROM chain JOIN pg_stat_activity AS a USING (pid) JOIN l AS v ON v.pid = a.pid AND v.locktype = 'virtualxid' AND v.virtualxid = v.virtualtransaction
@@ -95,7 +98,7 @@ func lastingLockers(ctx context.Context, db Querier, schema Schema) ([]locker, e
 func (l locker) is(other locker) bool { return l.PID == other.PID && l.id == other.id }
 
 func (l locker) transaction() storetext.Transaction {
-	return storetext.Transaction{PID: int(l.PID), VirtualID: l.id, Session: l.Holder.String(), Began: l.Since}
+	return storetext.Transaction{PID: int(l.PID), VirtualID: l.id, Session: l.Holder.String(), Began: l.Since, State: l.State}
 }
 
 // finding says that the transaction blocks what.
@@ -157,7 +160,10 @@ func (a *Admin) withLockers(ctx context.Context, err error) error {
 	lockers, _ := lastingLockers(ctx, a.db, a.schema) // err says enough if this fails
 	for _, l := range lockers {
 		f := l.finding("", "the table "+l.table)
-		err = fmt.Errorf("%w; %s: %s; to end that session and roll back its changes, run: %s", err, f.Title, l.Holder, f.Mend)
+		err = fmt.Errorf("%w; %s: %s", err, f.Title, l.Holder)
+		if f.Mend != "" {
+			err = fmt.Errorf("%w; to end that session and roll back its changes, run: %s", err, f.Mend)
+		}
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/text/storetext"
 )
 
 // An INSERT cannot skip a row that another transaction is inserting, and nobody can see whose row
@@ -28,8 +29,7 @@ const (
 		added AS (INSERT INTO {s}.inbox (consumer, id) SELECT $1::text, $2::uuid FROM try WHERE free ON CONFLICT DO NOTHING RETURNING 1)
 		SELECT free, n > 0, set_config('lock_timeout', usual, true) FROM try, (SELECT count(*) AS n FROM added) AS counted`
 
-	recordHolderSQL = `SELECT pid, l.virtualtransaction, coalesce(a.application_name, ''), coalesce(a.usename::text, ''), coalesce(a.state, ''), a.xact_start,
-			a.wait_event IS NOT DISTINCT FROM 'SyncRep'
+	recordHolderSQL = `SELECT pid, l.virtualtransaction, coalesce(a.application_name, ''), coalesce(a.usename::text, ''), ` + sessionStateSQL + `, a.xact_start
 		FROM pg_locks AS l JOIN pg_stat_activity AS a USING (pid)
 		WHERE l.granted AND l.locktype = 'advisory' AND a.datname = current_database() AND (l.classid::bigint << 32 | l.objid::bigint) = ` + recordLockKey
 )
@@ -68,11 +68,10 @@ func (r recordResult) explain(schema Schema, consumer string, id uuid.UUID, quer
 	}
 	var l locker
 	var began *time.Time
-	var awaitsStandby bool
-	if query(recordHolderSQL, consumer, id, schema.Name()).Scan(&l.PID, &l.id, &l.Application, &l.User, &l.State, &began, &awaitsStandby) != nil {
+	if query(recordHolderSQL, consumer, id, schema.Name()).Scan(&l.PID, &l.id, &l.Application, &l.User, &l.State, &began) != nil {
 		return false, contract.ErrRecordHeld // most likely it has just ended
 	}
-	if awaitsStandby { // ending the session would make its commit visible
+	if l.State == storetext.AwaitsStandby {
 		return false, fmt.Errorf("%w: its commit waits for a synchronous standby, so bring that back", contract.ErrRecordHeld)
 	}
 	l.Since = valueOrZero(began)

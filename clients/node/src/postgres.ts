@@ -218,12 +218,17 @@ export async function claimFrom(
   };
 }
 
+// Ending a session whose commit waits for a standby makes that commit visible, although a failover can undo it.
+// Both columns are null for a role that may not see them.
+const mayEnd = `(coalesce(wait_event, state) <> 'SyncRep' OR current_setting('synchronous_standby_names') = '')`;
+
 // Finds the session by its transaction's id, and waits up to five seconds for its end.
 const terminate = `SELECT pg_terminate_backend(pid, 5000)::text AS v
-  FROM pg_stat_activity, split_part($1::text, '/', 1) AS claimed(id) WHERE backend_xid = claimed.id::xid8::xid`;
+  FROM pg_stat_activity, split_part($1::text, '/', 1) AS claimed(id) WHERE backend_xid = claimed.id::xid8::xid AND ${mayEnd}`;
 
 // The advice does nothing once that transaction has ended.
 const holder = `SELECT format(': session %s; if that process is frozen, resume or stop it, or run: '
-    || 'SELECT pg_terminate_backend(pid) FROM pg_locks WHERE pid = %s AND virtualxid = %L AND virtualxid = virtualtransaction', pid, pid, virtualtransaction) AS v
+    || 'SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) '
+    || 'WHERE pid = %s AND virtualxid = %L AND virtualxid = virtualtransaction AND ${mayEnd.replaceAll("'", "''")}', pid, pid, virtualtransaction) AS v
   FROM pg_locks WHERE granted AND locktype = 'advisory' AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
     AND (classid::bigint << 32 | objid::bigint) = hashtextextended($1::text, 0)`;

@@ -20,17 +20,44 @@ type Transaction struct {
 	Session string
 	// Began is zero if the role lacks the privilege to see it.
 	Began time.Time
+	// State is its session's state, or AwaitsStandby. It is empty if the role lacks the privilege to see it.
+	State string
 }
 
+const (
+	// AwaitsStandby is the state of a session whose commit waits for a standby. Ending the session would
+	// make that commit visible; see pgtx.DisableCancel.
+	AwaitsStandby = "waiting for a synchronous standby"
+	// StandbyStep takes the place of the advice to end such a session.
+	StandbyStep = "Bring the standby back. Do not end the session: that would make a commit visible that a failover can undo."
+	// MayEndSQL is a condition on pg_stat_activity that spares such a session. Both columns are null for a
+	// role that may not see them, which can then end a session only on a server without synchronous standbys.
+	MayEndSQL = `(coalesce(wait_event, state) <> 'SyncRep' OR current_setting('synchronous_standby_names') = '')`
+)
+
 // EndSQL returns the statement that ends the session. It does nothing once the transaction has ended,
-// even if its session continues, or another one has its pid.
+// even if its session continues, or another one has its pid, nor while its commit waits for a standby.
 func (t Transaction) EndSQL() string {
-	return fmt.Sprintf(`SELECT pg_terminate_backend(pid) FROM pg_locks WHERE pid = %d AND virtualxid = '%s' AND virtualxid = virtualtransaction`, t.PID, t.VirtualID)
+	return fmt.Sprintf(`SELECT pg_terminate_backend(pid) FROM pg_locks JOIN pg_stat_activity USING (pid) `+
+		`WHERE pid = %d AND virtualxid = '%s' AND virtualxid = virtualtransaction AND %s`, t.PID, t.VirtualID, MayEndSQL)
 }
 
 // endComment names no superuser, because managed services have none:
 // https://docs.aws.amazon.com/AmazonRDS/latest/UserGuide/Appendix.PostgreSQL.CommonDBATasks.Roles.rds_superuser.html
-const endComment = "as the session's role, or with pg_signal_backend: ends the session, and its uncommitted changes are lost"
+const endComment = "as the session's role, or with pg_signal_backend and pg_read_all_stats: " + EndEffect
+
+// EndEffect says what a statement with MayEndSQL does.
+const EndEffect = "ends the session unless its commit waits for a standby, and its uncommitted changes are lost"
+
+// orStandby returns the finding, unless the holder's commit waits for a standby. It then returns one about that.
+func orStandby(f admin.Finding, holder Transaction, blocked string) admin.Finding {
+	if holder.State != AwaitsStandby {
+		return f
+	}
+	standby := describe(f.Kind, "a commit waits for a synchronous standby", "It blocks "+blocked+", and belongs to "+holder.Session+".", StandbyStep)
+	standby.Route, standby.Since = f.Route, f.Since
+	return standby
+}
 
 // PostgresLock reports that a transaction blocks what, such as "shard 1". It has done so at least
 // since the given time. route may be empty. The caller decides whether the finding is Bad.
@@ -41,20 +68,20 @@ func PostgresLock(route, what string, holder Transaction, since time.Time) admin
 	}
 	f := describe(admin.KindLocked, lockTitle(what), detail+". "+lockEffect, lockStep)
 	f.Route, f.Since = route, since
-	return fixedBy(f, holder.EndSQL(), endComment)
+	return orStandby(fixedBy(f, holder.EndSQL(), endComment), holder, what)
 }
 
 // PostgresInboxHolder reports a consumer's transaction that has held an inbox record for long.
 func PostgresInboxHolder(holder Transaction) admin.Finding {
 	f := describe(admin.KindInbox, inboxTitle, "The message is locked by "+holder.Session+". "+inboxEffect, inboxStep, sqlStep(holder.EndSQL(), endComment))
 	f.Since = holder.Began
-	return f
+	return orStandby(f, holder, "a consumer's message")
 }
 
 // PostgresTimerHolder reports the transaction that has locked the first overdue timer.
 func PostgresTimerHolder(holder Transaction) admin.Finding {
 	f := describe(admin.KindTimersOverdue, timerTitle, "It belongs to "+holder.Session+".", timerStep)
-	return fixedBy(f, holder.EndSQL(), endComment)
+	return orStandby(fixedBy(f, holder.EndSQL(), endComment), holder, "a timer")
 }
 
 // PostgresReadOnly reports a server or database whose transactions are read-only by default.

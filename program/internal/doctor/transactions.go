@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/text/storetext"
 	"github.com/postrider/postrider/program/internal/texts"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -91,5 +92,9 @@ func end(o *pgstore.OpenTransaction) []string {
 			fmt.Sprintf("ROLLBACK PREPARED %s    -- instead, in database %q. Its changes are lost", pgstore.Literal(o.Prepared), o.Database),
 		}
 	}
-	return []string{letItFinish, fmt.Sprintf("SELECT pg_terminate_backend(%d)    -- as an administrator. Its uncommitted changes are lost", o.PID)}
+	if o.State == storetext.AwaitsStandby {
+		return []string{storetext.StandbyStep}
+	}
+	statement := fmt.Sprintf("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = %d AND %s", o.PID, storetext.MayEndSQL)
+	return []string{letItFinish, statement + "    -- as an administrator: " + storetext.EndEffect}
 }

@@ -105,7 +105,7 @@ func TestDoctorOffersToEndOnlyTheHolderOfATimer(t *testing.T) {
 	for _, limit := range []string{"1h", "1ms"} {
 		_, out := f.postrider("doctor", "--max-transaction", limit)
 		approves := regexp.MustCompile(`(?m)^ok +transactions .* in this database`).MatchString(out)
-		if approves || strings.Contains(out, harmless) || !strings.Contains(out, "pg_terminate_backend(pid)") {
+		if approves || strings.Contains(out, harmless) || !strings.Contains(out, "pg_terminate_backend(pid) FROM pg_locks") {
 			t.Errorf("with a limit of %s, and the harmless %s\n%s", limit, harmless, out)
 		}
 	}

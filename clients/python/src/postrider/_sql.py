@@ -191,10 +191,12 @@ def end_session(
 ) -> Statement:
     """End the session whose transaction has the lock of try_record. A younger one belongs to the next attempt."""
     # pg_locks splits the key in two: https://www.postgresql.org/docs/current/view-pg-locks.html
+    # Ending a commit's wait for a standby would make it visible. A role that sees xact_start also sees wait_event.
     template = """SELECT count(pg_terminate_backend(pid))::text
         FROM pg_locks JOIN pg_stat_activity USING (pid), (SELECT {json}) AS given(p)
         WHERE locktype = 'advisory' AND granted AND objsubid = 1 AND datname = current_database()
             AND ((classid::bigint << 32) | objid::bigint) = hashtextextended(p->>0, 0)
+            AND wait_event IS DISTINCT FROM 'SyncRep'
             AND xact_start <= clock_timestamp() - (p->>1)::interval"""
     value = [_lock_name(consumer, message, schema), f"{age_seconds:f} seconds"]
     return Statement(template, schema, value, partial(_mysql.end_session, session))
