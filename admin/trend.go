@@ -186,10 +186,12 @@ func (r *RouteStatus) trendSince(before *RouteStatus, passed time.Duration) *Tre
 	if !sent && r.PendingEstimated+before.PendingEstimated > 0 {
 		change = max(change, -ended)
 	}
-	t := &Trend{PerSecond: math.Round(change/passed.Seconds()*100) / 100}
-	if math.Abs(t.PerSecond) <= steadyShare*r.rate() {
+	traffic := r.rate() * passed.Seconds()
+	inFlight := min(traffic/2, 1) // of a trickle, either look may have met one message
+	if math.Abs(change) <= steadyShare*traffic+inFlight {
 		return &Trend{}
 	}
+	t := &Trend{PerSecond: math.Round(change/passed.Seconds()*100) / 100}
 	shrinksBySending := r.sends() && sent && change+ended < 0
 	oldestMoves := r.OldestPending.After(before.OldestPending) || !r.standsStill(before)
 	heldBefore := max(before.held(), before.parked(outbox.StateBlocked).Count) // a first error adds all blocked ones

@@ -48,6 +48,8 @@ func TestTrends(t *testing.T) {
 		"grows":        {looks{start, lookAt(10, 5, 5, func(r *admin.RouteStatus) { r.Pending += 60; r.Shards[0].Tail += 60 })}, &admin.Trend{PerSecond: 5}},
 		"only keeps up": {looks{start, lookAt(10, 5, 5, func(r *admin.RouteStatus) { r.Traffic = []admin.Traffic{{Rate: 100}} })},
 			&admin.Trend{}},
+		"one message of a trickle is in flight": {looks{start, lookAt(6, 1, 0, func(r *admin.RouteStatus) { r.Traffic = []admin.Traffic{{Rate: 1}} })},
+			&admin.Trend{}},
 		"a shard hangs": {looks{start, lookAt(10, 1000, 0)}, &admin.Trend{PerSecond: -100}},
 		"the oldest goes first": {looks{start, lookAt(10, 1000, 0, func(r *admin.RouteStatus) { r.OldestPending = noon.Add(-time.Minute) })},
 			&admin.Trend{PerSecond: -100, SecondsLeft: 190}},
