@@ -237,7 +237,9 @@ func TestMissingPrivilegesOnTimersAreNoFailure(t *testing.T) {
 		}
 		f.answer.Store(nil)
 		time.Sleep(2 * time.Second)
-		f.wantSent("k at 10m0s")
+		f.schedule(3*time.Second, "later")
+		time.Sleep(5 * time.Second)
+		f.wantSent("k at 10m0s", "later at 10m4s")
 		f.log.want(t, []string{"level=INFO", "fires no timers"}, []string{"level=INFO", "can be fired again"})
 	})
 }
