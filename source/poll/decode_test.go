@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/numset"
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -87,48 +90,61 @@ func TestEveryProtocolModeReadsTheSame(t *testing.T) {
 }
 
 // A page of large messages ends early, whether they are new or were missing,
-// and all of them come, in order.
+// and all of them come, in order. After a settle, the missing numbers that such
+// a page has not reached look like those of a rollback. They must come, too.
 func TestLargeMessagesComeAFewAtATime(t *testing.T) {
 	testsize.Slow(t)
-	for _, inline := range []int{1000, 1} {
-		t.Run(fmt.Sprint("inline ", inline), func(t *testing.T) {
-			w := newWorld(t)
-			w.inline = inline
+	// On a shared server, transactions of other tests keep missing numbers from looking dead.
+	server := pgtest.Server(t)
+	for _, test := range []struct {
+		inline  int
+		settled bool // before the late commit
+	}{{1000, false}, {1000, true}, {1, false}, {1, true}} {
+		t.Run(fmt.Sprintf("inline %d, settled %t", test.inline, test.settled), func(t *testing.T) {
+			w := newScriptWorld(t, server, nil)
+			w.inline = test.inline
 			const n, size = 30, 1 << 20
 			lease := w.acquire()
 			insert := `INSERT INTO postrider.log_0 (id, topic, payload) SELECT gen_random_uuid(), 't', convert_to(repeat('x', $1), 'UTF8') FROM generate_series(1, $2::int)`
 			open := w.begin()
+			defer open.Rollback(t.Context()) // after a failure, the pool could not close otherwise
 			if _, err := open.Exec(t.Context(), insert, size, n); err != nil {
 				t.Fatal(err)
 			}
 			w.exec(insert, 10, 5) // small ones first, so that nothing foretells the size
 			w.exec(insert, size, n)
-			want := int64(n + 1)
-			check := func(last int64) {
-				for want <= last {
+			check := func(numbers ...numset.Range) {
+				set := numset.Of(numbers...)
+				want := slices.Collect(set.All())
+				for len(want) > 0 {
 					ctx, cancel := context.WithTimeout(t.Context(), maxWait)
 					got, err := lease.Receive(ctx, 1000)
 					cancel()
 					if err != nil {
-						t.Fatalf("after number %d: %v", want-1, err)
+						t.Fatalf("before number %d: %v", want[0], err)
 					}
 					total := 0
 					for _, d := range got {
-						if d.Seq != want || len(bytes.Trim(d.Message.Payload, "x")) > 0 {
-							t.Fatalf("number %d came, want %d", d.Seq, want)
+						if len(want) == 0 || d.Seq != want[0] || len(bytes.Trim(d.Message.Payload, "x")) > 0 {
+							t.Fatalf("number %d came, want %v", d.Seq, want)
 						}
 						total += len(d.Message.Payload)
-						want++
+						want = want[1:]
 					}
 					if total > 10<<20 {
 						t.Errorf("%d MiB at once", total>>20)
 					}
 				}
 			}
-			check(2*n + 5)
+			check(numset.Range{First: n + 1, Last: 2*n + 5})
+			if test.settled {
+				if err := lease.Settle(t.Context(), nil); err != nil {
+					t.Fatal(err)
+				}
+			}
 			w.commit(open)
-			want = 1
-			check(n)
+			w.exec(insert, 10, 1) // it comes last, so a loss shows at once
+			check(numset.Range{First: 1, Last: n}, numset.Range{First: 2*n + 6, Last: 2*n + 6})
 		})
 	}
 }
