@@ -78,7 +78,7 @@ func (l *lease) watchPage(page []relay.Delivery, most int) {
 		if m == nil {
 			continue
 		}
-		m.on[l.route].readAt, m.shard = w.now(), l.shard
+		m.on[l.route].readAt, m.on[l.route].wasParked, m.shard = w.now(), d.Parked, l.shard
 		w.note("Oversize", m.size() > cmp.Or(w.plan.Limits.InFlightBytes, relay.DefaultInFlightBytes))
 		if d.Parked && d.Place == relay.PlaceNext {
 			l.lastScheduled[m.key] = w.now()

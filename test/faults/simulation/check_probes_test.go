@@ -92,8 +92,7 @@ func (t *timeline) allowedProbes(w wait, s *silence, part span) int {
 	tenant := t.tenantOf(m, sender)
 	refused := s.search.refused[tenant]
 	newestIsAcceptable := refused == nil || refused.newest < m.joins().from
-	// A new holder gets the refused messages first. In a tiny memory, they can use up the probes that do not wait.
-	crowdedOut := w.holder() == nil && t.plan.window() < keySlots
+	crowdedOut := t.plan.window() < keySlots // a few refused messages fill the memory
 	switch {
 	case newestIsAcceptable && !s.certain && !crowdedOut && !t.mayNeedTrial(m, part.from):
 		return 0 // some probes do not wait

@@ -40,7 +40,7 @@ func (c *checker) attempts(route int, m *message) {
 			broken(ruleOperator, "after its erasure")
 		case c.timed && !c.plan.Minimal && c.stopped(route, d, a):
 			broken(ruleOperator, "after a pause or a discard")
-		case slices.ContainsFunc(d.attempts[:i], func(earlier *attempt) bool { return d.final(earlier, a) }):
+		case slices.ContainsFunc(d.attempts[:i], func(earlier *attempt) bool { return d.final(earlier, a) && !c.mayBeForgotten(earlier, a) }):
 			broken(ruleRepeated, "after a final answer")
 		case !asked && c.exhausted(route, d.attempts[:i], a):
 			broken(ruleRepeated, "after its last attempt")
@@ -88,6 +88,12 @@ func (d *delivery) final(earlier, later *attempt) bool {
 	return earlier.answer == accepted && !(retried && d.did(admin.Discard, always)) || earlier.answer == permanent && !retried
 }
 
+// mayBeForgotten reports whether a revoked lease had the earlier answer, and its successor could not read that far
+// within a lease. That takes a route at its limit. The relay counts such a message as a possible duplicate.
+func (c *checker) mayBeForgotten(earlier, later *attempt) bool {
+	return c.plan.Limits.ParkedPending > 0 && earlier.by.revokedIn(span{earlier.from, later.from - c.scale(c.plan.lease())})
+}
+
 // exhausted reports whether the earlier attempts have certainly used up max_attempts.
 func (c *checker) exhausted(index int, earlier []*attempt, next *attempt) bool {
 	spent := fewestAttempts(index, earlier, next)
@@ -117,7 +123,8 @@ func (c *checker) cleanStops() {
 		}
 	}
 	for _, l := range c.past.relays {
-		if c.timed && l.exitErr != nil && !l.once && len(l.faults) == 0 && !timedOut[l] {
+		isRereading := l.revokedIn(span{l.serving.to - actionDelay, l.serving.to}) // what its revoked lease has sent
+		if c.timed && l.exitErr != nil && !l.once && len(l.faults) == 0 && !timedOut[l] && !isRereading {
 			c.report(violation{rule: ruleError}, "%s exits with: %v", l.name, l.exitErr)
 		}
 		if c.timed && l.leasesLeft > 0 && len(l.faults) == 0 {

@@ -195,6 +195,10 @@ func (d *delivery) got(want answer, by time.Duration) bool {
 
 func (l *lifetime) faultIn(during span) bool { return slices.ContainsFunc(l.faults, during.overlaps) }
 
+func (l *lifetime) revokedIn(during span) bool {
+	return slices.ContainsFunc(l.revoked, during.contains)
+}
+
 // faults counts the faults of all relays up to a time.
 func (c *checker) faults(by time.Duration) (n int) {
 	for _, l := range c.past.relays {

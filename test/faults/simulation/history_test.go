@@ -51,11 +51,12 @@ func (m *message) committed() bool { return !m.tx.rollback && m.tx.to != forever
 
 // delivery is what has happened to a message on one route.
 type delivery struct {
-	attempts []*attempt
-	actions  []*action
-	charges  []charge
-	first    *attempt      // the first that arrived, apart from replays
-	readAt   time.Duration // when a lease last handed it out
+	attempts  []*attempt
+	actions   []*action
+	charges   []charge
+	first     *attempt      // the first that arrived, apart from replays
+	readAt    time.Duration // when a lease last handed it out
+	wasParked bool          // then
 }
 
 // attempt is one message in one call to a receiver.
@@ -116,6 +117,7 @@ type lifetime struct {
 	once       bool            // it calls RunOnce
 	faults     []span          // when it may have lost a lease, or an outcome
 	acquired   []time.Duration // when it took leases
+	revoked    []time.Duration // when it learned that an operator had revoked one
 	exitErr    error
 	leasesLeft int             // that it had not released when it exited
 	backlogs   []relay.Backlog // of its last report

@@ -62,7 +62,7 @@ var fallbacks = []situation{
 	{"an outage without messages", logged("no messages are left")},
 	{"a yield", (*world).yielded},
 	{"a lost lease", logged("lease lost")},
-	{"a revoked lease", noted("Revoked")},
+	{"a revoked lease", (*world).hasRevokedLease},
 	{"a lapsed lease under a call", logged("could not renew its lease in time")},
 	{"a stop with unrecorded messages", logged("stopped before all results were recorded")},
 	{"a failure to fire timers", noted("FireFailed")},
@@ -188,6 +188,10 @@ func (w *world) waitedForRate() bool {
 }
 
 func (w *world) yielded() bool { return w.anyStats(func(s relay.RouteStats) bool { return s.Yielded }) }
+
+func (w *world) hasRevokedLease() bool {
+	return slices.ContainsFunc(w.relays, func(l *lifetime) bool { return len(l.revoked) > 0 })
+}
 
 func (w *world) hasLockedTimer() bool {
 	return slices.ContainsFunc(w.timers, func(t *timer) bool {

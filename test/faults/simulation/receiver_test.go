@@ -147,10 +147,24 @@ func (p *publisher) occupy(msgs []outbox.Message, run bool) (release func()) {
 		defer w.mu.Unlock()
 		p.calls[destination]--
 		*p.held -= size
-		if busy {
+		if busy || (w.now()-from > longestIdle && p.followersFillMemory(msgs)) {
 			p.p.busy[p.index] = append(p.p.busy[p.index], span{from, w.now()})
 		}
 	}
+}
+
+// followersFillMemory reports whether the relay holds many messages of these keys that it cannot defer, because they
+// were parked. It needs the world's mutex.
+func (p *publisher) followersFillMemory(msgs []outbox.Message) bool {
+	followers := 0
+	for _, m := range p.p.w.messages {
+		d := &m.on[p.index]
+		sameKey := func(sent outbox.Message) bool { return m.key != "" && sent.Key == m.key }
+		if d.wasParked && d.first == nil && slices.ContainsFunc(msgs, sameKey) {
+			followers++
+		}
+	}
+	return followers > max(p.p.w.plan.window(), 1)
 }
 
 // decide returns the answer to the next attempt. Apart from outages and the rate limit, it depends only

@@ -148,7 +148,9 @@ type lease struct {
 // failed records an error that ends the lease. An overloaded machine can cause one, too. Without overload,
 // a revocation is no excuse for a repeat.
 func (l *lease) failed(err error) error {
-	l.store.p.w.note("Revoked", errors.Is(err, contract.ErrRevoked))
+	if p := l.store.p; errors.Is(err, contract.ErrRevoked) {
+		p.w.locked(func() { p.revoked = append(p.revoked, p.w.now()) })
+	}
 	if p := l.store.p; err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, coverage.ErrOutdated) && !(p.w.timed && errors.Is(err, contract.ErrRevoked)) {
 		p.w.locked(func() {
 			if !p.dead {
