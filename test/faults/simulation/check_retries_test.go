@@ -31,7 +31,9 @@ func (c *checker) retryOrder(route int, keys map[string][]*message) {
 		for _, r := range revivals {
 			for _, later := range revivals {
 				together := r.retry.from == later.retry.from && r.retry.held == later.retry.held
-				if together && !parkedFirst(route, later, r) && r.message.precedes(later.message) && later.arrived.arrival < r.arrived.arrival {
+				// A new lease learns the order of only as many parked messages as its limit allows.
+				forgotten := c.plan.Limits.ParkedPending > 0 && slices.ContainsFunc(later.arrived.by.acquired, span{r.retry.from, later.arrived.from}.contains)
+				if together && !forgotten && !parkedFirst(route, later, r) && r.message.precedes(later.message) && later.arrived.arrival < r.arrived.arrival {
 					c.report(violation{rule: ruleRetryOrder, route: route, message: r.message, other: later.message},
 						"is overtaken at %v by %s, which was retried with it", later.arrived.to, later.message)
 				}

@@ -111,7 +111,7 @@ func drawSizes(r *rand.Rand, p *plan) {
 	p.Latency = pick[time.Duration](r, 0, 0, 2, 20, 200) * time.Millisecond
 	p.Page = pick(r, 0, 0, 1, 7)
 	if p.Latency > 20*time.Millisecond { // in small portions, such a store could not keep up with a load
-		p.Page, p.Sizes.SettleRows = 0, 0
+		p.Page, p.Sizes.SettleRows, p.Sizes.ListPage = 0, 0, 0
 	}
 	for i, s := range p.Steps {
 		if l, ok := s.Do.(load); ok {
