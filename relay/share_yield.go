@@ -149,10 +149,10 @@ func (r *route) awayState() (some, all bool) {
 }
 
 // destinationsWithEvidence counts the destinations that have shown something about this relay, or
-// still may. The caller holds mu.
+// are about to. Parked messages may be waiting behind another destination's. The caller holds mu.
 func (r *route) destinationsWithEvidence() (n int) {
 	for _, d := range r.destinations {
-		if d.health.Answers() > 0 || d.isAway() || d.hasMessages() {
+		if d.health.Answers() > 0 || d.isAway() || d.inFlight() {
 			n++
 		}
 	}

@@ -149,6 +149,17 @@ var directedPlans = []directed{
 			{20 * time.Second, load{Name: "m", Topics: onlyA, Count: 20, Keys: 100}},
 		},
 	}},
+	// The messages for the other destinations are parked behind the refused one, so they cannot show anything.
+	{name: "retried-followers-prevent-yield", on: onMemory, plan: plan{
+		Routes: []route{{Settings: relay.Route{Name: "r", Topics: topics}, Mode: webhook, Receiver: receiver{Placeholder: perTopic}}},
+		Steps: []step{
+			{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
+			{time.Second, load{Name: "m", Topics: topics, Count: 12}},
+			{6 * time.Second, misconfigured{Answer: forbidden}},
+			{10 * time.Second, restart{}}, // the oldest relay gets the shard
+			{20 * time.Second, act{Action: admin.Retry, Percent: 100}},
+		},
+	}},
 	{name: "suspects-take-all-turns", long: true, plan: plan{Routes: oneRoute(relay.Route{Concurrency: 1}, webhook, receiver{Latency: 2 * time.Second}), Steps: []step{
 		{Do: misconfigured{Answer: forbidden}},
 		{5 * time.Second, restart{}}, // the oldest relay gets the shard
