@@ -160,6 +160,15 @@ var fairnessPlans = []directed{
 	{name: "retried-messages-on-a-minimal-store", on: onMemory, plan: minimal(retriedTogether(relay.Route{},
 		step{Do: outage{Load: "m", Answer: permanent, For: 20 * time.Second}},
 	))},
+	{name: "retried-messages-in-an-outage-on-a-minimal-store", on: onMemory, plan: plan{
+		Minimal: true, Limits: relay.Limits{InFlightMessages: 40}, Routes: oneRoute(relay.Route{}, webhook, receiver{Placeholder: perTopic}),
+		Steps: []step{
+			{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
+			{time.Second, burst("m", 60, 15)},
+			{9 * time.Second, outage{Answer: unreachable, For: 5 * time.Second}},
+			{10 * time.Second, act{Action: admin.Retry, Percent: 100}},
+		},
+	}},
 	{name: "undone-discards-of-a-tenant", on: onMemory, plan: retriedTogether(relay.Route{OnFailure: relay.Hold},
 		step{Do: pause{For: 15 * time.Second}},
 		step{5 * time.Second, act{Action: admin.Discard, Percent: 100}},
