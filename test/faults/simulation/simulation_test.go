@@ -78,6 +78,7 @@ func together(t *testing.T, b backend, names []string, test func(t *testing.T, i
 }
 
 func TestRandomPlans(t *testing.T) {
+	t.Parallel() // in real time, plans mostly wait
 	// Only `make soak` explores. Other runs have fixed seeds, so that a new failure means a changed relay.
 	first := int64(1)
 	if testsize.Full() || os.Getenv(testsize.EnvSeed) != "" {
@@ -144,6 +145,7 @@ func (b backend) plansInCI() int {
 }
 
 func TestDirectedPlans(t *testing.T) {
+	t.Parallel()
 	onEachBackend(t, func(t *testing.T, b backend) {
 		if !b.fakeTime {
 			testsize.Slow(t)
