@@ -80,11 +80,13 @@ func together(t *testing.T, b backend, names []string, test func(t *testing.T, i
 func TestRandomPlans(t *testing.T) {
 	t.Parallel() // in real time, plans mostly wait
 	// Only `make soak` explores. Other runs have fixed seeds, so that a new failure means a changed relay.
-	first := int64(1)
+	firstSeed := backend.firstSeedInCI
 	if testsize.Full() || os.Getenv(testsize.EnvSeed) != "" {
-		first = testsize.Seed(t)
+		seed := testsize.Seed(t)
+		firstSeed = func(backend) int64 { return seed }
 	}
 	onEachBackend(t, func(t *testing.T, b backend) {
+		first := firstSeed(b)
 		var names []string
 		for i := range b.plans() {
 			names = append(names, fmt.Sprint(first+int64(i)))
@@ -132,6 +134,14 @@ func (b backend) plans() int {
 	return 100
 }
 
+// firstSeedInCI leaves out plans that wait for minutes in real time, because the relay's own waits do not shrink.
+func (b backend) firstSeedInCI() int64 {
+	if b.fakeTime {
+		return 1
+	}
+	return 4
+}
+
 func (b backend) plansInCI() int {
 	switch b.name {
 	case inMemory.name:
@@ -139,7 +149,7 @@ func (b backend) plansInCI() int {
 	case sqliteFakeTime.name:
 		return 1
 	case postgres.name:
-		return 8
+		return 5
 	}
 	return 3
 }
