@@ -84,7 +84,7 @@ func (t targets) of(d *destination) *aside.Target {
 		t[d] = &aside.Target{
 			Siblings:    d.name != "",
 			Unavailable: d.isAway(),
-			Searching:   d.searching(),
+			Searching:   d.health.Searching(),
 			Selective:   d.health.Selective(),
 			Underused:   d.underused(),
 			InFlight:    d.inFlight(),

@@ -25,10 +25,6 @@ const newestKept = 8
 // pooled is the flow of the doubted messages of tenants that are too many to have a share each.
 var pooled = schedule.Flow{Class: schedule.Doubted}
 
-// searching reports whether the route must read on although the destination accepts nothing, because
-// an unread message may get through.
-func (d *destination) searching() bool { return d.health.Searching() }
-
 // slotsInDoubt counts the memory of the lines that have waited since the given time for a destination in doubt.
 func (r *route) slotsInDoubt(since time.Time) (n int) {
 	for d := range r.aside.stuck {

@@ -117,7 +117,7 @@ func (r *route) evictLines(now time.Time) int {
 	var lines []*line
 	targets := targets{}
 	for _, d := range r.destinations {
-		if d.searching() {
+		if d.health.Searching() {
 			d.doubt(r.asideLimits.Shared()/2 + 1)
 			d.poolDoubted()
 		} else if d.isAway() { // no plan would move its messages, and describing them all is costly
@@ -143,7 +143,7 @@ func describeLine(l *line, targets targets, slots int) aside.Line {
 func (o *outlet) evictLine(l *line, share int, now time.Time) {
 	w, r := o.w, o.w.r
 	owner := aside.Owner{Destination: o.to.name, Flow: l.Flow()}
-	mayDefer, searching := w.mayDefer(owner), o.to.searching()
+	mayDefer, searching := w.mayDefer(owner), o.to.health.Searching()
 	capacity := r.aside.Capacity // a copy, to count ahead
 	var deferred, parked []*item
 	o.remove(func(it *item) bool {
@@ -182,7 +182,7 @@ func (o *outlet) evictedState(it *item, mayDefer bool, capacity *aside.Capacity)
 	switch {
 	case capacity.Evictable() <= 0 || it == w.trials.running():
 		return aside.None
-	case defers && (!keyHasShare || o.to.searching()):
+	case defers && (!keyHasShare || o.to.health.Searching()):
 		return aside.Deferred
 	case keyHasShare || capacity.Parkable() <= 0:
 		return aside.None

@@ -118,6 +118,9 @@ func (d *destination) keptForProbes(n int, now time.Time) (kept []*item) {
 			kept = append(kept, it)
 			room -= slots
 		}
+		if len(kept) > 0 && len(kept) >= n {
+			break
+		}
 	}
 	return kept
 }
