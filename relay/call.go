@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/health"
@@ -41,7 +43,15 @@ type call struct {
 	credit    int  // so many of its messages need not wait for Route.Rate
 	round     int  // of the destination's pace when the call began
 	withdrawn bool // the relay cancelled it because of its lease, a handover, a stop or a discard
-	lapsed    bool // it was because of its lease. The route's mutex guards it
+
+	first uuid.UUID // of its messages
+
+	// The route's mutex guards what follows.
+
+	lapsed bool // it was withdrawn because of its lease
+	queued bool // it is a handler's, and still waits for the rate limit or a connection
+	left   bool // a stop has given its messages their outcomes, so its result is not recorded
+	parked bool // those outcomes are committed
 }
 
 // callCounts describes the Publish calls of a route. The route's mutex guards it.
@@ -82,6 +92,7 @@ func (r *route) takeCall(now time.Time) *call {
 // newCall begins a call with messages that were taken out of an outlet.
 func (r *route) newCall(o *outlet, b batch, now time.Time) *call {
 	c := &call{batch: b, outlet: o, began: now, credit: r.rateCredit.Take(len(b.items), now)}
+	c.first, c.queued = b.items[0].delivery.Message.ID, r.pool.admission != nil
 	r.calls.begun++
 	c.number = r.calls.begun
 	r.calls.add(c, r.weight(len(o.to.calls)), +1)
@@ -108,7 +119,7 @@ func (r *route) waitToStart(c *call) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	w, d, now := c.outlet.w, c.outlet.to, time.Now()
-	if w.ctx.Err() != nil || d.isAway() && c.probe == nil || !w.mayPublish(now) || slices.ContainsFunc(c.items, w.discarded) {
+	if w.ctx.Err() != nil || d.isAway() && c.probe == nil || !w.mayPublish(now) || w.hasDiscarded(c) {
 		return false
 	}
 	if slices.ContainsFunc(c.items, func(it *item) bool { return w.expired(it, now) }) {
@@ -121,6 +132,7 @@ func (r *route) waitToStart(c *call) bool {
 	if c.reserved.ticket != nil {
 		c.began = now
 	}
+	c.queued = false
 	return true
 }
 

@@ -2,7 +2,7 @@ package relay
 
 import (
 	"context"
-	"slices"
+	"log/slog"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
@@ -28,7 +28,8 @@ type callRules struct {
 	grace   time.Duration // how long a stop or a handover waits for a running call
 	endless bool          // a call has no time limit, so a discard cancels it
 
-	batchSize int // of a handler; see contract.Inbox
+	keepsShard bool // a handover waits for a moment without calls; see share_handover.go
+	batchSize  int  // of a handler; see contract.Inbox
 }
 
 // callRulesOf returns the rules of a route whose defaults are filled in. limiter may be nil.
@@ -38,6 +39,7 @@ func callRulesOf(r *Route, limiter outbox.CallLimiter, lease time.Duration) call
 	}
 	calls, timeout := limiter.CallLimits(r.Concurrency)
 	rules := callRules{each: true, places: max(calls, 1), grace: r.PublishTimeout, endless: timeout == 0 && r.PublishTimeout == 0}
+	rules.keepsShard = timeout == 0
 	orDefault(&rules.grace, max(timeout, lease/2))
 	return rules
 }
@@ -84,7 +86,7 @@ func untilByBothClocks(end, now time.Time) time.Duration {
 
 // callContext returns the context of a call that begins now. left is the result of publishTime.
 // Call end when Publish has returned: it notes in the call how its time went.
-func (w *worker) callContext(c *call, left time.Duration) (ctx context.Context, end func()) {
+func (w *worker) callContext(c *call, msgs []outbox.Message, left time.Duration) (ctx context.Context, end func()) {
 	r := w.r
 	if !r.rules.each {
 		ctx, cancel := context.WithTimeout(r.relay.publishing, left)
@@ -103,7 +105,7 @@ func (w *worker) callContext(c *call, left time.Duration) (ctx context.Context, 
 		ctx, cancel = context.WithCancel(ctx)
 	}
 	ctx = c.reserved.inContext(ctx)
-	watch := w.watchCall(ctx, c, cancel, left)
+	watch := w.watchCall(ctx, c, msgs, cancel, left)
 	return ctx, func() {
 		c.late = ctx.Err() != nil
 		c.cut = ctx.Err() == context.Canceled
@@ -115,15 +117,10 @@ func (w *worker) callContext(c *call, left time.Duration) (ctx context.Context, 
 
 // watchCall cancels a call when the worker's clock has no time left. It needs nothing from the
 // store, so it also works while a renewal hangs.
-func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left time.Duration) (watch *time.Timer) {
-	it, began, told := c.items[0], time.Now(), ""
-	id, key := it.delivery.Message.ID, it.delivery.Message.Key
+func (w *worker) watchCall(ctx context.Context, c *call, msgs []outbox.Message, cancel func(), left time.Duration) (watch *time.Timer) {
+	log, began, told := w.callLogger(msgs), time.Now(), ""
 	warn := func(text, fix string) {
-		attrs := []any{"shard", w.shard, "id", id, "key", key, "running", time.Since(began).Round(time.Second)}
-		if len(c.items) > 1 { // id and key are those of the first message
-			attrs = append(attrs, "batch", len(c.items))
-		}
-		w.r.log.Warn(text, append(attrs, "fix", fix)...)
+		log().Warn(text, "running", time.Since(began).Round(time.Second), "fix", fix)
 	}
 	watch = time.AfterFunc(time.Hour, func() {
 		if ctx.Err() != nil {
@@ -132,7 +129,7 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 		w.r.mu.Lock()
 		now, current := time.Now(), w.current()
 		left, lapsed := current.clock.left(now), current.clock.lapsed(now)
-		discarded := (w.r.rules.endless && slices.ContainsFunc(c.items, w.discarded)) || current.succession.inherited[c].cancel
+		discarded := (w.r.rules.endless && w.hasDiscarded(c)) || current.succession.inherited[c].cancel
 		c.lapsed = lapsed
 		w.r.mu.Unlock()
 		if left <= 0 || discarded {
@@ -144,7 +141,7 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 			}
 			return
 		}
-		if text, fix := describeLongCall(contract.ProgressOf(ctx), began, now); text != "" && text != told {
+		if text, fix := describeLongCall(contract.ProgressOf(ctx), len(msgs), began, now); text != "" && text != told {
 			told = text
 			defer warn(text, fix) // last, because a log may block
 		}
@@ -154,14 +151,29 @@ func (w *worker) watchCall(ctx context.Context, c *call, cancel func(), left tim
 	return watch
 }
 
+// callLogger returns a function that makes the logger for a call. That names no message of a batch, because an
+// operator would take it for the cause.
+func (w *worker) callLogger(msgs []outbox.Message) func() *slog.Logger {
+	id, key, messages := msgs[0].ID, msgs[0].Key, len(msgs)
+	return func() *slog.Logger {
+		if messages > 1 {
+			return w.r.log.With("shard", w.shard, "batch", messages)
+		}
+		return w.r.log.With("shard", w.shard, "id", id, "key", key)
+	}
+}
+
 // describeLongCall returns the warning about a running call, or "". progress may be nil.
-func describeLongCall(progress *contract.Progress, began, now time.Time) (text, fix string) {
+func describeLongCall(progress *contract.Progress, messages int, began, now time.Time) (text, fix string) {
 	deadline, hasTimeout := progress.Deadline()
 	switch {
 	case progress.Waiting():
 		return "", ""
 	case hasTimeout && now.Sub(deadline) > admission.OverdueAfter:
 		return "a handler has not returned after its timeout, so its key and its slot wait", "make the handler return when it is cancelled"
+	case now.Sub(began) > longCall && messages > 1:
+		return "a batch has been running for a long time, and later messages of its keys wait; any of its messages may be the cause",
+			"if it hangs, give it a timeout and restart the process; its messages are then handled one at a time"
 	case now.Sub(began) > longCall:
 		return "a call has been running for a long time, and later messages of its key wait", "if it hangs, give it a timeout and restart the process"
 	}

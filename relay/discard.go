@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
@@ -74,6 +75,9 @@ func (w *worker) discarded(it *item) bool {
 	_, discarded := w.aside.Discarded(it.delivery.Seq)
 	return discarded
 }
+
+// hasDiscarded reports whether that holds for a message of the call.
+func (w *worker) hasDiscarded(c *call) bool { return slices.ContainsFunc(c.items, w.discarded) }
 
 // drop parks a discarded message again, and returns false for any other. The store decides what
 // follows: the message stays discarded, or comes back at once if it was retried in the meantime.

@@ -144,6 +144,7 @@ func (w *worker) decide(it *item, now time.Time) {
 	}
 	w.admitted++
 	it.admitted = w.admitted
+	it.alone = w.left.mayHaveHung(d, w.r.rules.batchSize)
 	w.order.enter(it)
 	switch {
 	case w.ledger.takeAcknowledged(d):
@@ -215,6 +216,10 @@ func (r *route) publish(c *call) {
 	for i, it := range c.items {
 		msgs[i] = it.delivery.Message
 	}
+	var attempts []contract.Attempt
+	if r.can.handler != nil {
+		attempts = r.attemptsOf(c) // once the call has started, a stop may end its items
+	}
 	timeout := time.Duration(0)
 	if r.waitToStart(c) {
 		timeout = r.publishTime(c.deadline, time.Now())
@@ -224,17 +229,23 @@ func (r *route) publish(c *call) {
 		r.putBack(c)
 		return
 	}
-	ctx, end := w.callContext(c, timeout)
+	ctx, end := w.callContext(c, msgs, timeout)
 	if r.can.handler != nil {
-		ctx = contract.WithAttempts(ctx, r.attemptsOf(c))
+		ctx = contract.WithAttempts(ctx, attempts)
 	}
 	results := w.await(ctx, c, msgs)
 	end()
 
 	r.mu.Lock()
-	now := time.Now()
-	c.outlet.to.adaptPace(c, results, now)
-	c.outlet.to.classify(c, results, now)
+	if !c.left && w.isCutOff(c, results) {
+		w.leaveCall(c, c.heads())
+	}
+	if now := time.Now(); c.left {
+		w.endLeft(c, results[0].Err)
+	} else {
+		c.outlet.to.adaptPace(c, results, now)
+		c.outlet.to.classify(c, results, now)
+	}
 	w.trialPublished(c.items[0]) // a trial is alone in its call
 	r.callEnded(c)
 	w.kick()

@@ -26,6 +26,13 @@ func (r *Route) setHandlerDefaults(can publisherCapabilities) error {
 	return inbox.Err
 }
 
+// runsHandler reports whether a call of the route's handler has not ended.
+func (r *route) runsHandler() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.can.handler != nil && r.calls.messages > 0
+}
+
 // attemptsOf returns what a handler may know about the messages of its call.
 func (r *route) attemptsOf(c *call) []contract.Attempt {
 	attempts := make([]contract.Attempt, len(c.items))

@@ -50,11 +50,12 @@ func (d *destination) takesBatches(class schedule.Class) bool {
 // maxBatchOf returns the size of the largest batch that a message may join.
 func (w *worker) maxBatchOf(it *item) int {
 	d := it.delivery
-	if d.Attempts > 0 || d.Retried { // a replayed or doubted message keeps its class after an error
+	if d.Attempts > 0 || d.Retried || it.alone { // a replayed or doubted message keeps its class after an error
 		return 1
 	}
-	// A crash must point to one message. Its cause was in memory, so it is not far down a backlog.
-	if w.trials.needed(d) && w.trials.sent < w.r.limits.InFlightMessages {
+	// A crash must point to one message, and a batch that hung before it must not hang again. Its messages were in
+	// memory, so they are not far down a backlog.
+	if (w.trials.needed(d) || d.Again && w.cautious()) && w.trials.sent < w.r.limits.InFlightMessages {
 		return 1
 	}
 	return cmp.Or(w.r.splitLimits[w.placeOf(it)], w.r.rules.batchSize)

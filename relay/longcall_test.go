@@ -127,8 +127,7 @@ func TestWhatEndsALongCall(t *testing.T) {
 		"a stop":                                {event: "stop", want: 67500 * time.Millisecond},
 		"a stop waits for the own timeout":      {event: "stop", own: 30 * s, want: 90 * s},
 		"a stop with a drain":                   {event: "stop", drain: 45 * s, want: 100 * s},
-		"a handover with a drain":               {event: "join", drain: 45 * s, want: 100 * s},
-		"a handover":                            {event: "join", want: 67500 * time.Millisecond},
+		"a handover with a drain":               {event: "join", own: 30 * s, drain: 45 * s, want: 100 * s},
 		"a handover waits for the own time out": {event: "join", own: 30 * s, want: 90 * s},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,7 +22,7 @@ const (
 )
 
 // inheritParked enters the messages into the record that earlier leases have parked for their turn or for an
-// outage. Call it before the first Receive, so that none of them is in flight.
+// outage, and notes those that a stop has left behind. Call it before the first Receive, so that none of them is in flight.
 func (w *worker) inheritParked() {
 	if w.can.lister == nil || w.can.recaller == nil || !w.can.lister.HadParked() {
 		return
@@ -30,6 +30,7 @@ func (w *worker) inheritParked() {
 	limit := w.r.limits.ParkedPending
 	closesKeys := false
 	w.listParked(outbox.StatePending, limit, func(row contract.ParkedRow) {
+		w.left.add(row)
 		why, ok := aside.Parse(row.Error)
 		if ok {
 			w.aside.Park(w.inheritedMessage(row), why)
@@ -37,6 +38,9 @@ func (w *worker) inheritParked() {
 			closesKeys = closesKeys || row.Closes
 		}
 	})
+	if w.left.calls != nil {
+		w.r.background.Go(w.watchLeftCalls)
+	}
 	if closesKeys {
 		w.listParked(outbox.StateBlocked, limit, func(row contract.ParkedRow) {
 			w.aside.Block(w.inheritedMessage(row), aside.Reason{})

@@ -90,9 +90,18 @@ func (res reservation) inContext(ctx context.Context) context.Context {
 
 // cancelled notes that the handler should return now.
 func (res reservation) cancelled() {
-	if res.ticket != nil {
-		res.ticket.Progress.SetDeadline(time.Now())
+	if now := time.Now(); res.ticket != nil && !res.timedOutBefore(now) {
+		res.ticket.Progress.SetDeadline(now)
 	}
+}
+
+// timedOutBefore reports whether the handler should have returned by now, and already before the given time.
+func (res reservation) timedOutBefore(t time.Time) bool {
+	if res.ticket == nil {
+		return false
+	}
+	deadline, ok := res.ticket.Progress.Deadline()
+	return ok && deadline.Before(t) && deadline.Before(time.Now())
 }
 
 // abandoned notes that the route no longer waits for the handler.

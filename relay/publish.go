@@ -25,7 +25,7 @@ func (w *worker) await(ctx context.Context, c *call, msgs []outbox.Message) []ou
 	if !r.rules.each {
 		return r.callPublisher(ctx, w.publisher, msgs)
 	}
-	id, done := msgs[0].ID, make(chan []outbox.Result, 1)
+	log, done := w.callLogger(msgs), make(chan []outbox.Result, 1)
 	go func() {
 		results := []outbox.Result{{Err: errGoexit}}
 		defer func() { done <- results }()
@@ -47,13 +47,13 @@ func (w *worker) await(ctx context.Context, c *call, msgs []outbox.Message) []ou
 		case <-time.After(r.relay.config.Lease / 2):
 		}
 		if w.timeLeft() <= 0 {
-			r.log.Error("a handler or publisher has not returned after its context ended; the call is abandoned, and the message is sent again", "shard", w.shard, "id", id,
+			log().Error("a handler or publisher has not returned after its context ended; the call is abandoned, and the message is sent again",
 				"fix", "make it return when its context ends")
 			c.reserved.abandoned()
 			return []outbox.Result{{Err: outbox.Unavailable(ctx.Err())}}
 		}
 		if !warned {
-			r.log.Warn("a handler or publisher ignores its cancelled context, so it keeps its connection and later messages of its key wait", "shard", w.shard, "id", id,
+			log().Warn("a handler or publisher ignores its cancelled context, so it keeps its connection and later messages of its key wait",
 				"fix", "make it return when its context ends")
 		}
 	}

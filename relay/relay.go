@@ -36,6 +36,7 @@ type Relay struct {
 	once       *singleRun        // nil: the relay runs until it is stopped
 	drain      time.Duration     // how long a stop may take
 	run        context.Context   // ends when a stop begins
+	stoppedAt  func() time.Time  // when that was; call it only afterwards
 	publishing context.Context   // the context of Publish and Acquire calls
 	recording  context.Context   // the context of writes to the store; goes on after a stop has begun
 	trialTurn  *trialTurn        // among the routes
@@ -111,6 +112,7 @@ func (r *Relay) begin(once *singleRun, drain time.Duration) error {
 // relayUntil works until ctx ends, and then stops.
 func (r *Relay) relayUntil(ctx context.Context) error {
 	r.run, r.began, r.sizes = ctx, time.Now(), sizesOf(ctx)
+	r.stoppedAt = sync.OnceValue(time.Now)
 	r.can = resolveStore(r.config.Store)
 	r.tables = r.can.coverageTables()
 	r.timers.firer = r.can.timerFirer()
@@ -144,6 +146,9 @@ func (r *Relay) relayUntil(ctx context.Context) error {
 
 func (r *Relay) stopping() bool { return r.run.Err() != nil }
 
+// cutAt returns when a stop that has begun cancels the running calls.
+func (r *Relay) cutAt() time.Time { return r.stoppedAt().Add(r.drain - recordingTime(r.drain)) }
+
 // watchStop limits the duration of a stop. It ends running Publish calls early enough to
 // leave time for recording their results.
 func (r *Relay) watchStop(ctx context.Context, finished <-chan struct{}, cutPublishing, cutRecording func()) {
@@ -157,7 +162,7 @@ func (r *Relay) watchStop(ctx context.Context, finished <-chan struct{}, cutPubl
 		wait time.Duration
 		then func()
 	}{
-		{r.drain - rest, cutPublishing},
+		{time.Until(r.cutAt()), cutPublishing},
 		{rest / 5, func() { close(r.overdue) }},
 		{rest - rest/5, cutRecording},
 	} {
@@ -193,10 +198,11 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 		unsettled int
 	}
 	var routes, others sync.WaitGroup
+	routesEnded := make(chan struct{})
 	others.Go(func() { r.subscriptions.run(ctx) })
 	others.Go(func() {
 		<-r.subscriptions.joined // so that its topics are normally owed before it gets shards
-		newRosterWatch(r, shards).run(ctx)
+		newRosterWatch(r, shards).run(ctx, routesEnded)
 	})
 	if r.once != nil {
 		r.once.expect(shards * len(r.routes))
@@ -229,6 +235,7 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 		})
 	}
 	routes.Wait()
+	close(routesEnded)
 	if r.once != nil {
 		close(r.once.served)
 	}
@@ -259,6 +266,9 @@ func (r *Relay) maintain(ctx context.Context, others *sync.WaitGroup) {
 	}
 	for _, route := range r.routes {
 		route.background.Go(func() { route.health.Run(ctx) })
+		if route.rules.keepsShard {
+			route.background.Go(func() { route.handOverLoop(ctx) })
+		}
 		if route.pool.admission != nil {
 			route.background.Go(func() { route.watchHandler(ctx) })
 		}
@@ -326,7 +336,8 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			stopAsking()
 		}
 	}
-	for r.share.ask(asking, shard, idle) {
+	for retake := false; retake || r.share.ask(asking, shard, idle); {
+		retake = false
 		request := r.request()
 		lease, can, err := r.relay.acquire(asking, claim, request) // with ctx, this loop would spin until a stop has reached asking
 		switch {
@@ -336,7 +347,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			// again.
 			r.figures.duplicatesPossible.Add(uint64(len(acknowledged)))
 			acknowledged = nil
-			r.share.refused(shard, r.relay.nextTry())
+			r.share.refused(shard, r.nextTry())
 			revoked.endWithoutSuccessor(publishing)
 			revoked = nil
 			if r.ended(shard, endBusy) {
@@ -364,12 +375,16 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		if held.Err() != nil {
 			w, err = r.drainRevoked(w, claim, err)
 		}
+		if retake = isRevoked(err) && held.Err() == nil; retake {
+			r.share.retake(shard) // even above the quota
+		} else {
+			r.share.free(shard)
+		}
 		done()
-		r.share.free(shard)
 		acknowledged, unanswered, publishing = w.mayBeRepeated()
 		unsettled = len(acknowledged) + unanswered + publishing
 		if isRevoked(err) {
-			r.log.Debug("lease revoked by a discard or an erasure", "shard", shard)
+			r.log.Debug("taking the lease again after a discard, an erasure or a change of topics", "shard", shard)
 			revoked = w
 			w.awaitSteps(ctx)
 			continue
@@ -404,15 +419,20 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 
 // nextTry returns the time at which to ask again for a shard that another relay holds.
 // While leases of relays that have left may expire, that is at the next look. Otherwise the
-// other relay is alive and only missing on the roster, so a later time is enough.
-func (r *Relay) nextTry() time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+// other relay is alive and only missing on the roster, so a later time is enough, unless it
+// keeps the shard for a long call and may release it at any moment.
+func (r *route) nextTry() time.Time {
+	relay := r.relay
+	relay.mu.Lock()
+	defer relay.mu.Unlock()
 	now := time.Now()
-	if r.members == 0 || now.Before(r.eager) {
+	switch {
+	case relay.members == 0 || now.Before(relay.eager):
 		return now
+	case r.rules.keepsShard:
+		return now.Add(min(lookEvery, relay.config.Lease/3))
 	}
-	return now.Add(r.config.Lease / 3)
+	return now.Add(relay.config.Lease / 3)
 }
 
 // seesOthers reports whether the last look at the roster succeeded.

@@ -83,6 +83,9 @@ type route struct {
 	sentSeen     uint64 // figures.sent at the last call of facts
 	rejected     health.Rejections
 	trialLog     trialLog
+
+	othersServe bool      // during a stop: the route has a handler, and another relay can take its shards
+	released    []*worker // during a stop: they have left calls behind
 }
 
 func newRoute(relay *Relay, config Route, shards int) *route {
@@ -107,6 +110,9 @@ func newRoute(relay *Relay, config Route, shards int) *route {
 	r.rules = callRulesOf(&config, r.can.limiter, relay.config.Lease)
 	if inbox, isHandler := r.can.inbox(); isHandler && r.rules.each {
 		r.rules.batchSize = inbox.BatchSize
+	}
+	if r.rules.keepsShard {
+		r.share.excess = make(chan struct{}, 1)
 	}
 	r.Concurrency = r.rules.places
 	subject := "destination"

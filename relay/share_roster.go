@@ -62,7 +62,7 @@ func newRosterWatch(r *Relay, shards int) *rosterWatch {
 
 // run looks until ctx ends. Then it removes this relay from the roster, and others can take
 // at once the shards that this relay gives up.
-func (l *rosterWatch) run(ctx context.Context) {
+func (l *rosterWatch) run(ctx context.Context, routesEnded <-chan struct{}) {
 	every := min(tryEvery, l.relay.config.Lease/3)
 	if l.sharer != nil {
 		every = min(lookEvery, l.relay.config.Lease/3)
@@ -73,8 +73,35 @@ func (l *rosterWatch) run(ctx context.Context) {
 		reports.report(ctx, l.sending)
 		backoff.Pause(ctx, backoff.Jittered(every))
 	}
-	if l.sharer != nil {
-		l.leave()
+	if l.sharer == nil {
+		return
+	}
+	defer l.leave()
+	for slices.ContainsFunc(l.relay.running(), (*route).runsHandler) {
+		l.lookDraining()
+		reports.report(l.relay.recording, nil) // so that no relay yields to this one
+		select {
+		case <-routesEnded:
+			return
+		case <-time.After(every):
+		}
+	}
+}
+
+// lookDraining keeps a stopping relay on the roster without routes. Others take its shards, and know that
+// the calls which it has left behind may still be running.
+func (l *rosterWatch) lookDraining() {
+	config, sent := &l.relay.config, time.Now()
+	ctx, cancel := context.WithTimeout(l.relay.recording, config.Lease/3)
+	defer cancel()
+	roster, err := l.sharer.Look(ctx, Member{Owner: config.Owner, Routes: []string{}}, config.Lease)
+	if err != nil {
+		config.Logger.Debug("cannot read the list of running relays", "error", describe(err))
+		return
+	}
+	for _, r := range l.relay.running() {
+		serves := func(m Member) bool { return slices.Contains(m.Routes, r.Name) }
+		r.noteDraining(r.can.handler != nil && slices.ContainsFunc(roster.Members, serves), sent.Add(config.Lease))
 	}
 }
 

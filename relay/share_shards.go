@@ -18,6 +18,9 @@ type share struct {
 	taken   map[int]*taken    // by shard: those that are held or being asked for
 	tries   map[int]time.Time // by shard: after a refusal, ask again only after a look at or after this time
 	count   int               // number of shards ever held
+
+	// excess, of capacity one, tells the route that it must choose shards to release. If it is nil, the share chooses.
+	excess chan struct{}
 }
 
 // taken is a shard that is held or being asked for.
@@ -25,6 +28,13 @@ type taken struct {
 	nth    int                // order in which shards were taken; 0: only asked for
 	giveUp context.CancelFunc // ends the work on the shard
 	ending bool               // giveUp has been called
+}
+
+func (t *taken) isHeld() bool { return t.nth > 0 && !t.ending }
+
+func (t *taken) end() {
+	t.ending = true
+	t.giveUp()
 }
 
 func newShare(shards int) *share {
@@ -73,6 +83,13 @@ func (p *share) hold(ctx context.Context, shard int) (held context.Context, done
 	p.taken[shard] = &taken{nth: p.count, giveUp: done}
 	p.shed()
 	return held, done
+}
+
+// retake replaces free and ask if the relay takes a new lease on a shard whose calls may still be running.
+func (p *share) retake(shard int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.taken[shard] = &taken{}
 }
 
 // free notes that the shard is no longer held or asked for.
@@ -128,27 +145,47 @@ func (p *share) set(quota int, paused, afresh bool, now time.Time) {
 // shed gives up the shards above the quota. The one that was taken last goes first. The
 // caller holds mu.
 func (p *share) shed() {
-	may := p.quota
-	if p.paused {
-		may = 0
-	}
-	for {
+	for p.surplusLocked() > 0 {
+		if p.excess != nil && !p.paused {
+			signal(p.excess)
+			return
+		}
 		var last *taken
-		held := 0
 		for _, t := range p.taken {
-			if t.nth == 0 || t.ending {
-				continue
-			}
-			held++
-			if last == nil || t.nth > last.nth {
+			if t.isHeld() && (last == nil || t.nth > last.nth) {
 				last = t
 			}
 		}
-		if held <= may {
-			return
+		last.end()
+	}
+}
+
+// surplus returns how many shards the relay must give up.
+func (p *share) surplus() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.surplusLocked()
+}
+
+func (p *share) surplusLocked() int {
+	held := 0
+	for _, t := range p.taken {
+		if t.isHeld() {
+			held++
 		}
-		last.ending = true
-		last.giveUp()
+	}
+	if p.paused {
+		return held
+	}
+	return max(held-p.quota, 0)
+}
+
+// release gives up a shard that the route has chosen.
+func (p *share) release(shard int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if t := p.taken[shard]; t != nil && t.isHeld() {
+		t.end()
 	}
 }
 

@@ -16,12 +16,16 @@ import (
 // drops what it has read, and takes a new lease at once. No other relay can take the shard in between. So
 // the new worker, the successor, inherits the running calls and the outcomes that were not committed.
 // When it receives their messages again, it records these outcomes instead of publishing.
+//
+// A lease whose topics have changed is replaced in the same way, so that long calls go on.
 
 // succession is what a worker passes on, or has inherited. The route's mutex guards it, except for
-// revoked and steps.
+// revoked, steps and keepsLease.
 type succession struct {
 	revoked chan struct{} // of capacity one: the worker ends without waiting for its calls
 	steps   atomic.Int32  // see contract.WithStepCounter
+
+	keepsLease bool // it has ended without releasing its lease, which the next one replaces
 
 	successor   *worker
 	isSuccessor bool
@@ -60,6 +64,21 @@ func (w *worker) checkRevoked(err error) error {
 	return err
 }
 
+// mustKeepLease reports whether the worker ends only to take its lease again, while calls are running.
+func (w *worker) mustKeepLease() bool {
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	staysHolder := w.held.Err() == nil && !w.succession.draining && !w.deadline.IsZero()
+	return staysHolder && w.r.rules.keepsShard && w.unfence == nil && len(w.runningCalls()) > 0
+}
+
+// closeKept frees a lease that the worker has kept.
+func (w *worker) closeKept() {
+	if w.succession.keepsLease {
+		w.closeLease(contract.ErrRevoked)
+	}
+}
+
 // awaitSteps waits for running uploads, because an erasure deletes objects as soon as the lease is replaced.
 func (w *worker) awaitSteps(ctx context.Context) {
 	for w.succession.steps.Load() > 0 && w.timeLeft() > 0 && ctx.Err() == nil {
@@ -72,6 +91,7 @@ func (w *worker) inherit(revoked *worker) {
 	if revoked == nil {
 		return
 	}
+	w.r.background.Go(revoked.closeKept)
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	s, old := &w.succession, &revoked.succession
@@ -107,10 +127,8 @@ func (w *worker) endWithoutSuccessor(calls int) {
 		return
 	}
 	w.r.figures.duplicatesPossible.Add(uint64(calls))
-	select {
-	case <-w.quiet:
-	case <-w.r.relay.overdue:
-	}
+	w.awaitQuiet()
+	w.closeKept()
 }
 
 // The following methods need the route's mutex.
@@ -121,6 +139,18 @@ func (w *worker) current() *worker {
 		w = w.succession.successor
 	}
 	return w
+}
+
+// runningCalls returns the calls that the worker's lease covers, if they may outlast a lease.
+func (w *worker) runningCalls() (calls []*call) {
+	for _, tracked := range []map[*call]runningCall{w.succession.own, w.succession.inherited} {
+		for c := range tracked {
+			if !c.queued {
+				calls = append(calls, c)
+			}
+		}
+	}
+	return calls
 }
 
 // inheritOutcomes takes the results of calls from an earlier worker's ledger.
@@ -209,11 +239,38 @@ func (w *worker) applyInherited(it *item) bool {
 // hasInheritedCall reports whether an inherited call has the same message or key.
 func (w *worker) hasInheritedCall(it *item) bool {
 	for _, running := range w.succession.inherited {
-		if slices.Contains(running.seqs, it.delivery.Seq) || (it.key != "" && slices.Contains(running.keys, it.key)) {
+		if running.delays(it) {
 			return true
 		}
 	}
 	return false
+}
+
+// delays reports whether the call has the same message or key.
+func (c runningCall) delays(it *item) bool {
+	return slices.Contains(c.seqs, it.delivery.Seq) || (it.key != "" && slices.Contains(c.keys, it.key))
+}
+
+// awaitsAll reports whether the worker has received each message of an inherited call again, or one of its key.
+func (w *worker) awaitsAll(c runningCall) bool {
+	for i, seq := range c.seqs {
+		one := runningCall{seqs: []int64{seq}, keys: c.keys[i : i+1]}
+		if !slices.ContainsFunc(w.succession.waiting, one.delays) {
+			return false
+		}
+	}
+	return true
+}
+
+// takeWaitingFor removes and returns the messages that wait for an inherited call.
+func (w *worker) takeWaitingFor(c runningCall) (taken []*item) {
+	w.succession.waiting = slices.DeleteFunc(w.succession.waiting, func(it *item) bool {
+		if c.delays(it) {
+			taken = append(taken, it)
+		}
+		return c.delays(it)
+	})
+	return taken
 }
 
 // inheritedSeqs returns the numbers of the inherited calls and acknowledgements.

@@ -30,15 +30,16 @@ func (r *route) drainRevoked(w *worker, claim Claim, err error) (*worker, error)
 	return w, err
 }
 
-// endWhenDrained ends the worker once it has recorded what it has inherited. It waits only briefly after
-// the last call, because the store may not hand out every message again.
+// endWhenDrained ends the worker once it has recorded what it has inherited, or can leave the calls behind. It waits
+// only briefly after the last call, because the store may not hand out every message again.
 func (w *worker) endWhenDrained() {
 	defer w.cancel()
 	for lastCall := time.Now(); time.Since(lastCall) < 4*discardsEvery && w.r.relay.publishing.Err() == nil; {
 		w.r.mu.Lock()
 		calls, open := len(w.succession.inherited), len(w.inheritedSeqs())+len(w.succession.refusals)
+		leaves := w.mayLeaveEarly()
 		w.r.mu.Unlock()
-		if open == 0 || !backoff.Pause(w.ctx, settleLater) {
+		if open == 0 || leaves || !backoff.Pause(w.ctx, settleLater) {
 			return
 		}
 		if calls > 0 {

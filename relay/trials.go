@@ -281,16 +281,20 @@ func (w *worker) recordTrialAttempt(it *item) {
 	}
 }
 
-// isExhausted reports whether a crash has ended the message's last attempt.
+// isExhausted reports whether a crash or a stop has ended the message's last attempt.
 func (w *worker) isExhausted(d *Delivery) bool {
-	return w.trials != nil && d.Parked && d.Attempts >= w.r.Retry.MaxAttempts
+	return (w.trials != nil || w.left.bySeq[d.Seq] != nil) && d.Parked && d.Attempts >= w.r.Retry.MaxAttempts
 }
 
 // giveUpOn fails a message whose attempts were all recorded before they were made, and
 // whose outcome was never recorded.
 func (w *worker) giveUpOn(it *item) {
+	cause := "the relay crashed while it sent this message"
+	if w.left.bySeq[it.delivery.Seq] != nil {
+		cause = "the handler had not returned after its timeout when its relay stopped"
+	}
 	o := Outcome{State: outbox.StateFailed, Attempts: it.delivery.Attempts,
-		Error: fmt.Sprintf("the relay crashed while it sent this message, in the last of %d attempts", it.delivery.Attempts)}
+		Error: fmt.Sprintf("%s, in the last of %d attempts", cause, it.delivery.Attempts)}
 	w.r.failed.add(w.shard, it.delivery, o)
 	w.refused(it, o)
 }

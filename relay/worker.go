@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/batching"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/wrap"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/health"
@@ -29,10 +30,12 @@ type worker struct {
 	unfence   func()   // nil: publisher is the route's
 	runs      wrap.Run // nil: publisher takes no runs
 
+	held   context.Context // ends when the relay gives the shard up
 	ctx    context.Context // ends when the worker begins nothing new
 	cancel context.CancelFunc
 
 	topics leaseTopics
+	left   leftMessages
 
 	succession succession
 
@@ -67,6 +70,7 @@ type worker struct {
 	publishing int       // messages
 	cutOff     int       // messages whose calls were cancelled at the worker's end, and that may have arrived
 	delayed    bool      // a message could not be published yet: the lease is too short, or its call is taken
+	closing    bool      // it starts no call, so that the shard can be handed over
 	ending     bool
 	shutOut    error // the broker refuses everything under this lease
 }
@@ -74,7 +78,7 @@ type worker struct {
 func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can leaseCapabilities, acknowledged map[identity]struct{}) *worker {
 	now := time.Now()
 	w := &worker{
-		r: r, shard: shard, lease: lease, can: can, began: now, publisher: r.Publisher,
+		r: r, shard: shard, lease: lease, can: can, held: ctx, began: now, publisher: r.Publisher,
 		deadline:  lease.Deadline(),
 		ledger:    newLedger(r.settleAt, acknowledged),
 		danger:    make(chan struct{}, 1),
@@ -145,13 +149,11 @@ func (w *worker) run() error {
 	if receiving != nil {
 		w.breakLease() // nothing is recorded with it
 	}
-	select {
-	case <-w.quiet:
-		if w.unfence != nil {
-			defer w.unfence()
-		}
-	case <-w.succession.revoked:
-	case <-w.r.relay.overdue: // a publisher that does not return must not hold up the stop
+	if w.succession.keepsLease = w.mustKeepLease(); !w.succession.keepsLease {
+		w.awaitCalls(settled)
+	}
+	if w.unfence != nil && isClosed(w.quiet) {
+		defer w.unfence()
 	}
 	w.abandonTrial()
 	close(w.done)
@@ -161,13 +163,21 @@ func (w *worker) run() error {
 	w.r.mu.Lock()
 	err := errors.Join(receiving, settling, w.shutOut)
 	w.r.mu.Unlock()
+	if w.succession.keepsLease {
+		w.freeRoom()
+		return errors.Join(err, contract.ErrRevoked)
+	}
 	if err == nil && w.r.relay.once != nil {
 		err = w.finish()
 	}
 	if err == nil {
 		err = w.recallForNext()
 	}
-	w.giveUp(err)
+	w.closeLease(err)
+	w.freeRoom()
+	if !isRevoked(err) {
+		w.awaitQuiet() // it may have left calls behind
+	}
 	return err
 }
 
@@ -249,13 +259,25 @@ func (w *worker) settled(e *entries) {
 	}
 }
 
-// giveUp closes the lease, and frees the room that the worker's messages took.
-func (w *worker) giveUp(lost error) {
+// awaitQuiet waits until the worker's calls have ended, or a stop waits no longer.
+func (w *worker) awaitQuiet() {
+	select {
+	case <-w.quiet:
+	case <-w.r.relay.overdue:
+	}
+}
+
+// closeLease releases the lease. lost is its error, if any.
+func (w *worker) closeLease(lost error) {
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease)
 	defer cancel()
 	if err := w.lease.Close(ctx); err != nil && lost == nil {
 		w.r.relay.failing.Stops(trouble.Shard(w.r.Name, w.shard), trouble.LeaseNotGivenUp, err)
 	}
+}
+
+// freeRoom frees the room that the worker's messages took.
+func (w *worker) freeRoom() {
 	w.r.mu.Lock()
 	messages, bytes := w.inFlight.clear()
 	w.r.mu.Unlock()
@@ -299,7 +321,7 @@ func (w *worker) shut(err error) {
 
 // mayPublish reports whether a publish may begin under the lease.
 func (w *worker) mayPublish(now time.Time) bool {
-	return !w.ending && !w.deadline.IsZero() && w.shutOut == nil && w.r.publishTime(w.deadline, now) > 0
+	return !w.ending && !w.closing && !w.deadline.IsZero() && w.shutOut == nil && w.r.publishTime(w.deadline, now) > 0
 }
 
 // mayCall reports whether another Publish call may begin now. If not, resume tries again.
@@ -362,6 +384,15 @@ func (w *worker) checkQuiet() {
 
 // kick publishes what may be published now. The caller holds the route's mutex.
 func (w *worker) kick() { w.r.kick(w) }
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
 
 func signal(c chan struct{}) {
 	select {

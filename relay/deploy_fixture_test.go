@@ -1,0 +1,307 @@
+package relay_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/shardkey"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/memstore"
+)
+
+// deployment has workers that share a store and an inbox, in fake time. Their handler ignores its context.
+type deployment struct {
+	*testing.T
+	store  *memstore.Store
+	shards int
+	config relay.Config // of the next worker, without its store and routes
+	route  relay.Route  // of the next worker, without its publisher
+
+	batchSize int
+	timeout   time.Duration
+	// handle returns the duration and the result of a message's nth call. By default it succeeds in 10 ms.
+	handle func(m outbox.Message, nth int) (time.Duration, error)
+
+	over    chan struct{}
+	workers []*deployedWorker
+
+	mu        sync.Mutex
+	log       strings.Builder
+	enqueued  int
+	calls     []*handlerCall
+	committed []outbox.Message
+}
+
+type handlerCall struct {
+	messages     []outbox.Message
+	attempt      contract.Attempt
+	began, ended time.Time
+	cancelled    bool
+}
+
+// deployedWorker is one process: its relay, and that relay's store and publisher.
+type deployedWorker struct {
+	*memstore.Store
+	d       *deployment
+	relay   *relay.Relay
+	signal  func() // begins a stop, and does not wait for it
+	exitErr error
+	dead    atomic.Bool
+	exited  chan struct{}
+	timeout time.Duration
+}
+
+func withDeployment(t *testing.T, shards int, test func(*deployment)) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &deployment{T: t, store: memstore.New(memstore.Options{Shards: shards}), shards: shards, route: orders(nil), over: make(chan struct{})}
+		d.config.Logger = slog.New(slog.NewTextHandler(d, nil))
+		defer func() {
+			close(d.over)
+			for _, w := range d.workers {
+				_ = w.stop() // calls may hang
+			}
+		}()
+		test(d)
+	})
+}
+
+func (d *deployment) Write(line []byte) (int, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.log.Write(line)
+}
+
+func (d *deployment) logged() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.log.String()
+}
+
+func (d *deployment) startWorker() *deployedWorker {
+	w := &deployedWorker{Store: d.store, d: d, exited: make(chan struct{}), timeout: d.timeout}
+	config, route := d.config, d.route
+	route.Publisher = w
+	config.Store, config.Routes, config.Owner = w, []relay.Route{route}, fmt.Sprint("worker-", len(d.workers))
+	r, stop := start(d, config)
+	w.relay = r
+	w.signal = sync.OnceFunc(func() {
+		go func() {
+			defer close(w.exited)
+			w.exitErr = stop()
+		}()
+	})
+	d.workers = append(d.workers, w)
+	return w
+}
+
+func (w *deployedWorker) stop() error {
+	w.signal()
+	<-w.exited
+	return w.exitErr
+}
+
+func (w *deployedWorker) kill() {
+	w.dead.Store(true)
+	w.signal()
+}
+
+func (w *deployedWorker) shardsHeld() int { return w.relay.Stats().Routes[0].ShardsHeld }
+
+func (w *deployedWorker) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+	if w.dead.Load() {
+		return nil, errAway
+	}
+	lease, err := w.Store.Acquire(ctx, claim)
+	if err != nil {
+		return nil, err
+	}
+	return mortalLease{lease, &w.dead}, nil
+}
+
+func (w *deployedWorker) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
+	if w.dead.Load() {
+		return relay.Roster{}, errAway
+	}
+	return w.Store.Look(ctx, self, ttl)
+}
+
+func (w *deployedWorker) Leave(ctx context.Context, owner string) error {
+	if w.dead.Load() {
+		return errAway
+	}
+	return w.Store.Leave(ctx, owner)
+}
+
+type mortalLease struct {
+	relay.Lease
+	dead *atomic.Bool
+}
+
+func (l mortalLease) Unwrap() relay.Lease { return l.Lease }
+
+func (l mortalLease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+	if l.dead.Load() {
+		return errAway
+	}
+	return l.Lease.Settle(ctx, outcomes)
+}
+
+func (l mortalLease) Close(ctx context.Context) error {
+	if l.dead.Load() {
+		return errAway
+	}
+	return l.Lease.Close(ctx)
+}
+
+func (w *deployedWorker) Inbox() contract.Inbox {
+	recorded := func(_ context.Context, id uuid.UUID) (bool, error) { return w.d.hasCommitted(id), nil }
+	return contract.Inbox{Name: "orders", BatchSize: w.d.batchSize, Recorded: recorded}
+}
+
+func (*deployedWorker) CallLimits(concurrency int) (int, time.Duration) { return concurrency, 0 }
+
+func (w *deployedWorker) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	fresh := slices.DeleteFunc(slices.Clone(msgs), func(m outbox.Message) bool { return w.d.hasCommitted(m.ID) })
+	var err error
+	if len(fresh) > 0 {
+		err = w.call(ctx, fresh)
+	}
+	return slices.Repeat([]outbox.Result{{Err: err}}, len(msgs))
+}
+
+func (w *deployedWorker) call(ctx context.Context, msgs []outbox.Message) (err error) {
+	d, takes := w.d, 10*time.Millisecond
+	for _, m := range msgs {
+		if own, ownErr := d.handle(m, len(d.callsWith(m.ID))+1); own > takes {
+			takes, err = own, ownErr
+		}
+	}
+	if w.timeout > 0 {
+		contract.ProgressOf(ctx).SetDeadline(time.Now().Add(w.timeout))
+	}
+	call := &handlerCall{messages: msgs, attempt: contract.AttemptOf(ctx, 0), began: time.Now()}
+	d.mu.Lock()
+	d.calls = append(d.calls, call)
+	d.mu.Unlock()
+	select {
+	case <-time.After(takes):
+	case <-w.exited:
+		err = outbox.Unavailable(errAway)
+	case <-d.over:
+		err = outbox.Unavailable(errAway)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	call.ended, call.cancelled = time.Now(), ctx.Err() != nil
+	if err == nil && !w.dead.Load() {
+		d.committed = append(d.committed, msgs...)
+	}
+	return err
+}
+
+func (d *deployment) hasCommitted(id uuid.UUID) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.ContainsFunc(d.committed, func(m outbox.Message) bool { return m.ID == id })
+}
+
+func (d *deployment) callsWith(id uuid.UUID) (calls []handlerCall) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.calls {
+		if slices.ContainsFunc(c.messages, func(m outbox.Message) bool { return m.ID == id }) {
+			calls = append(calls, *c)
+		}
+	}
+	return calls
+}
+
+func (d *deployment) shardOf(key string) int { return shardkey.Shard(key, d.shards) }
+
+// keyOn returns a key of a shard that begins with the prefix.
+func (d *deployment) keyOn(shard int, prefix string) string {
+	for i := 0; ; i++ {
+		if key := fmt.Sprint(prefix, "-", i); d.shardOf(key) == shard {
+			return key
+		}
+	}
+}
+
+// send commits the next numbered messages together, and returns the id of the first.
+func (d *deployment) send(keys ...string) uuid.UUID {
+	return d.sendWith(func(*outbox.Message) {}, keys...)
+}
+
+func (d *deployment) sendWith(change func(*outbox.Message), keys ...string) uuid.UUID {
+	var msgs []outbox.Message
+	for _, key := range keys {
+		d.enqueued++
+		m := message(key, d.enqueued)
+		m.ID = uuid.New()
+		change(&m)
+		msgs = append(msgs, m)
+	}
+	enqueue(d, d.store, msgs...)
+	return msgs[0].ID
+}
+
+// slowKeys makes the first call of the first message of each key with the prefix "slow" take this long.
+func (d *deployment) slowKeys(takes time.Duration, err error) {
+	var first sync.Map
+	d.handle = func(m outbox.Message, nth int) (time.Duration, error) {
+		if id, _ := first.LoadOrStore(m.Key, m.ID); id == m.ID && nth == 1 && strings.HasPrefix(m.Key, "slow") {
+			return takes, err
+		}
+		return 0, nil
+	}
+}
+
+// serveShortMessages sends two messages a second to each shard, and checks that none waits for long.
+func (d *deployment) serveShortMessages(length time.Duration) {
+	d.Helper()
+	const patience = 4 * time.Second
+	sent := map[uuid.UUID]time.Time{}
+	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(time.Second / 2) {
+		for shard := range d.shards {
+			sent[d.send(d.keyOn(shard, "short"))] = time.Now()
+		}
+	}
+	time.Sleep(patience)
+	for id, at := range sent {
+		if calls := d.callsWith(id); len(calls) == 0 || calls[0].began.Sub(at) > patience {
+			d.Fatalf("a short message from %v has waited for more than %v", at, patience)
+		}
+	}
+}
+
+// wantUndisturbed checks that each message had one call, which was not cancelled, and has committed in key order.
+func (d *deployment) wantUndisturbed() {
+	d.Helper()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	wantInOrder(d, d.committed, d.enqueued)
+	started := map[uuid.UUID]bool{}
+	for _, c := range d.calls {
+		for _, m := range c.messages {
+			if started[m.ID] || c.cancelled {
+				d.Errorf("message %s: started twice %t, cancelled %t", m.Payload, started[m.ID], c.cancelled)
+			}
+			started[m.ID] = true
+		}
+	}
+	if parked := parkedAs(d.store); parked != "" {
+		d.Errorf("still parked: %s", parked)
+	}
+}

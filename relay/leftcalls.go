@@ -1,0 +1,153 @@
+package relay
+
+import (
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/aside"
+)
+
+// A stop does not hold a shard for a long handler. If another relay can take the shard, the worker leaves its
+// running calls behind: it parks their messages until a lease after the drain, releases the shard, and writes
+// nothing more to it. The calls go on while the relay stays on the roster, and the next holder finds their
+// success in the inbox; see leftmessages.go.
+//
+// The messages of calls that the end of the drain cuts off are parked in the same way, because a handler may go on
+// running until its process exits.
+
+// awaitCalls waits until the worker's calls have ended, or need its lease no longer. settled is closed if the
+// settler fails.
+func (w *worker) awaitCalls(settled <-chan struct{}) {
+	tick := time.NewTicker(handoverTick)
+	defer tick.Stop()
+	for {
+		select {
+		case <-w.quiet:
+			return
+		case <-w.succession.revoked:
+			return
+		case <-w.r.relay.overdue: // a publisher that does not return must not hold up the stop
+			w.r.mu.Lock()
+			w.leaveCalls()
+			w.r.mu.Unlock()
+			return
+		case <-tick.C:
+		}
+		if w.leaveEarly(settled) {
+			return
+		}
+	}
+}
+
+// leaveEarly leaves the calls behind if another relay waits for the shard. It reports whether that is committed.
+func (w *worker) leaveEarly(settled <-chan struct{}) bool {
+	r := w.r
+	r.mu.Lock()
+	if !w.mayLeaveEarly() {
+		r.mu.Unlock()
+		return false
+	}
+	calls := w.runningCalls()
+	w.leaveCalls()
+	r.mu.Unlock()
+
+	committed := make(chan struct{})
+	w.ledger.tell(committed)
+	select {
+	case <-committed:
+	case <-settled:
+		return false
+	}
+	r.log.Info("releasing a shard while calls are still running; only their keys wait for them", "shard", w.shard, "calls", len(calls))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, c := range calls {
+		c.parked = true
+	}
+	r.released = append(r.released, w)
+	return true
+}
+
+// noteDraining acts on a look at the roster during a stop. The relay's entry lasts until the given time, and
+// takes the place of a lease for the calls that were left behind.
+func (r *route) noteDraining(othersServe bool, until time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.othersServe = othersServe
+	for _, w := range r.released {
+		w.clock.renewed(until)
+	}
+}
+
+// The following methods need the route's mutex.
+
+// mayLeaveEarly reports whether the worker has to leave its calls behind now, and knows the messages of all.
+func (w *worker) mayLeaveEarly() bool {
+	r := w.r
+	if !r.othersServe || w.deadline.IsZero() || time.Since(r.relay.stoppedAt()) < r.relay.shortCall() {
+		return false
+	}
+	for c, running := range w.succession.inherited {
+		if !c.parked && !w.awaitsAll(running) {
+			return false
+		}
+	}
+	return len(w.runningCalls()) > 0
+}
+
+// leaveCalls parks the messages of a handler's running calls.
+func (w *worker) leaveCalls() {
+	if w.r.can.handler == nil {
+		return
+	}
+	for _, c := range w.runningCalls() {
+		if running, isInherited := w.succession.inherited[c]; isInherited {
+			w.leaveCall(c, w.takeWaitingFor(running))
+		} else if !c.left {
+			w.leaveCall(c, c.heads())
+		}
+	}
+}
+
+// leaveCall parks the heads of a call, which blocks their followers. A call that has outlasted its
+// timeout spends an attempt. Otherwise it would hang again after each restart.
+func (w *worker) leaveCall(c *call, heads []*item) {
+	relay := w.r.relay
+	c.left = true
+	o := Outcome{
+		State:      outbox.StatePending,
+		RetryAfter: max(time.Until(relay.stoppedAt().Add(relay.drain)), 0) + relay.config.Lease,
+		Error:      aside.LeftCall{Relay: relay.config.Owner, First: c.first}.Explain(),
+	}
+	spent := 0
+	if len(c.items) == 1 && c.reserved.timedOutBefore(relay.cutAt()) {
+		spent, o.Class = 1, outbox.ClassRetryable.String()
+	}
+	for _, it := range heads {
+		o.Attempts = it.delivery.Attempts + spent
+		w.refused(it, o)
+	}
+}
+
+// isCutOff reports whether the end of the drain has cancelled a handler's call that has not succeeded.
+func (w *worker) isCutOff(c *call, results []outbox.Result) bool {
+	if w.r.can.handler == nil || !c.withdrawn || w.r.relay.publishing.Err() == nil {
+		return false
+	}
+	err := results[0].Err // the messages of a batch share it
+	return err != nil && !outbox.IsUnsent(err) && outbox.ClassOf(err) == outbox.ClassUnavailable && !w.hasDiscarded(c)
+}
+
+// endLeft ends a call whose messages are parked already.
+func (w *worker) endLeft(c *call, err error) {
+	c.outlet.to.health.ProbeCancelled(c.probe)
+	switch {
+	case err == nil:
+	case !c.withdrawn:
+		w.r.log.Warn("a call has ended without success after its shard was released, so it uses no attempt and is repeated a lease after this relay has stopped",
+			"shard", w.shard, "messages", len(c.items), "error", describe(err), "fix", "none is needed unless it fails again")
+	case !outbox.IsUnsent(err):
+		w.cutOff += len(c.items)
+		w.r.figures.duplicatesPossible.Add(uint64(len(c.items)))
+	}
+}

@@ -1,0 +1,217 @@
+package relay_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+const lease = relay.DefaultLease
+
+func TestStopLeavesItsShardsToOthersWhileCallsRun(t *testing.T) {
+	for name, batchSize := range map[string]int{"single messages": 0, "batches": 10} {
+		for _, joinsLater := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", the other worker joins later: ", joinsLater), func(t *testing.T) {
+				withDeployment(t, 2, func(d *deployment) {
+					d.config.Drain, d.batchSize = time.Hour, batchSize
+					old := d.startLongCalls(time.Minute)
+					if joinsLater {
+						old.signal()
+						time.Sleep(10 * time.Second)
+					}
+					d.startWorker()
+					old.signal()
+					d.serveShortMessages(time.Minute)
+					d.wantUndisturbed() // so the keys have not waited for the drain
+					if err := old.stop(); err != nil {
+						d.Error(err)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestStopOfTheOnlyWorkerRecordsItsCalls(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain = time.Hour
+		d.handle = func(m outbox.Message, _ int) (time.Duration, error) {
+			if m.Key == "bad" {
+				return time.Minute, outbox.Permanent(errTest)
+			}
+			return time.Minute, nil
+		}
+		d.send("good", "bad")
+		w := d.startWorker()
+		time.Sleep(time.Second)
+		if err := w.stop(); err != nil || parkedAs(d.store) != "2 failed" {
+			d.Errorf("the stop: %v; parked: %s", err, parkedAs(d.store))
+		}
+	})
+}
+
+// wantSecondCall checks when a message was started again.
+func (d *deployment) wantSecondCall(id uuid.UUID, earliest, latest time.Time) {
+	d.Helper()
+	time.Sleep(time.Until(latest))
+	calls := d.callsWith(id)
+	if len(calls) != 2 || calls[1].began.Before(earliest) || calls[1].attempt.Number != 1 {
+		d.Fatalf("the calls are %+v, want the second one as attempt 1 between %v and %v", calls, earliest, latest)
+	}
+	time.Sleep(2 * time.Second)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	wantInOrder(d, d.committed, d.enqueued)
+}
+
+func TestCallThatOutlastsTheDrainIsRepeatedALeaseLater(t *testing.T) {
+	for _, alone := range []bool{false, true} {
+		withDeployment(t, 1, func(d *deployment) {
+			d.slowKeys(time.Hour, nil)
+			id := d.send("slow", "slow")
+			old := d.startWorker()
+			time.Sleep(time.Second)
+			if !alone {
+				d.startWorker()
+			}
+			if _, ok := errors.AsType[*relay.UnsettledError](old.stop()); !ok {
+				d.Error("the stop does not say that the message may be sent again")
+			}
+			exited := time.Now()
+			d.startWorker()
+			d.wantSecondCall(id, exited.Add(lease), exited.Add(lease+5*time.Second))
+		})
+	}
+}
+
+func TestKeyDoesNotWaitForALongDrainAfterItsWorkerHasGone(t *testing.T) {
+	for _, killed := range []bool{false, true} {
+		withDeployment(t, 1, func(d *deployment) {
+			d.config.Drain = time.Hour
+			d.slowKeys(2*time.Minute, outbox.Retryable(errTest))
+			id := d.send("slow", "slow")
+			old := d.startWorker()
+			time.Sleep(time.Second)
+			d.startWorker()
+			old.signal()
+			time.Sleep(time.Minute)
+			if killed {
+				old.kill()
+				d.wantSecondCall(id, time.Now().Add(lease), time.Now().Add(2*lease+3*time.Second))
+				time.Sleep(time.Minute)
+				if first := d.callsWith(id)[0]; !first.cancelled {
+					d.Error("a worker that cannot reach the roster has not cancelled its call")
+				}
+				return
+			}
+			if err := old.stop(); err != nil || !strings.Contains(d.logged(), "a call has ended without success after its shard was released") {
+				d.Errorf("the stop: %v; the log:\n%s", err, d.logged())
+			}
+			d.wantSecondCall(id, time.Now().Add(lease), time.Now().Add(lease+3*time.Second))
+		})
+	}
+}
+
+func TestCallThatIsLeftBehindSurvivesFurtherHandovers(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain = time.Hour
+		previous := d.startLongCalls(2 * time.Minute)
+		for range 4 {
+			next := d.startWorker()
+			previous.signal()
+			d.serveShortMessages(28 * time.Second)
+			previous = next
+		}
+		d.wantUndisturbed()
+	})
+}
+
+func TestMessageThatExpiresDuringItsCallIsSent(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain = time.Hour
+		d.slowKeys(time.Minute, nil)
+		d.sendWith(func(m *outbox.Message) { m.Expires = time.Now().Add(30 * time.Second) }, "slow")
+		old := d.startWorker()
+		time.Sleep(time.Second)
+		d.startWorker()
+		old.signal()
+		time.Sleep(2 * time.Minute)
+		d.wantUndisturbed()
+	})
+}
+
+func TestStopSpendsTheAttemptOfACallPastItsTimeout(t *testing.T) {
+	for _, succeedsLate := range []bool{false, true} {
+		withDeployment(t, 1, func(d *deployment) {
+			d.timeout, d.route.Retry.MaxAttempts = 10*time.Second, 2
+			d.handle = func(_ outbox.Message, nth int) (time.Duration, error) {
+				if succeedsLate && nth == 2 {
+					return 45 * time.Second, nil
+				}
+				return time.Hour, nil
+			}
+			id := d.send("hangs")
+			w := d.startWorker()
+			for attempt := 1; attempt <= 2; attempt++ {
+				for len(d.callsWith(id)) < attempt {
+					time.Sleep(time.Second)
+				}
+				time.Sleep(40 * time.Second)
+				next := d.startWorker()
+				_ = w.stop() // the call may be cut off
+				w = next
+			}
+			time.Sleep(time.Minute)
+			want := map[bool]string{false: "1 failed", true: ""}[succeedsLate]
+			if calls := d.callsWith(id); len(calls) != 2 || !calls[1].attempt.Last || parkedAs(d.store) != want {
+				d.Errorf("the calls are %+v; parked: %q, want %q", calls, parkedAs(d.store), want)
+			}
+		})
+	}
+}
+
+func TestMessagesOfAnInterruptedBatchGoAlone(t *testing.T) {
+	interruptions := map[string]func(*deployedWorker){"stop": func(w *deployedWorker) { w.signal() }, "crash": (*deployedWorker).kill}
+	for name, interrupt := range interruptions {
+		for _, perKey := range []int{1, 2} {
+			t.Run(fmt.Sprint(name, " with messages per key: ", perKey), func(t *testing.T) {
+				withDeployment(t, 1, func(d *deployment) {
+					d.batchSize, d.route.Concurrency = 100, 2
+					d.handle = func(m outbox.Message, _ int) (time.Duration, error) {
+						if string(m.Payload) == "44" {
+							return 24 * time.Hour, nil
+						}
+						return 0, nil
+					}
+					var keys []string
+					for i := range 40 {
+						keys = append(keys, fmt.Sprint(i%(40/perKey)))
+					}
+					old := d.startWorker()
+					d.send("warm", "warm", "warm", "warm") // a new lease reads small pages
+					time.Sleep(time.Second)
+					d.send(keys...)
+					time.Sleep(2 * time.Minute)
+					if log := d.logged(); !strings.Contains(log, "a batch has been running") || strings.Contains(log, " id=") {
+						d.Errorf("the log must warn, and blame no message:\n%s", log)
+					}
+					interrupt(old)
+					d.startWorker()
+					time.Sleep(2 * time.Minute)
+					d.mu.Lock()
+					defer d.mu.Unlock()
+					if last := d.calls[len(d.calls)-1]; len(d.committed) != d.enqueued-1 {
+						d.Errorf("%d of %d messages have committed; the last call had %d", len(d.committed), d.enqueued, len(last.messages))
+					}
+				})
+			})
+		}
+	}
+}

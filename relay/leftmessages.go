@@ -1,0 +1,137 @@
+package relay
+
+import (
+	"context"
+	"time"
+
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/relay/internal/aside"
+)
+
+// The next holder of a shard watches the calls that a stop has left behind; see leftcalls.go. Their messages come
+// back by themselves a lease after the drain. The worker recalls them earlier if the inbox has them, or once their
+// relay has been off the roster for a lease.
+
+// leftMessages are the messages of calls that earlier leases have left behind. The maps are filled before the first
+// Receive, and do not change afterwards.
+type leftMessages struct {
+	calls map[aside.LeftCall]*leftCall
+	bySeq map[int64]*leftCall
+	byKey map[string]*leftKey
+}
+
+// leftCall is a call of another relay. The route's mutex guards it.
+type leftCall struct {
+	seqs      []int64
+	committed bool      // the inbox has its messages
+	goneSince time.Time // zero: its relay is on the roster
+	recalled  bool
+}
+
+// leftKey is a key in a leftCall. The route's mutex guards it.
+type leftKey struct {
+	call     *leftCall
+	returned int // its parked messages that the worker has received
+}
+
+// add notes a parked message, if a stop has left it behind.
+func (l *leftMessages) add(row contract.ParkedRow) {
+	left, ok := aside.ParseLeftCall(row.Error)
+	if !ok {
+		return
+	}
+	if l.calls == nil {
+		l.calls, l.bySeq, l.byKey = map[aside.LeftCall]*leftCall{}, map[int64]*leftCall{}, map[string]*leftKey{}
+	}
+	if l.calls[left] == nil {
+		l.calls[left] = &leftCall{}
+	}
+	call := l.calls[left]
+	call.seqs, l.bySeq[row.Seq] = append(call.seqs, row.Seq), call
+	if row.Closes {
+		l.byKey[row.Key] = &leftKey{call: call}
+	}
+}
+
+// callOf returns the call that a delivery was in or has waited for, or nil.
+func (l *leftMessages) callOf(d *Delivery) *leftCall {
+	if key := l.byKey[d.Message.Key]; key != nil && d.Parked {
+		return key.call
+	}
+	return l.bySeq[d.Seq]
+}
+
+// mayHaveHung reports whether a delivery may have been in a call that did not succeed. Of each key, a batch
+// had at most batchSize messages. Call it once for each delivery, with the route's mutex.
+func (l *leftMessages) mayHaveHung(d *Delivery, batchSize int) bool {
+	call := l.callOf(d)
+	if call == nil || call.committed {
+		return false
+	}
+	key := l.byKey[d.Message.Key]
+	if key == nil {
+		return true
+	}
+	key.returned++
+	return key.returned <= batchSize
+}
+
+// watchLeftCalls recalls the messages of each call that has ended, until none is left or the worker ends.
+func (w *worker) watchLeftCalls() {
+	for open := true; open; {
+		began := time.Now()
+		for left, call := range w.left.calls {
+			w.lookAtLeftCall(left, call)
+		}
+		open = w.recallLeftCalls()
+		if open && !backoff.Pause(w.ctx, max(w.r.relay.shortCall()/2, 10*time.Since(began))) {
+			return
+		}
+	}
+}
+
+// lookAtLeftCall asks the inbox and the roster. Only the goroutine of watchLeftCalls changes a call.
+func (w *worker) lookAtLeftCall(left aside.LeftCall, call *leftCall) {
+	if call.recalled || call.committed {
+		return
+	}
+	committed := false
+	if inbox, _ := w.r.can.inbox(); inbox.Recorded != nil {
+		ctx, cancel := context.WithTimeout(w.ctx, w.r.relay.config.Lease/3)
+		committed, _ = inbox.Recorded(ctx, left.First) // after an error, the next look asks again
+		cancel()
+	}
+	live := w.r.relay.subscriptions.live(w.r.Name)
+	_, isMember := live[left.Relay]
+
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	call.committed = committed
+	if live == nil || isMember {
+		call.goneSince = time.Time{}
+	} else if call.goneSince.IsZero() {
+		call.goneSince = time.Now()
+	}
+}
+
+// recallLeftCalls reports whether there are calls whose messages it has not recalled.
+func (w *worker) recallLeftCalls() (open bool) {
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	if len(w.recalled) > 0 {
+		return true
+	}
+	var seqs []int64
+	for _, call := range w.left.calls {
+		isGone := !call.goneSince.IsZero() && time.Since(call.goneSince) >= w.r.relay.config.Lease
+		if !call.recalled && (call.committed || isGone) {
+			call.recalled, seqs = true, append(seqs, call.seqs...)
+		}
+		open = open || !call.recalled
+	}
+	if len(seqs) > 0 {
+		w.recalled <- seqs // has room: only callers that hold the route's mutex send to it
+	}
+	return open
+}
