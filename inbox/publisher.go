@@ -40,7 +40,7 @@ type Reserver interface {
 // outbox.Snooze.
 //
 // effect has no time limit, unless you add Timeout. Its context ends if the relay loses its lease, and
-// half a lease after a shutdown, a pause or a shard handover begins. relay.Config.Drain extends that.
+// half a lease after a shutdown or a pause begins. relay.Config.Drain extends that.
 // Timeout always uses an attempt, whereas Route.PublishTimeout uses one only while other messages succeed.
 //
 // If effect has not returned a second after its context ended, it is abandoned: its transaction is

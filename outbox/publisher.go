@@ -47,7 +47,7 @@ type CallLimiter interface {
 	// concurrency is the route's setting. timeout is the time after which the Publisher itself
 	// gives up on a message, or 0 if it never does. A relay that stops, or hands a shard over,
 	// waits for a running call that long, and at least for half of the lease. Then it cancels the
-	// call.
+	// call. But a handover never cancels a call without a timeout: it waits for a moment without calls.
 	//
 	// CallLimits does not use the network, and always returns the same values.
 	CallLimits(concurrency int) (calls int, timeout time.Duration)

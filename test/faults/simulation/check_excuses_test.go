@@ -65,15 +65,18 @@ func (t *timeline) faultTimes() (all []span) {
 	return t.untilCallsEnd(all)
 }
 
-// handoverTimes covers each handover, which waits for running calls.
+// handoverTimes covers each handover, which waits for running calls unless they are a handler's.
 func (t *timeline) handoverTimes() []span {
-	all := slices.Clone(t.past.handovers)
+	all, brief := slices.Clone(t.past.handovers), []span(nil)
+	if t.hasOnlyHandlers() {
+		all, brief = slices.Clone(t.past.routes[t.route].pauses[t.plan.Routes[t.route].Settings.Name]), t.handlerHandovers()
+	}
 	for _, l := range t.past.relays {
 		if l.once || l.refused != unanswered { // it keeps shards from relays that would send
 			all = append(all, l.span)
 		}
 	}
-	return later(t.untilCallsEnd(later(all, handoverTime)), handoverTime)
+	return append(brief, later(t.untilCallsEnd(later(all, handoverTime)), handoverTime)...)
 }
 
 // limitedTimes covers the relays that have a rate limit.

@@ -34,6 +34,7 @@ const (
 	ruleBatch      rule = "batch"       // a handler's batch has at most its size, and no message that has spent attempts
 	ruleTold       rule = "told"        // a handler learns the true attempt and enqueue time
 	ruleTimer      rule = "timer"       // 12: a timer fires on time, or never, as its last committed action says
+	ruleRunning    rule = "running"     // 13: a deploy neither cancels nor repeats a running call
 	// Progress.
 	ruleStalled rule = "stalled" // 1, 5: if one relay can send, everything arrives
 	ruleIdle    rule = "idle"    // 5, 6: a healthy key does not wait while calls are idle
@@ -108,6 +109,7 @@ func (c *checker) history() {
 			c.attempts(route, m)
 			c.charges(route, m)
 			c.handlerCalls(route, m)
+			c.runningCalls(route, m)
 		}
 		keys := c.byKey()
 		c.order(route, keys)

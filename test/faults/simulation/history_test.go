@@ -67,6 +67,7 @@ type attempt struct {
 	blameless bool             // any message would have got this refusal
 	batch     int              // the size of a handler's batch; 0 if the message is alone, or has its own answer
 	told      contract.Attempt // to a handler
+	cancelled bool             // by the relay, and not by a timeout
 	replay    int64
 	arrival   int           // counts the arrivals of the run from 1; 0: it has not arrived
 	readAt    time.Duration // of the delivery, when the attempt began

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -116,6 +117,29 @@ func (c callLimiter) CallLimits(concurrency int) (int, time.Duration) {
 
 func (h inProcess) Inbox() contract.Inbox {
 	return contract.Inbox{Name: h.base.Settings.Name, Store: h.base.p, BatchSize: h.base.BatchSize, Recorded: h.recorded}
+}
+
+// Publish skips what a call has handled that was left behind, as an inbox would. Other repetitions reach the
+// receiver, so that the checker sees them.
+func (h inProcess) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
+	var fresh []outbox.Message
+	var told []contract.Attempt
+	w := h.base.p.w
+	w.locked(func() {
+		for i, m := range msgs {
+			handled := func(a *attempt) bool {
+				return a.answer == accepted && a.replay == m.Replay && a.mayBeLeftBehind(h.base.index)
+			}
+			if !slices.ContainsFunc(w.byID[m.ID].on[h.base.index].attempts, handled) {
+				fresh, told = append(fresh, m), append(told, contract.AttemptOf(ctx, i))
+			}
+		}
+	})
+	var result outbox.Result
+	if len(fresh) > 0 {
+		result = h.callLimiter.Publish(contract.WithAttempts(ctx, told), fresh)[0]
+	}
+	return slices.Repeat([]outbox.Result{result}, len(msgs))
 }
 
 // recorded answers as an inbox would.

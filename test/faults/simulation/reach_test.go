@@ -51,6 +51,7 @@ var fallbacks = []situation{
 	{"parked for an outage", settled("waits for destination a: ")},
 	{"parked after a refusal", settled("pending: " + string(gateway))},
 	{"parked after a cancelled call", settled("the relay cancelled the call")},
+	{"a call that a stop leaves behind", logged("releasing a shard while calls are still running")},
 	{"parked for a relay with its topic", settled("pending for its topic")},
 	{"a strike that costs an attempt", settled("retrying: " + string(gateway))},
 	{"an expired message", settled(string(outbox.StateExpired))},

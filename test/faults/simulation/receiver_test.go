@@ -44,6 +44,11 @@ func (p *publisher) call(ctx context.Context, msgs []outbox.Message, run bool) [
 	}
 	switch {
 	case timedOut:
+		w.locked(func() {
+			for _, r := range requests {
+				r.cancelled = errors.Is(ctx.Err(), context.Canceled)
+			}
+		})
 		return p.end(requests, hang)
 	case slices.ContainsFunc(requests, func(r request) bool { return r.planned == panicked }):
 		p.end(requests, panicked)

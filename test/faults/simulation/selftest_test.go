@@ -104,6 +104,11 @@ var falsifiedBacklogs = []struct {
 		d := &first.on[0]
 		d.first.answer, d.charges = lostAck, []charge{{at: time.Minute, attempts: 1}}
 	}},
+	{"cancelled call", ruleRunning, twoInABatch, func(first, _ *message) { first.on[0].first.cancelled = true }},
+	{"overlapping calls", ruleRunning, twoInABatch, func(first, _ *message) {
+		d := &first.on[0]
+		d.attempts = append(d.attempts, &attempt{span: d.first.span, by: d.first.by})
+	}},
 	{"told attempt", ruleTold, twoInABatch, func(first, _ *message) { first.on[0].first.told.Last = true }},
 	{"retry order", ruleRetryOrder, plan{Routes: plain, Steps: []step{
 		{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},

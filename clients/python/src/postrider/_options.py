@@ -19,7 +19,7 @@ from ._message import check_text
 class Options(TypedDict, total=False):
     concurrency: int  # calls of each handler that run at once; 8
     timeout: timedelta | float | None  # cancels a handler, which spends an attempt
-    shutdown_timeout: timedelta | float | None  # how long running handlers get on a stop, pause or rebalance
+    shutdown_timeout: timedelta | float | None  # how long running handlers get on a stop or pause
     schema: str
     route: Mapping[str, object]  # a route's keys in the configuration file
     settings: Mapping[str, object]  # top-level keys of that file
