@@ -11,6 +11,8 @@ from enum import Enum
 from typing import Any
 from uuid import UUID
 
+from ._invalid import TooDeep
+
 Encoder = Callable[[Any], object] | type[json.JSONEncoder] | None
 
 
@@ -24,8 +26,11 @@ def dumps(payload: object, encoder: Encoder) -> str:
         values.append(convert(value, custom))
         return values[-1]
 
-    text = json.dumps(payload, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=default)
-    _check_names(values)  # after dumps, which refuses cycles
+    try:
+        text = json.dumps(payload, ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=default)
+        _check_names(values)  # after dumps, which refuses cycles
+    except RecursionError:
+        raise ValueError(str(TooDeep())) from None
     return text
 
 

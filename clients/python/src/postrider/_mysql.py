@@ -17,7 +17,6 @@ from zlib import crc32
 Execute = Callable[[str, tuple[object, ...]], Any]
 
 _KEY_BUCKETS, _INBOX_BUCKETS = 16384, 4096
-_MAX_BYTES = {"topic": 255, "key": 1024, "type": 255, "content_type": 255}
 _DUPLICATE, _DEADLOCK, _NO_SAVEPOINT, _MARIADB_CHECK_FAILED = 1062, 1213, 1305, 4025
 _NO_SUCH_SESSION = 1094
 NO_SUCH_TABLE = 1146
@@ -48,7 +47,7 @@ def check_schema(schema: str) -> None:
         raise ValueError("on MySQL the tables are in the connection's database: remove the argument schema")
 
 
-def _base64(text: str) -> str:
+def text_value(text: str) -> str:
     return b64encode(text.encode()).decode()
 
 
@@ -60,6 +59,13 @@ def enqueue(rows: list[dict[str, Any]], execute: Execute) -> None:
         (id, topic, message_key, type, content_type, headers, payload, not_before, expires)
         VALUES ({GUARDED_ID}{rest}"""
     insert_guarded(sql + f", (UNHEX(%s){rest}" * (len(rows) - 1), tuple(v for r in rows for v in values(r)), execute)
+
+
+def refuses_large_payloads(execute: Execute) -> str:
+    """MariaDB hides the check from a user with only column privileges. Its own refusal keeps the transaction."""
+    find = """SELECT 1 FROM information_schema.check_constraints
+        WHERE constraint_schema = DATABASE() AND constraint_name = 'postrider_payload_has_at_most_16777216_bytes'"""
+    return "true" if execute(find, ()) else "false"
 
 
 def insert_guarded(sql: str, parameters: tuple[object, ...], execute: Execute) -> Any:
@@ -77,15 +83,9 @@ def insert_guarded(sql: str, parameters: tuple[object, ...], execute: Execute) -
 
 def values(row: dict[str, Any]) -> Iterator[str | None]:
     yield UUID(row["id"]).hex
-    yield from (text_value(name, row[name]) for name in _MAX_BYTES)
-    yield from (_base64(row["headers"] or "{}"), row["payload"])
+    yield from (text_value(row[name]) for name in ("topic", "key", "type", "content_type"))
+    yield from (text_value(row["headers"] or "{}"), row["payload"])
     yield from (time_value(row["not_before"]), time_value(row["expires"]))
-
-
-def text_value(name: str, text: str) -> str:
-    if len(text.encode()) > _MAX_BYTES[name]:  # on MySQL, an INSERT that fails halfway blocks other producers
-        raise ValueError(f"{name} has more than {_MAX_BYTES[name]} bytes")
-    return _base64(text)
 
 
 def time_value(at: str | None) -> str | None:
@@ -175,7 +175,7 @@ def _insert_records(consumer: str, ids: list[UUID], execute: Execute) -> bool:
     insert = "INSERT INTO postrider_inbox (consumer, id) VALUES " + ", ".join(
         ["(FROM_BASE64(%s), UNHEX(%s))"] * len(ids)
     )
-    name = _base64(consumer)
+    name = text_value(consumer)
     try:
         execute(insert, tuple(value for id in ids for value in (name, id.hex)))
     except Exception as error:
@@ -204,7 +204,7 @@ def explain_lost_savepoint() -> Iterator[None]:
 def forget(consumer: str, older_than: timedelta, execute: Execute) -> str:
     # A DELETE that scans would wait for the records of running handlers. So it looks each id up.
     is_old = "consumer = FROM_BASE64(%s) AND handled_at <= UTC_TIMESTAMP(6) - INTERVAL %s MICROSECOND"
-    given = _base64(consumer), older_than // timedelta(microseconds=1)
+    given = text_value(consumer), older_than // timedelta(microseconds=1)
     old = execute(f"SELECT HEX(id) FROM postrider_inbox WHERE {is_old} ORDER BY handled_at LIMIT 1000", given)
     delete = f"""DELETE i FROM JSON_TABLE(%s, '$[*]' COLUMNS (id CHAR(32) PATH '$')) AS j
         STRAIGHT_JOIN postrider_inbox AS i FORCE INDEX (PRIMARY) ON i.id = UNHEX(j.id) WHERE {is_old}"""

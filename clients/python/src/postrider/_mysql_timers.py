@@ -27,7 +27,7 @@ def schedule(row: dict[str, Any], execute: Execute) -> None:
 
 
 def cancel(name: dict[str, str], execute: Execute) -> str:
-    values = tuple(text_value(field, name[field]) for field in ("topic", "key", "type"))
+    values = tuple(text_value(name[field]) for field in ("topic", "key", "type"))
     placeholder = f"""INSERT INTO postrider_timer (id, topic, message_key, type, payload, not_before)
         VALUES ({GUARDED_ID}{", FROM_BASE64(%s)" * 3}, '', '9999-12-31') {_OR_LOCK}"""
     affected = insert_guarded(placeholder, ("0" * 32, *values), execute)

@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Any, get_args
 
-from ._invalid import ANY_KEY, Invalid, Missing, at, check_portable, expected
+from ._invalid import ANY_KEY, Invalid, Missing, TooDeep, at, check_portable, expected
 
 _EMPTY: dict[str, Callable[[], object]] = {
     "list_type": list,
@@ -58,6 +58,8 @@ class Model:
             self.check(fields, check_portable)  # pydantic would write NaN as null
             text = value.model_dump_json(**options)
         except (TypeError, ValueError) as error:
+            if "depth exceeded" in str(error) or "Circular reference" in str(error):  # these have no class
+                raise TooDeep from None
             raise Invalid(f"cannot be serialized by pydantic, which raised {type(error).__name__}") from None
         if _MASKED_SECRET in text:
             self.check(fields, _refuse_secret)
@@ -96,6 +98,8 @@ class Model:
         path = [f"[{part}]" if isinstance(part, int) else self.step(part) for part in problem["loc"]]
         if problem["type"] == "missing":
             return Missing(*path)
+        if problem["type"] == "json_invalid" and "recursion limit" in problem["msg"]:
+            return TooDeep()
         return Invalid(f"fails pydantic's check {problem['type']}", *path)
 
 

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any
 from uuid import UUID
 
-from . import _mysql, _skipped_time
+from . import _limits, _mysql, _skipped_time
 from ._json import Encoder
 from ._message import (
     Key,
@@ -52,6 +52,7 @@ class Statement:
     call: str = ""  # the same statement with a placeholder for each value of only_row
     change: Change | None = None  # what is lost without a commit
     needs_data: bool = False  # it must commit together with the application's data
+    large_row: dict[str, Any] | None = None  # the first message that needs a database with large payloads
 
     def run_on_mysql(self, execute: _mysql.Execute) -> str | None:
         _mysql.check_schema(self.schema)
@@ -97,7 +98,15 @@ def enqueue_rows(rows: list[dict[str, Any]], schema: str) -> Statement:
         call=f"SELECT {{schema}}.enqueue({PLACEHOLDERS})::text",
         change=Change("enqueue", rows[0]["topic"]) if rows else None,
         needs_data=bool(rows),
+        large_row=_limits.first_large(rows),
     )
+
+
+def refuses_large_payloads(schema: str) -> Statement:
+    """The result is "true" if the tables still have the constraint that `migrate up --large-payloads` drops."""
+    template = """SELECT (count(*) > 0)::text FROM pg_constraint JOIN pg_namespace AS n ON n.oid = connamespace
+        WHERE nspname = {json}->>0 AND conname = 'a payload has at most 16777216 bytes'"""
+    return Statement(template, schema, [schema], _mysql.refuses_large_payloads)
 
 
 def encode_row(m: object, trace: dict[str, str], encoder: Encoder) -> dict[str, Any]:
@@ -105,17 +114,19 @@ def encode_row(m: object, trace: dict[str, str], encoder: Encoder) -> dict[str, 
         raise TypeError(f"a message is a postrider.Message, not {type(m).__name__}")
     check_topic(m.topic)
     payload, content_type = encode_payload(m.payload, encoder)
+    headers = {**trace, **m.headers}
     row = {
         "topic": m.topic,
         "payload": b64encode(payload).decode(),
         "key": encode_key(m.key),
         "type": check_text("type", m.type),
-        "headers": encode_headers({**trace, **m.headers}),
+        "headers": encode_headers(headers),
         "content_type": check_text("content_type", m.content_type or content_type),
         "not_before": encode_time("not_before", m.not_before),
         "expires": encode_time("expires", m.expires),
         "id": str(new_id() if m.id is None else UUID(str(m.id))),
     }
+    _limits.check(row, headers, payload)
     if m.not_before and m.expires and m.expires.timestamp() <= m.not_before.timestamp():
         raise ValueError("expires is not after not_before: the message could never be sent")
     _skipped_time.report(row["id"], m.not_before, m.expires)

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any, TypeVar, overload
 from uuid import UUID
 
-from . import _django_settings, _missing_tables, _mysql, _sql, _timers
+from . import _django_settings, _limits, _missing_tables, _mysql, _sql, _timers
 from ._drivers import Django, Driver, Tx, call, driver_of
 from ._handler import for_consumer
 from ._json import Encoder
@@ -78,7 +78,10 @@ def cancel(tx: Tx, /, topic: str, key: TimerKey, type: str = "", *, schema: str 
 
 def _write(tx: Tx, statement: _sql.Statement) -> Any:
     with _missing_tables.explained(statement.schema):
-        return _open(tx).run(statement)
+        driver = _open(tx)
+        if statement.large_row and driver.run(_sql.refuses_large_payloads(statement.schema)) == "true":
+            _limits.refuse_large(statement.large_row)
+        return driver.run(statement)
 
 
 def lock_keys(tx: Tx, keys: Key | Iterable[Key], /, *, schema: str | None = None) -> None:

@@ -7,7 +7,7 @@ from functools import partial
 from typing import NamedTuple, cast
 from uuid import UUID
 
-from . import _mysql_timers, _skipped_time
+from . import _limits, _mysql_timers, _skipped_time
 from ._json import Encoder
 from ._message import Message, Received, TimerKey, check_text, encode_key, encode_time, trace_headers
 from ._sql import (
@@ -49,6 +49,7 @@ def schedule(message: Message, latest: datetime | None, schema: str, encoder: En
         call=f"SELECT {{schema}}.schedule_bytes({PLACEHOLDERS}, %s::text::timestamptz)::text",
         change=Change("schedule", message.topic),
         needs_data=True,
+        large_row=_limits.first_large([row]),
     )
     return statement, UUID(row["id"])
 
@@ -56,6 +57,7 @@ def schedule(message: Message, latest: datetime | None, schema: str, encoder: En
 def cancel(topic: str, key: TimerKey, type: str, schema: str) -> Statement:
     """The result is "true" if a timer was waiting."""
     name = {"topic": check_topic(topic), "key": _check_key(encode_key(key)), "type": check_text("type", type)}
+    _limits.check_texts(name)
     _skipped_time.report_end((name["topic"], name["key"], name["type"]))
     return Statement(
         "SELECT {schema}.cancel(p->>'topic', p->>'key', p->>'type')::text FROM (SELECT {json}) AS given(p)",

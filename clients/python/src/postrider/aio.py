@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from typing import Any, TypeVar, overload
 from uuid import UUID
 
-from . import _missing_tables, _mysql, _sql, _timers
+from . import _limits, _missing_tables, _mysql, _sql, _timers
 from ._drivers import AsyncTx, Driver, call_async, driver_of
 from ._handler import for_consumer
 from ._json import Encoder
@@ -80,7 +80,10 @@ async def cancel(tx: AsyncTx, /, topic: str, key: TimerKey, type: str = "", *, s
 
 async def _write(tx: AsyncTx, statement: _sql.Statement) -> Any:
     with _missing_tables.explained(statement.schema):
-        return await (await _open(tx)).run(statement)
+        driver = await _open(tx)
+        if statement.large_row and await driver.run(_sql.refuses_large_payloads(statement.schema)) == "true":
+            _limits.refuse_large(statement.large_row)
+        return await driver.run(statement)
 
 
 async def lock_keys(tx: AsyncTx, keys: Key | Iterable[Key], /, *, schema: str = "postrider") -> None:

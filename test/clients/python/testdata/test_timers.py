@@ -105,9 +105,8 @@ class Writer(DriverChecks):
             ]:
                 with self.subTest(error), self.assertRaisesRegex((TypeError, ValueError), error):
                     call()
-            if MYSQL:
-                self.assertRaisesRegex(ValueError, "1024 bytes", untyped, timer(key="k" * 1025))
-                self.assertRaisesRegex(ValueError, "1024 bytes", cancel, "never", "k" * 1025)
+            self.assertRaisesRegex(ValueError, "at most 1024", untyped, timer(key="k" * 1025))
+            self.assertRaisesRegex(ValueError, "at most 1024", cancel, "never", "k" * 1025)
             self.assertIs(cancel("never", "k"), False)
 
     def test_they_need_a_transaction_of_the_same_kind(self):

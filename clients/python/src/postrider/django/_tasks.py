@@ -18,6 +18,7 @@ from django.utils import timezone
 from .. import _sync
 from .._drivers import driver_of
 from .._handler import Handler
+from .._invalid import TooDeep
 from .._message import new_id
 from .._topic import Topic
 from . import _task_run
@@ -52,20 +53,23 @@ class TaskBackend(BaseTaskBackend):
         self.validate_task(task)
         _check_path(task)
         _check_arguments(task, args, kwargs)
-        result = tasks.TaskResult(
-            task=task,
-            id=str(new_id()),
-            status=tasks.TaskResultStatus.READY,
-            enqueued_at=timezone.now(),
-            started_at=None,
-            last_attempted_at=None,
-            finished_at=None,
-            args=args,
-            kwargs=kwargs,
-            backend=self.alias,
-            errors=[],
-            worker_ids=[],
-        )
+        try:
+            result = tasks.TaskResult(
+                task=task,
+                id=str(new_id()),
+                status=tasks.TaskResultStatus.READY,
+                enqueued_at=timezone.now(),
+                started_at=None,
+                last_attempted_at=None,
+                finished_at=None,
+                args=args,
+                kwargs=kwargs,
+                backend=self.alias,
+                errors=[],
+                worker_ids=[],
+            )
+        except RecursionError:
+            raise ValueError(f"cannot enqueue {task.module_path}: {TooDeep()}") from None
         call = TaskCall(task.module_path, task.queue_name, result.args, result.kwargs)
         topic = _topic(self._route(task.queue_name))
         message = topic._message(None, call, {"id": result.id, "not_before": _aware(task.run_after)})
