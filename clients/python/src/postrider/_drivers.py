@@ -57,7 +57,7 @@ AsyncTx = _AsyncCommits | _AsyncpgConnection
 
 
 class Driver:
-    """In an async driver, `is_open`, `run` and `migrate` return awaitables, and `block` is for `async with`."""
+    """In an async driver, `is_open`, `run`, `command` and `migrate` are awaited, and `block` is for `async with`."""
 
     advice: str  # how to begin a transaction
     is_async = False
@@ -71,6 +71,10 @@ class Driver:
 
     def run(self, statement: Statement) -> Any:
         raise NotImplementedError
+
+    def command(self, sql: str) -> Any:
+        """Run SQL that has no placeholders and no result."""
+        return self.tx.execute(sql)
 
     def migrate(self, migration: Migration) -> Any:
         raise NotImplementedError
@@ -96,6 +100,10 @@ class Driver:
 
     def is_mysql(self) -> bool:
         return False
+
+    def outer_connection(self) -> Any:
+        """Return the connection whose transaction goes on, if tx has joined it and has ended its own part."""
+        return None
 
     def refusal(self, what: str = "this") -> NoTransactionError:
         return NoTransactionError(f"no transaction is open: call {what} inside {self.advice}")
@@ -160,6 +168,9 @@ class Psycopg(Driver):
         with Cursor(self.tx, row_factory=rows.tuple_row) as cursor:
             return cursor.execute(*statement.unprepared(), prepare=False).fetchall()[0][0]
 
+    def command(self, sql: str) -> Any:
+        return self.tx.execute(sql, prepare=False)
+
     def migrate(self, migration: Migration) -> Any:
         statements = migration.for_postgresql(own_transaction=not self.is_open())
         with self.block():
@@ -206,6 +217,9 @@ class Psycopg2(Driver):
 
     def run(self, statement: Statement) -> Any:
         return self.execute(*statement.unprepared())[0][0]
+
+    def command(self, sql: str) -> None:
+        self.execute(sql)
 
     def execute(self, sql: str, parameters: object = None) -> Any:
         with self.tx.cursor(cursor_factory=sys.modules["psycopg2.extensions"].cursor) as cursor:
@@ -311,6 +325,17 @@ class SQLAlchemy(Driver):
             _uncommitted.watch(self.sync, statement.change)
         return result
 
+    def command(self, sql: str) -> Any:
+        self.connection().exec_driver_sql(sql)
+
+    def outer_connection(self) -> Any:
+        # See "Joining a Session into an External Transaction" in
+        # https://docs.sqlalchemy.org/en/20/orm/session_transaction.html
+        if not self.is_session or self.sync.in_transaction() or self.sync.join_transaction_mode == "control_fully":
+            return None
+        is_joined = is_instance(self.sync.bind, "sqlalchemy", "Connection") and self.sync.bind.in_transaction()
+        return self.tx.bind if is_joined else None
+
     def forbid_commit(self) -> AbstractContextManager[None]:
         return _without_commit(self.sync, self.used) if self.is_session else _without_commit(self.sync)
 
@@ -349,6 +374,9 @@ class AsyncSQLAlchemy(SQLAlchemy):
     def run(self, statement: Statement) -> Any:
         return self.tx.run_sync(lambda _: SQLAlchemy.run(self, statement))
 
+    def command(self, sql: str) -> Any:
+        return self.tx.run_sync(lambda _: SQLAlchemy.command(self, sql))
+
     def migrate(self, migration: Migration) -> Any:
         return self.tx.run_sync(lambda _: SQLAlchemy.migrate(self, migration))
 
@@ -384,6 +412,9 @@ class Django(Driver):
 
             explain_missing_tables(error, self.tx.alias)
             raise
+
+    def command(self, sql: str) -> None:
+        self.execute(sql, ())
 
     def execute(self, sql: str, parameters: tuple[object, ...]) -> Any:
         with self.tx.cursor() as cursor:

@@ -153,7 +153,7 @@ def enqueued(tx: Tx, /, *, schema: str | None = None) -> list[Received]:
 
     On MySQL it also returns committed messages that no relay has seen yet.
     """
-    driver = driver_of(tx, is_async=False)
+    driver = driver_of(driver_of(tx, is_async=False).outer_connection() or tx, is_async=False)
     if not (driver.tx.in_atomic_block if isinstance(driver, Django) else driver.is_open()):
         raise driver.refusal("both this and the code that enqueues")
     return _sql.parse_enqueued(driver.run(_sql.enqueued(_schema(tx, schema))))

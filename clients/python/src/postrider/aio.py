@@ -130,4 +130,5 @@ async def migrate(
 
 async def enqueued(tx: AsyncTx, /, *, schema: str = "postrider") -> list[Received]:
     """Return what this transaction has enqueued. It is for tests."""
-    return _sql.parse_enqueued(await (await _open(tx)).run(_sql.enqueued(schema)))
+    driver = await _open(driver_of(tx, is_async=True).outer_connection() or tx)
+    return _sql.parse_enqueued(await driver.run(_sql.enqueued(schema)))

@@ -1,12 +1,12 @@
 """Runs handlers in tests, without the binary and without a commit."""
 
 from collections.abc import Awaitable, Callable, Iterable, Mapping
-from contextlib import nullcontext
+from contextlib import AsyncExitStack, ExitStack, nullcontext
 from datetime import datetime
 from functools import partial
 from typing import Any
 
-from . import _sql, _timers, aio
+from . import _constraints, _sql, _timers, aio
 from ._backlog import Backlog, Clock, Delivery
 from ._drivers import AsyncTx, Driver, Tx, call, call_async, driver_of
 from ._handler import Handler, Kind
@@ -39,17 +39,25 @@ def drain(
 
     A handler's exception undoes its transaction and propagates. With `failures` it is retried instead, and the
     exception of its last attempt is appended to that list. With `clock`, retries and snoozes wait until they are due.
+
+    Deferred constraints are checked after each call, except those that were violated before it.
     """
     given = handler_list(handlers, name, topics, handler)
     backlog = Backlog(given, options, now, clock, failures, schema, default_schema=partial(_schema, tx, None))
     handled = 0
     driver = driver_of(tx, is_async=False)
-    while backlog.refill(enqueued(tx, schema=backlog.schema), _scheduled(driver, backlog.schema)):
-        if timer := backlog.take_timer():
-            _fire(driver, timer, backlog.schema)
-        for delivery in backlog.deliveries():
-            with backlog.settling(delivery), continue_trace(delivery.trace_headers):
-                handled += _deliver(tx, delivery, backlog.schema)
+    with ExitStack() as stack:
+        if driver.outer_connection():
+            stack.callback(driver.tx.commit)  # ends only the Session's part, which the first statement begins
+        while backlog.refill(enqueued(tx, schema=backlog.schema), _scheduled(driver, backlog.schema)):
+            if timer := backlog.take_timer():
+                _fire(driver, timer, backlog.schema)
+            _constraints.run(driver, _constraints.NOTE)
+            for delivery in backlog.deliveries():
+                with backlog.settling(delivery), continue_trace(delivery.trace_headers):
+                    handled += _deliver(driver, tx, delivery, backlog.schema)
+                if delivery.handler.kind is Kind.WITHOUT_TX:  # its rows stay, so a retry could not succeed
+                    _constraints.run(driver, _constraints.CHECK)
     return handled
 
 
@@ -71,12 +79,19 @@ async def adrain(
     backlog = Backlog(given, options, now, clock, failures, schema, default_schema=lambda: None)
     handled = 0
     driver = driver_of(tx, is_async=True)
-    while backlog.refill(await aio.enqueued(tx, schema=backlog.schema), await _scheduled_async(driver, backlog.schema)):
-        if timer := backlog.take_timer():
-            await _fire_async(driver, timer, backlog.schema)
-        for delivery in backlog.deliveries():
-            with backlog.settling(delivery), continue_trace(delivery.trace_headers):
-                handled += await _deliver_async(tx, delivery, backlog.schema)
+    schema = backlog.schema
+    async with AsyncExitStack() as stack:
+        if driver.outer_connection():
+            stack.push_async_callback(driver.tx.commit)
+        while backlog.refill(await aio.enqueued(tx, schema=schema), await _scheduled_async(driver, schema)):
+            if timer := backlog.take_timer():
+                await _fire_async(driver, timer, schema)
+            await _constraints.run_async(driver, _constraints.NOTE)
+            for delivery in backlog.deliveries():
+                with backlog.settling(delivery), continue_trace(delivery.trace_headers):
+                    handled += await _deliver_async(driver, tx, delivery, schema)
+                if delivery.handler.kind is Kind.WITHOUT_TX:
+                    await _constraints.run_async(driver, _constraints.CHECK)
     return handled
 
 
@@ -102,7 +117,7 @@ async def _fire_async(driver: Driver, timer: Received, schema: str) -> None:
         await driver.run(_timers.enqueue_fired(timer, schema))
 
 
-def _deliver(tx: Tx, delivery: Delivery, schema: str) -> int:
+def _deliver(driver: Driver, tx: Tx, delivery: Delivery, schema: str) -> int:
     handler = delivery.handler
     lend = partial(nullcontext, tx)
     new = [m for m in delivery.messages if ask(lend, _sql.record(handler.name, m, schema)) == "true"]
@@ -118,13 +133,14 @@ def _deliver(tx: Tx, delivery: Delivery, schema: str) -> int:
         for function, argument in steps:
             call(function, tx, argument)
 
-    driver = driver_of(tx, is_async=False)
     with driver.block():  # `once` does not accept the transaction of a TestCase
         once(tx, handler.name, new[0], handle, schema=schema)
+        if handler.kind is not Kind.WITHOUT_TX:
+            _constraints.run(driver, _constraints.CHECK)
     return len(new)
 
 
-async def _deliver_async(tx: AsyncTx, delivery: Delivery, schema: str) -> int:
+async def _deliver_async(driver: Driver, tx: AsyncTx, delivery: Delivery, schema: str) -> int:
     handler = delivery.handler
     lend = partial(nullcontext, tx)
     new = [m for m in delivery.messages if await ask_async(lend, _sql.record(handler.name, m, schema)) == "true"]
@@ -136,9 +152,12 @@ async def _deliver_async(tx: AsyncTx, delivery: Delivery, schema: str) -> int:
 
     async def handle(tx: AsyncTx, _: Received) -> None:
         for message in new[1:]:
-            await driver_of(tx, is_async=True).run(_sql.record(handler.name, message, schema))
+            await driver.run(_sql.record(handler.name, message, schema))
         for function, argument in steps:
             await call_async(function, tx, argument)
 
-    await aio.once(tx, handler.name, new[0], handle, schema=schema)
+    async with driver.block():
+        await aio.once(tx, handler.name, new[0], handle, schema=schema)
+        if handler.kind is not Kind.WITHOUT_TX:
+            await _constraints.run_async(driver, _constraints.CHECK)
     return len(new)

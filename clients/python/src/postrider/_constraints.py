@@ -1,0 +1,56 @@
+"""Checks PostgreSQL's deferred constraints for `drain`, whose transaction never commits.
+
+SET CONSTRAINTS ... IMMEDIATE runs the pending checks. Rolling it back restores the mode, and makes them pending again.
+It covers all rows of the transaction, so a constraint that the test's own rows violate is left out.
+"""
+
+from ._drivers import Driver
+
+# Notes in a setting of the transaction which constraints hold: ALL, or else their names.
+NOTE = """DO $$
+DECLARE
+    candidate text;
+    holding text[] := '{}';
+BEGIN
+    FOREACH candidate IN ARRAY 'ALL'::text || ARRAY(
+        SELECT DISTINCT connamespace::regnamespace::text || '.' || quote_ident(conname)
+        FROM pg_constraint WHERE condeferrable AND NOT pg_is_other_temp_schema(connamespace)
+    ) LOOP
+        BEGIN
+            EXECUTE 'SET CONSTRAINTS ' || candidate || ' IMMEDIATE';
+            RAISE SQLSTATE 'UNDO0';
+        EXCEPTION
+            WHEN SQLSTATE 'UNDO0' THEN holding := holding || candidate;
+            WHEN OTHERS THEN NULL;
+        END;
+        EXIT WHEN holding = '{ALL}';
+    END LOOP;
+    PERFORM set_config('postrider.holding_constraints', holding::text, true);
+END $$"""
+
+# Fails as a commit would, if one of the noted constraints no longer holds.
+CHECK = """DO $$
+DECLARE
+    candidate text;
+    holding text[] := nullif(current_setting('postrider.holding_constraints', true), '');
+BEGIN
+    FOREACH candidate IN ARRAY coalesce(holding, '{}') LOOP
+        EXECUTE 'SET CONSTRAINTS ' || candidate || ' IMMEDIATE';
+    END LOOP;
+    RAISE SQLSTATE 'UNDO0';
+EXCEPTION
+    WHEN SQLSTATE 'UNDO0' THEN NULL;
+END $$"""
+
+
+def run(driver: Driver, sql: str) -> None:
+    """Run NOTE or CHECK. The savepoint flushes a Session, and keeps the transaction usable after an error."""
+    if not driver.is_mysql():
+        with driver.block():
+            driver.command(sql)
+
+
+async def run_async(driver: Driver, sql: str) -> None:
+    if not driver.is_mysql():
+        async with driver.block():
+            await driver.command(sql)
