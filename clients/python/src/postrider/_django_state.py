@@ -2,6 +2,7 @@
 
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
@@ -12,14 +13,14 @@ def _is_configured() -> bool:
     return "django.db" in sys.modules and bool(sys.modules["django.conf"].settings.configured)
 
 
-def release_connections(*, exiting: bool = False) -> None:
-    """Close this thread's connections like Django after a request, but treat CONN_MAX_AGE = 0 as unlimited."""
+def release_connections(*, exiting: bool = False, after_task: bool = False) -> None:
+    """Close this thread's connections like Django after a request. After a handler, CONN_MAX_AGE = 0 is unlimited."""
     if not _is_configured():
         return
     for connection in sys.modules["django.db"].connections.all(initialized_only=True):
         connection.queries_log.clear()
-        if not connection.settings_dict["CONN_MAX_AGE"]:
-            connection.close_at = None
+        if connection.settings_dict["CONN_MAX_AGE"] == 0:
+            connection.close_at = time.monotonic() if after_task else None
         with suppress(Exception):  # Django drops the connection even if closing it fails
             if exiting or connection.settings_dict["OPTIONS"].get("pool"):
                 connection.close()

@@ -20,7 +20,7 @@ class SideEffect(Attempt):
                     call(function, message)
         except BaseException as error:
             self.fail(error)
-        _django_state.release_connections()
+        _django_state.release_connections(after_task=self.handler.dispatch.runs_tasks)
 
     async def run_async(self) -> None:
         try:

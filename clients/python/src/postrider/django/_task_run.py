@@ -2,6 +2,8 @@
 
 import sys
 import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import lru_cache
@@ -15,11 +17,12 @@ from .. import _drivers, _outcome
 from .._errors import Snooze
 from .._message import Received, new_id
 from .._relay import log
+from . import _task_arguments
 from ._task_api import TaskError, signals, tasks
 
-# In a rolling deploy, an old worker can get a task that only the new code has.
+# In a rolling deploy, an old worker can get a task, or arguments, that only the new code has.
 _DEPLOY_DURATION = timedelta(hours=1)
-_UNKNOWN_TASK_DELAY = timedelta(seconds=10)
+_DEPLOY_DELAY = timedelta(seconds=10)
 
 _WORKER_ID = new_id().hex
 _EARLIER_WORKER_ID = "unknown"
@@ -59,7 +62,8 @@ def run(backend: Any, message: Received[TaskCall]) -> None:
     result = _running_result(task, message)
     signals.task_started.send_robust(type(backend), task_result=result)
     try:
-        _drivers.call(_call, result)
+        with _waiting_if_arguments_differ(result, message):
+            _drivers.call(_call, result)
     except BaseException as error:
         kind = type(error)
         text = "".join(traceback.format_exception(error))
@@ -74,19 +78,34 @@ def _task_of(backend: Any, message: Received[TaskCall]) -> Any:
     try:
         task = find_task(message.data.task)
     except UnknownTask as error:
-        if message.enqueued_at is None or datetime.now(UTC) - message.enqueued_at > _DEPLOY_DURATION:
-            raise
-        _warn_once(str(error))
-        raise Snooze(_UNKNOWN_TASK_DELAY, str(error)) from error
+        _snooze_during_deploy(message, str(error))
+        raise
     queue = message.data.queue
     if backend.queues and queue not in backend.queues:  # it was enqueued while QUEUES allowed all names
         queue = tasks.DEFAULT_TASK_QUEUE_NAME
     return replace(task, backend=backend.alias, queue_name=queue, priority=0)
 
 
+@contextmanager
+def _waiting_if_arguments_differ(result: Any, message: Received[TaskCall]) -> Iterator[None]:
+    try:
+        yield
+    except TypeError as error:
+        if _task_arguments.were_refused(result, error):
+            _snooze_during_deploy(message, f"the arguments do not fit the task {message.data.task!r}: {error}")
+        raise
+
+
+def _snooze_during_deploy(message: Received[TaskCall], problem: str) -> None:
+    """Raise Snooze if the message is so young that a worker with the right code may still come."""
+    if message.enqueued_at and datetime.now(UTC) - message.enqueued_at <= _DEPLOY_DURATION:
+        _warn_once(problem)
+        raise Snooze(_DEPLOY_DELAY, problem)
+
+
 @lru_cache
 def _warn_once(problem: str) -> None:
-    log.warning("%s; its messages wait up to an hour for a worker that has it", problem)
+    log.warning("%s; such messages wait up to an hour for a newer worker to replace this one", problem)
 
 
 def _running_result(task: Any, message: Received[TaskCall]) -> Any:
