@@ -3,6 +3,8 @@ package relay
 import (
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/aside"
 )
@@ -10,7 +12,7 @@ import (
 // A stop does not hold a shard for a long handler. If another relay can take the shard, the worker leaves its
 // running calls behind: it parks their messages until a lease after the drain, releases the shard, and writes
 // nothing more to it. The calls go on while the relay stays on the roster, and the next holder finds their
-// success in the inbox; see leftmessages.go.
+// success in the inbox, and their failure in this relay's report; see leftmessages.go.
 //
 // The messages of calls that the end of the drain cuts off are parked in the same way, because a handler may go on
 // running until its process exits.
@@ -79,6 +81,23 @@ func (r *route) noteDraining(othersServe bool, until time.Time) {
 	}
 }
 
+// failedCalls returns Report.Sending for a stopping relay, which offers no route. It names the calls that were left
+// behind and have failed.
+func (r *Relay) failedCalls() map[string]string {
+	failed := map[string]string{}
+	for _, route := range r.running() {
+		route.mu.Lock()
+		for _, first := range route.failedLeft {
+			failed[route.failedCallKey(first)] = "failed"
+		}
+		route.mu.Unlock()
+	}
+	return failed
+}
+
+// failedCallKey is no route's name, so released versions ignore it.
+func (r *route) failedCallKey(first uuid.UUID) string { return r.Name + " " + first.String() }
+
 // The following methods need the route's mutex.
 
 // mayLeaveEarly reports whether the worker has to leave its calls behind now, and knows the messages of all.
@@ -144,8 +163,9 @@ func (w *worker) endLeft(c *call, err error) {
 	switch {
 	case err == nil:
 	case !c.withdrawn:
-		w.r.log.Warn("a call has ended without success after its shard was released, so it uses no attempt and is repeated a lease after this relay has stopped",
-			"shard", w.shard, "messages", len(c.items), "error", describe(err), "fix", "none is needed unless it fails again")
+		w.r.failedLeft = append(w.r.failedLeft, c.first)
+		w.r.log.Info("a call has ended without success after its shard was released, so the next holder repeats it, using no attempt",
+			"shard", w.shard, "messages", len(c.items), "error", describe(err))
 	case !outbox.IsUnsent(err):
 		w.cutOff += len(c.items)
 		w.r.figures.duplicatesPossible.Add(uint64(len(c.items)))

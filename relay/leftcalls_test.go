@@ -119,6 +119,27 @@ func TestKeyDoesNotWaitForALongDrainAfterItsWorkerHasGone(t *testing.T) {
 	}
 }
 
+func TestFailedCallDoesNotWaitForTheOthersOfItsWorker(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain = time.Hour
+		d.handle = func(m outbox.Message, nth int) (time.Duration, error) {
+			if m.Key == "fails" && nth == 1 {
+				return 30 * time.Second, outbox.Retryable(errTest)
+			}
+			return map[string]time.Duration{"slow": 10 * time.Minute}[m.Key], nil
+		}
+		id := d.send("fails", "slow")
+		old := d.startWorker()
+		time.Sleep(time.Second)
+		d.startWorker()
+		old.signal()
+		time.Sleep(35 * time.Second)
+		if calls := d.callsWith(id); len(calls) != 2 || calls[1].began.Before(calls[0].ended) {
+			d.Errorf("the calls are %+v, want a second one soon after the first", calls)
+		}
+	})
+}
+
 func TestCallThatIsLeftBehindSurvivesFurtherHandovers(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		d.config.Drain = time.Hour

@@ -10,8 +10,8 @@ import (
 )
 
 // The next holder of a shard watches the calls that a stop has left behind; see leftcalls.go. Their messages come
-// back by themselves a lease after the drain. The worker recalls them earlier if the inbox has them, or once their
-// relay has been off the roster for a lease.
+// back by themselves a lease after the drain. The worker recalls them earlier if the inbox has them, if their
+// relay reports that the call has failed, or once that relay has been off the roster for a lease.
 
 // leftMessages are the messages of calls that earlier leases have left behind. The maps are filled before the first
 // Receive, and do not change afterwards.
@@ -24,7 +24,8 @@ type leftMessages struct {
 // leftCall is a call of another relay. The route's mutex guards it.
 type leftCall struct {
 	seqs      []int64
-	committed bool      // the inbox has its messages
+	committed bool // the inbox has its messages
+	failed    bool
 	goneSince time.Time // zero: its relay is on the roster
 	recalled  bool
 }
@@ -91,7 +92,7 @@ func (w *worker) watchLeftCalls() {
 	}
 }
 
-// lookAtLeftCall asks the inbox and the roster. Only the goroutine of watchLeftCalls changes a call.
+// lookAtLeftCall asks the inbox, the roster and the reports. Only the goroutine of watchLeftCalls changes a call.
 func (w *worker) lookAtLeftCall(left aside.LeftCall, call *leftCall) {
 	if call.recalled || call.committed {
 		return
@@ -104,15 +105,24 @@ func (w *worker) lookAtLeftCall(left aside.LeftCall, call *leftCall) {
 	}
 	live := w.r.relay.subscriptions.live(w.r.Name)
 	_, isMember := live[left.Relay]
+	failed := w.r.relay.hasReported(left.Relay, w.r.failedCallKey(left.First))
 
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	call.committed = committed
+	call.committed, call.failed = committed, failed
 	if live == nil || isMember {
 		call.goneSince = time.Time{}
 	} else if call.goneSince.IsZero() {
 		call.goneSince = time.Now()
 	}
+}
+
+// hasReported reports whether another relay's Report.Sending has the key.
+func (r *Relay) hasReported(owner, key string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	report := r.reports[owner]
+	return report != nil && report.Sending[key] != ""
 }
 
 // recallLeftCalls reports whether there are calls whose messages it has not recalled.
@@ -125,7 +135,7 @@ func (w *worker) recallLeftCalls() (open bool) {
 	var seqs []int64
 	for _, call := range w.left.calls {
 		isGone := !call.goneSince.IsZero() && time.Since(call.goneSince) >= w.r.relay.config.Lease
-		if !call.recalled && (call.committed || isGone) {
+		if !call.recalled && (call.committed || call.failed || isGone) {
 			call.recalled, seqs = true, append(seqs, call.seqs...)
 		}
 		open = open || !call.recalled

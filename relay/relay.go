@@ -50,8 +50,9 @@ type Relay struct {
 	mu      sync.Mutex
 	routes  []*route // set by Run
 	begun   bool
-	members int       // relays on the roster at the last look; 0: the roster cannot be read
-	eager   time.Time // until then, leases of relays that have left may expire
+	reports map[string]*Report // by owner, as last read; the map never changes
+	members int                // relays on the roster at the last look; 0: the roster cannot be read
+	eager   time.Time          // until then, leases of relays that have left may expire
 }
 
 // UnsettledError is the error that Run returns if the relay has stopped before it could

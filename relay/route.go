@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/yield"
 	"github.com/postrider/postrider/relay/internal/aside"
@@ -84,8 +86,9 @@ type route struct {
 	rejected     health.Rejections
 	trialLog     trialLog
 
-	othersServe bool      // during a stop: the route has a handler, and another relay can take its shards
-	released    []*worker // during a stop: they have left calls behind
+	othersServe bool        // during a stop: the route has a handler, and another relay can take its shards
+	released    []*worker   // during a stop: they have left calls behind
+	failedLeft  []uuid.UUID // during a stop: the first message of each such call that has failed
 }
 
 func newRoute(relay *Relay, config Route, shards int) *route {

@@ -79,7 +79,7 @@ func (l *rosterWatch) run(ctx context.Context, routesEnded <-chan struct{}) {
 	defer l.leave()
 	for slices.ContainsFunc(l.relay.running(), (*route).runsHandler) {
 		l.lookDraining()
-		reports.report(l.relay.recording, nil) // so that no relay yields to this one
+		reports.report(l.relay.recording, l.relay.failedCalls())
 		select {
 		case <-routesEnded:
 			return

@@ -42,6 +42,9 @@ func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
 			l.reports[owner] = report
 		}
 	}
+	l.relay.mu.Lock()
+	defer l.relay.mu.Unlock()
+	l.relay.reports = l.reports
 }
 
 // peers returns the other relays by route.
