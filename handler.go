@@ -36,9 +36,9 @@ type Received[T any] struct {
 // Handler is a named consumer of a topic, to be run by [Work]. Create one with [Topic.Handle],
 // [Topic.HandleWithoutTx], [Topic.HandleBatch] or [Topic.Publish].
 //
-// Its name identifies its route and its inbox, so it must not change. Handlers with the same name share
-// both, which keeps the events of a key in order. They must be created by the same method, for
-// different event types. An option set on one of them applies to all.
+// Its name identifies its route and its inbox, so change it only with HandlerOptions.Continue. Handlers
+// with the same name share both, which keeps the events of a key in order. They must be created by the same
+// method, for different event types. An option set on one of them applies to all.
 type Handler struct {
 	sealed
 }
@@ -78,6 +78,10 @@ type HandlerOptions struct {
 	OnFailure relay.OnFailure
 	// Start says where a new handler begins: at the "beginning", the default, or "now".
 	Start relay.Start
+	// Continue is the old name of a renamed handler. Set it before the first start under the new name. The
+	// handler waits until no worker runs the old name, and takes over its position and failed messages. While
+	// Continue is set, it also skips the messages that the inbox has under the old name.
+	Continue string
 	// TenantHeader names the header that identifies a message's tenant. Tenants take turns, so that one
 	// tenant's backlog does not delay the others.
 	TenantHeader string

@@ -16,9 +16,11 @@ package pgrelay
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/text/shellword"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source/poll"
 	"github.com/postrider/postrider/store/pgstore"
@@ -45,9 +47,23 @@ func New(pool *pgxpool.Pool, schema pgstore.Schema, config relay.Config) (*relay
 	}
 	store, storeErr := poll.New(poll.Config{Pool: pool, Schema: schema})
 	config.Store = store
+	if config.Command == nil && schema.Name() != pgstore.DefaultSchema {
+		config.Command = commandIn(schema)
+	}
 	r, relayErr := relay.New(config)
 	if err := errors.Join(append(errs, storeErr, relayErr)...); err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+// commandIn returns a relay.Config.Command that selects the schema.
+func commandIn(schema pgstore.Schema) func(words string) string {
+	flag := " " + shellword.Flag("schema", schema.Name())
+	return func(words string) string {
+		if command, operands, found := strings.Cut(words, " -- "); found { // flags must precede them
+			return "postrider " + command + flag + " -- " + operands
+		}
+		return "postrider " + words + flag
+	}
 }

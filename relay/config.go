@@ -129,8 +129,8 @@ type Route struct {
 	// Continue renames a route: it is the old name, which this relay must not serve. A new route
 	// then takes over the position and the parked messages of that route, which no longer exists
 	// afterwards. The new route waits while another relay serves the old one. If the old route
-	// does not exist, the new one begins as Start says. The Store must implement Continuer. The
-	// default is empty: nothing is taken over.
+	// does not exist, the new one begins as Start says. The Store must implement Continuer. A handler
+	// from package inbox must keep the name of its inbox. The default is empty: nothing is taken over.
 	Continue string
 	// Order says whether the messages of a key keep their order. The default is OrderKey.
 	Order Order

@@ -130,21 +130,27 @@ func (r *route) warnOfRepeats(ctx context.Context, store Continuer) {
 		if !r.mayBeRenamed(ctx, other.Route) {
 			continue
 		}
+		remove := r.relay.config.Command("route remove " + shellword.Operand(r.Name))
 		text := "new route starts at the oldest message, and sends again what another route has sent"
-		fix := fmt.Sprintf("to continue from the position of %s, stop this relay, run %s, and set continue: %[1]s in this route",
-			other.Route, r.relay.config.Command("route remove "+shellword.Quote(r.Name)))
+		fix := fmt.Sprintf("to continue from the position of %s, stop this relay, run %s, and set continue: %[1]s in this route", other.Route, remove)
 		if r.can.handler != nil {
-			text = "new handler starts at the oldest message, and repeats the work of a handler that is not running"
-			fix = "nothing, if this is an additional handler; if it was renamed, stop it and see " + renameManual
+			text = "new handler starts at the oldest message; if it was only renamed, it repeats the work of its old name"
+			fix = "nothing, if this is an additional handler; otherwise stop its workers, set its option continue to the old name, " +
+				"and before you start them again, run: " + remove
 		}
 		r.log.Warn(text, "other", other.Route, "messages", other.Messages, "fix", fix)
 		return
 	}
 	r.log.Info("new "+r.noun()+" starts at the oldest stored message", "messages", before[0].Messages,
-		"note", "if it was only renamed, it processes them again: see "+renameManual)
+		"note", "if it was only renamed, it processes them again: see "+r.renameManual())
 }
 
-const renameManual = "docs/operate/routes.md#rename-a-route"
+func (r *route) renameManual() string {
+	if r.can.handler != nil {
+		return "docs/guide/handlers.md#add-rename-or-remove-a-handler"
+	}
+	return "docs/operate/routes.md#rename-a-route"
+}
 
 // mayBeRenamed reports whether the route may be another one under a new name. Several handlers or
 // destinations for one topic are usual, and each needs every message.
@@ -155,7 +161,7 @@ func (r *route) mayBeRenamed(ctx context.Context, other string) bool {
 	}
 	if r.can.handler != nil { // its destination has its name, so the two always differ
 		mayBeHandler := stored.To == "" || strings.HasPrefix(stored.To, "handler:")
-		return mayBeHandler && !stored.Held
+		return mayBeHandler && !r.relay.belongsToAnotherApplication(ctx, other)
 	}
 	return r.To == "" || stored.To == "" || stored.To == describeName(r.To)
 }
@@ -181,14 +187,9 @@ func (r *route) describedCursor(ctx context.Context, name string) (found *covera
 	return found
 }
 
-// has reports whether the relay serves a route with this name.
+// has reports whether the relay serves or continues a route with this name.
 func (r *Relay) has(name string) bool {
-	for i := range r.config.Routes {
-		if r.config.Routes[i].Name == name {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.config.Routes, func(route Route) bool { return route.Name == name || route.Continue == name })
 }
 
 // AddTo adds p to the predecessor of the same route in all, or appends it. Stores use it to sum

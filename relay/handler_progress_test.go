@@ -241,26 +241,3 @@ func TestLogSpeaksOfHandlers(t *testing.T) {
 		}
 	})
 }
-
-func TestNewHandlerWarnsOnlyIfAnotherHasStopped(t *testing.T) {
-	for _, isRenamed := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			var log logFixture
-			store := memstore.New(memstore.Options{})
-			numbers(t, store, 1, "")
-			_, stopOld := start(t, relay.Config{Store: store, Routes: []relay.Route{handlerRoute("billing", taking(0))}})
-			time.Sleep(time.Minute)
-			if isRenamed {
-				_ = stopOld()
-			} else {
-				defer stopOld()
-			}
-			_, stop := start(t, relay.Config{Store: store, Logger: log.logger(), Routes: []relay.Route{handlerRoute("invoices", taking(0))}})
-			defer stop()
-			time.Sleep(time.Minute)
-			if text := log.String(); strings.Contains(text, "level=WARN") != isRenamed || !strings.Contains(text, "new handler starts") {
-				t.Errorf("renamed: %t, the log:\n%s", isRenamed, text)
-			}
-		})
-	}
-}

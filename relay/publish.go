@@ -78,7 +78,7 @@ func (r *route) callPublisher(ctx context.Context, publisher outbox.Publisher, m
 		}
 	}()
 	n := len(msgs)
-	results = publisher.Publish(ctx, msgs)
+	results = r.publishUnhandled(ctx, publisher, msgs)
 	if len(results) != n {
 		return all(fmt.Errorf("the publisher returned %d results for %d messages", len(results), n))
 	}

@@ -27,6 +27,9 @@ type subscriptionWatch struct {
 	retention atomic.Int64 // of sent messages, with the other routes' settings
 
 	members atomic.Pointer[[]Member] // of the roster; nil: it cannot be read
+	listed  chan struct{}            // closed after the first look at the roster
+
+	kept atomic.Pointer[map[string]bool] // this relay's routes that existed at the first look; nil before it
 
 	subscribed atomic.Bool            // a look has succeeded, so no other relay skips this one's topics
 	lastError  atomic.Pointer[string] // of a look; nil: none has failed
@@ -35,10 +38,12 @@ type subscriptionWatch struct {
 	steadySince time.Time // since when all looks have succeeded; zero: none has
 	lastAnswer  time.Time // when the store last answered a request of a look
 	configured  bool
+	removed     removedLog
 }
 
 func newSubscriptionWatch(r *Relay, shards int) *subscriptionWatch {
-	s := &subscriptionWatch{relay: r, shards: shards, joined: make(chan struct{}), wake: make(chan struct{}, 1)}
+	s := &subscriptionWatch{relay: r, shards: shards, joined: make(chan struct{}), wake: make(chan struct{}, 1), listed: make(chan struct{})}
+	s.removed.warned = map[string]bool{}
 	s.retention.Store(int64(r.config.Retention.Sent))
 	s.subscribed.Store(r.tables == nil)
 	return s
@@ -80,6 +85,11 @@ func (s *subscriptionWatch) noteMembers(members []Member, complete bool) {
 		s.members.Store(&members)
 	} else {
 		s.members.Store(nil)
+	}
+	select {
+	case <-s.listed:
+	default:
+		close(s.listed)
 	}
 }
 
@@ -150,6 +160,8 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 	s.lastAnswer = time.Now()
 	settledIn := time.Since(s.steadySince) >= r.config.Lease
 	routes, own, stale := s.routesOf(cursors), map[routeShard]*coverage.Cursor{}, map[int][]string{}
+	s.noteKept(cursors, routes)
+	s.warnOfRemoved(cursors, routes)
 	renew := func(c *coverage.Cursor, tail int64) {
 		route := routes[c.Route]
 		c.Subscribe(route.subscriber(), tail)
@@ -194,6 +206,17 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 		}
 	}
 	return calm, nil
+}
+
+// noteKept stores which of the relay's routes are not new, unless an earlier look has done so.
+func (s *subscriptionWatch) noteKept(cursors []*coverage.Cursor, own map[string]*route) {
+	kept := map[string]bool{}
+	for _, c := range cursors {
+		if own[c.Route] != nil {
+			kept[c.Route] = true
+		}
+	}
+	s.kept.CompareAndSwap(nil, &kept)
 }
 
 // update changes cursors. If that fails it tries each half, so that a locked row delays no other route.

@@ -37,6 +37,9 @@ type Inbox struct {
 	// Recorded reports whether a handler has committed the message. The error wraps ErrRecordHeld
 	// while one may still do so. It changes nothing, and may be nil.
 	Recorded func(ctx context.Context, id uuid.UUID) (bool, error)
+	// Handled returns those of the messages that the store has for a consumer. It is nil unless Name is always
+	// the route's name, so that Route.Continue is also the inbox's old name.
+	Handled func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error)
 	// Attach tells the publisher which route it serves, before the first call. It may be nil.
 	Attach func(HandlerRoute)
 	// Err says why the inbox cannot work.

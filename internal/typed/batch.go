@@ -35,7 +35,7 @@ type batchKey struct{}
 // batchPublisher leaves out Settings.Middleware, which may change or drop the one message that it sees.
 func (h handler) batchPublisher() outbox.Publisher {
 	inner := h.inbox().Publisher(h.handleBatch, h.timeout)
-	p := &batchPublisher{described: describe(inner), runner: inner.(batchRunner), skips: h.skips}
+	p := &batchPublisher{described: h.describe(inner), runner: inner.(batchRunner), skips: h.skips}
 	p.inbox.BatchSize = cmp.Or(h.options.BatchSize, contract.DefaultBatchSize)
 	return p
 }

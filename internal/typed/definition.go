@@ -99,6 +99,7 @@ type Options struct {
 	Order          relay.Order
 	OnFailure      relay.OnFailure
 	Start          relay.Start
+	Continue       string
 	TenantHeader   string
 	InboxRetention time.Duration
 }

@@ -3,11 +3,14 @@ package typed
 import (
 	"context"
 	"slices"
+	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/pginbox"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -26,6 +29,7 @@ func (h handler) route() relay.Route {
 		Name:           h.name,
 		Topics:         h.topics,
 		Start:          o.Start,
+		Continue:       o.Continue,
 		Order:          o.Order,
 		OnFailure:      o.OnFailure,
 		TenantHeader:   o.TenantHeader,
@@ -49,7 +53,7 @@ func (h handler) route() relay.Route {
 	case h.kind == HandleBatch && h.consumer == nil:
 		route.Publisher = h.batchPublisher()
 	default:
-		route.Publisher = h.inbox().Publisher(h.handleOne, h.middleware(h.timeout)...)
+		route.Publisher = h.describe(h.inbox().Publisher(h.handleOne, h.middleware(h.timeout)...))
 	}
 	return route
 }
@@ -128,8 +132,13 @@ type described struct {
 
 var _ contract.HandlerPublisher = (*described)(nil)
 
-func describe(p outbox.Publisher) *described {
-	return &described{p, p.(contract.HandlerPublisher).Inbox()}
+func (h handler) describe(p outbox.Publisher) *described {
+	d := &described{p, p.(contract.HandlerPublisher).Inbox()}
+	d.inbox.Store = h.store
+	d.inbox.Handled = func(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
+		return pginbox.Handled(ctx, h.store, consumer, ids)
+	}
+	return d
 }
 
 func (d *described) Unwrap() outbox.Publisher { return d.Publisher }

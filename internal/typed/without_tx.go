@@ -29,8 +29,7 @@ func (h handler) callInbox() *inbox.Inbox[struct{}] {
 }
 
 func (h handler) callPublisher() outbox.Publisher {
-	p := describe(h.callInbox().Publisher(h.call, h.middleware()...))
-	p.inbox.Store = h.store
+	p := h.describe(h.callInbox().Publisher(h.call, h.middleware()...))
 	p.inbox.Recorded = sideeffect.InboxOf(h.store, h.name).Known
 	return p
 }

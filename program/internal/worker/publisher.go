@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,6 +19,7 @@ import (
 	"github.com/postrider/postrider/internal/sideeffect"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
+	"github.com/postrider/postrider/program/internal/databases"
 )
 
 const (
@@ -39,7 +41,8 @@ type publisher struct {
 	hasProgress    bool            // the parent uses the feature "progress"
 	detached       <-chan struct{} // once closed, calls return without cancelling their handlers
 
-	incomplete incomplete
+	incomplete     incomplete
+	warnedOfDenial sync.Once
 }
 
 var (
@@ -54,7 +57,7 @@ func (p *publisher) CallLimits(concurrency int) (calls int, timeout time.Duratio
 
 // Inbox implements contract.HandlerPublisher.
 func (p *publisher) Inbox() contract.Inbox {
-	inbox := contract.Inbox{Name: p.route.Name, Store: p.db, BatchSize: p.batchSize, Recorded: p.recorded}
+	inbox := contract.Inbox{Name: p.route.Name, Store: p.db, BatchSize: p.batchSize, Recorded: p.recorded, Handled: p.handled}
 	if p.route.InboxRetention > 0 {
 		inbox.Keep, inbox.Forget, inbox.ForgetOnce = p.route.InboxRetention, p.forget, p.forgetOnce
 	}
@@ -153,6 +156,19 @@ func (p *publisher) explainDisconnection(ctx context.Context, d delivery, err er
 		return outbox.TimedOut(err)
 	}
 	return outbox.Retryable(fmt.Errorf("the handler lost its connection after it had run for longer than the server's %s: make it faster, or raise the setting (%w)", limit, err))
+}
+
+// handled is contract.Inbox.Handled. The login of a child need not have the inbox's privileges.
+func (p *publisher) handled(ctx context.Context, consumer string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
+	handled, err := p.db.Handled(ctx, consumer, ids)
+	if !databases.IsDenied(err) {
+		return handled, err
+	}
+	p.warnedOfDenial.Do(func() {
+		p.log.Warn("cannot read the inbox of a handler's old name, so a replay or a crash before the rename can repeat its work",
+			"route", p.route.Name, "continue", consumer, "error", err, "fix", "let the worker's database user read the inbox")
+	})
+	return nil, nil
 }
 
 // recorded is contract.Inbox.Recorded.

@@ -146,7 +146,7 @@ func checkHealthyWorkers(t *testing.T, db healthyDatabase) {
 
 	// Billing has stopped, so this may be a rename, which would repeat its effects.
 	log := logOfWorker(t, db.relay, "mail")
-	renameWarning := regexp.MustCompile(`.*"warn".*repeats the work of a handler that is not running.*`)
+	renameWarning := regexp.MustCompile(`.*"warn".*repeats the work of its old name.*`)
 	if n := len(renameWarning.FindAllString(log, -1)); n != 1 {
 		t.Errorf("%d warnings of a rename in:\n%s", n, log)
 	}
