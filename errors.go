@@ -7,7 +7,7 @@ import (
 )
 
 // Permanent marks err as permanent. When a handler returns it, the message fails immediately,
-// without retries.
+// without retries. The result is an error even if err is nil.
 func Permanent(err error) error { return outbox.Permanent(err) }
 
 // Snooze returns an error that postpones a message. When a handler returns it, the message is delivered
@@ -16,5 +16,6 @@ func Permanent(err error) error { return outbox.Permanent(err) }
 func Snooze(delay time.Duration, reason error) error { return outbox.Snooze(delay, reason) }
 
 // Unavailable marks err as an outage of a service that the handler depends on. When a handler returns
-// it, all of that handler's messages wait, without using attempts, until one succeeds again.
+// it, all of that handler's messages wait, without using attempts, until one succeeds again. The result is
+// an error even if err is nil.
 func Unavailable(err error) error { return outbox.Unavailable(err) }

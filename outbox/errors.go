@@ -54,11 +54,17 @@ type Error struct {
 	// Ambiguous means that the cause may be the destination, or this one message. See the
 	// function Ambiguous.
 	Ambiguous bool
-	// Err is the underlying error. Required.
+	// Err is the underlying error. If it is nil, the Error is still an error of its class.
 	Err error
 }
 
-func (e *Error) Error() string { return e.Err.Error() }
+func (e *Error) Error() string {
+	if e.Err == nil {
+		return e.Class.String() + " error without a cause: to report success, return nil and do not wrap it"
+	}
+	return e.Err.Error()
+}
+
 func (e *Error) Unwrap() error { return e.Err }
 
 // Retryable returns err with ClassRetryable.

@@ -25,7 +25,7 @@ func Decode[T any](payload []byte) (T, error) {
 	target := reflect.TypeFor[T]()
 	if err := json.Unmarshal(payload, &data); err != nil {
 		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok && !json.Valid(payload) {
-			return zero, fmt.Errorf("the payload is not JSON (at byte %d)", syntax.Offset)
+			return zero, explainSyntax(syntax)
 		}
 		return zero, explainDecode(target, payload)
 	}
@@ -43,6 +43,14 @@ func Decode[T any](payload []byte) (T, error) {
 		return zero, fmt.Errorf("the payload is invalid: %w", err)
 	}
 	return data, nil
+}
+
+// explainSyntax tells the decoder's limit on nesting from bad syntax. Only the error's text shows which it is.
+func explainSyntax(err *json.SyntaxError) error {
+	if strings.Contains(err.Error(), "exceeded max depth") {
+		return fmt.Errorf("the payload is nested too deeply (at byte %d): use a flatter structure", err.Offset)
+	}
+	return fmt.Errorf("the payload is not JSON (at byte %d)", err.Offset)
 }
 
 // IgnoresValidate reports whether T has a method Validate that Decode does not call, because of its signature.

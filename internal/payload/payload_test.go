@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,6 +50,16 @@ func TestDecodeNamesTheFieldAndNoValue(t *testing.T) {
 		if _, err := Decode[order]([]byte(payload)); fmt.Sprint(err) != want {
 			t.Errorf("%s: got %v, want %s", payload, err, want)
 		}
+	}
+}
+
+func TestADeepPayloadIsCalledTooDeep(t *testing.T) {
+	var deep any
+	for range 10_001 {
+		deep = []any{deep}
+	}
+	if _, err := Encode(deep); !strings.Contains(fmt.Sprint(err), "nested too deeply") {
+		t.Errorf("got %v", err)
 	}
 }
 
