@@ -2,6 +2,7 @@ package postrider
 
 import (
 	"context"
+	"database/sql"
 	"maps"
 	"time"
 
@@ -34,7 +35,7 @@ type Received[T any] struct {
 }
 
 // Handler is a named consumer of a topic, to be run by [Work]. Create one with [Topic.Handle],
-// [Topic.HandleWithoutTx], [Topic.HandleBatch] or [Topic.Publish].
+// [Topic.HandleWithoutTx], [Topic.HandleBatch], [Topic.HandleSQL], [Topic.HandleBatchSQL] or [Topic.Publish].
 //
 // Its name identifies its route and its inbox, so change it only with HandlerOptions.Continue. Handlers
 // with the same name share both, which keeps the events of a key in order. They must be created by the same
@@ -64,8 +65,7 @@ type HandlerOptions struct {
 	Timeout time.Duration
 	// Concurrency is the maximum number of concurrent calls in this process. The default is 8.
 	Concurrency int
-	// BatchSize is the maximum number of messages in a batch of HandleBatch, up to 1000. The
-	// default is 100.
+	// BatchSize is the maximum number of messages in a batch, up to 1000. The default is 100.
 	BatchSize int
 	// Rate is the maximum number of messages per second in this process. The default is no limit.
 	Rate float64
@@ -98,11 +98,14 @@ type HandlerOptions struct {
 // A call of tx.Commit logs a warning, and is deferred until handle returns nil. Returning nil after a
 // rollback or a failed statement is an error, and so is returning while a query is unfinished.
 func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.Tx, m Received[T]) error, options ...HandlerOptions) Handler {
-	d := t.define(typed.Handle, name, options)
-	if handle != nil {
-		d.Func = t.decoding(func(ctx context.Context, tx pgx.Tx, ms []Received[T]) error { return handle(ctx, tx, ms[0]) })
-	}
-	return Handler{typed.Seal(d)}
+	return inTransaction(t, t.define(typed.Handle, name, options), single(handle))
+}
+
+// HandleSQL is [Topic.Handle] with a *sql.Tx, for GORM, sqlc and other libraries on database/sql. Its
+// connection comes from the worker's pool. Unlike with pgx, a call of tx.Commit commits at once. The message
+// is then done, and a later error is only logged.
+func (t *Topic[T]) HandleSQL(name string, handle func(ctx context.Context, tx *sql.Tx, m Received[T]) error, options ...HandlerOptions) Handler {
+	return inTransaction(t, t.define(typed.HandleSQL, name, options), single(handle))
 }
 
 // HandleWithoutTx returns a Handler that runs without a transaction, for side effects such as email or
@@ -113,7 +116,7 @@ func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.T
 func (t *Topic[T]) HandleWithoutTx(name string, handle func(ctx context.Context, m Received[T]) error, options ...HandlerOptions) Handler {
 	d := t.define(typed.HandleWithoutTx, name, options)
 	if handle != nil {
-		d.Func = t.decoding(func(ctx context.Context, _ pgx.Tx, ms []Received[T]) error { return handle(ctx, ms[0]) })
+		d.Func = t.decoding(func(ctx context.Context, _ any, ms []Received[T]) error { return handle(ctx, ms[0]) })
 	}
 	return Handler{typed.Seal(d)}
 }
@@ -122,11 +125,12 @@ func (t *Topic[T]) HandleWithoutTx(name string, handle func(ctx context.Context,
 // and has the messages of each key in order. No message waits for a batch to fill. A batch that fails
 // is split, and an error counts against a message only when that message was alone in its batch.
 func (t *Topic[T]) HandleBatch(name string, handle func(ctx context.Context, tx pgx.Tx, ms []Received[T]) error, options ...HandlerOptions) Handler {
-	d := t.define(typed.HandleBatch, name, options)
-	if handle != nil {
-		d.Func = t.decoding(handle)
-	}
-	return Handler{typed.Seal(d)}
+	return inTransaction(t, t.define(typed.HandleBatch, name, options), handle)
+}
+
+// HandleBatchSQL is [Topic.HandleBatch] with the *sql.Tx of [Topic.HandleSQL].
+func (t *Topic[T]) HandleBatchSQL(name string, handle func(ctx context.Context, tx *sql.Tx, ms []Received[T]) error, options ...HandlerOptions) Handler {
+	return inTransaction(t, t.define(typed.HandleBatchSQL, name, options), handle)
 }
 
 // Publish returns a Handler that sends the whole topic to a broker, with all its event types and without
@@ -161,9 +165,25 @@ func (t *Topic[T]) define(kind typed.Kind, name string, options []HandlerOptions
 	return d
 }
 
+// inTransaction completes a definition with its function, which may be nil.
+func inTransaction[T, Tx any](t *Topic[T], d typed.Definition, handle func(context.Context, Tx, []Received[T]) error) Handler {
+	if handle != nil {
+		d.Func = t.decoding(func(ctx context.Context, tx any, ms []Received[T]) error { return handle(ctx, tx.(Tx), ms) })
+	}
+	return Handler{typed.Seal(d)}
+}
+
+// single returns a function for batches of one message, or nil for nil.
+func single[T, Tx any](handle func(context.Context, Tx, Received[T]) error) func(context.Context, Tx, []Received[T]) error {
+	if handle == nil {
+		return nil
+	}
+	return func(ctx context.Context, tx Tx, ms []Received[T]) error { return handle(ctx, tx, ms[0]) }
+}
+
 // decoding returns a function that decodes all its messages and then calls handle.
-func (t *Topic[T]) decoding(handle func(context.Context, pgx.Tx, []Received[T]) error) typed.Func {
-	return func(ctx context.Context, tx pgx.Tx, deliveries []typed.Delivery) error {
+func (t *Topic[T]) decoding(handle func(context.Context, any, []Received[T]) error) typed.Func {
+	return func(ctx context.Context, tx any, deliveries []typed.Delivery) error {
 		received := make([]Received[T], len(deliveries))
 		for i, d := range deliveries {
 			data, err := t.Decode(d.Message)

@@ -114,7 +114,8 @@ func (t *Topic[T]) Enqueue(ctx context.Context, tx pgx.Tx, key string, data T, o
 	return t.wrap(writer.Enqueue(ctx, tx, m))
 }
 
-// EnqueueSQL is Enqueue for a *sql.Tx, and for the transactions of libraries such as sqlx and bun.
+// EnqueueSQL is Enqueue for a *sql.Tx, and for the transactions of libraries such as sqlx and bun. It needs
+// PostgreSQL. On another database, pass the result of Encode to an [outbox.Writer].
 func (t *Topic[T]) EnqueueSQL(ctx context.Context, tx outbox.SQLTx, key string, data T, options ...EnqueueOptions) error {
 	if isNil(tx) {
 		return t.wrap(errNilTx)

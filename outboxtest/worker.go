@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/postrider/postrider/internal/typed"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -65,6 +67,7 @@ func (s Schema) NewWorker(t testing.TB, db any, routes ...relay.Route) *Worker {
 
 func planOf[Handler any](db any, handlers []Handler) (typed.Plan, error) {
 	pool, isPgx := db.(pgstore.DB)
+	_, isPool := db.(*pgxpool.Pool)
 	var definitions []typed.Definition
 	for _, handler := range handlers {
 		definition, ok := typed.Open(handler)
@@ -74,7 +77,8 @@ func planOf[Handler any](db any, handlers []Handler) (typed.Plan, error) {
 		if !ok {
 			return typed.Plan{}, notAHandler(handler)
 		}
-		if definition.Kind != typed.Route && !isPgx {
+		lacksPgx := definition.Kind != typed.Route && !isPgx
+		if lacksPgx || (definition.Kind.TakesSQL() && !isPool) {
 			return typed.Plan{}, fmt.Errorf("handler %q needs a *pgxpool.Pool, and not a %T", definition.Name, db)
 		}
 		definitions = append(definitions, definition)

@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
+	"database/sql"
 
 	"gorm.io/driver/mysql"
 	"gorm.io/driver/postgres"
 	"gorm.io/driver/sqlite"
 	"gorm.io/gorm"
 
+	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -25,6 +27,15 @@ func withGORM(prepare bool) func(context.Context, *shop, string) error {
 			return s.writer.Enqueue(ctx, sqlTx, orderCreated(id))
 		})
 	}
+}
+
+// gormHandler stores each order that it is told about.
+func gormHandler(db *gorm.DB) postrider.Handler {
+	return placedOrders.HandleSQL("gorm", func(ctx context.Context, tx *sql.Tx, m postrider.Received[OrderPlaced]) error {
+		session := db.WithContext(ctx) // a copy, so db does not change
+		session.Statement.ConnPool = tx
+		return session.Create(&Order{ID: m.Data.OrderID}).Error
+	})
 }
 
 func openGORM(s *shop, prepare bool) (*gorm.DB, error) {

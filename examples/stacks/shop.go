@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -40,6 +41,14 @@ type shop struct {
 
 // Order is a row of the table orders.
 type Order struct{ ID string }
+
+// OrderPlaced is the payload of the topic placedOrders.
+type OrderPlaced struct {
+	OrderID string `json:"orderId"`
+}
+
+// placedOrders is the topic of the examples' handlers, which need PostgreSQL.
+var placedOrders = postrider.NewTopic[OrderPlaced]("orders", postrider.TopicOptions{Type: "order.created"})
 
 // orderCreated returns the message about a new order.
 func orderCreated(id string) outbox.Message {

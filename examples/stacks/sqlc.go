@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 
+	"github.com/postrider/postrider"
 	"github.com/postrider/postrider/examples/stacks/sqlc"
 )
 
@@ -24,4 +26,17 @@ func withSQLC(ctx context.Context, s *shop, id string) error {
 		return err
 	}
 	return tx.Commit()
+}
+
+// sqlcHandler stores the orders of a batch in one transaction.
+func sqlcHandler() postrider.Handler {
+	return placedOrders.HandleBatchSQL("sqlc", func(ctx context.Context, tx *sql.Tx, ms []postrider.Received[OrderPlaced]) error {
+		queries := sqlc.New(tx)
+		for _, m := range ms {
+			if err := queries.CreateOrder(ctx, m.Data.OrderID); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }

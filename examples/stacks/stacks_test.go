@@ -65,6 +65,7 @@ func TestOnMySQL(t *testing.T) {
 			}
 		}
 		wantError(t, withSQLC(t.Context(), s, "1"), "run the example sql")
+		testPostgresCallsAreRefused(t, s, "mysqlstore.AnySQL")
 	})
 }
 

@@ -16,7 +16,7 @@ type Transaction struct {
 	Consumer string
 	ID       uuid.UUID
 	// Batch, if not nil, begins with ID. Record then records all of it, and reports whether any message is new.
-	// Only pgstore.Inbox supports it.
+	// Only the inboxes of pgstore support it.
 	Batch *Batch
 	// InRelay says that a relay runs the handler. Record then does not wait, and Abandon may be called.
 	InRelay bool

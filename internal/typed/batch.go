@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
@@ -34,7 +33,7 @@ type batchKey struct{}
 
 // batchPublisher leaves out Settings.Middleware, which may change or drop the one message that it sees.
 func (h handler) batchPublisher() outbox.Publisher {
-	inner := h.inbox().Publisher(h.handleBatch, h.timeout)
+	inner := h.inbox().publisher(h.handleBatch, h.timeout)
 	p := &batchPublisher{described: h.describe(inner), runner: inner.(batchRunner), skips: h.skips}
 	p.inbox.BatchSize = cmp.Or(h.options.BatchSize, contract.DefaultBatchSize)
 	return p
@@ -62,7 +61,7 @@ func (p *batchPublisher) Publish(ctx context.Context, msgs []outbox.Message) []o
 }
 
 // handleBatch passes on the messages that the inbox did not know.
-func (h handler) handleBatch(ctx context.Context, tx pgx.Tx, _ outbox.Message) error {
+func (h handler) handleBatch(ctx context.Context, tx any, _ outbox.Message) error {
 	b := ctx.Value(batchKey{}).(*batch)
 	isNew := make(map[uuid.UUID]bool, len(b.records.New))
 	for _, id := range b.records.New {

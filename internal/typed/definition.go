@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
@@ -69,10 +67,17 @@ type Kind string
 const (
 	Handle          Kind = "Handle"
 	HandleBatch     Kind = "HandleBatch"
+	HandleSQL       Kind = "HandleSQL"
+	HandleBatchSQL  Kind = "HandleBatchSQL"
 	HandleWithoutTx Kind = "HandleWithoutTx"
 	Publish         Kind = "Publish"
 	Route           Kind = "Route"
 )
+
+func (k Kind) takesBatches() bool { return k == HandleBatch || k == HandleBatchSQL }
+
+// TakesSQL reports whether the transaction is a *sql.Tx. Such a handler needs a *pgxpool.Pool.
+func (k Kind) TakesSQL() bool { return k == HandleSQL || k == HandleBatchSQL }
 
 // Delivery is a message with its attempt.
 type Delivery struct {
@@ -80,9 +85,9 @@ type Delivery struct {
 	Attempt contract.Attempt
 }
 
-// Func decodes messages of one event, and passes them to the user's function. Only a HandleBatch gets
-// more than one, and a HandleWithoutTx gets no transaction.
-type Func func(ctx context.Context, tx pgx.Tx, deliveries []Delivery) error
+// Func decodes messages of one event, and passes them to the user's function. Only a batch has
+// more than one. tx is a pgx.Tx, a *sql.Tx or nil, as the Kind says.
+type Func func(ctx context.Context, tx any, deliveries []Delivery) error
 
 // Options has the fields of postrider.HandlerOptions.
 type Options struct {
@@ -112,9 +117,9 @@ type Definition struct {
 	Type    string
 	Options []Options
 
-	Func      Func             // of a Handle, HandleBatch or HandleWithoutTx
 	Publisher outbox.Publisher // of a Publish
 	Route     relay.Route      // of a Route
+	Func      Func             // of all other kinds
 
 	FromBroker bool
 	Consumer   inbox.Consumer

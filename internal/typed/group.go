@@ -137,8 +137,8 @@ func (g *group) check() error {
 	if o.InboxRetention < relay.Keep {
 		errs = append(errs, fmt.Errorf("the option InboxRetention %v is negative", o.InboxRetention))
 	}
-	if o.BatchSize != 0 && g.kind != HandleBatch {
-		errs = append(errs, fmt.Errorf("the option BatchSize does not apply to %s: use HandleBatch", g.kind))
+	if o.BatchSize != 0 && !g.kind.takesBatches() {
+		errs = append(errs, fmt.Errorf("the option BatchSize does not apply to %s: use HandleBatch or HandleBatchSQL", g.kind))
 	}
 	if o.BatchSize < 0 || o.BatchSize > contract.MaxBatchSize {
 		errs = append(errs, fmt.Errorf("the option BatchSize %d is not between 1 and %d", o.BatchSize, contract.MaxBatchSize))

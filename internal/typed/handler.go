@@ -2,6 +2,7 @@ package typed
 
 import (
 	"context"
+	"database/sql"
 	"slices"
 	"time"
 
@@ -50,10 +51,10 @@ func (h handler) route() relay.Route {
 		route.Publisher, route.PublishTimeout = h.publisher, o.Timeout
 	case h.kind == HandleWithoutTx:
 		route.Publisher = h.callPublisher()
-	case h.kind == HandleBatch && h.consumer == nil:
+	case h.kind.takesBatches() && h.consumer == nil:
 		route.Publisher = h.batchPublisher()
 	default:
-		route.Publisher = h.describe(h.inbox().Publisher(h.handleOne, h.middleware(h.timeout)...))
+		route.Publisher = h.describe(h.inbox().publisher(h.handleOne, h.middleware(h.timeout)...))
 	}
 	return route
 }
@@ -63,11 +64,14 @@ func (h handler) consume(ctx context.Context) error {
 	if h.kind == HandleWithoutTx {
 		return h.callInbox().Consume(ctx, h.consumer, h.call, h.middleware()...)
 	}
-	return h.inbox().Consume(ctx, h.consumer, h.handleOne, h.middleware(h.timeout)...)
+	return h.inbox().consume(ctx, h.consumer, h.handleOne, h.middleware(h.timeout)...)
 }
 
-func (h handler) inbox() *inbox.Inbox[pgx.Tx] {
-	return inbox.New(h.store, h.name, h.inboxOptions())
+func (h handler) inbox() txInbox {
+	if h.kind.TakesSQL() {
+		return txInboxOf[*sql.Tx]{inbox.New(sqlStore{h.store}, h.name, h.inboxOptions())}
+	}
+	return txInboxOf[pgx.Tx]{inbox.New(h.store, h.name, h.inboxOptions())}
 }
 
 func (h handler) inboxOptions() inbox.Options {
@@ -96,7 +100,7 @@ func (h handler) timeout(next inbox.Handler) inbox.Handler {
 	return inbox.Timeout(h.options.Timeout)(next)
 }
 
-func (h handler) handleOne(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
+func (h handler) handleOne(ctx context.Context, tx any, m outbox.Message) error {
 	delivery := Delivery{Message: m}
 	if h.consumer == nil { // so that a test without the broker sees what production sees
 		delivery.Attempt = contract.AttemptOf(ctx, 0)
@@ -105,7 +109,7 @@ func (h handler) handleOne(ctx context.Context, tx pgx.Tx, m outbox.Message) err
 }
 
 // dispatch calls each function with consecutive messages of its event.
-func (h handler) dispatch(ctx context.Context, tx pgx.Tx, deliveries []Delivery) error {
+func (h handler) dispatch(ctx context.Context, tx any, deliveries []Delivery) error {
 	for len(deliveries) > 0 {
 		event := EventOf(deliveries[0].Message)
 		n := 1

@@ -6,14 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay"
 )
 
 func TestOptionsOfOneNameReachItsRoute(t *testing.T) {
-	nothing := func(context.Context, pgx.Tx, []Delivery) error { return nil }
+	nothing := func(context.Context, any, []Delivery) error { return nil }
 	retries := Options{MaxAttempts: 1, RetryInitial: time.Second, RetryFactor: 3, RetryMax: time.Minute, RetryJitter: 0.5}
 	others := Options{
 		MaxAttempts: 1, Concurrency: 6, Rate: 7, TotalRate: 8, InboxRetention: time.Hour,

@@ -92,8 +92,12 @@ func pgConnOf(driverConn any) *pgconn.PgConn {
 
 // Record records in tx that the consumer has handled the message; see Inbox.Record.
 func (i SQLInbox) Record(ctx context.Context, tx *sql.Tx, consumer string, id uuid.UUID) (bool, error) {
+	query := func(statement string, args ...any) pgx.Row { return tx.QueryRowContext(ctx, statement, args...) }
+	if message := contract.TransactionOf(ctx); message != nil && message.Batch != nil {
+		return tryRecordBatch(i.Schema, consumer, message.Batch, query)
+	}
 	if contract.IsNoWait(ctx) {
-		return tryRecord(i.Schema, consumer, id, func(statement string, args ...any) pgx.Row { return tx.QueryRowContext(ctx, statement, args...) })
+		return tryRecord(i.Schema, consumer, id, query)
 	}
 	n, err := sqltx.Affected(tx.ExecContext(ctx, i.Schema.sql(recordHandledSQL), consumer, id))
 	return n == 1, explainNoInbox(i.Schema, err)

@@ -53,7 +53,7 @@ func (s DirectSQL) insert(ctx context.Context, tx outbox.SQLTx, m *outbox.Messag
 	if code := sqlState(err); code == "42P01" || code == undefinedObject { // no such table, no such type
 		return fmt.Errorf("%w (schema %s); if they exist, they do not have %d shards: %s: %w", ErrNoSchema, s.Schema.Name(), s.Shards, shardsAdvice, err)
 	}
-	return err
+	return explainOtherDatabase(err)
 }
 
 // LockKeys locks the keys until the transaction ends, with advisory locks.

@@ -4,7 +4,9 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/outbox"
@@ -73,6 +75,22 @@ func (s AnySQL) call(ctx context.Context, tx outbox.SQLTx, statement string, arg
 	_, err := tx.ExecContext(ctx, statement, args...)
 	if code := sqlState(err); code == "3F000" || code == "42883" { // no such schema, no such function
 		return fmt.Errorf("%w (schema %s): %w", ErrNoSchema, s.Schema.Name(), err)
+	}
+	return explainOtherDatabase(err)
+}
+
+// explainOtherDatabase says what to use if the error comes from the driver of another database. It goes by the
+// name of the error's package, so that no such driver is linked.
+func explainOtherDatabase(err error) error {
+	const advice = "this call is for PostgreSQL, but the transaction is on %s: use outbox.NewWriter(%s.AnySQL{}), " +
+		"and Topic.Encode for a typed message: %w"
+	for cause := err; cause != nil; cause = errors.Unwrap(cause) {
+		switch typeName := fmt.Sprintf("%T", cause); {
+		case strings.Contains(typeName, "mysql."):
+			return fmt.Errorf(advice, "MySQL or MariaDB", "mysqlstore", err)
+		case strings.Contains(typeName, "sqlite.") || strings.Contains(typeName, "sqlite3."):
+			return fmt.Errorf(advice, "SQLite", "sqlitestore", err)
+		}
 	}
 	return err
 }

@@ -57,7 +57,7 @@ func (s AnySQL) Schedule(ctx context.Context, tx outbox.SQLTx, timer outbox.Time
 		return err
 	}
 	_, err = tx.ExecContext(ctx, s.Schema.sql(scheduleSQL), args...)
-	return s.Schema.explainTimerCall(err)
+	return explainOtherDatabase(s.Schema.explainTimerCall(err))
 }
 
 // Cancel implements outbox.Scheduler. The error wraps ErrNoSchema if a migration is missing.
@@ -67,7 +67,7 @@ func (s AnySQL) Cancel(ctx context.Context, tx outbox.SQLTx, topic, key, eventTy
 		return false, err
 	}
 	rows, err := sqltx.Affected(tx.ExecContext(ctx, s.Schema.sql(cancelSQL), topic, key, eventType))
-	return rows > 0, s.Schema.explainTimerCall(err)
+	return rows > 0, explainOtherDatabase(s.Schema.explainTimerCall(err))
 }
 
 // Schedule is like AnySQL.Schedule.
