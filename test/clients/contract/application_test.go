@@ -11,17 +11,17 @@ import (
 )
 
 func TestOneChildAndOnePortServeAllHandlers(t *testing.T) {
-	in(t, withChild, func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, withChildProcess, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		handlers := []handler{{Name: "billing"}, {Name: "mail"}, {Name: "search"}}
-		w := startWorker(db, lang, description{Handlers: handlers})
+		w := v.start(db, description{Handlers: handlers})
 		w.awaitReady()
 		_, metrics := w.get("/metrics")
 		for _, h := range handlers {
 			m := message(h.Name, "a", insert)
 			db.enqueue(m)
 			db.awaitCommitted(m)
-			if !strings.Contains(metrics, `route="`+h.Name+`"`) {
+			if !strings.Contains(metrics, `route="`+db.route(h.Name)+`"`) {
 				t.Errorf("/metrics lacks the route %s", h.Name)
 			}
 		}
@@ -34,11 +34,14 @@ func TestOneChildAndOnePortServeAllHandlers(t *testing.T) {
 	})
 }
 
+var inSeparateCalls = everyVariant.except("only a dict can stop a postrider_work that has no signals",
+	variant{django, inTransaction}, variant{django, call}, variant{django, batch}, task)
+
 var oneNameTwice = []handler{{Name: "billing", Topic: "orders"}, {Name: "billing", Topic: "orders"}}
 
 func TestOneNameTwiceInACallIsAnError(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		w := startWorker(postgres(t), lang, description{Handlers: oneNameTwice})
+	each(t, everyVariant.except("TASKS is a dict, so it cannot have a name twice", task), func(t *testing.T, v variant) {
+		w := v.start(v.postgres(t), description{Handlers: oneNameTwice})
 		if code := w.exitCode(); code <= 0 {
 			t.Errorf("exit code %d, want a failure", code)
 		}
@@ -49,9 +52,9 @@ func TestOneNameTwiceInACallIsAnError(t *testing.T) {
 }
 
 func TestOneNameInSeparateCallsWarns(t *testing.T) {
-	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
-		db := postgres(t)
-		w := startWorker(db, lang, description{Separate: true, Handlers: oneNameTwice})
+	each(t, inSeparateCalls, func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		w := v.start(db, description{Separate: true, Handlers: oneNameTwice})
 		w.awaitLog("same name", "billing")
 		db.enqueue(message("orders", "a", insert))
 		db.await(1, "SELECT count(*) FROM effects")
@@ -63,22 +66,20 @@ func TestHandlerGetsTheMessagesTraceAndTheCallersContext(t *testing.T) {
 		messageTrace = "4bf92f3577b34da6a3ce929d0e0e4736"
 		callerTrace  = "0af7651916cd43dd8448eb211c80319c"
 	)
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, everyVariant, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		traced, plain := message("billing", "traced", reportContext), message("billing", "plain", reportContext)
 		traced.Headers = map[string]string{"traceparent": "00-" + messageTrace + "-00f067aa0ba902b7-01"}
-		billing := handler{Name: "billing"}
-		if lang == django {
-			billing.Kind = inTransaction // a single dict runs in its thread's own context
-		}
-		w := startWorker(db, lang, description{CallerTrace: callerTrace, Handlers: []handler{billing}})
+		// A second handler makes a difference to Django, where a single dict runs in its thread's own context.
+		w := v.start(db, description{CallerTrace: callerTrace, Handlers: []handler{{Name: "billing"}, {Name: "mail"}}})
 		db.enqueue(traced)
 		w.awaitEvents(1, "context traced")
 		db.enqueue(plain)
 		w.awaitEvents(1, "context plain")
 
 		first, second := w.events.linesWith("context traced")[0], w.events.linesWith("context plain")[0]
-		if !strings.Contains(first, messageTrace) {
+		hasOneTrace := v.kind != batch
+		if hasOneTrace && !strings.Contains(first, messageTrace) {
 			t.Errorf("the message's trace is not continued: %s", first)
 		}
 		if strings.Contains(second, messageTrace) || strings.Contains(second, callerTrace) {
@@ -93,11 +94,11 @@ func TestHandlerGetsTheMessagesTraceAndTheCallersContext(t *testing.T) {
 }
 
 func TestRunningHandlersFinishOnSIGTERM(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, everyVariant, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		billing, mail := message("billing", "a", waitFor("end"), insert), message("mail", "a", waitFor("end"), insert)
 		db.enqueue(billing, mail)
-		w := startWorker(db, lang, description{DrainMS: 120_000, Handlers: []handler{{Name: "billing"}, {Name: "mail"}}})
+		w := v.start(db, description{DrainMS: 120_000, Handlers: []handler{{Name: "billing"}, {Name: "mail"}}})
 		w.awaitEvents(2, "started")
 		w.awaitReady()
 		w.terminate()

@@ -15,18 +15,19 @@ import (
 )
 
 func TestHandlersShareThePool(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) { testSharedPool(t, lang, false) })
+	each(t, withTransaction, func(t *testing.T, v variant) { testSharedPool(t, v, false) })
 }
 
 func TestSeparateCallsShareThePool(t *testing.T) {
-	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) { testSharedPool(t, lang, true) })
+	withConnection := inSeparateCalls.except("it has no transaction", call)
+	each(t, withConnection, func(t *testing.T, v variant) { testSharedPool(t, v, true) })
 }
 
 // Of four connections, one is the application's, and one is kept for the handler that is not running.
-func testSharedPool(t *testing.T, lang language, separate bool) {
-	db := postgres(t)
-	w := startWorker(db, lang, description{Pool: 4, Separate: separate, Handlers: []handler{
-		{Name: "reports", Concurrency: 8, MaxAttempts: 1},
+func testSharedPool(t *testing.T, v variant, separate bool) {
+	db := v.postgres(t)
+	w := v.start(db, description{Pool: 4, Separate: separate, Handlers: []handler{
+		{Name: "reports", Concurrency: 8, BatchSize: 1, MaxAttempts: 1},
 		{Name: "mail", TimeoutMS: 5000, MaxAttempts: 1},
 	}})
 	db.await(2, "SELECT count(DISTINCT route) FROM @cursor")
@@ -46,9 +47,9 @@ func testSharedPool(t *testing.T, lang language, separate bool) {
 
 // The wait lasts two leases, which is longer than the handler's timeout.
 func TestExhaustedPoolIsReportedAndSpendsNoAttempt(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := postgres(t)
-		w := startWorker(db, lang, description{Pool: 2, RelayPool: true, LeaseMS: 2000, Handlers: []handler{
+	each(t, withTransaction, func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		w := v.start(db, description{Pool: 2, RelayPool: true, LeaseMS: 2000, Handlers: []handler{
 			{Name: "billing", TimeoutMS: 3000, MaxAttempts: 1},
 		}})
 		w.awaitReady()
@@ -67,11 +68,11 @@ func TestExhaustedPoolIsReportedAndSpendsNoAttempt(t *testing.T) {
 
 // The handlers take every server connection for longer than a lease, so the lease cannot be renewed.
 func TestHandlersProgressBehindASmallPooler(t *testing.T) {
-	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, withTransaction, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		pooler := pgbouncer.New(t, db.url, "default_pool_size=3")
-		w := startWorker(db, lang, description{DatabaseURL: pooler.URL(), Pooler: true, LeaseMS: 2000, Handlers: []handler{
-			{Name: "billing", Concurrency: 4, MaxAttempts: 1},
+		w := v.start(db, description{DatabaseURL: pooler.URL(), Pooler: true, LeaseMS: 2000, Handlers: []handler{
+			{Name: "billing", Concurrency: 4, BatchSize: 1, MaxAttempts: 1},
 		}})
 		w.awaitReady()
 		slow := messages(4, "billing", insert, sleep(2500*time.Millisecond))
@@ -82,10 +83,10 @@ func TestHandlersProgressBehindASmallPooler(t *testing.T) {
 }
 
 func TestWorkerWaitsForItsDatabaseAndTables(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := openPostgres(t, pgtest.Database(t))
+	each(t, everyVariant, func(t *testing.T, v variant) {
+		db := v.use(openPostgres(t, pgtest.Database(t)))
 		gate := dbgate.New(t, downServer(t, db.url))
-		w := startWorker(db, lang, description{DatabaseURL: gate.URL, Wait: true, LeaseMS: 2000, Handlers: []handler{{Name: "billing"}}})
+		w := v.start(db, description{DatabaseURL: gate.URL, Wait: true, LeaseMS: 2000, Handlers: []handler{{Name: "billing"}}})
 		w.awaitLog("connect")
 		w.awaitNotReady()
 
@@ -103,9 +104,9 @@ func TestWorkerWaitsForItsDatabaseAndTables(t *testing.T) {
 
 // An application may never look at the error, as with a task that nobody awaits.
 func TestWorkerThatDoesNotWaitRaisesAndLogs(t *testing.T) {
-	in(t, withChild, func(t *testing.T, lang language) {
-		db := &database{t: t, url: downServer(t, "postgres://shop@localhost/shop?sslmode=disable")}
-		w := startWorker(db, lang, description{Handlers: []handler{{Name: "billing"}}})
+	each(t, withChildProcess, func(t *testing.T, v variant) {
+		db := v.use(&database{t: t, url: downServer(t, "postgres://shop@localhost/shop?sslmode=disable")})
+		w := v.start(db, description{Handlers: []handler{{Name: "billing"}}})
 		if code := w.exitCode(); code <= 0 {
 			t.Errorf("exit code %d, want a failure", code)
 		}

@@ -13,10 +13,16 @@ import (
 	"github.com/google/uuid"
 	_ "github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/test/internal/programs"
+)
+
+const (
+	shards        = 2
+	createEffects = "CREATE TABLE effects (position SERIAL, handler varchar(20), k varchar(20), n int)"
 )
 
 // database is an outbox, with the table effects for the handlers.
@@ -26,17 +32,25 @@ type database struct {
 	url      string
 	prefix   string // of Postrider's tables
 	inserter outbox.Inserter[*sql.Tx]
+
+	kind       kind     // of the variant
+	otherKinds []string // the started handlers that have a kind of their own
 }
 
 // postgres returns a migrated database on the shared server.
 func postgres(t *testing.T) *database {
-	db := openPostgres(t, pgtest.Database(t))
-	db.migrate()
+	if releasedBinary != "" {
+		db := openPostgres(t, pgtest.Database(t))
+		db.migrate()
+		return db
+	}
+	db := openPostgres(t, pgtemplate.Migrated(t, pgstore.Options{Shards: shards}))
+	db.execute(createEffects)
 	return db
 }
 
 func openPostgres(t *testing.T, url string) *database {
-	db := &database{must(sql.Open("pgx", url)), t, url, "postrider.", pgstore.SQL{}}
+	db := &database{DB: must(sql.Open("pgx", url)), t: t, url: url, prefix: "postrider.", inserter: pgstore.SQL{}}
 	t.Cleanup(func() {
 		if t.Failed() {
 			db.logRows("SELECT route, key, state, attempts, error FROM postrider.messages WHERE state NOT IN ('sent', 'unknown')")
@@ -55,8 +69,8 @@ func (db *database) logRows(query string) {
 
 func (db *database) migrate() {
 	db.t.Helper()
-	db.execute("CREATE TABLE effects (position SERIAL, handler varchar(20), k varchar(20), n int)")
-	db.operate("migrate", "up", "--shards=2")
+	db.execute(createEffects)
+	db.operate("migrate", "up", "--shards", strconv.Itoa(shards))
 }
 
 // operate runs a command of the binary.
@@ -68,9 +82,10 @@ func (db *database) operate(args ...string) {
 	}
 }
 
-// replay sends a route's sent messages again, and waits until that is done.
-func (db *database) replay(route string) {
+// replay sends a handler's sent messages again, and waits until that is done.
+func (db *database) replay(handler string) {
 	db.t.Helper()
+	route := db.route(handler)
 	db.operate("replay", "--route", route, "--since", "24h", "--yes")
 	db.await(0, fmt.Sprintf("SELECT count(*) FROM @parked WHERE route = '%s'", route))
 }
@@ -109,9 +124,13 @@ func sequences(topic string, keys, perKey int, steps ...step) (all []outbox.Mess
 
 func (db *database) enqueue(msgs ...outbox.Message) {
 	db.t.Helper()
+	var stored []outbox.Message
+	for _, m := range msgs {
+		stored = append(stored, db.stored(m))
+	}
 	tx, err := db.Begin()
 	check(db.t, err)
-	check(db.t, outbox.NewWriter(db.inserter).Enqueue(db.t.Context(), tx, msgs...))
+	check(db.t, outbox.NewWriter(db.inserter).Enqueue(db.t.Context(), tx, stored...))
 	check(db.t, tx.Commit())
 }
 
@@ -163,8 +182,17 @@ func (db *database) expectError(m outbox.Message, part string) {
 func (db *database) expectEffects(want int, msgs ...outbox.Message) {
 	db.t.Helper()
 	for _, m := range msgs {
-		check(db.t, db.has(want, fmt.Sprintf("SELECT count(*) FROM effects WHERE handler = '%s' AND k = '%s'", m.Topic, m.Key)))
+		if got := db.effectsOf(m); got != want {
+			db.t.Fatalf("message %s of %s has had %d effects, want %d", m.Key, m.Topic, got, want)
+		}
 	}
+}
+
+func (db *database) effectsOf(m outbox.Message) (count int) {
+	db.t.Helper()
+	query := fmt.Sprintf("SELECT count(*) FROM effects WHERE handler = '%s' AND k = '%s'", m.Topic, m.Key)
+	check(db.t, db.QueryRow(query).Scan(&count))
+	return count
 }
 
 // awaitCommitted waits until the messages are sent, and checks that each had one effect.
@@ -174,10 +202,21 @@ func (db *database) awaitCommitted(msgs ...outbox.Message) {
 	db.expectEffects(1, msgs...)
 }
 
-// awaitSent waits until a route has sent count messages.
-func (db *database) awaitSent(route string, count int) {
+// awaitDespiteCrashes is like awaitCommitted, but a handler without a transaction may repeat its effect.
+func (db *database) awaitDespiteCrashes(msgs ...outbox.Message) {
 	db.t.Helper()
-	db.await(count, fmt.Sprintf("SELECT count(*) FROM @messages WHERE route = '%s' AND state = 'sent'", route))
+	db.awaitState("sent", msgs...)
+	for _, m := range msgs {
+		if db.kind.hasTransaction() || db.effectsOf(m) == 0 {
+			db.expectEffects(1, m)
+		}
+	}
+}
+
+// awaitSent waits until a handler's route has sent count messages.
+func (db *database) awaitSent(handler string, count int) {
+	db.t.Helper()
+	db.await(count, fmt.Sprintf("SELECT count(*) FROM @messages WHERE route = '%s' AND state = 'sent'", db.route(handler)))
 }
 
 // expectTotal checks how many effects a handler has had.
@@ -189,14 +228,22 @@ func (db *database) expectTotal(handler string, want int) {
 // expectNumbers checks the numbers that a handler has inserted for a key, in their order.
 func (db *database) expectNumbers(handler, key, want string) {
 	db.t.Helper()
-	check(db.t, db.has(want, fmt.Sprintf(`SELECT coalesce(string_agg(n::text, ' ' ORDER BY position), '')
-		FROM effects WHERE handler = '%s' AND k = '%s'`, handler, key)))
+	check(db.t, db.has(want, fmt.Sprintf(`SELECT coalesce(string_agg(n::text, ' ' ORDER BY %s), '')
+		FROM effects WHERE handler = '%s' AND k = '%s'`, db.order(), handler, key)))
 }
 
 // expectEffectsInOrder checks that each handler has inserted 0, 1, 2, … for each key.
 func (db *database) expectEffectsInOrder() {
 	db.t.Helper()
 	check(db.t, db.has(0, `SELECT count(*) FROM (
-		SELECT n, row_number() OVER (PARTITION BY handler, k ORDER BY position) AS nth FROM effects
+		SELECT n, row_number() OVER (PARTITION BY handler, k ORDER BY `+db.order()+`) AS nth FROM effects
 	) AS e WHERE n + 1 <> nth`))
+}
+
+// order is the column by which effects are compared. Tasks have no key, so they may run in any order.
+func (db *database) order() string {
+	if db.kind == task {
+		return "n"
+	}
+	return "position"
 }

@@ -16,19 +16,15 @@ const (
 	refunded = "order.refunded" // only the new version knows it
 )
 
-var typedKinds = []kind{inTransaction, call, batch}
-
-// version returns a worker with a handler of each kind, which is named after it. Each has a function
-// for the messages without a type, and one for each of the events.
+// version returns a worker whose handler has a function for the messages without a type, and one for
+// each of the events.
 func version(events ...string) description {
 	d := description{Events: append([]string{viewed}, events...)}
-	for _, k := range typedKinds {
-		for _, event := range append([]string{""}, events...) {
-			d.Handlers = append(d.Handlers, handler{
-				Name: string(k), Kind: k, Topic: "orders", Event: event,
-				Concurrency: 4, MaxAttempts: 10_000, RetryMS: 500,
-			})
-		}
+	for _, event := range append([]string{""}, events...) {
+		d.Handlers = append(d.Handlers, handler{
+			Name: "billing", Topic: "orders", Event: event,
+			Concurrency: 4, MaxAttempts: 10_000, RetryMS: 500,
+		})
 	}
 	return d
 }
@@ -45,9 +41,9 @@ func newEvent(eventType, key string, n int) outbox.Message {
 }
 
 func TestProducerAheadOfItsHandlersLosesNothing(t *testing.T) {
-	inTyped(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
+	each(t, everyVariant.except("it has no event types", untyped, task), func(t *testing.T, v variant) {
 		const skipped = -1 // the number of a message that must have no effect
-		db := postgres(t)
+		db := v.postgres(t)
 		var known []outbox.Message
 		for n := range 6 * scale() {
 			known = append(known, newEvent([]string{"", paid, paid}[n%3], "known", n))
@@ -56,27 +52,23 @@ func TestProducerAheadOfItsHandlersLosesNothing(t *testing.T) {
 		ahead := []outbox.Message{newEvent("", "ahead", 0), newEvent(refunded, "ahead", 1), newEvent(paid, "ahead", 2)}
 		db.enqueue(amid(known, ahead)...)
 
-		old := startWorker(db, lang, version(paid))
-		for _, k := range typedKinds {
-			db.awaitSent(string(k), len(known)+1)
-			db.await(1, fmt.Sprintf(`SELECT count(*) FROM @messages
-				WHERE route = '%s' AND state = 'retrying' AND attempts > 1 AND error LIKE '%%%s%%'`, k, refunded))
-			db.expectNumbers(string(k), "ahead", "0")
-		}
+		old := v.start(db, version(paid))
+		db.awaitSent("billing", len(known)+1)
+		db.await(1, fmt.Sprintf(`SELECT count(*) FROM @messages
+			WHERE state = 'retrying' AND attempts > 1 AND error LIKE '%%%s%%'`, refunded))
+		db.expectNumbers("billing", "ahead", "0")
 
-		updated := startWorker(db, lang, version(paid, refunded))
+		updated := v.start(db, version(paid, refunded))
 		updated.awaitReady()
 		old.terminate()
 		if code := old.exitCode(); code != 0 {
 			t.Errorf("exit code %d", code)
 		}
-		for _, k := range typedKinds {
-			db.awaitSent(string(k), len(known)+len(ahead))
-			db.expectTotal(string(k), len(known)-1+len(ahead))
-			for _, r := range append(old.receipts(string(k)), updated.receipts(string(k))...) {
-				if r.Type != r.Event {
-					t.Errorf("a function got a message of another type: %+v", r)
-				}
+		db.awaitSent("billing", len(known)+len(ahead))
+		db.expectTotal("billing", len(known)-1+len(ahead))
+		for _, r := range append(old.receipts("billing"), updated.receipts("billing")...) {
+			if r.Type != r.Event {
+				t.Errorf("a function got a message of another type: %+v", r)
 			}
 		}
 		db.expectEffectsInOrder()

@@ -17,7 +17,7 @@ type description struct {
 	Pool    int      `json:"pool"`     // the size of the application's pool; 8
 	LeaseMS int      `json:"lease_ms"` // 15 s
 	DrainMS int      `json:"drain_ms"` // the product's default
-	// Separate makes one call for each handler, in the form that 0.4.0 has. The first gets the port.
+	// Separate makes one call for each handler. The first gets the port.
 	Separate bool `json:"separate"`
 	// Wait asks the call to wait for its database. Go always waits.
 	Wait bool `json:"wait"`
@@ -43,7 +43,7 @@ type handler struct {
 	TimeoutMS   int    `json:"timeout_ms"`   // none
 	MaxAttempts int    `json:"max_attempts"` // 10
 	RetryMS     int    `json:"retry_ms"`     // the time between attempts; 50 ms
-	Kind        kind   `json:"kind"`         // untyped
+	Kind        kind   `json:"kind"`         // the variant's
 	Event       string `json:"event"`        // the one of Events that it takes; the messages without a type
 	BatchSize   int    `json:"batch_size"`   // 100
 }
@@ -56,6 +56,8 @@ const (
 	inTransaction kind = "handle"
 	call          kind = "call"
 	batch         kind = "batch"
+	// task is a backend of django.tasks with one queue. Its topic must be its name, and its messages have no key.
+	task kind = "task"
 )
 
 func (d description) withDefaults() description {
@@ -76,7 +78,7 @@ func (d description) withDefaults() description {
 
 // payload is what a message asks of its handler. A worker prints "started HANDLER KEY" before the
 // steps, and "ended HANDLER KEY" after them, also after an error. A batch takes the steps of each of its
-// messages in turn. A call has no transaction, so it runs its statements on the application's pool.
+// messages in turn. A call or a task has no transaction, so its statements use the application's pool.
 type payload struct {
 	N     int    `json:"n"`
 	Steps []step `json:"steps"`

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/url"
 	"os/exec"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -22,9 +23,9 @@ import (
 )
 
 func TestHealthyHandlersOutlastFaultsBehindPgBouncer(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
+	each(t, everyVariant, func(t *testing.T, v variant) {
 		server := pgtest.Server(t, "synchronous_commit=on")
-		db := openPostgres(t, server.URL("postgres"))
+		db := v.use(openPostgres(t, server.URL("postgres")))
 		db.migrate()
 		pooler := pgbouncer.New(t, db.url, "default_pool_size=20", "server_login_retry=1")
 		d := description{DatabaseURL: pooler.URL(), Pooler: true, Pool: 10, Handlers: []handler{
@@ -32,13 +33,13 @@ func TestHealthyHandlersOutlastFaultsBehindPgBouncer(t *testing.T) {
 			{Name: "slow"},
 			{Name: "fails", MaxAttempts: 3},
 		}}
-		e := newEndurance(db, lang, d, 7)
+		e := newEndurance(db, v, d, 7)
 		e.pooler = pooler
 		e.trouble = func(key string) []outbox.Message {
 			return []outbox.Message{
-				message("hangs", key, insert, hangUntil("end"), fail("too late")),
+				message("hangs", key, v.kind.doomedInsert(), hangUntil("end"), fail("too late")),
 				message("slow", key, sleep(3*time.Second), insert),
-				message("fails", key, insert, fail("card declined")),
+				message("fails", key, v.kind.doomedInsert(), fail("card declined")),
 			}
 		}
 		e.run(time.Duration(testsize.Pick(0, 5))*time.Minute, func() {
@@ -50,14 +51,15 @@ func TestHealthyHandlersOutlastFaultsBehindPgBouncer(t *testing.T) {
 	})
 }
 
-// test/faults/kills does this for Go.
 func TestHandlersOutlastKillsOnMariaDB(t *testing.T) {
-	in(t, djangoAtFullSize(withChild), func(t *testing.T, lang language) {
+	each(t, everyVariant.except("test/faults/kills does this", golang), func(t *testing.T, v variant) {
 		server := mysqltest.Server(t, mysqltest.MariaDB)
 		login := server.Database(t)
-		db := &database{mysqltest.Open(t, login), t, mysqltest.URL(login), "postrider_", mysqlstore.SQL{}}
+		db := v.use(&database{
+			DB: mysqltest.Open(t, login), t: t, url: mysqltest.URL(login), prefix: "postrider_", inserter: mysqlstore.SQL{},
+		})
 		db.migrate()
-		newEndurance(db, lang, description{}, 2).run(time.Duration(testsize.Pick(0, 2))*time.Minute, func() {
+		newEndurance(db, v, description{}, 2).run(time.Duration(testsize.Pick(0, 2))*time.Minute, func() {
 			server.Kill()
 			time.Sleep(outage())
 			check(t, server.Start(t.Context()))
@@ -76,11 +78,12 @@ const (
 )
 
 // endurance kills workers and their children in turn, while they handle messages. The healthy
-// handlers share a topic, which gets the numbers 0, 1, 2, … for each key.
+// handlers share a topic, unless they are tasks. Each gets the numbers 0, 1, 2, … for each key.
 type endurance struct {
 	t       *testing.T
 	db      *database
 	lang    language
+	topics  []string // of the healthy handlers
 	workers []*worker
 	pooler  *pgbouncer.Bouncer                // or nil
 	healthy int                               // handlers
@@ -88,16 +91,21 @@ type endurance struct {
 	trouble func(key string) []outbox.Message // for the other handlers, in each burst
 }
 
-func newEndurance(db *database, lang language, d description, healthy int) *endurance {
+func newEndurance(db *database, v variant, d description, healthy int) *endurance {
 	d.LeaseMS, d.Wait = testsize.Pick(2000, 5000), releasedSource == ""
+	var topics []string
 	for i := range healthy {
-		d.Handlers = append(d.Handlers, handler{Name: fmt.Sprint("healthy", i), Topic: "orders", Concurrency: 2})
+		h := handler{Name: fmt.Sprint("healthy", i), Topic: "orders", Concurrency: 2}
+		if v.kind == task {
+			h.Topic = h.Name
+		}
+		d.Handlers, topics = append(d.Handlers, h), append(topics, h.Topic)
 	}
 	var workers []*worker
 	for range testsize.Pick(1, 2) {
-		workers = append(workers, startWorker(db, lang, d))
+		workers = append(workers, v.start(db, d))
 	}
-	return &endurance{t: db.t, db: db, lang: lang, workers: workers, healthy: healthy}
+	return &endurance{t: db.t, db: db, lang: v.lang, topics: slices.Compact(topics), workers: workers, healthy: healthy}
 }
 
 // run lasts for the duration, but at least for one kill of each kind and a crash of the database.
@@ -125,10 +133,14 @@ func (e *endurance) run(duration time.Duration, crashDatabase func()) {
 	}
 	e.queryAsTheApplication()
 	e.await("the healthy routes settle", func() error {
-		return e.db.has(0, "SELECT count(*) FROM @parked WHERE route LIKE 'healthy%'")
+		return e.db.has(0, "SELECT count(*) FROM @parked WHERE route LIKE '%healthy%'")
 	})
 	e.stop()
 	check(e.t, e.hasAllEffects())
+	if !e.db.kind.hasTransaction() { // a crash can repeat a call
+		e.db.execute(`DELETE FROM effects WHERE position NOT IN (
+			SELECT earliest FROM (SELECT min(position) AS earliest FROM effects GROUP BY handler, k, n) AS e)`)
+	}
 	e.db.expectEffectsInOrder()
 }
 
@@ -168,7 +180,9 @@ func (e *endurance) burst() {
 	}
 	for ; e.perKey < first+burstPerKey; e.perKey++ {
 		for key := range enduranceKeys {
-			msgs = append(msgs, numbered("orders", strconv.Itoa(key), e.perKey, insert, sleep(50*time.Millisecond)))
+			for _, topic := range e.topics {
+				msgs = append(msgs, numbered(topic, strconv.Itoa(key), e.perKey, insert, sleep(50*time.Millisecond)))
+			}
 		}
 	}
 	e.db.enqueue(msgs...)
@@ -178,7 +192,8 @@ func (e *endurance) burst() {
 }
 
 func (e *endurance) hasAllEffects() error {
-	return e.db.has(e.healthy*enduranceKeys*e.perKey, "SELECT count(*) FROM effects WHERE handler LIKE 'healthy%'")
+	return e.db.has(e.healthy*enduranceKeys*e.perKey, `SELECT count(*) FROM (
+		SELECT DISTINCT handler, k, n FROM effects WHERE handler LIKE 'healthy%') AS e`)
 }
 
 func (e *endurance) killChild(w *worker) {

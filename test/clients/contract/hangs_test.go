@@ -18,11 +18,11 @@ const busySessions = `SELECT count(*) FROM pg_locks
 var oneSlot = description{Pool: 2, Handlers: []handler{{Name: "billing", TimeoutMS: 1000, MaxAttempts: 2}}}
 
 func TestHungHandlerIsAbandoned(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, withTransaction, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		hung := message("billing", "hung", insert, hangUntil("end"), insert)
 		db.enqueue(hung)
-		w := startWorker(db, lang, oneSlot)
+		w := v.start(db, oneSlot)
 		db.awaitState("failed", hung)
 		db.await(0, busySessions)
 
@@ -39,11 +39,11 @@ func TestHungHandlerIsAbandoned(t *testing.T) {
 }
 
 func TestSlowStatementIsCancelled(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, withTransaction, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		slow := message("billing", "slow", insert, execute("SELECT pg_sleep(3600)"))
 		db.enqueue(slow)
-		startWorker(db, lang, oneSlot)
+		v.start(db, oneSlot)
 		db.awaitState("failed", slow)
 		db.await(0, busySessions)
 
@@ -56,11 +56,11 @@ func TestSlowStatementIsCancelled(t *testing.T) {
 
 func TestTooManyAbandonedCallsPauseOnlyTheirHandler(t *testing.T) {
 	const bound = 4 // times the concurrency
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, withTransaction, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		running := message("mail", "running", waitFor("mail"), insert)
 		db.enqueue(running)
-		w := startWorker(db, lang, description{DrainMS: 120_000, Handlers: []handler{
+		w := v.start(db, description{DrainMS: 120_000, Handlers: []handler{
 			{Name: "billing", TimeoutMS: 250, MaxAttempts: 100},
 			{Name: "mail"},
 		}})
@@ -72,7 +72,7 @@ func TestTooManyAbandonedCallsPauseOnlyTheirHandler(t *testing.T) {
 
 		w.open("mail")
 		db.awaitCommitted(running)
-		if lang == django { // a dedicated command exits, so that its supervisor replaces the threads
+		if v.lang == django { // a dedicated command exits, so that its supervisor replaces the threads
 			if code := w.exitCode(); code <= 0 {
 				t.Errorf("postrider_work exits with code %d, want a failure", code)
 			}
@@ -91,13 +91,13 @@ func TestTooManyAbandonedCallsPauseOnlyTheirHandler(t *testing.T) {
 	})
 }
 
-// The second message waits for the only connection, which is no reason for an alarm either.
+// With a transaction, the second message waits for the only connection. That is no reason for an alarm either.
 func TestLongHandlerWithinItsTimeoutStaysReady(t *testing.T) {
 	const lease = 2 * time.Second
-	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
-		db := postgres(t)
-		w := startWorker(db, lang, description{Pool: 2, LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
-			{Name: "billing", Concurrency: 2, TimeoutMS: 600_000, MaxAttempts: 1},
+	each(t, everyVariant, func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		w := v.start(db, description{Pool: 2, LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
+			{Name: "billing", Concurrency: 2, BatchSize: 1, TimeoutMS: 600_000, MaxAttempts: 1},
 		}})
 		w.awaitReady()
 		long := messages(2, "billing", insert, waitFor("end"))

@@ -44,8 +44,11 @@ func djangoAtFullSize(languages []language) []language {
 	return slices.DeleteFunc(slices.Clone(languages), func(l language) bool { return l == django })
 }
 
-// releasedSource is empty unless a release is under test.
-var releasedSource = os.Getenv("POSTRIDER_TEST_SOURCE")
+// These are empty unless a release is under test.
+var (
+	releasedSource = os.Getenv("POSTRIDER_TEST_SOURCE")
+	releasedBinary = os.Getenv("POSTRIDER_TEST_BINARY")
+)
 
 // buildDir holds what all scenarios share.
 var buildDir string
@@ -53,7 +56,7 @@ var buildDir string
 func source() string { return cmp.Or(releasedSource, absolute("../../..")) }
 
 func binary() string {
-	return programs.Path(cmp.Or(os.Getenv("POSTRIDER_TEST_BINARY"), programs.Postrider))
+	return programs.Path(cmp.Or(releasedBinary, programs.Postrider))
 }
 
 func absolute(path string) string { return must(filepath.Abs(path)) }

@@ -8,17 +8,23 @@
 //  4. A worker leaves the application its connections, signals and context.
 //  5. One call and its child serve many handlers.
 //
-// Each scenario is written once, and has a subtest for each worker of testdata: go, node, threads,
-// asyncio and django. A worker is set up by a description, and each message lists the steps that its
-// handler takes. To run one language, and to give up early on what fails:
+// Each scenario is written once, and has a subtest for each variant: a worker of testdata (go, node,
+// threads, asyncio, django) with a kind of handler (untyped, handle, call, batch, and Django's task).
+// To leave a variant out, a scenario's scope must give a reason. A worker is set up by a description,
+// and each message lists the steps that its handler takes.
+//
+// Below full size, a scenario runs a sample with each of its languages and kinds. But if -run has a
+// slash, it selects from all variants. Use -patience to give up early on what fails:
 //
 //	go test ./test/clients/contract -run '/node' -patience 20s
+//	go test ./test/clients/contract -run 'Hung//batch'
+//	go test ./test/clients/contract -run '/'
 //
 // Select Go with '/^go', because '/go' also matches django.
 //
 // To test a release, set POSTRIDER_TEST_SOURCE to its source tree and POSTRIDER_TEST_BINARY to its
-// binary, as absolute paths. The workers then make one call for each handler, and the scenarios
-// for typed handlers are skipped.
+// binary, as absolute paths. The workers then make one call for each handler, and only
+// untyped handlers run.
 package contract
 
 import (

@@ -10,11 +10,11 @@ import (
 )
 
 func TestCommitFollowedByAnErrorIsNotSent(t *testing.T) {
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, withTransaction, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		half := message("billing", "half", insert, commit, fail("card declined"))
 		db.enqueue(half)
-		startWorker(db, lang, description{Handlers: []handler{{Name: "billing", MaxAttempts: 2}}})
+		v.start(db, description{Handlers: []handler{{Name: "billing", MaxAttempts: 2}}})
 		db.await(1, "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
 		check(t, db.hasState(half, "failed"))
 		check(t, db.has(true, "SELECT count(*) <= 1 FROM effects"))
@@ -23,12 +23,12 @@ func TestCommitFollowedByAnErrorIsNotSent(t *testing.T) {
 
 func TestFirstErrorIsLoggedAndRepeatsAreLimited(t *testing.T) {
 	const linesPerMinute = 10
-	in(t, djangoAtFullSize(everyLanguage), func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, everyVariant, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		began := time.Now()
 		first := message("billing", "first", fail("card declined"))
 		db.enqueue(first)
-		w := startWorker(db, lang, description{Handlers: []handler{{Name: "billing", RetryMS: 600_000}}})
+		w := v.start(db, description{Handlers: []handler{{Name: "billing", RetryMS: 600_000}}})
 		w.awaitLog("handler failed", "billing", first.ID.String())
 		w.awaitLog("card declined")
 
@@ -46,12 +46,12 @@ func TestFirstErrorIsLoggedAndRepeatsAreLimited(t *testing.T) {
 
 func TestIdleTransactionTimeoutSpendsAttempts(t *testing.T) {
 	const setting = "idle_in_transaction_session_timeout"
-	in(t, everyLanguage, func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, withTransaction, func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		slow := message("billing", "slow", sleep(1500*time.Millisecond), insert)
 		db.enqueue(slow)
 		db.execute(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET ` + setting + ` = 1000', current_database()); END $$`)
-		w := startWorker(db, lang, description{Handlers: []handler{{Name: "billing", MaxAttempts: 2}}})
+		w := v.start(db, description{Handlers: []handler{{Name: "billing", MaxAttempts: 2}}})
 		db.awaitState("failed", slow)
 		db.expectError(slow, setting)
 		db.expectEffects(0, slow)
@@ -63,12 +63,12 @@ func TestIdleTransactionTimeoutSpendsAttempts(t *testing.T) {
 // next message is a suspect, whose only attempt is recorded before its handler commits.
 func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 	const lease = time.Second
-	in(t, djangoAtFullSize(withChild), func(t *testing.T, lang language) {
-		db := postgres(t)
+	each(t, everyVariant.except("nothing blocks all goroutines", golang), func(t *testing.T, v variant) {
+		db := v.postgres(t)
 		blocking := messages(4, "billing", block(2*lease), insert)
 		db.enqueue(blocking...)
-		w := startWorker(db, lang, description{LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
-			{Name: "billing", MaxAttempts: 1},
+		w := v.start(db, description{LeaseMS: int(lease.Milliseconds()), Handlers: []handler{
+			{Name: "billing", BatchSize: 1, MaxAttempts: 1},
 		}})
 		db.await(len(blocking), "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
 		w.await("the handlers return", func() error {
@@ -76,8 +76,14 @@ func TestCommittedMessageOfABlockedProcessIsSent(t *testing.T) {
 			return programs.Unless(running == 0, "%d are running", running)
 		})
 		db.await(0, busySessions)
-		db.await(0, "SELECT count(*) FROM @messages WHERE (state = 'sent') <> (key IN (SELECT k FROM effects))")
 		check(t, db.has(true, "SELECT count(*) > 0 FROM effects"))
-		db.expectEffectsInOrder()
+		if v.kind.hasTransaction() {
+			db.await(0, "SELECT count(*) FROM @messages WHERE (state = 'sent') <> (key IN (SELECT k FROM effects))")
+		}
+		for _, m := range blocking {
+			if db.hasState(m, "sent") == nil {
+				db.awaitDespiteCrashes(m)
+			}
+		}
 	})
 }

@@ -8,9 +8,9 @@ import (
 	"strings"
 )
 
-// receipt is what a handler sees of a message. Before a typed handler takes any step, its worker
-// prints "received" and a receipt as JSON for each message. Node.js and Python do so for untyped
-// handlers too.
+// receipt is what a handler sees of a message. Before a handler takes any step, its worker prints
+// "received" and a receipt as JSON for each message. A task sees no topic, no header, and not
+// whether its attempt is the last.
 type receipt struct {
 	Handler     string `json:"handler"`
 	Event       string `json:"event"` // for which the function was declared
@@ -46,10 +46,14 @@ func (w *worker) receiptsOf(handler, key string, n int) []receipt {
 }
 
 // expectBatched checks that a message has been in a batch with others. Otherwise a scenario says
-// nothing about batches.
-func (w *worker) expectBatched(handler, key string, n int) {
+// nothing about batches. It checks nothing for a handler of another kind.
+func (w *worker) expectBatched(name, key string, n int) {
 	w.t.Helper()
-	if !slices.ContainsFunc(w.receiptsOf(handler, key, n), func(r receipt) bool { return r.Among > 1 }) {
+	takesBatches := func(h handler) bool { return h.Name == name && h.Kind == batch }
+	if !slices.ContainsFunc(w.description.Handlers, takesBatches) {
+		return
+	}
+	if !slices.ContainsFunc(w.receiptsOf(name, key, n), func(r receipt) bool { return r.Among > 1 }) {
 		w.t.Errorf("message %d of the key %s was never in a batch with others", n, key)
 	}
 }

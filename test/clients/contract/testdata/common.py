@@ -66,7 +66,14 @@ def application() -> Iterator[None]:
 
 def handlers(handle: Callable[..., Any]) -> list[Any]:
     """Declare each handler. They call handle(name, tx, messages), where tx is None for a call."""
-    return [typed_handler(h, handle) if h["kind"] else untyped_handler(h, handle) for h in DESCRIPTION["handlers"]]
+    described = [h for h in DESCRIPTION["handlers"] if h["kind"] != "task"]
+    return [typed_handler(h, handle) if h["kind"] else untyped_handler(h, handle) for h in described]
+
+
+def separately(work: Callable[..., Any], handler: Any, call: int) -> Callable[..., Any]:
+    """Return a call of work for one handler."""
+    bound = partial(work, **handler) if isinstance(handler, dict) else partial(work, handler)
+    return partial(bound, **options(call))
 
 
 def function_of(h: dict[str, Any], handle: Callable[..., Any]) -> Callable[..., Any]:
@@ -111,18 +118,26 @@ def typed_handler(h: dict[str, Any], handle: Callable[..., Any]) -> Any:
         "call": event.handle_without_tx,
         "batch": partial(event.handle_batch, batch_size=h["batch_size"]),
     }
+    declare = decorators[h["kind"]](h["name"], **settings_of(h))
+    return declare(function_of(h, handle))
+
+
+def settings_of(h: dict[str, Any]) -> dict[str, Any]:
+    """Return the options of a typed handler or a task backend."""
     delay = h["retry_ms"] / 1000
     settings = {"concurrency": h["concurrency"], "max_attempts": h["max_attempts"]}
     if h["timeout_ms"]:
         settings["timeout"] = h["timeout_ms"] / 1000
-    declare = decorators[h["kind"]](h["name"], retry_initial=delay, retry_max=delay, **settings)
-    return declare(function_of(h, handle))
+    return {"retry_initial": delay, "retry_max": delay, **settings}
 
 
 def payload_of(message: postrider.Received) -> Payload:
     if data := getattr(message, "data", None):
         return data
-    untyped = message.json()
+    return decode(message.json())
+
+
+def decode(untyped: dict[str, Any]) -> Payload:
     return Payload(untyped["n"], [Step(**step) for step in untyped["steps"] or []])
 
 

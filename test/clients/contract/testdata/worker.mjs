@@ -149,7 +149,12 @@ function options(http) {
 
 async function run() {
   const separately = (handler, i) =>
-    work({ ...options(i === 0 ? description.http : 'off'), ...handler, transaction: (run) => transaction(pool, run) });
+    work({
+      ...options(i === 0 ? description.http : 'off'),
+      ...(description.handlers[i].kind
+        ? { handlers: [handler] }
+        : { ...handler, transaction: (run) => transaction(pool, run) }),
+    });
   const calls = description.separate ? handlers.map(separately) : [work({ ...options(description.http), handlers })];
   const workers = await Promise.all(calls);
   await Promise.all(workers.map((worker) => worker.done));

@@ -59,7 +59,8 @@ async def take_steps(transaction: Transaction, name: str, tx: Any, message: post
                     async with transaction() if tx is None else nullcontext(tx) as connection:
                         await execute(connection, common.INSERT, name, message.key, common.payload_of(message).n)
                 case "execute":
-                    await execute(tx, arg)
+                    async with transaction() if tx is None else nullcontext(tx) as connection:
+                        await execute(connection, arg)
                 case "commit":
                     await execute(tx, "COMMIT")
                 case "pool":
@@ -96,7 +97,7 @@ async def main() -> None:
     work = partial(postrider.aio.work, database_url=URL, transaction=transaction, **common.WAIT)
     handlers = common.handlers(partial(handle, transaction))
     if DESCRIPTION["separate"]:
-        await asyncio.gather(*(work(**handler, **common.options(i)) for i, handler in enumerate(handlers)))
+        await asyncio.gather(*(common.separately(work, handler, i)() for i, handler in enumerate(handlers)))
     else:
         await work(*handlers, **common.options())
 

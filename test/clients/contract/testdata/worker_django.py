@@ -1,9 +1,11 @@
 """The worker for Django: `postrider_work`, with Django's pool on PostgreSQL."""
 
 import os
+import sys
 import tempfile
 import threading
 from functools import partial
+from types import SimpleNamespace
 from typing import Any
 from urllib.parse import unquote, urlsplit
 
@@ -81,6 +83,40 @@ def take_steps(name: str, message: postrider.Received) -> None:
                     common.take_step(do, arg, message)
 
 
+def task_backends() -> dict[str, Any]:
+    """Options belong to a backend, so each handler gets one, with its name as the alias."""
+    return {
+        h["name"]: {"BACKEND": "postrider.django.TaskBackend", "OPTIONS": common.settings_of(h)}
+        for h in DESCRIPTION["handlers"]
+        if h["kind"] == "task"
+    }
+
+
+def take_steps_in_task(context: Any, key: str, payload: dict[str, Any]) -> None:
+    result = context.task_result
+    message: Any = SimpleNamespace(
+        id=result.id,
+        key=key,
+        data=common.decode(payload),
+        attempt=context.attempt,
+        enqueued_at=result.enqueued_at,
+        topic="",
+        type="",
+        headers={},
+        last_attempt=False,
+    )
+    common.report_receipts({"name": result.backend, "event": ""}, [message])
+    take_steps(result.backend, message)
+
+
+def declare_task(backend: str) -> None:
+    """A task cannot be in __main__, so it gets the module that ../tasks_test.go names."""
+    from django_tasks import task
+
+    declared = task(backend=backend, takes_context=True)(take_steps_in_task)
+    sys.modules["shop"] = SimpleNamespace(take_steps_in_task=declared)
+
+
 def configure_typed_handlers() -> None:
     """They have no dict for options. Those come from the settings, and the binary from the PATH."""
     options = common.options()
@@ -95,6 +131,8 @@ def work(workers: dict[str, Any], stop: threading.Event | None = None) -> None:
     for name, worker in workers.items():
         globals()[name] = worker | {"stop": stop} if stop else worker
     flags = ["--wait"] if DESCRIPTION["wait"] else []
+    if settings.TASKS:
+        flags += ["--queue", "default"]
     call_command("postrider_work", *(f"__main__.{name}" for name in workers), *flags)
 
 
@@ -103,8 +141,12 @@ with common.application():
         import pymysql
 
         pymysql.install_as_MySQLdb()
-    settings.configure(INSTALLED_APPS=["postrider.django"], DATABASES={"default": database()}, TIME_ZONE="UTC")
+    settings.configure(
+        INSTALLED_APPS=["postrider.django"], DATABASES={"default": database()}, TASKS=task_backends(), TIME_ZONE="UTC"
+    )
     django.setup()
+    if settings.TASKS:
+        declare_task(next(iter(settings.TASKS)))
     common.obey_commands(borrow, query)
     handlers = list(enumerate(common.handlers(handle)))
     if DESCRIPTION["separate"]:

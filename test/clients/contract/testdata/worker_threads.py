@@ -58,6 +58,6 @@ with common.application():
     work = partial(postrider.work, database_url=URL, transaction=transaction, **common.WAIT)
     handlers = common.handlers(handle)
     if DESCRIPTION["separate"]:
-        common.run_separately([partial(work, **handler, **common.options(i)) for i, handler in enumerate(handlers)])
+        common.run_separately([common.separately(work, handler, i) for i, handler in enumerate(handlers)])
     else:
         work(*handlers, **common.options())

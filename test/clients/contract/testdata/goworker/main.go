@@ -20,6 +20,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/pgstore"
@@ -55,8 +56,11 @@ type service struct {
 	ready func(context.Context) error
 }
 
-// newTypedService is set by typed.go, which is left out when a release is under test.
-var newTypedService func(*pgxpool.Pool) service
+// These are set by typed.go, which is left out when a release is under test.
+var (
+	newTypedService func(*pgxpool.Pool) service
+	reportUntyped   = func(context.Context, string, outbox.Message, payload) {}
+)
 
 type valueKey struct{}
 

@@ -37,6 +37,7 @@ func untypedHandler(name string, pool *pgxpool.Pool) func(context.Context, pgx.T
 	return func(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
 		var p payload
 		check(json.Unmarshal(m.Payload, &p))
+		reportUntyped(ctx, name, m, p)
 		return takeSteps(ctx, tx, pool, name, m.Key, p)
 	}
 }

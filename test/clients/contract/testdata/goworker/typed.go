@@ -4,11 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider"
+	"github.com/postrider/postrider/inbox"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/tracing"
 )
 
 type (
@@ -16,7 +20,7 @@ type (
 	received = postrider.Received[payload]
 )
 
-func init() { newTypedService = newWorker }
+func init() { newTypedService, reportUntyped = newWorker, reportMessage }
 
 func newWorker(pool *pgxpool.Pool) service {
 	topics := map[string]map[string]*topic{}
@@ -27,10 +31,25 @@ func newWorker(pool *pgxpool.Pool) service {
 		}
 		handlers = append(handlers, h.typed(topics[h.Topic][h.Event], pool))
 	}
-	options := postrider.Options{Lease: milliseconds(description.LeaseMS), Drain: milliseconds(description.DrainMS)}
-	worker, err := postrider.NewWorker(pool, options, handlers...)
-	check(err)
-	return service{runs: []func(context.Context) error{worker.Run}, ready: worker.Ready}
+	options := postrider.Options{
+		Lease:      milliseconds(description.LeaseMS),
+		Drain:      milliseconds(description.DrainMS),
+		Middleware: []inbox.Middleware{tracing.Process(tracing.Config{})},
+	}
+	perWorker := len(handlers)
+	if description.Separate {
+		perWorker = 1
+	}
+	var s service
+	for group := range slices.Chunk(handlers, perWorker) {
+		worker, err := postrider.NewWorker(pool, options, group...)
+		check(err)
+		s.runs = append(s.runs, worker.Run)
+		if s.ready == nil { // the first gets the port
+			s.ready = worker.Ready
+		}
+	}
+	return s
 }
 
 // declare returns the events of a new topic by their type.
@@ -66,6 +85,24 @@ func (h handler) typed(event *topic, pool *pgxpool.Pool) postrider.Handler {
 }
 
 func (h handler) handle(ctx context.Context, tx executor, pool *pgxpool.Pool, ms ...received) error {
+	h.report(ms...)
+	for _, m := range ms {
+		if err := takeSteps(ctx, tx, pool, h.Name, m.Key, m.Data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func reportMessage(ctx context.Context, name string, m outbox.Message, p payload) {
+	attempt := inbox.AttemptOf(ctx)
+	handler{Name: name}.report(received{
+		Data: p, ID: m.ID, Topic: m.Topic, Key: m.Key, Type: m.Type, Headers: m.Headers,
+		Attempt: attempt.Number, LastAttempt: attempt.Last, EnqueuedAt: attempt.EnqueuedAt,
+	})
+}
+
+func (h handler) report(ms ...received) {
 	if len(ms) == 0 {
 		fmt.Println("empty batch", h.Name)
 	}
@@ -87,10 +124,4 @@ func (h handler) handle(ctx context.Context, tx executor, pool *pgxpool.Pool, ms
 		check(err)
 		fmt.Println("received", string(receipt))
 	}
-	for _, m := range ms {
-		if err := takeSteps(ctx, tx, pool, h.Name, m.Key, m.Data); err != nil {
-			return err
-		}
-	}
-	return nil
 }
