@@ -76,6 +76,7 @@ func (r *route) takeOver(ctx context.Context, store Continuer) {
 			moved, err = store.Continue(ctx, r.Name, r.Continue)
 			return err
 		})
+		r.awaitsOldName.Store(errors.Is(err, ErrHeld))
 		if err == nil {
 			if moved {
 				r.log.Info(r.noun()+" continues from the old name's position", "continue", r.Continue)

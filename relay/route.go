@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -59,6 +60,8 @@ type route struct {
 	outages     *trouble.OutageLog
 
 	trialTurn *trialTurn // among the shards
+
+	awaitsOldName atomic.Bool // the route of Continue is still served or paused
 
 	settleWithin time.Duration // how long outcomes are collected if nobody waits for the commit
 

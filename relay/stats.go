@@ -52,7 +52,8 @@ type RouteStats struct {
 	// ShardsHeld is the number of shards on which this relay has the lease.
 	ShardsHeld int
 	// Quota is the number of shards that this relay should hold. ShardsHeld reaches it once
-	// other relays have given up the shards above their own quota.
+	// other relays have given up the shards above their own quota. It is 0 while the route waits for the
+	// old name of Route.Continue to be free.
 	Quota int
 	// Begun means that the route has started: Quota has been calculated, and the store has recorded the
 	// route's topics, so that no other relay skips them. A relay that cannot record them still sends,
@@ -160,6 +161,9 @@ func (r *route) snapshot() RouteStats {
 		w.addTo(&out)
 	}
 	out.Quota, out.Paused = r.share.state()
+	if r.awaitsOldName.Load() {
+		out.Quota = 0 // it must be ready without shards, or a rolling deploy would never stop the old name
+	}
 	out.Begun = r.share.begun()
 	out.ShardsFailing = r.failing.list()
 	r.destinationStats(&out)

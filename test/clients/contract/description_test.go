@@ -46,6 +46,7 @@ type handler struct {
 	Kind        kind   `json:"kind"`         // the variant's
 	Event       string `json:"event"`        // the one of Events that it takes; the messages without a type
 	BatchSize   int    `json:"batch_size"`   // 100
+	Continue    string `json:"continue"`     // the old name; none
 }
 
 // kind says how a handler is declared. Go's worker cannot mix untyped handlers with the others.

@@ -100,7 +100,10 @@ def untyped_handler(h: dict[str, Any], handle: Callable[..., Any]) -> dict[str, 
         "handler": function_of(h, handle),
         "concurrency": h["concurrency"],
         "timeout": timedelta(milliseconds=h["timeout_ms"]) or None,
-        "route": {"retry": {"max_attempts": h["max_attempts"], "initial": delay, "max": delay}},
+        "route": {
+            "continue": h["continue"] or None,
+            "retry": {"max_attempts": h["max_attempts"], "initial": delay, "max": delay},
+        },
     }
 
 
@@ -128,6 +131,8 @@ def settings_of(h: dict[str, Any]) -> dict[str, Any]:
     settings = {"concurrency": h["concurrency"], "max_attempts": h["max_attempts"]}
     if h["timeout_ms"]:
         settings["timeout"] = h["timeout_ms"] / 1000
+    if h["continue"]:
+        settings["route"] = {"continue": h["continue"]}
     return {"retry_initial": delay, "retry_max": delay, **settings}
 
 

@@ -102,7 +102,10 @@ function untypedHandler(h) {
     topics: [h.topic],
     concurrency: h.concurrency,
     timeoutSeconds: h.timeout_ms / 1000 || undefined,
-    route: { retry: { max_attempts: h.max_attempts, initial: `${h.retry_ms}ms`, max: `${h.retry_ms}ms` } },
+    route: {
+      continue: h.continue || undefined,
+      retry: { max_attempts: h.max_attempts, initial: `${h.retry_ms}ms`, max: `${h.retry_ms}ms` },
+    },
     handler(tx, message, { signal, attempt, lastAttempt, enqueuedAt }) {
       const data = JSON.parse(Buffer.from(message.payload).toString());
       return handle(h, tx, [{ ...message, data, signal, attempt, lastAttempt, enqueuedAt }]);
@@ -128,6 +131,7 @@ function typedHandler(h) {
     timeoutSeconds: h.timeout_ms / 1000 || undefined,
     maxAttempts: h.max_attempts,
     backoff: { initialSeconds: h.retry_ms / 1000, maxSeconds: h.retry_ms / 1000 },
+    route: h.continue ? { continue: h.continue } : undefined,
   };
   if (h.kind === 'handle') return event.handle(h.name, (tx, message) => handle(h, tx, [message]), settings);
   if (h.kind === 'call') return event.handleWithoutTx(h.name, (message) => handle(h, pool, [message]), settings);

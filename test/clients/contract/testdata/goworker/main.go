@@ -3,6 +3,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -42,6 +43,7 @@ var description struct {
 
 type handler struct {
 	Name, Topic string
+	Continue    string
 	Concurrency int
 	TimeoutMS   int `json:"timeout_ms"`
 	MaxAttempts int `json:"max_attempts"`
@@ -161,11 +163,12 @@ func (h handler) route(pool *pgxpool.Pool) relay.Route {
 	if h.TimeoutMS > 0 {
 		middleware = append(middleware, inbox.Timeout(milliseconds(h.TimeoutMS)))
 	}
-	box := inbox.New(pgstore.Inbox{DB: pool}, h.Name, inbox.Options{})
+	box := inbox.New(pgstore.Inbox{DB: pool}, cmp.Or(h.Continue, h.Name), inbox.Options{})
 	return relay.Route{
 		Name:        h.Name,
 		Topics:      []string{h.Topic},
 		Publisher:   box.Publisher(untypedHandler(h.Name, pool), middleware...),
+		Continue:    h.Continue,
 		Concurrency: h.Concurrency,
 		Retry:       relay.RetryPolicy{MaxAttempts: h.MaxAttempts, Initial: milliseconds(h.RetryMS), Max: milliseconds(h.RetryMS)},
 	}

@@ -64,6 +64,7 @@ func declare(name string) map[string]*topic {
 
 func (h handler) typed(event *topic, pool *pgxpool.Pool) postrider.Handler {
 	options := postrider.HandlerOptions{
+		Continue:     h.Continue,
 		Concurrency:  h.Concurrency,
 		Timeout:      milliseconds(h.TimeoutMS),
 		MaxAttempts:  h.MaxAttempts,

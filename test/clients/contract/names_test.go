@@ -1,0 +1,84 @@
+//go:build unix
+
+package contract
+
+import (
+	"net/url"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/postrider/postrider/test/internal/programs"
+)
+
+// A deploy renames the handler billing to invoices, and removes the handler mail.
+func TestRenamedAndRemovedHandlers(t *testing.T) {
+	each(t, everyVariant, func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		old := v.start(db, description{Handlers: []handler{{Name: "billing"}, {Name: "mail"}}})
+		for _, name := range []string{"billing", "mail"} {
+			m := message(name, "a", insert)
+			db.enqueue(m)
+			db.awaitCommitted(m)
+		}
+
+		var updated *worker
+		if v.kind == task { // its name follows from its queue, so a renamed one gets no old messages
+			updated = v.start(db, description{LeaseMS: 2000, Handlers: []handler{{Name: "billing"}}})
+			old.stop()
+		} else {
+			updated = renameBilling(v, db, old)
+		}
+
+		updated.awaitLog("no process runs", "route remove "+db.route("mail"))
+		updated.followRemoval(db, "no process runs")
+		check(t, db.has(1, "SELECT count(DISTINCT route) FROM @cursor"))
+	})
+}
+
+// renameBilling deploys the new name without continue at first, and then follows the advice.
+func renameBilling(v variant, db *database, old *worker) (updated *worker) {
+	invoices := handler{Name: "invoices", Topic: "billing"}
+	mistaken := v.start(db, description{Handlers: []handler{invoices}})
+	mistaken.awaitLog("only renamed", "billing", "continue")
+	db.awaitSent("invoices", 1)
+	mistaken.stop()
+	mistaken.followRemoval(db, "only renamed")
+
+	invoices.Continue = "billing"
+	updated = v.start(db, description{LeaseMS: 2000, Handlers: []handler{invoices}})
+	updated.awaitReady() // or a rolling deploy would never stop the old worker
+	handled := message("billing", "b", insert)
+	db.enqueue(handled)
+	db.awaitSent("billing", 2)
+	old.stop()
+
+	db.enqueue(handled, message("billing", "c", insert))
+	db.awaitSent("invoices", 4)
+	db.replay("invoices")
+	db.expectNumbers("invoices", "b", "")
+	db.expectNumbers("invoices", "c", "0")
+	return updated
+}
+
+func (w *worker) stop() {
+	w.t.Helper()
+	w.terminate()
+	if code := w.exitCode(); code != 0 {
+		w.t.Errorf("exit code %d", code)
+	}
+}
+
+var removalCommand = regexp.MustCompile(`route remove [\w.]+( --db '[^']+')?`)
+
+// followRemoval runs the command that a warning suggests, and confirms it.
+func (w *worker) followRemoval(db *database, warning string) {
+	w.t.Helper()
+	line := w.log.linesWith(warning)[0]
+	env := programs.Environment(w.t, "POSTRIDER_DB="+db.url)
+	login := must(url.Parse(db.url)).User.String() // the log hides it
+	script := `"$0" ` + strings.Replace(removalCommand.FindString(line), "[redacted]", login, 1) + " --yes"
+	if code, stdout, stderr := programs.Run(w.t, env, "/bin/sh", "-c", script, binary()); code != 0 {
+		w.t.Fatalf("%s\nexit code %d\n%s%s", line, code, stdout, stderr)
+	}
+}
