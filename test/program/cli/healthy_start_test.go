@@ -142,19 +142,28 @@ func checkHealthyRelays(t *testing.T, db healthyDatabase) {
 
 // checkHealthyWorkers runs a worker with one handler, and then a worker with another. The topic has old messages.
 func checkHealthyWorkers(t *testing.T, db healthyDatabase) {
-	wantNothingAlarming(t, logOfWorker(t, db.relay, "billing"))
+	wantNothingAlarming(t, logOfWorker(t, db.relay, "billing", "{}"))
 
 	// Billing has stopped, so this may be a rename, which would repeat its effects.
-	log := logOfWorker(t, db.relay, "mail")
+	log := logOfWorker(t, db.relay, "mail", "{}")
 	renameWarning := regexp.MustCompile(`.*"warn".*repeats the work of its old name.*`)
 	if n := len(renameWarning.FindAllString(log, -1)); n != 1 {
 		t.Errorf("%d warnings of a rename in:\n%s", n, log)
 	}
 	wantNothingAlarming(t, renameWarning.ReplaceAllString(log, ""))
+
+	// A renamed handler looks into its old inbox. It also works if its login may not.
+	world{}.run(t, "send", "--db", db.owner, "--topic", "orders", "--payload", "{}").wantExit(0)
+	log = logOfWorker(t, db.relay, "letters", `{"continue":"mail"}`)
+	inboxWarning := regexp.MustCompile(`.*"warn".*cannot read the inbox of a handler's old name.*`)
+	if isRestricted := db.relay != db.owner; inboxWarning.MatchString(log) != isRestricted {
+		t.Errorf("want a warning about the inbox: %t; the log:\n%s", isRestricted, log)
+	}
+	wantNothingAlarming(t, inboxWarning.ReplaceAllString(log, ""))
 }
 
 // logOfWorker acts as the parent of a worker until that has delivered a message.
-func logOfWorker(t *testing.T, db, handler string) string {
+func logOfWorker(t *testing.T, db, handler, route string) string {
 	cmd := exec.CommandContext(t.Context(), programs.Path(programs.Postrider), "worker")
 	cmd.Env = programs.Environment(t)
 	stdin, err := cmd.StdinPipe()
@@ -169,7 +178,7 @@ func logOfWorker(t *testing.T, db, handler string) string {
 		t.Fatal(err)
 	}
 	defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
-	fmt.Fprintf(stdin, `{"type":"start","protocol":1,"database_url":%q,"name":%q,"topics":["orders"],"settings":{"log_level":"info"}}`+"\n", db, handler)
+	fmt.Fprintf(stdin, `{"type":"start","protocol":1,"database_url":%q,"name":%q,"topics":["orders"],"route":%s,"settings":{"log_level":"info"}}`+"\n", db, handler, route)
 
 	var log strings.Builder
 	for lines := bufio.NewScanner(stdout); lines.Scan(); {
