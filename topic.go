@@ -59,7 +59,7 @@ func NewTopic[T any](name string, options ...TopicOptions) *Topic[T] {
 // A handler skips the declared types that it does not handle. A message of an undeclared type is
 // retried, and finally fails. So declare all events before calling Work. In one worker, topics with the
 // same name share their events. NewEvent panics if the declaration is invalid, or the topic has this
-// type already.
+// type already with another T.
 func NewEvent[T, Other any](topic *Topic[Other], eventType string) *Topic[T] {
 	return declare[T](topic.shared, eventType, topic.headers)
 }
@@ -68,8 +68,8 @@ func declare[T any](shared *typed.Topic, eventType string, headers func(context.
 	event := typed.Event{Topic: shared.Name, Type: eventType}
 	sample := outbox.Message{Topic: event.Topic, Type: event.Type}
 	err := errors.Join(sample.Validate(), payload.CheckType[T]())
-	if err == nil && !shared.Declare(eventType) {
-		err = errors.New("it is declared twice: give each event its own type")
+	if err == nil && !shared.Declare(eventType, reflect.TypeFor[T]()) {
+		err = errors.New("it is declared twice, with different payloads: give each event its own type")
 	}
 	if err != nil {
 		panic(fmt.Errorf("postrider: %s: %w", event, err))

@@ -100,6 +100,18 @@ func TestInvalidDeclarationsPanic(t *testing.T) {
 	}
 }
 
+func TestAnEventCanBeDeclaredAgain(t *testing.T) {
+	defer func() {
+		if p := recover(); p != nil {
+			t.Errorf("panic: %v", p)
+		}
+	}()
+	again := postrider.NewEvent[Refund](Orders, "order.refunded")
+	if got, err := again.Decode(refund("", "1")); err != nil || got.Order != "1" {
+		t.Errorf("got %v, %v", got, err)
+	}
+}
+
 func TestWrongTypesDoNotCompile(t *testing.T) {
 	build := exec.CommandContext(t.Context(), "go", "build", "./testdata/wrongtypes")
 	build.Env = append(build.Environ(), "CGO_ENABLED=0") // under the race detector too, to reuse the build cache

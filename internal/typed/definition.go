@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"sync"
 	"time"
 
@@ -22,24 +23,24 @@ type Topic struct {
 	Schema pgstore.Schema
 
 	mu    sync.Mutex
-	types map[string]bool
+	types map[string]reflect.Type // the payload of each event type
 }
 
-// Declare adds an event type. It returns false if the topic has it already.
-func (t *Topic) Declare(eventType string) bool {
+// Declare adds an event type. It returns false if the topic has it already, with another payload.
+func (t *Topic) Declare(eventType string, payload reflect.Type) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.types[eventType] {
-		return false
+	if known, ok := t.types[eventType]; ok {
+		return known == payload
 	}
 	if t.types == nil {
-		t.types = map[string]bool{}
+		t.types = map[string]reflect.Type{}
 	}
-	t.types[eventType] = true
+	t.types[eventType] = payload
 	return true
 }
 
-func (t *Topic) declared() map[string]bool {
+func (t *Topic) declared() map[string]reflect.Type {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return maps.Clone(t.types)

@@ -48,7 +48,7 @@ class Topic(Generic[T]):
             raise ValueError(f'topic {name!r}: the name must not be empty or contain "*": use one such as "orders"')
         if schema is not None:
             check_text("schema", schema)
-        self._event = _declare(name, data, type, schema, declared_types=set())
+        self._event = _declare(name, data, type, schema, declared_types={})
 
     @property
     def name(self) -> str:
@@ -161,12 +161,13 @@ class Topic(Generic[T]):
         return decorator(Kind.BATCH, self._event, name, options)
 
 
-def _declare(topic: str, data: object, type: str, schema: str | None, declared_types: set[str]) -> Event:
-    if check_text("type", type) in declared_types:
-        raise ValueError(f"topic {topic!r} already declares the type {type!r}: declare it once, and import it")
+def _declare(topic: str, data: object, type: str, schema: str | None, declared_types: dict[str, str]) -> Event:
+    data_name = repr(data)  # a reload makes a new class with the same name
+    if declared_types.get(check_text("type", type), data_name) != data_name:
+        raise ValueError(f"topic {topic!r} already declares the type {type!r} for other data: give each its own type")
     try:
         codec = Codec(data)
     except TypeError as error:
         raise TypeError(f"{describe(topic, type)}: {error}") from None
-    declared_types.add(type)
+    declared_types[type] = data_name
     return Event(topic, type, schema, codec, declared_types)

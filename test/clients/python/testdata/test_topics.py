@@ -211,6 +211,12 @@ class Topics(unittest.TestCase):
         for other in parcels, anything:
             self.assert_refused(orders, "cannot decode a message of", orders.decode, received(other, WIRE))
 
+    def test_an_event_can_be_declared_again_as_after_a_reload(self):
+        topic = Topic("t", dict)
+        topic.event("held", holding(int))
+        reloaded = topic.event("held", holding(str))
+        self.assertEqual(reloaded.decode(received(reloaded, {"value": "a"})).value, "a")
+
     def test_mistakes_are_refused_where_they_are_declared(self):
         for annotation in bytes, set[int], dict[int, str], tuple[int, str], list[complex], TypeVar("T"), timedelta:
             with self.subTest(annotation), self.assertRaisesRegex(TypeError, "topic 't': Holder.value has the unsup"):
