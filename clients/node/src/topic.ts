@@ -39,7 +39,7 @@ export interface Topic<Input, Data = Parsed<Input>> {
   event<In, Out>(type: string, schema: StandardSchema<In, Out>): Topic<In, Out>;
   /**
    * Writes a message in the transaction, and returns its id. Messages with the same key keep their order; null is no key.
-   * Bad data rejects with a TypeError, and leaves the transaction as it was.
+   * Bad or oversized data rejects with a TypeError, and leaves the transaction as it was.
    */
   enqueue(tx: Transaction, key: Key, data: Input, options?: EnqueueOptions): Promise<string>;
   /**
@@ -111,8 +111,7 @@ const refuseSchema = (name: string): never =>
 function declare(family: Part['topic'], type: string, validator?: StandardSchema): Topic<unknown> {
   const { name, schema, types } = family;
   const subject = subjectOf(name, column(type, `a type of topic ${name}`));
-  if (types.has(type)) refuse(`${subject} is declared twice: declare it once, and import it`);
-  types.add(type);
+  types.add(type); // a hot reload declares it again, perhaps with another schema
   const codec = new Codec(subject, validator);
 
   function handler(kind: Kind, route: string, run: unknown, options: BatchOptions = {}): Handler<unknown> {

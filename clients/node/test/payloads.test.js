@@ -62,6 +62,16 @@ describe('typed topics', () => {
     await assert.rejects(carts.decode(messageOf('{"list":[null],"map":null,"note":null}')), /: data\.list\[0\] [^;]*$/);
   });
 
+  test('an event can be declared again with another schema, as after a hot reload', async () => {
+    const orders = topic('orders');
+    const stale = orders.event('refunded', z.object({ id: z.string() }));
+    const fresh = orders.event('refunded', z.object({ id: z.string(), cents: z.int() }));
+    const message = messageOf('{"id":"a","cents":3}', 'refunded');
+    assert.deepEqual([await stale.decode(message), await fresh.decode(message)], [{ id: 'a' }, { id: 'a', cents: 3 }]);
+    const handlers = [stale, fresh].map((event) => event.handleWithoutTx('a', () => {}));
+    await assert.rejects(work({ databaseUrl: 'postgres://unused', binary: './missing', handlers }), /two handlers of topic orders, type refunded/);
+  });
+
   test('mistakes in a declaration are refused at once', async () => {
     const orders = topic('orders');
     const refunds = orders.event('refunded');
@@ -72,8 +82,6 @@ describe('typed topics', () => {
       [() => topic('orders', new (class Joi {})()), /Standard Schema/],
       [() => topic('orders', { schema: Order }), /second argument/],
       [() => topic('orders', { typ: 'a' }), /no option typ/],
-      [() => orders.event('refunded'), /declared twice/],
-      [() => topic('orders', { type: 'a' }).event('a'), /declared twice/],
       [() => orders.handle(run), /needs a name/],
       [() => orders.handleWithoutTx('a', (tx, { data }) => data), /handler a .*only the message.* use handle/],
       [() => orders.handle('a', run, { batchSize: 2 }), /handler a has no option batchSize/],
