@@ -84,7 +84,7 @@ export function refuse(what: string): never {
   throw new TypeError(`postrider: ${what}`);
 }
 
-/** Checks what the database cannot see. The database checks the sizes. */
+/** Checks all but the sizes. */
 export function toRow(message: NewMessage, added: Record<string, string>): Row {
   const { id, topic, key, type, headers, payload, contentType, notBefore, expires, ...unknown } = message;
   for (const name of Object.keys(unknown)) refuse(`a message has no field ${name}`);
@@ -179,14 +179,26 @@ function encode(payload: unknown): [bytes: Buffer, contentType: string] {
   if (ArrayBuffer.isView(payload))
     return [Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength), 'application/octet-stream'];
   if (typeof payload === 'string') return [Buffer.from(text(payload, 'payload')), 'text/plain; charset=utf-8'];
-  return [Buffer.from(json(payload, 'payload', [], 'write')), 'application/json'];
+  return [Buffer.from(json(payload, 'payload', 'write')), 'application/json'];
 }
 
 const defined = (object: object): [string, unknown][] =>
   Object.entries(object).filter(([, value]) => value !== undefined);
 
 /** Like JSON.stringify, but it refuses values that would be lost or changed, and it can write a bigint's digits. */
-export function json(value: unknown, path: string, parents: unknown[], bigints: 'write' | 'refuse'): string {
+export function json(value: unknown, path: string, bigints: 'write' | 'refuse'): string {
+  try {
+    return nestedJson(value, path, [], bigints);
+  } catch (error) {
+    if (isStackOverflow(error)) refuse(`${path} is nested too deeply: flatten it`);
+    throw error;
+  }
+}
+
+export const isStackOverflow = (error: unknown): boolean =>
+  (error as Error | undefined)?.message === 'Maximum call stack size exceeded';
+
+function nestedJson(value: unknown, path: string, parents: unknown[], bigints: 'write' | 'refuse'): string {
   if (isPlain(value, 0)) return JSON.stringify(value);
   if (ArrayBuffer.isView(value)) refuse(`${path} is bytes, which JSON cannot hold: encode them, for example in base64`);
   if (types.isDate(value) && Number.isNaN(value.getTime())) refuse(`${path} must be a valid Date`);
@@ -200,7 +212,7 @@ export function json(value: unknown, path: string, parents: unknown[], bigints: 
   if (parents.includes(value)) refuse(`${path} contains itself`);
   const inside = [...parents, value];
   if (Array.isArray(value))
-    return `[${Array.from(value, (item, i) => json(item, `${path}[${i}]`, inside, bigints)).join()}]`;
+    return `[${Array.from(value, (item, i) => nestedJson(item, `${path}[${i}]`, inside, bigints)).join()}]`;
   if (kindOf(value) !== 'Object')
     refuse(
       `${path} is ${value === undefined || typeof value === 'number' ? value : `of type ${kindOf(value)}`}, which JSON cannot hold`,
@@ -210,7 +222,7 @@ export function json(value: unknown, path: string, parents: unknown[], bigints: 
     const item = (value as Record<string, unknown>)[name];
     if (item === undefined) continue;
     const quoted = JSON.stringify(text(name, `a name in ${path}`));
-    members += `${members && ','}${quoted}:${json(item, `${path}.${name}`, inside, bigints)}`;
+    members += `${members && ','}${quoted}:${nestedJson(item, `${path}.${name}`, inside, bigints)}`;
   }
   return `{${members}}`;
 }

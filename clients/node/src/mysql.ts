@@ -17,12 +17,6 @@ import {
 
 const keyBuckets = 16384;
 const inboxBuckets = 4096;
-const maxBytes = [
-  ['topic', 255],
-  ['key', 1024],
-  ['type', 255],
-  ['content_type', 255],
-] as const;
 const columns = [
   'id',
   'topic',
@@ -110,7 +104,6 @@ async function open(driver: MysqlDriver, caller: string): Promise<Open> {
       );
     },
     async cancel(name) {
-      checkSizes({ ...placeholder, ...name });
       // They enter the connection's queue together, so no COMMIT can keep the placeholder.
       const [existed] = await Promise.all([
         insertOrLock({ ...placeholder, ...name }, null),
@@ -235,14 +228,7 @@ async function recordAll(driver: MysqlDriver, consumer: string, ids: string[]): 
   return rows.map(({ v }) => withDashes(v));
 }
 
-// The sizes are checked here, because on MySQL an INSERT that fails halfway blocks other producers.
-function checkSizes(row: Row): void {
-  for (const [name, most] of maxBytes)
-    if (Buffer.byteLength(row[name]) > most) refuse(`${name} has more than ${most} bytes`);
-}
-
 function toParams(row: Row): Params {
-  checkSizes(row);
   const texts = [row.topic, row.key, row.type, row.content_type, row.headers ?? '{}'];
   return [hex(row.id), ...texts.map(base64), row.payload, datetime(row.not_before), datetime(row.expires)];
 }

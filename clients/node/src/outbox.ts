@@ -1,5 +1,6 @@
 import { databaseOf } from './database.js';
 import { type Options, schemaOf, type Transaction } from './drivers.js';
+import { checkSizes } from './limits.js';
 import { fromRow, type Key, keyText, type Message, type NewMessage, refuse, type Row, toRow } from './message.js';
 import { enqueueAll } from './postgres.js';
 import { traceHeaders } from './trace.js';
@@ -77,5 +78,7 @@ export function enqueueStatement(
 
 function rowsOf(given: NewMessage | readonly NewMessage[]): Row[] {
   const added = traceHeaders();
-  return [given].flat().map((message) => toRow(message, added));
+  const rows = [given].flat().map((message) => toRow(message, added));
+  for (const row of rows) checkSizes('enqueue to', row);
+  return rows;
 }

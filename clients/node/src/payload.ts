@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
-import { json, refuse } from './message.js';
+import { isStackOverflow, json, refuse } from './message.js';
 
 /** A validator that implements Standard Schema, version 1, such as one of zod, Valibot or ArkType. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -47,7 +47,7 @@ export class Codec {
   /** Returns JSON that `decode` accepts. It returns a promise only if the schema does. */
   encode(data: unknown, action = 'enqueue to'): string | Promise<string> {
     const root = `cannot ${action} ${this.subject}: data`;
-    const text = json(data, root, [], 'refuse');
+    const text = json(data, root, 'refuse');
     if (typeof data === 'string' && isJsonDocument(data)) refuse(`${root} is JSON text already: pass the value itself`);
     if (!this.schema) return text;
     const finish = ({ issues }: Validated<unknown>): string => {
@@ -83,6 +83,7 @@ export class Codec {
   private validate(schema: StandardSchema, value: unknown): Validated<unknown> | Promise<Validated<unknown>> {
     // The error is no cause, because its text may quote the payload.
     const fail = (error: unknown): never => {
+      if (isStackOverflow(error)) refuse(`${this.subject}: data is nested too deeply for its schema: flatten it`);
       const name = (error as Error | undefined)?.name ?? 'an error';
       throw new Error(`postrider: the schema of ${this.subject} threw ${name}: make it report an issue instead`);
     };

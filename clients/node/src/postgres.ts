@@ -6,6 +6,7 @@
 
 import { type Driver, driverOf, type Options, schemaOf } from './drivers.js';
 import { hasSqlState } from './errors.js';
+import { payloadBytes, refuseLargePayload, usualPayloadBytes } from './limits.js';
 import type { Row, TimerRow } from './message.js';
 import {
   type Claim,
@@ -68,6 +69,15 @@ async function open(driver: Driver, options: Options | undefined, caller: string
     if (value === undefined) throw noTransaction(caller);
     return value;
   }
+  // Only the database knows whether it takes large payloads. A separate question would let later calls overtake this one.
+  async function write(action: string, rows: Row[], [sql, ...params]: Expression): Promise<unknown> {
+    const large = rows.find((row) => payloadBytes(row) > usualPayloadBytes);
+    if (!large) return select(sql, ...params);
+    const isLimited = `EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE conname = 'a payload has at most ${usualPayloadBytes} bytes'
+      AND contypid = pg_typeof(NULL::${schema}.message_payload))`;
+    const value = await select(`CASE WHEN ${isLimited} THEN 'too large' ELSE (${sql})::text END`, ...params);
+    return value === 'too large' ? refuseLargePayload(action, large) : value;
+  }
   async function read(source: string, ...params: string[]): Promise<Row[]> {
     // In base64, because some plugins parse each text that looks like JSON.
     const rows = await select(
@@ -81,8 +91,12 @@ async function open(driver: Driver, options: Options | undefined, caller: string
   return {
     id,
     insert: (rows) =>
-      select(...(rows.length === 1 ? writeOne(`${schema}.enqueue`, rows[0] as Row) : enqueueAll(schema, rows))),
-    schedule: (row) => select(...writeOne(`${schema}.schedule_bytes`, row)),
+      write(
+        'enqueue to',
+        rows,
+        rows.length === 1 ? writeOne(`${schema}.enqueue`, rows[0] as Row) : enqueueAll(schema, rows),
+      ),
+    schedule: (row) => write('schedule on', [row], writeOne(`${schema}.schedule_bytes`, row)),
     cancel: async ({ topic, key, type }) =>
       (await select(`${schema}.cancel($1::text, $2::text, $3::text)`, topic, key, type)) === 'true',
     async dueTimers(time, alsoCommitted) {

@@ -2,6 +2,7 @@
 
 import { databaseOf } from './database.js';
 import type { Options, Transaction } from './drivers.js';
+import { checkNameSizes, checkSizes } from './limits.js';
 import { column, type Key, keyText, type NewMessage, refuse, time, toRow } from './message.js';
 import { traceHeaders } from './trace.js';
 import { explainEnded, type Open } from './transaction.js';
@@ -45,6 +46,7 @@ export async function writeTimer(tx: Transaction, timer: NewTimer, options?: Opt
   const row = { ...toRow(message, traceHeaders()), latest: time(latest, 'latest') };
   const caller = `schedule on topic ${row.topic}`;
   checkKey(caller, row.key);
+  checkSizes('schedule on', row);
   if (!row.not_before) refuse(`${caller} needs notBefore, the Date at which the timer is due`);
   await run(tx, caller, options, (open) => open.schedule(row));
   return row.id;
@@ -58,6 +60,7 @@ export async function deleteTimer(tx: Transaction, given: TimerName, options?: O
   const name = { topic: column(given.topic, 'topic'), key: keyText(given.key), type: column(given.type ?? '', 'type') };
   const caller = `cancel on topic ${name.topic}`;
   checkKey(caller, name.key);
+  checkNameSizes('cancel on', name);
   return run(tx, caller, options, (open) => open.cancel(name));
 }
 
