@@ -1,6 +1,7 @@
 // Runs handlers in tests, without a relay.
 
 import { Call } from './call.js';
+import { withConstraintCheck } from './constraints.js';
 import type { Options, Transaction } from './drivers.js';
 import { checkNames } from './handler-options.js';
 import { onceEach, promised } from './inbox.js';
@@ -38,6 +39,7 @@ const maxTimerMs = 2 ** 31 - 1;
 /**
  * Runs the handlers in `tx` on the messages that it has enqueued, and on those that the handlers enqueue
  * in turn. Returns the number of messages that they have handled. A handler's error undoes that call, and is rethrown.
+ * So does its violation of a deferred constraint, unless the test had already violated that one.
  *
  * After a snooze or an error, a message and its key wait for a call with a later `now`. Without `retry`, a handler of
  * raw messages differs: its snoozes are rethrown too, and it runs again in the next call.
@@ -165,7 +167,8 @@ class TestRoute {
     const storedOf = (id: string): Stored => batch[ids.indexOf(id)] as Stored;
     const handle = (fresh: string[]): PromiseLike<unknown> => {
       const incoming = fresh.map((id) => this.incomingOf(storedOf(id), batch.length === 1));
-      return inTraceOfBatch(incoming, () => this.runHandler(incoming));
+      const run = (): Promise<void> => this.runHandler(incoming);
+      return inTraceOfBatch(incoming, () => withConstraintCheck(tx, runner.name, run));
     };
     const fresh = await onceEach(tx, runner.name, ids, handle, { schema });
     this.handled += fresh.filter((id) => !runner.skips(storedOf(id).message)).length;

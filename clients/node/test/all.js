@@ -1,7 +1,9 @@
 // `go test ./test/clients/node` prepares the database and runs this file. All tests share one process.
 import './batches.test.js';
 import './cli.test.js';
+import './constraints.test.js';
 import './drivers.test.js';
+import './limits.test.js';
 import './messages.test.js';
 import './outage.test.js';
 import './payloads.test.js';

@@ -1,0 +1,56 @@
+// Checks deferred constraints for `drain`. PostgreSQL would do so at the commit, which a test never reaches.
+
+import { driverOf, has, type Transaction } from './drivers.js';
+import { mysqlDriverOf } from './mysql-drivers.js';
+
+/** The errors by the name of their constraint. If there are any, the first is also under "ALL". */
+type Violations = Record<string, { code: string; message: string }>;
+
+// SET CONSTRAINTS runs the pending checks. Each block ends with an error, whose rollback restores the constraints'
+// modes and makes the checks pending again. No error may reach the driver: postgres.js would fail the transaction.
+const probe = `DO $probe$
+DECLARE
+  target text;
+  violations jsonb := '{}';
+BEGIN
+  FOR target IN
+    SELECT 'ALL' UNION ALL
+    SELECT format('%s.%I', connamespace::regnamespace, conname) FROM pg_catalog.pg_constraint
+    WHERE condeferrable AND has_schema_privilege(connamespace, 'USAGE')
+  LOOP
+    BEGIN
+      EXECUTE format('SET CONSTRAINTS %s IMMEDIATE', target);
+      RAISE SQLSTATE 'PRUND';
+    EXCEPTION
+      WHEN SQLSTATE 'PRUND' THEN
+        EXIT WHEN target = 'ALL';
+      WHEN OTHERS THEN
+        violations := violations || jsonb_build_object(target, jsonb_build_object('code', SQLSTATE, 'message', SQLERRM));
+    END;
+  END LOOP;
+  PERFORM set_config('postrider.violations', violations::text, true);
+END
+$probe$`;
+
+// In base64, because some plugins parse each text that looks like JSON.
+const result = `SELECT encode(convert_to(current_setting('postrider.violations'), 'UTF8'), 'base64') AS v`;
+
+/** Calls `run`, and throws if a deferred constraint that held before is then violated. */
+export async function withConstraintCheck(tx: Transaction, handler: string, run: () => Promise<void>): Promise<void> {
+  if (mysqlDriverOf(tx)) return run(); // MySQL defers no constraints
+  const before = await violationsIn(tx);
+  await run();
+  for (const [name, { code, message }] of Object.entries(await violationsIn(tx))) {
+    if (name in before) continue;
+    throw Object.assign(new Error(`postrider: handler ${handler} would fail at its commit: ${message}`), { code });
+  }
+}
+
+async function violationsIn(tx: Transaction): Promise<Violations> {
+  // MikroORM writes its entities only just before the commit.
+  if ('getTransactionContext' in tx && 'flush' in tx && has(tx.flush)) await (tx.flush as () => Promise<void>)();
+  const driver = driverOf(tx);
+  await driver.value(probe);
+  const encoded = (await driver.value(result)) ?? '';
+  return JSON.parse(Buffer.from(encoded, 'base64').toString()) as Violations;
+}
