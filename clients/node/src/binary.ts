@@ -1,7 +1,7 @@
 // Finds the postrider binary.
 
-import { accessSync, constants, readdirSync, realpathSync, statSync } from 'node:fs';
-import { basename, delimiter, dirname, isAbsolute, join } from 'node:path';
+import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { delimiter, dirname, isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const executable = process.platform === 'win32' ? 'postrider.exe' : 'postrider';
@@ -45,8 +45,9 @@ function whyMissing(candidates: readonly string[]): string {
   const missing = `there is no postrider binary in this package, in ${scope}/${binaryPackage} or on the PATH`;
   if (isBundled()) {
     return (
-      `${missing}. A bundler leaves the binary behind: copy the file that binaryPath() names when you build, ` +
-      'and pass the copy to work() in the `binary` option'
+      `${missing}. The build has left it behind: copy the file that binaryPath() names when you build, ` +
+      'and pass the copy to work() in the `binary` option. With Next.js, instead list this package in ' +
+      'serverExternalPackages, and that file in outputFileTracingIncludes'
     );
   }
   return (
@@ -61,8 +62,10 @@ function ownPath(): string | undefined {
   return url ? fileURLToPath(url) : undefined;
 }
 
+/** A build may keep this module's path, as Next.js does. But it does not copy the type declarations. */
 function isBundled(): boolean {
-  return basename(ownPath() ?? '') !== 'binary.js';
+  const here = ownPath();
+  return !here || !existsSync(join(dirname(here), 'binary.d.ts'));
 }
 
 function packageDirectories(): string[] {

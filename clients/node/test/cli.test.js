@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { test } from 'node:test';
 
@@ -28,6 +28,14 @@ test('the command prefers the bundled binary, and never loops', async () => {
   assert.equal(String(await once(child.stdout, 'data')), 'bundled\n');
   child.kill();
   assert.deepEqual(await once(child, 'exit'), [7, null]);
+});
+
+test('a build that has copied only the JavaScript gets the advice for bundlers', () => {
+  cpSync('node_modules/postrider', 'traced', { recursive: true });
+  const find = () => spawnSync(process.execPath, ['-e', "require('./traced').binaryPath()"], { env: { PATH: '' }, encoding: 'utf8' }).stderr;
+  assert.match(find(), /Install the package file for/);
+  rmSync('traced/dist/cjs/binary.d.ts');
+  assert.match(find(), /The build has left it behind.*Next\.js.*outputFileTracingIncludes/);
 });
 
 test('the package has its licence, and needs only the compiler', () => {
