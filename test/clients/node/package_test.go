@@ -134,7 +134,7 @@ func TestThePackageWithEachDriver(t *testing.T) {
 	shell(t, dir, `../node_modules/.bin/prisma generate`)
 
 	t.Run("types", func(t *testing.T) {
-		shell(t, dir, `../node_modules/.bin/tsc --noEmit --strict --skipLibCheck --types node --target es2022 --lib es2022 --module node16 types.ts types.cts topic-types.ts kysely.ts`)
+		shell(t, dir, `../node_modules/.bin/tsc --noEmit --strict --skipLibCheck --types node --target es2022 --lib es2022 --module node16 types.ts types.cts topic-types.ts kysely.ts drizzle.ts`)
 	})
 
 	t.Run("drivers", func(t *testing.T) {
