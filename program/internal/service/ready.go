@@ -126,7 +126,11 @@ func (r *readiness) routeReasons(route *relay.RouteStats) (reasons, notes []stri
 		}
 		say(&reasons, "delivery on shard %d%s has been stalled since %s: %s", failing[0].Shard, more, since(failing[0].Since), failing[0].Error)
 	} else if route.ShardsHeld == 0 && route.Quota > 0 && !route.Paused {
-		say(&reasons, "the relay waits for another relay's lease of its %s, and starts automatically when that lease is released or expires", texts.Count(route.Quota, "shard"))
+		to = &reasons
+		if r.handlers { // the others keep shards with long calls, perhaps until a deploy stops them
+			to = &notes
+		}
+		say(to, "the relay waits for another relay's lease of its %s, and starts automatically when that lease is released or expires", texts.Count(route.Quota, "shard"))
 	}
 	return reasons, notes
 }
