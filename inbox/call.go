@@ -8,7 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/silence"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -40,7 +43,8 @@ func callOf(ctx context.Context) *call {
 // call runs the handler in its own goroutine, until it returns or is abandoned.
 func (p *publisher) call(ctx context.Context, m outbox.Message, batch *contract.Batch) error {
 	c := &call{publisher: p, progress: contract.ProgressOf(ctx), batch: batch, abandoned: make(chan error, 1)}
-	ctx = context.WithValue(contract.WithHandler(ctx), callKey{}, c)
+	watch := p.newWatch(m.ID)
+	ctx = silence.WithWatch(context.WithValue(contract.WithHandler(ctx), callKey{}, c), watch)
 	returned := make(chan error, 1)
 	go func() {
 		err := errGoexit
@@ -49,15 +53,24 @@ func (p *publisher) call(ctx context.Context, m outbox.Message, batch *contract.
 	}()
 	select {
 	case err := <-returned:
-		return err
+		return watch.Explain(err)
 	case err := <-c.abandoned:
 		p.abandoned.Add(1)
 		go func() {
 			<-returned
 			p.abandoned.Add(-1)
 		}()
-		return err
+		return watch.Explain(err)
 	}
+}
+
+// newWatch returns nil without a relay. id is the message, or the first of a batch.
+func (p *publisher) newWatch(id uuid.UUID) *silence.Watch {
+	route := p.route.Load()
+	if route == nil {
+		return nil
+	}
+	return silence.NewWatch(p.inbox.Name, []uuid.UUID{id}, route.Lease, route.Log)
 }
 
 // beginWait notes that the call waits for its connection and inbox record, and pauses its timeouts.

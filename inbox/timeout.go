@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/silence"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -118,6 +119,7 @@ func (t *pausableTimeout) Deadline() (time.Time, bool) {
 }
 
 func (t *pausableTimeout) expire() {
+	silence.WatchOf(t.parent).Check()
 	t.mu.Lock()
 	cause := t.cause
 	if t.paused {

@@ -170,12 +170,12 @@ func describeLongCall(progress *contract.Progress, messages int, began, now time
 	case progress.Waiting():
 		return "", ""
 	case hasTimeout && now.Sub(deadline) > admission.OverdueAfter:
-		return "a handler has not returned after its timeout, so its key and its slot wait", "make the handler return when it is cancelled"
+		return "a handler has not returned after its timeout, so its key and its slot wait", "make the handler return when it is cancelled" + fixDeadConnection
 	case now.Sub(began) > longCall && messages > 1:
 		return "a batch has been running for a long time, and later messages of its keys wait; any of its messages may be the cause",
-			"if it hangs, give it a timeout and restart the process; its messages are then handled one at a time"
+			"if it hangs, or its connection has stopped answering, give it a timeout and restart the process; its messages are then handled one at a time"
 	case now.Sub(began) > longCall:
-		return "a call has been running for a long time, and later messages of its key wait", "if it hangs, give it a timeout and restart the process"
+		return "a call has been running for a long time, and later messages of its key wait", "if it hangs, or its connection has stopped answering, give it a timeout and restart the process"
 	}
 	return "", ""
 }

@@ -23,7 +23,7 @@ func (r *Relay) attachHandlers() (detach func()) {
 			continue
 		}
 		if inbox.Attach != nil {
-			inbox.Attach(contract.HandlerRoute{Name: route.Name, Concurrency: route.Concurrency, Log: route.log})
+			inbox.Attach(contract.HandlerRoute{Name: route.Name, Concurrency: route.Concurrency, Lease: r.config.Lease, Log: route.log})
 		}
 		if slices.ContainsFunc(addHandlerRoute(route), route.isNamesake) {
 			route.log.Warn("another relay in this process has a handler with the same name, so each gets only some of the messages",

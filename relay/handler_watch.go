@@ -54,7 +54,7 @@ func (r *route) warnOfWait(report admission.Report) {
 	case report.Queued:
 		r.log.Warn("messages are waiting because running calls fill this handler's share of the connection pool",
 			"pool_connections", p.Connections, "pool_handlers", p.Handlers, "pool_routes", p.routes,
-			"fix", "look for a slow handler, or enlarge the pool")
+			"fix", "look for a slow handler, or enlarge the pool"+fixDeadConnection)
 	default:
 		r.log.Warn("messages are waiting for a database connection",
 			"waiting", report.LongestWait.Round(time.Second),
@@ -74,7 +74,10 @@ func (r *route) stalled() string {
 	return reason + "; " + fix
 }
 
-const fixPoolWait = "enlarge the pool or the pooler's, or look for what holds its connections"
+// fixDeadConnection is for the drivers and databases with which a worker cannot find such a connection itself.
+const fixDeadConnection = "; if a database connection has stopped answering, as behind a stalled proxy, restart the process"
+
+const fixPoolWait = "enlarge the pool or the pooler's, or look for what holds its connections" + fixDeadConnection
 
 func explainStall(report admission.Report) (reason, fix string) {
 	switch report.Stall {
@@ -82,10 +85,10 @@ func explainStall(report admission.Report) (reason, fix string) {
 		return fmt.Sprintf("the handler has got no database connection for %s", report.LongestWait.Round(time.Second)), fixPoolWait
 	case admission.Overdue:
 		return fmt.Sprintf("no other message can be handled, because calls that were cancelled have not returned (%d)", report.Stuck),
-			"restart the process, and make the handler return when it is cancelled"
+			"restart the process; make the handler return when it is cancelled, or check whether its database connections stopped answering"
 	case admission.Hung:
 		return fmt.Sprintf("no other message can be handled, because calls without a timeout have not returned (%d)", report.Stuck),
-			"give the handler a timeout"
+			"give the handler a timeout" + fixDeadConnection
 	}
 	return "", ""
 }

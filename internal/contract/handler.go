@@ -57,6 +57,7 @@ const (
 type HandlerRoute struct {
 	Name        string
 	Concurrency int
+	Lease       time.Duration
 	Log         *slog.Logger // names the route
 }
 

@@ -75,12 +75,18 @@ func (i Inbox) InTx(ctx context.Context, fn func(pgx.Tx) error) error {
 		return ended.classify(ctx, i.DB.QueryRow)
 	}
 	done, closed := false, false
-	err := pgx.BeginFunc(ctx, i.DB, func(tx pgx.Tx) error {
+	work := func(tx pgx.Tx) error {
 		conn := tx.Conn()
 		err := fn(tx)
 		done, closed = err == nil, conn != nil && conn.IsClosed()
 		return err
-	})
+	}
+	var err error
+	if pool, isPool := i.DB.(*pgxpool.Pool); isPool && contract.IsNoWait(ctx) {
+		err = watchPool(ctx, pool, i.Schema).runBrief(ctx, work)
+	} else {
+		err = pgx.BeginFunc(ctx, i.DB, work)
+	}
 	return classifyInboxError(ctx, err, closed || done && isBroken(err))
 }
 

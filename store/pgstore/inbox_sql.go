@@ -48,7 +48,9 @@ func (i SQLInbox) PoolLimit() (pool any, connections, handlers int) {
 func (i SQLInbox) InTx(ctx context.Context, fn func(*sql.Tx) error) error {
 	var ended endedTx
 	done := false
-	handler := sqltx.Handler{DB: i.DB, Who: "pgstore: inbox", Interrupter: pgxInterrupter, DisableCancel: pgxDisableCancel}
+	connect, stopWatching := i.watchedConnect(ctx)
+	defer stopWatching()
+	handler := sqltx.Handler{DB: i.DB, Connect: connect, Who: "pgstore: inbox", Interrupter: pgxInterrupter, DisableCancel: pgxDisableCancel}
 	rollbackErr, err := handler.Run(ctx, timed(&ended.took, func(tx *sql.Tx) error {
 		err := fn(tx)
 		done = err == nil

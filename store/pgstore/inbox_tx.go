@@ -27,6 +27,7 @@ type handlerTx struct {
 	db         pgtx.DB       // has begun it
 	pooled     *pgxpool.Conn // nil unless the inbox has acquired the connection itself
 	record     *recordResult // not nil if the record was sent with BEGIN, until Record has taken it
+	unguard    func()        // not nil while a watch guards the connection
 	rolledBack bool
 	severed    bool
 }
@@ -103,12 +104,24 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 		tx.Tx, err = i.DB.Begin(ctx)
 		return err
 	}
-	if tx.pooled, err = pool.Acquire(ctx); err != nil {
+	watched := watchPool(ctx, pool, i.Schema)
+	if tx.pooled, err = acquire(ctx, watched, pool.Acquire); err != nil {
 		return err
 	}
 	conn, message := tx.pooled.Conn(), tx.message
 	tx.db = conn
-	if store, ok := message.Store.(Inbox); !ok || store != i || !message.InRelay || message.Batch != nil {
+	store, ok := message.Store.(Inbox)
+	isSureToLock := ok && store == i && message.InRelay
+	if isSureToLock { // the lock of the record identifies the session
+		calls := tx.guard(watched)
+		defer calls.enter().leave()
+		defer func() {
+			if tx.Tx != nil {
+				tx.Tx = awaitedTx{tx.Tx, calls}
+			}
+		}()
+	}
+	if !isSureToLock || message.Batch != nil {
 		tx.Tx, err = conn.Begin(ctx)
 		return err
 	}
@@ -128,6 +141,20 @@ func (i Inbox) begin(ctx context.Context, tx *handlerTx) (err error) {
 	return explainNoInbox(i.Schema, err)
 }
 
+// guard has the connection watched until tx.unguard is called. It waits for the server while one of calls runs.
+func (tx *handlerTx) guard(pool watchedPool) (calls *driverCalls) {
+	calls = new(driverCalls)
+	conn := tx.pooled.Conn().PgConn()
+	stop := pool.guard(conn, calls.areRunning)
+	tx.unguard = func() {
+		stop()
+		if !tx.severed {
+			pool.endIfLeftBehind(conn)
+		}
+	}
+	return calls
+}
+
 // sever ends the transaction from another goroutine. It reports whether the pool can replace the connection.
 func (tx *handlerTx) sever(conn *pgx.Conn) (freed bool) {
 	tx.severed = true
@@ -141,13 +168,14 @@ func (tx *handlerTx) sever(conn *pgx.Conn) (freed bool) {
 
 // release rolls back what is still open, as after a panic, and returns the connection.
 func (tx *handlerTx) release(ctx context.Context) {
-	if tx.severed && tx.pooled != nil {
-		return // the handler's goroutines may still use it
-	}
-	if tx.Tx != nil {
+	isHijacked := tx.severed && tx.pooled != nil // the handler's goroutines may still use it
+	if tx.Tx != nil && !isHijacked {
 		_ = tx.Tx.Rollback(ctx) // if it fails, pgx closes the connection
 	}
-	if tx.pooled != nil {
+	if tx.unguard != nil {
+		tx.unguard()
+	}
+	if tx.pooled != nil && !isHijacked {
 		tx.pooled.Release()
 	}
 }

@@ -1,5 +1,7 @@
 // One delivery of the relay, from `deliver` to `result`. See "Progress" in clients/PROTOCOL.md.
 
+import type { Checkout } from './silence.js';
+
 /** The relay and the delivery each learn through it what the other has done. */
 export class Call {
   /** When the handler started. Until then the call waits for a connection. */
@@ -10,6 +12,8 @@ export class Call {
   onAbandon?: (terminated: boolean) => void;
   /** Why the call was cancelled. */
   cancelled?: Error;
+  /** The connection of its transaction, if the driver shows it. */
+  checkout?: Checkout;
   private controller?: AbortController;
 
   constructor(
@@ -29,6 +33,17 @@ export class Call {
     if (this.begunAt !== undefined) return;
     this.begunAt = performance.now();
     this.onBegin?.();
+  }
+
+  get awaitsDatabase(): boolean {
+    return this.checkout?.isAwaited(this.begunAt !== undefined) ?? false;
+  }
+
+  /** Gives up a connection that does not answer, and the idle ones of its pool. */
+  drop(): void {
+    if (!this.awaitsDatabase) return;
+    this.checkout?.discardIdle();
+    this.checkout?.drop();
   }
 
   cancel(reason: Error): void {

@@ -18,6 +18,8 @@ export interface Opening {
   sql: string;
   /** Set by the call that passes its place on. Resolves to undefined if that call could not begin this one. */
   handover?: Promise<Begun | undefined>;
+  /** Gets the connection that the call has borrowed itself, before BEGIN. */
+  onLoan(loan: Loan): void;
 }
 
 interface Begun {
@@ -60,6 +62,7 @@ export async function chainedTransaction(
 
 async function begin(pool: object, opening: Opening): Promise<Begun> {
   const loan = await borrow(pool);
+  opening.onLoan(loan);
   const borrowedAt = performance.now();
   try {
     const results = (await loan.connection.query(`BEGIN; ${opening.sql}`)) as unknown as Results;

@@ -21,6 +21,7 @@ type Line =
   | { type: 'deliver'; call: number; handler?: string; message?: LineMessage; messages?: LineMessage[] }
   | { type: 'cancel'; call: number }
   | { type: 'abandon'; call: number; terminated?: boolean }
+  | { type: 'probe' | 'drop'; call: number }
   | { type: 'ping' }
   | ({ type: 'log' } & LogRecord)
   | ({ type: 'fatal' } & Exit);
@@ -117,7 +118,8 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
     progress = Boolean(start.progress) && features.includes('progress');
     const { handlers, attempts, ...rest } = start;
     const served = handlers.length === 1 && !attempts ? handlers[0] : { handlers };
-    send({ type: 'start', protocol, ...rest, ...served, progress: progress || undefined });
+    const probes = progress && features.includes('probes');
+    send({ type: 'start', protocol, ...rest, ...served, progress: progress || undefined, probes: probes || undefined });
   }
 
   function deliver(line: Extract<Line, { type: 'deliver' }>): void {
@@ -136,6 +138,7 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
     // A waiting call will not run its handler. Without `progress` this may be its timeout, which must spend no attempt.
     call.onCancel = () => {
       if (call.begunAt !== undefined) return;
+      if (call.awaitsDatabase) call.checkout?.drop(); // after the result, nobody would notice that it is dead
       finish({ outcome: progress ? 'error' : 'unavailable', error: 'cancelled while waiting for a connection' });
     };
     calls.set(line.call, call);
@@ -173,6 +176,10 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
         return cancel(calls.get(line.call), 'the relay cancelled the handler');
       case 'abandon':
         return calls.get(line.call)?.onAbandon?.(line.terminated === true);
+      case 'probe':
+        return send({ type: 'probed', call: line.call, awaited: calls.get(line.call)?.awaitsDatabase });
+      case 'drop':
+        return calls.get(line.call)?.drop();
       case 'ping':
         return pong();
       case 'log':

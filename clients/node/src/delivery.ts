@@ -7,12 +7,13 @@ import { databaseOf } from './database.js';
 import type { Options } from './drivers.js';
 import { errorText, hasSqlState, isOutage, isSocketError } from './errors.js';
 import { promised } from './inbox.js';
-import { loanOf } from './loan.js';
+import { type Loan, loanOf } from './loan.js';
 import type { Incoming } from './message.js';
 import { PermanentError, requestedBy, type Result } from './outcomes.js';
-import { type Pool, poolKind, transaction } from './pool.js';
+import { onLoan, type Pool, poolKind, transaction } from './pool.js';
 import { claimFrom, claimStatement, heldByAnother } from './postgres.js';
 import { closeSession, connectionOf, expiredSetting, type IdleLimit } from './session.js';
+import { Checkout } from './silence.js';
 import type { Claim, Records } from './transaction.js';
 import type { Runner } from './typed-handler.js';
 import { tracking, unawaitedQuery, type Unfinished } from './unfinished.js';
@@ -79,7 +80,7 @@ class Delivery {
   async run(): Promise<Delivered> {
     const { source, consumer, records } = this;
     const chained = !source.transaction && poolKind(source.pool) === 'pg';
-    const opening = chained ? { sql: claimStatement(source, records) } : undefined;
+    const opening = chained ? { sql: claimStatement(source, records), onLoan: this.watch } : undefined;
     let place: Place | undefined;
     try {
       place = await consumer.share?.take(this.call, opening);
@@ -103,8 +104,14 @@ class Delivery {
         this.handle(tx, () => claimFrom(tx, source, records, value)),
       );
     }
-    return this.inTransaction((tx) => this.handle(tx, () => databaseOf(tx, source).claim(records)));
+    const run = (tx: unknown): Promise<void> => this.handle(tx, () => databaseOf(tx, source).claim(records));
+    onLoan.set(run, this.watch);
+    return this.inTransaction(run);
   }
+
+  private readonly watch = (loan: Loan): void => {
+    this.call.checkout = new Checkout(loan.connection, loan.pool);
+  };
 
   private inTransaction(run: (tx: unknown) => Promise<void>): PromiseLike<unknown> {
     const { source } = this;
@@ -115,6 +122,9 @@ class Delivery {
     const attempt: Attempt = { stage: 'claiming' };
     this.attempt = attempt;
     const connection = connectionOf(tx);
+    const loan = loanOf(tx);
+    if (loan) this.watch(loan);
+    else if (connection) this.call.checkout = new Checkout(connection, this.source.pool);
     const onError = (error: unknown): void => {
       attempt.connectionError ??= error;
     };

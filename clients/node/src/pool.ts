@@ -10,6 +10,9 @@ import { nextTurn, tracking } from './unfinished.js';
 export type Pool<Tx> =
   { getConnection(): Promise<Tx> } | { connect(): Promise<Tx>; connect(callback: never): void; totalCount: number };
 
+/** Tells a worker which connection `transaction` has borrowed for its callback, before BEGIN. */
+export const onLoan = new WeakMap<object, (loan: Loan) => void>();
+
 /**
  * Runs `work` in a transaction on a pool of pg or mysql2/promise, and commits unless it throws.
  * It waits for an `enqueue` that `work` has not awaited, and rolls back if that fails.
@@ -20,6 +23,7 @@ export type Pool<Tx> =
  */
 export async function transaction<Tx, T>(pool: Pool<Tx>, work: (tx: Tx) => PromiseLike<T>): Promise<T> {
   const loan = await borrow(pool);
+  onLoan.get(work)?.(loan);
   try {
     await loan.connection.query('BEGIN');
     const result = await tracking(loan.tx, async (calls) => {

@@ -17,6 +17,8 @@ const badConnTries = 3
 type Handler struct {
 	DB  *sql.DB
 	Who string // begins the errors
+	// Connect, if not nil, replaces DB.Conn.
+	Connect func(context.Context) (*sql.Conn, error)
 	// Interrupter returns a function that ends the connection's statement from another goroutine and breaks
 	// the connection, or nil. Without one, an abandoned transaction ends after its statement.
 	Interrupter func(driverConn any) func()
@@ -72,8 +74,12 @@ func (h Handler) commit(conn *sql.Conn, tx *sql.Tx) error {
 }
 
 func (h Handler) begin(ctx context.Context) (conn *sql.Conn, tx *sql.Tx, err error) {
+	connect := h.Connect
+	if connect == nil {
+		connect = h.DB.Conn
+	}
 	for range badConnTries {
-		if conn, err = h.DB.Conn(ctx); err != nil {
+		if conn, err = connect(ctx); err != nil {
 			break
 		}
 		if message := contract.TransactionOf(ctx); message != nil && message.InRelay {

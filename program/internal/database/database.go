@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/silence"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/doctor"
 	"github.com/postrider/postrider/program/internal/fleet"
@@ -82,6 +83,8 @@ type HandlerSessions interface {
 	// TerminateHandler ends the session whose open transaction has the message's inbox record and is at
 	// least minAge old. It returns false if there is none.
 	TerminateHandler(ctx context.Context, consumer string, id uuid.UUID, minAge time.Duration) (bool, error)
+	// Sessions returns the server's side of a call. hasBegun reports whether its handler has begun.
+	Sessions(hasBegun func() bool) silence.Sessions
 	// ExceededLimit returns the name and value of a setting by which the server may end a transaction
 	// that began so long ago. It is empty if there is none, or if the server has restarted since.
 	ExceededLimit(ctx context.Context, age time.Duration) (string, error)

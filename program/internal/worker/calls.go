@@ -18,6 +18,8 @@ type call struct {
 	progress *contract.Progress
 	began    chan time.Time // gets a value when the parent reports that the handler has begun
 	result   chan input
+	probed   chan bool     // gets the parent's answer to a probe
+	ended    chan struct{} // closed once there is a result
 }
 
 // calls are the deliveries without a result. They outlive a run of the relay. The zero value is empty.
@@ -34,6 +36,7 @@ type calls struct {
 
 func (cs *calls) add(handler string, messages []uuid.UUID, progress *contract.Progress) *call {
 	c := &call{handler: handler, messages: messages, progress: progress, began: make(chan time.Time, 1), result: make(chan input, 1)}
+	c.probed, c.ended = make(chan bool, 1), make(chan struct{})
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if cs.running == nil {
@@ -78,6 +81,7 @@ func (cs *calls) end(result input) {
 	if c := cs.running[result.Call]; c != nil {
 		delete(cs.running, c.number)
 		c.result <- result
+		close(c.ended)
 	}
 	if result.Outcome != "unavailable" && result.Outcome != "disconnected" && result.Outcome != "held" {
 		cs.answered = time.Now()

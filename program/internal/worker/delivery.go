@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/silence"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 )
@@ -54,14 +55,20 @@ func (p *publisher) deliver(ctx context.Context, msgs []outbox.Message) (d deliv
 	if isNew {
 		p.parent.send(p.deliveryLine(ctx, c, msgs))
 	}
+	watch := silence.WatchOf(ctx)
+	defer watch.Guard(parentConnection{p.parent, c}, p.sessions(ctx))()
 	for {
 		select {
 		case now := <-c.began:
 			startClock(now)
 			continue
 		case d.result = <-c.result:
+			if d.result.Outcome == "held" { // the call may have begun before, on a connection that died
+				watch.EndSession(p.sessions(ctx))
+			}
 			return d
 		case <-timeout:
+			watch.Check()
 			d.timedOut = true
 		case <-ctx.Done():
 		case <-p.detached:
@@ -134,7 +141,8 @@ func (p *publisher) terminate(c *call) bool {
 	terminated, err := sessions.TerminateHandler(ctx, c.handler, c.messages[0], cancelGrace)
 	if err != nil {
 		p.log.Warn("cannot terminate the session of a cancelled handler, so its statement may continue", "route", c.handler, "message_id", c.messages[0], "error", err,
-			"fix", "if it holds locks, end that session in the database")
+			"fix", "if it holds locks, end that session, unless its wait_event in pg_stat_activity is SyncRep: "+
+				"then its commit waits for a synchronous standby, so bring that back")
 	}
 	return terminated
 }

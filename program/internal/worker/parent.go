@@ -80,6 +80,8 @@ func (p *parent) read(in *bufio.Reader, stop func()) error {
 			p.calls.end(line)
 		case "begin":
 			p.calls.begin(line.Call)
+		case "probed":
+			p.calls.probed(line.Call, line.Awaited)
 		case "pong":
 			p.calls.setWaiting(line.Waiting)
 		}

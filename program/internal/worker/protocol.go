@@ -14,7 +14,7 @@ import (
 const protocolVersion = 1
 
 // features are the optional parts of the protocol that this binary has.
-var features = []string{featureTLS, "attempts", "batches", "calls", "handlers", "once", "progress", "wait"}
+var features = []string{featureTLS, "attempts", "batches", "calls", "handlers", "once", "probes", "progress", "wait"}
 
 // start is the parent's first line.
 type start struct {
@@ -26,6 +26,7 @@ type start struct {
 	Owner       string         `json:"owner"`
 	Wait        bool           `json:"wait"`
 	Progress    bool           `json:"progress"`
+	Probes      bool           `json:"probes"`
 	Once        bool           `json:"once"`
 
 	handler            // the only one, unless Handlers is set
@@ -65,6 +66,7 @@ type input struct {
 	Error   string  `json:"error"`
 	Delay   millis  `json:"delay_ms"`
 	Waiting []int64 `json:"waiting"`
+	Awaited bool    `json:"awaited"`
 
 	Incomplete []uuid.UUID `json:"incomplete"`
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/sideeffect"
+	"github.com/postrider/postrider/internal/silence"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -35,10 +36,12 @@ type publisher struct {
 	route          *config.Route
 	db             database.Database
 	log            *slog.Logger
-	timeout        time.Duration   // 0: none
-	batchSize      int             // 0: the parent takes single messages
-	hasTransaction bool            // the parent writes the inbox record; otherwise the publisher does
-	hasProgress    bool            // the parent uses the feature "progress"
+	timeout        time.Duration // 0: none
+	batchSize      int           // 0: the parent takes single messages
+	hasTransaction bool          // the parent writes the inbox record; otherwise the publisher does
+	hasProgress    bool          // the parent uses the feature "progress"
+	hasProbes      bool          // the parent uses the feature "probes"
+	lease          time.Duration
 	detached       <-chan struct{} // once closed, calls return without cancelling their handlers
 
 	incomplete     incomplete
@@ -82,7 +85,8 @@ func (p *publisher) forgetOnce(ctx context.Context) {
 func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox.Result {
 	var err error
 	if p.hasTransaction {
-		err = p.handle(ctx, msgs)
+		watch := p.newWatch(idsOf(msgs))
+		err = watch.Explain(p.handle(silence.WithWatch(ctx, watch), msgs))
 	} else {
 		log := p.log.With("route", p.route.Name)
 		err = sideeffect.Run(ctx, p.db.InboxOf(p.route.Name), msgs[0].ID, log, func() error { return p.handle(ctx, msgs) })

@@ -157,6 +157,7 @@ func (w *worker) publishers(db database.Database, detached <-chan struct{}) (all
 		p := &publisher{
 			parent: w.parent, route: &w.config.Routes[i], db: db, log: w.log, timeout: h.Timeout.duration(),
 			hasTransaction: h.hasTransaction(), hasProgress: w.start.Progress, detached: detached,
+			hasProbes: w.start.Probes, lease: w.config.Lease,
 		}
 		if h.BatchSize != nil {
 			p.batchSize = *h.BatchSize

@@ -23,6 +23,12 @@ type description struct {
 	Wait bool `json:"wait"`
 	// Pooler turns prepared statements off.
 	Pooler bool `json:"pooler"`
+	// Pings makes Python's sync pools test a connection before they lend it, as Go's does.
+	Pings bool `json:"pings"`
+	// LingerMS is how long asyncio's loop runs on after the worker has stopped.
+	LingerMS int `json:"linger_ms"`
+	// SQL gives Go's handlers of the kind inTransaction a *sql.Tx.
+	SQL bool `json:"sql"`
 	// RelayPool gives Go's relay a pool of its own, as a child always has.
 	RelayPool bool `json:"relay_pool"`
 	// CallerTrace is the id of a trace that is current when the worker is started.

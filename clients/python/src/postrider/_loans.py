@@ -109,6 +109,13 @@ def _descriptor(raw: Any) -> int:
     return int(transport.get_extra_info("socket").fileno())
 
 
+def drop(raw: Any) -> None:
+    """Shut a connection's socket down. Its driver then fails like after any disconnection, and cancels nothing."""
+    loan = Loan(raw)
+    loan.disconnect()
+    loan.end()
+
+
 def _refuse(*_: object, **__: object) -> NoReturn:
     raise RuntimeError("this handler did not return after its cancellation, so it has lost its connection")
 

@@ -27,6 +27,15 @@ def pool_behind(transaction: Any) -> Pool | None:
     return _pool_of(getattr(transaction, "__self__", transaction))
 
 
+def discard_idle(pool: Any) -> Any:
+    """Have a pool replace its connections. The result is awaitable if the pool is async.
+
+    SQLAlchemy does that by itself after a disconnection, and psycopg's pool cannot before its version 3.3.
+    """
+    method = getattr(pool, "drain", None) or getattr(pool, "expire_connections", None)
+    return method() if method else None
+
+
 def _pool_of(owner: Any) -> Pool | None:
     if is_instance(owner, "sqlalchemy.orm", "scoped_session"):
         return _pool_of(owner.session_factory)

@@ -81,6 +81,8 @@ class Call:
         self.is_terminated = False  # the child has ended the transaction's session
         self.on_cancel: Callable[[], object] | None = None
         self.on_abandon: Callable[[], object] | None = None
+        self.on_probe: Callable[[], object] | None = None
+        self.on_drop: Callable[[], object] | None = None
 
     def begin(self, *, has_timeout: bool) -> None:
         self.has_begun = True
@@ -90,8 +92,12 @@ class Call:
     def finish(self, result: dict[str, object]) -> None:
         """Send the result, unless the call already has one."""
         if self.child.calls.pop(self.number, None):
-            self.on_cancel = self.on_abandon = None  # frees the payload without the cycle collector
+            # This frees the payload without the cycle collector.
+            self.on_cancel = self.on_abandon = self.on_probe = self.on_drop = None
             self.child.send(type="result", call=self.number, **result)
+
+    def answer_probe(self, *, awaited: bool) -> None:
+        self.child.send(type="probed", call=self.number, awaited=awaited)
 
     def cancel(self) -> None:
         if not self.cancelled:
@@ -215,6 +221,10 @@ class Relay(threading.Thread):
                     running.is_terminated = bool(event.get("terminated"))
                     running.cancel()
                     running.abandon()
+                case "probe" if (running := child.calls.get(event["call"])) and (on_probe := running.on_probe):
+                    on_probe()
+                case "drop" if (running := child.calls.get(event["call"])) and (on_drop := running.on_drop):
+                    on_drop()
                 case "ping":
                     self.schedule(child.pong)
                 case "log":
@@ -244,6 +254,8 @@ class Relay(threading.Thread):
         fields = self.config.start_fields()
         if "progress" in features:
             fields["progress"] = child.has_progress = True
+        if "probes" in features:
+            fields["probes"] = True
         with self.lock:
             if self.stopping.is_set():
                 self.kill()

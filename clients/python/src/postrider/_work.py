@@ -6,12 +6,13 @@ import sys
 import threading
 import time
 import traceback
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, suppress
 from functools import partial
+from types import FrameType
 from typing import Any, Unpack
 
-from . import _django_settings, _django_state, _signals
+from . import _awaited, _django_settings, _django_state, _pools, _signals
 from ._attempt import Attempt, State
 from ._handler import Handler
 from ._message import Received
@@ -157,9 +158,20 @@ class _ThreadWorker(Worker):
             attempt.end_session()
 
     def stack_of(self, attempt: Attempt) -> traceback.StackSummary:
-        thread = self.thread_of.get(attempt)
-        frame = sys._current_frames().get(thread.ident or 0) if thread else None
+        frame = next(self.frames(attempt), None)
         return traceback.extract_stack(frame) if frame else traceback.StackSummary()
+
+    def frames(self, attempt: Attempt) -> Iterator[FrameType]:
+        thread = self.thread_of.get(attempt)
+        return _awaited.thread_frames(sys._current_frames().get(thread.ident or 0) if thread else None)
+
+    def all_frames(self) -> Iterator[FrameType]:
+        for innermost in sys._current_frames().values():
+            yield from _awaited.thread_frames(innermost)
+
+    def discard_idle(self, pool: _pools.Pool) -> None:
+        with suppress(Exception):  # the pool is closed
+            _pools.discard_idle(pool.identity)
 
 
 def _limit_interpreter_exit(code: int) -> None:

@@ -1,6 +1,7 @@
 """The worker for async handlers, which run as tasks of the caller's event loop."""
 
 import asyncio
+import inspect
 import signal
 import traceback
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
@@ -9,7 +10,7 @@ from functools import partial
 from types import FrameType
 from typing import Any, Unpack
 
-from . import _signals
+from . import _awaited, _pools, _signals
 from ._attempt import Attempt, State
 from ._drivers import AsyncTx
 from ._handler import Handler
@@ -17,6 +18,8 @@ from ._message import Received
 from ._options import Config, Options, configure
 from ._relay import log
 from ._worker import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING, Route, Worker
+
+_DROP_SECONDS = 1  # how long a task may take to notice that its connection was dropped
 
 
 async def work(
@@ -63,12 +66,21 @@ class _TaskWorker(Worker):
             self.relay.kill()  # in case of a second cancellation
         deadline = self.loop.time() + ROLLBACK_SECONDS
         await _until(lambda: not self.awaited_tasks() or self.loop.time() > deadline)
+        await self.drop_commits()
         if self.tasks:
             log.warning(STILL_RUNNING, self.config.name, len(self.tasks))
         for task in self.tasks:
             task.cancel()
         if self.own_connections:
             await self.own_connections.close()
+
+    async def drop_commits(self) -> None:
+        """A cancelled task would cancel its commit, and so make one visible that waits for a standby."""
+        ending = {attempt: task for attempt, task in self.task_of.items() if attempt.state is State.ENDING}
+        for attempt in ending:
+            self.drop(attempt)
+        if ending:
+            await asyncio.wait(ending.values(), timeout=_DROP_SECONDS)
 
     def awaited_tasks(self) -> set[asyncio.Task[None]]:
         return self.tasks - {task for attempt, task in self.task_of.items() if attempt.state is State.ABANDONED}
@@ -109,17 +121,33 @@ class _TaskWorker(Worker):
 
     async def take_over(self, route: Route, attempt: Attempt) -> None:
         if attempt.seize(route.abandoned):
-            stack = traceback.StackSummary.extract(_frames(self.task_of[attempt].get_coro()))
+            stack = traceback.StackSummary.extract((frame, frame.f_lineno) for frame in self.frames(attempt))
             await attempt.return_connection_async()
             self.finish_abandoned(route, attempt, stack)
             await attempt.end_session_async()
 
+    def frames(self, attempt: Attempt) -> Iterator[FrameType]:
+        task = self.task_of.get(attempt)
+        return _awaited.task_frames(task.get_coro() if task else None)
 
-def _frames(coroutine: Any) -> Iterator[tuple[FrameType, int]]:
-    """Follow the awaits. Task.get_stack returns only the outermost frame."""
-    while frame := getattr(coroutine, "cr_frame", None):
-        yield frame, frame.f_lineno
-        coroutine = coroutine.cr_await
+    def all_frames(self) -> Iterator[FrameType]:
+        for task in asyncio.all_tasks():
+            yield from _awaited.task_frames(task.get_coro())
+
+    def probe(self, attempt: Attempt) -> None:
+        task = self.task_of.get(attempt)
+        if task and task is asyncio.current_task(self.loop):  # it may block the loop, and its timeout must not wait
+            attempt.call.answer_probe(awaited=False)
+        else:
+            super().probe(attempt)
+
+    def discard_idle(self, pool: _pools.Pool) -> None:
+        async def discard() -> None:
+            with suppress(Exception):  # the pool is closed
+                if inspect.isawaitable(result := _pools.discard_idle(pool.identity)):
+                    await result
+
+        self.spawn(discard())
 
 
 async def _until(condition: Callable[[], bool]) -> None:

@@ -10,10 +10,11 @@ from dataclasses import dataclass, field
 from functools import partial
 from itertools import dropwhile
 from traceback import FrameSummary, StackSummary, format_list
+from types import FrameType
 from typing import Any, NoReturn
 from uuid import UUID
 
-from . import _binary, _budget, _connections, _outcome
+from . import _awaited, _binary, _budget, _connections, _loans, _outcome
 from ._attempt import Attempt, State
 from ._errors import WorkerError
 from ._failure_log import FailureLog
@@ -99,6 +100,7 @@ class Worker:
         self.exit_when_stuck = exit_when_stuck
         self.context = copy_context()  # the caller's
         self.routes: dict[str, Route] = {}
+        self.known_pool: Pool | None = None
         self.relay = Relay(_binary.find(config.binary), config, self.deliver, self.schedule)
 
     def schedule(self, function: Callable[[], object]) -> None:
@@ -116,9 +118,47 @@ class Worker:
         """Seize the attempt's connection in the background, and then call `finish_abandoned`."""
         raise NotImplementedError
 
+    def frames(self, attempt: Attempt) -> Iterator[FrameType]:
+        """Return the stack of the attempt's thread or task."""
+        raise NotImplementedError
+
+    def all_frames(self) -> Iterator[FrameType]:
+        """Return the stacks of all threads or tasks."""
+        raise NotImplementedError
+
+    def discard_idle(self, pool: Pool) -> None:
+        """Have the pool replace its connections. This must not block."""
+        raise NotImplementedError
+
+    def awaited_connection(self, attempt: Attempt) -> Any:
+        """Return the driver's connection whose answer the attempt waits for, or None. Call it through `schedule`."""
+        state, loan = attempt.state, attempt.loan
+        if state in (State.WAITING, State.ASKING):
+            return next(_awaited.connections_in(self.frames(attempt)), None)
+        if loan is None or loan.is_returned or attempt.is_committed or state is State.ABANDONED:
+            return None
+        own = _awaited.unwrapped(loan.raw)
+        if _awaited.is_running_psycopg2(own):
+            return own
+        # A handler can pass its connection to another thread or task.
+        frames = self.all_frames() if state is State.RUNNING else self.frames(attempt)
+        return own if any(found is own for found in _awaited.connections_in(frames)) else None
+
+    def probe(self, attempt: Attempt) -> None:
+        self.schedule(lambda: attempt.call.answer_probe(awaited=self.awaited_connection(attempt) is not None))
+
+    def drop(self, attempt: Attempt, pool: Pool | None = None) -> None:
+        """Give up the connection that the attempt waits for, and the idle ones of `pool`."""
+        connection = self.awaited_connection(attempt)
+        if connection is None:
+            return
+        if pool:
+            self.discard_idle(pool)
+        _loans.drop(connection)
+
     @contextmanager
     def registered(self) -> Iterator[None]:
-        pool = self.pool()
+        pool = self.known_pool = self.pool()
         with ExitStack() as stack:
             for handler in self.config.handlers:
                 stack.enter_context(_using_name(self.config, handler.name))
@@ -150,12 +190,15 @@ class Worker:
             route.calling[call.message.id] = attempt
         else:
             call.on_abandon = partial(self.abandon, route, attempt)
+            call.on_probe = partial(self.probe, attempt)
+            call.on_drop = partial(self.schedule, partial(self.drop, attempt, self.known_pool))
         route.lane.request(start)
 
     def cancel(self, route: Route, attempt: Attempt, start: _budget.Start) -> None:
         if attempt.is_waiting():
             route.lane.withdraw(start)
             route.forget(attempt)
+            self.schedule(partial(self.drop, attempt))  # after the result, nobody would notice that it is dead
             attempt.call.finish(_outcome.CANCELLED)
         elif attempt.state is State.ASKING:
             attempt.call.finish(attempt.result)

@@ -100,6 +100,7 @@ async def main() -> None:
         await asyncio.gather(*(common.separately(work, handler, i)() for i, handler in enumerate(handlers)))
     else:
         await work(*handlers, **common.options())
+    await asyncio.sleep(DESCRIPTION["linger_ms"] / 1000)
 
 
 with common.application():

@@ -29,6 +29,7 @@ def database() -> dict[str, Any]:
         "PASSWORD": unquote(url.password or ""),
         "HOST": url.hostname,
         "PORT": url.port,
+        "CONN_HEALTH_CHECKS": DESCRIPTION["pings"],
         "OPTIONS": {} if MYSQL else {"sslmode": "disable", "pool": {"min_size": 0, "max_size": DESCRIPTION["pool"]}},
     }
 

@@ -18,7 +18,8 @@ else:
     from psycopg_pool import ConnectionPool
 
     unprepared = {"prepare_threshold": None} if DESCRIPTION["pooler"] else {}
-    pool = ConnectionPool(URL, min_size=0, max_size=DESCRIPTION["pool"], kwargs=unprepared, open=True)
+    check = ConnectionPool.check_connection if DESCRIPTION["pings"] else None
+    pool = ConnectionPool(URL, min_size=0, max_size=DESCRIPTION["pool"], kwargs=unprepared, check=check, open=True)
     transaction = pool.connection
 
 

@@ -35,6 +35,7 @@ var description struct {
 	LeaseMS          int `json:"lease_ms"`
 	DrainMS          int `json:"drain_ms"`
 	Separate, Pooler bool
+	SQL              bool
 	RelayPool        bool   `json:"relay_pool"`
 	CallerTrace      string `json:"caller_trace"`
 	DatabaseURL      string `json:"database_url"`

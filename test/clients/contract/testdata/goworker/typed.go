@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider"
@@ -62,6 +64,13 @@ func declare(name string) map[string]*topic {
 	return events
 }
 
+type sqlExecutor struct{ tx *sql.Tx }
+
+func (e sqlExecutor) Exec(ctx context.Context, statement string, values ...any) (pgconn.CommandTag, error) {
+	_, err := e.tx.ExecContext(ctx, statement, values...)
+	return pgconn.CommandTag{}, err
+}
+
 func (h handler) typed(event *topic, pool *pgxpool.Pool) postrider.Handler {
 	options := postrider.HandlerOptions{
 		Continue:     h.Continue,
@@ -73,6 +82,12 @@ func (h handler) typed(event *topic, pool *pgxpool.Pool) postrider.Handler {
 	}
 	switch h.Kind {
 	case "handle":
+		if description.SQL {
+			handle := func(ctx context.Context, tx *sql.Tx, m received) error {
+				return h.handle(ctx, sqlExecutor{tx}, pool, m)
+			}
+			return event.HandleSQL(h.Name, handle, options)
+		}
 		handle := func(ctx context.Context, tx pgx.Tx, m received) error { return h.handle(ctx, tx, pool, m) }
 		return event.Handle(h.Name, handle, options)
 	case "call":

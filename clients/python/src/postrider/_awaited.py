@@ -1,0 +1,70 @@
+"""Finds the connection on which a thread or task waits for the database, so that the relay can have it dropped.
+
+This reads their stacks, because a pool does not show the connection that it is testing, and most drivers do not tell
+whether they wait. See "Dead connections" in clients/PROTOCOL.md.
+"""
+
+import gc
+import inspect
+from collections.abc import Iterable, Iterator
+from types import FrameType
+from typing import Any
+
+from ._drivers import is_instance
+
+_ACTIVE = 1  # libpq's PQTRANS_ACTIVE
+_DRIVERS = ("psycopg", "asyncpg", "pymysql", "MySQLdb", "aiomysql")
+_CONNECTIONS = [
+    ("psycopg", "BaseConnection"),
+    ("asyncpg", "Connection"),
+    ("pymysql.connections", "Connection"),
+    ("MySQLdb.connections", "Connection"),
+    ("aiomysql", "Connection"),
+]
+
+
+def thread_frames(innermost: FrameType | None) -> Iterator[FrameType]:
+    while innermost:
+        yield innermost
+        innermost = innermost.f_back
+
+
+def task_frames(awaitable: Any) -> Iterator[FrameType]:
+    """Follow the awaits, from the outermost. Task.get_stack returns only that one."""
+    while awaitable is not None:
+        if frame := getattr(awaitable, "cr_frame", None):
+            yield frame
+            awaitable = awaitable.cr_await
+        elif frame := getattr(awaitable, "ag_frame", None):
+            yield frame
+            awaitable = awaitable.ag_await
+        else:  # a step of an async generator, as in a context manager, has no attribute for its generator
+            awaitable = next(filter(inspect.isasyncgen, gc.get_referents(awaitable)), None)
+
+
+def unwrapped(connection: Any) -> Any:
+    """Return the connection behind the proxy of asyncpg's pool."""
+    return connection._con if is_instance(connection, "asyncpg.pool", "PoolConnectionProxy") else connection
+
+
+def is_running_psycopg2(connection: Any) -> bool:
+    """psycopg2 is written in C, so it has no frames."""
+    is_psycopg2 = is_instance(connection, "psycopg2.extensions", "connection")
+    return is_psycopg2 and not connection.closed and connection.get_transaction_status() == _ACTIVE
+
+
+def connections_in(frames: Iterable[FrameType]) -> Iterator[Any]:
+    """Yield the connections whose driver is at work in these frames."""
+    for frame in frames:
+        package = str(frame.f_globals.get("__name__")).partition(".")[0]
+        if package in _DRIVERS:
+            variables = frame.f_locals
+            owner = variables.get("self")
+            # The statements and cursors of asyncpg have a connection, and its pool resets one.
+            for candidate in owner, getattr(owner, "_connection", None), variables.get("connection"):
+                if any(is_instance(candidate, *kind) for kind in _CONNECTIONS):
+                    yield unwrapped(candidate)
+        elif package in ("django", "sqlalchemy"):
+            cursor: Any = frame.f_locals.get("cursor")
+            if is_instance(cursor, "psycopg2.extensions", "cursor") and is_running_psycopg2(cursor.connection):
+                yield cursor.connection

@@ -1,0 +1,158 @@
+package pgstore
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/pgsession"
+	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/silence"
+)
+
+const (
+	// pingTimeout frees the pool's place of a connection whose ping gets no answer. The watch decides earlier.
+	pingTimeout = 2 * silence.LongestPatience
+	// closeTimeout is how long a server may take to confirm the end of a connection.
+	closeTimeout = time.Second
+)
+
+// watchedPool connects a pool to the watch of a call. Without a watch, it changes nothing.
+type watchedPool struct {
+	*pgxpool.Pool
+	watch    *silence.Watch
+	sessions silence.Sessions
+}
+
+func watchPool(ctx context.Context, pool *pgxpool.Pool, schema Schema) watchedPool {
+	return watchedPool{pool, silence.WatchOf(ctx), pgsession.Finder{Pool: pool, Schema: schema.Name()}}
+}
+
+// acquire calls take, which acquires a connection of the pool. It does not stay with a dead one that the pool pings.
+func acquire[Conn any](ctx context.Context, pool watchedPool, take func(context.Context) (Conn, error)) (Conn, error) {
+	if pool.watch == nil {
+		return take(ctx)
+	}
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := pool.watch.Guard(checkout{pool.Pool, cancel}, pool.sessions)
+	conn, err := take(pingLimited{waiting})
+	stop()
+	if err != nil && waiting.Err() != nil && ctx.Err() == nil {
+		return acquire(ctx, pool, take)
+	}
+	return conn, err
+}
+
+// pingLimited limits each ping of pgxpool, which takes its deadline from the context of Acquire. A real
+// deadline would also cost a call its turn in the pool's queue.
+type pingLimited struct{ context.Context }
+
+func (pingLimited) Deadline() (time.Time, bool) { return time.Now().Add(pingTimeout), true }
+
+// checkout implements silence.Connection for a connection that the pool has not handed out yet.
+type checkout struct {
+	pool   *pgxpool.Pool
+	cancel func()
+}
+
+// IsAwaited is true if a lack of connections does not explain the wait.
+func (c checkout) IsAwaited(context.Context) bool {
+	stat := c.pool.Stat()
+	return stat.ConstructingConns() == 0 && stat.AcquiredConns() < stat.MaxConns()
+}
+
+func (c checkout) Drop() {
+	c.pool.Reset()
+	c.cancel()
+}
+
+// lentConn implements silence.Connection for a connection of the pool.
+type lentConn struct {
+	pool      *pgxpool.Pool
+	conn      *pgconn.PgConn
+	isAwaited func() bool
+}
+
+func (c lentConn) IsAwaited(context.Context) bool { return c.isAwaited() }
+
+// Drop makes pgx send a cancel request, which the server ignores during a commit; see pgtx.DisableCancel.
+func (c lentConn) Drop() {
+	c.pool.Reset()
+	_ = c.conn.Conn().Close()
+}
+
+// guard watches a connection. Call stop before another call can get it.
+func (p watchedPool) guard(conn *pgconn.PgConn, isAwaited func() bool) (stop func()) {
+	return p.watch.Guard(lentConn{p.Pool, conn, isAwaited}, p.sessions)
+}
+
+// endIfLeftBehind ends the session of a connection that pgx has closed, as it does when a context ends. If the
+// connection is dead, the server has not learned of that.
+func (p watchedPool) endIfLeftBehind(conn *pgconn.PgConn) {
+	if p.watch == nil || !conn.IsClosed() {
+		return
+	}
+	select {
+	case <-conn.CleanupDone():
+	case <-time.After(closeTimeout):
+		p.watch.EndSession(p.sessions)
+	}
+}
+
+// runBrief runs a transaction that only checks or writes a record, for a route. The server ends it if its
+// connection dies, so that the record does not stay held.
+func (p watchedPool) runBrief(ctx context.Context, fn func(pgx.Tx) error) error {
+	pooled, err := acquire(ctx, p, p.Acquire)
+	if err != nil {
+		return err
+	}
+	defer pooled.Release()
+	defer p.guard(pooled.Conn().PgConn(), func() bool { return true })()
+	return pgtx.Run(ctx, pooled.Conn(), pgtx.Write, pgtx.Patience, fn)
+}
+
+// watchedConnect returns a sqltx.Handler.Connect if the store of the call has a pool of pgx behind DB, and otherwise
+// nil. Call stop after the transaction.
+func (i SQLInbox) watchedConnect(ctx context.Context) (connect func(context.Context) (*sql.Conn, error), stop func()) {
+	unguard := func() {}
+	stop = func() { unguard() }
+	behind := poolBehind(contract.TransactionOf(ctx))
+	if behind == nil {
+		return nil, stop
+	}
+	pool := watchPool(ctx, behind, i.Schema)
+	return func(ctx context.Context) (*sql.Conn, error) {
+		unguard() // of a connection that has turned out to be broken
+		conn, err := acquire(ctx, pool, i.DB.Conn)
+		if err != nil {
+			return nil, err
+		}
+		_ = conn.Raw(func(driverConn any) error {
+			if raw := pgConnOf(driverConn); raw != nil {
+				unguard = pool.guard(raw, func() bool { return isInDriver(conn) })
+			}
+			return nil
+		})
+		return conn, nil
+	}, stop
+}
+
+// poolBehind returns the pool of pgx that the store of a route's handler uses, or nil.
+func poolBehind(message *contract.Transaction) *pgxpool.Pool {
+	if message == nil || !message.InRelay {
+		return nil
+	}
+	limiter, ok := message.Store.(contract.PoolLimiter)
+	if !ok {
+		return nil
+	}
+	id, _, _ := limiter.PoolLimit()
+	pool, _ := id.(*pgxpool.Pool)
+	return pool
+}
