@@ -238,7 +238,7 @@ func (r *route) publish(c *call) {
 
 	r.mu.Lock()
 	if !c.left && w.isCutOff(c, results) {
-		w.leaveCall(c, c.heads())
+		w.leaveCutOff(c)
 	}
 	if now := time.Now(); c.left {
 		w.endLeft(c, results[0].Err)

@@ -17,6 +17,10 @@ import (
 // The messages of calls that the end of the drain cuts off are parked in the same way, because a handler may go on
 // running until its process exits.
 
+// promptReturn is the time within which a handler that honours its cancellation returns. One that ignores it is
+// abandoned after a second, and its call then ends although it is still running.
+const promptReturn = 500 * time.Millisecond
+
 // awaitCalls waits until the worker's calls have ended, or need its lease no longer. settled is closed if the
 // settler fails.
 func (w *worker) awaitCalls(settled <-chan struct{}) {
@@ -98,6 +102,11 @@ func (r *Relay) failedCalls() map[string]string {
 // failedCallKey is no route's name, so released versions ignore it.
 func (r *route) failedCallKey(first uuid.UUID) string { return r.Name + " " + first.String() }
 
+// leftFor returns how long the messages of a call that is still running are parked.
+func (r *Relay) leftFor() time.Duration {
+	return max(time.Until(r.stoppedAt().Add(r.drain)), 0) + r.config.Lease
+}
+
 // The following methods need the route's mutex.
 
 // mayLeaveEarly reports whether the worker has to leave its calls behind now, and knows the messages of all.
@@ -119,23 +128,24 @@ func (w *worker) leaveCalls() {
 	if w.r.can.handler == nil {
 		return
 	}
+	wait := w.r.relay.leftFor()
 	for _, c := range w.runningCalls() {
 		if running, isInherited := w.succession.inherited[c]; isInherited {
-			w.leaveCall(c, w.takeWaitingFor(running))
+			w.leaveCall(c, w.takeWaitingFor(running), wait)
 		} else if !c.left {
-			w.leaveCall(c, c.heads())
+			w.leaveCall(c, c.heads(), wait)
 		}
 	}
 }
 
 // leaveCall parks the heads of a call, which blocks their followers. A call that has outlasted its
 // timeout spends an attempt. Otherwise it would hang again after each restart.
-func (w *worker) leaveCall(c *call, heads []*item) {
+func (w *worker) leaveCall(c *call, heads []*item, wait time.Duration) {
 	relay := w.r.relay
 	c.left = true
 	o := Outcome{
 		State:      outbox.StatePending,
-		RetryAfter: max(time.Until(relay.stoppedAt().Add(relay.drain)), 0) + relay.config.Lease,
+		RetryAfter: wait,
 		Error:      aside.LeftCall{Relay: relay.config.Owner, First: c.first}.Explain(),
 	}
 	spent := 0
@@ -155,6 +165,15 @@ func (w *worker) isCutOff(c *call, results []outbox.Result) bool {
 	}
 	err := results[0].Err // the messages of a batch share it
 	return err != nil && !outbox.IsUnsent(err) && outbox.ClassOf(err) == outbox.ClassUnavailable && !w.hasDiscarded(c)
+}
+
+// leaveCutOff parks the messages of a call for which isCutOff holds.
+func (w *worker) leaveCutOff(c *call) {
+	wait := w.r.relay.leftFor()
+	if time.Since(w.r.relay.cutAt()) < promptReturn {
+		wait = time.Millisecond
+	}
+	w.leaveCall(c, c.heads(), wait)
 }
 
 // endLeft ends a call whose messages are parked already.
