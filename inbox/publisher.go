@@ -48,7 +48,7 @@ type Reserver interface {
 // not returned, the route waits. This needs a store for PostgreSQL, MySQL or SQLite.
 // On SQLite, and on PostgreSQL with a driver other than pgx, the relay first waits for a statement that
 // was not given ctx. If pgstore.Inbox has a wrapper instead of a *pgxpool.Pool, the transaction ends,
-// but the call still counts against Route.Concurrency.
+// but the call's key still waits. Once such calls have filled Route.Concurrency for a lease, others take their slots.
 //
 // With Options.Keep the relay deletes old records, and Keep is the default of Route.InboxRetention.
 // relay.New reports invalid options.

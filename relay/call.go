@@ -38,7 +38,8 @@ type call struct {
 	late     bool      // it has run out of time
 	cut      bool      // it got less time than usual
 
-	reserved reservation // for a handler
+	reserved reservation // for a handler. It is set under the route's mutex
+	overdue  overdueState
 
 	credit    int  // so many of its messages need not wait for Route.Rate
 	round     int  // of the destination's pace when the call began
@@ -60,6 +61,7 @@ type callCounts struct {
 	running  int    // by their weight
 	messages int    // in running calls
 	probes   int    // running calls that are probes
+	replaced int    // running calls whose slots others may have
 }
 
 // add counts a call as running. A delta of -1 ends it.
@@ -68,6 +70,9 @@ func (n *callCounts) add(c *call, weight, delta int) {
 	n.messages += delta * len(c.items)
 	if c.probe != nil {
 		n.probes += delta
+	}
+	if c.overdue.replaced {
+		n.replaced += delta
 	}
 }
 
@@ -115,9 +120,10 @@ func (r *route) waitToStart(c *call) bool {
 	if limited && !r.waitForRate(c) {
 		return false
 	}
-	c.reserved = r.pool.take(c.outlet.w.ctx)
+	reserved := r.pool.take(c.outlet.w.ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	c.reserved = reserved
 	w, d, now := c.outlet.w, c.outlet.to, time.Now()
 	if w.ctx.Err() != nil || d.isAway() && c.probe == nil || !w.mayPublish(now) || w.hasDiscarded(c) {
 		return false
@@ -166,6 +172,10 @@ func (d *destination) withdraw(c *call, err error) {
 	if w.drop(it) || w.chargeOverrun(c, err) {
 		return
 	}
+	if c.overdue.recorded != nil { // it had used its attempt before
+		w.retry(it, errOverdue)
+		return
+	}
 	if w.ending && it.mayHaveArrived() {
 		w.cutOff++
 	}
@@ -198,7 +208,7 @@ func (r *route) weight(others int) int {
 // maxCalls returns the maximum number of Publish calls that run at the same time.
 func (r *route) maxCalls() int {
 	if r.can.resolver == nil {
-		return r.Concurrency
+		return r.slots()
 	}
 	return max(8*r.Concurrency, mostCalls)
 }

@@ -141,7 +141,7 @@ func (d *destination) mayRun() bool {
 // calls for the others.
 func (d *destination) callLimit() int {
 	if d.name == "" {
-		return d.r.Concurrency
+		return d.r.slots()
 	}
 	return min(d.r.Concurrency, max(1, d.r.freeCalls()/4))
 }

@@ -142,6 +142,7 @@ func (w *worker) decide(it *item, now time.Time) {
 	if w.r.can.reopener != nil && w.retriedByOperator(d) {
 		w.r.can.reopener.Reopen(&d.Message)
 	}
+	w.continueOverdue(d)
 	w.admitted++
 	it.admitted = w.admitted
 	it.alone = w.left.mayHaveHung(d, w.r.rules.batchSize)
@@ -237,6 +238,7 @@ func (r *route) publish(c *call) {
 	end()
 
 	r.mu.Lock()
+	w.awaitOverdueRecord(c)
 	if !c.left && w.isCutOff(c, results) {
 		w.leaveCutOff(c)
 	}

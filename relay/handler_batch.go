@@ -90,7 +90,7 @@ func (o *outlet) pullBatch(l *line, now time.Time) []*item {
 	if r.limiter != nil {
 		b.limit = min(b.limit, r.limiter.Burst())
 	}
-	room, keys := b.limit*(r.Concurrency-len(o.to.calls)), o.queue.Len(class)
+	room, keys := b.limit*(r.slots()-len(o.to.calls)), o.queue.Len(class)
 	perKey := (room + keys - 1) / keys
 	perKey = min(perKey, r.asideLimits.Shared()) // a running batch cannot be evicted
 	for l != nil && b.fits(l.Items()[0]) {

@@ -17,12 +17,16 @@ const (
 	reviewsPerLease = 8
 )
 
-// watchHandler logs why the route's handler waits or makes no progress, until ctx ends.
+// watchHandler deals with overdue calls, and logs why the route's handler waits or makes no progress, until ctx ends.
 func (r *route) watchHandler(ctx context.Context) {
 	lease := r.relay.config.Lease
 	var warnedOfWait, warnedOfStall time.Time
 	var last admission.Report
 	for backoff.Pause(ctx, min(lease, longPoolWait)/reviewsPerLease) {
+		if freed := r.reviewOverdue(time.Now()); freed > 0 {
+			r.log.Error("calls that were cancelled have not returned, so they are abandoned and others take their slots; their keys still wait",
+				"calls", freed, "fix", "give what the handler waits for a timeout of its own")
+		}
 		report := r.pool.admission.Review()
 		if report.LongestWait >= min(lease, longPoolWait) && time.Since(warnedOfWait) >= trouble.RemindEvery {
 			warnedOfWait = time.Now()
@@ -85,7 +89,7 @@ func explainStall(report admission.Report) (reason, fix string) {
 		return fmt.Sprintf("the handler has got no database connection for %s", report.LongestWait.Round(time.Second)), fixPoolWait
 	case admission.Overdue:
 		return fmt.Sprintf("no other message can be handled, because calls that were cancelled have not returned (%d)", report.Stuck),
-			"restart the process; make the handler return when it is cancelled, or check whether its database connections stopped answering"
+			"restart the process if this lasts longer than a lease; make the handler return when it is cancelled, or check whether its database connections stopped answering"
 	case admission.Hung:
 		return fmt.Sprintf("no other message can be handled, because calls without a timeout have not returned (%d)", report.Stuck),
 			"give the handler a timeout" + fixDeadConnection

@@ -16,6 +16,8 @@ type handlerPool struct {
 	admission *admission.Handler                                // nil: the route has no handler
 	reserve   func(context.Context) (release func(), err error) // shared with other relays of the process; may be nil
 	routes    []string                                          // of this relay that use the pool
+
+	fixedSlots bool // see contract.Inbox
 }
 
 // reservation is what a handler's call holds until the handler returns. The zero value is none.
@@ -35,7 +37,7 @@ func sharePools(routes []*route, lease time.Duration) (leave func()) {
 			continue
 		}
 		p := &r.pool
-		p.reserve = inbox.Reserve
+		p.reserve, p.fixedSlots = inbox.Reserve, inbox.FixedSlots
 		if inbox.Pool != nil {
 			p.HandlerPool = inbox.Pool()
 		}
@@ -90,8 +92,8 @@ func (res reservation) inContext(ctx context.Context) context.Context {
 
 // cancelled notes that the handler should return now.
 func (res reservation) cancelled() {
-	if now := time.Now(); res.ticket != nil && !res.timedOutBefore(now) {
-		res.ticket.Progress.SetDeadline(now)
+	if res.ticket != nil {
+		res.ticket.Cancel()
 	}
 }
 
@@ -104,7 +106,15 @@ func (res reservation) timedOutBefore(t time.Time) bool {
 	return ok && deadline.Before(t) && deadline.Before(time.Now())
 }
 
-// abandoned notes that the route no longer waits for the handler.
+// late is admission.Ticket.Late.
+func (res reservation) late(now time.Time) (by time.Duration, timedOut bool) {
+	if res.ticket == nil {
+		return 0, false
+	}
+	return res.ticket.Late(now)
+}
+
+// abandoned notes that the handler no longer holds one of the route's slots.
 func (res reservation) abandoned() {
 	if res.ticket != nil {
 		res.ticket.Abandon()

@@ -220,6 +220,9 @@ func (r *Relay) work(ctx context.Context) (unsettled int) {
 		r.maintain(ctx, &others)
 	}
 	for _, route := range r.routes {
+		if route.pool.admission != nil {
+			route.background.Go(func() { route.watchHandler(ctx) })
+		}
 		routes.Go(func() {
 			route.begin(ctx)
 			var runners sync.WaitGroup
@@ -269,9 +272,6 @@ func (r *Relay) maintain(ctx context.Context, others *sync.WaitGroup) {
 		route.background.Go(func() { route.health.Run(ctx) })
 		if route.rules.keepsShard {
 			route.background.Go(func() { route.handOverLoop(ctx) })
-		}
-		if route.pool.admission != nil {
-			route.background.Go(func() { route.watchHandler(ctx) })
 		}
 		if inbox, _ := route.can.inbox(); inbox.Forget != nil {
 			route.background.Go(func() { inbox.Forget(ctx) })

@@ -96,7 +96,7 @@ func (r *route) isSaturated(now time.Time) bool {
 	long := 0
 	for _, w := range r.workers {
 		for c := range w.succession.own {
-			if now.Sub(c.began) >= r.relay.shortCall() {
+			if now.Sub(c.began) >= r.relay.shortCall() && !c.overdue.replaced {
 				long++
 			}
 		}

@@ -62,6 +62,9 @@ func (d *destination) openings() openings {
 	_, scout := d.health.Scout()
 	risky := 0
 	for _, b := range d.calls {
+		if b.overdue.recorded != nil || b.overdue.replaced {
+			continue // it may never end
+		}
 		if b.scout {
 			scout = false
 		} else if b.flow == suspects || b.flow.Class == schedule.Doubted && d.health.Selective() {

@@ -24,6 +24,8 @@ type Inbox struct {
 	// get the same result. A key's messages come in their order. The relay splits a batch that fails, and an
 	// error counts against a message only when that was alone in its call.
 	BatchSize int
+	// FixedSlots means that the handler cannot run another call in place of an overdue one.
+	FixedSlots bool
 	// Keep is how long it remembers a message. 0 means for ever.
 	Keep time.Duration
 	// Forget deletes old records until ctx ends. It is nil if Keep is 0.

@@ -9,8 +9,9 @@ import (
 // Progress is what a handler's publisher tells the relay about a running call. The relay uses it to
 // report handlers that make no progress. It is safe for concurrent use, and a nil Progress ignores all reports.
 type Progress struct {
-	waiting  atomic.Bool
-	deadline atomic.Pointer[time.Time]
+	waiting   atomic.Bool
+	deadline  atomic.Pointer[time.Time]
+	onAbandon atomic.Pointer[func()]
 }
 
 // SetWaiting says whether the call waits for a database connection, so that its handler has not begun.
@@ -39,6 +40,20 @@ func (p *Progress) Deadline() (deadline time.Time, ok bool) {
 		return *stored, true
 	}
 	return deadline, false
+}
+
+// OnAbandon sets what Abandon calls. f must not block.
+func (p *Progress) OnAbandon(f func()) {
+	if p != nil {
+		p.onAbandon.Store(&f)
+	}
+}
+
+// Abandon tells the publisher, at most once, that the relay counts the call as abandoned. Its result still counts.
+func (p *Progress) Abandon() {
+	if f := p.onAbandon.Swap(nil); f != nil {
+		(*f)()
+	}
 }
 
 type progressKey struct{}

@@ -66,6 +66,7 @@ type Ticket struct {
 	admitted  chan struct{} // nil: it did not have to queue
 	hasPlace  bool
 	abandoned bool
+	cancelled bool // the deadline is that of a cancellation, and not of a timeout
 }
 
 // Enter waits for a place. It returns nil if ctx ends first. The ticket's Progress says that it is waiting.
@@ -119,7 +120,31 @@ func (t *Ticket) Leave() {
 	g.admitQueued(now)
 }
 
-// Abandon notes that the route no longer waits for the call. It keeps its place until Leave.
+// Cancel notes that the handler should return now, unless its timeout has already passed.
+func (t *Ticket) Cancel() {
+	g, now := t.handler.gate, time.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if deadline, ok := t.Progress.Deadline(); !ok || deadline.After(now) {
+		t.cancelled = true
+		t.Progress.SetDeadline(now)
+	}
+}
+
+// Late returns how long ago the handler should have returned, and whether that is because of its timeout.
+// The time is 0 if it may still run, or waits for a connection.
+func (t *Ticket) Late(now time.Time) (by time.Duration, timedOut bool) {
+	g := t.handler.gate
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	deadline, ok := t.Progress.Deadline()
+	if !ok || deadline.After(now) || t.Progress.Waiting() {
+		return 0, false
+	}
+	return now.Sub(deadline), !t.cancelled
+}
+
+// Abandon notes that the call no longer holds one of the route's slots. It keeps its place until Leave.
 func (t *Ticket) Abandon() {
 	g := t.handler.gate
 	g.mu.Lock()
