@@ -119,7 +119,8 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
     const { handlers, attempts, ...rest } = start;
     const served = handlers.length === 1 && !attempts ? handlers[0] : { handlers };
     const probes = progress && features.includes('probes');
-    send({ type: 'start', protocol, ...rest, ...served, progress: progress || undefined, probes: probes || undefined });
+    const used = { progress: progress || undefined, probes: probes || undefined, replace_calls: true };
+    send({ type: 'start', protocol, ...rest, ...served, ...used });
   }
 
   function deliver(line: Extract<Line, { type: 'deliver' }>): void {

@@ -102,12 +102,13 @@ func (p *publisher) deliveryLine(ctx context.Context, c *call, msgs []outbox.Mes
 }
 
 // cancel tells the parent to roll a call back, and waits for its result. A detached publisher cancels nothing.
-// A handler without a transaction is never abandoned, because nothing could stop its effect.
+// Nothing can stop a handler without a transaction, so the relay decides when to abandon it, and its result still counts.
 func (p *publisher) cancel(c *call) (result input, detached bool) {
 	if p.isDetached() {
 		return result, true
 	}
 	p.parent.send(output{Type: "cancel", Call: c.number})
+	c.progress.OnAbandon(func() { p.parent.send(output{Type: "abandon", Call: c.number}) })
 	var overdue <-chan time.Time
 	if p.hasProgress && p.hasTransaction {
 		overdue = time.After(cancelGrace)

@@ -28,6 +28,8 @@ type start struct {
 	Progress    bool           `json:"progress"`
 	Probes      bool           `json:"probes"`
 	Once        bool           `json:"once"`
+	// ReplaceCalls means that the parent runs other calls in place of abandoned ones that have no transaction.
+	ReplaceCalls bool `json:"replace_calls"`
 
 	handler            // the only one, unless Handlers is set
 	Handlers []handler `json:"handlers"`

@@ -41,6 +41,7 @@ type publisher struct {
 	hasTransaction bool          // the parent writes the inbox record; otherwise the publisher does
 	hasProgress    bool          // the parent uses the feature "progress"
 	hasProbes      bool          // the parent uses the feature "probes"
+	fixedSlots     bool          // see contract.Inbox
 	lease          time.Duration
 	detached       <-chan struct{} // once closed, calls return without cancelling their handlers
 
@@ -60,7 +61,7 @@ func (p *publisher) CallLimits(concurrency int) (calls int, timeout time.Duratio
 
 // Inbox implements contract.HandlerPublisher.
 func (p *publisher) Inbox() contract.Inbox {
-	inbox := contract.Inbox{Name: p.route.Name, Store: p.db, BatchSize: p.batchSize, Recorded: p.recorded, Handled: p.handled}
+	inbox := contract.Inbox{Name: p.route.Name, Store: p.db, BatchSize: p.batchSize, FixedSlots: p.fixedSlots, Recorded: p.recorded, Handled: p.handled}
 	if p.route.InboxRetention > 0 {
 		inbox.Keep, inbox.Forget, inbox.ForgetOnce = p.route.InboxRetention, p.forget, p.forgetOnce
 	}

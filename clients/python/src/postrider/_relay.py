@@ -260,7 +260,7 @@ class Relay(threading.Thread):
             if self.stopping.is_set():
                 self.kill()
             else:
-                child.send(type="start", protocol=_PROTOCOL, owner=self.owner, **fields)
+                child.send(type="start", protocol=_PROTOCOL, owner=self.owner, replace_calls=True, **fields)
                 child.started = True
 
     def incompatible(self) -> WorkerError:

@@ -2,20 +2,39 @@
 
 import asyncio
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Awaitable, Callable, Iterator
+from concurrent.futures import Future
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 
-from . import _django_state, _outcome
+from . import _django_state, _django_statements, _outcome
 from ._attempt import Attempt, State
 from ._drivers import call, call_async
 
+_timeout: ContextVar[Future[None] | None] = ContextVar("postrider_timeout", default=None)
+
+
+async def until_timeout(function: Callable[[], Awaitable[object]]) -> object:
+    """Await the function on behalf of a handler in a thread, and cancel it at that handler's timeout."""
+    loop, task, timeout = asyncio.get_running_loop(), asyncio.current_task(), _timeout.get()
+
+    def cancel(_: object) -> None:
+        with suppress(RuntimeError):  # the event loop is closed
+            loop.call_soon_threadsafe(task.cancel)  # type: ignore[union-attr]
+
+    if timeout:
+        timeout.add_done_callback(cancel)
+    return await function()
+
 
 class SideEffect(Attempt):
-    """It is never abandoned, because nothing could undo what it does later. A late success counts."""
+    """Nothing could undo what it does. So a late success counts, even after it was abandoned."""
+
+    timeout: Future[None] | None = None  # of a running handler in a thread; done once it has timed out
 
     def run(self) -> None:
         try:
-            with _django_state.checking_health(), self.calling():
+            with _django_state.checking_health(), self.interruptible(), self.calling():
                 for function, message in self.handler.dispatch.steps(self.messages):
                     call(function, message)
         except BaseException as error:
@@ -29,6 +48,24 @@ class SideEffect(Attempt):
                     await call_async(function, message)
         except (Exception, asyncio.CancelledError, SystemExit) as error:
             self.fail(error)
+
+    @contextmanager
+    def interruptible(self) -> Iterator[None]:
+        if self.handler.timeout_ms is None:
+            yield
+            return
+        self.timeout = Future()
+        token = _timeout.set(self.timeout)
+        try:
+            with _django_statements.cancelling(self.timeout, self.handler.timeout_ms / 1000):
+                yield
+        finally:
+            _timeout.reset(token)
+
+    def interrupt(self) -> None:
+        """Only the timeout interrupts a thread's work. After any other cancellation, it had better finish."""
+        if self.timeout and self.has_timed_out():
+            self.timeout.set_result(None)
 
     @contextmanager
     def calling(self) -> Iterator[None]:

@@ -18,6 +18,7 @@ from ._handler import Handler
 from ._message import Received
 from ._options import Config, Options, configure
 from ._relay import log
+from ._side_effect import SideEffect
 from ._threads import Job, Threads
 from ._worker import POLL_SECONDS, ROLLBACK_SECONDS, STILL_RUNNING, Route, Worker
 
@@ -145,6 +146,10 @@ class _ThreadWorker(Worker):
             route.abandoned.discard(attempt)
             return None  # its thread-local connections must not be used again
         return partial(self.finish, route, attempt)
+
+    def interrupt(self, attempt: Attempt) -> None:
+        if isinstance(attempt, SideEffect):
+            attempt.interrupt()
 
     def abandon(self, route: Route, attempt: Attempt) -> None:
         # This job ends its thread, so it must not take an idle one, which may keep a connection.

@@ -121,10 +121,13 @@ class _TaskWorker(Worker):
 
     async def take_over(self, route: Route, attempt: Attempt) -> None:
         if attempt.seize(route.abandoned):
-            stack = traceback.StackSummary.extract((frame, frame.f_lineno) for frame in self.frames(attempt))
+            stack = self.stack_of(attempt)
             await attempt.return_connection_async()
             self.finish_abandoned(route, attempt, stack)
             await attempt.end_session_async()
+
+    def stack_of(self, attempt: Attempt) -> traceback.StackSummary:
+        return traceback.StackSummary.extract((frame, frame.f_lineno) for frame in self.frames(attempt))
 
     def frames(self, attempt: Attempt) -> Iterator[FrameType]:
         task = self.task_of.get(attempt)

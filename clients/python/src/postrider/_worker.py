@@ -32,6 +32,7 @@ STILL_RUNNING = (
 )
 
 _ABANDONED_PER_SLOT = 4
+_LEFT_RUNNING = "the handler did not return after its cancellation and was abandoned; its key waits until it does"
 _SAME_NAME = (
     "worker %s: another call of work() in this process has a handler with the same name, so each gets only some of "
     "the messages: give every handler its own name"
@@ -118,6 +119,9 @@ class Worker:
         """Seize the attempt's connection in the background, and then call `finish_abandoned`."""
         raise NotImplementedError
 
+    def stack_of(self, attempt: Attempt) -> StackSummary:
+        raise NotImplementedError
+
     def frames(self, attempt: Attempt) -> Iterator[FrameType]:
         """Return the stack of the attempt's thread or task."""
         raise NotImplementedError
@@ -188,6 +192,7 @@ class Worker:
         call.on_cancel = partial(self.cancel, route, attempt, start)
         if route.handler.kind is Kind.WITHOUT_TX:
             route.calling[call.message.id] = attempt
+            call.on_abandon = partial(self.schedule, partial(self.leave_running, route, attempt))
         else:
             call.on_abandon = partial(self.abandon, route, attempt)
             call.on_probe = partial(self.probe, attempt)
@@ -207,12 +212,33 @@ class Worker:
 
     def finish(self, route: Route, attempt: Attempt) -> None:
         route.forget(attempt)
-        route.lane.release()
+        with attempt.lock:
+            attempt.call.on_abandon = None
+            has_place = attempt not in route.abandoned
+            route.abandoned.discard(attempt)
+        if has_place:
+            route.lane.release()
         attempt.report()
+
+    def leave_running(self, route: Route, attempt: Attempt) -> None:
+        """Abandon a call without a transaction. Another takes its place, but it still reports its own result."""
+        with attempt.lock:
+            if attempt.call.on_abandon is None:
+                return
+            attempt.call.on_abandon = None
+            route.abandoned.add(attempt)
+        route.failures.write(
+            attempt.call.message.id, _LEFT_RUNNING, stack=_format_handler_stack(self.stack_of(attempt))
+        )
+        route.lane.release()
+        self.exit_if_stuck(route)
 
     def finish_abandoned(self, route: Route, attempt: Attempt, stack: StackSummary) -> None:
         route.lane.release()
         attempt.report_abandoned(_format_handler_stack(stack))
+        self.exit_if_stuck(route)
+
+    def exit_if_stuck(self, route: Route) -> None:
         if self.exit_when_stuck and (reason := route.stuck_reason()):
             log.error("worker %s is stopping: %s", self.config.name, reason)
             self.relay.stop(WorkerError(reason))

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any
 
+from asgiref.sync import async_to_sync, iscoroutinefunction
 from django.conf import settings
 from django.utils import timezone
 from django.utils.module_loading import import_string
@@ -17,6 +18,7 @@ from .. import _drivers, _outcome
 from .._errors import Snooze
 from .._message import Received, new_id
 from .._relay import log
+from .._side_effect import until_timeout
 from . import _task_arguments
 from ._task_api import TaskError, signals, tasks
 
@@ -130,7 +132,10 @@ def _running_result(task: Any, message: Received[TaskCall]) -> Any:
 
 def _call(result: Any) -> object:
     context = [tasks.TaskContext(task_result=result)] if result.task.takes_context else []
-    value = result.task.call(*context, *result.args, **result.kwargs)
+    if iscoroutinefunction(result.task.func):
+        value = async_to_sync(until_timeout)(partial(result.task.acall, *context, *result.args, **result.kwargs))
+    else:
+        value = result.task.call(*context, *result.args, **result.kwargs)
     object.__setattr__(result, "_return_value", value)  # a TaskResult is frozen
     return value
 

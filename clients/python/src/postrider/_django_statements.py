@@ -1,0 +1,101 @@
+"""Cancels the statement that a handler without a transaction is running on one of Django's connections."""
+
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from contextlib import closing, contextmanager, suppress
+from typing import Any
+
+from ._django_state import _is_configured
+from ._relay import log
+
+# In autocommit mode, a statement includes its commit. Cancelling the wait for a standby would make that commit
+# visible. A pooler hides the process id, so behind one, any session that waits may be ours.
+_WAITS_FOR_STANDBY = """SELECT coalesce(bool_or(waits) FILTER (WHERE pid = %s), bool_or(waits))
+    FROM (SELECT pid, wait_event IS NOT DISTINCT FROM 'SyncRep' AS waits
+        FROM pg_stat_activity WHERE datname = current_database()) AS sessions"""
+
+# After a failover or behind a proxy, the id belongs to another session. So the statement's age must match too.
+_MYSQL_MAY_KILL = """SELECT 1 FROM information_schema.PROCESSLIST
+    WHERE ID = %s AND DB = DATABASE() AND COMMAND = 'Query' AND ABS(TIME - %s) <= 2
+        AND COALESCE(STATE, '') NOT LIKE '%%semi-sync%%'"""
+
+
+@contextmanager
+def cancelling(timeout: Future[None], seconds: float) -> Iterator[None]:
+    """Cancel this thread's statement when `timeout` is done. Each later one gets `seconds`, so it can clean up."""
+    connections = [connection for connection in _connections() if connection.vendor in ("postgresql", "mysql")]
+    watchers = [_Watcher(connection, timeout, seconds) for connection in connections]
+    for watcher in watchers:
+        watcher.connection.execute_wrappers.append(watcher)
+        timeout.add_done_callback(watcher.cancel_running)
+    try:
+        yield
+    finally:
+        for watcher in watchers:
+            watcher.connection.execute_wrappers.remove(watcher)
+
+
+def _connections() -> Iterator[Any]:
+    connections: Any = sys.modules["django.db"].connections if _is_configured() else {}
+    for alias in connections:
+        with suppress(Exception):  # this process may lack the driver of a database that it never uses
+            yield connections[alias]
+
+
+class _Watcher:
+    """One of Django's execute wrappers. The commit of an atomic block does not pass through them."""
+
+    def __init__(self, connection: Any, timeout: Future[None], seconds: float) -> None:
+        self.connection, self.timeout, self.seconds = connection, timeout, seconds
+        self.lock = threading.Lock()  # keeps a cancellation from hitting the next statement
+        self.began: float | None = None  # of the running statement
+
+    def __call__(self, execute: Callable[..., object], *arguments: object) -> object:
+        self.began = time.monotonic()
+        timer = self.cancel_after(self.seconds, self.began) if self.timeout.done() else None
+        try:
+            return execute(*arguments)
+        finally:
+            if timer:
+                timer.cancel()
+            with self.lock:
+                self.began = None
+
+    def cancel_running(self, _: object) -> None:
+        if began := self.began:
+            self.cancel_after(0, began)
+
+    def cancel_after(self, seconds: float, began: float) -> threading.Timer:
+        timer = threading.Timer(seconds, self.cancel, args=(began,))
+        timer.daemon = True
+        timer.start()
+        return timer
+
+    def cancel(self, began: float) -> None:
+        """Use a connection of its own, because hung handlers may have all of Django's pool."""
+        try:
+            other = self.connection.Database.connect(**self.connection.get_connection_params())
+            with closing(other), closing(other.cursor()) as cursor, self.lock:
+                if self.began != began:
+                    return
+                if self.connection.vendor == "mysql":
+                    _cancel_on_mysql(self.connection.connection, cursor, age=time.monotonic() - began)
+                else:
+                    _cancel_on_postgresql(self.connection.connection, cursor)
+        except Exception as error:
+            log.warning("cannot cancel the statement of a handler that has timed out, so it may still run: %s", error)
+
+
+def _cancel_on_postgresql(running: Any, cursor: Any) -> None:
+    cursor.execute(_WAITS_FOR_STANDBY, (running.info.backend_pid,))
+    if not cursor.fetchone()[0]:
+        getattr(running, "cancel_safe", running.cancel)()  # psycopg has the former since 3.2
+
+
+def _cancel_on_mysql(running: Any, cursor: Any, age: float) -> None:
+    cursor.execute(_MYSQL_MAY_KILL, (running.thread_id(), age))
+    if cursor.fetchone():
+        cursor.execute(f"KILL QUERY {running.thread_id():d}")

@@ -1,0 +1,69 @@
+"""Tasks that outlast their timeout."""
+
+import asyncio
+import os
+import socket
+import time
+
+from asgiref.sync import sync_to_async
+from django.db import connection, transaction
+
+import postrider
+
+from .models import Note, note
+from .tasks import task
+
+
+def sleep_in_sql():
+    with connection.cursor() as cursor:
+        # MySQL's SLEEP alone would return 1 instead of an error.
+        cursor.execute(
+            "SELECT 1 FROM store_note WHERE SLEEP(3600)" if connection.vendor == "mysql" else "SELECT pg_sleep(3600)"
+        )
+
+
+@task
+def in_sql():
+    with transaction.atomic():
+        note("rolled back")
+        sleep_in_sql()
+
+
+@task
+def in_late_sql():
+    while not postrider.cancelled():
+        time.sleep(0.1)
+    time.sleep(0.1)
+    sleep_in_sql()
+
+
+@task
+async def in_sql_of_coroutine():
+    await sync_to_async(sleep_in_sql)()
+
+
+@task
+async def in_sleep():
+    try:
+        await asyncio.sleep(3600)
+    finally:
+        await Note.objects.acreate(text="cleaned up")
+
+
+@task
+def in_socket_read():
+    silent, reading = socket.socketpair()
+    with silent, reading:
+        reading.recv(1)
+
+
+@task
+def in_commit():
+    with connection.cursor() as cursor:
+        cursor.execute("SET synchronous_commit = on")
+    note("no standby has this")
+
+
+@task
+def report():
+    os.write(1, f"notes: {list(Note.objects.values_list('text', flat=True))}\n".encode())
