@@ -2,6 +2,7 @@ package relay_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
@@ -157,6 +159,21 @@ func TestOverdueCallsAreReplacedUpToABound(t *testing.T) {
 		if s := r.Stats().Routes[0]; s.Sent != 3 || s.Stalled != "" {
 			f.Errorf("after two late successes: %d sent, stalled: %q", s.Sent, s.Stalled)
 		}
+	})
+}
+
+func TestOverdueTransactionThatCannotBeEndedIsReplaced(t *testing.T) {
+	withHangs(t, func(f *hangFixture) {
+		billing := inbox.New(newPool(f.T, 10), "billing", inbox.Options{Logger: quiet})
+		f.route.Concurrency = 1
+		f.route.Publisher = billing.Publisher(func(_ context.Context, _ *sql.Tx, m outbox.Message) error {
+			return f.handle(context.Background(), m)
+		}, inbox.Timeout(hangTimeout))
+		enqueue(f, f.store, message("hung", 1), message("healthy", 2))
+		f.start()
+		time.Sleep(untilReplaced)
+		f.wantStarted(2)
+		f.wantParked("1 retrying 1")
 	})
 }
 
