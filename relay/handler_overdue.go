@@ -51,13 +51,14 @@ func (r *route) reviewOverdue(now time.Time) (freed int) {
 		return 0
 	}
 	for _, c := range hung {
-		c.reserved.ticket.Progress.Abandon()
-		if r.slots() < overduePerSlot*r.Concurrency {
-			c.overdue.replaced = true
-			c.reserved.abandoned()
-			r.calls.replaced++
-			freed++
+		if r.slots() >= overduePerSlot*r.Concurrency { // it keeps its slot, but the publisher may end the process
+			c.reserved.ticket.Progress.Abandon()
+			continue
 		}
+		c.overdue.replaced = true
+		c.reserved.abandoned()
+		r.calls.replaced++
+		freed++
 	}
 	d.enqueue()
 	r.wakePublisher()

@@ -118,6 +118,7 @@ func (res reservation) late(now time.Time) (by time.Duration, timedOut bool) {
 func (res reservation) abandoned() {
 	if res.ticket != nil {
 		res.ticket.Abandon()
+		res.ticket.Progress.Abandon()
 	}
 }
 

@@ -18,6 +18,7 @@ export class SideEffects {
     const { id } = incoming.message;
     // A relay that has restarted, or has lost its lease, does not know of the earlier call.
     for (let earlier = this.running.get(id); earlier; earlier = this.running.get(id)) {
+      call.begin(); // if the earlier call hangs, this one must time out
       const delivered = await earlier;
       if (delivered.outcome === 'ok') return delivered;
     }

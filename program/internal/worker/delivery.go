@@ -108,7 +108,9 @@ func (p *publisher) cancel(c *call) (result input, detached bool) {
 		return result, true
 	}
 	p.parent.send(output{Type: "cancel", Call: c.number})
-	c.progress.OnAbandon(func() { p.parent.send(output{Type: "abandon", Call: c.number}) })
+	if !p.fixedSlots {
+		c.progress.OnAbandon(func() { p.parent.send(output{Type: "abandon", Call: c.number}) })
+	}
 	var overdue <-chan time.Time
 	if p.hasProgress && p.hasTransaction {
 		overdue = time.After(cancelGrace)

@@ -4,6 +4,7 @@ package contract
 
 import (
 	"fmt"
+	"syscall"
 	"testing"
 
 	"github.com/postrider/postrider/outbox"
@@ -46,5 +47,24 @@ func TestHungCallsWithoutATransactionAreReplaced(t *testing.T) {
 		w.start()
 		db.awaitState("failed", hung...)
 		w.expectEvents(bound, "started mail hung")
+	})
+}
+
+// A new child knows nothing of the earlier call, which must not keep the only slot.
+func TestHungCallThatOutlastsItsChildIsReplaced(t *testing.T) {
+	each(t, withoutTransaction.except("its relay runs in the application's process", golang), func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		w := v.start(db, description{LeaseMS: 5000, Handlers: []handler{{Name: "mail", TimeoutMS: 2000}}})
+		db.enqueue(message("mail", "hung", hangUntil("never")))
+		w.awaitEvents(1, "started mail hung")
+		for _, pid := range w.children() {
+			check(t, syscall.Kill(pid, syscall.SIGKILL))
+		}
+		db.await(1, "SELECT count(*) FROM @messages WHERE state = 'retrying'")
+
+		other := message("mail", "other")
+		db.enqueue(other)
+		db.awaitState("sent", other)
+		w.expectEvents(1, "started mail hung")
 	})
 }

@@ -1,6 +1,7 @@
 """One call of a handler without a transaction. The relay checks the inbox before it, and records its success."""
 
 import asyncio
+import threading
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import Future
@@ -63,9 +64,12 @@ class SideEffect(Attempt):
             _timeout.reset(token)
 
     def interrupt(self) -> None:
-        """Only the timeout interrupts a thread's work. After any other cancellation, it had better finish."""
-        if self.timeout and self.has_timed_out():
-            self.timeout.set_result(None)
+        """Interrupt a cancelled thread's work, but not before its timeout: it may still finish and succeed."""
+        if self.timeout and self.handler.timeout_ms:
+            left = self.started_at + self.handler.timeout_ms / 1000 - time.monotonic()
+            timer = threading.Timer(left, self.timeout.set_result, args=(None,))
+            timer.daemon = True
+            timer.start()
 
     @contextmanager
     def calling(self) -> Iterator[None]:
