@@ -232,8 +232,8 @@ func TestOverdueCallKeepsItsKeyAndItsResultCounts(t *testing.T) {
 }
 
 func TestOverdueCallsUseTheirAttemptsAcrossRestarts(t *testing.T) {
-	for name, crash := range map[string]bool{"crashes": true, "stops": false} {
-		t.Run(name, func(t *testing.T) {
+	for crash, state := range map[bool]outbox.State{true: outbox.StateRetrying, false: outbox.StatePending} {
+		t.Run(fmt.Sprint("crash: ", crash), func(t *testing.T) {
 			withHangs(t, func(f *hangFixture) {
 				enqueue(f, f.store, message("hung1", 1), message("hung2", 2))
 				for attempt := 1; attempt <= 3; attempt++ {
@@ -241,7 +241,7 @@ func TestOverdueCallsUseTheirAttemptsAcrossRestarts(t *testing.T) {
 					time.Sleep(3 * untilReplaced) // after two crashes, the second waits for the trial of the first
 					end(crash)
 					f.wantStarted(2 * attempt)
-					f.wantParked(fmt.Sprintf("1 retrying %d, 2 retrying %[1]d", attempt))
+					f.wantParked(fmt.Sprintf("1 %s %d, 2 %[1]s %[2]d", state, attempt))
 				}
 				f.start()
 				time.Sleep(time.Minute)

@@ -33,7 +33,7 @@ func TestHungCallsWithoutATransactionAreReplaced(t *testing.T) {
 		for n := range bound {
 			hung = append(hung, hang(fmt.Sprint("hung", n), "never"))
 		}
-		db.awaitState("retrying", hung...)
+		db.await(bound, "SELECT count(*) FROM @messages WHERE state IN ('retrying', 'pending') AND attempts = 1")
 		if v.lang == django { // a dedicated command exits, so that its supervisor replaces the threads
 			if code := w.exitCode(); code <= 0 {
 				t.Errorf("postrider_work exits with code %d, want a failure", code)
