@@ -3,7 +3,6 @@ package relay_test
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -66,35 +65,12 @@ type killableStore struct {
 	dead *atomic.Bool
 }
 
-type killableLease struct {
-	relay.Lease
-	dead *atomic.Bool
-}
-
-var errKilled = errors.New("the process was killed")
-
 func (s killableStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	if s.dead.Load() {
-		return nil, errKilled
+		return nil, errAway
 	}
 	lease, err := s.Store.Acquire(ctx, claim)
-	return killableLease{lease, s.dead}, err
-}
-
-func (l killableLease) Unwrap() relay.Lease { return l.Lease }
-
-func (l killableLease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
-	if l.dead.Load() {
-		return errKilled
-	}
-	return l.Lease.Settle(ctx, outcomes)
-}
-
-func (l killableLease) Close(ctx context.Context) error {
-	if l.dead.Load() {
-		return errKilled
-	}
-	return l.Lease.Close(ctx)
+	return mortalLease{lease, s.dead}, err
 }
 
 // start runs a relay until end is called, which is a crash or a stop.
