@@ -10,28 +10,19 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-func TestOneChildAndOnePortServeAllHandlers(t *testing.T) {
-	each(t, withChildProcess, func(t *testing.T, v variant) {
-		db := v.postgres(t)
-		handlers := []handler{{Name: "billing"}, {Name: "mail"}, {Name: "search"}}
-		w := v.start(db, description{Handlers: handlers})
-		w.awaitReady()
-		_, metrics := w.get("/metrics")
-		for _, h := range handlers {
-			m := message(h.Name, "a", insert)
-			db.enqueue(m)
-			db.awaitCommitted(m)
-			if !strings.Contains(metrics, `route="`+db.route(h.Name)+`"`) {
-				t.Errorf("/metrics lacks the route %s", h.Name)
-			}
+func testOneChildAndOnePort(t *testing.T, db *database, w *worker) {
+	_, metrics := w.get("/metrics")
+	for _, h := range w.description.Handlers {
+		if !strings.Contains(metrics, `route="`+db.route(h.Name)+`"`) {
+			t.Errorf("/metrics lacks the route %s", h.Name)
 		}
-		if status, body := w.get("/dashboard/"); status != http.StatusOK {
-			t.Errorf("/dashboard/ returns %d: %s", status, body)
-		}
-		if children := w.children(); len(children) != 1 {
-			t.Errorf("the worker has the children %v, want one", children)
-		}
-	})
+	}
+	if status, body := w.get("/dashboard/"); status != http.StatusOK {
+		t.Errorf("/dashboard/ returns %d: %s", status, body)
+	}
+	if children := w.children(); len(children) != 1 {
+		t.Errorf("the worker has the children %v, want one", children)
+	}
 }
 
 var inSeparateCalls = everyVariant.except("only a dict can stop a postrider_work that has no signals",
@@ -61,36 +52,32 @@ func TestOneNameInSeparateCallsWarns(t *testing.T) {
 	})
 }
 
-func TestHandlerGetsTheMessagesTraceAndTheCallersContext(t *testing.T) {
-	const (
-		messageTrace = "4bf92f3577b34da6a3ce929d0e0e4736"
-		callerTrace  = "0af7651916cd43dd8448eb211c80319c"
-	)
-	each(t, everyVariant, func(t *testing.T, v variant) {
-		db := v.postgres(t)
-		traced, plain := message("billing", "traced", reportContext), message("billing", "plain", reportContext)
-		traced.Headers = map[string]string{"traceparent": "00-" + messageTrace + "-00f067aa0ba902b7-01"}
-		// A second handler makes a difference to Django, where a single dict runs in its thread's own context.
-		w := v.start(db, description{CallerTrace: callerTrace, Handlers: []handler{{Name: "billing"}, {Name: "mail"}}})
-		db.enqueue(traced)
-		w.awaitEvents(1, "context traced")
-		db.enqueue(plain)
-		w.awaitEvents(1, "context plain")
+const (
+	messageTrace = "4bf92f3577b34da6a3ce929d0e0e4736"
+	callerTrace  = "0af7651916cd43dd8448eb211c80319c"
+)
 
-		first, second := w.events.linesWith("context traced")[0], w.events.linesWith("context plain")[0]
-		hasOneTrace := v.kind != batch
-		if hasOneTrace && !strings.Contains(first, messageTrace) {
-			t.Errorf("the message's trace is not continued: %s", first)
+func testTraceAndContext(t *testing.T, db *database, w *worker) {
+	traced, plain := message("traced", "traced", reportContext), message("traced", "plain", reportContext)
+	traced.Headers = map[string]string{"traceparent": "00-" + messageTrace + "-00f067aa0ba902b7-01"}
+	db.enqueue(traced)
+	w.awaitEvents(1, "context traced")
+	db.enqueue(plain)
+	w.awaitEvents(1, "context plain")
+
+	first, second := w.events.linesWith("context traced")[0], w.events.linesWith("context plain")[0]
+	hasOneTrace := db.kind != batch
+	if hasOneTrace && !strings.Contains(first, messageTrace) {
+		t.Errorf("the message's trace is not continued: %s", first)
+	}
+	if strings.Contains(second, messageTrace) || strings.Contains(second, callerTrace) {
+		t.Errorf("a message without a trace joins another: %s", second)
+	}
+	for _, seen := range []string{first, second} {
+		if !strings.HasSuffix(seen, " caller") {
+			t.Errorf("the handler does not see the caller's context: %s", seen)
 		}
-		if strings.Contains(second, messageTrace) || strings.Contains(second, callerTrace) {
-			t.Errorf("a message without a trace joins another: %s", second)
-		}
-		for _, seen := range []string{first, second} {
-			if !strings.HasSuffix(seen, " caller") {
-				t.Errorf("the handler does not see the caller's context: %s", seen)
-			}
-		}
-	})
+	}
 }
 
 func TestRunningHandlersFinishOnSIGTERM(t *testing.T) {

@@ -54,31 +54,12 @@ func testHungBatchIsAbandoned(_ *testing.T, db *database, w *worker) {
 // Each crash is a SIGKILL in the middle of a transaction that has effects.
 func TestMessageThatKillsItsBatchFailsAlone(t *testing.T) {
 	each(t, inBatches, func(t *testing.T, v variant) {
-		// Two crashes start the trials, and each attempt is another. On a slow machine, a lease can pass
-		// before the message is reached, which resets the count.
-		const mostCrashes = 20
 		db := v.postgres(t)
 		healthy := sequences("stats", batchKeys, 2*scale(), insert)
 		poison := numbered("stats", "poison", 1, insert, killProcess)
 		db.enqueue(amid(healthy, between(poison))...)
 		w := v.start(db, description{LeaseMS: 2000, Handlers: []handler{{Name: "stats", MaxAttempts: 2}}})
-		for crashes := 0; ; crashes++ {
-			// Each start gets the whole patience.
-			eventually(t, "the worker crashes, or the poison message fails", func() error {
-				if w.hasExited() {
-					return nil
-				}
-				return db.hasState(poison, "failed")
-			})
-			if !w.hasExited() {
-				t.Logf("%d crashes", crashes)
-				break
-			}
-			if crashes == mostCrashes {
-				t.Fatalf("the poison message is not found after %d crashes", crashes)
-			}
-			w.start()
-		}
+		restartUntilFailed(db, w, poison)
 		db.expectError(poison, "crashed")
 		w.expectBatched("stats", "poison", 1)
 

@@ -17,41 +17,42 @@ const busySessions = `SELECT count(*) FROM pg_locks
 // connection of the one that timed out.
 var oneSlot = description{Pool: 2, Handlers: []handler{{Name: "billing", TimeoutMS: 1000, MaxAttempts: 2}}}
 
-func TestHungHandlerIsAbandoned(t *testing.T) {
+func TestTimeoutFreesTheSlotAndTheConnection(t *testing.T) {
 	each(t, withTransaction, func(t *testing.T, v variant) {
 		db := v.postgres(t)
-		hung := message("billing", "hung", insert, hangUntil("end"), insert)
-		db.enqueue(hung)
 		w := v.start(db, oneSlot)
-		db.awaitState("failed", hung)
-		db.await(0, busySessions)
-
-		next := message("billing", "next", insert)
-		db.enqueue(next)
-		db.awaitCommitted(next)
-
-		w.open("end")
-		w.awaitEvents(len(w.events.linesWith("started billing hung")), "ended billing hung")
-		w.command("query")
-		db.await(0, busySessions)
-		db.expectEffects(0, hung)
+		w.part(db, "a hung handler is abandoned", testHungHandlerIsAbandoned)
+		w.part(db, "a slow statement is cancelled", testSlowStatementIsCancelled)
 	})
 }
 
-func TestSlowStatementIsCancelled(t *testing.T) {
-	each(t, withTransaction, func(t *testing.T, v variant) {
-		db := v.postgres(t)
-		slow := message("billing", "slow", insert, execute("SELECT pg_sleep(3600)"))
-		db.enqueue(slow)
-		v.start(db, oneSlot)
-		db.awaitState("failed", slow)
-		db.await(0, busySessions)
+func testHungHandlerIsAbandoned(_ *testing.T, db *database, w *worker) {
+	hung := message("billing", "hung", insert, hangUntil("end"), insert)
+	db.enqueue(hung)
+	db.awaitState("failed", hung)
+	db.await(0, busySessions)
 
-		next := message("billing", "next", insert)
-		db.enqueue(next)
-		db.awaitCommitted(next)
-		db.expectEffects(0, slow)
-	})
+	next := message("billing", "after hung", insert)
+	db.enqueue(next)
+	db.awaitCommitted(next)
+
+	w.open("end")
+	w.awaitEvents(len(w.events.linesWith("started billing hung")), "ended billing hung")
+	w.command("query")
+	db.await(0, busySessions)
+	db.expectEffects(0, hung)
+}
+
+func testSlowStatementIsCancelled(_ *testing.T, db *database, _ *worker) {
+	slow := message("billing", "slow", insert, execute("SELECT pg_sleep(3600)"))
+	db.enqueue(slow)
+	db.awaitState("failed", slow)
+	db.await(0, busySessions)
+
+	next := message("billing", "after slow", insert)
+	db.enqueue(next)
+	db.awaitCommitted(next)
+	db.expectEffects(0, slow)
 }
 
 func TestTooManyAbandonedCallsPauseOnlyTheirHandler(t *testing.T) {

@@ -17,7 +17,7 @@
 // slash, it selects from all variants. Use -patience to give up early on what fails:
 //
 //	go test ./test/clients/contract -run '/node' -patience 20s
-//	go test ./test/clients/contract -run 'Hung//batch'
+//	go test ./test/clients/contract -run 'Timeout//batch'
 //	go test ./test/clients/contract -run '/'
 //
 // Select Go with '/^go', because '/go' also matches django.

@@ -28,12 +28,13 @@ func TestSingleMessages(t *testing.T) {
 
 // testMessages runs the parts that hold for every kind, and returns their worker. That also has the other handlers.
 func testMessages(db *database, v variant, others ...handler) *worker {
-	w := v.start(db, description{Handlers: append([]handler{
+	w := v.start(db, description{CallerTrace: callerTrace, Handlers: append([]handler{
 		{Name: "ordered", BatchSize: smallBatchSize, Concurrency: 3},
 		{Name: "quiet", BatchSize: 1000},
 		{Name: "poisoned", Concurrency: 2, MaxAttempts: 3},
 		{Name: "snoozed", MaxAttempts: 1},
 		{Name: "failing", MaxAttempts: 3},
+		{Name: "traced"},
 	}, others...)})
 	w.awaitReady()
 	w.part(db, "each message takes effect once, in key order", testEachMessageOnceInOrder)
@@ -41,6 +42,10 @@ func testMessages(db *database, v variant, others ...handler) *worker {
 	w.part(db, "only a poison message spends attempts", testPoisonMessageIsIsolated)
 	w.part(db, "a snooze delays only its key", testSnoozeDelaysOnlyItsKey)
 	w.part(db, "a handler sees its attempts", testAttempts)
+	w.part(db, "a handler gets the message's trace and the caller's context", testTraceAndContext)
+	if v.lang != golang { // it has no child
+		w.part(db, "one child and one port serve all handlers", testOneChildAndOnePort)
+	}
 	return w
 }
 

@@ -25,10 +25,7 @@ func TestMessageThatKillsTheProcessFailsAlone(t *testing.T) {
 		healthy := []outbox.Message{message("billing", "during", insert), message("mail", "during", insert)}
 		db.enqueue(poison)
 		db.enqueue(healthy...)
-		eventually(t, "the poison message fails", func() error {
-			w.restartIfExited()
-			return db.hasState(poison, "failed")
-		})
+		restartUntilFailed(db, w, poison)
 		db.expectError(poison, "crashed")
 
 		healthy = append(healthy, message("billing", "after", insert), message("mail", "after", insert))
@@ -39,4 +36,26 @@ func TestMessageThatKillsTheProcessFailsAlone(t *testing.T) {
 		db.awaitCommitted(hung)
 		db.expectEffects(0, poison)
 	})
+}
+
+// restartUntilFailed gives each start of the worker the whole patience.
+func restartUntilFailed(db *database, w *worker, poison outbox.Message) {
+	// Two crashes start the trials, and each attempt is another. On a slow machine, a lease can pass
+	// before the message is reached, which resets the count.
+	const mostCrashes = 20
+	t := db.t
+	for crashes := range mostCrashes {
+		eventually(t, "the worker crashes, or the poison message fails", func() error {
+			if w.hasExited() {
+				return nil
+			}
+			return db.hasState(poison, "failed")
+		})
+		if !w.hasExited() {
+			t.Logf("%d crashes", crashes)
+			return
+		}
+		w.start()
+	}
+	t.Fatalf("the poison message is not found after %d crashes", mostCrashes)
 }
