@@ -44,7 +44,11 @@ func postgres(t *testing.T) *database {
 		db.migrate()
 		return db
 	}
-	db := openPostgres(t, pgtemplate.Migrated(t, pgstore.Options{Shards: shards}))
+	return postgresWithShards(t, shards)
+}
+
+func postgresWithShards(t *testing.T, count int) *database {
+	db := openPostgres(t, pgtemplate.Migrated(t, pgstore.Options{Shards: count}))
 	db.execute(createEffects)
 	return db
 }
@@ -124,14 +128,18 @@ func sequences(topic string, keys, perKey int, steps ...step) (all []outbox.Mess
 
 func (db *database) enqueue(msgs ...outbox.Message) {
 	db.t.Helper()
+	tx, err := db.Begin()
+	check(db.t, err)
+	check(db.t, db.enqueueIn(tx, msgs...))
+	check(db.t, tx.Commit())
+}
+
+func (db *database) enqueueIn(tx *sql.Tx, msgs ...outbox.Message) error {
 	var stored []outbox.Message
 	for _, m := range msgs {
 		stored = append(stored, db.stored(m))
 	}
-	tx, err := db.Begin()
-	check(db.t, err)
-	check(db.t, outbox.NewWriter(db.inserter).Enqueue(db.t.Context(), tx, stored...))
-	check(db.t, tx.Commit())
+	return outbox.NewWriter(db.inserter).Enqueue(db.t.Context(), tx, stored...)
 }
 
 // has returns an error unless a query returns the wanted value. In the query, @ is the prefix of

@@ -34,12 +34,14 @@ type description struct {
 	// CallerTrace is the id of a trace that is current when the worker is started.
 	CallerTrace string `json:"caller_trace"`
 	DatabaseURL string `json:"database_url"` // the URL of the scenario's database
+	Child       string `json:"-"`            // the path of the binary under test
+	// Gates is a folder with a file for each open gate. By default, each worker has its own.
+	Gates string `json:"gates"`
 
 	// These are filled in when the worker starts.
 	Released bool   `json:"released"` // the package is that of 0.4.0
 	Binary   string `json:"binary"`
 	HTTP     string `json:"http"`
-	Gates    string `json:"gates"` // a folder with a file for each open gate
 }
 
 type handler struct {

@@ -29,6 +29,7 @@ import (
 // exits at the end of stdin, so it does not outlive a test that crashes.
 type worker struct {
 	t           *testing.T
+	lang        language
 	description description
 	args, env   []string
 	pids        string // a folder with a file for each process, which lists its children
@@ -43,15 +44,15 @@ type worker struct {
 func startWorker(db *database, lang language, d description) *worker {
 	t := db.t
 	t.Helper()
-	w := &worker{t: t, description: d.withDefaults(), pids: t.TempDir()}
+	w := &worker{t: t, lang: lang, description: d.withDefaults(), pids: t.TempDir()}
 	w.description.DatabaseURL = cmp.Or(d.DatabaseURL, db.url)
 	w.description.Released = releasedSource != ""
 	w.description.Separate = d.Separate || w.description.Released
 	w.description.Binary = absolute("testdata/record-pid.sh")
-	w.description.Gates = t.TempDir()
+	w.description.Gates = cmp.Or(d.Gates, t.TempDir())
 	args, env := lang.command(t)
 	w.args = args
-	w.env = programs.Environment(t, append(env, "PIDS="+w.pids, "REAL_BINARY="+binary())...)
+	w.env = programs.Environment(t, append(env, "PIDS="+w.pids, "REAL_BINARY="+cmp.Or(d.Child, binary()))...)
 	w.start()
 	t.Cleanup(func() {
 		w.kill()

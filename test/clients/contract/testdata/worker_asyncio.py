@@ -14,6 +14,8 @@ import postrider.aio
 
 Transaction = Callable[[], Any]
 
+worker_has_returned = asyncio.Event()
+
 
 async def open_pool() -> Transaction:
     if MYSQL:
@@ -42,6 +44,8 @@ async def query(transaction: Transaction) -> None:
 
 async def wait_for(gate: str, *ignored: type[BaseException]) -> None:
     while not common.is_open(gate):
+        if worker_has_returned.is_set():
+            raise asyncio.CancelledError  # or asyncio.run would never return
         with suppress(*ignored):
             await asyncio.sleep(common.POLL_SECONDS)
 
@@ -101,6 +105,7 @@ async def main() -> None:
     else:
         await work(*handlers, **common.options())
     await asyncio.sleep(DESCRIPTION["linger_ms"] / 1000)
+    worker_has_returned.set()
 
 
 with common.application():
