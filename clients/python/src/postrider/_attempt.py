@@ -320,7 +320,7 @@ class Attempt:
             log.warning(text, self.handler.name, error)
 
     def report_abandoned(self, stack: str) -> None:
-        self.failures.write(self.call.message.id, _HOOK_HANGS if self.is_committed else _ABANDONED, stack=stack)
+        self.failures.write(self.log_subject(), _HOOK_HANGS if self.is_committed else _ABANDONED, stack=stack)
         self.call.finish(_outcome.OK if self.is_committed else {"outcome": "error", "error": _ABANDONED})
 
     def conclude(self) -> _sql.Statement | None:
@@ -376,8 +376,13 @@ class Attempt:
 
     def log_failure(self, text: str) -> None:
         if len(self.call.messages) > 1:
-            text = f"the batch that starts with this message will be split: {text}"
-        self.failures.write(self.call.message.id, text, self.error)
+            text = f"the batch will be split: {text}"
+        self.failures.write(self.log_subject(), text, self.error)
+
+    def log_subject(self) -> str:
+        """Name no message of a batch, because any of them may be the cause."""
+        count = len(self.call.messages)
+        return f"messages={count}" if count > 1 else f"message_id={self.call.message.id}"
 
     def has_timed_out(self) -> bool:
         elapsed_ms = (time.monotonic() - self.started_at) * 1000

@@ -17,7 +17,7 @@ class FailureLog:
         self.recent: list[tuple[float, str]] = []  # the time and error of each line in the window
         self.left_out = 0
 
-    def write(self, message_id: object, text: str, error: BaseException | None = None, stack: str = "") -> None:
+    def write(self, subject: str, text: str, error: BaseException | None = None, stack: str = "") -> None:
         with self.lock:
             if not self.admit(text):
                 self.left_out += 1
@@ -26,9 +26,7 @@ class FailureLog:
         suffix = f" ({left_out} earlier failures were left out)" if left_out else ""
         if stack:
             suffix += f"\nThe handler is at:\n{stack}"
-        log.error(
-            "handler failed route=%r message_id=%s error=%r%s", self.route, message_id, text, suffix, exc_info=error
-        )
+        log.error("handler failed route=%r %s error=%r%s", self.route, subject, text, suffix, exc_info=error)
 
     def admit(self, text: str) -> bool:
         now = time.monotonic()
