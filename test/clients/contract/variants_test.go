@@ -3,6 +3,7 @@
 package contract
 
 import (
+	"cmp"
 	"flag"
 	"slices"
 	"strings"
@@ -19,12 +20,9 @@ type variant struct {
 
 var everyKind = []kind{untyped, inTransaction, call, batch, task}
 
-func (v variant) String() string {
-	if v.kind == untyped {
-		return string(v.lang) + "/untyped"
-	}
-	return string(v.lang) + "/" + string(v.kind)
-}
+func (v variant) String() string { return string(v.lang) + "/" + v.kind.String() }
+
+func (k kind) String() string { return cmp.Or(string(k), "untyped") }
 
 func (k kind) hasTransaction() bool { return k != call && k != task }
 
@@ -129,7 +127,7 @@ var sampled = map[variant]bool{}
 func choose(t *testing.T, s scope) []variant {
 	testsize.Slow(t)
 	for _, e := range s.exceptions {
-		t.Logf("not for %q: %s", e.leftOut, e.reason)
+		t.Logf("not for %v: %s", e.leftOut, e.reason)
 	}
 	chosen := s.variants()
 	selectsSubtests := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
