@@ -120,6 +120,7 @@ func (r *rollout) addWorker() *worker {
 	})
 	r.workers = append(r.workers, w)
 	r.db.await(1, fmt.Sprintf("SELECT count(*) FROM @member WHERE owner <> ALL ('%s')", known))
+	r.t.Logf("worker %d has joined at %s", len(r.workers), time.Now().Format(time.StampMilli))
 	return w
 }
 
@@ -140,10 +141,9 @@ func (r *rollout) watchJoin(w *worker) {
 func (r *rollout) produce(ctx context.Context, seed int64) error {
 	random := testsize.Rand(seed, "durations")
 	ends := map[string]time.Time{} // of the running long calls, by their key and gate
-	ticker := time.NewTicker(shortCallEvery)
-	defer ticker.Stop()
+	began := time.Now()
 	for tick := 0; ctx.Err() == nil || len(ends) > 0; tick++ {
-		<-ticker.C
+		time.Sleep(time.Until(began.Add(time.Duration(tick) * shortCallEvery))) // a ticker would skip ticks
 		for gate, end := range ends {
 			if time.Now().Before(end) {
 				continue
@@ -200,10 +200,11 @@ func (r *rollout) repeats() (repeated []string) {
 
 // longestWait logs and returns the longest time from enqueueing a short message to its effect.
 func (r *rollout) longestWait() time.Duration {
-	var count, milliseconds int
-	check(r.t, r.db.QueryRow(`SELECT count(*), (1000 * extract(epoch FROM max(at - enqueued)))::int
-		FROM short_calls JOIN effects USING (k, n)`).Scan(&count, &milliseconds))
-	wait := time.Duration(milliseconds) * time.Millisecond
-	r.t.Logf("the longest wait of %d short messages is %v", count, wait)
+	var count int
+	var enqueued, handled time.Time
+	check(r.t, r.db.QueryRow(`SELECT count(*) OVER (), enqueued, at FROM short_calls JOIN effects USING (k, n)
+		ORDER BY at - enqueued DESC LIMIT 1`).Scan(&count, &enqueued, &handled))
+	wait := handled.Sub(enqueued).Round(time.Millisecond)
+	r.t.Logf("the longest wait of %d short messages is %v, from %s", count, wait, enqueued.Format(time.StampMilli))
 	return wait
 }
