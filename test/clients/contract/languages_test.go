@@ -12,7 +12,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/npm"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/pyclient"
@@ -29,20 +28,7 @@ const (
 	django  language = "django"
 )
 
-var (
-	everyLanguage = []language{golang, node, threads, asyncio, django}
-	// withChild are the languages whose relay is a child process.
-	withChild = []language{node, threads, asyncio, django}
-)
-
-// djangoAtFullSize is for scenarios in which Django runs only the code of threads. It is the
-// slowest worker to start.
-func djangoAtFullSize(languages []language) []language {
-	if testsize.Full() {
-		return languages
-	}
-	return slices.DeleteFunc(slices.Clone(languages), func(l language) bool { return l == django })
-}
+var everyLanguage = []language{golang, node, threads, asyncio, django}
 
 // These are empty unless a release is under test.
 var (

@@ -7,6 +7,9 @@
 //  3. An attempt is spent only on what the message causes.
 //  4. A worker leaves the application its connections, signals and context.
 //  5. One call and its child serve many handlers.
+//  6. A message never runs twice at once while both workers are healthy.
+//  7. A long call delays only its own key, also during a deploy.
+//  8. A hung call or a dead connection does not stop a worker.
 //
 // Each scenario is written once, and has a subtest for each variant: a worker of testdata (go, node,
 // threads, asyncio, django) with a kind of handler (untyped, handle, call, batch, and Django's task).
@@ -55,26 +58,6 @@ func run(m *testing.M) int {
 	}
 	defer os.RemoveAll(buildDir)
 	return programs.Main(m, programs.Postrider)
-}
-
-// in runs a scenario in each of the languages.
-func in(t *testing.T, languages []language, scenario func(*testing.T, language)) {
-	testsize.Slow(t)
-	t.Parallel()
-	for _, lang := range languages {
-		t.Run(string(lang), func(t *testing.T) {
-			t.Parallel()
-			scenario(t, lang)
-		})
-	}
-}
-
-// inTyped is like in, for a scenario with typed handlers.
-func inTyped(t *testing.T, languages []language, scenario func(*testing.T, language)) {
-	if releasedSource != "" {
-		t.Skip("0.4.0 has no typed handlers")
-	}
-	in(t, languages, scenario)
 }
 
 // scale multiplies the number of messages in the scenarios for batches.
