@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -81,7 +82,9 @@ func testTraceAndContext(t *testing.T, db *database, w *worker) {
 	}
 }
 
+// In CI, TestLongCallDelaysOnlyItsKeyInADeploy stops a worker with running handlers.
 func TestRunningHandlersFinishOnSIGTERM(t *testing.T) {
+	testsize.Soak(t)
 	each(t, everyVariant, func(t *testing.T, v variant) {
 		db := v.postgres(t)
 		billing, mail := message("billing", "a", waitFor("end"), insert), message("mail", "a", waitFor("end"), insert)
