@@ -109,18 +109,24 @@ func (r *Relay) leftFor() time.Duration {
 
 // The following methods need the route's mutex.
 
-// mayLeaveEarly reports whether the worker has to leave its calls behind now, and knows the messages of all.
+// mayLeaveEarly reports whether the worker should leave its calls behind now: the short ones have ended, and it can
+// park the messages of the others.
 func (w *worker) mayLeaveEarly() bool {
-	r := w.r
-	if !r.othersServe || w.deadline.IsZero() || time.Since(r.relay.stoppedAt()) < r.relay.shortCall() {
+	if !w.r.othersServe || w.deadline.IsZero() {
 		return false
 	}
-	for c, running := range w.succession.inherited {
-		if !c.parked && !w.awaitsAll(running) {
+	calls := w.runningCalls()
+	for _, c := range calls {
+		isRecording := c.overdue.recorded != nil && !isClosed(c.overdue.recorded) // a settle takes one outcome of a message
+		running, isInherited := w.succession.inherited[c]
+		switch {
+		case time.Since(c.began) < w.r.relay.shortCall():
+			return false
+		case isInherited && !c.parked && !w.awaitsAll(running), !isInherited && isRecording:
 			return false
 		}
 	}
-	return len(w.runningCalls()) > 0
+	return len(calls) > 0
 }
 
 // leaveCalls parks the messages of a handler's running calls.
@@ -141,15 +147,14 @@ func (w *worker) leaveCalls() {
 // leaveCall parks the heads of a call, which blocks their followers. A call that has outlasted its
 // timeout spends an attempt. Otherwise it would hang again after each restart.
 func (w *worker) leaveCall(c *call, heads []*item, wait time.Duration) {
-	relay := w.r.relay
 	c.left = true
 	o := Outcome{
 		State:      outbox.StatePending,
 		RetryAfter: wait,
-		Error:      aside.LeftCall{Relay: relay.config.Owner, First: c.first}.Explain(),
+		Error:      aside.LeftCall{Relay: w.r.relay.config.Owner, First: c.first}.Explain(),
 	}
 	spent := 0
-	if len(c.items) == 1 && c.reserved.timedOutBefore(relay.cutAt()) {
+	if _, timedOut := c.reserved.late(time.Now()); timedOut && len(c.items) == 1 {
 		spent, o.Class = 1, outbox.ClassRetryable.String()
 	}
 	for _, it := range heads {

@@ -97,15 +97,6 @@ func (res reservation) cancelled() {
 	}
 }
 
-// timedOutBefore reports whether the handler should have returned by now, and already before the given time.
-func (res reservation) timedOutBefore(t time.Time) bool {
-	if res.ticket == nil {
-		return false
-	}
-	deadline, ok := res.ticket.Progress.Deadline()
-	return ok && deadline.Before(t) && deadline.Before(time.Now())
-}
-
 // late is admission.Ticket.Late.
 func (res reservation) late(now time.Time) (by time.Duration, timedOut bool) {
 	if res.ticket == nil {
