@@ -141,7 +141,7 @@ func (w *worker) watchCall(ctx context.Context, c *call, msgs []outbox.Message, 
 			}
 			return
 		}
-		if text, fix := describeLongCall(contract.ProgressOf(ctx), len(msgs), began, now); text != "" && text != told {
+		if text, fix := describeLongCall(contract.ProgressOf(ctx), len(msgs), began, now); text != "" && text != told && w.r.mayWarnOfCall(now) {
 			told = text
 			defer warn(text, fix) // last, because a log may block
 		}
@@ -149,6 +149,25 @@ func (w *worker) watchCall(ctx context.Context, c *call, msgs []outbox.Message, 
 	})
 	watch.Reset(min(left, watchEvery)) // only now, because the function above reads watch
 	return watch
+}
+
+// callWarnings counts a route's warnings about running calls. The route's mutex guards it.
+type callWarnings struct {
+	since time.Time
+	count int
+}
+
+// mayWarnOfCall admits ten warnings a minute. The other calls get theirs later. In a stop there are none, because
+// the drain ends the calls.
+func (r *route) mayWarnOfCall(now time.Time) bool {
+	const perMinute = 10
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if now.Sub(r.callWarnings.since) >= time.Minute {
+		r.callWarnings = callWarnings{since: now}
+	}
+	r.callWarnings.count++
+	return r.callWarnings.count <= perMinute && !r.relay.stopping()
 }
 
 // callLogger returns a function that makes the logger for a call. That names no message of a batch, because an

@@ -36,6 +36,7 @@ type deployment struct {
 
 	over    chan struct{}
 	workers []*deployedWorker
+	inbox   sync.Map // its keys are a handler's name and a message's id
 
 	mu        sync.Mutex
 	log       strings.Builder
@@ -55,6 +56,7 @@ type handlerCall struct {
 type deployedWorker struct {
 	*memstore.Store
 	d       *deployment
+	name    string // of its handler
 	relay   *relay.Relay
 	signal  func() // begins a stop, and does not wait for it
 	exitErr error
@@ -90,7 +92,7 @@ func (d *deployment) logged() string {
 }
 
 func (d *deployment) startWorker() *deployedWorker {
-	w := &deployedWorker{Store: d.store, d: d, exited: make(chan struct{}), timeout: d.timeout}
+	w := &deployedWorker{Store: d.store, d: d, name: d.route.Name, exited: make(chan struct{}), timeout: d.timeout}
 	config, route := d.config, d.route
 	route.Publisher = w
 	config.Store, config.Routes, config.Owner = w, []relay.Route{route}, fmt.Sprint("worker-", len(d.workers))
@@ -166,8 +168,22 @@ func (l mortalLease) Close(ctx context.Context) error {
 }
 
 func (w *deployedWorker) Inbox() contract.Inbox {
-	recorded := func(_ context.Context, id uuid.UUID) (bool, error) { return w.d.hasCommitted(id), nil }
-	return contract.Inbox{Name: "orders", BatchSize: w.d.batchSize, Recorded: recorded}
+	return contract.Inbox{
+		Name: w.name, BatchSize: w.d.batchSize,
+		Recorded: func(_ context.Context, id uuid.UUID) (bool, error) {
+			_, found := w.d.inbox.Load(w.name + id.String())
+			return found, nil
+		},
+		Handled: func(_ context.Context, name string, ids []uuid.UUID) (map[uuid.UUID]time.Time, error) {
+			handled := map[uuid.UUID]time.Time{}
+			for _, id := range ids {
+				if _, found := w.d.inbox.Load(name + id.String()); found {
+					handled[id] = time.Now()
+				}
+			}
+			return handled, nil
+		},
+	}
 }
 
 func (*deployedWorker) CallLimits(concurrency int) (int, time.Duration) { return concurrency, 0 }
@@ -207,6 +223,9 @@ func (w *deployedWorker) call(ctx context.Context, msgs []outbox.Message) (err e
 	call.ended, call.cancelled = time.Now(), ctx.Err() != nil
 	if err == nil && !w.dead.Load() {
 		d.committed = append(d.committed, msgs...)
+		for _, m := range msgs {
+			d.inbox.Store(w.name+m.ID.String(), true)
+		}
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -76,10 +77,13 @@ func (w *worker) leaveEarly(settled <-chan struct{}) bool {
 
 // noteDraining acts on a look at the roster during a stop. The relay's entry lasts until the given time, and
 // takes the place of a lease for the calls that were left behind.
-func (r *route) noteDraining(othersServe bool, until time.Time) {
+func (r *route) noteDraining(members []Member, until time.Time) {
+	othersServe := slices.ContainsFunc(members, func(m Member) bool {
+		return slices.Contains(m.Routes, r.Name) || r.relay.hasReported(m.Owner, continuesKey(r.Name))
+	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.othersServe = othersServe
+	r.othersServe = r.can.handler != nil && othersServe
 	for _, w := range r.released {
 		w.clock.renewed(until)
 	}
@@ -92,15 +96,20 @@ func (r *Relay) failedCalls() map[string]string {
 	for _, route := range r.running() {
 		route.mu.Lock()
 		for _, first := range route.failedLeft {
-			failed[route.failedCallKey(first)] = "failed"
+			failed[failedCallKey(route.Name, first)] = "failed"
 		}
 		route.mu.Unlock()
 	}
 	return failed
 }
 
-// failedCallKey is no route's name, so released versions ignore it.
-func (r *route) failedCallKey(first uuid.UUID) string { return r.Name + " " + first.String() }
+// These keys of Report.Sending are no route's name, so released versions ignore them.
+
+// continuesKey says that the relay waits to continue the route under a new name.
+func continuesKey(route string) string { return route + " continued" }
+
+// failedCallKey names a call of failedCalls.
+func failedCallKey(route string, first uuid.UUID) string { return route + " " + first.String() }
 
 // leftFor returns how long the messages of a call that is still running are parked.
 func (r *Relay) leftFor() time.Duration {

@@ -39,6 +39,51 @@ func TestStopLeavesItsShardsToOthersWhileCallsRun(t *testing.T) {
 	}
 }
 
+func TestRenamedHandlerTakesOverWhileCallsRun(t *testing.T) {
+	withDeployment(t, 2, func(d *deployment) {
+		d.config.Drain = time.Hour
+		old := d.startLongCalls(time.Minute)
+		d.route.Name, d.route.Continue = "billing", "orders"
+		d.startWorker()
+		time.Sleep(5 * time.Second)
+		old.signal()
+		d.serveShortMessages(55 * time.Second)
+		d.wantUndisturbed()
+	})
+}
+
+func TestManyLongCallsDoNotFloodTheLog(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.route.Concurrency, d.config.Drain = 50, time.Hour
+		d.slowKeys(10*time.Minute, nil)
+		for i := range 50 {
+			d.send(fmt.Sprint("slow", i))
+		}
+		w := d.startWorker()
+		time.Sleep(90 * time.Second)
+		if err := w.stop(); err != nil {
+			d.Error(err)
+		}
+		if n := strings.Count(d.logged(), "a call has been running for a long time"); n != 10 {
+			d.Errorf("%d warnings, want 10, and none during the stop", n)
+		}
+	})
+}
+
+func TestAbandonedCallsLeaveRoomAfterALapsedLease(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.slowKeys(time.Hour, nil)
+		d.send("slow1", "slow2", "slow3", "slow4")
+		w := d.startWorker()
+		time.Sleep(10 * time.Second)
+		w.dead.Store(true) // for a while, as in a partition
+		time.Sleep(2 * lease)
+		w.dead.Store(false)
+		time.Sleep(lease)
+		d.serveShortMessages(5 * time.Second)
+	})
+}
+
 func TestStopOfTheOnlyWorkerRecordsItsCalls(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		d.config.Drain = time.Hour

@@ -2,7 +2,10 @@ package relay
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
@@ -97,15 +100,10 @@ func (w *worker) lookAtLeftCall(left aside.LeftCall, call *leftCall) {
 	if call.recalled || call.committed {
 		return
 	}
-	committed := false
-	if inbox, _ := w.r.can.inbox(); inbox.Recorded != nil {
-		ctx, cancel := context.WithTimeout(w.ctx, w.r.relay.config.Lease/3)
-		committed, _ = inbox.Recorded(ctx, left.First) // after an error, the next look asks again
-		cancel()
-	}
+	committed := w.isInInbox(left.First)
 	live := w.r.relay.subscriptions.live(w.r.Name)
 	_, isMember := live[left.Relay]
-	failed := w.r.relay.hasReported(left.Relay, w.r.failedCallKey(left.First))
+	failed := w.r.relay.hasReported(left.Relay, failedCallKey(w.r.Name, left.First), failedCallKey(w.r.Continue, left.First))
 
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
@@ -117,12 +115,27 @@ func (w *worker) lookAtLeftCall(left aside.LeftCall, call *leftCall) {
 	}
 }
 
-// hasReported reports whether another relay's Report.Sending has the key.
-func (r *Relay) hasReported(owner, key string) bool {
+// isInInbox also looks under the old name of a renamed handler. After an error, the next look asks again.
+func (w *worker) isInInbox(id uuid.UUID) (found bool) {
+	ctx, cancel := context.WithTimeout(w.ctx, w.r.relay.config.Lease/3)
+	defer cancel()
+	inbox, _ := w.r.can.inbox()
+	if inbox.Recorded != nil {
+		found, _ = inbox.Recorded(ctx, id)
+	}
+	if !found && w.r.Continue != "" && inbox.Handled != nil {
+		handled, _ := inbox.Handled(ctx, w.r.Continue, []uuid.UUID{id})
+		found = len(handled) > 0
+	}
+	return found
+}
+
+// hasReported reports whether another relay's Report.Sending has one of the keys.
+func (r *Relay) hasReported(owner string, keys ...string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	report := r.reports[owner]
-	return report != nil && report.Sending[key] != ""
+	return report != nil && slices.ContainsFunc(keys, func(key string) bool { return report.Sending[key] != "" })
 }
 
 // recallLeftCalls reports whether there are calls whose messages it has not recalled.

@@ -32,8 +32,8 @@ type Report struct {
 	// Traffic has the throughput of the relay's first 100 routes.
 	Traffic []Traffic `json:"traffic,omitempty"`
 	// Sending tells other relays how well this one can send, by route. A route is included only
-	// while some relay cannot send on it. Sending is nil in the reports of older versions. A
-	// stopping relay uses it for calls that have failed after it released their shards.
+	// while some relay cannot send on it. Sending is nil in the reports of older versions. Keys
+	// with a space tell relays about a stop or a rename.
 	Sending map[string]string `json:"sending,omitzero"`
 	// Backlogs has the routes on which a key or a tenant has a large backlog.
 	Backlogs []Backlog `json:"backlogs,omitempty"`

@@ -88,6 +88,7 @@ type route struct {
 	sentSeen     uint64 // figures.sent at the last call of facts
 	rejected     health.Rejections
 	trialLog     trialLog
+	callWarnings callWarnings
 
 	othersServe bool        // during a stop: the route has a handler, and another relay can take its shards
 	released    []*worker   // during a stop: they have left calls behind

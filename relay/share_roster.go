@@ -99,9 +99,9 @@ func (l *rosterWatch) lookDraining() {
 		config.Logger.Debug("cannot read the list of running relays", "error", describe(err))
 		return
 	}
+	l.readReports(ctx, roster)
 	for _, r := range l.relay.running() {
-		serves := func(m Member) bool { return slices.Contains(m.Routes, r.Name) }
-		r.noteDraining(r.can.handler != nil && slices.ContainsFunc(roster.Members, serves), sent.Add(config.Lease))
+		r.noteDraining(roster.Members, sent.Add(config.Lease))
 	}
 }
 

@@ -96,6 +96,9 @@ func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
 	peers := l.peers(members)
 	l.self.Routes, l.sending = []string{}, map[string]string{}
 	for _, r := range l.relay.running() {
+		if r.awaitsOldName.Load() {
+			l.sending[continuesKey(r.Continue)] = "waiting"
+		}
 		if isPaused[r.Name] {
 			if !r.choice.Status().Yielded || len(peers[r.Name]) == 0 {
 				l.self.Routes = append(l.self.Routes, r.Name)

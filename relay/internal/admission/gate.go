@@ -150,6 +150,7 @@ func (t *Ticket) Abandon() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	t.abandoned = true
+	g.admitQueued(time.Now())
 }
 
 // The following methods need the gate's mutex.

@@ -60,10 +60,13 @@ func (t *Ticket) Lapsed() (limit int) {
 
 // The following methods need the gate's mutex.
 
+// throttledCalls leaves out abandoned calls, which may never end.
 func (g *Gate) throttledCalls() (n int) {
 	for _, h := range g.handlers {
-		if h.throttled {
-			n += h.running
+		for t := range h.tickets {
+			if h.throttled && t.hasPlace && !t.abandoned {
+				n++
+			}
 		}
 	}
 	return n

@@ -13,7 +13,7 @@ type LeftCall struct {
 }
 
 // leftCallFormat is stored as the error of the call's messages, so ParseLeftCall must keep recognizing it.
-const leftCallFormat = "its handler was still running when relay %q stopped; it waits for the end of the call that began with message %s"
+const leftCallFormat = "its handler was still running when relay %q stopped, in the call that began with message %s"
 
 // Explain returns the error text for the messages of the call.
 func (c LeftCall) Explain() string { return fmt.Sprintf(leftCallFormat, c.Relay, c.First) }

@@ -93,6 +93,19 @@ func TestDeadConnectionAroundACallDoesNotRepeatIt(t *testing.T) {
 	})
 }
 
+func TestTimeoutEndsAStatementOnADeadConnectionOfDjango(t *testing.T) {
+	each(t, withoutTransaction.except("the worker does not know the call's connections", golang, node, threads, asyncio), func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		proxy := newStallingProxy(t, db.url)
+		w := v.start(db, description{DatabaseURL: proxy.url, Handlers: []handler{{Name: "mail", TimeoutMS: 2500}}})
+		w.awaitReady()
+		expectRecovery(db, w, proxy, "mail", "statement", "MARK", mark, insert)
+		if len(w.log.linesWith(saysSilent)) == 0 {
+			t.Error("the log does not name the cause")
+		}
+	})
+}
+
 func TestDeadIdleConnectionsAreReplacedTogether(t *testing.T) {
 	ownRelay := withTransaction.except("its relay's pool lacks pgstore.Watchful", variant{golang, untyped})
 	each(t, ownRelay, func(t *testing.T, v variant) { testDeadIdleConnections(t, v, v.postgres(t), description{}) })

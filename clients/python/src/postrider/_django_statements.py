@@ -8,8 +8,16 @@ from concurrent.futures import Future
 from contextlib import closing, contextmanager, suppress
 from typing import Any
 
+from . import _loans
 from ._django_state import _is_configured
 from ._relay import log
+
+# A statement that has not ended so long after its cancellation is on a connection that no longer answers.
+_DROP_SECONDS = 3
+_SILENT = (
+    "a database connection of a handler has stopped answering, so it is dropped after the handler's timeout; "
+    "if this repeats, check the proxy, pooler or firewall between the application and the database"
+)
 
 # In autocommit mode, a statement includes its commit. Cancelling the wait for a standby would make that commit
 # visible. A pooler hides the process id, so behind one, any session that waits may be ours.
@@ -18,9 +26,8 @@ _WAITS_FOR_STANDBY = """SELECT coalesce(bool_or(waits) FILTER (WHERE pid = %s), 
         FROM pg_stat_activity WHERE datname = current_database()) AS sessions"""
 
 # After a failover or behind a proxy, the id belongs to another session. So the statement's age must match too.
-_MYSQL_MAY_KILL = """SELECT 1 FROM information_schema.PROCESSLIST
-    WHERE ID = %s AND DB = DATABASE() AND COMMAND = 'Query' AND ABS(TIME - %s) <= 2
-        AND COALESCE(STATE, '') NOT LIKE '%%semi-sync%%'"""
+_MYSQL_WAITS_FOR_REPLICA = """SELECT COALESCE(STATE, '') LIKE '%%semi-sync%%' FROM information_schema.PROCESSLIST
+    WHERE ID = %s AND DB = DATABASE() AND COMMAND = 'Query' AND ABS(TIME - %s) <= 2"""
 
 
 @contextmanager
@@ -82,20 +89,37 @@ class _Watcher:
                 if self.began != began:
                     return
                 if self.connection.vendor == "mysql":
-                    _cancel_on_mysql(self.connection.connection, cursor, age=time.monotonic() - began)
+                    must_end = _cancel_on_mysql(self.connection.connection, cursor, age=time.monotonic() - began)
                 else:
-                    _cancel_on_postgresql(self.connection.connection, cursor)
+                    must_end = _cancel_on_postgresql(self.connection.connection, cursor)
+            if must_end:
+                time.sleep(_DROP_SECONDS)
+                self.drop(began)
         except Exception as error:
             log.warning("cannot cancel the statement of a handler that has timed out, so it may still run: %s", error)
 
+    def drop(self, began: float) -> None:
+        with self.lock:
+            if self.began == began:
+                log.warning(_SILENT)
+                _loans.drop(self.connection.connection)
 
-def _cancel_on_postgresql(running: Any, cursor: Any) -> None:
+
+def _cancel_on_postgresql(running: Any, cursor: Any) -> bool:
+    """Return False if the statement may go on."""
     cursor.execute(_WAITS_FOR_STANDBY, (running.info.backend_pid,))
-    if not cursor.fetchone()[0]:
-        getattr(running, "cancel_safe", running.cancel)()  # psycopg has the former since 3.2
+    if cursor.fetchone()[0]:
+        return False
+    getattr(running, "cancel_safe", running.cancel)()  # psycopg has the former since 3.2
+    return True
 
 
-def _cancel_on_mysql(running: Any, cursor: Any, age: float) -> None:
-    cursor.execute(_MYSQL_MAY_KILL, (running.thread_id(), age))
-    if cursor.fetchone():
+def _cancel_on_mysql(running: Any, cursor: Any, age: float) -> bool:
+    """Return False if the statement may go on."""
+    cursor.execute(_MYSQL_WAITS_FOR_REPLICA, (running.thread_id(), age))
+    session = cursor.fetchone()
+    if session and session[0]:
+        return False
+    if session:
         cursor.execute(f"KILL QUERY {running.thread_id():d}")
+    return True

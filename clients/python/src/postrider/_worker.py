@@ -227,9 +227,7 @@ class Worker:
                 return
             attempt.call.on_abandon = None
             route.abandoned.add(attempt)
-        route.failures.write(
-            attempt.call.message.id, _LEFT_RUNNING, stack=_format_handler_stack(self.stack_of(attempt))
-        )
+        route.failures.write(attempt.log_subject(), _LEFT_RUNNING, stack=_format_handler_stack(self.stack_of(attempt)))
         route.lane.release()
         self.exit_if_stuck(route)
 
