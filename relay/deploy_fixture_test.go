@@ -61,6 +61,7 @@ type deployedWorker struct {
 	signal  func() // begins a stop, and does not wait for it
 	exitErr error
 	dead    atomic.Bool
+	stalled atomic.Bool // its settles get no answer
 	exited  chan struct{}
 	timeout time.Duration
 }
@@ -129,7 +130,7 @@ func (w *deployedWorker) Acquire(ctx context.Context, claim relay.Claim) (relay.
 	if err != nil {
 		return nil, err
 	}
-	return mortalLease{lease, &w.dead}, nil
+	return stallingLease{mortalLease{lease, &w.dead}, &w.stalled}, nil
 }
 
 func (w *deployedWorker) Look(ctx context.Context, self relay.Member, ttl time.Duration) (relay.Roster, error) {
@@ -165,6 +166,19 @@ func (l mortalLease) Close(ctx context.Context) error {
 		return errAway
 	}
 	return l.Lease.Close(ctx)
+}
+
+type stallingLease struct {
+	mortalLease
+	stalled *atomic.Bool
+}
+
+func (l stallingLease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
+	if l.stalled.Load() {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return l.mortalLease.Settle(ctx, outcomes)
 }
 
 func (w *deployedWorker) Inbox() contract.Inbox {

@@ -76,9 +76,9 @@ func TestAbandonedCallsLeaveRoomAfterALapsedLease(t *testing.T) {
 		d.send("slow1", "slow2", "slow3", "slow4")
 		w := d.startWorker()
 		time.Sleep(10 * time.Second)
-		w.dead.Store(true) // for a while, as in a partition
+		w.stalled.Store(true)
 		time.Sleep(2 * lease)
-		w.dead.Store(false)
+		w.stalled.Store(false)
 		time.Sleep(lease)
 		d.serveShortMessages(5 * time.Second)
 	})
