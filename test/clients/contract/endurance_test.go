@@ -28,9 +28,9 @@ func TestHealthyHandlersOutlastFaultsBehindPgBouncer(t *testing.T) {
 		db := v.use(openPostgres(t, server.URL("postgres")))
 		db.migrate()
 		pooler := pgbouncer.New(t, db.url, "default_pool_size=20", "server_login_retry=1")
-		d := description{DatabaseURL: pooler.URL(), Pooler: true, Pool: 10, Handlers: []handler{
+		d := description{DatabaseURL: pooler.URL(), Pooler: true, Pool: 10, DrainMS: 20_000, Handlers: []handler{
 			{Name: "hangs", TimeoutMS: 1000},
-			{Name: "slow"},
+			{Name: "slow", BatchSize: 1}, // so that a call ends within the drain
 			{Name: "fails", MaxAttempts: 3},
 		}}
 		e := newEndurance(db, v, d, 7)

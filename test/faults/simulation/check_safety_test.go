@@ -90,9 +90,9 @@ func (d *delivery) final(earlier, later *attempt) bool {
 
 // mayBeForgotten reports whether a revoked lease had the earlier answer, and its successor could not read that far
 // within a lease. That takes a route at its limit. The relay counts such a message as a possible duplicate. Nobody
-// records the failure of a call that was left behind.
+// records the failure of a call that was left behind, and only a handler finds its success.
 func (c *checker) mayBeForgotten(route int, earlier, later *attempt) bool {
-	if earlier.answer != accepted && earlier.mayBeLeftBehind(route) {
+	if earlier.mayBeLeftBehind(route) && (earlier.answer != accepted || later.by.routes[route].Mode != handler) {
 		return true
 	}
 	aLeaseBefore := span{earlier.from, later.from - c.scale(c.plan.lease())}

@@ -148,6 +148,14 @@ func (h inProcess) recorded(_ context.Context, id uuid.UUID) (recorded bool, err
 	if !p.connected() {
 		return false, unreachable.err()
 	}
-	p.w.locked(func() { recorded = p.w.byID[id].on[h.base.index].got(accepted, forever) })
-	return recorded, nil
+	p.w.locked(func() {
+		d := &p.w.byID[id].on[h.base.index]
+		isLeftRunning := func(a *attempt) bool { return a.to == forever && a.by.serving.to != forever && len(a.by.faults) == 0 }
+		if slices.ContainsFunc(d.attempts, isLeftRunning) { // a batch also locks a message that is a duplicate
+			err = contract.ErrRecordHeld
+		} else {
+			recorded = d.got(accepted, forever)
+		}
+	})
+	return recorded, err
 }
