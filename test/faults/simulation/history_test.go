@@ -57,6 +57,7 @@ type delivery struct {
 	first     *attempt      // the first that arrived, apart from replays
 	readAt    time.Duration // when a lease last handed it out
 	wasParked bool          // then
+	lockedBy  *lifetime     // while it is in a handler's call, even as a duplicate
 }
 
 // attempt is one message in one call to a receiver.

@@ -127,11 +127,19 @@ func (h inProcess) Publish(ctx context.Context, msgs []outbox.Message) []outbox.
 	w := h.base.p.w
 	w.locked(func() {
 		for i, m := range msgs {
+			w.byID[m.ID].on[h.base.index].lockedBy = h.base.p.lifetime
 			handled := func(a *attempt) bool {
 				return a.answer == accepted && a.replay == m.Replay && a.mayBeLeftBehind(h.base.index)
 			}
 			if !slices.ContainsFunc(w.byID[m.ID].on[h.base.index].attempts, handled) {
 				fresh, told = append(fresh, m), append(told, contract.AttemptOf(ctx, i))
+			}
+		}
+	})
+	defer w.locked(func() {
+		for _, m := range msgs {
+			if d := &w.byID[m.ID].on[h.base.index]; d.lockedBy == h.base.p.lifetime {
+				d.lockedBy = nil
 			}
 		}
 	})
@@ -150,8 +158,7 @@ func (h inProcess) recorded(_ context.Context, id uuid.UUID) (recorded bool, err
 	}
 	p.w.locked(func() {
 		d := &p.w.byID[id].on[h.base.index]
-		isLeftRunning := func(a *attempt) bool { return a.to == forever && a.by.serving.to != forever && len(a.by.faults) == 0 }
-		if slices.ContainsFunc(d.attempts, isLeftRunning) { // a batch also locks a message that is a duplicate
+		if l := d.lockedBy; l != nil && l.serving.to != forever && len(l.faults) == 0 { // its call was left behind
 			err = contract.ErrRecordHeld
 		} else {
 			recorded = d.got(accepted, forever)
