@@ -158,7 +158,7 @@ func (h inProcess) recorded(_ context.Context, id uuid.UUID) (recorded bool, err
 	}
 	p.w.locked(func() {
 		d := &p.w.byID[id].on[h.base.index]
-		if l := d.lockedBy; l != nil && l.serving.to != forever && len(l.faults) == 0 { // its call was left behind
+		if l := d.lockedBy; l != nil && l.serving.to != forever && !l.faultIn(span{l.serving.to, forever}) { // left behind
 			err = contract.ErrRecordHeld
 		} else {
 			recorded = d.got(accepted, forever)
