@@ -31,7 +31,7 @@ func TestTablesEmptiedUnderLoad(t *testing.T) {
 		{`DELETE FROM {s}.log_0`, "", false},
 		{`TRUNCATE {s}.log_0 RESTART IDENTITY`, "sequence was altered", true}, // a poll or a settle notices it
 		{`TRUNCATE {s}.cursor`, "fenced=true", false},
-		{`TRUNCATE {s}.mark`, "may have lost recent commits", false},
+		{`TRUNCATE {s}.mark`, "lost recent commits", false}, // a poll or a settle notices it
 		{`TRUNCATE {s}.parked, {s}.gap, {s}.member, {s}.retention, {s}.route`, "", false},
 		{`TRUNCATE {s}.log_0, {s}.cursor, {s}.mark, {s}.parked, {s}.gap, {s}.member, {s}.retention RESTART IDENTITY`, "", false},
 	} {
