@@ -3,7 +3,6 @@ package relay_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -34,12 +33,12 @@ type deployment struct {
 	// handle returns the duration and the result of a message's nth call. By default it succeeds in 10 ms.
 	handle func(m outbox.Message, nth int) (time.Duration, error)
 
+	log     logFixture
 	over    chan struct{}
 	workers []*deployedWorker
 	inbox   sync.Map // its keys are a handler's name and a message's id
 
 	mu        sync.Mutex
-	log       strings.Builder
 	enqueued  int
 	calls     []*handlerCall
 	committed []outbox.Message
@@ -69,7 +68,7 @@ type deployedWorker struct {
 func withDeployment(t *testing.T, shards int, test func(*deployment)) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &deployment{T: t, store: memstore.New(memstore.Options{Shards: shards}), shards: shards, route: orders(nil), over: make(chan struct{})}
-		d.config.Logger = slog.New(slog.NewTextHandler(d, nil))
+		d.config.Logger = d.log.logger()
 		defer func() {
 			close(d.over)
 			for _, w := range d.workers {
@@ -78,18 +77,6 @@ func withDeployment(t *testing.T, shards int, test func(*deployment)) {
 		}()
 		test(d)
 	})
-}
-
-func (d *deployment) Write(line []byte) (int, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.log.Write(line)
-}
-
-func (d *deployment) logged() string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.log.String()
 }
 
 func (d *deployment) startWorker() *deployedWorker {

@@ -55,7 +55,8 @@ func (w *worker) maxBatchOf(it *item) int {
 	}
 	// A crash must point to one message, and a batch that hung before it must not hang again. Its messages were in
 	// memory, so they are not far down a backlog.
-	if (w.trials.needed(d) || d.Again && w.cautious()) && w.trials.sent < w.r.limits.InFlightMessages {
+	mayHaveHung := d.Again && w.cautious()
+	if (w.trials.needed(d) || mayHaveHung) && w.trials.sent < w.r.limits.InFlightMessages {
 		return 1
 	}
 	return cmp.Or(w.r.splitLimits[w.placeOf(it)], w.r.rules.batchSize)

@@ -76,10 +76,7 @@ func (w *worker) recordOverdue(c *call) {
 		return
 	}
 	it := c.items[0]
-	closes := w.recordKept(it, Outcome{State: outbox.StateRetrying, Attempts: it.delivery.Attempts + 1, Error: describe(errOverdue)})
-	if closes && w.order.leads(it) {
-		w.blockFollowers(it)
-	}
+	w.recordRunningAttempt(it, describe(errOverdue))
 	c.overdue.recorded = make(chan struct{})
 	w.ledger.tell(c.overdue.recorded)
 	if over := w.trials.end(it); over != nil { // the other trials would wait for it

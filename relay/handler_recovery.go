@@ -25,7 +25,8 @@ const (
 // if the worker has ended before.
 func (w *worker) consultInbox(deliveries []Delivery) bool {
 	inbox, _ := w.r.can.inbox()
-	if inbox.Recorded == nil || w.trials == nil && w.left.calls == nil {
+	wasInterrupted := w.trials != nil || w.left.calls != nil
+	if !wasInterrupted || inbox.Recorded == nil {
 		return true
 	}
 	for i := range deliveries {

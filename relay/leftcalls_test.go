@@ -64,7 +64,7 @@ func TestManyLongCallsDoNotFloodTheLog(t *testing.T) {
 		if err := w.stop(); err != nil {
 			d.Error(err)
 		}
-		if n := strings.Count(d.logged(), "a call has been running for a long time"); n != 10 {
+		if n := strings.Count(d.log.String(), "a call has been running for a long time"); n != 10 {
 			d.Errorf("%d warnings, want 10, and none during the stop", n)
 		}
 	})
@@ -156,8 +156,8 @@ func TestKeyDoesNotWaitForALongDrainAfterItsWorkerHasGone(t *testing.T) {
 				}
 				return
 			}
-			if err := old.stop(); err != nil || !strings.Contains(d.logged(), "a call has ended without success after its shard was released") {
-				d.Errorf("the stop: %v; the log:\n%s", err, d.logged())
+			if err := old.stop(); err != nil || !strings.Contains(d.log.String(), "a call has ended without success after its shard was released") {
+				d.Errorf("the stop: %v; the log:\n%s", err, d.log.String())
 			}
 			d.wantSecondCall(id, time.Now().Add(lease), time.Now().Add(lease+3*time.Second))
 		})
@@ -265,7 +265,7 @@ func TestMessagesOfAnInterruptedBatchGoAlone(t *testing.T) {
 					time.Sleep(time.Second)
 					d.send(keys...)
 					time.Sleep(2 * time.Minute)
-					if log := d.logged(); !strings.Contains(log, "a batch has been running") || strings.Contains(log, " id=") {
+					if log := d.log.String(); !strings.Contains(log, "a batch has been running") || strings.Contains(log, " id=") {
 						d.Errorf("the log must warn, and blame no message:\n%s", log)
 					}
 					interrupt(old)

@@ -49,7 +49,9 @@ func (r *route) handOver() bool {
 	saturated := r.isSaturated(now)
 	for i, load := range r.easiestFirst(now) {
 		w := load.w
-		w.closing = i < surplus && (load.longest < r.relay.shortCall() || saturated && !r.isHung(load))
+		endsSoon := load.longest < r.relay.shortCall()
+		isWorthWaiting := saturated && !r.isHung(load)
+		w.closing = i < surplus && (endsSoon || isWorthWaiting)
 		if !w.closing {
 			w.kick()
 		} else if load.calls == 0 {

@@ -86,9 +86,7 @@ func (s *subscriptionWatch) noteMembers(members []Member, complete bool) {
 	} else {
 		s.members.Store(nil)
 	}
-	select {
-	case <-s.listed:
-	default:
+	if !isClosed(s.listed) {
 		close(s.listed)
 	}
 }
@@ -210,13 +208,16 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 
 // noteKept stores which of the relay's routes are not new, unless an earlier look has done so.
 func (s *subscriptionWatch) noteKept(cursors []*coverage.Cursor, own map[string]*route) {
+	if s.kept.Load() != nil {
+		return
+	}
 	kept := map[string]bool{}
 	for _, c := range cursors {
 		if own[c.Route] != nil {
 			kept[c.Route] = true
 		}
 	}
-	s.kept.CompareAndSwap(nil, &kept)
+	s.kept.Store(&kept)
 }
 
 // update changes cursors. If that fails it tries each half, so that a locked row delays no other route.

@@ -274,8 +274,14 @@ func (w *worker) beginTrial(now time.Time) (t *trial, more bool) {
 
 // recordTrialAttempt records the attempt that counts if the process crashes now.
 func (w *worker) recordTrialAttempt(it *item) {
-	closes := w.recordKept(it, Outcome{State: outbox.StateRetrying, Attempts: it.delivery.Attempts + 1,
-		Error: fmt.Sprintf("sent alone, because the relay crashed %d times in a row; if it crashes again, this message is the cause", w.trials.crashes)})
+	w.recordRunningAttempt(it, fmt.Sprintf(
+		"sent alone, because the relay crashed %d times in a row; if it crashes again, this message is the cause", w.trials.crashes))
+}
+
+// recordRunningAttempt records an attempt that has not ended, so that it counts if the process does. The
+// message stays in flight.
+func (w *worker) recordRunningAttempt(it *item, why string) {
+	closes := w.recordKept(it, Outcome{State: outbox.StateRetrying, Attempts: it.delivery.Attempts + 1, Error: why})
 	if closes && w.order.leads(it) {
 		w.blockFollowers(it)
 	}
