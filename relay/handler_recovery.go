@@ -31,6 +31,7 @@ func (w *worker) consultInbox(deliveries []Delivery) bool {
 	}
 	for i := range deliveries {
 		d := &deliveries[i]
+		w.left.noteReturn(d)
 		exhausted := d.State == outbox.StatePending && w.isExhausted(d)
 		// What was running is at the front, so a backlog need not be checked to its end.
 		mayExpire := expiresSoon(d) && (w.cautious() || w.left.callOf(d) != nil)

@@ -281,3 +281,23 @@ func TestMessagesOfAnInterruptedBatchGoAlone(t *testing.T) {
 		}
 	}
 }
+
+// The next holder watches the inbox for the call's success. It must not take its own question for a running call.
+func TestLastAttemptOfALeftCallStaysSpentWhileTheInboxIsAsked(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.timeout, d.route.Retry.MaxAttempts = time.Second, 1
+		d.questionTime = 10 * time.Second
+		d.slowKeys(time.Hour, nil)
+		id := d.send("slow")
+		first := d.startWorker()
+		time.Sleep(10 * time.Second)
+		_ = first.stop() // it reports the call
+		time.Sleep(relay.DefaultLease - 2*time.Second)
+
+		d.startWorker() // its first question is running when the message is due
+		time.Sleep(time.Minute)
+		if calls, parked := len(d.callsWith(id)), parkedAs(d.store); calls != 1 || parked != "1 failed" {
+			t.Errorf("%d calls, and parked %q; want one call, and a failed message", calls, parked)
+		}
+	})
+}

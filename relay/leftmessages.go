@@ -22,10 +22,15 @@ type leftMessages struct {
 	calls map[aside.LeftCall]*leftCall
 	bySeq map[int64]*leftCall
 	byKey map[string]*leftKey
+
+	// asking, of capacity one, is full while the watcher asks the inbox. It guards leftCall.isBack.
+	asking chan struct{}
 }
 
 // leftCall is a call of another relay. The route's mutex guards it.
 type leftCall struct {
+	first     uuid.UUID // the message about which the watcher asks the inbox
+	isBack    bool      // the worker has received that message
 	seqs      []int64
 	committed bool // the inbox has its messages
 	failed    bool
@@ -47,9 +52,10 @@ func (l *leftMessages) add(row contract.ParkedRow) {
 	}
 	if l.calls == nil {
 		l.calls, l.bySeq, l.byKey = map[aside.LeftCall]*leftCall{}, map[int64]*leftCall{}, map[string]*leftKey{}
+		l.asking = make(chan struct{}, 1)
 	}
 	if l.calls[left] == nil {
-		l.calls[left] = &leftCall{}
+		l.calls[left] = &leftCall{first: left.First}
 	}
 	call := l.calls[left]
 	call.seqs, l.bySeq[row.Seq] = append(call.seqs, row.Seq), call
@@ -64,6 +70,16 @@ func (l *leftMessages) callOf(d *Delivery) *leftCall {
 		return key.call
 	}
 	return l.bySeq[d.Seq]
+}
+
+// noteReturn ends the watcher's questions about a received message, and waits for the running one. A question
+// briefly holds the inbox record, which anyone else would take for a running call.
+func (l *leftMessages) noteReturn(d *Delivery) {
+	if call := l.bySeq[d.Seq]; call != nil && call.first == d.Message.ID {
+		l.asking <- struct{}{}
+		call.isBack = true
+		<-l.asking
+	}
 }
 
 // mayHaveHung reports whether a delivery may have been in a call that did not succeed. Of each key, a batch
@@ -95,12 +111,14 @@ func (w *worker) watchLeftCalls() {
 	}
 }
 
-// lookAtLeftCall asks the inbox, the roster and the reports. Only the goroutine of watchLeftCalls changes a call.
+// lookAtLeftCall asks the inbox, the roster and the reports. Only the goroutine of watchLeftCalls records their answers.
 func (w *worker) lookAtLeftCall(left aside.LeftCall, call *leftCall) {
 	if call.recalled || call.committed {
 		return
 	}
-	committed := w.isInInbox(left.First)
+	w.left.asking <- struct{}{}
+	committed := !call.isBack && w.isInInbox(call.first)
+	<-w.left.asking
 	live := w.r.relay.subscriptions.live(w.r.Name)
 	_, isMember := live[left.Relay]
 	failed := w.r.relay.hasReported(left.Relay, failedCallKey(w.r.Name, left.First), failedCallKey(w.r.Continue, left.First))
