@@ -23,8 +23,11 @@ type ledger struct {
 	spare []Outcome // an emptied list, for reuse
 	// acknowledged are messages that the broker has from earlier leases, which could not
 	// record it.
-	acknowledged map[identity]struct{}
+	acknowledged acknowledgements
 }
+
+// acknowledgements has the key of each message.
+type acknowledgements map[identity]string
 
 // entries are what one settle records.
 type entries struct {
@@ -35,7 +38,7 @@ type entries struct {
 	done     []chan struct{} // closed after the commit
 }
 
-func newLedger(many int, acknowledged map[identity]struct{}) *ledger {
+func newLedger(many int, acknowledged acknowledgements) *ledger {
 	return &ledger{many: many, wake: make(chan struct{}, 1), now: make(chan struct{}, 1), acknowledged: acknowledged}
 }
 
@@ -163,9 +166,9 @@ func (l *ledger) acknowledge(d *Delivery) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.acknowledged == nil {
-		l.acknowledged = make(map[identity]struct{})
+		l.acknowledged = acknowledgements{}
 	}
-	l.acknowledged[identityOf(d)] = struct{}{}
+	l.acknowledged[identityOf(d)] = d.Message.Key
 }
 
 func (l *ledger) acknowledgedSeqs() (seqs []int64) {
@@ -180,22 +183,22 @@ func (l *ledger) acknowledgedSeqs() (seqs []int64) {
 func (l *ledger) dropAcknowledged(drop func(seq int64) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.acknowledged, func(m identity, _ struct{}) bool { return drop(m.seq) })
+	maps.DeleteFunc(l.acknowledged, func(m identity, _ string) bool { return drop(m.seq) })
 }
 
-// forgetAcknowledged forgets what the broker acknowledged under earlier leases, and returns how
-// many messages that were.
-func (l *ledger) forgetAcknowledged() int {
+// forgetAcknowledged forgets what the broker acknowledged under earlier leases, except for the keys to keep. It
+// returns the number of forgotten messages.
+func (l *ledger) forgetAcknowledged(keep func(key string) bool) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n := len(l.acknowledged)
-	l.acknowledged = nil
-	return n
+	maps.DeleteFunc(l.acknowledged, func(_ identity, key string) bool { return !keep(key) })
+	return n - len(l.acknowledged)
 }
 
 // allAcknowledged are the messages that the broker acknowledged and no settle recorded, under
 // this lease or an earlier one.
-func (l *ledger) allAcknowledged() map[identity]struct{} {
+func (l *ledger) allAcknowledged() acknowledgements {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all := maps.Clone(l.acknowledged) // calls that are still running may change it
@@ -204,9 +207,10 @@ func (l *ledger) allAcknowledged() map[identity]struct{} {
 			continue
 		}
 		if all == nil {
-			all = make(map[identity]struct{})
+			all = acknowledgements{}
 		}
-		all[identityOf(&l.outcomes[i].Delivery)] = struct{}{}
+		d := &l.outcomes[i].Delivery
+		all[identityOf(d)] = d.Message.Key
 	}
 	return all
 }

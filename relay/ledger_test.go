@@ -39,6 +39,20 @@ func TestLedgerRemembersWhatIsNotRecorded(t *testing.T) {
 	}
 }
 
+func TestLedgerKeepsTheAcknowledgementsOfClosedKeys(t *testing.T) {
+	waiting, other := numbered(1), numbered(2)
+	waiting.Message.Key, other.Message.Key = "closed", "open"
+	var l ledger
+	l.acknowledge(&waiting)
+	l.acknowledge(&other)
+	order := newKeyOrder(false, map[string]int{"closed": 1})
+
+	forgotten := l.forgetAcknowledged(order.isClosed)
+	if forgotten != 1 || !l.hasAcknowledged(&waiting) || l.hasAcknowledged(&other) {
+		t.Errorf("forgot %d, and kept %v; want only message 1 kept", forgotten, l.acknowledged)
+	}
+}
+
 // The list of outcomes is used again, and keeps nothing of what it held.
 func TestLedgerListIsReused(t *testing.T) {
 	var l ledger

@@ -326,7 +326,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		Topics: r.Topics, To: describeName(r.To), Start: r.Start, Hold: r.OnFailure == Hold, InboxRetention: r.InboxRetention,
 	}
 	failures := 0
-	var acknowledged map[identity]struct{}
+	var acknowledged acknowledgements
 	var revoked *worker // its successor is not there yet
 	var unanswered, publishing int
 	asking, stopAsking := context.WithCancel(ctx)

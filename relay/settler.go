@@ -125,11 +125,6 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 		return false, fmt.Errorf("record the results: %w", err)
 	}
 	r.failing.end(w.shard)
-	if time.Since(w.began) > r.relay.config.Lease {
-		// What was not handed out again by now had been recorded after all, or waits
-		// behind so many messages that remembering it would cost too much.
-		r.figures.duplicatesPossible.Add(uint64(w.ledger.forgetAcknowledged()))
-	}
 	for _, c := range e.done {
 		close(c)
 	}

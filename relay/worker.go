@@ -75,7 +75,7 @@ type worker struct {
 	shutOut    error // the broker refuses everything under this lease
 }
 
-func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can leaseCapabilities, acknowledged map[identity]struct{}) *worker {
+func (r *route) newWorker(ctx context.Context, shard int, lease Lease, can leaseCapabilities, acknowledged acknowledgements) *worker {
 	now := time.Now()
 	w := &worker{
 		r: r, shard: shard, lease: lease, can: can, held: ctx, began: now, publisher: r.Publisher,
@@ -249,6 +249,11 @@ func (w *worker) settled(e *entries) {
 		w.follow(head)
 	}
 	now := time.Now()
+	if now.Sub(w.began) > w.r.relay.config.Lease {
+		// Unless it waits for its key, an acknowledged message that has not come again by now was recorded
+		// after all, or is behind so many others that remembering it would cost too much.
+		w.r.figures.duplicatesPossible.Add(uint64(w.ledger.forgetAcknowledged(w.order.isClosed)))
+	}
 	w.noteFragments(now)
 	w.evictReturned(now)
 	w.r.callBack(now)
@@ -288,7 +293,7 @@ func (w *worker) freeRoom() {
 // acknowledged are those that the broker acknowledged and no settle recorded. unanswered
 // counts those that may have arrived although no answer came. publishing counts those that
 // are still being published.
-func (w *worker) mayBeRepeated() (acknowledged map[identity]struct{}, unanswered, publishing int) {
+func (w *worker) mayBeRepeated() (acknowledged acknowledgements, unanswered, publishing int) {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	for _, o := range w.outlets {
