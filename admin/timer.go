@@ -10,7 +10,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/outbox"
 )
@@ -43,18 +42,11 @@ func (f *Filter) validateTimers() error {
 
 // scanTimers reads from the store's timers. A store without them has none.
 func (a *Admin) scanTimers(ctx context.Context, q timers.Query) ([]timers.Timer, error) {
-	table, ok := a.tableOfTimers()
-	if !ok {
+	table := timers.TableOf[Entry](a.store)
+	if table == nil {
 		return nil, nil
 	}
 	return table.Scan(ctx, q)
-}
-
-func (a *Admin) tableOfTimers() (table timers.Table[Entry], ok bool) {
-	if keeper, keeps := a.store.(contract.TimerKeeper); keeps {
-		table, ok = keeper.Timers().(timers.Table[Entry])
-	}
-	return table, ok
 }
 
 // walkTimers is walk for timers. They come in the order of key, topic and type.

@@ -131,8 +131,8 @@ func (d *timerDiscard) report(t Touched) {
 
 // delete returns how many timers it has deleted with each ID. Applications can give several the same one.
 func (d *timerDiscard) delete(ctx context.Context, items []Item) (map[uuid.UUID]int, error) {
-	table, ok := d.admin.tableOfTimers()
-	if !ok || d.request.DryRun || len(items) == 0 {
+	table := timers.TableOf[Entry](d.admin.store)
+	if table == nil || d.request.DryRun || len(items) == 0 {
 		return nil, nil
 	}
 	d.recordKey(items)

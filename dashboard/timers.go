@@ -8,7 +8,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/text/admintext"
 )
@@ -18,10 +17,8 @@ var timerPlace = admin.Place{Seq: math.MaxInt64}
 
 // Timers returns the store's timers, with its limits and without hidden content. It is nil if there are none.
 func (s hidingStore) Timers() any {
-	if keeper, ok := s.Store.(contract.TimerKeeper); ok {
-		if table, ok := keeper.Timers().(timers.Table[admin.Entry]); ok {
-			return hidingTimers{s, table}
-		}
+	if table := timers.TableOf[admin.Entry](s.Store); table != nil {
+		return hidingTimers{s, table}
 	}
 	return nil
 }

@@ -111,7 +111,7 @@ func (t mysqlTables) fire(ctx context.Context, timer timers.Timer) error {
 }
 
 func (m memory) timers(ctx context.Context) (all []timers.Timer, err error) {
-	table := memstore.NewAdmin(m.store).Timers().(timers.Table[admin.Entry])
+	table := timers.TableOf[admin.Entry](memstore.NewAdmin(m.store))
 	for query := (timers.Query{Payloads: true, Limit: 1000}); ; {
 		page, err := table.Scan(ctx, query)
 		if err != nil || len(page) == 0 {

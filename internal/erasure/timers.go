@@ -11,7 +11,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
@@ -27,7 +26,6 @@ type Timers struct {
 	Deleted int64
 
 	store   admin.Store
-	table   timers.Table[admin.Entry]
 	filter  admin.Filter
 	layout  admin.Layout // from before the search
 	counted map[timers.Name]uuid.UUID
@@ -44,9 +42,6 @@ func FindTimers(ctx context.Context, store admin.Store, layout admin.Layout, f a
 	onlyReferences := len(f.Places) > 0 && len(f.IDs) == 0
 	f.States, f.Places = []outbox.State{admin.Timer}, nil
 	t := &Timers{store: store, filter: f, layout: layout, counted: map[timers.Name]uuid.UUID{}}
-	if keeper, ok := store.(contract.TimerKeeper); ok {
-		t.table, _ = keeper.Timers().(timers.Table[admin.Entry])
-	}
 	if onlyReferences {
 		return t, nil
 	}
@@ -130,7 +125,7 @@ func (t *Timers) delete(ctx context.Context, all map[timers.Name]uuid.UUID, o *O
 		if len(page) < pageSize && left > 0 {
 			continue
 		}
-		deleted, err := t.table.Delete(ctx, page, entry)
+		deleted, err := timers.TableOf[admin.Entry](t.store).Delete(ctx, page, entry)
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -81,6 +82,14 @@ type Table[Entry any] interface {
 	// keeps one locked for several seconds. It records the entry in the same transaction, as
 	// admin.Changer does, if it removed any.
 	Delete(ctx context.Context, list []Timer, entry *Entry) ([]uuid.UUID, error)
+}
+
+// TableOf returns the timers of an admin.Store, or nil if it keeps none. Entry is admin.Entry.
+func TableOf[Entry any](store any) (table Table[Entry]) {
+	if keeper, ok := store.(contract.TimerKeeper); ok {
+		table, _ = keeper.Timers().(Table[Entry])
+	}
+	return table
 }
 
 // Query selects timers. A field with its zero value selects all. The caller applies further filters.
