@@ -80,8 +80,7 @@ func (d *timerDiscard) change(ctx context.Context, items []Item) error {
 		switch {
 		case r.DryRun:
 			result.Found.timers = append(result.Found.timers, newFoundTimer(&t.Item))
-		case deleted[t.ID] > 0:
-			deleted[t.ID]--
+		case deleted[timers.Name{Key: t.Key, Topic: t.Topic, Type: t.Type}]:
 			t.Changed = true
 			result.Changed++
 		default:
@@ -129,8 +128,8 @@ func (d *timerDiscard) report(t Touched) {
 	}
 }
 
-// delete returns how many timers it has deleted with each ID. Applications can give several the same one.
-func (d *timerDiscard) delete(ctx context.Context, items []Item) (map[uuid.UUID]int, error) {
+// delete returns the names of the timers that it has deleted.
+func (d *timerDiscard) delete(ctx context.Context, items []Item) (map[timers.Name]bool, error) {
 	table := timers.TableOf[Entry](d.admin.store)
 	if table == nil || d.request.DryRun || len(items) == 0 {
 		return nil, nil
@@ -140,10 +139,10 @@ func (d *timerDiscard) delete(ctx context.Context, items []Item) (map[uuid.UUID]
 	for i, m := range items {
 		list[i].ID, list[i].Key, list[i].Topic, list[i].Type = m.ID, m.Key, m.Topic, m.Type
 	}
-	ids, err := table.Delete(ctx, list, d.entry)
-	deleted := map[uuid.UUID]int{}
-	for _, id := range ids {
-		deleted[id]++
+	names, err := table.Delete(ctx, list, d.entry)
+	deleted := map[timers.Name]bool{}
+	for _, name := range names {
+		deleted[name] = true
 	}
 	return deleted, err
 }

@@ -5,8 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/text/admintext"
@@ -33,8 +31,8 @@ func (t hidingTimers) Summary(ctx context.Context) (timers.Summary, error) {
 	return inTurn(ctx, t.store.limitedStore, func() (timers.Summary, error) { return t.table.Summary(ctx) })
 }
 
-func (t hidingTimers) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) ([]uuid.UUID, error) {
-	return inTurn(ctx, t.store.limitedStore, func() ([]uuid.UUID, error) { return t.table.Delete(ctx, list, entry) })
+func (t hidingTimers) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) ([]timers.Name, error) {
+	return inTurn(ctx, t.store.limitedStore, func() ([]timers.Name, error) { return t.table.Delete(ctx, list, entry) })
 }
 
 // Scan leaves out hidden payloads and headers, so that no filter on them finds the timer.

@@ -131,24 +131,13 @@ func (t *Timers) delete(ctx context.Context, all map[timers.Name]uuid.UUID, o *O
 		}
 		t.Deleted += int64(len(deleted))
 		if len(deleted) < len(page) {
-			missed = append(missed, notDeleted(page, deleted)...)
+			wasDeleted := func(timer timers.Timer) bool { return slices.Contains(deleted, timer.Name()) }
+			missed = append(missed, slices.DeleteFunc(page, wasDeleted)...)
 		}
 		page = nil
 		o.Progress("erased %d timers so far", t.Deleted)
 	}
 	return missed, nil
-}
-
-// notDeleted returns the timers that may not have been deleted. Several can have the same ID.
-func notDeleted(page []timers.Timer, deleted []uuid.UUID) []timers.Timer {
-	remaining := map[uuid.UUID]int{}
-	for i := range page {
-		remaining[page[i].ID]++
-	}
-	for _, id := range deleted {
-		remaining[id]--
-	}
-	return slices.DeleteFunc(page, func(t timers.Timer) bool { return remaining[t.ID] == 0 })
 }
 
 // deleteReplacements deletes the timers that now have the names of the missed ones, if they fit the filter

@@ -69,7 +69,7 @@ type hookedTable struct {
 	fixture *fixture
 }
 
-func (h hookedTable) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) ([]uuid.UUID, error) {
+func (h hookedTable) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) ([]timers.Name, error) {
 	if err := h.fixture.beforeDelete(); err != nil {
 		return nil, err
 	}

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/timers"
 )
@@ -82,7 +80,7 @@ func (a adminTimers) Scan(ctx context.Context, q timers.Query) (list []timers.Ti
 	return list, ctx.Err()
 }
 
-func (a adminTimers) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) (deleted []uuid.UUID, err error) {
+func (a adminTimers) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) (deleted []timers.Name, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -99,7 +97,7 @@ func (a adminTimers) Delete(ctx context.Context, list []timers.Timer, entry *adm
 			name, id := list[i].Name(), list[i].ID
 			if row := s.timers.rows[name]; row != nil && row.committed.ID == id {
 				delete(s.timers.rows, name)
-				deleted = append(deleted, id)
+				deleted = append(deleted, name)
 			}
 		}
 		if len(deleted) > 0 {

@@ -47,7 +47,7 @@ const (
 		WHERE coalesce(bytes_before, 0) < $10::bigint ORDER BY key, topic, type`
 
 	deleteTimersSQL = `DELETE FROM {s}.timer AS t USING unnest($1::text[], $2::text[], $3::text[], $4::text[]::uuid[]) AS o (key, topic, type, id)
-		WHERE t.key = o.key AND t.topic = o.topic AND t.type = o.type AND t.id = o.id RETURNING t.id`
+		WHERE t.key = o.key AND t.topic = o.topic AND t.type = o.type AND t.id = o.id RETURNING t.key, t.topic, t.type`
 )
 
 const (
@@ -143,7 +143,7 @@ func afterPrefix(prefix string) string {
 	return ""
 }
 
-func (t timerTable) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) ([]uuid.UUID, error) {
+func (t timerTable) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) ([]timers.Name, error) {
 	deadline := time.Now().Add(deletePatience)
 	for {
 		deleted, err := t.tryDelete(ctx, list, entry)
@@ -159,7 +159,7 @@ func (t timerTable) Delete(ctx context.Context, list []timers.Timer, entry *admi
 	}
 }
 
-func (t timerTable) tryDelete(ctx context.Context, list []timers.Timer, entry *admin.Entry) (deleted []uuid.UUID, err error) {
+func (t timerTable) tryDelete(ctx context.Context, list []timers.Timer, entry *admin.Entry) (deleted []timers.Name, err error) {
 	var keys, topics, types, ids []string
 	for i := range list {
 		timer := &list[i]
@@ -172,7 +172,7 @@ func (t timerTable) tryDelete(ctx context.Context, list []timers.Timer, entry *a
 			return err
 		}
 		rows, _ := tx.Query(ctx, t.admin.schema.sql(deleteTimersSQL), keys, topics, types, ids) // CollectRows returns the error
-		deleted, err = pgx.CollectRows(rows, pgx.RowTo[uuid.UUID])
+		deleted, err = pgx.CollectRows(rows, pgx.RowToStructByPos[timers.Name])
 		if err != nil || len(deleted) == 0 {
 			return err
 		}

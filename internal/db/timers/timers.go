@@ -77,11 +77,11 @@ type Table[Entry any] interface {
 	// Scan returns the timers that fit, in the order of their names. It returns fewer than Query.Limit at
 	// the end of the table, or if it reads payloads and they are large: only an empty result is the end.
 	Scan(ctx context.Context, q Query) ([]Timer, error)
-	// Delete removes those of the timers that still have their name and ID, and returns their IDs. It waits
+	// Delete removes those of the timers that still have their name and ID, and returns their names. It waits
 	// for a relay that is firing one of them. It fails, and removes none, if an application's transaction
 	// keeps one locked for several seconds. It records the entry in the same transaction, as
 	// admin.Changer does, if it removed any.
-	Delete(ctx context.Context, list []Timer, entry *Entry) ([]uuid.UUID, error)
+	Delete(ctx context.Context, list []Timer, entry *Entry) ([]Name, error)
 }
 
 // TableOf returns the timers of an admin.Store, or nil if it keeps none. Entry is admin.Entry.

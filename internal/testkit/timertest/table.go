@@ -56,7 +56,7 @@ func deleteRemoves[Tx any](f *fixture[Tx]) {
 	f.schedule(f.timer("replaced", "new", time.Hour))
 	f.fire(1)
 	entry := &admin.Entry{By: "anna", Action: string(admin.Discard)}
-	remove := func(some []timers.Timer, want ...uuid.UUID) {
+	remove := func(some []timers.Timer, want ...timers.Name) {
 		f.Helper()
 		got, err := f.table.Delete(f.Context(), some, entry)
 		f.must(err)
@@ -84,8 +84,8 @@ func deleteRemoves[Tx any](f *fixture[Tx]) {
 		f.Errorf("nothing was deleted, but the audit log has %+v", entries)
 	}
 
-	remove(list[:1], list[0].ID)
-	remove(list, list[1].ID)
+	remove(list[:1], list[0].Name())
+	remove(list, list[1].Name())
 	f.wantWaiting("new")
 	if entries := audit(); len(entries) != 1 || entries[0].ID != entry.ID || entries[0].Count != 2 || entries[0].By != "anna" {
 		f.Errorf("the audit log has %+v, want one entry for both timers", entries)

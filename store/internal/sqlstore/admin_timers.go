@@ -131,13 +131,13 @@ func (l lockedTimer) Error() string {
 	return fmt.Sprintf("an open transaction keeps a timer of topic %q locked: try again when it has ended", l.name.Topic)
 }
 
-func (t timerTable) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) ([]uuid.UUID, error) {
+func (t timerTable) Delete(ctx context.Context, list []timers.Timer, entry *admin.Entry) ([]timers.Name, error) {
 	if len(list) == 0 {
 		return nil, nil
 	}
 	var awaited *timers.Name
 	for end := time.Now().Add(lockedTimerPatience); ; {
-		ids, err := t.tryDelete(ctx, list, entry, awaited)
+		deleted, err := t.tryDelete(ctx, list, entry, awaited)
 		if locked, ok := errors.AsType[lockedTimer](err); ok && time.Now().Before(end) {
 			awaited = &locked.name
 			continue
@@ -145,12 +145,12 @@ func (t timerTable) Delete(ctx context.Context, list []timers.Timer, entry *admi
 		if err != nil {
 			return nil, timerError(t.database, "delete timers", err)
 		}
-		return ids, nil
+		return deleted, nil
 	}
 }
 
 // tryDelete waits only for the awaited timer, which may be nil. If another is locked, it changes nothing.
-func (t timerTable) tryDelete(ctx context.Context, list []timers.Timer, entry *admin.Entry, awaited *timers.Name) (ids []uuid.UUID, _ error) {
+func (t timerTable) tryDelete(ctx context.Context, list []timers.Timer, entry *admin.Entry, awaited *timers.Name) (deleted []timers.Name, _ error) {
 	written := *entry
 	err := t.db.inTx(ctx, func(tx *transaction) error {
 		if awaited != nil {
@@ -168,14 +168,14 @@ func (t timerTable) tryDelete(ctx context.Context, list []timers.Timer, entry *a
 			return err
 		}
 		for i := range found {
-			ids = append(ids, found[i].ID)
+			deleted = append(deleted, found[i].Name())
 		}
 		return recordEntry(ctx, tx, &written, int64(len(found)))
 	})
 	if err == nil {
 		*entry = written
 	}
-	return ids, err
+	return deleted, err
 }
 
 // lockUnchanged locks and returns the timers that still have their name and ID. The error is a
