@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unique"
 
 	"github.com/google/uuid"
 
@@ -62,13 +63,21 @@ type Page struct {
 	Shard int
 	Seqs  []int64
 	IDs   []uuid.UUID // in the same order
+
+	topics []unique.Handle[string] // in the same order
 }
 
-// items returns the messages with only their places and IDs.
+// Add appends a message.
+func (p *Page) Add(seq int64, id uuid.UUID, topic string) {
+	p.Seqs, p.IDs, p.topics = append(p.Seqs, seq), append(p.IDs, id), append(p.topics, unique.Make(topic))
+}
+
+// items returns the messages with only their places, IDs and topics.
 func (p Page) items() []admin.Item {
 	items := make([]admin.Item, len(p.Seqs))
 	for i := range items {
 		items[i].Shard, items[i].Seq, items[i].ID = p.Shard, p.Seqs[i], p.IDs[i]
+		items[i].Topic = p.topics[i].Value()
 	}
 	return items
 }
@@ -98,7 +107,7 @@ type Store interface {
 	Adopted(ctx context.Context) ([]string, error)
 }
 
-// Plan is the messages that fit a selection. It takes 24 bytes per message.
+// Plan is the messages that fit a selection. It takes 32 bytes per message.
 type Plan struct {
 	store     Store
 	selection Selection
@@ -123,7 +132,7 @@ func NewPlan(ctx context.Context, store Store, s Selection, shards int) (*Plan, 
 		}
 		for from := 0; from < len(all.Seqs); from += pageSize {
 			to := min(from+pageSize, len(all.Seqs))
-			plan.pages = append(plan.pages, Page{shard, all.Seqs[from:to], all.IDs[from:to]})
+			plan.pages = append(plan.pages, Page{shard, all.Seqs[from:to], all.IDs[from:to], all.topics[from:to]})
 		}
 	}
 	return plan, nil

@@ -40,7 +40,7 @@ func (p *Plan) Narrow(ctx context.Context, store admin.Store, layout *admin.Layo
 			if len(f.States) > 0 && !slices.Contains(f.States, state) {
 				continue
 			}
-			kept.Seqs, kept.IDs = append(kept.Seqs, m.Seq), append(kept.IDs, m.ID)
+			kept.Add(m.Seq, m.ID, m.Topic)
 			if counts.States[state]++; slices.Contains(unsent, state) {
 				if counts.Unsent++; m.NotBefore.After(layout.Now) {
 					counts.NotDue++

@@ -29,6 +29,7 @@ type Timers struct {
 	filter  admin.Filter
 	layout  admin.Layout // from before the search
 	counted map[timers.Name]uuid.UUID
+	byTopic map[string]int // the counted ones, and from Plan.Run on the deleted ones
 }
 
 // deleteAttempts limits how often an erasure follows a timer that applications keep replacing.
@@ -41,11 +42,14 @@ var errReplaced = errors.New("an application keeps replacing a selected timer: s
 func FindTimers(ctx context.Context, store admin.Store, layout admin.Layout, f admin.Filter) (*Timers, error) {
 	onlyReferences := len(f.Places) > 0 && len(f.IDs) == 0
 	f.States, f.Places = []outbox.State{admin.Timer}, nil
-	t := &Timers{store: store, filter: f, layout: layout, counted: map[timers.Name]uuid.UUID{}}
+	t := &Timers{store: store, filter: f, layout: layout, counted: map[timers.Name]uuid.UUID{}, byTopic: map[string]int{}}
 	if onlyReferences {
 		return t, nil
 	}
-	err := t.list(ctx, f, func(name timers.Name, id uuid.UUID) { t.counted[name] = id })
+	err := t.list(ctx, f, func(name timers.Name, id uuid.UUID) {
+		t.counted[name] = id
+		t.byTopic[name.Topic]++
+	})
 	if errors.Is(err, timers.ErrDenied) {
 		t.Denied, err = true, nil
 	}
@@ -100,6 +104,7 @@ func (p *Plan) eraseTimers(ctx context.Context, o *Options, entry *admin.Entry) 
 	if t.Count() == 0 {
 		return nil
 	}
+	clear(t.byTopic)
 	missed, err := t.delete(ctx, t.counted, o, entry)
 	if errors.Is(err, timers.ErrDenied) {
 		t.Denied, err = true, nil
@@ -130,6 +135,9 @@ func (t *Timers) delete(ctx context.Context, all map[timers.Name]uuid.UUID, o *O
 			return nil, err
 		}
 		t.Deleted += int64(len(deleted))
+		for _, name := range deleted {
+			t.byTopic[name.Topic]++
+		}
 		if len(deleted) < len(page) {
 			wasDeleted := func(timer timers.Timer) bool { return slices.Contains(deleted, timer.Name()) }
 			missed = append(missed, slices.DeleteFunc(page, wasDeleted)...)
@@ -226,7 +234,7 @@ func (p *Plan) addNamesakes(ctx context.Context, s Selection) error {
 				return err
 			}
 			if _, counted := t.counted[timers.Name{Key: m.Key, Topic: m.Topic, Type: m.Type}]; counted {
-				kept.Seqs, kept.IDs = append(kept.Seqs, items[i].Seq), append(kept.IDs, items[i].ID)
+				kept.Add(items[i].Seq, items[i].ID, m.Topic)
 			}
 		}
 		if kept.Seqs != nil {

@@ -41,7 +41,7 @@ func (f *fixture) Select(_ context.Context, s *Selection, _ int) (p Page, _ erro
 		case s.Key != nil && m.Key != *s.Key, s.Named() && !slices.Contains(s.IDs, m.ID):
 		case m.CreatedAt.Before(s.Since), !s.Until.IsZero() && !m.CreatedAt.Before(s.Until):
 		default:
-			p.Seqs, p.IDs = append(p.Seqs, int64(i+1)), append(p.IDs, m.ID)
+			p.Add(int64(i+1), m.ID, m.Topic)
 		}
 	}
 	return p, nil

@@ -22,8 +22,8 @@ const (
 	erasableSQL = `($2::text IS NULL OR key = $2) AND starts_with(key, $10::text) AND ($3::text[] = ARRAY['**'] OR {s}.takes_topic($3::text[], topic)) AND ($4::text = '' OR type = $4)
 		AND ($5::timestamptz IS NULL OR created_at >= $5) AND ($6::timestamptz IS NULL OR created_at < $6)
 		AND (NOT $7::boolean OR id = ANY ($8::text[]::uuid[]) OR seq = ANY ($9::bigint[]))`
-	selectErasableSQL = `SELECT seq, id FROM {log} WHERE ` + erasableSQL + `
-		UNION SELECT seq, id FROM {s}.parked WHERE shard = $1 AND ` + erasableSQL + ` ORDER BY seq`
+	selectErasableSQL = `SELECT DISTINCT ON (seq, id) seq, id, topic FROM (SELECT seq, id, topic FROM {log} WHERE ` + erasableSQL + `
+		UNION ALL SELECT seq, id, topic FROM {s}.parked WHERE shard = $1 AND ` + erasableSQL + `) AS found ORDER BY seq, id`
 
 	// lockAllCursorsSQL waits for settles and operators' actions. Unlike a lock on rows, it also keeps a
 	// new route from reading a message before the erasure has committed.
@@ -80,8 +80,9 @@ func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p 
 			s.Named(), uuid.UUIDs(s.IDs).Strings(), s.Seqs(shard), s.KeyPrefix)
 		var seq int64
 		var id [16]byte
-		_, err := pgx.ForEachRow(rows, []any{&seq, &id}, func() error {
-			p.Seqs, p.IDs = append(p.Seqs, seq), append(p.IDs, id)
+		var topic string
+		_, err := pgx.ForEachRow(rows, []any{&seq, &id, &topic}, func() error {
+			p.Add(seq, id, topic)
 			return nil
 		})
 		return err

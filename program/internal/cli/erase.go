@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/erasure"
 	"github.com/postrider/postrider/internal/text/admintext"
+	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -36,15 +37,20 @@ type eraseCommand struct {
 func (*eraseCommand) Help() string {
 	return `Permanently removes the payloads, headers and errors of messages on all routes, and the filters and notes of related audit entries. Relays can keep running. The output lists where copies may remain, such as brokers and backups.
 
+Different topics can use the same key, such as customer 4711 and product 4711, so combine --key with --topic. The output counts by topic.
+
 Unsent messages are discarded, and timers are deleted. To keep both, add --state sent, which selects only messages that all their routes have sent. --state timer selects only timers.
 
 Examples:
 
-  postrider erase --key 4711 --dry-run
-  postrider erase --key anna@example.com --keys-too --note 'request 2291'
+  postrider erase --topic customers --key 4711 --dry-run
+  postrider erase --topic signup --key anna@example.com --keys-too --note 'request 2291'
   postrider erase --payload anna@example.com --state sent
   postrider erase --topic signup --until 30d --yes`
 }
+
+// The most topics that the text and the JSON list.
+const topicsInText, topicsInJSON = 20, 1000
 
 // eraseResult is the result of the command, and its JSON.
 type eraseResult struct {
@@ -67,7 +73,17 @@ type eraseResult struct {
 	TimersKept      int  `json:"timers_kept,omitempty"`
 	TimersUnchecked bool `json:"timers_unchecked,omitempty"`
 
+	Topics        []erasure.TopicCount `json:"topics"`
+	TopicsOmitted int                  `json:"topics_omitted,omitempty"`
+
 	timers *erasure.Timers
+}
+
+// count sets what the plan has found, or erased.
+func (r *eraseResult) count(plan *erasure.Plan) {
+	all := plan.Topics()
+	listed := min(len(all), topicsInJSON)
+	r.Matched, r.Topics, r.TopicsOmitted = plan.Count(), all[:listed], len(all)-listed
 }
 
 func (e *eraseCommand) Run(p *process, ctx context.Context) error {
@@ -142,7 +158,8 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	if result.AuditCleared, err = plan.AuditEntries(ctx); err != nil {
 		return nil, err
 	}
-	result.Matched, result.NotFound = plan.Count(), plan.Missing()
+	result.count(plan)
+	result.NotFound = plan.Missing()
 	result.NotReached, err = e.notReached(ctx, store, o.config)
 	return plan, err
 }
@@ -181,7 +198,8 @@ func (e *eraseCommand) erase(ctx context.Context, o *office, store erasure.Store
 		line.show("vacuuming the file")
 		err = file.Vacuum(ctx)
 	}
-	result.Matched, result.TimersErased = plan.Count(), result.timers.Deleted // timers may have become messages
+	result.count(plan) // timers may have become messages
+	result.TimersErased = result.timers.Deleted
 	result.Erased, result.AuditID = entry.Count-result.TimersErased, entry.ID
 	switch {
 	case err == nil:
@@ -239,12 +257,15 @@ func (e *eraseCommand) notReached(ctx context.Context, store erasure.Store, c *c
 
 // details lists the changes. preview means that the operator can still choose other messages.
 func (r *eraseResult) details(preview bool) []string {
-	lines := countLines(r.Counts, 0)
+	lines := append(r.topicLines(), countLines(r.Counts, 0)...)
 	if len(r.AuditCleared) > 0 {
 		lines = append(lines, "  audit entries that lose their filter and note: "+strings.Trim(fmt.Sprint(r.AuditCleared), "[]"))
 	}
 	if r.Matched+r.TimersMatched+len(r.AuditCleared) > 0 {
 		lines = append(lines, "  status hides the relays' current errors until they recur")
+	}
+	if preview && len(r.Topics) > 1 {
+		lines = append(lines, "To erase only some of these topics, use --topic.")
 	}
 	if r.Counts.Unsent > 0 {
 		lines = append(lines, "Later messages of the same keys are sent without the erased ones, also with on_failure: hold.")
@@ -260,6 +281,17 @@ func (r *eraseResult) details(preview bool) []string {
 	if r.timers.Denied {
 		lines = append(lines, "Timers were not checked, because "+timers.ErrDenied.Error()+".",
 			"To erase them, "+admintext.GrantTimers+". Then repeat this command.")
+	}
+	return lines
+}
+
+func (r *eraseResult) topicLines() (lines []string) {
+	listed := min(len(r.Topics), topicsInText)
+	for _, t := range r.Topics[:listed] {
+		lines = append(lines, "  topic "+phrase.Name(t.Topic)+": "+messagesAndTimers(t.Messages, t.Timers))
+	}
+	if more := len(r.Topics) - listed + r.TopicsOmitted; more > 0 {
+		lines = append(lines, "  and "+texts.Count(more, "more topic"))
 	}
 	return lines
 }

@@ -83,7 +83,7 @@ func (e eraser) Select(ctx context.Context, s *erasure.Selection, shard int) (p 
 		if err == nil && takes(topic) {
 			var id uuid.UUID // a parked row has none if somebody has deleted its message
 			copy(id[:], bytes)
-			p.Seqs, p.IDs = append(p.Seqs, seq), append(p.IDs, id)
+			p.Add(seq, id, topic)
 		}
 		return err
 	})
