@@ -206,7 +206,7 @@ function nestedJson(value: unknown, path: string, parents: unknown[], bigints: '
   if (typeof own?.toJSON === 'function') value = own.toJSON();
   if (typeof value === 'string') return JSON.stringify(text(value, path));
   if (typeof value === 'bigint' && bigints === 'refuse')
-    refuse(`${path} is a bigint, which would arrive as a rounded number: pass a string`);
+    refuse(`${path} is a bigint, which would not arrive as one: pass a string`);
   if (value === null || typeof value === 'boolean' || typeof value === 'bigint' || Number.isFinite(value))
     return String(value);
   if (parents.includes(value)) refuse(`${path} contains itself`);

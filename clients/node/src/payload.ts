@@ -2,6 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import { types } from 'node:util';
+import { changedIntegers, isChangedInteger, type LongNumber, longNumbers } from './long-numbers.js';
 import { isStackOverflow, json, refuse } from './message.js';
 
 /** A validator that implements Standard Schema, version 1, such as one of zod, Valibot or ArkType. */
@@ -35,9 +36,13 @@ export const isSchema = (value: unknown): value is StandardSchema =>
   typeof (value as Partial<StandardSchema> | undefined)?.['~standard']?.validate === 'function';
 
 const maxIssues = 3;
+/** Limits the work for a schema that reports one issue at a time. */
+const maxOffers = 10;
 const utf8 = new TextDecoder();
 
 export class Codec {
+  private hasWarned = false;
+
   /** `subject` names the topic and the type in errors. */
   constructor(
     private readonly subject: string,
@@ -61,23 +66,73 @@ export class Codec {
   }
 
   async decode(payload: Uint8Array | string): Promise<unknown> {
-    const document = { data: this.parse(payload) };
-    if (!this.schema) return document.data;
-    const untried = new Map<string, unknown[]>();
-    for (;;) {
-      const result = await this.validate(this.schema, document.data);
-      if (!result.issues) return result.value;
-      if (!replaceNulls(document, result.issues, untried)) throw this.undecodable(describe(result.issues));
-    }
+    if (typeof payload !== 'string' && !isUtf8(payload)) throw this.undecodable('the payload is not UTF-8');
+    const text = typeof payload === 'string' ? payload : utf8.decode(payload);
+    const data = this.parse(text);
+    if (!this.schema) return withDigits(data, changedIntegers(text, data));
+    const long = longNumbers(text, data);
+    let result = await this.read(this.schema, data);
+    if (long.length > 0) result = await this.offerDigits(this.schema, text, long, result);
+    if (result.issues) throw this.undecodable(describe(result.issues));
+    return result.value;
   }
 
-  private parse(payload: Uint8Array | string): unknown {
-    if (typeof payload !== 'string' && !isUtf8(payload)) throw this.undecodable('the payload is not UTF-8');
+  private parse(text: string): unknown {
     try {
-      return JSON.parse(typeof payload === 'string' ? payload : utf8.decode(payload));
+      return JSON.parse(text);
     } catch {
       throw this.undecodable('the payload is not JSON');
     }
+  }
+
+  private async read(schema: StandardSchema, data: unknown): Promise<Validated<unknown>> {
+    const document = { data };
+    const untried = new Map<string, unknown[]>();
+    for (;;) {
+      const result = await this.validate(schema, document.data);
+      if (!result.issues || !replaceNulls(document, result.issues, untried)) return result;
+    }
+  }
+
+  /**
+   * Reads the text again, with long numbers as strings wherever the schema takes one. What is a number in `rounded`,
+   * the result of the first reading, stays one, unless it is an integer that has changed.
+   */
+  private async offerDigits(
+    schema: StandardSchema,
+    text: string,
+    long: LongNumber[],
+    rounded: Validated<unknown>,
+  ): Promise<Validated<unknown>> {
+    const staysNumber = (number: LongNumber): boolean => typeof outputFor(number, rounded) === 'number';
+    let offered = long.filter((number) => isChangedInteger(number) || !staysNumber(number));
+    let best = rounded;
+    for (let offer = 0; offer < maxOffers && offered.length > 0; offer++) {
+      const result = await this.read(schema, withDigits(JSON.parse(text), offered)).catch(() => undefined);
+      if (!result) break;
+      // A schema can also refuse without an issue, by putting a fallback in the string's place.
+      const taken = result.issues
+        ? withoutIssues(offered, result.issues)
+        : offered.filter((number) => !staysNumber(number) || String(outputFor(number, result)) === number.digits);
+      if (taken.length === offered.length) {
+        if (!result.issues || rounded.issues) best = result;
+        break;
+      }
+      offered = taken;
+    }
+    const exact = new Set(best === rounded ? [] : offered);
+    const lost = long.find((number) => isChangedInteger(number) && !exact.has(number));
+    if (lost && !best.issues) this.warnOfRounding(lost);
+    return best;
+  }
+
+  private warnOfRounding({ path }: LongNumber): void {
+    if (this.hasWarned) return;
+    this.hasWarned = true;
+    process.emitWarning(
+      `postrider: ${this.subject}: ${path.join('.')} is rounded, because the integer is too large for a number: ` +
+        'let the schema take a string of its digits, as z.coerce.bigint() does',
+    );
   }
 
   private validate(schema: StandardSchema, value: unknown): Validated<unknown> | Promise<Validated<unknown>> {
@@ -123,6 +178,25 @@ function valueAt(root: unknown, path: PropertyKey[]): unknown {
     value = (value as Container)[key];
   }
   return value;
+}
+
+/** Replaces the numbers with their digits, in place. */
+function withDigits(data: unknown, numbers: LongNumber[]): unknown {
+  const document = { data };
+  for (const { path, digits } of numbers) {
+    const parent = valueAt(document, path.slice(0, -1)) as Container;
+    parent[path.at(-1) as string] = digits;
+  }
+  return document.data;
+}
+
+const outputFor = ({ path }: LongNumber, result: Validated<unknown>): unknown =>
+  result.issues ? undefined : valueAt({ data: result.value }, path);
+
+/** Leaves out the numbers that have an issue, or are inside a value that has one. */
+function withoutIssues(numbers: LongNumber[], issues: readonly Issue[]): LongNumber[] {
+  const places = new Set(issues.map((issue) => JSON.stringify(['data', ...pathOf(issue).map(String)])));
+  return numbers.filter(({ path }) => !path.some((_, i) => places.has(JSON.stringify(path.slice(0, i + 1)))));
 }
 
 /**

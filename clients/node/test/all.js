@@ -4,6 +4,7 @@ import './cli.test.js';
 import './constraints.test.js';
 import './drivers.test.js';
 import './limits.test.js';
+import './long-numbers.test.js';
 import './messages.test.js';
 import './outage.test.js';
 import './payloads.test.js';

@@ -1,0 +1,76 @@
+// Numbers that a double does not hold, as PostgreSQL, Go and Python write them.
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { topic } from 'postrider';
+import { z } from 'zod';
+
+const big = '9007199254740993';
+const third = '0.33333333333333333333';
+const decode = (schema, payload) => topic('rows', schema).decode({ payload });
+
+function warningsOf(t) {
+  const { mock } = t.mock.method(process, 'emitWarning', () => {});
+  return () => mock.calls.map((call) => call.arguments[0]);
+}
+
+describe('long numbers', () => {
+  test('without a schema, only an integer that would change is a string', async () => {
+    for (const [payload, data] of [
+      [big, big],
+      [`{"a": [ -${big},1,\n${big}],"__proto__":${big}}`, { a: [`-${big}`, 1, big], ['__proto__']: big }],
+      [`["\\\\",${big},"\\",${big}",{":${big}":1}]`, ['\\', big, `",${big}`, { [`:${big}`]: 1 }]],
+      [`[${'9'.repeat(400)}]`, ['9'.repeat(400)]],
+      [`[${third},1e400,1000000000000000000000]`, [1 / 3, Infinity, 1e21]],
+      [JSON.stringify([2 ** 53, 2 ** 60, 0.1 + 0.2, Number.MAX_VALUE]), [2 ** 53, 2 ** 60, 0.1 + 0.2, Number.MAX_VALUE]],
+    ]) assert.deepEqual(await decode(undefined, payload), data);
+    await assert.rejects(decode(undefined, `{${big}:1}`), /not JSON/);
+    await decode(undefined, `${'['.repeat(100_000)}${big}${']'.repeat(100_000)}`);
+  });
+
+  test('a schema that takes a string gets the digits, and other fields stay as they are', async (t) => {
+    const warnings = warningsOf(t);
+    for (const [field, number, value] of [
+      [z.coerce.bigint(), big, BigInt(big)],
+      [z.coerce.bigint(), '1152921504606847000', 1152921504606847000n],
+      [z.union([z.int(), z.string()]), big, big],
+      [z.unknown(), big, big],
+      [z.coerce.string(), third, third],
+      [z.coerce.string(), '1e-400', '1e-400'],
+      [z.array(z.coerce.string()), `[1.5,${big}.25]`, ['1.5', `${big}.25`]],
+      [z.number(), third, 1 / 3],
+      [z.number().catch(0), third, 1 / 3],
+      [z.unknown(), third, 1 / 3],
+      [z.unknown(), String(2 ** 60), 2 ** 60],
+      [z.number().transform((n) => n.toFixed(2)), third, '0.33'],
+    ]) {
+      const schema = z.object({ id: z.coerce.bigint(), field, tags: z.array(z.string()) });
+      const data = await decode(schema, `{"id":${big},"field":${number},"tags":null,"unknown":${big}}`);
+      assert.deepEqual(data, { id: BigInt(big), field: value, tags: [] });
+    }
+    assert.deepEqual(warnings(), []);
+  });
+
+  test('a schema that refuses the string gets a number, with one warning', async (t) => {
+    const warnings = warningsOf(t);
+    const Row = z.object({ id: z.number() });
+    const schemas = [
+      Row,
+      z.object({ id: z.number().catch(0) }),
+      z.union([z.object({ name: z.string() }), Row]),
+      z.any().refine((row) => typeof row.id === 'number', { path: ['elsewhere'] }),
+      z.any().refine((row) => row.id.toFixed()),
+    ];
+    for (const schema of schemas) {
+      const rows = topic('rows', schema);
+      for (let i = 0; i < 2; i++) assert.deepEqual(await rows.decode({ payload: `{"id":${big}}` }), { id: 2 ** 53 });
+    }
+    assert.equal(warnings().length, schemas.length);
+    for (const warning of warnings()) assert.match(warning, /^postrider: topic rows: data\.id is rounded\D*$/);
+  });
+
+  test('an error names the field that is wrong in either form', async () => {
+    const schema = z.object({ id: z.string(), ratio: z.number(), name: z.string() });
+    await assert.rejects(decode(schema, `{"id":${big},"ratio":${third},"name":1}`), /rows: data\.name [^;]*$/);
+    await assert.rejects(decode(z.object({ id: z.int() }), `{"id":${big}}`), /rows: data\.id /);
+  });
+});
