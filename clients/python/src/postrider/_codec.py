@@ -3,6 +3,7 @@
 import dataclasses
 import json
 from collections.abc import Mapping, Sequence
+from decimal import MAX_EMAX, MAX_PREC, MIN_EMIN, Context, Decimal
 from enum import Enum, Flag
 from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, NoReturn, Union, get_args, get_origin, get_type_hints
@@ -16,13 +17,17 @@ _SUPPORTED = (
     "a dict with str keys, Any, a dataclass, a TypedDict or a pydantic 2 model"
 )
 _QUALIFIERS = ("Required", "NotRequired", "ReadOnly", "Final")  # by name, because typing_extensions has its own
+_EXACT = Context(prec=MAX_PREC, Emin=MIN_EMIN, Emax=MAX_EMAX, traps=[])
 
 
 class Codec:
     """The constructor raises TypeError for an annotation that JSON cannot carry. The methods raise Invalid."""
 
     def __init__(self, annotation: object) -> None:
-        self.shape = _Compiler().shape(annotation, getattr(annotation, "__name__", "the payload"))
+        compiler = _Compiler(strict=_Compiler())
+        self.shape = compiler.shape(annotation, getattr(annotation, "__name__", "the payload"))
+        self.parse_float = _EXACT.create_decimal if compiler.has_decimals else None
+        compiler.anything.gets_decimals = compiler.has_decimals
 
     def encode(self, value: object) -> bytes:
         try:
@@ -42,7 +47,7 @@ class Codec:
     def decode(self, payload: bytes) -> Any:
         try:
             try:
-                document = json.loads(payload, parse_constant=_refuse_constant)
+                document = json.loads(payload, parse_float=self.parse_float, parse_constant=_refuse_constant)
             except ValueError:
                 raise Invalid("is not JSON") from None
             return self.shape.decode(document)
@@ -55,7 +60,13 @@ def _refuse_constant(name: str) -> NoReturn:
 
 
 class _Compiler:
-    def __init__(self) -> None:
+    """Given a strict compiler for the members of unions, it makes lenient shapes."""
+
+    def __init__(self, strict: "_Compiler | None" = None) -> None:
+        self.strict = strict
+        self.scalars = _shapes.LENIENT_SCALARS if strict else _shapes.SCALARS
+        self.anything: _shapes.Anything = strict.anything if strict else _shapes.Anything()
+        self.has_decimals = False
         self.records: dict[type, Shape] = {}
         self.open_aliases: list[object] = []
 
@@ -64,7 +75,7 @@ class _Compiler:
         if annotation is None:
             annotation = NoneType
         if annotation is Any or annotation is object:
-            return _shapes.Anything()
+            return self.anything
         if hasattr(annotation, "__supertype__"):  # NewType
             return self.shape(annotation.__supertype__, where)
         if type(annotation).__name__ == "TypeAliasType":
@@ -96,16 +107,26 @@ class _Compiler:
 
     def union(self, members: Sequence[object], where: str) -> Shape:
         shapes = [self.shape(member, where) for member in members if member is not NoneType]
-        shape = shapes[0] if len(shapes) == 1 else _shapes.OneOf(shapes)
+        if len(shapes) == 1:
+            shape = shapes[0]
+        elif self.strict:
+            strict_shapes = [self.strict.shape(member, where) for member in members if member is not NoneType]
+            shape = _shapes.OneOf(strict_shapes, lenient_members=shapes)
+        else:
+            shape = _shapes.OneOf(shapes, lenient_members=[])
         return _shapes.Nullable(shape) if NoneType in members else shape
 
     def of_class(self, kind: type, where: str) -> Shape:
-        if known := _shapes.SCALARS.get(kind) or self.records.get(kind):
+        if kind is Decimal:
+            self.has_decimals = True
+        if known := self.scalars.get(kind) or self.records.get(kind):
             return known
         if issubclass(kind, Enum) and not issubclass(kind, Flag):
             return _choice(list(kind), kind, where)
         if _pydantic.is_model(kind):
-            return _pydantic.Model(kind)
+            model = _pydantic.Model(kind)
+            self.has_decimals |= model.has_decimals
+            return model
         if dataclasses.is_dataclass(kind):
             return self.dataclass(kind)
         if hasattr(kind, "__required_keys__"):

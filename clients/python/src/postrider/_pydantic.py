@@ -1,7 +1,10 @@
 """The shape of a pydantic model, which validates and converts itself. This does not import pydantic."""
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from decimal import Decimal
+from functools import cached_property
 from typing import Any, get_args
 
 from ._invalid import ANY_KEY, Invalid, Missing, TooDeep, at, check_portable, expected
@@ -29,6 +32,11 @@ class Model:
         self.kind = kind
         self.names: set[str] = set()  # of fields. Other names in the location of an error may be data
         self.collect_names(kind, set())
+
+    @cached_property
+    def has_decimals(self) -> bool:
+        # Unlike the annotations, the core schema has all aliases and forward references resolved.
+        return "'type': 'decimal'" in repr(self.kind.__pydantic_core_schema__)
 
     def collect_names(self, annotation: Any, seen: set[type]) -> None:
         parts = list(get_args(annotation))
@@ -79,7 +87,20 @@ class Model:
             check_leaf(value)
 
     def decode(self, value: Any) -> Any:
-        text = json.dumps(value)
+        """pydantic makes a float of a number before it makes a Decimal. So it gets those numbers again, as strings."""
+        text, is_exact = _rounded(value)
+        data = self.validate(text, value)
+        if is_exact or not self.has_decimals:
+            return data
+        with suppress(Invalid):  # a validator may insist on a number
+            quoted = _quote_decimals(value, data)
+            exact = self.validate(_rounded(quoted)[0], quoted)
+            kept = _quote_decimals(value, exact)  # `str | Decimal` has read its string as a str
+            return exact if kept == quoted else self.validate(_rounded(kept)[0], kept)
+        return data
+
+    def validate(self, text: str, value: Any) -> Any:
+        """`text` is the rounded JSON of `value`."""
         while True:
             try:
                 return self.kind.model_validate_json(text)
@@ -89,7 +110,7 @@ class Model:
                     raise Invalid(problem) from None
                 problems = error.errors()
             document = json.loads(text)
-            remaining = [problem for problem in problems if not _repair(document, problem, self.names)]
+            remaining = [problem for problem in problems if not _repair(document, value, problem, self.names)]
             if len(remaining) == len(problems):
                 raise self.refusal(remaining[0])
             text = json.dumps(document)
@@ -108,8 +129,54 @@ def _refuse_secret(value: object) -> None:
         raise Invalid("is a secret, which pydantic writes as asterisks: send a str, or a reference to it")
 
 
-def _repair(document: Any, problem: Mapping[str, Any], names: set[str]) -> bool:
-    """Remove an unknown field, or replace the null that Go writes for an empty slice or map. Return whether it did."""
+def _rounded(value: Any) -> tuple[str, bool]:
+    """Return JSON with a float for each Decimal, and whether all of them have kept their digits."""
+    is_exact = True
+
+    def to_float(number: Decimal) -> float:
+        nonlocal is_exact
+        rounded = float(number)
+        is_exact = is_exact and repr(rounded) == str(number)
+        return rounded
+
+    return json.dumps(value, default=to_float), is_exact
+
+
+def _quote_decimals(value: Any, data: Any) -> Any:
+    """Return the JSON value with a string for each number that is a Decimal in the data that was read from it."""
+    if getattr(data, "__pydantic_root_model__", False):
+        data = data.root
+    if isinstance(value, Decimal) and isinstance(data, Decimal):
+        return str(value)
+    if isinstance(value, list) and isinstance(data, set | frozenset) and data:
+        data = [next(iter(data))] * len(value)
+    if isinstance(value, list) and isinstance(data, Sequence) and len(data) == len(value):
+        return list(map(_quote_decimals, value, data))
+    if isinstance(value, dict):
+        members = _members(data)
+        return {key: _quote_decimals(item, members.get(key)) for key, item in value.items()}
+    return value
+
+
+def _members(data: Any) -> Mapping[str, Any]:
+    """Return the parts of a dict, a model or a dataclass by their names in JSON."""
+    if isinstance(data, Mapping):
+        return {str(key): item for key, item in data.items()}
+    if not is_model(type(data)):
+        return {name: getattr(data, name, None) for name in getattr(data, "__dataclass_fields__", ())}
+    members = dict(vars(data))
+    for name, declared in type(data).model_fields.items():
+        for alias in getattr(declared.validation_alias, "choices", [declared.validation_alias]):
+            if isinstance(alias, str):
+                members[alias] = vars(data).get(name)
+    return members
+
+
+def _repair(document: Any, exact: Any, problem: Mapping[str, Any], names: set[str]) -> bool:
+    """Remove an unknown field, or replace the null that Go writes for an empty slice or map. Return whether it did.
+
+    A Decimal that is refused after rounding gets its digits back from `exact`, the document before rounding.
+    """
     parent, last, value = None, None, document
     is_in_union = False
     for part in problem["loc"]:
@@ -117,6 +184,7 @@ def _repair(document: Any, problem: Mapping[str, Any], names: set[str]) -> bool:
         is_index = isinstance(value, list) and isinstance(part, int) and part < len(value)
         if is_key or is_index:
             parent, last, value = value, part, value[part]
+            exact = exact[part]
         else:  # it names a member
             is_in_union = True
     if parent is None:
@@ -128,5 +196,8 @@ def _repair(document: Any, problem: Mapping[str, Any], names: set[str]) -> bool:
         return True
     if problem["type"] in _EMPTY and value is None:
         parent[last] = _EMPTY[problem["type"]]()
+        return True
+    if problem["type"].startswith(("decimal_", "finite_")) and isinstance(value, float) and isinstance(exact, Decimal):
+        parent[last] = str(exact)
         return True
     return False

@@ -1,5 +1,9 @@
-"""The shapes of typed payloads. Each checks values, and converts them to and from what `json` takes."""
+"""The shapes of typed payloads. Each checks values, and converts them to and from what `json` takes.
 
+If a payload's type contains Decimal, `decode` gets a Decimal in place of each float.
+"""
+
+import json
 import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -12,6 +16,8 @@ from uuid import UUID
 
 from . import _json, _pydantic
 from ._invalid import ANY_KEY, Invalid, TooDeep, at, check_portable, expected, step_of_key
+
+_dumps_with_floats = json.JSONEncoder(default=float).encode
 
 
 class Shape(Protocol):
@@ -46,8 +52,10 @@ class Integer:
         return value
 
     def decode(self, value: Any) -> Any:
-        if isinstance(value, float) and value.is_integer():  # JSON has one kind of number
-            return int(value)
+        if type(value) is int:
+            return value
+        if isinstance(value, float | Decimal) and float(value).is_integer():  # JSON has one kind of number
+            return round(value)
         return self.encode(value)
 
 
@@ -62,7 +70,8 @@ class Float:
         check_portable(number)
         return number
 
-    decode = encode
+    def decode(self, value: Any) -> Any:
+        return self.encode(float(value) if isinstance(value, Decimal) else value)
 
 
 @dataclass
@@ -91,6 +100,14 @@ class Text:
         raise Invalid(f"is not {self.form}")
 
 
+class Numeric(Text):
+    """A Decimal, which is also read from a number."""
+
+    def decode(self, value: Any) -> Any:
+        is_number = type(value) in (int, Decimal)
+        return super().decode(str(value) if is_number else value)
+
+
 def _format_time(value: datetime) -> str:
     offset = value.utcoffset()
     if offset and offset % timedelta(minutes=1):  # RFC 3339 has no seconds in an offset
@@ -104,6 +121,7 @@ def _parse_time(text: str) -> datetime:
 
 _DATE = r"\d{4}-\d\d-\d\d"
 _TIME = re.compile(_DATE + r"[Tt ]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)")
+_TIME_WITH_OPTIONAL_ZONE = re.compile(_TIME.pattern + "?")
 _DECIMAL = re.compile(r"[+-]?(\d+(\.\d*)?|\.\d+)([eE][+-]?\d+)?")
 _UUID = re.compile(r"[0-9a-fA-F-]{32,36}")
 
@@ -119,9 +137,18 @@ SCALARS: dict[object, Shape] = {
     Decimal: Text(Decimal, "a decimal number", _DECIMAL, Decimal),
 }
 
+# These also read what PostgreSQL writes for a numeric, and for a timestamp without a time zone.
+LENIENT_SCALARS: dict[object, Shape] = {
+    **SCALARS,
+    datetime: Text(datetime, "an RFC 3339 time", _TIME_WITH_OPTIONAL_ZONE, _parse_time, _format_time),
+    Decimal: Numeric(Decimal, "a decimal number", _DECIMAL, Decimal),
+}
+
 
 class Anything:
     """Any JSON value. What JSON lacks is written as `enqueue` does, and is read as plain JSON."""
+
+    gets_decimals = False
 
     def encode(self, value: Any) -> Any:
         check_portable(value)
@@ -140,6 +167,8 @@ class Anything:
         return self.encode(converted)
 
     def decode(self, value: Any) -> Any:
+        if self.gets_decimals and isinstance(value, Decimal | list | dict):
+            return json.loads(_dumps_with_floats(value))
         return value
 
 
@@ -234,9 +263,13 @@ class Nullable:
 
 @dataclass
 class OneOf:
-    """A union. A value is read as the first member that fits."""
+    """A union. A value is read as the first member that fits, and leniently only if none does.
+
+    So `Decimal | float` reads a number as a float, as it was written.
+    """
 
     members: list[Shape]
+    lenient_members: list[Shape]
 
     def encode(self, value: Any) -> Any:
         writer, encoded = self.first([member.encode for member in self.members], value)
@@ -246,7 +279,12 @@ class OneOf:
         return encoded
 
     def decode(self, value: Any) -> Any:
-        return self.first([member.decode for member in self.members], value)[1]
+        try:
+            return self.first([member.decode for member in self.members], value)[1]
+        except Invalid as error:
+            if isinstance(error, TooDeep) or not self.lenient_members:
+                raise
+        return self.first([member.decode for member in self.lenient_members], value)[1]
 
     @staticmethod
     def first(functions: list[Callable[[Any], Any]], value: Any) -> tuple[int, Any]:

@@ -195,7 +195,7 @@ class Topics(unittest.TestCase):
             (orders, b"[" * 100000, "nested too deeply"),
             (orders, {}, "field id is missing"),
             (orders, {**WIRE, "id": SECRET}, "field id is not a UUID"),
-            (orders, {**WIRE, "at": "2026-01-05T12:00:00"}, "field at is not an RFC 3339 time"),
+            (orders, {**WIRE, "at": "2026-01-05"}, "field at is not an RFC 3339 time"),
             (orders, {**WIRE, "size": SECRET}, "field size must be one of 's'"),
             (orders, {**WIRE, "stock": {"a": 1.5}}, "field stock[*] must be an int"),
             (orders, {**WIRE, "lines": [{"price": "NaN"}]}, "field lines[0].price is not a decimal"),

@@ -1,0 +1,91 @@
+"""How a Topic reads the numbers and times that PostgreSQL writes."""
+
+import unittest
+from dataclasses import dataclass
+from datetime import datetime
+from decimal import Decimal
+from typing import Annotated, Any, TypedDict
+
+from pydantic import AliasChoices, BaseModel, BeforeValidator, Field, RootModel, create_model
+from test_topics import holding, received
+
+from postrider import Topic
+
+LONG = "12345678901234567.890"
+NAIVE = '"2026-01-05T12:00:00.5"'
+
+
+def model(annotation):
+    return create_model("Model", value=(annotation, ...))
+
+
+def strict_model(annotation):
+    return create_model("Model", __config__={"strict": True}, value=(annotation, ...))
+
+
+@dataclass
+class Mixed:
+    price: Decimal
+    ratio: float
+    extra: Any
+
+
+class Priced(TypedDict):
+    price: Decimal
+
+
+class Aliased(BaseModel, frozen=True):
+    net: Decimal = Field(alias="Net")
+    gross: Decimal = Field(validation_alias=AliasChoices("Total", "Gross"))
+
+
+class Columns(unittest.TestCase):
+    def assert_reads(self, holders, cases):
+        for holder in holders:
+            for annotation, text, want in cases:
+                with self.subTest(holder=holder.__name__, annotation=annotation, text=text):
+                    topic = Topic("t", holder(annotation))
+                    data = topic.decode(received(topic, f'{{"value":{text}}}'.encode()))
+                    self.assertEqual(repr(data.value), repr(want))  # also the type and the scale
+
+    def test_a_decimal_is_exact_and_a_float_stays_one(self):
+        mixed = f'{{"price":{LONG},"ratio":0.10,"extra":{{"a":[0.10,1]}},"unknown":1e9999999999999999999}}'
+        cases = [
+            (Decimal, "19.90", Decimal("19.90")),
+            (Decimal, "9" * 400, Decimal("9" * 400)),
+            (Decimal, "9" * 400 + ".5", Decimal("9" * 400 + ".5")),
+            (Decimal | None, LONG, Decimal(LONG)),
+            (list[list[Decimal]], f"[[{LONG},7]]", [[Decimal(LONG), Decimal(7)]]),
+            (dict[str, Decimal], f'{{"a":{LONG}}}', {"a": Decimal(LONG)}),
+            (Mixed, mixed, Mixed(Decimal(LONG), 0.1, {"a": [0.1, 1]})),
+            (datetime, NAIVE, datetime(2026, 1, 5, 12, 0, 0, 500000)),
+        ]
+        self.assert_reads([holding, model, strict_model], cases)
+
+    def test_a_union_prefers_the_member_that_writes_the_value(self):
+        cases = [
+            (Decimal | float, "0.10", 0.1),
+            (Decimal | int, "7", 7),
+            (Decimal | int, "9007199254740993.00", 9007199254740993),
+            (list[Decimal] | list[Any], "[0.10]", [0.1]),
+            (datetime | str, NAIVE, NAIVE.strip('"')),
+            (Decimal | str, '"NaN"', "NaN"),
+            (Decimal | str, LONG, Decimal(LONG)),
+            (Priced | int, f'{{"price":{LONG}}}', {"price": Decimal(LONG)}),
+            (Aliased | int, f'{{"Net":{LONG},"Gross":1.10}}', Aliased(Net=LONG, Gross="1.10")),
+        ]
+        self.assert_reads([holding], cases)
+
+    def test_pydantic_validates_the_exact_number(self):
+        nines = "9" * 18 + ".99"
+        cases = [
+            (Annotated[Decimal, Field(max_digits=20, decimal_places=2)], nines, Decimal(nines)),
+            (RootModel[set[Decimal]], f"[{LONG}]", RootModel[set[Decimal]]({Decimal(LONG)})),
+            (Annotated[Decimal, BeforeValidator(lambda cents: cents / 100)], "150.00", Decimal("1.5")),
+            (tuple[str | Decimal, Decimal], f"[19.90,{LONG}]", (Decimal("19.9"), Decimal(LONG))),
+        ]
+        self.assert_reads([model], cases)
+
+    def test_a_bool_is_no_decimal(self):
+        topic = Topic("t", Priced)
+        self.assertRaisesRegex(ValueError, "field price must be", topic.decode, received(topic, {"price": True}))
