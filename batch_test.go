@@ -78,6 +78,8 @@ func TestABatchOfSeveralEventsIsOneTransaction(t *testing.T) {
 	unknown := order("k", "4")
 	unknown.Type = "order.lost"
 	wantError(t, f.publish(p, append(msgs, unknown)...), "undeclared type")
+	unknown.Type = "created"
+	wantError(t, f.publish(p, unknown), "declare created, updated, snapshot, deleted")
 	f.wantEffects("stats", "")
 	f.check(f.publish(p, msgs...))
 	f.wantEffects("stats", "1+2 -1 3")

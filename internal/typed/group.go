@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/inbox"
@@ -167,6 +168,8 @@ func (g *group) skips(m outbox.Message) bool {
 	return slices.Contains(g.topics, event.Topic) && g.declared[event] && g.funcs[event] == nil
 }
 
+var capturedTypes = []string{"created", "updated", "snapshot", "deleted"}
+
 // undeclared returns the error for a message that the group neither takes nor skips.
 func (g *group) undeclared(event Event) error {
 	switch {
@@ -175,7 +178,11 @@ func (g *group) undeclared(event Event) error {
 	case event.Type == "":
 		return fmt.Errorf(`topic %q has a message without a type: declare the type "" with NewEvent, or let the producer set one`, event.Topic)
 	}
+	var hint string
+	if slices.Contains(capturedTypes, event.Type) {
+		hint = ". For a captured table, declare " + strings.Join(capturedTypes, ", ")
+	}
 	return fmt.Errorf("topic %q has a message of the undeclared type %q: declare it with NewEvent "+
-		"on a Topic value that has a handler in this worker, so that handler %q handles or skips it",
-		event.Topic, event.Type, g.name)
+		"on a Topic value that has a handler in this worker, so that handler %q handles or skips it%s",
+		event.Topic, event.Type, g.name, hint)
 }

@@ -144,10 +144,13 @@ interface Run {
   messages: Received<unknown>[];
 }
 
+const capturedTypes = ['created', 'updated', 'snapshot', 'deleted'];
+
 function undeclared(topic: string, type: string): Error {
   const what = type ? `the type "${type}"` : 'messages without a type';
   const how = type ? `declare it with event("${type}")` : 'give the message a type, or declare the topic without one';
-  return new Error(`postrider: topic ${topic} does not declare ${what}: ${how}, deploy, and retry the message`);
+  const hint = capturedTypes.includes(type) ? `. For a captured table, declare ${capturedTypes.join(', ')}` : '';
+  return new Error(`postrider: topic ${topic} does not declare ${what}: ${how}, deploy, and retry the message${hint}`);
 }
 
 function mergedOptions(name: string, parts: Part[]): Part['options'] {

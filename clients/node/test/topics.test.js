@@ -84,6 +84,11 @@ test('drain runs each kind of handler, and splits a batch', () => rolledBack(asy
   assert.equal(await drain(tx, onlyAlone('retried'), { retry: true }), 4);
 }));
 
+test('the error for a type of a captured table names all four', () => rolledBack(async (tx) => {
+  await topic('rows', { type: 'created' }).enqueue(tx, 'k', {});
+  await assert.rejects(drain(tx, topic('rows').handle('rows', effect)), /declare created, updated, snapshot, deleted/);
+}));
+
 test("drain's clock ends delays, snoozes and backoff, and keys wait for them", () => rolledBack(async (tx) => {
   const steps = topic('steps');
   const seen = [];

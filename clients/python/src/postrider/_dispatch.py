@@ -11,6 +11,8 @@ from ._message import Received
 # A function, and its last argument: a message or a list of them.
 Step = tuple[Callable[..., Any], Received | list[Received]]
 
+_CAPTURED_TYPES = ("created", "updated", "snapshot", "deleted")
+
 
 class Untyped:
     """The one function of a handler that is given as a mapping."""
@@ -82,9 +84,10 @@ class Typed:
         if topic not in self.declared_types:
             return f"no handler with the name {self.name!r} takes {describe(topic, type)}: add one, and deploy it"
         what = f"the type {type!r}" if type else "messages without a type"
+        hint = f". For a captured table, declare {', '.join(_CAPTURED_TYPES)}" if type in _CAPTURED_TYPES else ""
         return (
             f"topic {topic!r} does not declare {what}: declare it with event({type!r}, ...) "
-            "to handle or skip such messages, and deploy that"
+            f"to handle or skip such messages, and deploy that{hint}"
         )
 
 

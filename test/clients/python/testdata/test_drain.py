@@ -96,8 +96,9 @@ class DrainTopics(django.test.TestCase):
         ]
         self.assertEqual([drain(self.tx, *handlers) for _ in range(2)], [5, 0])
         self.assertEqual(self.seen, [2, 1, "d", len(self.tx.atomic_blocks)])
-        self.send("e", topic=Topic("never", dict, type="unknown"))
-        self.assertRaisesRegex(ValueError, "does not declare the type 'unknown'", drain, self.tx, *handlers)
+        self.send("e", topic=Topic("never", dict, type="created"))
+        undeclared = "does not declare the type 'created'.* declare created, updated, snapshot, deleted"
+        self.assertRaisesRegex(ValueError, undeclared, drain, self.tx, *handlers)
 
     def test_a_batch_calls_each_function_on_consecutive_messages_of_its_type(self):
         refunds, notes = self.topic.event("refund", dict), self.topic.event("note", dict)
