@@ -73,7 +73,7 @@ func textOf(t *testing.T, file string) string {
 func TestGoInTheGuideCompiles(t *testing.T) {
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	var compiled string
-	for _, pattern := range []string{"../../examples/*/*.go", "../../*/example*_test.go", "testdata/snippets/*.go", "../../docs/guide/go-sql.md"} {
+	for _, pattern := range []string{"../../examples/*/*.go", "../../*/example*_test.go", "testdata/snippets/*.go", "capture_handler_test.go", "../../docs/guide/go-sql.md"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)
