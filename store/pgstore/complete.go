@@ -46,6 +46,10 @@ func expectedObjects(shards, version int) (relations, functions []string) {
 		relations = append(relations, "backfill")
 		functions = append(functions, "capture", "uncapture", "capture_name", "capture_list", "capture_watch", "capture_check", "capture_functions", "capture_drop")
 	}
+	if version >= triggersVersion {
+		relations = append(relations, "capture_last")
+		functions = append(functions, "capture_lastval", "capture_trigger", "capture_upgrade")
+	}
 	return relations, functions
 }
 

@@ -20,7 +20,7 @@ BEGIN
 	-- An application's objects may have our names. Ours are those of the schema's version, with our signatures.
 	schema_oid := '{{.SchemaLiteral}}'::regnamespace;
 	version := coalesce((SELECT value::int FROM {{.Schema}}.meta WHERE name = 'version'), {{.DumpVersion}});
-	relations := relations || ARRAY(SELECT name::name FROM (VALUES (12, 'timer'), (13, 'backfill')) AS added (since, name) WHERE since <= version);
+	relations := relations || ARRAY(SELECT name::name FROM (VALUES (12, 'timer'), (13, 'backfill'), (14, 'capture_last')) AS added (since, name) WHERE since <= version);
 	functions := ARRAY(SELECT ('{{.SchemaLiteral}}.' || signature)::regprocedure FROM (VALUES
 		{{.Functions}}) AS added (since, signature) WHERE since <= version);
 	FOREACH role IN ARRAY ARRAY[{{range $i, $r := .Literals}}{{if $i}}, {{end}}{{$r}}{{end}}] LOOP
@@ -63,7 +63,7 @@ BEGIN
 			WHERE typnamespace = schema_oid AND typtype = 'd' AND typname::text ~ '^(message_(time|topic|type|headers|payload)|key_of_{{len .Logs}}_shards)$'
 		ORDER BY kind DESC -- a column's sequence changes its owner with the table
 	LOOP
-		IF one.owner <> quote_ident(role)::regrole AND one.kind <> 'SEQUENCE' THEN
+		IF one.owner <> quote_ident(role)::regrole AND (one.kind <> 'SEQUENCE' OR one.name ~ 'capture_last"*$') THEN
 			EXECUTE format('ALTER %s %s OWNER TO %I', one.kind, one.name, role);
 		END IF;
 		IF one.kind <> 'DOMAIN' THEN
@@ -86,6 +86,11 @@ BEGIN
 		GRANT EXECUTE ON FUNCTION {{functions "capture_list"}} TO PUBLIC;
 		GRANT SELECT ON {{.Schema}}.backfill TO {{.Viewer}}, {{.Operator}};
 		GRANT INSERT, UPDATE, DELETE ON {{.Schema}}.backfill TO {{.Operator}};
+	END IF;
+	IF version >= 14 THEN
+		-- These change only what their caller owns, and its own lastval().
+		GRANT EXECUTE ON FUNCTION {{functions "capture_lastval capture_trigger capture_upgrade"}} TO PUBLIC;
+		GRANT SELECT ON SEQUENCE {{.Schema}}.capture_last TO PUBLIC;
 	END IF;
 END
 $roles$;

@@ -84,6 +84,9 @@ IF version = 0 AND shards IS NOT NULL THEN
 				'.meta VALUES (''version'', ', version, '), (''shards'', ', shards, ') ON CONFLICT (name) DO UPDATE SET value = excluded.value');
 		END IF;
 	END LOOP;
+	IF version >= 14 THEN -- no data follows, so captured tables must not wait for the end of a restore
+		steps := steps || ('SELECT ' || schema_id || '.capture_lastval(NULL)');
+	END IF;
 END IF;
 
 IF coalesce((meta ->> 'compatible_from')::int, version) > {{.Latest}} THEN
@@ -182,6 +185,13 @@ FOR step IN
 LOOP
 	EXECUTE step;
 END LOOP;
+{{- if not .Inbox}}
+
+-- The caller may own triggers that the tables' owner could not upgrade.
+IF version < 14 AND target >= 14 AND owner_role <> current_user THEN
+	EXECUTE 'SELECT FROM ' || schema_id || '.capture_upgrade()';
+END IF;
+{{- end}}
 
 PERFORM set_config('lock_timeout', caller_timeout, true), set_config('standard_conforming_strings', caller_strings, true),
 	set_config('search_path', caller_path, true);

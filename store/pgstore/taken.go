@@ -12,8 +12,8 @@ import (
 // optional migration needs, the schema stays at the last required version. So a name does not show that
 // an object is ours: the schema's version says whether ours exists, and a function's signature which it is.
 
-// The versions that add timers and capture.
-const timersVersion, captureVersion = 12, 13
+// The versions that add timers and capture, and the one that replaces the triggers.
+const timersVersion, captureVersion, triggersVersion = 12, 13, 14
 
 // takenNamesSQL describes the objects in the schema schema_oid that keep the optional migrations after
 // version from running.
@@ -21,10 +21,11 @@ const timersVersion, captureVersion = 12, 13
 // A function may share the name schedule, cancel or capture if it takes another number of arguments.
 // Otherwise ours could get the application's calls, because PostgreSQL prefers text for untyped
 // arguments (documentation, "Type Conversion"). The migrations refer to the other functions by name alone.
-const takenNamesSQL = `ARRAY(WITH relations (since, name) AS (VALUES (12, 'timer'), (12, 'timer_pkey'), (12, 'timer_due'), (12, 'timer_broken'), (13, 'backfill')),
+const takenNamesSQL = `ARRAY(WITH relations (since, name) AS (VALUES (12, 'timer'), (12, 'timer_pkey'), (12, 'timer_due'), (12, 'timer_broken'), (13, 'backfill'), (14, 'capture_last')),
 		routines (since, name, fewest, most) AS (VALUES (12, 'schedule', 2, 10), (12, 'cancel', 2, 3), (13, 'capture', 3, 3)
 			UNION ALL SELECT 12, unnest('{schedule_bytes,scheduled,next_timer,await_timer,fire_timers}'::text[]), 0, 100
-			UNION ALL SELECT 13, unnest('{enqueue,uncapture,capture_name,capture_list,capture_watch,capture_check,capture_functions,capture_drop}'::text[]), 0, 100)
+			UNION ALL SELECT 13, unnest('{enqueue,uncapture,capture_name,capture_list,capture_watch,capture_check,capture_functions,capture_drop}'::text[]), 0, 100
+			UNION ALL SELECT 14, unnest('{capture_lastval,capture_trigger,capture_upgrade}'::text[]), 0, 100)
 	SELECT pg_describe_object(tableoid, oid, 0) FROM pg_class
 		WHERE relnamespace = schema_oid AND relname IN (SELECT name::name FROM relations WHERE since > version)
 	UNION SELECT pg_describe_object(tableoid, oid, 0) FROM pg_type

@@ -5,16 +5,24 @@ import (
 	"slices"
 )
 
-// optional names the migrations of PostgreSQL and MySQL that only add a feature. Everything else works
-// without them, so a released package that migrates for itself can use a newer binary.
-var optional = []string{"0012_timers", "0013_capture", "0003_timers"}
+// triggers is the migration that upgrades the triggers of captured and adopted tables.
+const triggers = "0014_triggers"
 
-// Unavailable says what does not work without the optional migrations.
-const Unavailable = "timers and capture are unavailable"
+// optional names the migrations of PostgreSQL and MySQL that concern only a feature. Everything else works
+// without them, so a released package that migrates for itself can use a newer binary.
+var optional = []string{"0012_timers", "0013_capture", triggers, "0003_timers"}
+
+// Consequence says what it means that these optional migrations are missing.
+func Consequence(missing []string) string {
+	if slices.Equal(missing, []string{triggers}) {
+		return "captured and adopted tables keep their older triggers"
+	}
+	return "timers and capture are unavailable"
+}
 
 // Taken and TakenFix explain why PostgreSQL's optional migrations were left out. A list of the objects follows Taken.
 const (
-	Taken    = Unavailable + ", because other objects in the schema have names that they need"
+	Taken    = "migrations for timers and capture are left out, because other objects in the schema have names that they need"
 	TakenFix = "everything else works. To use timers or capture, rename these objects, also in your application, and migrate again"
 )
 

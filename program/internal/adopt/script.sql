@@ -242,6 +242,7 @@ END
 $body$;
 INSERT INTO {{.S}}.meta AS m VALUES ('{{.Name}}', {{literal .Record}}::jsonb)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value::jsonb || jsonb_build_object('stage', m.value::jsonb -> 'stage', 'lsn', m.value::jsonb -> 'lsn');
+{{template "columns" .}}
 {{- if .Slot}}
 -- The switch compares Debezium's slot with this position. A server without logical replication may not report it.
 DO $body$
@@ -307,6 +308,9 @@ BEGIN
 END
 $body$;
 UPDATE {{.S}}.meta SET value = {{literal .Record}}::jsonb WHERE name = '{{.Name}}';
+{{- if .SQL.ID}}
+{{template "columns" .}}
+{{- end}}
 {{template "audit" .}}
 {{end}}
 
@@ -321,10 +325,15 @@ DECLARE
 	failed boolean;
 {{- end}}
 BEGIN
+	-- The messages may arrive with the rows: by a subscription, or from a copy that has not yet set its sequences.
+	IF current_setting('session_replication_role') = 'replica' THEN
+		IF EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = {{literal (print .S ".log_0")}}::regclass) THEN
+			RETURN NULL;
+		END IF;
+	END IF;
 {{- if .Version}}
-	-- A restore sets sequences after it has loaded all rows. The messages of those rows are in the dump.
 	IF pg_sequence_last_value({{literal (.Object "last")}}) IS NULL THEN
-		IF current_setting('session_replication_role') = 'replica' OR current_setting('check_function_bodies') = 'off' THEN
+		IF (current_setting('session_replication_role') = 'replica' AND NOT EXISTS (SELECT FROM pg_subscription_rel)) OR current_setting('check_function_bodies') = 'off' THEN
 			RETURN NULL;
 		END IF;
 		unused := setval({{literal (.Object "last")}}, 0);
@@ -371,6 +380,15 @@ BEGIN
 END
 $body$;
 {{end}}
+
+{{define "columns" -}}
+-- With the names of the columns that the messages come from, status notices a swap.
+UPDATE {{.S}}.meta SET value = value::jsonb || jsonb_build_object('columns', ARRAY(
+	SELECT attname FROM pg_attribute WHERE (attrelid, attnum) IN (SELECT refobjid, refobjsubid FROM pg_depend
+		WHERE classid = 'pg_proc'::regclass AND objid = {{literal (.Object "read")}}::regproc AND refclassid = 'pg_class'::regclass)
+	ORDER BY attnum))
+WHERE name = '{{.Name}}';
+{{- end}}
 
 {{define "audit" -}}
 INSERT INTO {{.S}}.audit (who, action, route, count, note) VALUES ({{literal .By}}, 'adopt', '{{.Route}}', 0, {{literal (printf "%s: %s" .Source .Stage)}});

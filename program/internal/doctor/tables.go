@@ -23,7 +23,7 @@ func checkTables(f *facts) []Finding {
 	shards := texts.Count(t.shards, "shard")
 	outOfDate := "the outbox tables are out of date, so a relay of this version cannot start. Missing migrations: " + strings.Join(t.missing, ", ") + "."
 	if outdated.Optional(t.missing) {
-		outOfDate = "the outbox tables lack " + strings.Join(t.missing, ", ") + ". Relays work, but " + outdated.Unavailable + "."
+		outOfDate = "the outbox tables lack " + strings.Join(t.missing, ", ") + ". Relays work, but " + outdated.Consequence(t.missing) + "."
 	}
 	switch {
 	case codeOf(err) == codeNoRight || mysqlDenied(err):

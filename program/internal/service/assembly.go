@@ -37,7 +37,7 @@ func (s *shared) assemble(ctx context.Context, c *config.Config, name string, o 
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
 	if len(tables.Missing) > 0 {
-		logger.Warn("the outbox tables lack migrations, so "+outdated.Unavailable, "missing", tables.Missing, "fix", c.Command("migrate up"))
+		logger.Warn("the outbox tables lack migrations, so "+outdated.Consequence(tables.Missing), "missing", tables.Missing, "fix", c.Command("migrate up"))
 	}
 	store, err := db.Store(ctx, logger)
 	if err != nil {
