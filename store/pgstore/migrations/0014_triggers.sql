@@ -10,16 +10,17 @@ GRANT SELECT ON SEQUENCE {{.Schema}}.capture_last TO PUBLIC;
 
 -- Gives capture_last a value, and makes lastval() return before, unless that is NULL. Each session has
 -- its own lastval(). This runs as its owner, because a role that could reset the sequence could evade capture.
+-- Each name has its schema, because setting a search_path would slow every captured write.
 CREATE FUNCTION {{.Schema}}.capture_lastval(before bigint) RETURNS bigint
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $lastval$
+LANGUAGE plpgsql SECURITY DEFINER AS $lastval$
 DECLARE
-	unused bigint;
+	unused pg_catalog.int8;
 BEGIN
 	IF before IS NOT NULL THEN
-		unused := nextval('{{.SchemaLiteral}}.capture_last');
-		unused := setval('{{.SchemaLiteral}}.capture_last', before);
-	ELSIF pg_sequence_last_value('{{.SchemaLiteral}}.capture_last') IS NULL THEN
-		unused := setval('{{.SchemaLiteral}}.capture_last', 0);
+		unused := pg_catalog.nextval('{{.SchemaLiteral}}.capture_last');
+		unused := pg_catalog.setval('{{.SchemaLiteral}}.capture_last', before);
+	ELSIF pg_catalog.pg_sequence_last_value('{{.SchemaLiteral}}.capture_last') IS NULL THEN
+		unused := pg_catalog.setval('{{.SchemaLiteral}}.capture_last', 0);
 	END IF;
 	RETURN before;
 END
@@ -36,6 +37,7 @@ BEGIN
 	RETURN format($body$%4$s
 DECLARE
 	topic    CONSTANT text := %3$L;
+	works    boolean;
 	before   bigint;
 	old_key  text;
 	new_key  text;
@@ -53,15 +55,14 @@ BEGIN
 			END IF;
 		END IF;
 		-- The messages may arrive with the rows: by a subscription, or from a copy that has not yet set its sequences.
-		IF current_setting('session_replication_role') = 'replica' THEN
-			IF EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = %5$L::regclass)
-				OR (pg_sequence_last_value(%7$L) IS NULL AND NOT EXISTS (SELECT FROM pg_subscription_rel))
-			THEN
+		-- A dump turns check_function_bodies off. Other tools that copy work as a replica, but have no subscription.
+		IF current_setting('session_replication_role') = 'replica' OR current_setting('check_function_bodies') = 'off' THEN
+			IF current_setting('session_replication_role') = 'replica' AND EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = %5$L::regclass) THEN
 				RETURN NULL;
 			END IF;
-		END IF;
-		IF current_setting('check_function_bodies') = 'off' AND pg_sequence_last_value(%7$L) IS NULL THEN -- a dump is being loaded
-			RETURN NULL;
+			IF pg_sequence_last_value(%7$L) IS NULL AND (current_setting('check_function_bodies') = 'off' OR NOT EXISTS (SELECT FROM pg_subscription_rel)) THEN
+				RETURN NULL;
+			END IF;
 		END IF;
 		-- Other triggers, or the same statement, may have changed the row again. So both keys are read
 		-- again. If one is not as this change has left it, the later change sends its message.
@@ -77,9 +78,14 @@ BEGIN
 		ELSIF TG_OP = 'TRUNCATE' THEN
 			source := (SELECT typrelid FROM pg_proc AS p JOIN pg_type AS t ON t.oid = p.proargtypes[0] WHERE p.oid = %6$L::regproc);
 		END IF;
-	EXCEPTION WHEN undefined_function OR undefined_table OR invalid_schema_name OR insufficient_privilege THEN
-		RAISE object_not_in_prerequisite_state USING MESSAGE = format('the capture of table %%s is broken: %%s', TG_RELID::regclass, SQLERRM),
-			HINT = 'A migration has dropped a captured column, renamed the schema, changed the owner or forced row security. Call capture again, or uncapture.';
+		-- This fails if the session has no such value, or one that we may not read. A block of its own would cost time.
+		works := true;
+		before := lastval();
+	EXCEPTION WHEN undefined_function OR undefined_table OR invalid_schema_name OR insufficient_privilege OR object_not_in_prerequisite_state THEN
+		IF works IS NOT TRUE THEN
+			RAISE object_not_in_prerequisite_state USING MESSAGE = format('the capture of table %%s is broken: %%s', TG_RELID::regclass, SQLERRM),
+				HINT = 'A migration has dropped a captured column, renamed the schema, changed the owner or forced row security. Call capture again, or uncapture.';
+		END IF;
 	END;
 	IF new_key IS NULL AND TG_OP IN ('INSERT', 'UPDATE') THEN
 		RAISE not_null_violation USING MESSAGE = format('a row of captured table %%s has no key', TG_RELID::regclass),
@@ -94,10 +100,6 @@ BEGIN
 			HINT = 'The primary key was dropped or changed. Call capture again, or uncapture.';
 	END IF;
 
-	BEGIN
-		before := lastval();
-	EXCEPTION WHEN object_not_in_prerequisite_state OR insufficient_privilege THEN
-	END;
 	IF deleted IS NOT NULL THEN
 		id := %2$s.enqueue(topic, convert_to(deleted, 'UTF8'), old_key, 'deleted');
 	END IF;

@@ -26,8 +26,12 @@ writer
   capture_check: EXECUTE
   capture_drop: EXECUTE
   capture_functions: EXECUTE
+  capture_last: SELECT
+  capture_lastval: EXECUTE
   capture_list: EXECUTE
   capture_name: EXECUTE
+  capture_trigger: EXECUTE
+  capture_upgrade: EXECUTE
   capture_watch: EXECUTE
   checked_payload: EXECUTE
   enqueue: EXECUTE
@@ -45,7 +49,11 @@ writer
 
 relay
   await_timer: EXECUTE
+  capture_last: SELECT
+  capture_lastval: EXECUTE
   capture_list: EXECUTE
+  capture_trigger: EXECUTE
+  capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   cursor: SELECT, INSERT every, UPDATE every, LOCK
   fire_timers: EXECUTE
@@ -70,7 +78,11 @@ viewer
   audit_id_seq: SELECT
   audit_part: SELECT
   backfill: SELECT
+  capture_last: SELECT
+  capture_lastval: EXECUTE
   capture_list: EXECUTE
+  capture_trigger: EXECUTE
+  capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   cursor: SELECT
   fleet: SELECT
@@ -96,7 +108,11 @@ operator
   audit_id_seq: SELECT
   audit_part: SELECT, INSERT every
   backfill: SELECT, INSERT every, UPDATE every, DELETE, LOCK
+  capture_last: SELECT
+  capture_lastval: EXECUTE
   capture_list: EXECUTE
+  capture_trigger: EXECUTE
+  capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   cursor: SELECT, UPDATE (pos unsettled token lease_until seen coverage), DELETE, LOCK
   fleet: SELECT
@@ -118,14 +134,22 @@ operator
   timer: SELECT, DELETE, LOCK
 
 consumer
+  capture_last: SELECT
+  capture_lastval: EXECUTE
   capture_list: EXECUTE
+  capture_trigger: EXECUTE
+  capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   inbox: SELECT, INSERT every, DELETE, LOCK
   inbox_forget: EXECUTE
   inbox_record: EXECUTE
 
 stranger
+  capture_last: SELECT
+  capture_lastval: EXECUTE
   capture_list: EXECUTE
+  capture_trigger: EXECUTE
+  capture_upgrade: EXECUTE
   checked_payload: EXECUTE
 `
 

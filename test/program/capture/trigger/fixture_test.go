@@ -44,6 +44,8 @@ func TestCapture(t *testing.T) {
 			run("privileges", testPrivileges)
 			run("sessions", testSessions)
 			run("restore", testRestore)
+			run("restore one table", testRestoreOneTable)
+			run("sequence", testSequence)
 			run("reports", testReports)
 			run("repair", testRepair)
 		})
