@@ -121,6 +121,24 @@ func TestUpgradeHealsACaptureAndPassesOverOthers(t *testing.T) {
 	}, "postgres")
 }
 
+// The released program does not know the objects of a later schema-only dump, and records version 13.
+func TestADumpThatTheReleasedProgramCompletedIsUpgraded(t *testing.T) {
+	only(t, fifth, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		succeed(t, db, "migrate", "up")
+		column(t, connect(t, db), `UPDATE postrider.meta SET value = '13' WHERE name = 'version'`)
+		expectOutput(t, db, "migrate up", "applied 0014_triggers")
+	}, "postgres")
+}
+
+// Only the last migration is missing, so timers and capture work.
+func TestWhatTheTablesOfTheFifthReleaseLack(t *testing.T) {
+	only(t, fifth, func(t *testing.T, version, kind string) {
+		const says = "captured and adopted tables keep their older triggers"
+		expectOutput(t, released(t, version, kind), "relay --route new --to stdout: --once", says)
+	}, "postgres")
+}
+
 // TestSubscribersHaveEachMessageOnce has real subscriptions. Here a row of the catalog stands for one.
 func TestReleasedAdoptionIsUpgraded(t *testing.T) {
 	eachSince(t, second, func(t *testing.T, version, kind string) {

@@ -67,7 +67,6 @@ func tableExamples() []example {
 		{onPostgres, "tables", func(f *facts) { f.tables.is = version{known: 4} }},
 		{onPostgres, "tables", func(f *facts) { f.tables.is.missing = []string{"0004_report"} }},
 		{onPostgres, "tables", func(f *facts) { f.tables.is.missing = []string{"0012_timers", "0013_capture"} }},
-		{onPostgres, "tables", func(f *facts) { f.tables.is.missing = []string{"0014_triggers"} }},
 		{onPostgres, "tables", func(f *facts) { f.tables.is.missing, f.changed.is = []string{"0004_report"}, edited }},
 		{onPostgres, "tables", func(f *facts) { f.changed.is = edited }},
 		{onPostgres, "tables", func(f *facts) { f.damaged.is = []string{"takes_topic"} }},

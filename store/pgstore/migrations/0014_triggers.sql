@@ -2,16 +2,18 @@
 --
 -- This migration makes the triggers of captured and adopted tables safe beside logical replication, and
 -- beside migration tools that drop a sequence which they do not know. It locks no table.
+--
+-- It can run again, because 0.5.0 takes a schema-only dump of this version for version 13.
 
 -- This sequence has no value while a dump is being loaded, because a restore sets sequences after all
 -- rows. Triggers also use it to put back lastval(), which needs the privilege to read it.
-CREATE SEQUENCE {{.Schema}}.capture_last MINVALUE -9223372036854775808 CYCLE;
+CREATE SEQUENCE IF NOT EXISTS {{.Schema}}.capture_last MINVALUE -9223372036854775808 CYCLE;
 GRANT SELECT ON SEQUENCE {{.Schema}}.capture_last TO PUBLIC;
 
 -- Gives capture_last a value, and makes lastval() return before, unless that is NULL. Each session has
 -- its own lastval(). This runs as its owner, because a role that could reset the sequence could evade capture.
 -- Each name has its schema, because setting a search_path would slow every captured write.
-CREATE FUNCTION {{.Schema}}.capture_lastval(before bigint) RETURNS bigint
+CREATE OR REPLACE FUNCTION {{.Schema}}.capture_lastval(before bigint) RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER AS $lastval$
 DECLARE
 	unused pg_catalog.int8;
@@ -27,7 +29,7 @@ END
 $lastval$;
 
 -- The source of a trigger's function. object is the prefix of the table's functions in SQL.
-CREATE FUNCTION {{.Schema}}.capture_trigger(object text, record jsonb) RETURNS text
+CREATE OR REPLACE FUNCTION {{.Schema}}.capture_trigger(object text, record jsonb) RETURNS text
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $trigger$
 DECLARE
 	outbox CONSTANT text := '{{.SchemaLiteral}}';
@@ -315,7 +317,7 @@ $capture$;
 
 -- Replaces the outdated trigger functions of captured and adopted tables, as far as the caller may. It
 -- returns a line for each. Writers go on, and messages stay as they are, also those of a renamed column.
-CREATE FUNCTION {{.Schema}}.capture_upgrade() RETURNS SETOF text
+CREATE OR REPLACE FUNCTION {{.Schema}}.capture_upgrade() RETURNS SETOF text
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET quote_all_identifiers = off AS $upgrade$
 DECLARE
 	outbox     CONSTANT text := '{{.SchemaLiteral}}';
