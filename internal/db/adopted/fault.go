@@ -87,7 +87,10 @@ func (t *Table) Check(ctx context.Context, db Querier) (f Fault, err error) {
 		functions = append(functions, t.Object("again"))
 	}
 	trigger := Trigger{Table: t.OID, Outbox: t.Schema, Functions: functions, Events: AfterInsert, Body: `_(take|waiting)"`, NeedsInserts: true}
-	f.Why, f.Rebuild, err = trigger.Obstacle(ctx, db)
+	obstacles, err := Obstacles(ctx, db, trigger)
+	if err == nil {
+		f.Why, f.Rebuild = obstacles[0].Why, obstacles[0].LostFunction
+	}
 	if err == nil && f.Why == "" {
 		err = t.checkVirtual(ctx, db, &f)
 	}

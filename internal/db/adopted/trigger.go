@@ -2,7 +2,7 @@ package adopted
 
 import (
 	"context"
-	"errors"
+	"encoding/json"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -28,33 +28,44 @@ type Trigger struct {
 	NeedsInserts bool
 }
 
-// obstacleSQL follows a write from the table to Postrider's tables, and returns the first obstacle.
+// obstaclesSQL follows a write from each table to Postrider's tables, and returns the first obstacle.
 // It reads only the catalog, so it needs no privileges and waits for no lock.
-const obstacleSQL = `WITH RECURSIVE tree (relation) AS (SELECT $1::oid UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = relation),
-		needed AS (SELECT name, n, p.oid, proowner, prosecdef, prosrc FROM unnest($2::text[]) WITH ORDINALITY AS f (name, n)
-			LEFT JOIN pg_catalog.pg_namespace AS s ON nspname = (parse_ident(name))[1]::name
-			LEFT JOIN pg_catalog.pg_proc AS p ON pronamespace = s.oid AND proname = (parse_ident(name))[2]::name),
-		fired AS (SELECT * FROM needed WHERE n = 1)
-	SELECT why, step = 1 FROM (
-		SELECT 1, 'has lost the function ' || name || ', possibly because of a dropped column' FROM needed WHERE oid IS NULL
-		UNION ALL SELECT 2, 'has the rule ' || quote_ident(rulename) || ', which replaces each INSERT and must be dropped'
-			FROM pg_catalog.pg_rewrite WHERE $6 AND ev_class = $1 AND ev_type = '3' AND is_instead AND ev_enabled <> 'D'
-		UNION ALL SELECT 3, CASE WHEN tgenabled IS NULL THEN 'has lost its trigger' WHEN tgenabled = 'O' THEN 'has a trigger that is no longer set to ENABLE ALWAYS' ELSE 'has a disabled trigger' END
-				|| CASE WHEN relation = $1 THEN '' ELSE ' on ' || relation::regclass END
-			FROM tree LEFT JOIN pg_catalog.pg_trigger ON tgrelid = relation AND tgfoid IN (SELECT oid FROM fired)
-				AND tgtype & ($4::int | 2) = $4 AND tgqual IS NULL AND tgattr = '' -- the bit 2 means BEFORE
-			WHERE tgenabled IS DISTINCT FROM 'A'
-		UNION ALL SELECT 4, 'has a trigger whose function was changed' FROM fired WHERE NOT prosecdef OR prosrc !~ $5
-		UNION ALL SELECT 5, 'has a trigger whose owner ' || proowner::regrole || ' lacks the privilege to enqueue' FROM fired WHERE NOT has_function_privilege(proowner, to_regproc($3), 'EXECUTE')
-	) AS obstacle (step, why) ORDER BY step, length(why) LIMIT 1`
+const obstaclesSQL = `SELECT coalesce(why, ''), coalesce(step = 1, false)
+	FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS ("Table" oid, "Outbox" text, "Functions" text[], "Events" int, "Body" text, "NeedsInserts" boolean))
+		WITH ORDINALITY AS t (source, outbox, functions, events, body, needs_inserts, place)
+	LEFT JOIN LATERAL (
+		WITH RECURSIVE tree (relation) AS (SELECT t.source UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = relation),
+			needed AS (SELECT name, n, p.oid, proowner, prosecdef, prosrc FROM unnest(t.functions) WITH ORDINALITY AS f (name, n)
+				LEFT JOIN pg_catalog.pg_namespace AS s ON nspname = (parse_ident(name))[1]::name
+				LEFT JOIN pg_catalog.pg_proc AS p ON pronamespace = s.oid AND proname = (parse_ident(name))[2]::name),
+			fired AS (SELECT * FROM needed WHERE n = 1)
+		SELECT * FROM (
+			SELECT 1, 'has lost the function ' || name || ', possibly because of a dropped column' FROM needed WHERE oid IS NULL
+			UNION ALL SELECT 2, 'has the rule ' || quote_ident(rulename) || ', which replaces each INSERT and must be dropped'
+				FROM pg_catalog.pg_rewrite WHERE t.needs_inserts AND ev_class = t.source AND ev_type = '3' AND is_instead AND ev_enabled <> 'D'
+			UNION ALL SELECT 3, CASE WHEN tgenabled IS NULL THEN 'has lost its trigger' WHEN tgenabled = 'O' THEN 'has a trigger that is no longer set to ENABLE ALWAYS' ELSE 'has a disabled trigger' END
+					|| CASE WHEN relation = t.source THEN '' ELSE ' on ' || relation::regclass END
+				FROM tree LEFT JOIN pg_catalog.pg_trigger ON tgrelid = relation AND tgfoid IN (SELECT oid FROM fired)
+					AND tgtype & (t.events | 2) = t.events AND tgqual IS NULL AND tgattr = '' -- the bit 2 means BEFORE
+				WHERE tgenabled IS DISTINCT FROM 'A'
+			UNION ALL SELECT 4, 'has a trigger whose function was changed' FROM fired WHERE NOT prosecdef OR prosrc !~ t.body
+			UNION ALL SELECT 5, 'has a trigger whose owner ' || proowner::regrole || ' lacks the privilege to enqueue' FROM fired
+				WHERE NOT has_function_privilege(proowner, to_regproc(format('%I.enqueue', t.outbox)), 'EXECUTE')
+		) AS obstacle (step, why) ORDER BY step, length(why) LIMIT 1
+	) AS first ON true ORDER BY place`
 
-// Obstacle returns why a write makes no message, as the rest of a sentence that begins with the table.
-// It is empty if there is no obstacle. lostFunction means that the obstacle is a missing function.
-func (t Trigger) Obstacle(ctx context.Context, db Querier) (why string, lostFunction bool, err error) {
-	enqueue := pgx.Identifier{t.Outbox, "enqueue"}.Sanitize()
-	err = db.QueryRow(ctx, obstacleSQL, t.Table, t.Functions, enqueue, int(t.Events), t.Body, t.NeedsInserts).Scan(&why, &lostFunction)
-	if errors.Is(err, pgx.ErrNoRows) {
-		return "", false, nil
+// Obstacle says why a write makes no message. The zero value means that it makes one.
+type Obstacle struct {
+	Why          string // continues a sentence that begins with the table
+	LostFunction bool
+}
+
+// Obstacles returns one Obstacle for each trigger, with one statement.
+func Obstacles(ctx context.Context, db Querier, triggers ...Trigger) ([]Obstacle, error) {
+	list, err := json.Marshal(triggers)
+	if err != nil {
+		return nil, err
 	}
-	return why, lostFunction, err
+	rows, _ := db.Query(ctx, obstaclesSQL, string(list))
+	return pgx.CollectRows(rows, pgx.RowToStructByPos[Obstacle])
 }

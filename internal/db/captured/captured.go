@@ -53,25 +53,27 @@ const (
 	installedSQL = `SELECT to_regprocedure($1) IS NOT NULL, coalesce(has_table_privilege(to_regclass($2), 'SELECT'), false)`
 	versionSQL   = `SELECT NOT EXISTS (SELECT FROM %s.meta WHERE CASE name WHEN 'version' THEN value::int < 13 END)`
 
-	listSQL = `SELECT name, home, coalesce(c.oid, 0), coalesce(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname), ''), record, present
-		FROM %[1]s.capture_list() LEFT JOIN pg_catalog.pg_class AS c ON c.oid = source`
+	listSQL = `WITH listed AS (SELECT * FROM %[1]s.capture_list())
+		SELECT name, home, coalesce(c.oid, 0), coalesce(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname), ''), record, present
+		FROM listed LEFT JOIN pg_catalog.pg_class AS c ON c.oid = source`
 
 	// lostSQL finds the captures of which only the copy of the record is left.
 	lostSQL = ` UNION ALL SELECT name, '', 0, '', value, NULL FROM %[1]s.meta
-		WHERE starts_with(name, 'postrider_capture_') AND name NOT IN (SELECT name FROM %[1]s.capture_list())`
+		WHERE starts_with(name, 'postrider_capture_') AND name NOT IN (SELECT name FROM listed)`
 )
 
 // All returns the tables that are captured into Postrider's schema, with their faults. It waits for no
-// lock on them, and needs no privilege on them.
+// lock on them, and needs no privilege on them. The number of its statements does not depend on theirs.
 func All(ctx context.Context, db adopted.Querier, schema string) ([]*Table, error) {
 	all, err := list(ctx, db, schema)
 	if err != nil {
 		return nil, fmt.Errorf("read which tables are captured: %w", err)
 	}
-	for _, t := range all {
-		if err := t.check(ctx, db); err != nil {
-			return nil, fmt.Errorf("check the capture of %s: %w", t.record.Table, err)
-		}
+	if len(all) == 0 {
+		return nil, nil
+	}
+	if err := check(ctx, db, all); err != nil {
+		return nil, fmt.Errorf("check the captured tables: %w", err)
 	}
 	return all, nil
 }
