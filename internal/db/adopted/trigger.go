@@ -51,7 +51,7 @@ const obstaclesSQL = `SELECT coalesce(why, ''), coalesce(step = 1, false)
 			UNION ALL SELECT 4, 'has a trigger whose function was changed' FROM fired WHERE NOT prosecdef OR prosrc !~ t.body
 			UNION ALL SELECT 5, 'has a trigger whose owner ' || proowner::regrole || ' lacks the privilege to enqueue' FROM fired
 				WHERE NOT has_function_privilege(proowner, to_regproc(format('%I.enqueue', t.outbox)), 'EXECUTE')
-		) AS obstacle (step, why) ORDER BY step, length(why) LIMIT 1
+		) AS obstacle (step, why) ORDER BY step, length(why), why LIMIT 1
 	) AS first ON true ORDER BY place`
 
 // Obstacle says why a write makes no message. The zero value means that it makes one.

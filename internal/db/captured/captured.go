@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -33,9 +34,26 @@ type Table struct {
 	record record
 	home   string // the schema of the generated objects, or empty if they are gone
 	// present has the present names of the columns that still exist, by their position in Key and Columns, from 1.
-	present    map[int]string
-	primaryKey []string // the table's present one
-	replaced   bool     // another table has the captured name
+	present      map[int]string
+	primaryKey   []string // the table's present one
+	tableColumns []string // all its present columns
+	replaced     bool     // another table has the captured name
+}
+
+// field is a field of the payload.
+type field struct {
+	name    string
+	column  string // the present name of its column, or "" if that was dropped
+	swapped bool   // another column has the field's name
+}
+
+// fields returns those of Key and Columns.
+func (t *Table) fields() (all []field) {
+	for i, name := range slices.Concat(t.Key, t.Columns) {
+		column := t.present[i+1]
+		all = append(all, field{name: name, column: column, swapped: column != name && slices.Contains(t.tableColumns, name)})
+	}
+	return all
 }
 
 // record is what capture has saved. Later versions must be able to read it.

@@ -14,7 +14,8 @@ import (
 // factsSQL runs the others for each capture t.
 const (
 	factsSQL = `WITH t AS (SELECT * FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS (source oid, name text, home text, captured_as text, partitions int)) WITH ORDINALITY)
-		SELECT (` + namedSQL + `), (parse_ident(captured_as))[1], ARRAY(` + primaryKeySQL + `), coalesce((` + tableFaultSQL + `), ''), (` + gapSQL + `)
+		SELECT (` + namedSQL + `), (parse_ident(captured_as))[1], ARRAY(` + primaryKeySQL + `), ARRAY(` + columnsSQL + `),
+			coalesce((` + tableFaultSQL + `), ''), (` + gapSQL + `)
 		FROM t ORDER BY ordinality`
 
 	// namedSQL finds the table that now has the captured name.
@@ -23,6 +24,8 @@ const (
 
 	primaryKeySQL = `SELECT attname::text FROM pg_catalog.pg_constraint, unnest(conkey) WITH ORDINALITY AS k (number, n), pg_catalog.pg_attribute
 		WHERE conrelid = t.source AND contype = 'p' AND attrelid = conrelid AND attnum = number ORDER BY n`
+
+	columnsSQL = `SELECT attname::text FROM pg_catalog.pg_attribute WHERE attrelid = t.source AND attnum > 0 AND NOT attisdropped`
 
 	// The LIMIT in treeSQL keeps PostgreSQL from reading all of pg_class for each capture.
 	treeSQL = `WITH RECURSIVE tree (relation) AS (SELECT t.source UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = relation),
@@ -46,7 +49,7 @@ const (
 			UNION ALL SELECT 5, 'has lost its trigger for TRUNCATE' FROM member WHERE oid = t.source AND on_truncate IS NULL
 			UNION ALL SELECT 6, 'has a trigger for TRUNCATE that is not set to ENABLE ALWAYS' || CASE WHEN oid = t.source THEN '' ELSE ' on ' || oid::regclass END
 				FROM member WHERE on_truncate <> 'A'
-		) AS fault (step, why) ORDER BY step, length(why) LIMIT 1`
+		) AS fault (step, why) ORDER BY step, length(why), why LIMIT 1`
 
 	// gapSQL compares the partitions with those that capture has given a trigger for TRUNCATE.
 	gapSQL = treeSQL + `
@@ -61,6 +64,7 @@ type facts struct {
 	Named      uint32 // the table that has the captured name, or 0
 	Schema     string // of the captured name
 	PrimaryKey []string
+	Columns    []string
 	Fault      string
 	Gap        string
 }
@@ -117,7 +121,7 @@ func (t *Table) judge(is facts, obstacle string) {
 	}
 	f.Renamed = is.Named == 0
 	t.replaced = is.Named != 0 && is.Named != t.OID
-	t.primaryKey = is.PrimaryKey
+	t.primaryKey, t.tableColumns = is.PrimaryKey, is.Columns
 	switch {
 	case t.Source == "":
 		f.Why = "has lost its trigger and functions"
@@ -126,11 +130,22 @@ func (t *Table) judge(is facts, obstacle string) {
 	case is.Schema != t.home:
 		f.Why = "has a trigger whose schema was renamed, so writes fail"
 	default:
-		f.Why = cmp.Or(obstacle, is.Fault)
+		f.Why = cmp.Or(t.swapFault(), obstacle, is.Fault)
 	}
 	if f.Why == "" {
 		t.Gap = is.Gap
 	}
+}
+
+// swapFault reports the first field whose column has passed its name on to another column. The trigger
+// follows the column, and the application the name.
+func (t *Table) swapFault() string {
+	for _, f := range t.fields() {
+		if f.swapped && f.column != "" {
+			return "still sends the column " + f.column + " as the field " + f.name + ", although another column now has that name"
+		}
+	}
+	return ""
 }
 
 // CapturedAs returns the name in SQL under which the table was captured.

@@ -22,8 +22,12 @@ func (t *Table) RepairSQL() []string {
 		return nil
 	}
 	var columns []string
-	for _, column := range t.presentFields() {
-		if column != "" && !slices.Contains(t.primaryKey, column) {
+	for _, f := range t.fields() {
+		column := f.column
+		if f.swapped {
+			column = f.name
+		}
+		if column != "" && !slices.Contains(t.primaryKey, column) && !slices.Contains(columns, literal(column)) {
 			columns = append(columns, literal(column))
 		}
 	}
@@ -37,38 +41,49 @@ func (t *Table) RepairNotes() (notes []string) {
 	if t.Fault.Name == "" {
 		return nil
 	}
-	fields := slices.Concat(t.Key, t.Columns)
 	if t.replaced {
-		notes = append(notes, "Postrider cannot tell which columns of this table hold the captured fields "+strings.Join(fields, ", ")+".")
+		notes = append(notes, "Postrider cannot tell which columns of this table hold the captured fields "+strings.Join(slices.Concat(t.Key, t.Columns), ", ")+".")
 		if t.Source != "" {
 			notes = append(notes, "Call uncapture for "+t.Source+".")
 		}
 		return append(notes, "Decide which of its columns consumers may see, and call capture with them and the topic "+phrase.Name(t.Topic)+".",
 			"If its rows have other keys, "+strands)
 	}
-	present := t.presentFields()
-	for i, field := range fields {
-		if present[i] == "" {
-			notes = append(notes, "The repair removes the field "+field+", whose column was dropped.")
-		} else if present[i] != field {
-			notes = append(notes, "The repair renames the field "+field+" to "+present[i]+".")
+	var key []string // the present names of the captured key's columns
+	for i, f := range t.fields() {
+		if i < len(t.Key) {
+			key = append(key, f.column)
+		}
+		if f.column != f.name {
+			notes = append(notes, t.fieldNote(f))
 		}
 	}
 	if len(t.primaryKey) == 0 {
 		notes = append(notes, "Add a primary key first. If it is another one, "+strands)
-	} else if !slices.Equal(t.primaryKey, present[:len(t.Key)]) {
+	} else if !slices.Equal(t.primaryKey, key) {
 		notes = append(notes, "After the repair, each message has the new primary key ("+strings.Join(t.primaryKey, ", ")+"), and "+strands)
 	}
 	return notes
 }
 
-// presentFields returns the present name of each column in Key and Columns, or "" if it was dropped.
-func (t *Table) presentFields() []string {
-	names := make([]string, len(t.Key)+len(t.Columns))
-	for i := range names {
-		names[i] = t.present[i+1]
+// fieldNote says what the repair does with a field whose column was renamed or dropped.
+func (t *Table) fieldNote(f field) string {
+	switch {
+	case !f.swapped && f.column == "":
+		return "The repair removes the field " + f.name + ", whose column was dropped."
+	case !f.swapped:
+		return "The repair renames the field " + f.name + " to " + f.column + "."
 	}
-	return names
+	note := "The repair sends the column that is now named " + f.name + ". That is only right if consumers may see it."
+	switch {
+	case slices.Contains(t.primaryKey, f.name): // capture always sends it
+		return note
+	case f.column == "":
+		return note + " Otherwise leave it out."
+	case slices.Contains(t.primaryKey, f.column):
+		return note + " Otherwise leave it out. The key's field becomes " + f.column + "."
+	}
+	return note + " Otherwise list " + f.column + " in its place."
 }
 
 func literal(text string) string {

@@ -36,16 +36,16 @@ func testRepair(f *fixture) {
 		f.exec(`SELECT postrider.capture('` + name + `', 'long', '{}'); ALTER TABLE ` + name + ` DROP a`)
 	})
 
-	// The restore gives the columns other numbers. The new columns email and x are private.
+	// The restore gives the columns other numbers. The new columns mail and y are private.
 	f.exec(`CREATE TABLE d (gone int, id int PRIMARY KEY, email text, x int); SELECT postrider.capture('d', 'd', '{email,x}');
-		ALTER TABLE d DROP gone; ALTER TABLE d RENAME email TO public_email; ALTER TABLE d ADD email text`)
+		ALTER TABLE d DROP gone; ALTER TABLE d RENAME email TO public_email; ALTER TABLE d ADD mail text`)
 	dump := filepath.Join(f.TempDir(), "dump")
 	f.client("pg_dump", "--format=custom", "--file="+dump, f.url)
 	restored := connect(f.T, pgtest.DatabaseOn(f.T, f.server))
 	f.client("pg_restore", "--exit-on-error", "--dbname="+restored.url, dump)
 	restored.become("app")
 	for _, f := range []*fixture{f, restored} {
-		f.exec(`ALTER TABLE d DROP x CASCADE; ALTER TABLE d ADD x int`)
+		f.exec(`ALTER TABLE d DROP x CASCADE; ALTER TABLE d ADD y int`)
 		f.says("status", "ARRAY['public_email']", "renames the field email to public_email", "removes the field x")
 		f.exec(strings.Join(f.tables()[0].RepairSQL(), ";"))
 		f.sends(`INSERT INTO d VALUES (1, 'public', 'private', 7)`, `created 1 {"id":1,"public_email":"public"}`)
@@ -53,8 +53,8 @@ func testRepair(f *fixture) {
 
 	f.exec(`ALTER TABLE d DISABLE TRIGGER USER; ALTER TABLE d ENABLE TRIGGER USER`)
 	f.says("status", "Ordinary writes are sent")
-	f.exec(`ALTER TABLE d DROP CONSTRAINT d_pkey, ADD PRIMARY KEY (x)`)
-	f.says("status", "ARRAY['id', 'public_email']", "new primary key (x)", "old keys get no deleted message")
+	f.exec(`ALTER TABLE d DROP CONSTRAINT d_pkey, ADD PRIMARY KEY (y)`)
+	f.says("status", "ARRAY['id', 'public_email']", "new primary key (y)", "old keys get no deleted message")
 	f.exec(`DROP TABLE d CASCADE; CREATE TABLE d (id int PRIMARY KEY, public_email text)`)
 	f.says("status", "Decide which of its columns consumers may see")
 }

@@ -1,0 +1,71 @@
+package capture_test
+
+import (
+	"testing"
+
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/source/poll"
+)
+
+const (
+	swapName = `ALTER TABLE items ADD name_new text DEFAULT 'new'; ALTER TABLE items RENAME name TO name_old; ALTER TABLE items RENAME name_new TO name;`
+	swapID   = `ALTER TABLE items ADD id_new bigint DEFAULT 7; ALTER TABLE items RENAME id TO id_old; ALTER TABLE items RENAME id_new TO id;`
+)
+
+// brokenSource returns what a relay reports for a route that sends all topics.
+func (f *backfillFixture) brokenSource() string {
+	f.Helper()
+	f.exec(`INSERT INTO postrider.cursor (route, shard, pos, started, topics_from, topics, token, owner, lease_until)
+		VALUES ('all', 0, 0, 0, 0, '{**}', gen_random_uuid(), '', now())`)
+	defer f.exec(`DELETE FROM postrider.cursor WHERE route = 'all'`)
+	store, err := poll.New(poll.Config{Pool: f.pool})
+	f.check(err)
+	broken, err := store.BrokenSources(f.Context())
+	f.check(err)
+	return broken["all"]
+}
+
+func TestAFieldWhoseNameBelongsToAnotherColumnIsAFault(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, change, says, snapshot string }{
+		{"a new column", swapName, "Otherwise list name_old in its place", `1 {"id":1,"name":"new","note":"b"}`},
+		{"the old column is dropped", swapName + `ALTER TABLE items DROP name_old CASCADE`, "Otherwise leave it out", `1 {"id":1,"name":"new","note":"b"}`},
+		{"two captured columns", `ALTER TABLE items RENAME name TO x; ALTER TABLE items RENAME note TO name; ALTER TABLE items RENAME x TO note`,
+			"still sends the column note as the field name", `1 {"id":1,"name":"b","note":"a"}`},
+		{"one captured column takes the name of another", `ALTER TABLE items RENAME name TO x; ALTER TABLE items RENAME note TO name`,
+			"ARRAY['name']", `1 {"id":1,"name":"b"}`},
+		{"the key's name", swapID, "The key's field becomes id_old", `1 {"id_old":1,"id":7,"name":"a","note":"b"}`},
+		{"the key", swapID + `ALTER TABLE items DROP CONSTRAINT items_pkey, ADD PRIMARY KEY (id)`, "empty each copy", `7 {"id":7,"name":"a","note":"b"}`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			f := backfillFixtureOn(t, pgtest.Database(t), 1)
+			f.exec(`CREATE TABLE items (id int PRIMARY KEY, name text, note text); INSERT INTO items VALUES (1, 'a', 'b');
+				SELECT postrider.capture('items', 'items', '{name,note}');` + c.change)
+			const warning = "only right if consumers may see it"
+			advice := f.finds(c.says, warning)
+			f.command(1, advice.Title, "status", "--check")
+			f.backfill(1, warning, "items", "--yes")
+			if got := f.brokenSource(); "captured "+got != advice.Title {
+				t.Errorf("a relay reports %q", got)
+			}
+			f.follow(advice)
+			f.expect(lastMessage, c.snapshot)
+			f.hasNoFinding()
+		})
+	}
+}
+
+func TestARenamedColumnIsNoFault(t *testing.T) {
+	t.Parallel()
+	f := newBackfillFixture(t)
+	f.exec(`ALTER TABLE items RENAME name TO title; ALTER TABLE items RENAME id TO number; ALTER TABLE items RENAME note TO remark; ALTER TABLE items ADD note text`)
+	f.hasNoFinding()
+
+	// The new column is private, so its owner takes the other advice.
+	f.exec(`ALTER TABLE items ADD name text DEFAULT 'private'`)
+	f.finds("Otherwise list title in its place")
+	f.exec(`SELECT postrider.capture('items', 'items', '{title}'); UPDATE items SET title = 'a' WHERE number = 1`)
+	f.expect(lastMessage, `1 {"number":1,"title":"a"}`)
+	f.hasNoFinding()
+}
