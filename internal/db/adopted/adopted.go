@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/text/shellword"
+	"github.com/postrider/postrider/internal/text/sqlline"
 )
 
 // Prefix begins the name of each record in the table meta, and of all objects of an adoption.
@@ -84,12 +85,12 @@ func (t *Table) Command(flags string) string {
 
 // EnqueueSQL returns a statement for rows of the table, or of a partition, that the trigger has missed.
 func (t *Table) EnqueueSQL(table string) string {
-	return fmt.Sprintf("SELECT %s(t.*) FROM %s AS t;    -- enqueues those rows. Run it only once, or they can be sent twice. You can add WHERE and ORDER BY", t.Object("take"), table)
+	return fmt.Sprintf("SELECT %s(t.*) FROM %s AS t;    -- enqueues those rows. Run it only once, or they can be sent twice. You can add WHERE and ORDER BY", sqlline.Of(t.Object("take")), sqlline.Of(table))
 }
 
 // CountUnsentSQL returns a query that counts the rows that EnqueueSQL would enqueue.
 func (t *Table) CountUnsentSQL(table string) string {
-	return fmt.Sprintf("SELECT count(*) FROM %s AS t WHERE (%s(t.*)).state IN ('sent', 'failed') IS NOT TRUE;    -- counts the rows that are not marked as sent or failed", table, t.Object("read"))
+	return fmt.Sprintf("SELECT count(*) FROM %s AS t WHERE (%s(t.*)).state IN ('sent', 'failed') IS NOT TRUE;    -- counts the rows that are not marked as sent or failed", sqlline.Of(table), sqlline.Of(t.Object("read")))
 }
 
 // RemoveSQL returns the statements that remove the trigger, the functions and the record.

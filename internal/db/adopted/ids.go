@@ -1,6 +1,10 @@
 package adopted
 
-import "context"
+import (
+	"context"
+
+	"github.com/postrider/postrider/internal/text/sqlline"
+)
 
 // SharedIDs tells whether another database may make the same message ids as this one. An inbox or a
 // broker would then drop messages of one of them. That is so if the ids are hashes, and the database
@@ -21,9 +25,9 @@ func (t *Table) SharedIDs(ctx context.Context, db Querier) (shared bool, err err
 // ClaimSQL returns the statement that ends the doubt of SharedIDs. Version 0 has none.
 func (t *Table) ClaimSQL(newIDs bool) string {
 	if newIDs {
-		return "SELECT " + t.Object("claim") + "(new_ids => true);    -- if the original is still in use, or a restore has lost sent rows: gives new messages different ids"
+		return "SELECT " + sqlline.Of(t.Object("claim")) + "(new_ids => true);    -- if the original is still in use, or a restore has lost sent rows: gives new messages different ids"
 	}
-	return "SELECT " + t.Object("claim") + "(new_ids => false);    -- if this database has replaced the original and has all its rows: keeps the ids"
+	return "SELECT " + sqlline.Of(t.Object("claim")) + "(new_ids => false);    -- if this database has replaced the original and has all its rows: keeps the ids"
 }
 
 // connectorHint is a comment for a command that recreates the functions. They show a column mapping,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/text/phrase"
+	"github.com/postrider/postrider/internal/text/sqlline"
 )
 
 // The kinds of findings that package admin does not name.
@@ -34,11 +35,11 @@ func bad(kind admin.Kind, title, detail string, steps ...string) admin.Finding {
 }
 
 // sqlStep returns the step that runs a statement.
-func sqlStep(statement, comment string) string { return statement + ";    -- " + comment }
+func sqlStep(statement, comment string) string { return sqlline.Of(statement) + ";    -- " + comment }
 
 // fixedBy makes a statement the finding's Mend, and its last step so far.
 func fixedBy(f admin.Finding, statement, comment string) admin.Finding {
-	f.Mend = statement
+	f.Mend = sqlline.Of(statement)
 	f.Next = strings.TrimPrefix(f.Next+"\n"+phrase.Steps(sqlStep(statement, comment)), "\n")
 	return f
 }

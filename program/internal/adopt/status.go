@@ -10,6 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/postrider/postrider/internal/text/sqlline"
 )
 
 // planStatus plans how to tell whether a row was sent, and how to note that it was.
@@ -212,7 +214,7 @@ func (p *Plan) uniqueIndexSQL() string {
 			names += ", " + c.quoted()
 		}
 	}
-	return fmt.Sprintf("CREATE UNIQUE INDEX %sON %s (%s);", how, p.Source, names)
+	return sqlline.Of(fmt.Sprintf("CREATE UNIQUE INDEX %sON %s (%s);", how, p.Source, names))
 }
 
 // zeroTime is above the times that stand for "never": the year 1 of Go and .NET, -infinity and 1970.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/postrider/postrider/internal/text/sqlline"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -34,7 +35,7 @@ func (t *Table) checkPrivileges(ctx context.Context, tx pgx.Tx, schema string, o
 		return denied(errors.New("row security can hide rows of "+texts.Safe(t.Name)+" from this role"), "connect as the table's owner, or as a role with BYPASSRLS")
 	}
 	if len(grants) > 0 {
-		t.Denied = denied(errors.New("this role lacks privileges for a backfill of "+texts.Safe(t.Name)), "have an administrator run: "+texts.Safe(strings.Join(grants, " ")))
+		t.Denied = denied(errors.New("this role lacks privileges for a backfill of "+texts.Safe(t.Name)), "have an administrator run: "+sqlline.Of(strings.Join(grants, " ")))
 	}
 	if !mayRead {
 		return t.Denied

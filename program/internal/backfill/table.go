@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/internal/db/captured"
+	"github.com/postrider/postrider/internal/text/sqlline"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/texts"
 )
@@ -92,7 +93,7 @@ func (t *Table) read(ctx context.Context, tx pgx.Tx, schema string, c *captured.
 	if c.Fault.Why != "" {
 		next := "repair it as the table's owner, and run the backfill again"
 		if repair := c.RepairSQL(); len(repair) > 0 {
-			next += ": " + strings.Join(repair, "; ")
+			next += ": " + sqlline.Of(strings.Join(repair, "; "))
 		}
 		why := append([]string{c.Fault.String() + ", so its snapshots could go out of date."}, c.RepairNotes()...)
 		return &advice.Failure{Code: advice.ExitFinding, Err: errors.New(texts.Safe(strings.TrimSuffix(strings.Join(why, " "), "."))), Next: texts.Safe(next)}
