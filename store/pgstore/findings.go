@@ -25,4 +25,5 @@ var finders = []finder{
 	findSequences,
 	findAdopted,
 	findCaptured,
+	findOutdatedTriggers,
 }

@@ -64,6 +64,7 @@ type record struct {
 	Key        []string `json:"key"`
 	Columns    []string `json:"columns"`
 	Partitions int      `json:"partitions"`
+	Version    int      `json:"version"` // 0 for the first trigger, which needs a sequence of its own
 }
 
 const (

@@ -13,7 +13,7 @@ import (
 // These queries read only the catalog, and resolve no name, which would need USAGE on its schema.
 // factsSQL runs the others for each capture t.
 const (
-	factsSQL = `WITH t AS (SELECT * FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS (source oid, name text, home text, captured_as text, partitions int)) WITH ORDINALITY)
+	factsSQL = `WITH t AS (SELECT * FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS (source oid, name text, home text, captured_as text, partitions int, version int)) WITH ORDINALITY)
 		SELECT (` + namedSQL + `), (parse_ident(captured_as))[1], ARRAY(` + primaryKeySQL + `), ARRAY(` + columnsSQL + `),
 			coalesce((` + tableFaultSQL + `), ''), (` + gapSQL + `)
 		FROM t ORDER BY ordinality`
@@ -39,7 +39,9 @@ const (
 		key AS (SELECT array_agg(refobjsubid::int2) AS columns FROM pg_catalog.pg_depend JOIN generated AS p ON p.oid = objid
 			WHERE classid = 'pg_catalog.pg_proc'::regclass AND refobjid = t.source AND refobjsubid > 0)
 		SELECT why FROM (
-			SELECT 1, 'no longer has the primary key that it was captured with' FROM key WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_constraint
+			SELECT 0, 'has lost the sequence ' || t.name || '_last, so writes fail' WHERE t.version = 0 AND NOT EXISTS (SELECT FROM pg_catalog.pg_class
+				WHERE relname = (t.name || '_last')::name AND relnamespace IN (SELECT pronamespace FROM generated))
+			UNION ALL SELECT 1, 'no longer has the primary key that it was captured with' FROM key WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_constraint
 				WHERE conrelid = t.source AND contype = 'p' AND NOT condeferrable AND conkey @> columns AND conkey <@ columns)
 			UNION ALL SELECT 2, 'has a trigger that still runs as its former owner ' || proowner::regrole FROM member AS c, generated
 				WHERE c.oid = t.source AND NOT pg_has_role(proowner, relowner, 'USAGE')
@@ -74,7 +76,9 @@ func check(ctx context.Context, db adopted.Querier, all []*Table) error {
 	var captures []map[string]any
 	var triggers []adopted.Trigger
 	for _, t := range all {
-		captures = append(captures, map[string]any{"source": t.OID, "name": t.Name, "home": t.home, "captured_as": t.record.Table, "partitions": t.record.Partitions})
+		captures = append(captures, map[string]any{
+			"source": t.OID, "name": t.Name, "home": t.home, "captured_as": t.record.Table, "partitions": t.record.Partitions, "version": t.record.Version,
+		})
 		triggers = append(triggers, t.trigger())
 	}
 	list, err := json.Marshal(captures)
