@@ -38,6 +38,7 @@ type Table struct {
 	primaryKey   []string // the table's present one
 	tableColumns []string // all its present columns
 	replaced     bool     // another table has the captured name
+	restored     bool     // without Postrider's tables
 }
 
 // field is a field of the payload.
@@ -73,11 +74,20 @@ const (
 	versionSQL   = `SELECT NOT EXISTS (SELECT FROM %s.meta WHERE CASE name WHEN 'version' THEN value::int < 13 END)`
 
 	listSQL = `WITH listed AS (SELECT * FROM %[1]s.capture_list())
-		SELECT name, home, coalesce(c.oid, 0), coalesce(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname), ''), record, present
+		SELECT name, home, coalesce(c.oid, 0), coalesce(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname), ''), record, present, %[2]s
 		FROM listed LEFT JOIN pg_catalog.pg_class AS c ON c.oid = source`
 
+	// restoredSQL tells whether the table was restored without Postrider's tables. Its oid then differs from
+	// that in the record's copy. It also differs in two harmless cases. A full restore creates the table before
+	// meta's index. And a data-only restore or a subscription writes the copy soon after the table was created,
+	// taken to be within 2^26 transactions. Their ids wrap around. The CASE guards the cast of other rows.
+	restoredSQL = `EXISTS (SELECT FROM %s.meta AS m, pg_catalog.pg_index, pg_catalog.pg_attribute AS created
+		WHERE m.name = listed.name AND indrelid = m.tableoid AND indisprimary AND attrelid = source AND attname = 'ctid'
+			AND CASE WHEN m.name = listed.name THEN m.value::jsonb ->> 'oid' <> source::text END AND source > indexrelid
+			AND (m.xmin::text::bigint - created.xmin::text::bigint) & (2^32 - 1)::bigint > 2^26)`
+
 	// lostSQL finds the captures of which only the copy of the record is left.
-	lostSQL = ` UNION ALL SELECT name, '', 0, '', value, NULL FROM %[1]s.meta
+	lostSQL = ` UNION ALL SELECT name, '', 0, '', value, NULL, false FROM %[1]s.meta
 		WHERE starts_with(name, 'postrider_capture_') AND name NOT IN (SELECT name FROM listed)`
 )
 
@@ -107,16 +117,16 @@ func list(ctx context.Context, db adopted.Querier, schema string) ([]*Table, err
 	if err != nil || !installed {
 		return nil, err
 	}
-	query := listSQL
+	query, restored := listSQL, "false"
 	if readsMeta {
-		query += lostSQL
+		query, restored = listSQL+lostSQL, fmt.Sprintf(restoredSQL, quoted)
 	}
 	var all []*Table
 	var row Table
 	var text string
 	var present []byte
-	rows, _ := db.Query(ctx, fmt.Sprintf(query+" ORDER BY 1", quoted))
-	_, err = pgx.ForEachRow(rows, []any{&row.Name, &row.home, &row.OID, &row.Source, &text, &present}, func() error {
+	rows, _ := db.Query(ctx, fmt.Sprintf(query+" ORDER BY 1", quoted, restored))
+	_, err = pgx.ForEachRow(rows, []any{&row.Name, &row.home, &row.OID, &row.Source, &text, &present, &row.restored}, func() error {
 		t := row
 		// Any role can give a function such a name. That must not make status fail.
 		if json.Unmarshal([]byte(text), &t.record) == nil && t.record.Outbox == schema {

@@ -136,6 +136,9 @@ func (t *Table) judge(is facts, obstacle string) {
 	default:
 		f.Why = cmp.Or(t.swapFault(), obstacle, is.Fault)
 	}
+	if f.Why == "" && t.restored {
+		f.Why = "was restored without Postrider's tables, which sends no messages"
+	}
 	if f.Why == "" {
 		t.Gap = is.Gap
 	}

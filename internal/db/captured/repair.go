@@ -58,6 +58,9 @@ func (t *Table) RepairNotes() (notes []string) {
 			notes = append(notes, t.fieldNote(f))
 		}
 	}
+	if t.restored {
+		notes = append(notes, "Rows that the restore has removed get no deleted message: empty each copy of the table before the backfill.")
+	}
 	if len(t.primaryKey) == 0 {
 		notes = append(notes, "Add a primary key first. If it is another one, "+strands)
 	} else if !slices.Equal(t.primaryKey, key) {
