@@ -72,6 +72,8 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 		return []admin.Finding{words.Dropped(t.RemoveSQL())}, nil
 	case fault.Virtual && t.Stage != adopted.Moving:
 		found = append(found, words.EmptyValues(fault.String(), t.RepairCommand(fault)))
+	case fault.Swapped != nil && t.Stage != adopted.Moving:
+		found = append(found, words.Swapped(fault.String(), t.RepairCommand(fault)))
 	case fault.Why != "" && t.Stage != adopted.Moving:
 		found = append(found, words.Broken(fault.String(), t.RepairCommand(fault)))
 	}

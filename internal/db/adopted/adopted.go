@@ -64,6 +64,9 @@ type Table struct {
 	Watched string `json:"table,omitempty"`
 	// Topic is the topic of all messages. It is empty if it comes from a column, and before 0.4.0.
 	Topic string `json:"topic,omitempty"`
+	// Columns are the names that the columns of the function read had when it was created, in the table's
+	// order. The first records lack them.
+	Columns []string `json:"columns,omitempty"`
 	// Options belong to package adopt. The first records lack them.
 	Options json.RawMessage `json:"options,omitempty"`
 	// Repaired means that a move takes only the rows that the trigger has missed.

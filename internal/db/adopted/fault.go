@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -35,6 +36,8 @@ type Fault struct {
 	Rebuild bool
 	// Virtual means that the trigger works, but reads NULL in place of virtual generated columns.
 	Virtual bool
+	// Swapped has the former name of each mapped column whose name has passed to another column, by its present name.
+	Swapped map[string]string
 	// Renamed is no fault. It means that the table's new name is not watched.
 	Renamed bool
 }
@@ -56,6 +59,11 @@ const (
 	uncomputedSQL = `SELECT ARRAY(SELECT quote_ident(attname) FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND attgenerated = 'v'
 		AND attnum IN (SELECT refobjsubid FROM pg_catalog.pg_depend WHERE classid = 'pg_catalog.pg_proc'::regclass AND objid = to_regproc($2) AND refobjid = $1)
 		AND EXISTS (SELECT FROM pg_catalog.pg_proc WHERE oid = to_regproc($3) AND prosrc !~ 'attgenerated') ORDER BY attnum)`
+
+	// columnsSQL lists the table's columns, and those that the function read uses.
+	columnsSQL = `SELECT array_agg(attname::text), array_agg(attname::text ORDER BY attnum) FILTER (WHERE attnum IN (
+			SELECT refobjsubid FROM pg_catalog.pg_depend WHERE classid = 'pg_catalog.pg_proc'::regclass AND objid = to_regproc($2) AND refobjid = $1))
+		FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped`
 )
 
 // Check tells whether an INSERT into the table of the adopted name still makes a message. The
@@ -79,6 +87,43 @@ func (t *Table) Check(ctx context.Context, db Querier) (f Fault, err error) {
 		return f, nil
 	}
 	f.Renamed = named == ""
+	for _, check := range []func(context.Context, Querier, *Fault) error{t.checkSwapped, t.checkTrigger, t.checkVirtual} {
+		if err := check(ctx, db, &f); err != nil {
+			return f, fmt.Errorf("check the trigger of %s: %w", t.Source, err)
+		}
+		if f.Why != "" {
+			break
+		}
+	}
+	return f, nil
+}
+
+// checkSwapped sets the fault if a mapped column has passed its name on to another column. The trigger
+// follows the column, and the application the name.
+func (t *Table) checkSwapped(ctx context.Context, db Querier, f *Fault) error {
+	if t.Columns == nil {
+		return nil
+	}
+	var all, read []string
+	if err := db.QueryRow(ctx, columnsSQL, t.OID, t.Object("read")).Scan(&all, &read); err != nil || len(read) != len(t.Columns) {
+		return err
+	}
+	swapped := map[string]string{}
+	var pairs []string
+	for i, name := range t.Columns {
+		if read[i] != name && slices.Contains(all, name) {
+			swapped[read[i]] = name
+			pairs = append(pairs, read[i]+" instead of the column that is now named "+name)
+		}
+	}
+	if len(pairs) > 0 {
+		f.Why, f.Swapped, f.Rebuild = "has a trigger that reads "+strings.Join(pairs, ", and "), swapped, true
+	}
+	return nil
+}
+
+// checkTrigger sets the fault if an INSERT does not reach Postrider's tables.
+func (t *Table) checkTrigger(ctx context.Context, db Querier, f *Fault) error {
 	functions := []string{t.Object("trigger"), t.Object("take")}
 	if t.CanMark {
 		functions = append(functions, t.Object("mark"))
@@ -91,13 +136,7 @@ func (t *Table) Check(ctx context.Context, db Querier) (f Fault, err error) {
 	if err == nil {
 		f.Why, f.Rebuild = obstacles[0].Why, obstacles[0].LostFunction
 	}
-	if err == nil && f.Why == "" {
-		err = t.checkVirtual(ctx, db, &f)
-	}
-	if err != nil {
-		return f, fmt.Errorf("check the trigger of %s: %w", t.Source, err)
-	}
-	return f, nil
+	return err
 }
 
 // checkVirtual sets the fault if the trigger misses the values of virtual generated columns.

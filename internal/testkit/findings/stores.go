@@ -101,6 +101,7 @@ func adoptedExamples() []Example {
 		on("outbox-9", "rows arrive as sent", table.Skipped(1200, `'"postrider"."adopted_outbox_skipped"'`)),
 		on("outbox-10", "its rejected rows cannot be read", table.RejectedUnreadable(rejected, `"shop_viewer"`)),
 		on("outbox-12", "its trigger misses a virtual column", table.EmptyValues("table public.outbox has a trigger that reads NULL instead of the virtual generated column payload", "adopt --table public.outbox --again --yes")),
+		on("outbox-13", "a column was swapped", table.Swapped("table public.outbox has a trigger that reads payload_old instead of the column that is now named payload", "adopt --table public.outbox --repair --yes")),
 		on("outbox-11", "rows were rejected", table.Rejected(rejected, 3, false, "the key is longer than 1024 bytes")),
 	}
 }

@@ -41,6 +41,14 @@ func (Adopted) EmptyValues(fault, repair string) admin.Finding {
 		"If you have not switched yet, first let the old relay send all rows from before the upgrade.")
 }
 
+// Swapped reports a mapped column whose name has passed to another column. The arguments are those of Broken.
+func (a Adopted) Swapped(fault, repair string) admin.Finding {
+	return bad(KindAdopted, fault, "New rows are sent with the values of the renamed column, which the application may no longer write.",
+		"postrider "+repair+"    # only if consumers may see the column that now has the name: sends it. Pending rows can be sent twice",
+		a.command("--again --yes", "instead, if the renamed column is the right one: keeps it"),
+		"Messages that are already enqueued keep their values. To resend an affected row, insert a copy of it with a new id.")
+}
+
 // WrongRoute reports that another route sends the rows, while the table's own route has no relay.
 func (a Adopted) WrongRoute(own, other string) admin.Finding {
 	return bad(KindAdopted, fmt.Sprintf("the route of table %s has no relay, and its rows go to route %s", a.Table, other),

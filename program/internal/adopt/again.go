@@ -25,7 +25,7 @@ func (a *Adopter) PlanAgain(ctx context.Context, t *Table, o Options) (*Plan, er
 	if route := t.Adopted.Route; cmp.Or(o.Route, route) != route {
 		return nil, refuse("omit --route", "%s was adopted for route %s, which cannot be renamed", t.Name, route)
 	}
-	p, err := a.replan(ctx, t, o)
+	p, err := a.replan(ctx, t, o, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -37,10 +37,11 @@ func (a *Adopter) PlanAgain(ctx context.Context, t *Table, o Options) (*Plan, er
 	})
 }
 
-// replan plans an adopted table with its current mapping, except for the parts that o names.
-func (a *Adopter) replan(ctx context.Context, t *Table, o Options) (*Plan, error) {
+// replan plans an adopted table with its current mapping, except for the parts that o names. swapped is
+// that of adopted.Fault: the columns that now have these names take their place.
+func (a *Adopter) replan(ctx context.Context, t *Table, o Options, swapped map[string]string) (*Plan, error) {
 	record := t.Adopted
-	old, err := a.readPrevious(ctx, t)
+	old, err := a.readPrevious(ctx, t, swapped)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +60,7 @@ func (a *Adopter) replan(ctx context.Context, t *Table, o Options) (*Plan, error
 	return p, nil
 }
 
-func (a *Adopter) readPrevious(ctx context.Context, t *Table) (*previous, error) {
+func (a *Adopter) readPrevious(ctx context.Context, t *Table, swapped map[string]string) (*previous, error) {
 	stored, err := readStored(t.Adopted)
 	old := &previous{storedOptions: stored}
 	if err == nil && t.Adopted.Source != "" {
@@ -67,6 +68,9 @@ func (a *Adopter) readPrevious(ctx context.Context, t *Table) (*previous, error)
 			old.installed, err = readInstalled(ctx, tx, t.Adopted)
 			return err
 		})
+	}
+	if old.installed != nil {
+		old.installed.rename(swapped)
 	}
 	switch {
 	case err != nil:

@@ -1,8 +1,10 @@
 package adopt
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -59,6 +61,15 @@ func readInstalled(ctx context.Context, db adopted.Querier, record *adopted.Tabl
 		in.fields[name] = fields[i]
 	}
 	return in, nil
+}
+
+// rename replaces the names of columns.
+func (in *installed) rename(names map[string]string) {
+	for _, list := range slices.AppendSeq([]operands{in.mark}, maps.Values(in.fields)) {
+		for i, o := range list {
+			list[i].Column = cmp.Or(names[o.Column], o.Column)
+		}
+	}
 }
 
 // parseOperands returns the operands of each expression in the outermost parentheses.

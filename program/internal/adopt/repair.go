@@ -29,7 +29,7 @@ func (a *Adopter) PlanRepair(ctx context.Context, t *Table, o Options, m MoveOpt
 		return nil, 0, refuse(a.Command("status"), "%s is no longer the table of route %s", t.Name, old.Route)
 	}
 	if p = t.at(old.Stage); fault.Rebuild {
-		if p, err = a.replan(ctx, t, o); err != nil {
+		if p, err = a.replan(ctx, t, o, fault.Swapped); err != nil {
 			return nil, 0, err
 		}
 	}

@@ -1,0 +1,42 @@
+package adopt_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func swapColumn(name, definition string) string {
+	return strings.ReplaceAll(`ALTER TABLE outbox ADD @_new `+definition+`; ALTER TABLE outbox RENAME @ TO @_old; ALTER TABLE outbox RENAME @_new TO @;`, "@", name)
+}
+
+func TestSwappedColumnIsReportedAndRepaired(t *testing.T) {
+	t.Parallel()
+	const insert = `INSERT INTO outbox (payload, payload_old) VALUES ('new', 'old')`
+	for _, c := range []struct{ name, change, flag, insert, want string }{
+		{"payload", swapColumn("payload", "varchar(9)"), "--repair", insert, "new"},
+		{"the renamed column is right", swapColumn("payload", "text"), "--again", insert, "old"},
+		{"status", swapColumn("status", "text DEFAULT 'pending'"), "--repair", `INSERT INTO outbox (payload) VALUES ('a')`, "a"},
+		{"two mapped columns", `ALTER TABLE outbox RENAME payload TO x; ALTER TABLE outbox RENAME customer TO payload; ALTER TABLE outbox RENAME x TO who`,
+			"--repair", `INSERT INTO outbox (who, payload) VALUES ('k', 'a')`, "a"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newRig(t, watchedTable)
+			r.adopt(append(watchedFlags, "--move")...)
+			r.exec(`ALTER TABLE outbox RENAME who TO customer`)
+			r.hasNoFault()
+
+			// A repair of another fault must not forget the names.
+			r.exec(`ALTER TABLE outbox DISABLE TRIGGER USER`)
+			r.adopt("--repair")
+
+			r.exec(c.change)
+			out := r.run(1, "instead of the column that is now named", "status", "--check")
+			r.run(0, "", strings.Fields(regexp.MustCompile(`adopt --table \S+ `+c.flag+` --yes`).FindString(out))...)
+			r.hasNoFault()
+			r.exec(c.insert)
+			r.relay().gets(c.want)
+			r.await(`SELECT key FROM postrider.messages UNION ALL SELECT status FROM outbox`, "k sent")
+		})
+	}
+}
