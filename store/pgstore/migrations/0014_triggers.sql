@@ -230,6 +230,7 @@ DECLARE
 	tree       regclass[];
 	key        text[];
 	definition jsonb;
+	swapped    boolean;
 	fired      regproc;
 	step       text;
 	-- pg_trigger.tgtype
@@ -259,7 +260,11 @@ BEGIN
 			USING HINT = 'Empty each copy of the table, and run a backfill.';
 	END IF;
 
-	PERFORM {{.Schema}}.capture_drop("table"::text, object);
+	-- The record is the same if other columns have taken the fields' names. Then nothing is kept, so that this
+	-- call waits for writers and a backfill begins again.
+	swapped := EXISTS (SELECT FROM {{.Schema}}.capture_list() WHERE source = "table" AND record = definition::text
+		AND present IS DISTINCT FROM (SELECT jsonb_object_agg(n, field) FROM unnest(key || columns) WITH ORDINALITY AS f (field, n)));
+	PERFORM {{.Schema}}.capture_drop("table"::text, CASE WHEN NOT swapped THEN object END);
 	IF NOT EXISTS (SELECT FROM {{.Schema}}.capture_list() WHERE source = "table" AND record = definition::text) THEN
 		-- This waits for open transactions that have written to the table. All later ones use the new definition.
 		EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', "table");

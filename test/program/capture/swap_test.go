@@ -1,6 +1,7 @@
 package capture_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/postrider/postrider/internal/testkit/pgtest"
@@ -44,7 +45,7 @@ func TestAFieldWhoseNameBelongsToAnotherColumnIsAFault(t *testing.T) {
 				SELECT postrider.capture('items', 'items', '{name,note}');` + c.change)
 			const warning = "only right if consumers may see it"
 			advice := f.finds(c.says, warning)
-			f.command(1, advice.Title, "status", "--check")
+			f.command(1, "ERROR: "+advice.Title, "status", "--check")
 			f.backfill(1, warning, "items", "--yes")
 			if got := f.brokenSource(); "captured "+got != advice.Title {
 				t.Errorf("a relay reports %q", got)
@@ -68,4 +69,27 @@ func TestARenamedColumnIsNoFault(t *testing.T) {
 	f.exec(`SELECT postrider.capture('items', 'items', '{title}'); UPDATE items SET title = 'a' WHERE number = 1`)
 	f.expect(lastMessage, `1 {"number":1,"title":"a"}`)
 	f.hasNoFinding()
+}
+
+// The repair has the same arguments as the first call of capture, but is no repetition of it.
+func TestTheRepairOfASwapWaitsForWritersAndRestartsABackfill(t *testing.T) {
+	t.Parallel()
+	f := newBackfillFixture(t)
+	lock := f.hold(`SELECT FROM items WHERE id = 40 FOR UPDATE`)
+	b := f.startBackfill("items")
+	f.await(`SELECT sum(sent) = 39 FROM postrider.backfill`)
+	b.kill()
+	f.check(lock.Rollback(f.Context()))
+	f.exec(swapName)
+	advice := f.finds("another column")
+
+	// The backfill could not see this row, and its message has the old column.
+	writer := f.hold(`INSERT INTO items (id) VALUES (41)`)
+	if _, err := f.pool.Exec(f.Context(), `SET LOCAL lock_timeout = 1; `+advice.Mend); err == nil || !strings.Contains(err.Error(), "55P03") {
+		t.Errorf("the repair does not wait for the writer: %v", err)
+	}
+	f.check(writer.Commit(f.Context()))
+
+	f.follow(advice)
+	f.expect(`SELECT count(DISTINCT key) FROM postrider.log_0 WHERE convert_from(payload, 'UTF8')::json ->> 'name' = 'new'`, "41")
 }
