@@ -29,10 +29,11 @@ type Trigger struct {
 }
 
 // obstaclesSQL follows a write from each table to Postrider's tables, and returns the first obstacle.
-// It reads only the catalog, so it needs no privileges and waits for no lock.
+// It reads only the catalog, so it needs no privileges and waits for no lock. $2 is the number of
+// triggers. Without it PostgreSQL expects 100, and may spend longer on compiling (jit) than on the work.
 const obstaclesSQL = `SELECT coalesce(why, ''), coalesce(step = 1, false)
-	FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS ("Table" oid, "Outbox" text, "Functions" text[], "Events" int, "Body" text, "NeedsInserts" boolean))
-		WITH ORDINALITY AS t (source, outbox, functions, events, body, needs_inserts, place)
+	FROM (SELECT * FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS ("Table" oid, "Outbox" text, "Functions" text[], "Events" int, "Body" text, "NeedsInserts" boolean))
+		WITH ORDINALITY LIMIT $2) AS t (source, outbox, functions, events, body, needs_inserts, place)
 	LEFT JOIN LATERAL (
 		WITH RECURSIVE tree (relation) AS (SELECT t.source UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = relation),
 			needed AS (SELECT name, n, p.oid, proowner, prosecdef, prosrc FROM unnest(t.functions) WITH ORDINALITY AS f (name, n)
@@ -66,6 +67,6 @@ func Obstacles(ctx context.Context, db Querier, triggers ...Trigger) ([]Obstacle
 	if err != nil {
 		return nil, err
 	}
-	rows, _ := db.Query(ctx, obstaclesSQL, string(list))
+	rows, _ := db.Query(ctx, obstaclesSQL, string(list), len(triggers))
 	return pgx.CollectRows(rows, pgx.RowToStructByPos[Obstacle])
 }

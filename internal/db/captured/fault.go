@@ -11,9 +11,10 @@ import (
 )
 
 // These queries read only the catalog, and resolve no name, which would need USAGE on its schema.
-// factsSQL runs the others for each capture t.
+// factsSQL runs the others for each capture t. $2 is their number, for the planner's estimate.
 const (
-	factsSQL = `WITH t AS (SELECT * FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS (source oid, name text, home text, captured_as text, partitions int, version int)) WITH ORDINALITY)
+	factsSQL = `WITH t AS (SELECT * FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS (source oid, name text, home text, captured_as text, partitions int, version int))
+			WITH ORDINALITY LIMIT $2)
 		SELECT (` + namedSQL + `), (parse_ident(captured_as))[1], ARRAY(` + primaryKeySQL + `), ARRAY(` + columnsSQL + `),
 			coalesce((` + tableFaultSQL + `), ''), (` + gapSQL + `)
 		FROM t ORDER BY ordinality`
@@ -85,7 +86,7 @@ func check(ctx context.Context, db adopted.Querier, all []*Table) error {
 	if err != nil {
 		return err
 	}
-	rows, _ := db.Query(ctx, factsSQL, string(list))
+	rows, _ := db.Query(ctx, factsSQL, string(list), len(all))
 	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[facts])
 	if err != nil {
 		return err
