@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -21,7 +22,6 @@ const (
 	adoptedSQL = `SELECT coalesce(has_table_privilege(to_regclass($1), 'SELECT'), false),
 		EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_name = $2::text AND database = current_database() AND NOT active),
 		coalesce(CASE WHEN has_sequence_privilege(to_regclass($3), 'SELECT') THEN pg_sequence_last_value(to_regclass($3)) END, 0)`
-	watchNameSQL   = `UPDATE %s SET value = value::jsonb || jsonb_build_object('table', %s) WHERE name = %s`
 	refusedRowsSQL = `SELECT count(*), coalesce(min(reason), '') FROM (SELECT reason FROM %s LIMIT %d) AS r`
 	maxRefusedRows = 10_000
 )
@@ -76,6 +76,12 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 		found = append(found, words.Swapped(fault.String(), t.RepairCommand(fault)))
 	case fault.Why != "" && t.Stage != adopted.Moving:
 		found = append(found, words.Broken(fault.String(), t.RepairCommand(fault)))
+	case fault.RenamedColumns != nil:
+		var names []string
+		for _, column := range fault.Columns {
+			names = append(names, Literal(column))
+		}
+		found = append(found, words.ColumnsRenamed(fault.RenamedColumns, watchSQL(t, "columns", "ARRAY["+strings.Join(names, ", ")+"]")))
 	}
 	t.Source = words.Table
 	refused := t.Object("refused")
@@ -95,7 +101,7 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 		found = append(found, words.SlotLeft(t.Slot, Literal(t.Slot)))
 	}
 	if fault.Renamed {
-		found = append(found, words.Renamed(fmt.Sprintf(watchNameSQL, Schema(t.Schema).Table("meta"), Literal(t.Source), Literal(t.Name))))
+		found = append(found, words.Renamed(watchSQL(t, "table", Literal(t.Source))))
 	}
 	if skipped > 0 {
 		found = append(found, words.Skipped(skipped, Literal(t.Object("skipped"))))
@@ -110,4 +116,10 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 		return found, err
 	}
 	return append(found, words.Rejected(refused, count, count == maxRefusedRows, reason)), nil
+}
+
+// watchSQL returns the statement that records new names under a key of the table's record.
+func watchSQL(t *adopted.Table, key, names string) string {
+	const statement = `UPDATE %s SET value = value::jsonb || jsonb_build_object('%s', %s) WHERE name = %s`
+	return fmt.Sprintf(statement, Schema(t.Schema).Table("meta"), key, names, Literal(t.Name))
 }

@@ -31,6 +31,8 @@ func findCaptured(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusO
 			s.Found = append(s.Found, words.PartitionsChanged(t.Gap))
 		case t.Fault.Renamed:
 			s.Found = append(s.Found, words.Renamed(t.CapturedAs()))
+		case t.Fault.RenamedColumns != nil:
+			s.Found = append(s.Found, words.ColumnsRenamed(t.Fault.RenamedColumns))
 		}
 	}
 	return err

@@ -40,6 +40,10 @@ type Fault struct {
 	Swapped map[string]string
 	// Renamed is no fault. It means that the table's new name is not watched.
 	Renamed bool
+	// RenamedColumns are no fault either. They are the new names of mapped columns, which are not watched.
+	RenamedColumns []string
+	// Columns has the present names of an adopted table's Table.Columns.
+	Columns []string
 }
 
 func (f Fault) String() string { return "table " + cmp.Or(f.Name, "of the adoption") + " " + f.Why }
@@ -108,12 +112,17 @@ func (t *Table) checkSwapped(ctx context.Context, db Querier, f *Fault) error {
 	if err := db.QueryRow(ctx, columnsSQL, t.OID, t.Object("read")).Scan(&all, &read); err != nil || len(read) != len(t.Columns) {
 		return err
 	}
+	f.Columns = read
 	swapped := map[string]string{}
 	var pairs []string
 	for i, name := range t.Columns {
-		if read[i] != name && slices.Contains(all, name) {
+		switch {
+		case read[i] == name:
+		case slices.Contains(all, name):
 			swapped[read[i]] = name
 			pairs = append(pairs, read[i]+" instead of the column that is now named "+name)
+		default:
+			f.RenamedColumns = append(f.RenamedColumns, read[i])
 		}
 	}
 	if len(pairs) > 0 {

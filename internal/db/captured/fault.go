@@ -140,8 +140,14 @@ func (t *Table) judge(is facts, obstacle string) {
 	if f.Why == "" && t.restored {
 		f.Why = "was restored without Postrider's tables, which sends no messages"
 	}
-	if f.Why == "" {
-		t.Gap = is.Gap
+	if f.Why != "" {
+		return
+	}
+	t.Gap = is.Gap
+	for _, field := range t.fields() {
+		if field.column != field.name {
+			f.RenamedColumns = append(f.RenamedColumns, field.column)
+		}
 	}
 }
 

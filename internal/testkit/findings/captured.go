@@ -15,6 +15,8 @@ func capturedExamples() []Example {
 			table("products", `SELECT "postrider".capture('public.products', topic => 'products', columns => ARRAY['name']::text[])`).Broken("has a disabled trigger")),
 		found("captured table: it was renamed",
 			table("users", `SELECT "postrider".capture('public.users', topic => 'users', columns => ARRAY['name']::text[])`).Renamed("public.people")),
+		found("captured table: a column was renamed",
+			table("posts", `SELECT "postrider".capture('public.posts', topic => 'posts', columns => ARRAY['title']::text[])`).ColumnsRenamed([]string{"title"})),
 		found("captured table: it has a new partition",
 			table("visits", `SELECT "postrider".capture('public.visits', topic => 'visits', columns => ARRAY['page']::text[])`).PartitionsChanged("has the new partition public.visits_2027")),
 	}

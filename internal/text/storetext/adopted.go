@@ -90,6 +90,12 @@ func (a Adopted) Renamed(statement string) admin.Finding {
 	return fixedBy(f, statement, "as the tables' owner: records the new name")
 }
 
+// ColumnsRenamed reports that nothing watches the new names of mapped columns.
+func (a Adopted) ColumnsRenamed(names []string, statement string) admin.Finding {
+	f := describe(KindAdopted, "table "+a.Table+" "+hasRenamed(names), unwatchedColumns)
+	return fixedBy(f, statement, "as the tables' owner: records the new names")
+}
+
 // Skipped reports rows that were not pending when they were inserted. counter is a literal with the
 // name of the sequence that counts them.
 func (a Adopted) Skipped(count int64, counter string) admin.Finding {

@@ -67,3 +67,9 @@ func (c Captured) Renamed(oldName string) admin.Finding {
 		"Its changes are still sent. But Postrider would not notice if a migration replaced the table under its new name.")
 	return c.fixed(f, "as the table's owner: watches the new name")
 }
+
+// ColumnsRenamed reports that nothing watches the new names of captured columns.
+func (c Captured) ColumnsRenamed(names []string) admin.Finding {
+	f := describe(KindCaptured, "captured table "+c.Table+" "+hasRenamed(names), unwatchedColumns)
+	return c.fixed(f, "as the table's owner, once consumers accept the new fields: watches the new names")
+}

@@ -5,6 +5,13 @@ import (
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
+const unwatchedColumns = "The trigger follows a renamed column, so its values are still sent. But Postrider would not notice if another column took the new name, as in a swap."
+
+// hasRenamed continues a sentence that begins with a table.
+func hasRenamed(columns []string) string {
+	return "has the renamed " + phrase.Choose(len(columns), "column ", "columns ") + phrase.List(columns)
+}
+
 // OutdatedTriggers words the finding about captured and adopted tables that have the trigger of an earlier release.
 type OutdatedTriggers struct {
 	Tables []string

@@ -40,3 +40,15 @@ func TestSwappedColumnIsReportedAndRepaired(t *testing.T) {
 		})
 	}
 }
+
+func TestRenamedColumnIsWatchedAfterTheAdvice(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, watchedTable)
+	r.adopt(append(watchedFlags, "--move")...)
+	r.exec(`ALTER TABLE outbox RENAME payload TO body`)
+	out := r.run(0, "has the renamed column body", "status")
+	r.exec(regexp.MustCompile(`UPDATE .*;`).FindString(out))
+
+	r.exec(swapColumn("body", "text"))
+	r.run(1, "instead of the column that is now named body", "status", "--check")
+}

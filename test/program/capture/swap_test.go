@@ -61,7 +61,12 @@ func TestARenamedColumnIsNoFault(t *testing.T) {
 	t.Parallel()
 	f := newBackfillFixture(t)
 	f.exec(`ALTER TABLE items RENAME name TO title; ALTER TABLE items RENAME id TO number; ALTER TABLE items RENAME note TO remark; ALTER TABLE items ADD note text`)
-	f.hasNoFinding()
+	if note := f.finds("has the renamed columns number, title", "renames the field name to title"); note.Bad {
+		t.Errorf("a rename is an error: %+v", note)
+	}
+	if got := f.brokenSource(); got != "" {
+		t.Errorf("a relay reports %q", got)
+	}
 
 	// The new column is private, so its owner takes the other advice.
 	f.exec(`ALTER TABLE items ADD name text DEFAULT 'private'`)
@@ -69,6 +74,18 @@ func TestARenamedColumnIsNoFault(t *testing.T) {
 	f.exec(`SELECT postrider.capture('items', 'items', '{title}'); UPDATE items SET title = 'a' WHERE number = 1`)
 	f.expect(lastMessage, `1 {"number":1,"title":"a"}`)
 	f.hasNoFinding()
+}
+
+// The catalog has no trace of the name between a rename and a swap, so status asks for it to be recorded.
+func TestTheSwapOfARenamedColumnIsAFaultAfterTheAdviceForTheRename(t *testing.T) {
+	t.Parallel()
+	f := newBackfillFixture(t)
+	f.exec(`ALTER TABLE items RENAME name TO title`)
+	f.follow(f.finds("has the renamed column title"))
+	f.hasNoFinding()
+
+	f.exec(strings.ReplaceAll(swapName, "name", "title"))
+	f.command(1, "still sends the column title_old as the field title", "status", "--check")
 }
 
 // The repair has the same arguments as the first call of capture, but is no repetition of it.
