@@ -26,4 +26,5 @@ var finders = []finder{
 	findAdopted,
 	findCaptured,
 	findOutdatedTriggers,
+	findUnrecordedAdoptions,
 }

@@ -27,6 +27,8 @@ func findCaptured(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusO
 			s.Found = append(s.Found, words.Dropped())
 		case t.Fault.Why != "":
 			s.Found = append(s.Found, words.Broken(t.Fault.Why))
+		case t.Unrecorded:
+			s.Found = append(s.Found, words.Unrecorded())
 		case t.Gap != "":
 			s.Found = append(s.Found, words.PartitionsChanged(t.Gap))
 		case t.Fault.Renamed:

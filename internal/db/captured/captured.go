@@ -30,6 +30,8 @@ type Table struct {
 	// Gap says how the partitions have changed since the last call of capture. It continues a sentence
 	// that begins with the table. The rows that came or went with them got no message.
 	Gap string
+	// Unrecorded means that meta has no copy of the record, because the capture came from a dump without that row.
+	Unrecorded bool
 
 	record record
 	home   string // the schema of the generated objects, or empty if they are gone
@@ -74,7 +76,7 @@ const (
 	versionSQL   = `SELECT NOT EXISTS (SELECT FROM %s.meta WHERE CASE name WHEN 'version' THEN value::int < 13 END)`
 
 	listSQL = `WITH listed AS (SELECT * FROM %[1]s.capture_list())
-		SELECT name, home, coalesce(c.oid, 0), coalesce(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname), ''), record, present, %[2]s
+		SELECT name, home, coalesce(c.oid, 0), coalesce(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname), ''), record, present, %[2]s, %[3]s
 		FROM listed LEFT JOIN pg_catalog.pg_class AS c ON c.oid = source`
 
 	// restoredSQL tells whether the table was restored without Postrider's tables. Its oid then differs from
@@ -86,8 +88,10 @@ const (
 			AND CASE WHEN m.name = listed.name THEN m.value::jsonb ->> 'oid' <> source::text END AND source > indexrelid
 			AND (m.xmin::text::bigint - created.xmin::text::bigint) & (2^32 - 1)::bigint > 2^26)`
 
+	unrecordedSQL = `name NOT IN (SELECT m.name FROM %s.meta AS m)`
+
 	// lostSQL finds the captures of which only the copy of the record is left.
-	lostSQL = ` UNION ALL SELECT name, '', 0, '', value, NULL, false FROM %[1]s.meta
+	lostSQL = ` UNION ALL SELECT name, '', 0, '', value, NULL, false, false FROM %[1]s.meta
 		WHERE starts_with(name, 'postrider_capture_') AND name NOT IN (SELECT name FROM listed)`
 )
 
@@ -117,16 +121,16 @@ func list(ctx context.Context, db adopted.Querier, schema string) ([]*Table, err
 	if err != nil || !installed {
 		return nil, err
 	}
-	query, restored := listSQL, "false"
+	query := fmt.Sprintf(listSQL, quoted, "false", "false")
 	if readsMeta {
-		query, restored = listSQL+lostSQL, fmt.Sprintf(restoredSQL, quoted)
+		query = fmt.Sprintf(listSQL+lostSQL, quoted, fmt.Sprintf(restoredSQL, quoted), fmt.Sprintf(unrecordedSQL, quoted))
 	}
 	var all []*Table
 	var row Table
 	var text string
 	var present []byte
-	rows, _ := db.Query(ctx, fmt.Sprintf(query+" ORDER BY 1", quoted, restored))
-	_, err = pgx.ForEachRow(rows, []any{&row.Name, &row.home, &row.OID, &row.Source, &text, &present, &row.restored}, func() error {
+	rows, _ := db.Query(ctx, query+" ORDER BY 1")
+	_, err = pgx.ForEachRow(rows, []any{&row.Name, &row.home, &row.OID, &row.Source, &text, &present, &row.restored, &row.Unrecorded}, func() error {
 		t := row
 		// Any role can give a function such a name. That must not make status fail.
 		if json.Unmarshal([]byte(text), &t.record) == nil && t.record.Outbox == schema {

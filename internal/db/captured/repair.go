@@ -46,7 +46,7 @@ func (t *Table) RepairNotes() (notes []string) {
 		if t.Source != "" {
 			notes = append(notes, "Call uncapture for "+t.Source+".")
 		}
-		return append(notes, "Decide which of its columns consumers may see, and call capture with them and the topic "+phrase.Name(t.Topic)+".",
+		return append(notes, "Decide which columns of "+t.Fault.Name+" consumers may see, and call capture with them and the topic "+phrase.Name(t.Topic)+".",
 			"If its rows have other keys, "+strands)
 	}
 	var key []string // the present names of the captured key's columns

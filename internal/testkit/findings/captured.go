@@ -17,6 +17,8 @@ func capturedExamples() []Example {
 			table("users", `SELECT "postrider".capture('public.users', topic => 'users', columns => ARRAY['name']::text[])`).Renamed("public.people")),
 		found("captured table: a column was renamed",
 			table("posts", `SELECT "postrider".capture('public.posts', topic => 'posts', columns => ARRAY['title']::text[])`).ColumnsRenamed([]string{"title"})),
+		found("captured table: it has no record",
+			table("tags", `SELECT "postrider".capture('public.tags', topic => 'tags', columns => ARRAY['name']::text[])`).Unrecorded()),
 		found("captured table: it has a new partition",
 			table("visits", `SELECT "postrider".capture('public.visits', topic => 'visits', columns => ARRAY['page']::text[])`).PartitionsChanged("has the new partition public.visits_2027")),
 	}

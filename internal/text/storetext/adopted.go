@@ -90,6 +90,13 @@ func (a Adopted) Renamed(statement string) admin.Finding {
 	return fixedBy(f, statement, "as the tables' owner: records the new name")
 }
 
+// Unrecorded reports a trigger whose adoption has no record.
+func (a Adopted) Unrecorded() admin.Finding {
+	return describe(KindAdopted, "table "+a.Table+" has the trigger of an adoption that is not recorded here, as after a schema-only dump",
+		"While the trigger works, new rows are enqueued. But relays do not mark them as sent, and Postrider would not notice a broken trigger.",
+		"postrider adopt --table "+shellword.Quote(a.Table)+"    # add your original flags: shows the plan for adopting it again. Pending rows can be sent twice")
+}
+
 // ColumnsRenamed reports that nothing watches the new names of mapped columns.
 func (a Adopted) ColumnsRenamed(names []string, statement string) admin.Finding {
 	f := describe(KindAdopted, "table "+a.Table+" "+hasRenamed(names), unwatchedColumns)

@@ -53,6 +53,14 @@ func (c Captured) Broken(why string) admin.Finding {
 	return c.withBackfill(f, "then, if changes were missed: shows what a backfill would send")
 }
 
+// Unrecorded reports a capture that came from a dump without the rows of Postrider's tables.
+func (c Captured) Unrecorded() admin.Finding {
+	f := describe(KindCaptured, "captured table "+c.Table+" came from a dump without Postrider's data",
+		"Its changes are sent. But rows that were restored with it may have no message, and Postrider would not notice another such restore.")
+	f = c.fixed(f, "as the table's owner: records the capture")
+	return c.withBackfill(f, "then, if consumers lack its rows: shows what a backfill would send")
+}
+
 // PartitionsChanged reports rows that came or went with a partition. gap is like the argument of Broken.
 func (c Captured) PartitionsChanged(gap string) admin.Finding {
 	f := describe(KindCaptured, "captured table "+c.Table+" "+gap,

@@ -143,7 +143,7 @@ func (t MessageTable) Subscribed(subscription, quoted, schema string) admin.LogP
 	return t.stops("logical replication still writes to shard %d", text, "ALTER SUBSCRIPTION "+quoted+" REFRESH PUBLICATION",
 		"First stop enqueueing on the other server, and let the subscription catch up. Messages that it has not copied would never arrive here.",
 		"Then remove schema "+schema+" from the publication on the other server.",
-		"Last, run this SQL on this server, as the owner of the subscription.")
+		"Last, run this SQL on this server, as the owner of the subscription. If the publication is FOR ALL TABLES, drop the subscription instead, once your application has moved.")
 }
 
 // TableReset reports a message table of SQLite or MySQL whose numbers have begun again. It needs no

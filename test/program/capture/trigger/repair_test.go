@@ -56,5 +56,5 @@ func testRepair(f *fixture) {
 	f.exec(`ALTER TABLE d DROP CONSTRAINT d_pkey, ADD PRIMARY KEY (y)`)
 	f.says("status", "ARRAY['id', 'public_email']", "new primary key (y)", "old keys get no deleted message")
 	f.exec(`DROP TABLE d CASCADE; CREATE TABLE d (id int PRIMARY KEY, public_email text)`)
-	f.says("status", "Decide which of its columns consumers may see")
+	f.says("status", "Decide which columns of public.d consumers may see")
 }

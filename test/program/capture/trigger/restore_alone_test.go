@@ -7,6 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/db/captured"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/test/internal/programs"
 )
 
 func TestATableThatIsRestoredAloneIsReported(t *testing.T) {
@@ -55,4 +56,43 @@ func (f *fixture) onlyTable() *captured.Table {
 		f.Fatalf("%d tables are captured", len(all))
 	}
 	return all[0]
+}
+
+func TestTriggersFromASchemaOnlyDumpAreNotedUntilTheyAreRecorded(t *testing.T) {
+	t.Parallel()
+	run := func(f *fixture, args ...string) string {
+		t.Helper()
+		code, stdout, stderr := programs.Run(t, programs.Environment(t, "POSTRIDER_DB="+f.url), programs.Postrider, args...)
+		if code != 0 {
+			t.Fatalf("%q: exit code %d\n%s%s", args, code, stdout, stderr)
+		}
+		return strings.Join(strings.Fields(stdout), " ")
+	}
+	adopt := []string{"adopt", "--table", "public.outbox", "--move", "--order", "payload", "--yes"}
+	origin := connect(t, pgtest.Database(t))
+	origin.install()
+	origin.exec(orders + captureOrders + `CREATE TABLE outbox (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), topic text, payload text, status text DEFAULT 'pending')`)
+	run(origin, adopt...)
+	dump := filepath.Join(t.TempDir(), "dump")
+	origin.client("pg_dump", "--schema-only", "--format=custom", "--file="+dump, origin.url)
+	f := connect(t, pgtest.Database(t))
+	origin.client("pg_restore", "--exit-on-error", "--dbname="+f.url, dump)
+	run(f, "migrate", "up")
+
+	notes := []string{"captured table public.orders came from a dump", "postrider adopt --table public.outbox # add your original flags"}
+	status := run(f, "status")
+	for _, note := range notes {
+		if !strings.Contains(status, note) {
+			t.Errorf("status does not say %q: %s", note, status)
+		}
+	}
+
+	f.exec(strings.Join(f.onlyTable().RepairSQL(), ";"))
+	run(f, adopt...)
+	f.exec(`INSERT INTO outbox (topic, payload) VALUES ('mails', 'first')`)
+	run(f, "relay", "--route", "outbox", "--to", "stdout:", "--once")
+	f.wants(`SELECT status FROM outbox`, "sent")
+	if status := run(f, "status"); strings.Contains(status, " dump") {
+		t.Errorf("status still notes the dump: %s", status)
+	}
 }
