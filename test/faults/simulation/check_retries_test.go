@@ -64,18 +64,19 @@ func (c *checker) revived(route int, m *message) (revival, bool) {
 	return revival{m, last, d.first}, !refusedAgain && !unnoticed && !stale
 }
 
-// parkedFirst reports whether a later message was discarded while an earlier one of its key was still pending.
-// Retried messages keep the order in which they were parked, and a discard parks a message out of turn.
+// parkedFirst reports whether a later message was discarded or had expired while an earlier one of its key was still
+// pending. Retried messages keep the order in which they were parked, and both park a message out of turn.
 func parkedFirst(route int, later, earlier revival) bool {
-	discard, d := later.message.on[route].actions[0], &earlier.message.on[route]
-	if discard.kind != admin.Discard || discard.was != outbox.StatePending {
+	parked, d := later.message.on[route].actions[0], &earlier.message.on[route]
+	discardedPending := parked.kind == admin.Discard && parked.was == outbox.StatePending
+	if !discardedPending && parked.was != outbox.StateExpired {
 		return false
 	}
 	first := d.actions[0]
 	if first.was == outbox.StatePending {
-		return discard.from < first.from
+		return parked.from < first.from
 	}
-	return slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.from < first.from && discard.from < a.to+actionDelay })
+	return slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.from < first.from && parked.from < a.to+actionDelay })
 }
 
 func keepsNoOrder(r route) bool { return r.Settings.Order == relay.OrderNone }

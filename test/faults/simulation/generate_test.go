@@ -89,6 +89,7 @@ func generate(seed int64) plan {
 		p.Steps = append(p.Steps, step{upTo(r, horizon/4), oldSnapshot{For: horizon/2 + upTo(r, horizon)}})
 	}
 	drawSizes(r, &p)
+	p.Steps = append(p.Steps, longCallsBeforePause(&p)...)
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
 }
@@ -119,6 +120,18 @@ func drawSizes(r *rand.Rand, p *plan) {
 			p.Steps[i].Do = l
 		}
 	}
+}
+
+// longCallsBeforePause returns a load for the first pause of a handler to cancel. Hardly anything else cancels a call.
+func longCallsBeforePause(p *plan) []step {
+	for _, s := range p.Steps {
+		if e, ok := s.Do.(pause); ok && p.Routes[e.Route].Mode == handler {
+			p.Routes[e.Route].Receiver.Long = 40
+			p.Routes[e.Route].BatchSize, p.Drain = 0, 0 // a batch would be split, and a long drain would wait
+			return []step{{max(s.At-time.Second, 0), load{Name: "paused", Topics: topics[2:], Count: 20, Keys: 20, OwnKeys: true}}}
+		}
+	}
+	return nil
 }
 
 // generateBacklog sometimes returns a load that comes faster than the first route sends it, so that keys have long
