@@ -32,9 +32,32 @@ func (w *worker) discardLoop() {
 			if w.usable() { // a stop must not report discarded messages as unsettled
 				w.findDiscarded(w.r.relay.recording, inherited)
 			}
+			w.watchDrainingCalls()
 			return
 		}
 		w.findDiscarded(w.ctx, append(inherited, parked...))
+	}
+}
+
+// watchDrainingCalls lets operators reach the calls that an ending worker waits for. It no longer reads, so only
+// a settle shows that its lease is revoked.
+func (w *worker) watchDrainingCalls() {
+	for w.r.rules.each {
+		select {
+		case <-w.done:
+			return
+		case <-time.After(discardsEvery):
+		}
+		w.r.mu.Lock()
+		seqs := w.inheritedSeqs()
+		for _, running := range w.succession.own {
+			seqs = append(seqs, running.seqs...)
+		}
+		w.r.mu.Unlock()
+		if w.usable() && w.r.pool.Connections != 1 {
+			signal(w.renewNow)
+			w.findDiscarded(w.r.relay.recording, seqs)
+		}
 	}
 }
 

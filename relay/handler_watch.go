@@ -200,14 +200,3 @@ func (w *worker) awaitOverdueRecord(c *call) {
 		}
 	}
 }
-
-// continueOverdue takes the recorded attempt out of a delivery whose call the worker has inherited. That
-// attempt is not over.
-func (w *worker) continueOverdue(d *Delivery) {
-	for c := range w.succession.inherited {
-		running := c.items[0].delivery
-		if c.overdue.recorded != nil && identityOf(running) == identityOf(d) {
-			d.Attempts, d.Retried = running.Attempts, running.Retried
-		}
-	}
-}

@@ -37,16 +37,9 @@ const receiptPause = time.Minute
 
 // keepReceipts stores the receipts of outcomes that are committed. Receipts are only for people,
 // so an error must not stop the messages.
-func (s *settler) keepReceipts(outcomes []Outcome) {
+func (s *settler) keepReceipts(keeper ReceiptKeeper, outcomes []Outcome) {
 	r := s.w.r
-	if !r.Receipts || time.Since(s.receiptsFailed) < receiptPause {
-		return
-	}
-	keeper := s.w.can.receipts
-	if keeper == nil {
-		keeper = r.relay.can.receipts
-	}
-	if keeper == nil {
+	if !r.Receipts || keeper == nil || time.Since(s.receiptsFailed) < receiptPause {
 		return
 	}
 	receipts := r.receiptsOf(outcomes)
@@ -66,7 +59,7 @@ func (r *route) receiptsOf(outcomes []Outcome) (receipts []Receipt) {
 	labels := map[string]string{}
 	for i := range outcomes {
 		o := &outcomes[i]
-		if o.State != outbox.StateSent {
+		if o.State != outbox.StateSent || o.Delivery.State == outbox.StateSent { // a left call stores its own receipt
 			continue
 		}
 		name := r.destinationOf(&o.Delivery.Message)

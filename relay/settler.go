@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,6 +58,8 @@ func (s *settler) settleLoop() error {
 			last = !s.collect(moment)
 		case recalled = <-w.recalled:
 		case <-renewal.C:
+			renew = true
+		case <-w.renewNow:
 			renew = true
 		case <-w.done:
 			last = true
@@ -128,7 +131,7 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 	for _, c := range e.done {
 		close(c)
 	}
-	s.keepReceipts(e.outcomes)
+	s.keepReceipts(cmp.Or(w.can.receipts, r.relay.can.receipts), e.outcomes)
 	w.forgetOverruns(e.outcomes)
 	w.ledger.restore(e)
 	w.settled(&e)

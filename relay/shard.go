@@ -64,7 +64,10 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			if ctx.Err() == nil {
 				r.failing.add(shard, trouble.NoLease, err)
 			}
-			r.share.failed(shard)
+			retake = asking.Err() == nil && revoked.coversCalls()
+			if !retake {
+				r.share.failed(shard)
+			}
 			claim.Alive = true // the store may have granted the lease although its answer was lost
 			continue           // the backoff makes the next try wait
 		}
@@ -78,6 +81,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		w.setTopics(request)
 		w.inherit(revoked)
 		revoked, err = nil, w.run()
+		w.reportInterruption(held, err)
 		if held.Err() != nil {
 			w, err = r.drainRevoked(w, claim, err)
 		}
@@ -90,7 +94,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		acknowledged, unanswered, publishing = w.mayBeRepeated()
 		unsettled = len(acknowledged) + unanswered + publishing
 		if isRevoked(err) {
-			r.log.Debug("taking the lease again after a discard, an erasure or a change of topics", "shard", shard)
+			r.log.Debug("taking the lease again after a discard, an erasure, an error or a change of topics", "shard", shard)
 			revoked = w
 			w.awaitSteps(ctx)
 			continue

@@ -13,13 +13,14 @@ import (
 	"github.com/postrider/postrider/internal/db/captured"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 // loadAdopted finds out whether the lease has to write the status column of an adopted table.
-func (l *lease) loadAdopted(ctx context.Context, route string) error {
+func (l *lease) loadAdopted(ctx context.Context, db pgstore.DB, route string) error {
 	type sameOrigin int64
 	all, err := batching.Read(ctx, &l.store.batches, sameOrigin(l.cursor.Origin), func(ctx context.Context) ([]*adopted.Table, error) {
-		return adopted.All(ctx, l.cursor.DB(), l.store.cfg.Schema.Name())
+		return adopted.All(ctx, db, l.store.cfg.Schema.Name())
 	})
 	if err != nil {
 		return err
@@ -32,7 +33,7 @@ func (l *lease) loadAdopted(ctx context.Context, route string) error {
 
 // markAdopted writes the final outcomes into the adopted table. It comes before the settle, so that
 // no row is still pending once its message counts as sent.
-func (l *lease) markAdopted(ctx context.Context, outcomes []relay.Outcome) error {
+func (l *lease) markAdopted(ctx context.Context, db pgstore.DB, outcomes []relay.Outcome) error {
 	t := l.adopted
 	if t == nil {
 		return nil
@@ -51,12 +52,12 @@ func (l *lease) markAdopted(ctx context.Context, outcomes []relay.Outcome) error
 		return nil
 	}
 	// The commit need not wait for the disk. A crash that loses it also loses the later settle.
-	_, err := l.cursor.DB().Exec(ctx, `SELECT set_config('synchronous_commit', 'off', true), `+t.Object("mark")+`($1::text[]::uuid[], $2::text[], $3::boolean[])`, ids, rowIDs, sent)
+	_, err := db.Exec(ctx, `SELECT set_config('synchronous_commit', 'off', true), `+t.Object("mark")+`($1::text[]::uuid[], $2::text[], $3::boolean[])`, ids, rowIDs, sent)
 	rejection, answered := errors.AsType[*pgconn.PgError](err)
 	if !answered {
 		return err
 	}
-	if l.loadAdopted(ctx, t.Route) == nil && l.adopted == nil { // the adoption was undone
+	if l.loadAdopted(ctx, db, t.Route) == nil && l.adopted == nil { // the adoption was undone
 		return nil
 	}
 	err = fmt.Errorf("cannot mark rows in adopted table %s: %w", t.Source, err)

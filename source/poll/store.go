@@ -248,7 +248,7 @@ func (s *Store) acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 	l.reader.rowsHidden = &s.rowsHidden
 	l.reader.places = watch.reads[claim.Shard]
 	l.reader.buildSQL(cursor.Log)
-	if err := l.loadAdopted(ctx, claim.Route); err != nil {
+	if err := l.loadAdopted(ctx, cursor.DB(), claim.Route); err != nil {
 		return nil, errors.Join(err, l.Close(context.WithoutCancel(ctx)))
 	}
 	return l, nil

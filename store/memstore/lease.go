@@ -34,6 +34,7 @@ type cursor struct {
 	revoked  bool     // an operator has fenced the lease
 
 	inboxRetention time.Duration // of the last claim
+	hold           bool          // likewise
 
 	topicsFrom int64 // the present topics hold for messages after this number
 	started    int64 // the route began after this number
@@ -113,6 +114,7 @@ func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, er
 		return nil, fmt.Errorf("memstore: %w", err)
 	}
 	c.inboxRetention = claim.InboxRetention
+	c.hold = claim.Hold
 	c.prepareForLease(claim.Hold)
 	l := &lease{
 		store: s, cursor: c, claim: claim, takesTopic: c.takesTopic, token: c.token, deadline: now.Add(claim.TTL),

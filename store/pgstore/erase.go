@@ -37,9 +37,12 @@ const (
 			xid = CASE WHEN l.xid < ` + nextXidSQL + ` AND (l.xmin::text::bigint - l.xid::xid::text::bigint)::bit(32)::integer >= 0 THEN l.xid ELSE '0' END
 		FROM unnest($1::bigint[], $2::text[]::uuid[]) AS o (seq, id) WHERE l.seq = o.seq AND l.id = o.id`
 
-	// eraseParkedSQL opens the keys at once. The next lease makes their blocked messages due.
-	eraseParkedSQL = `UPDATE {s}.parked AS p SET payload = '', headers = NULL, content_type = $4, expires = $5::timestamptz, error = '', error_class = '', history = '[]',
-			key = CASE WHEN $3 THEN '' ELSE p.key END, state = 'discarded', closes = false, due_at = NULL, changed_at = clock_timestamp()
+	// eraseParkedSQL opens the keys at once, unless a call holds a lease on the row. The next lease on the shard
+	// makes their blocked messages due.
+	eraseParkedSQL = `UPDATE {s}.parked AS p SET payload = '', headers = NULL, content_type = $4, expires = $5::timestamptz, error_class = '', history = '[]',
+			key = CASE WHEN $3 THEN '' ELSE p.key END, state = 'discarded', changed_at = clock_timestamp(),
+			(error, closes, due_at) = (SELECT CASE WHEN leased THEN p.error ELSE '' END, leased AND p.closes AND NOT $3, CASE WHEN leased THEN p.due_at END
+				FROM (SELECT ` + keepsLeaseSQL + ` AS leased) AS lease)
 		FROM unnest($1::bigint[], $2::text[]::uuid[]) AS o (seq, id) WHERE p.shard = $6 AND p.seq = o.seq AND p.id = o.id`
 
 	eraseReceiptsSQL = `DELETE FROM {s}.receipt WHERE shard = $1 AND seq = ANY ($2::bigint[])`

@@ -29,9 +29,13 @@ const (
 	erasedIDsSQL = `SELECT seq, id FROM {log} WHERE seq {in ?2}`
 	eraseLogSQL  = `UPDATE {log} SET payload = x'', headers = '{}', content_type = ?4, not_before = NULL, expires = ?5,
 	key = CASE WHEN ?3 THEN '' ELSE key END WHERE seq {in ?2}`
-	// eraseParkedSQL opens the keys at once. The next lease makes their blocked messages due.
-	eraseParkedSQL = `UPDATE postrider_parked SET payload = x'', headers = '{}', content_type = ?4, expires = ?5, error = '', error_class = '', history = '[]',
-	key = CASE WHEN ?3 THEN '' ELSE key END, state = 'discarded', closes = 0, due = NULL, changed_at = {now}
+	// eraseParkedSQL opens the keys at once, unless a call holds a lease on the row. The next lease on the shard
+	// makes their blocked messages due.
+	eraseParkedSQL = `UPDATE postrider_parked SET payload = x'', headers = '{}', content_type = ?4, expires = ?5, error_class = '', history = '[]',
+	key = CASE WHEN ?3 THEN '' ELSE key END, state = 'discarded', changed_at = {now},
+	closes = (closes AND NOT ?3 AND ` + inCallSQL + `),
+	due = CASE WHEN ` + inCallSQL + ` THEN due END,
+	error = CASE WHEN ` + inCallSQL + ` THEN error ELSE '' END
 	WHERE shard = ?1 AND seq {in ?2}`
 	// withoutCopySQL returns the parked rows that have only the number of their message.
 	withoutCopySQL   = `SELECT route, seq FROM postrider_parked WHERE shard = ?1 AND id IS NULL AND seq {in ?2}`

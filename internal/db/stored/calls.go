@@ -1,0 +1,37 @@
+package stored
+
+import (
+	"fmt"
+	"strings"
+)
+
+// A relay that releases a shard during a call parks the call's messages, with one of these texts as their error;
+// see contract.CallKeeper. They are a stored format: never change them. The stores put them into SQL literals.
+const (
+	// LeftCall begins each text. While such a row is not due, its call may be running.
+	LeftCall = "its shard was released during its call, which "
+
+	// CallSucceeded makes the shard's holder settle the message as sent.
+	CallSucceeded = LeftCall + "then succeeded"
+	// CallCutOff is for a call that outlasted the drain.
+	CallCutOff = LeftCall + "was cut off by a stop"
+	// CallUndecided is for a call that says nothing about the message, such as a failed batch.
+	CallUndecided = LeftCall + "ended without a result for this message"
+
+	// UnleasedCall begins the text of version 0.6.0, whose calls hold no lease. The relay's quoted name follows.
+	UnleasedCall = "its handler was still running when relay "
+)
+
+// CallMarker returns the text for the running calls of one handover. No other handover may have the same nonce.
+func CallMarker(relay, nonce string) string {
+	return fmt.Sprintf("%scontinued in relay %q (handover %s)", LeftCall, relay, nonce)
+}
+
+// IsLeftCall reports whether an error text begins with LeftCall.
+func IsLeftCall(text string) bool { return strings.HasPrefix(text, LeftCall) }
+
+// RelayOfUnleasedCall returns the relay that a text of version 0.6.0 names.
+func RelayOfUnleasedCall(text string) (relay string, ok bool) {
+	_, err := fmt.Sscanf(text, UnleasedCall+"%q stopped", &relay)
+	return relay, err == nil
+}

@@ -1,0 +1,131 @@
+package relay
+
+import (
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/outbox"
+)
+
+// The end of a drain cuts the running calls off. A handler may ignore that, and run until its process exits. So its
+// messages are parked until a lease after the drain.
+
+const (
+	// promptReturn is the time within which a handler that honours its cancellation returns. One that ignores it is
+	// abandoned after a second, and its call then ends although it is still running.
+	promptReturn = 500 * time.Millisecond
+	// idsPerLine keeps a line of the log short enough for log collectors.
+	idsPerLine = 100
+)
+
+// endDrain cancels the running calls, and logs the messages of handlers and webhooks.
+func (r *Relay) endDrain(cancel func()) {
+	ids := map[*route][]string{}
+	for _, route := range r.running() {
+		ids[route] = route.idsInCalls()
+	}
+	cancel()
+	for _, route := range r.running() {
+		for part := range slices.Chunk(ids[route], idsPerLine) {
+			route.log.Warn("the drain has ended, so running calls are cut off; their messages are delivered again unless they still succeed",
+				"ids", part, "fix", "make the drain longer than your longest call")
+		}
+	}
+}
+
+func (r *route) idsInCalls() (ids []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, d := range r.destinations {
+		for _, c := range d.calls {
+			if !r.rules.each || c.queued {
+				continue
+			}
+			for _, it := range c.items {
+				ids = append(ids, it.delivery.Message.ID.String())
+			}
+		}
+	}
+	return ids
+}
+
+// cutOffRunningCalls parks the messages of a handler's calls that have not returned.
+func (w *worker) cutOffRunningCalls() {
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	if w.r.can.handler == nil {
+		return
+	}
+	for _, c := range w.runningCalls() {
+		w.ledger.addAll(w.cutOffRows(c, w.r.relay.cutOffWait()))
+	}
+}
+
+// cutOffRunningCalls does the same for left calls.
+func (l *leftCalls) cutOffRunningCalls() {
+	r := l.w.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for c := range l.running {
+		r.countUnanswered(c)
+		l.end(c, l.w.cutOffRows(c, r.relay.cutOffWait()))
+	}
+}
+
+// cutOffWait returns how long the messages of a call that may still be running are parked.
+func (r *Relay) cutOffWait() time.Duration {
+	return max(time.Until(r.stoppedAt().Add(r.drain)), 0) + r.config.Lease
+}
+
+// The following methods need the route's mutex.
+
+// isCutOff reports whether the end of the drain has cancelled a handler's call that has not succeeded.
+func (w *worker) isCutOff(c *call, results []outbox.Result) bool {
+	if w.r.can.handler == nil || !c.withdrawn || w.r.relay.publishing.Err() == nil {
+		return false
+	}
+	err := results[0].Err // the messages of a batch share it
+	return err != nil && !outbox.IsUnsent(err) && outbox.ClassOf(err) == outbox.ClassUnavailable && !w.hasDiscarded(c)
+}
+
+// endCutOff ends a call that has returned after it was cut off.
+func (w *worker) endCutOff(c *call) {
+	if !c.cutOff {
+		wait := w.r.relay.cutOffWait()
+		if time.Since(w.r.relay.cutAt()) < promptReturn {
+			wait = time.Millisecond
+		}
+		w.ledger.addAll(w.cutOffRows(c, wait))
+	}
+	c.outlet.to.health.ProbeCancelled(c.probe)
+	w.cutOff += len(c.items)
+	w.r.countUnanswered(c)
+}
+
+func (r *route) countUnanswered(c *call) {
+	for _, it := range c.items {
+		if it.noAnswer() {
+			r.figures.duplicatesPossible.Add(1)
+		}
+	}
+}
+
+// cutOffRows returns the final outcomes of a call's messages. A call that has outlasted its timeout spends an
+// attempt. Otherwise it would hang again after each restart.
+func (w *worker) cutOffRows(c *call, wait time.Duration) []Outcome {
+	c.cutOff = true
+	c.endTrial()
+	rows := w.rowsOf(c, stored.CallCutOff, wait)
+	if len(rows) == 1 && c.isPastTimeout() {
+		rows[0].Attempts++
+		rows[0].Class = outbox.ClassRetryable.String()
+	}
+	return rows
+}
+
+// isPastTimeout is false for a batch, whose timeout counts against no message.
+func (c *call) isPastTimeout() bool {
+	_, timedOut := c.reserved.late(time.Now())
+	return timedOut && len(c.items) == 1
+}

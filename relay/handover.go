@@ -1,0 +1,211 @@
+package relay
+
+import (
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/outbox"
+)
+
+// A worker that gives its shard up starts no call, and waits for the short ones. If the shard is wanted, it then
+// leaves the others behind: it parks their messages with a marker, due one lease later, and releases the shard.
+// leftcalls.go continues from there.
+
+// handoverTick is how often an ending worker looks at its calls.
+const handoverTick = 100 * time.Millisecond
+
+// shortCall is the longest time for which a running call keeps the other keys of its shard waiting.
+func (r *Relay) shortCall() time.Duration { return min(2*time.Second, r.config.Lease/4) }
+
+// awaitCalls waits until the worker's calls have ended, or need its lease no longer. settled is closed if the
+// settler fails.
+func (w *worker) awaitCalls(settled <-chan struct{}) {
+	tick := time.NewTicker(handoverTick)
+	defer tick.Stop()
+	late := time.After(w.r.relay.config.Lease)
+	for {
+		select {
+		case <-w.quiet:
+			return
+		case <-w.succession.revoked:
+			return
+		case <-w.r.relay.overdue: // a publisher that does not return must not hold up the stop
+			w.cutOffRunningCalls()
+			return
+		case <-late:
+			w.warnOfLateHandover()
+		case <-tick.C:
+			left := w.parkRunningCalls()
+			if left != nil && left.awaitCommit(settled) {
+				return
+			}
+		}
+	}
+}
+
+func (w *worker) warnOfLateHandover() {
+	w.r.mu.Lock()
+	isLate := w.r.rules.keepsShard && w.r.isShardWanted() && !w.deadline.IsZero()
+	w.r.mu.Unlock()
+	if isLate {
+		w.r.log.Warn("a shard cannot be handed over until its running calls end, and all its messages wait", "shard", w.shard,
+			"fix", "if a call hangs, give it a timeout and restart the process; a wrapper of relay.Lease needs an Unwrap method")
+	}
+}
+
+// parkRunningCalls begins to leave the calls behind. It returns nil if the worker must keep its shard for now.
+func (w *worker) parkRunningCalls() *leftCalls {
+	r := w.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.rules.keepsShard {
+		r.followPause(&w.clock)
+	}
+	if !w.mayLeaveCalls() {
+		return nil
+	}
+	left := &leftCalls{
+		w:          w,
+		marker:     stored.CallMarker(r.relay.config.Owner, uuid.NewString()),
+		began:      time.Now(),
+		unanswered: w.unanswered(),
+		committed:  make(chan struct{}),
+		decided:    make(chan struct{}),
+		hasResults: make(chan struct{}, 1),
+		clock:      w.clock,
+		running:    map[*call][]Outcome{},
+	}
+	for _, c := range w.runningCalls() {
+		rows := w.rowsOf(c, left.marker, r.relay.config.Lease)
+		c.left = left
+		left.running[c] = slices.Clone(rows)
+		// These attempts count if the process crashes before the call has a result.
+		wasOnTrial := c.endTrial()
+		if len(rows) == 1 && (wasOnTrial || c.isPastTimeout()) {
+			rows[0].Attempts++
+		}
+		w.ledger.addAll(rows)
+	}
+	w.ledger.tell(left.committed)
+	return left
+}
+
+// awaitCommit reports whether the calls are left behind. If not, they stay with the worker, whose lease has failed.
+func (l *leftCalls) awaitCommit(settled <-chan struct{}) bool {
+	select {
+	case <-l.committed:
+	case <-settled:
+	}
+	r := l.w.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !isClosed(l.committed) {
+		for c := range l.running {
+			c.left = nil
+		}
+		close(l.decided)
+		return false
+	}
+	r.log.Info("releasing a shard while calls are still running; only their keys wait for them", "shard", l.w.shard, "calls", len(l.running))
+	l.w.left = l
+	l.clock.renewed(l.began.Add(r.relay.config.Lease))
+	r.followPause(&l.clock)
+	r.leftCalls.Go(l.run)
+	return true
+}
+
+// noteDraining acts on a look at the roster during a stop.
+func (r *route) noteDraining(members []Member) {
+	othersServe := slices.ContainsFunc(members, func(m Member) bool {
+		return slices.Contains(m.Routes, r.Name) || r.relay.hasReported(m.Owner, continuesKey(r.Name))
+	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.othersServe = othersServe
+}
+
+// continuesKey says in Report.Sending that the relay waits to continue the route under a new name. It is no
+// route's name, so released versions ignore it.
+func continuesKey(route string) string { return route + " continued" }
+
+// hasReported reports whether another relay's Report.Sending has the key.
+func (r *Relay) hasReported(owner, key string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	report := r.reports[owner]
+	return report != nil && report.Sending[key] != ""
+}
+
+// The following methods need the route's mutex.
+
+// isShardWanted reports whether a released shard gets a next holder. Only a holder can settle a sent message.
+func (r *route) isShardWanted() bool {
+	if r.relay.stopping() {
+		return r.othersServe
+	}
+	_, paused := r.share.state()
+	return !paused
+}
+
+// mayLeaveCalls reports whether the worker should leave its calls behind now.
+func (w *worker) mayLeaveCalls() bool {
+	calls := w.runningCalls()
+	isShort := func(c *call) bool { return time.Since(c.began) < w.r.relay.shortCall() }
+	switch {
+	case len(calls) == 0 || slices.ContainsFunc(calls, isShort):
+		return false
+	case !w.r.isShardWanted() || !w.canLeaveCalls() || w.deadline.IsZero():
+		return false
+	case !w.ledger.empty(): // a settle takes only one outcome of a message
+		return false
+	case w.succession.steps.Load() > 0: // an erasure waits for uploads by the shard's lease
+		return false
+	}
+	return w.hasReceivedInherited()
+}
+
+// canLeaveCalls reports whether calls could go on after the lease. A call on a pool's only connection would block
+// its own renewal.
+func (w *worker) canLeaveCalls() bool {
+	return w.can.calls != nil && w.unfence == nil && w.r.pool.Connections != 1
+}
+
+// rowsOf returns the outcomes that park the messages of a running call. The items stay as they are, so the call's
+// result is classified as usual. The messages behind them stay unsettled, and the next holder blocks them.
+func (w *worker) rowsOf(c *call, text string, wait time.Duration) (rows []Outcome) {
+	for _, it := range c.items {
+		d, isKnown := w.deliveryOf(c, it)
+		if !isKnown {
+			continue
+		}
+		row := Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: wait, Attempts: d.Attempts, Error: text}
+		if it.accompanies && w == c.outlet.w {
+			row.State, row.RetryAfter = outbox.StateBlocked, 0
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// endTrial ends the call's crash trial, which would write its row again. It reports whether there was one.
+func (c *call) endTrial() bool {
+	w := c.outlet.w
+	over := w.trials.end(c.items[0])
+	if over != nil {
+		w.ledger.tell(over)
+	}
+	return over != nil
+}
+
+// awaitHandover waits until it is decided whether the call is left behind. It releases the mutex meanwhile.
+func (r *route) awaitHandover(c *call) {
+	for c.left != nil && !isClosed(c.left.decided) {
+		decided := c.left.decided
+		r.mu.Unlock()
+		<-decided
+		r.mu.Lock()
+	}
+}
