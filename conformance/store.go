@@ -91,6 +91,7 @@ func Store[Tx any](t *testing.T, factory Factory[Tx]) {
 		{"routes", routeTests[Tx]()},
 		{"reload", reloadTests[Tx]()},
 		{"deaths", deathTests[Tx]()},
+		{"calls", callTests[Tx]()},
 		{"model", modelTests[Tx]()},
 	} {
 		t.Run(group.name, func(t *testing.T) { runStoreTests(t, factory, group.tests) })
@@ -156,6 +157,7 @@ var (
 	v03 = release{0, 3} // the default
 	v04 = release{0, 4}
 	v05 = release{0, 5}
+	v07 = release{0, 7}
 )
 
 func (v release) String() string { return fmt.Sprintf("%d.%d.0", v[0], v[1]) }

@@ -32,8 +32,8 @@ func (l *lease) loadAdopted(ctx context.Context, db pgstore.DB, route string) er
 }
 
 // markAdopted writes the final outcomes into the adopted table. It comes before the settle, so that
-// no row is still pending once its message counts as sent.
-func (l *lease) markAdopted(ctx context.Context, db pgstore.DB, outcomes []relay.Outcome) error {
+// no row is still pending once its message counts as sent. marker is that of left calls, or empty.
+func (l *lease) markAdopted(ctx context.Context, marker string, outcomes []relay.Outcome) error {
 	t := l.adopted
 	if t == nil {
 		return nil
@@ -52,7 +52,13 @@ func (l *lease) markAdopted(ctx context.Context, db pgstore.DB, outcomes []relay
 		return nil
 	}
 	// The commit need not wait for the disk. A crash that loses it also loses the later settle.
-	_, err := db.Exec(ctx, `SELECT set_config('synchronous_commit', 'off', true), `+t.Object("mark")+`($1::text[]::uuid[], $2::text[], $3::boolean[])`, ids, rowIDs, sent)
+	statement := `SELECT set_config('synchronous_commit', 'off', true), ` + t.Object("mark") + `($1::text[]::uuid[], $2::text[], $3::boolean[])`
+	db, args := l.cursor.DB(), []any{ids, rowIDs, sent}
+	if marker != "" { // the lease is closed, so the marker must prove the history
+		statement += ` WHERE EXISTS (SELECT FROM ` + l.store.cfg.Schema.Table("parked") + ` WHERE id = ANY ($1::text[]::uuid[]) AND error = $4)`
+		db, args = l.store.cfg.Pool, append(args, marker)
+	}
+	_, err := db.Exec(ctx, statement, args...)
 	rejection, answered := errors.AsType[*pgconn.PgError](err)
 	if !answered {
 		return err

@@ -17,7 +17,7 @@ func (l *lease) RenewCalls(ctx context.Context, marker string, seqs []int64) ([]
 // never receive them. The holder marks the sent messages.
 func (l *lease) EndCalls(ctx context.Context, marker string, outcomes []relay.Outcome) error {
 	failed := slices.DeleteFunc(slices.Clone(outcomes), func(o relay.Outcome) bool { return o.State != outbox.StateFailed })
-	if err := l.markAdopted(ctx, l.store.cfg.Pool, failed); err != nil {
+	if err := l.markAdopted(ctx, marker, failed); err != nil {
 		return err
 	}
 	return l.cursor.EndCalls(ctx, marker, outcomes)

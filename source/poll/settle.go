@@ -35,7 +35,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 	if err := l.awaitVisible(ctx, outcomes); err != nil {
 		return err
 	}
-	if err := l.markAdopted(ctx, l.cursor.DB(), outcomes); err != nil {
+	if err := l.markAdopted(ctx, "", outcomes); err != nil {
 		return err
 	}
 	l.mu.Lock()

@@ -201,7 +201,7 @@ func (c *cursor) lastErrors() (all []statecount.LastError) {
 func (p *parked) hasError() bool {
 	switch p.state {
 	case outbox.StatePending:
-		return p.err != "" && !strings.HasPrefix(p.err, statecount.WaitMarker)
+		return p.err != "" && !strings.HasPrefix(p.err, statecount.WaitMarker) && !strings.HasPrefix(p.err, statecount.CallMarker)
 	case outbox.StateRetrying, outbox.StateFailed:
 		return p.err != "" && !p.queued()
 	}

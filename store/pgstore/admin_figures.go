@@ -115,7 +115,8 @@ const (
 	requeuedSQL = `(state = 'pending' AND attempts = 0 AND error_class = '' AND payload IS NOT NULL AND (not_before IS NULL OR history <> '[]'))`
 	snoozedSQL  = `(state = 'retrying' AND error_class = '' AND strpos(error, '` + statecount.SnoozeMarker + `') > 0)`
 	// hasErrorSQL is true if the message's error is the reason why it is unsent.
-	hasErrorSQL = `(error <> '' AND NOT ` + queuedSQL + ` AND NOT (state = 'pending' AND starts_with(error, '` + statecount.WaitMarker + `')))`
+	hasErrorSQL = `(error <> '' AND NOT ` + queuedSQL + ` AND NOT (state = 'pending' AND starts_with(error, '` + statecount.WaitMarker + `'))
+		AND NOT starts_with(error, '` + statecount.CallMarker + `'))`
 
 	// retryingSQL counts up to $1 retrying messages of each shard, and divides the first $2 of them.
 	retryingSQL = `SELECT c.route, (SELECT count(*) FROM (SELECT FROM ` + parkedOfStateSQL + ` ORDER BY p.state, p.seq LIMIT $1) AS rows), n.*

@@ -328,7 +328,7 @@ var _ admin.KeyReader = (*Admin)(nil)
 const blockedKeyListSQL = `SELECT k.total, k.route, k.shard, k.key, k.waiting,
 		(SELECT created_at FROM {s}.parked WHERE route = k.route AND shard = k.shard AND key = k.key AND state = 'blocked' ORDER BY arrival LIMIT 1),
 		coalesce((SELECT seq FROM {s}.parked WHERE route = k.route AND shard = k.shard AND key = k.key AND closes AND state <> 'blocked'
-			AND (due_at IS NULL OR state NOT IN ('failed', 'discarded')) ORDER BY arrival LIMIT 1), 0)
+			AND (due_at IS NULL OR due_at > 'epoch' OR state NOT IN ('failed', 'discarded')) ORDER BY arrival LIMIT 1), 0)
 	FROM (SELECT c.route, c.shard, b.*, count(*) OVER () AS total FROM {s}.cursor AS c CROSS JOIN LATERAL (
 			SELECT key, count(*) AS waiting, min(arrival) AS arrival FROM {s}.parked
 			WHERE route = c.route AND shard = c.shard AND state = 'blocked' AND key %s $2 GROUP BY key) AS b

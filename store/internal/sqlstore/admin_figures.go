@@ -27,7 +27,8 @@ const (
 		AND (coalesce(not_before, expires) IS NULL OR length(history) > length('[]')))`
 	snoozedSQL = `(state = 'retrying' AND error_class = '' AND instr(error, '` + statecount.SnoozeMarker + `') > 0)`
 	// hasErrorSQL is true if the message's error is the reason why it is unsent.
-	hasErrorSQL = `(error <> '' AND NOT ` + queuedSQL + ` AND NOT (state = 'pending' AND instr(error, '` + statecount.WaitMarker + `') = 1))`
+	hasErrorSQL = `(error <> '' AND NOT ` + queuedSQL + ` AND NOT (state = 'pending' AND instr(error, '` + statecount.WaitMarker + `') = 1)
+	AND instr(error, '` + statecount.CallMarker + `') <> 1)`
 
 	// These select up to ?4 messages of the route ?1, the state ?2 and the shard ?3, from either end.
 	ofStateSQL      = ` FROM postrider_parked {index by_state} WHERE route = ?1 AND state = ?2 AND shard = ?3`

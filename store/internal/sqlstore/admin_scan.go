@@ -204,7 +204,7 @@ const (
 	// the condition for the key ?2.
 	blockedKeyListSQL = `SELECT total, route, shard, key, waiting, (SELECT seq FROM postrider_parked WHERE arrival = k.first),
 		coalesce((SELECT seq FROM postrider_parked {sqlite}INDEXED BY postrider_parked_closing{mysql}{index by_key}{end} WHERE route = k.route AND shard = k.shard AND key = k.key AND {closing}
-			AND (due IS NULL OR state NOT IN ('failed', 'discarded')) ORDER BY arrival LIMIT 1), 0)
+			AND (due IS NULL OR due > 0 OR state NOT IN ('failed', 'discarded')) ORDER BY arrival LIMIT 1), 0)
 	FROM (SELECT route, shard, key, count(*) AS waiting, min(arrival) AS first, count(*) OVER () AS total FROM postrider_parked {sqlite}INDEXED BY postrider_parked_blocked{mysql}{index by_key}{end}
 		WHERE route IN (SELECT route FROM postrider_cursor WHERE ?1 IN ('', route)) AND shard IN (SELECT shard FROM postrider_cursor) AND {blocked} AND key %s ?2
 		GROUP BY route, shard, key ORDER BY first LIMIT ?3) AS k

@@ -34,7 +34,7 @@ const (
 	eraseParkedSQL = `UPDATE postrider_parked SET payload = x'', headers = '{}', content_type = ?4, expires = ?5, error_class = '', history = '[]',
 	key = CASE WHEN ?3 THEN '' ELSE key END, state = 'discarded', changed_at = {now},
 	closes = (closes AND NOT ?3 AND ` + inCallSQL + `),
-	due = CASE WHEN ` + inCallSQL + ` THEN due END,
+	due = CASE WHEN {sqlite}NOT ?3 AND {mysql}{end}` + keepsLeaseSQL + ` THEN due END,
 	error = CASE WHEN ` + inCallSQL + ` THEN error ELSE '' END
 	WHERE shard = ?1 AND seq {in ?2}`
 	// withoutCopySQL returns the parked rows that have only the number of their message.

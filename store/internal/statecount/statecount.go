@@ -23,6 +23,8 @@ const (
 	SnoozeMarker = stored.Snoozed
 	// WaitMarker begins the error of a pending message that waits for its turn or for the end of an outage.
 	WaitMarker = stored.Waits
+	// CallMarker begins the error of a message whose call has outlived the lease on its shard.
+	CallMarker = stored.LeftCall
 )
 
 // Of returns the route's count of a state, or nil if no message has the state.
