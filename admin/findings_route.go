@@ -281,7 +281,7 @@ func (r routeCheck) late() Finding {
 		f.describe(r.waiting(), r.trend(), r.servedBy(), phrase.Fact("The handler may be slow, or a call may still be running."))
 		f.advise(
 			phrase.Say("Read the worker's log, which reports a hung call or a full connection pool."),
-			phrase.Say("In a deploy, the call may be running in a worker that is stopping. The list below then names that worker."),
+			phrase.Say("After a deploy or a rebalance, the call may be running in a worker that has handed its shard over. The list below then names that worker."),
 			phrase.Say("If the handler is expected to take this long, run status with a larger --max-age."),
 			r.command("list", "--state pending --wide", "a message without an error is being handled, or is waiting for its turn"))
 		return f

@@ -43,7 +43,7 @@ func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error 
 		return err
 	}
 	for i := range items {
-		left := r.Action.refuses(&items[i])
+		left := r.Action.refuses(&items[i], layout.Now)
 		if left == "" && unread && pendingUnparked(items[i]) {
 			left = "no relay has read this shard for the route yet; until one has, its messages cannot be discarded"
 		}
@@ -131,7 +131,7 @@ func (a *Admin) cannotDiscardUnread(ctx context.Context, op Operation, items []I
 
 // refuses says why the action does not accept the message in its present state. It returns
 // an empty string if the action accepts it.
-func (a Action) refuses(item *Item) string {
+func (a Action) refuses(item *Item, now time.Time) string {
 	all := a.Takes()
 	switch {
 	case item.Expires.Equal(stored.ErasedExpires):
@@ -142,6 +142,10 @@ func (a Action) refuses(item *Item) string {
 		return fmt.Sprintf("its state is %s, and %s works only on these states: %s", item.State, a, join(all))
 	case item.Error != "" && (a == Replay || item.Route == ""):
 		return item.Error // the store says why it is out of reach
+	case item.Error == stored.CallSucceeded:
+		return "its call has succeeded"
+	case a == Retry && stored.IsLeftCall(item.Error) && item.DueAt.After(now):
+		return "its call may still be running, so a retry could run it twice at once"
 	case a == Retry && pendingUnparked(*item):
 		return "it is pending, so a relay will send it without a retry"
 	case a == Retry && endedUnrouted(item):

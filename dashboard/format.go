@@ -13,6 +13,7 @@ import (
 	"github.com/dustin/go-humanize"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/internal/text/topics"
@@ -28,6 +29,7 @@ var formats = template.FuncMap{
 	"cause":       adminview.Cause,
 	"class":       adminview.Class,
 	"reason":      adminview.ReasonFirst,
+	"leftCall":    stored.IsLeftCall,
 	"steps":       adminview.Steps,
 	"aroundFlags": aroundFlags,
 	"words":       commandWords,

@@ -24,7 +24,15 @@ const (
 
 // CallMarker returns the text for the running calls of one handover. No other handover may have the same nonce.
 func CallMarker(relay, nonce string) string {
-	return fmt.Sprintf("%scontinued in relay %q (handover %s)", LeftCall, relay, nonce)
+	return fmt.Sprintf("%scontinued in relay %q%s%s)", LeftCall, relay, beforeNonce, nonce)
+}
+
+const beforeNonce = " (handover "
+
+// WithoutNonce returns a text that begins with LeftCall as people should see it.
+func WithoutNonce(text string) string {
+	text, _, _ = strings.Cut(text, beforeNonce)
+	return text
 }
 
 // IsLeftCall reports whether an error text begins with LeftCall.

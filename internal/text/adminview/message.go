@@ -92,6 +92,8 @@ func Cause(s admin.Standing) string {
 		return (&admin.Group{Queued: true}).Title()
 	case s.Error == coverage.DroppedError:
 		return ReasonFirst(s.Error)
+	case stored.IsLeftCall(s.Error):
+		return stored.WithoutNonce(s.Error)
 	case !strings.HasPrefix(s.Error, stored.Waits) || s.Class != "":
 		return s.Error
 	case s.State == outbox.StatePending, s.State == outbox.StateBlocked:

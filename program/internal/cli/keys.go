@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
@@ -88,7 +90,7 @@ func (o *office) printKeys(all admin.BlockedKeys, wide bool, s *admin.Status) er
 func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []string) {
 	var failed, rejected *admin.BlockedKey
 	var stopped []string
-	healthy := false
+	healthy, inCall := false, false
 	for i := range keys {
 		k := &keys[i]
 		switch why := whyStopped(s.Route(k.Route)); {
@@ -100,6 +102,8 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 			}
 		case failedAnAttempt(k.Head):
 			rejected = cmp.Or(rejected, k)
+		case mayBeInCall(k.Head, s.At):
+			inCall = true
 		default:
 			healthy = true
 		}
@@ -116,6 +120,10 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 			o.headCommand(rejected, "retry", "after you have fixed the cause: makes the next attempt now"),
 			o.headCommand(rejected, "discard", "sends the later messages, and never this one"))
 	}
+	if inCall {
+		lines = append(lines, "A key whose first message (HEAD) was in a call during a handover or a stop waits for that call. "+
+			"If the call was cut off, or its process has ended, the key continues about one lease later.")
+	}
 	switch {
 	case healthy && lines == nil:
 		lines = append(lines, "These keys are only waiting for their turn, and continue automatically.")
@@ -127,6 +135,15 @@ func (o *office) keyAdvice(keys []admin.BlockedKey, s *admin.Status) (lines []st
 
 func (o *office) headCommand(k *admin.BlockedKey, name, comment string) string {
 	return "    " + display.Safe(o.config.Command(name+" "+k.Head.Place.String()+" "+cmdline.Flag("route", k.Route)+"    # "+comment))
+}
+
+// mayBeInCall reports whether a call holds a lease on a key's head, which may be nil. A discarded message is a head
+// only while one does.
+func mayBeInCall(head *admin.Item, now time.Time) bool {
+	if head == nil || !stored.IsLeftCall(head.Error) {
+		return false
+	}
+	return head.State == outbox.StateDiscarded || head.DueAt.After(now)
 }
 
 // failedAnAttempt reports whether a message, which may be nil, is retrying because of an error of its own.

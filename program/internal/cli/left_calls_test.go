@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+)
+
+func TestCommandsExplainACallThatHasOutlivedItsShard(t *testing.T) {
+	for text, shown := range map[string]string{
+		stored.CallMarker("old", "1"): `continued in relay "old"`,
+		stored.CallCutOff:             "cut off by a stop",
+	} {
+		o := newServedOutbox(t, "handler:shop", threeOfAKey...)
+		o.park(relay.Outcome{State: outbox.StatePending, RetryAfter: time.Hour, Error: text})
+		o.prints("keys", "(?s)"+shown+".*waits for that call", "for their turn")
+		o.prints("status", "waits for that call", "for their turn")
+		o.prints("show 0/1", shown, `\(handover`)
+		_, out, _ := postrider("", "retry", "0/1", "--db", o.db)
+		if !strings.Contains(out, "skipped: its call may still be running") {
+			t.Errorf("retry printed:\n%s", out)
+		}
+		must(t, "", "discard", "0/1", "--yes", "--db", o.db)
+		o.prints("keys", "(?s)0/1 +discarded.*waits for that call", "for their turn")
+	}
+}
