@@ -78,9 +78,8 @@ type Config struct {
 	// default is the longest PublishTimeout plus 5 s. For a route without one, see
 	// outbox.CallLimiter.
 	//
-	// If you set it, running handlers and webhook requests get the same time when the route is paused,
-	// and webhook requests also when the relay hands a shard over. A handover never cancels a handler.
-	// In a stop, other relays take a handler's shards within seconds, and only the keys of running calls wait.
+	// If you set it, running handlers and webhook requests get the same time when the route is paused.
+	// In a stop, other relays take the shards within seconds, and only the keys of running calls wait.
 	Drain time.Duration
 	// Logger receives the relay's log. The default is slog.Default().
 	Logger *slog.Logger
