@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 )
@@ -60,7 +58,7 @@ func TestDiscardedCallKeepsItsKeyClosedAcrossAHandover(t *testing.T) {
 			withDeployment(t, 1, func(d *deployment) {
 				d.config.Drain = time.Hour
 				d.slowKeys(time.Minute, nil)
-				first, second := d.send("slow"), uuid.UUID{}
+				first := d.send("slow")
 				old := d.startWorker()
 				time.Sleep(time.Second)
 				if discardsFirst {
@@ -71,13 +69,72 @@ func TestDiscardedCallKeepsItsKeyClosedAcrossAHandover(t *testing.T) {
 				if !discardsFirst {
 					discardSeq(d.T, d.store, 1)
 				}
-				second = d.send("slow")
+				second := d.send("slow")
 				d.serveShortMessages(time.Minute)
 				a, b := d.callsWith(first), d.callsWith(second)
 				if len(a) != 1 || !a[0].cancelled || len(b) != 1 || b[0].began.Before(a[0].ended) || parkedAs(d.store) != "" {
 					d.Errorf("the calls are %+v and %+v; parked: %s", a, b, parkedAs(d.store))
 				}
 			})
+		})
+	}
+}
+
+func TestDiscardReachesTheCallOfTheOnlyWorkerInItsDrain(t *testing.T) {
+	for _, longAttempt := range []int{1, 2} { // the message of a second attempt is parked
+		withDeployment(t, 1, func(d *deployment) {
+			d.config.Drain = time.Hour
+			d.handle = func(_ outbox.Message, nth int) (time.Duration, error) {
+				if nth == longAttempt {
+					return 18 * time.Second, nil
+				}
+				return time.Second / 10, outbox.Retryable(errTest)
+			}
+			id := d.send("slow")
+			w := d.startWorker()
+			time.Sleep(5 * time.Second)
+			w.signal()
+			time.Sleep(time.Until(d.callsWith(id)[longAttempt-1].began.Add(16 * time.Second)))
+			discardSeq(d.T, d.store, 1)
+			if err := w.stop(); err != nil || !d.callsWith(id)[longAttempt-1].cancelled {
+				d.Errorf("attempt %d was not cancelled within two seconds, or the stop failed: %v", longAttempt, err)
+			}
+		})
+	}
+}
+
+func TestLeftCallRecordsItsResultAfterAnErrorOfTheStore(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain = time.Hour
+		d.slowKeys(10*time.Second, outbox.Permanent(errTest))
+		d.send("slow")
+		old := d.startWorker()
+		time.Sleep(time.Second)
+		d.leaveToNext(old)
+		old.dead.Store(true)
+		time.Sleep(8 * time.Second)
+		old.dead.Store(false)
+		if err := old.stop(); err != nil || parkedAs(d.store) != "1 failed" {
+			d.Errorf("the stop: %v; parked: %s", err, parkedAs(d.store))
+		}
+	})
+}
+
+func TestCallsSurviveAnErrorOfTheStore(t *testing.T) {
+	for _, stops := range []bool{false, true} {
+		withDeployment(t, 1, func(d *deployment) {
+			d.config.Drain = time.Hour
+			w := d.startLongCalls(time.Minute)
+			if stops {
+				w.signal()
+			}
+			w.dead.Store(true)
+			time.Sleep(6 * time.Second)
+			w.dead.Store(false)
+			time.Sleep(time.Minute)
+			d.startWorker()
+			time.Sleep(5 * time.Second)
+			d.wantUndisturbed()
 		})
 	}
 }

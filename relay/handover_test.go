@@ -35,7 +35,7 @@ func TestRebalanceNeitherCancelsACallNorDelaysItsShard(t *testing.T) {
 	}
 }
 
-func TestRebalanceChoosesShardsWithoutLongCalls(t *testing.T) {
+func TestRebalanceDoesNotWaitForALongCall(t *testing.T) {
 	for shard := range 2 {
 		withDeployment(t, 2, func(d *deployment) {
 			d.slowKeys(time.Hour, nil)
@@ -126,6 +126,62 @@ func TestDeployWithOtherTopicsLeavesCallsRunning(t *testing.T) {
 		d.wantUndisturbed()
 		if err := old.stop(); err != nil {
 			d.Error(err)
+		}
+	})
+}
+
+func TestJoiningWorkersGetTheirShareBesideABacklog(t *testing.T) {
+	for _, takes := range []time.Duration{3 * time.Second, 3 * time.Minute} {
+		withDeployment(t, 4, func(d *deployment) {
+			d.route.Concurrency = 32
+			d.handle = func(m outbox.Message, _ int) (time.Duration, error) {
+				return takes + takes*time.Duration(m.ID[15])/1024, nil
+			}
+			for i := range 600 {
+				d.send(fmt.Sprint(i))
+			}
+			d.startWorker()
+			time.Sleep(10 * time.Second)
+			for range 3 {
+				d.startWorker()
+			}
+			time.Sleep(6 * time.Second)
+			for i, w := range d.workers {
+				if n := w.shardsHeld(); n != 1 {
+					d.Errorf("with calls of %v, worker %d has %d shards", takes, i, n)
+				}
+			}
+			time.Sleep(10 * takes)
+			d.wantUndisturbed()
+		})
+	}
+}
+
+func TestResumeDoesNotWaitForALongCall(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain = 30 * time.Second // the call outlasts it, but the pause does not
+		d.startLongCalls(time.Minute)
+		d.store.SetPaused("orders", true)
+		time.Sleep(5 * time.Second)
+		d.store.SetPaused("orders", false)
+		d.serveShortMessages(time.Minute)
+		d.wantUndisturbed()
+	})
+}
+
+// The discard replaces the lease, and the new one reads the running call's message as expired.
+func TestHandoverOfAnInheritedCallWhoseMessageHasExpired(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain = time.Hour
+		d.slowKeys(time.Minute, nil)
+		d.sendWith(func(m *outbox.Message) { m.Expires = time.Now().Add(5 * time.Second) }, "slow", "slow")
+		old := d.startWorker()
+		time.Sleep(10 * time.Second)
+		discardSeq(d.T, d.store, 2)
+		d.leaveToNext(old)
+		d.serveShortMessages(time.Minute)
+		if parked := parkedAs(d.store); parked != "2 discarded" {
+			d.Errorf("parked: %s", parked)
 		}
 	})
 }
