@@ -65,11 +65,11 @@ func (t *timeline) faultTimes() (all []span) {
 	return t.untilCallsEnd(all)
 }
 
-// handoverTimes covers each handover, which waits for running calls unless they are a handler's.
+// handoverTimes covers each handover, which waits for running calls unless it can leave them behind.
 func (t *timeline) handoverTimes() []span {
 	all, brief := slices.Clone(t.past.handovers), []span(nil)
-	if t.hasOnlyHandlers() {
-		all, brief = slices.Clone(t.past.routes[t.route].pauses[t.plan.Routes[t.route].Settings.Name]), t.handlerHandovers()
+	if t.leavesCalls(t.route) {
+		all, brief = nil, later(t.rosterChanges(t.route), shortCall+handoverTime)
 	}
 	for _, l := range t.past.relays {
 		if l.once || l.refused != unanswered { // it keeps shards from relays that would send

@@ -35,12 +35,16 @@ const (
 	ruleTold       rule = "told"        // a handler learns the true attempt and enqueue time
 	ruleTimer      rule = "timer"       // 12: a timer fires on time, or never, as its last committed action says
 	ruleRunning    rule = "running"     // 13: a deploy neither cancels nor repeats a running call
+	ruleResult     rule = "result"      // 13: a call that ends within the drain has its result recorded
+	ruleDiscard    rule = "discard"     // 13: a discard cancels a running call
+	ruleKey        rule = "key"         // 4, 13: a key stays closed until its call has ended
 	// Progress.
 	ruleStalled rule = "stalled" // 1, 5: if one relay can send, everything arrives
 	ruleIdle    rule = "idle"    // 5, 6: a healthy key does not wait while calls are idle
 	ruleTurns   rule = "turns"   // 5: keys and tenants take turns, also when they outnumber the calls
 	ruleProbes  rule = "probes"  // 6: probes find a message that the destination would accept
 	ruleShares  rule = "shares"  // relays divide the shards evenly
+	ruleJoin    rule = "join"    // 13: they do so within seconds, however long the calls are
 	// Truth.
 	ruleState      rule = "state"       // 2, 6, 8: a message's state and attempts are what has happened to it
 	ruleCount      rule = "count"       // Status counts these states
@@ -109,7 +113,6 @@ func (c *checker) history() {
 			c.attempts(route, m)
 			c.charges(route, m)
 			c.handlerCalls(route, m)
-			c.runningCalls(route, m)
 		}
 		keys := c.byKey()
 		c.order(route, keys)
@@ -118,6 +121,8 @@ func (c *checker) history() {
 		if c.timed {
 			c.waiting(route, keys)
 			c.rates(route)
+			c.runningCalls(route, keys)
+			c.joins(route)
 		}
 	}
 	c.timers()

@@ -42,8 +42,6 @@ func (c *checker) waiting(route int, keys map[string][]*message) {
 			continue
 		}
 		unexcused := t.excuses(c.destination(route, w.call.message)).gaps(w.span)
-		m := w.call.message
-		unexcused = union(t.leftBehindTimes(append([]*message{m}, keys[m.key]...))).gaps(unexcused...)
 		rest := t.probes(w, unexcused)
 		t.idle(w, rest)
 		t.turns(w, rest)

@@ -3,6 +3,7 @@ package simulation
 import (
 	"time"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -25,4 +26,41 @@ var deployPlans = []directed{
 	{name: "long-handlers-outlast-the-drain", on: onMemory, plan: amongLongCalls(handler, 2, 0, rollOut("To"))},
 	{name: "long-handlers-meet-a-joining-relay", on: onMemory, plan: amongLongCalls(handler, 2, 0, step{Do: restart{Relay: 1, Down: 20 * time.Second}})},
 	{name: "long-webhooks-outlast-a-deploy", on: onMemory, plan: amongLongCalls(webhook, 2, 0, rollOut("To"))},
+}
+
+// duringSlowCalls returns a plan in which calls with each kind of answer run on both shards from 8 s to 24 s. Their
+// keys have followers, and quick messages of other keys keep coming.
+func duringSlowCalls(m mode, relays int, events ...step) plan {
+	slow := load{Name: "slow", Topics: onlyA, Count: 8, Keys: 30, Takes: 16 * time.Second, Answers: []answer{accepted, retryable, permanent, snoozed}}
+	quick := load{Name: "quick", Topics: onlyA, Count: 60, Keys: 30, Over: 10 * time.Second}
+	return plan{
+		Shards: 2, Relays: relays, Drain: 35 * time.Second, Routes: oneRoute(relay.Route{Concurrency: 16}, m, receiver{}),
+		Steps: append([]step{{8 * time.Second, slow}, {9 * time.Second, quick}}, events...),
+	}
+}
+
+func onSlowCalls(at time.Duration, action admin.Action) step {
+	return step{at, actOnLoads{Action: action, Loads: []string{"slow"}}}
+}
+
+var (
+	stopOfFirst  = step{11 * time.Second, restart{}}
+	joinOfSecond = step{Do: restart{Relay: 1, Down: 11 * time.Second}}
+)
+
+// leftCallPlans returns each plan for a handler and for a webhook.
+func leftCallPlans() (all []directed) {
+	for _, m := range []mode{handler, webhook} {
+		add := func(name string, relays int, events ...step) {
+			all = append(all, directed{name: "slow-" + string(m) + "s-meet-" + name, long: true, plan: duringSlowCalls(m, relays, events...)})
+		}
+		add("a-stop", 2, stopOfFirst)
+		add("a-join", 2, joinOfSecond)
+		add("a-resume", 2, step{9 * time.Second, pause{For: 3 * time.Second}})
+		add("a-lost-connection", 1, step{10 * time.Second, interrupt{Statement: "Receive", By: cut}})
+		add("a-stop-and-a-discard", 2, stopOfFirst, onSlowCalls(15*time.Second, admin.Discard))
+		add("a-stop-and-a-retry", 2, stopOfFirst, onSlowCalls(15*time.Second, admin.Retry))
+		add("the-last-stop-and-a-discard", 1, stopOfFirst, onSlowCalls(15*time.Second, admin.Discard))
+	}
+	return all
 }

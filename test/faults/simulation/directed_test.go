@@ -19,7 +19,7 @@ type directed struct {
 
 // allDirected returns the plans of all files.
 func allDirected() []directed {
-	return slices.Concat(directedPlans, fairnessPlans, batchPlans, prefetchPlans, deployPlans, timerPlans, idlePlans)
+	return slices.Concat(directedPlans, fairnessPlans, batchPlans, prefetchPlans, deployPlans, leftCallPlans(), timerPlans, idlePlans)
 }
 
 // runsOn reports whether the plan is for a backend.

@@ -17,7 +17,7 @@ func (f freeze) run(w *world) {
 	p := w.replica(f.Relay).Load()
 	w.locked(func() {
 		p.frozenUntil = max(p.frozenUntil, w.now()+w.scale(f.For))
-		p.fault(w.scale(f.For))
+		p.disable(w.scale(f.For))
 	})
 	w.sleep(f.For)
 }
@@ -34,7 +34,7 @@ func (e partition) run(w *world) {
 		for _, p := range w.processes {
 			if p.to == forever && (e.All || p == w.replica(e.Relay).Load()) {
 				p.partitionedUntil = max(p.partitionedUntil, w.now()+w.scale(e.For))
-				p.fault(w.scale(e.For))
+				p.disable(w.scale(e.For))
 			}
 		}
 	})

@@ -94,8 +94,45 @@ func generate(seed int64) plan {
 		p.Steps = append(p.Steps, generateAwakening(r, &p)...)
 	}
 	p.Steps = append(p.Steps, generatePrefetch(r, &p)...)
+	p.Steps = append(p.Steps, generateHandover(r, &p)...)
 	slices.SortStableFunc(p.Steps, func(a, b step) int { return cmp.Compare(a.At, b.At) })
 	return p
+}
+
+// generateHandover often returns slow calls, an event that moves their shards, and some that meet the calls then.
+func generateHandover(r *rand.Rand, p *plan) []step {
+	index := slices.IndexFunc(p.Routes, func(r route) bool { return r.Mode.perMessage() && !r.Off })
+	if index < 0 || p.Minimal || r.IntN(6) == 0 {
+		return nil
+	}
+	slow := load{
+		Name: "slow", Topics: topics[2:], Count: pick(r, 3, 6), Keys: pick(r, 3, 6), OwnKeys: r.IntN(4) > 0,
+		Takes: 6*time.Second + upTo(r, 12*time.Second), Over: rarely(r, 2, time.Second),
+	}
+	for range 3 {
+		slow.Answers = append(slow.Answers, pick(r, accepted, accepted, retryable, permanent, snoozed))
+	}
+	handovers := []event{
+		deploy{Route: index, Change: "Receipts", Overlap: upTo(r, time.Second)},
+		pause{Route: index, For: time.Second + upTo(r, 2*time.Second)},
+	}
+	if p.Relays == 2 {
+		handovers = append(handovers, restart{Down: rarely(r, 2, upTo(r, 5*time.Second))})
+	}
+	if r.IntN(2) == 0 {
+		p.Drain = 35 * time.Second
+	}
+	at := upTo(r, horizon/3)
+	steps := []step{{at, slow}, {at + upTo(r, 2*time.Second), pick(r, handovers...)}}
+	for range r.IntN(4) {
+		steps = append(steps, step{at + upTo(r, slow.Takes), pick[event](r,
+			act{Route: index, Action: admin.Discard, Percent: 30},
+			act{Route: index, Action: admin.Retry, Percent: 100},
+			interrupt{Statement: pick(r, ofLeftCalls...), By: pick(r, interruptions...), Committed: rarely(r, 2, true)},
+			interrupt{Statement: pick[statement](r, "Receive", "Renew", "Settle"), By: cut, Committed: rarely(r, 2, true)},
+		)})
+	}
+	return steps
 }
 
 // generateAwakening returns an event and a small load, which follow the other steps after a long silence.

@@ -34,6 +34,8 @@ type message struct {
 	padding            int           // bytes of the payload after the name
 	shard              int           // known once a lease has handed it out
 	notBefore, expires time.Duration // 0: not set
+	takes              time.Duration // see load.Takes
+	firstAnswer        answer        // see load.Answers
 	tx                 *transaction
 	index              int        // in its transaction
 	erased             *span      // when an erasure ran
@@ -57,7 +59,6 @@ type delivery struct {
 	first     *attempt      // the first that arrived, apart from replays
 	readAt    time.Duration // when a lease last handed it out
 	wasParked bool          // then
-	lockedBy  *lifetime     // while it is in a handler's call, even as a duplicate
 }
 
 // attempt is one message in one call to a receiver.
@@ -73,6 +74,9 @@ type attempt struct {
 	replay    int64
 	arrival   int           // counts the arrivals of the run from 1; 0: it has not arrived
 	readAt    time.Duration // of the delivery, when the attempt began
+	wasParked bool          // likewise
+	leftAt    time.Duration // when its relay left the call behind; 0: it did not
+	recorded  bool          // its relay has given the store a result for it
 }
 
 // charge is a number of spent attempts that a relay has recorded for a message.
@@ -98,9 +102,18 @@ type routeHistory struct {
 	recreated bool                     // a relay took a lease under a former name
 	pauses    map[string][]span        // by name
 	outages   []*refusing
+	tenures   []*tenure
+	yields    []span // when a serving relay did not offer to take shards
 
 	backlog    []backlogChange
 	departures []departure
+}
+
+// tenure is the time in which a relay has a lease on a shard.
+type tenure struct {
+	span
+	by    *lifetime
+	shard int
 }
 
 // refusing is an outage with its time.
@@ -119,6 +132,8 @@ type lifetime struct {
 	refused    answer          // what it gets for each message if it is misconfigured
 	once       bool            // it calls RunOnce
 	faults     []span          // when it may have lost a lease, or an outcome
+	disabled   []span          // the faults that are kills, freezes or partitions
+	cuts       []time.Duration // the faults that are single lost connections
 	acquired   []time.Duration // when it took leases
 	revoked    []time.Duration // when it learned that an operator had revoked one
 	exitErr    error

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -34,7 +35,7 @@ func TestEachStatementIsInterrupted(t *testing.T) {
 	testsize.Slow(t)
 	var all []interrupt
 	var names []string
-	for _, kind := range statements {
+	for _, kind := range slices.Concat(statements, ofLeftCalls) {
 		for _, by := range interruptions {
 			for _, committed := range []bool{true, false}[:testsize.Pick(1, 2)] {
 				all = append(all, interrupt{kind, by, committed})
@@ -43,7 +44,11 @@ func TestEachStatementIsInterrupted(t *testing.T) {
 		}
 	}
 	together(t, inMemory, names, func(t *testing.T, i int) {
-		if w := verify(t, inMemory, busyPlan(all[i]), optionsFor(inMemory)); len(w.struck) == 0 {
+		p := busyPlan(all[i])
+		if slices.Contains(ofLeftCalls, all[i].Statement) {
+			p = duringSlowCalls(handler, 2, stopOfFirst, step{10 * time.Second, all[i]})
+		}
+		if w := verify(t, inMemory, p, optionsFor(inMemory)); len(w.struck) == 0 {
 			t.Error("the plan does not run the statement")
 		}
 	})

@@ -33,6 +33,9 @@ type load struct {
 	Delay     time.Duration
 	Expiring  int           // percent
 	Lifetime  time.Duration // from when the message is due
+
+	Takes   time.Duration // the first call of a handler or a webhook with each message
+	Answers []answer      // the messages get these in turn, as their first answer
 }
 
 func (l load) run(w *world) {
@@ -66,6 +69,10 @@ func (l load) message(w *world, tx *transaction, i int, random *rand.Rand) outbo
 	m := &message{
 		id: uuid.New(), name: fmt.Sprint(l.Name, ".", i), topic: pick(random, l.Topics...), key: fmt.Sprint("k", random.IntN(max(l.Keys, 1))),
 		load: l.Name, tx: tx, index: i, on: make([]delivery, len(w.plan.Routes)),
+	}
+	m.takes = l.Takes
+	if len(l.Answers) > 0 {
+		m.firstAnswer = l.Answers[i%len(l.Answers)]
 	}
 	if l.OwnKeys {
 		m.key = fmt.Sprint(l.Name, "-k", i%max(l.Keys, 1))

@@ -153,7 +153,7 @@ func (p *process) kill() {
 	p.w.logf("%s is killed", p.name)
 	p.w.locked(func() {
 		p.dead = true
-		p.fault(0)
+		p.disable(0)
 		p.signal()
 	})
 }
@@ -161,6 +161,12 @@ func (p *process) kill() {
 // fault records that the process may lose its leases in the given time. It needs the world's mutex.
 func (p *process) fault(length time.Duration) {
 	p.faults = append(p.faults, span{p.w.now(), p.w.now() + length})
+}
+
+// disable records a fault that keeps the process from the store. It needs the world's mutex.
+func (p *process) disable(length time.Duration) {
+	p.fault(length)
+	p.disabled = append(p.disabled, p.faults[len(p.faults)-1])
 }
 
 // alive waits while the process is frozen. It returns false if the process is dead.

@@ -42,6 +42,8 @@ var limits = []situation{
 	{"the last attempt", settled("failed after retries")},
 }
 
+const leftCall = "a call that is left behind"
+
 var fallbacks = []situation{
 	{"deferred messages", noted("Reload")},
 	{"a scheduled message behind deferred ones of its key", noted("Pinned")},
@@ -51,7 +53,17 @@ var fallbacks = []situation{
 	{"parked for an outage", settled("waits for destination a: ")},
 	{"parked after a refusal", settled("pending: " + string(gateway))},
 	{"parked after a cancelled call", settled("the relay cancelled the call")},
-	{"a call that a stop leaves behind", logged("releasing a shard while calls are still running")},
+	{leftCall, left(func(*attempt, route) bool { return true })},
+	{"a left call of a webhook", left(func(_ *attempt, r route) bool { return r.Mode == webhook })},
+	{"a left batch", left(func(a *attempt, _ route) bool { return a.batch > 0 })},
+	{"a left call in a stop", left(func(a *attempt, _ route) bool { return a.leftAt > a.by.serving.to })},
+	{"a left call of a relay that goes on", left(func(a *attempt, _ route) bool { return a.to < a.by.serving.to })},
+	{"a left call that spends an attempt", left(func(a *attempt, _ route) bool { return a.answer == retryable })},
+	{"a left call that fails for good", left(func(a *attempt, _ route) bool { return a.answer == permanent })},
+	{"a left call that snoozes", left(func(a *attempt, _ route) bool { return a.answer == snoozed })},
+	{"a left call that is cancelled", left(func(a *attempt, _ route) bool { return a.cancelled })},
+	{"an interrupted RenewCalls", interrupted("RenewCalls")},
+	{"an interrupted EndCalls", interrupted("EndCalls")},
 	{"parked for a relay with its topic", settled("pending for its topic")},
 	{"a strike that costs an attempt", settled("retrying: " + string(gateway))},
 	{"an expired message", settled(string(outbox.StateExpired))},
@@ -98,8 +110,11 @@ func (r reach) add(w *world) {
 	}
 }
 
-// require fails the test if no plan has reached a situation.
-func (r reach) require(t *testing.T, b backend) {
+// require fails the test if no plan has reached a situation, or if less than a third of them leave a call behind.
+func (r reach) require(t *testing.T, b backend, plans int) {
+	if b.name == inMemory.name && r[leftCall] < plans/3 {
+		t.Errorf("only %d of %d plans reach %s: change generateHandover", r[leftCall], plans, leftCall)
+	}
 	for _, s := range situationsOn(b) {
 		t.Logf("%4d plans reach %s", r[s.name], s.name)
 		if r[s.name] == 0 {
@@ -153,6 +168,16 @@ func attempted(is func(*attempt, route) bool) func(*world) bool {
 			}
 		}
 		return false
+	}
+}
+
+func left(is func(*attempt, route) bool) func(*world) bool {
+	return attempted(func(a *attempt, r route) bool { return a.leftAt > 0 && is(a, r) })
+}
+
+func interrupted(kind statement) func(*world) bool {
+	return func(w *world) bool {
+		return slices.ContainsFunc(w.struck, func(i interrupt) bool { return i.Statement == kind })
 	}
 }
 

@@ -77,9 +77,13 @@ func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) 
 		}
 		d := &m.on[p.index]
 		r := request{attempt: &attempt{span: span{w.now(), forever}, by: p.p.lifetime, replay: sent.Replay, readAt: d.readAt}, message: m}
+		r.wasParked = d.wasParked
 		r.told = contract.AttemptOf(ctx, i)
 		r.waited, _ = ctx.Value(waitedKey{}).(time.Duration)
 		r.planned, r.blameless = p.decide(m)
+		if p.Mode.perMessage() && len(d.attempts) == 0 && !r.planned.refusal() {
+			takes = max(takes, m.takes)
+		}
 		d.attempts, requests = append(d.attempts, r.attempt), append(requests, r)
 		switch {
 		case r.planned == hang:
@@ -188,6 +192,9 @@ func (p *publisher) decide(m *message) (_ answer, blameless bool) {
 	}
 	r, random := p.Receiver, p.p.w.random("fault", p.index, m.name)
 	number := m.on[p.index].faultsMet()
+	if number == 0 && m.firstAnswer != unanswered {
+		return m.firstAnswer, false
+	}
 	for _, f := range []struct {
 		answer        answer
 		percent, most int // of the messages; attempts in a row

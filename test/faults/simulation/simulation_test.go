@@ -112,7 +112,7 @@ func TestRandomPlans(t *testing.T) {
 			t.Errorf("%d of %d plans deliver no message", empty, len(names))
 		}
 		if ranAll := len(names) >= b.plansInCI() && finished == len(names); ranAll && !t.Failed() {
-			reached.require(t, b)
+			reached.require(t, b, finished)
 		}
 		t.Logf("%d plans, %d messages, %d arrivals; plans with known bugs: %v", len(names), messages, arrivals, plansWith)
 	})

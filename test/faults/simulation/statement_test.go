@@ -19,7 +19,10 @@ type statement string
 // These statements run only while a relay starts or stops.
 var startAndStop = []statement{"Shards", "Before", "Acquire", "Passed", "ListParked", "Subscribe", "Close", "Leave"}
 
-// statements are those that plans interrupt. Renew is a Settle without outcomes.
+// These statements run only for calls that are left behind. ParkCalls is the Settle that leaves them.
+var ofLeftCalls = []statement{"ParkCalls", "RenewCalls", "EndCalls"}
+
+// statements are the others that plans interrupt. Renew is a Settle without outcomes.
 var statements = append([]statement{
 	"Receive", "Reload", "Settle", "Renew", "Recall", "Discarded", "KeepReceipts", "Look", "Report", "Cursors", "Fire",
 }, startAndStop...)
@@ -53,7 +56,10 @@ func (p *process) travel(ctx context.Context, kind statement, committed bool) er
 	takes := rand.N(w.scale(w.plan.Latency) + 1)
 	switch w.takeInterruption(kind, committed) {
 	case cut:
-		w.locked(func() { p.fault(0) })
+		w.locked(func() {
+			p.fault(0)
+			p.cuts = append(p.cuts, w.now())
+		})
 		return errNoConnection
 	case sigkill:
 		w.crash(p)
