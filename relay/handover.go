@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -106,6 +108,7 @@ func (l *leftCalls) awaitCommit(settled <-chan struct{}) bool {
 		for c := range l.running {
 			c.left = nil
 		}
+		l.w.succession.unconfirmed = l
 		close(l.decided)
 		return false
 	}
@@ -115,6 +118,32 @@ func (l *leftCalls) awaitCommit(settled <-chan struct{}) bool {
 	r.followPause(&l.clock)
 	r.leftCalls.Go(l.run)
 	return true
+}
+
+// undoParking makes the rows due that an earlier lease may have parked before it failed. This lease covers their calls,
+// and must receive the messages to record a result or to park them again. The error is the lease's.
+func (w *worker) undoParking() error {
+	w.r.mu.Lock()
+	l := w.succession.unconfirmed
+	w.r.mu.Unlock()
+	if l == nil {
+		return nil
+	}
+	var outcomes []Outcome
+	for _, rows := range l.running { // it no longer changes
+		for _, row := range rows {
+			outcomes = append(outcomes, undecided(row))
+		}
+	}
+	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
+	defer cancel()
+	if err := w.can.calls.EndCalls(ctx, l.marker, outcomes); err != nil {
+		return fmt.Errorf("undo a failed handover: %w", err)
+	}
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	w.succession.unconfirmed = nil
+	return nil
 }
 
 // noteDraining acts on a look at the roster during a stop.
@@ -182,7 +211,7 @@ func (w *worker) rowsOf(c *call, text string, wait time.Duration) (rows []Outcom
 			continue
 		}
 		row := Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: wait, Attempts: d.Attempts, Error: text}
-		if it.accompanies && w == c.outlet.w {
+		if it.accompanies {
 			row.State, row.RetryAfter = outbox.StateBlocked, 0
 		}
 		rows = append(rows, row)

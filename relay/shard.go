@@ -206,12 +206,13 @@ func isUnreachable(err error) bool {
 }
 
 // newHeldLog returns the log of shards of this relay's share that another relay still holds.
-func newHeldLog(log *slog.Logger) *trouble.StallLog {
+func newHeldLog(log *slog.Logger, command func(string) string) *trouble.StallLog {
 	return trouble.NewStallLog(log, trouble.StallOptions{
-		Level:  slog.LevelInfo,
-		Over:   "another relay's leases are free",
-		Gather: 2 * trouble.GatherFor,
-		Brief:  true,
+		Level:   slog.LevelInfo,
+		Over:    "another relay's leases are free",
+		Gather:  2 * trouble.GatherFor,
+		Brief:   true,
+		Command: command,
 	})
 }
 

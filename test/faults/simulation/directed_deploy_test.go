@@ -26,6 +26,34 @@ var deployPlans = []directed{
 	{name: "long-handlers-outlast-the-drain", on: onMemory, plan: amongLongCalls(handler, 2, 0, rollOut("To"))},
 	{name: "long-handlers-meet-a-joining-relay", on: onMemory, plan: amongLongCalls(handler, 2, 0, step{Do: restart{Relay: 1, Down: 20 * time.Second}})},
 	{name: "long-webhooks-outlast-a-deploy", on: onMemory, plan: amongLongCalls(webhook, 2, 0, rollOut("To"))},
+	{name: "inherited-batch-is-left-behind", long: true, plan: plan{
+		Drain: 35 * time.Second, Routes: batchHandler(5, relay.Route{}, receiver{}), Steps: []step{
+			{6 * time.Second, load{Name: "slow", Topics: onlyA, Count: 3, PerTransaction: 3, Takes: 16 * time.Second}},
+			{7 * time.Second, load{Name: "other", Topics: onlyA, Count: 1}},
+			{8 * time.Second, actOnLoads{Action: admin.Discard, Loads: []string{"other"}}},
+			rollOut("To"),
+		},
+	}},
+	{name: "undone-discard-keeps-the-key-closed", on: onMemory, plan: plan{
+		Drain: 35 * time.Second, Routes: oneRoute(relay.Route{}, handler, receiver{}), Steps: []step{
+			{6 * time.Second, load{Name: "slow", Topics: onlyA, Count: 1, Takes: 16 * time.Second}},
+			{7 * time.Second, load{Name: "follower", Topics: onlyA, Count: 1}},
+			onSlowCalls(8*time.Second, admin.Discard),
+			onSlowCalls(8*time.Second+time.Millisecond, admin.Retry),
+			rollOut("To"),
+		},
+	}},
+	{name: "discard-spoils-a-release", on: onMemory, plan: plan{
+		Routes: oneRoute(relay.Route{Concurrency: 1}, handler, receiver{Latency: time.Second}), Steps: []step{
+			{Do: burst("m", 20, 20)},
+			{3 * time.Second, interrupt{Statement: "Close", By: revocation}},
+		},
+	}},
+	{name: "relay-freezes-while-it-waits-for-a-lease", on: onMemory, plan: plan{Routes: plain, Steps: []step{
+		{Do: burst("m", 1, 1)},
+		{time.Second, interrupt{Statement: "Close", By: cut}},
+		{6 * time.Second, freeze{For: 3 * time.Minute}},
+	}}},
 }
 
 // duringSlowCalls returns a plan in which calls with each kind of answer run on both shards from 8 s to 24 s. Their
@@ -60,6 +88,7 @@ func leftCallPlans() (all []directed) {
 		add("a-lost-connection", 1, step{10 * time.Second, interrupt{Statement: "Receive", By: cut}})
 		add("a-stop-and-a-discard", 2, stopOfFirst, onSlowCalls(15*time.Second, admin.Discard))
 		add("a-stop-and-a-retry", 2, stopOfFirst, onSlowCalls(15*time.Second, admin.Retry))
+		add("a-stop-and-a-lost-commit", 2, step{18 * time.Second, restart{}}, step{17 * time.Second, interrupt{Statement: "ParkCalls", By: cut, Committed: true}})
 		add("the-last-stop-and-a-discard", 1, stopOfFirst, onSlowCalls(15*time.Second, admin.Discard))
 	}
 	return all

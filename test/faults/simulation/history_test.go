@@ -114,6 +114,8 @@ type tenure struct {
 	span
 	by    *lifetime
 	shard int
+
+	knowsRevocation bool // the store has told the relay of one
 }
 
 // refusing is an outage with its time.

@@ -3,6 +3,8 @@ package simulation
 import (
 	"slices"
 	"strings"
+
+	"github.com/postrider/postrider/admin"
 )
 
 // knownBug excludes the violations of one bug that is not fixed yet.
@@ -22,6 +24,19 @@ var knownBugs = []knownBug{
 		places := c.plan.Limits.InFlightMessages
 		return v.rule == ruleTurns && places > 0 && places <= 16 && strings.Contains(v.text, "while tenant ")
 	}},
+	// If a discard revokes a lease just before its release, the store keeps it, and the shard waits until it expires.
+	{"discard-spoils-a-release", func(c *checker, v violation) bool {
+		return (v.rule == ruleIdle || v.rule == ruleJoin) && slices.ContainsFunc(c.past.routes[v.route].tenures, func(t *tenure) bool {
+			return c.mayBeRevokedUnnoticed(v.route, t) && span{t.to, t.to}.plus(c.scale(c.plan.lease())).overlaps(v.during)
+		})
+	}},
+}
+
+// mayBeRevokedUnnoticed reports whether a lease has ended during a discard that is unknown to its relay.
+func (c *checker) mayBeRevokedUnnoticed(route int, t *tenure) bool {
+	return !t.knowsRevocation && slices.ContainsFunc(c.past.messages, func(m *message) bool {
+		return m.on[route].did(admin.Discard, span{t.to, t.to})
+	})
 }
 
 // explain returns the name of the known bug that causes a violation, or "".

@@ -109,17 +109,17 @@ var falsifiedBacklogs = []struct {
 		d := &first.on[0]
 		d.attempts = append(d.attempts, &attempt{span: d.first.span, by: d.first.by})
 	}},
-{"unrecorded result", ruleResult, oneLeftCall, func(first, _ *message) { first.on[0].first.recorded = false }},
-{"ignored discard", ruleDiscard, oneLeftCall, func(first, _ *message) {
-d := &first.on[0]
-d.actions = []*action{{span: span{d.first.leftAt, d.first.leftAt}, kind: admin.Discard}}
-}},
-{"open key", ruleKey, oneLeftCall, func(first, last *message) { last.on[0].first.from = first.on[0].first.leftAt }},
-{"late handover", ruleJoin, oneLeftCall, func(first, last *message) {
-first.on[0].first.by.serving.to = time.Second
-joined := last.on[0].first.by
-joined.span, joined.serving = always, always
-}},
+	{"unrecorded result", ruleResult, oneLeftCall, func(first, _ *message) { first.on[0].first.recorded = false }},
+	{"ignored discard", ruleDiscard, oneLeftCall, func(first, _ *message) {
+		d := &first.on[0]
+		d.actions = []*action{{span: span{d.first.leftAt, d.first.leftAt}, kind: admin.Discard}}
+	}},
+	{"open key", ruleKey, oneLeftCall, func(first, last *message) { last.on[0].first.from = first.on[0].first.leftAt }},
+	{"late handover", ruleJoin, oneLeftCall, func(first, last *message) {
+		first.on[0].first.by.serving.to = time.Second
+		joined := last.on[0].first.by
+		joined.span, joined.serving = always, always
+	}},
 	{"told attempt", ruleTold, twoInABatch, func(first, _ *message) { first.on[0].first.told.Last = true }},
 	{"retry order", ruleRetryOrder, plan{Routes: plain, Steps: []step{
 		{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
@@ -129,8 +129,8 @@ joined.span, joined.serving = always, always
 
 // oneLeftCall has a relay replaced during the first of a key's two calls.
 var oneLeftCall = plan{Drain: time.Minute, Routes: oneRoute(relay.Route{}, handler, receiver{}), Steps: []step{
-{Do: load{Name: "m", Topics: onlyA, Count: 2, Takes: 20 * time.Second}},
-rollOut("To"),
+	{Do: load{Name: "m", Topics: onlyA, Count: 2, Takes: 20 * time.Second}},
+	rollOut("To"),
 }}
 
 var twoInABatch = plan{Routes: batchHandler(2, relay.Route{Concurrency: 1}, receiver{}), Steps: []step{{Do: burst("m", 2, 2)}}}

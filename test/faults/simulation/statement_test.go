@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/relay"
 )
@@ -66,6 +67,9 @@ func (p *process) travel(ctx context.Context, kind statement, committed bool) er
 	case sigterm:
 		w.terminate(p)
 		takes += time.Millisecond
+	case revocation:
+		w.spawn(func() { act{Action: admin.Discard, Percent: 30}.run(w) })
+		takes += time.Millisecond
 	}
 	if takes > 0 && !backoff.Pause(ctx, takes) {
 		return ctx.Err()
@@ -83,6 +87,8 @@ const (
 	cut     interruption = "cut" // the connection breaks
 	sigterm interruption = "SIGTERM"
 	sigkill interruption = "SIGKILL"
+
+	revocation interruption = "discard" // on the first route; only directed plans use it
 )
 
 var interruptions = []interruption{cut, sigterm, sigkill}
