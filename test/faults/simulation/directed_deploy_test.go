@@ -56,10 +56,10 @@ var deployPlans = []directed{
 	}}},
 }
 
-// duringSlowCalls returns a plan in which calls with each kind of answer run on both shards from 8 s to 24 s. Their
+// duringSlowCalls returns a plan in which calls with each kind of answer run on both shards from 8 s to 25 s. Their
 // keys have followers, and quick messages of other keys keep coming.
 func duringSlowCalls(m mode, relays int, events ...step) plan {
-	slow := load{Name: "slow", Topics: onlyA, Count: 8, Keys: 30, Takes: 16 * time.Second, Answers: []answer{accepted, retryable, permanent, snoozed}}
+	slow := load{Name: "slow", Topics: onlyA, Count: 8, Keys: 30, Takes: 17 * time.Second, Answers: []answer{accepted, retryable, permanent, snoozed}}
 	quick := load{Name: "quick", Topics: onlyA, Count: 60, Keys: 30, Over: 10 * time.Second}
 	return plan{
 		Shards: 2, Relays: relays, Drain: 35 * time.Second, Routes: oneRoute(relay.Route{Concurrency: 16}, m, receiver{}),
