@@ -97,7 +97,7 @@ func (c *checker) timersFired() {
 func TestCheckerNoticesWrongTimers(t *testing.T) {
 	for name, falsify := range map[string]func(*timer){
 		"cancelled": func(t *timer) { t.fate = timerCancelled },
-		"early":     func(t *timer) { t.due += time.Second },
+		"early":     func(t *timer) { t.due += 2 * timerDelay },
 		"late":      func(t *timer) { t.message.tx.span = span{t.due + 2*timerDelay, t.due + 2*timerDelay} },
 		"locked":    func(t *timer) { t.locked = []span{always} },
 		"never":     func(t *timer) { t.fate, t.message.on[0] = timerWaits, delivery{} },
