@@ -21,6 +21,7 @@ func callTests[Tx any]() []storeTest[Tx] {
 	}
 	add("the holder settles a success", (*callFixture[Tx]).testSuccess)
 	add("the holder settles a batch in order", (*callFixture[Tx]).testBatch)
+	add("a failed batch loses its marker", (*callFixture[Tx]).testFailedBatch)
 	add("a retry keeps its attempt and its delay", (*callFixture[Tx]).testRetry)
 	add("a failure opens its key", (*callFixture[Tx]).testFailure)
 	add("a failure follows the holder's rule", (*callFixture[Tx]).testFailureWithHold)
@@ -33,6 +34,7 @@ func callTests[Tx any]() []storeTest[Tx] {
 	add("a discarded message can succeed", (*callFixture[Tx]).testSuccessAfterDiscard)
 	add("a message without a key can be discarded, and succeed", (*callFixture[Tx]).testDiscardWithoutKey)
 	add("an erasure keeps the key closed", (*callFixture[Tx]).testErasure)
+	add("an erasure keeps a success", (*callFixture[Tx]).testErasureAfterSuccess)
 	add("an erasure can remove the key", (*callFixture[Tx]).testErasureOfKey)
 	return tests
 }
@@ -54,7 +56,7 @@ func newCallFixture[Tx any](r *storeRig[Tx]) *callFixture[Tx] {
 		r.t.Skip("only the stores of this module let a call outlive its lease")
 	}
 	got := r.expect(lease, "m1", "m2")
-	return &callFixture[Tx]{storeRig: r, lease: lease, keeper: keeper, marker: stored.CallMarker("one", "1"), m1: got[0], m2: got[1]}
+	return &callFixture[Tx]{storeRig: r, lease: lease, keeper: keeper, marker: stored.CallMarker("one", "1", 0), m1: got[0], m2: got[1]}
 }
 
 func (f *callFixture[Tx]) leased(length time.Duration) relay.Outcome {
@@ -154,6 +156,26 @@ func (f *callFixture[Tx]) testBatch() {
 	f.settles(holder, "m2", outbox.StateSent)
 }
 
+func (f *callFixture[Tx]) testFailedBatch() {
+	// The follower is parked already, as in a batch that this lease has inherited.
+	f.settle(f.lease, blocked(f.m2)...)
+	f.m2.Parked, f.m2.Streamed, f.m2.Place = true, false, relay.PlaceKept
+	f.settle(f.lease, f.leased(time.Hour), relay.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
+	f.close(f.lease)
+	f.renews(f.m1, f.m2)
+	for _, d := range []relay.Delivery{f.m1, f.m2} {
+		f.end(relay.Outcome{Delivery: d, State: outbox.StatePending, RetryAfter: time.Millisecond, Error: stored.CallUndecided})
+	}
+	holder := f.holder()
+	for _, name := range []string{"m1", "m2"} {
+		d := f.expect(holder, name)[0]
+		if d.Error != stored.CallUndecided {
+			f.tb.Errorf("%s has the error %q", name, d.Error)
+		}
+		f.settle(holder, sent(d)...)
+	}
+}
+
 func (f *callFixture[Tx]) testRetry() {
 	f.leave(time.Hour)
 	o := retrying(f.m1, 3*time.Hour)
@@ -212,7 +234,7 @@ func (f *callFixture[Tx]) testDueRow() {
 func (f *callFixture[Tx]) testOtherMarker() {
 	// The call has lost m1 to a later handover, and still has m2.
 	later := f.leased(time.Hour)
-	later.Error = stored.CallMarker("one", "2")
+	later.Error = stored.CallMarker("one", "2", 0)
 	f.settle(f.lease, later, relay.Outcome{Delivery: f.m2, State: outbox.StateBlocked, Error: f.marker})
 	f.renews(f.m2)
 	f.end(failed(f.m1), failed(f.m2))
@@ -305,6 +327,17 @@ func (f *callFixture[Tx]) testErasure() {
 	f.leave(time.Hour)
 	if f.erase(false) {
 		f.keyWaitsForDiscardedCall()
+	}
+}
+
+func (f *callFixture[Tx]) testErasureAfterSuccess() {
+	f.leave(time.Hour)
+	holder := f.holder()
+	f.end(sent(f.m1)...)
+	if f.erase(false) {
+		f.fenced(holder)
+		f.standing(outbox.StateSent)
+		f.settles(f.holder(), "m2", outbox.StatePending)
 	}
 }
 

@@ -71,7 +71,7 @@ func (w *worker) parkRunningCalls() *leftCalls {
 	}
 	left := &leftCalls{
 		w:          w,
-		marker:     stored.CallMarker(r.relay.config.Owner, uuid.NewString()),
+		marker:     stored.CallMarker(r.relay.config.Owner, uuid.NewString(), w.crashesOfRunningCalls()),
 		began:      time.Now(),
 		unanswered: w.unanswered(),
 		committed:  make(chan struct{}),

@@ -138,3 +138,39 @@ func TestCallsSurviveAnErrorOfTheStore(t *testing.T) {
 		})
 	}
 }
+
+func TestLeftBatchThatFailsIsRepeatedAsABatch(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain, d.batchSize, d.route.Concurrency = time.Hour, 10, 1
+		d.slowKeys(10*time.Second, outbox.Retryable(errTest))
+		id := d.send("slow", "a", "b")
+		old := d.startWorker()
+		time.Sleep(time.Second)
+		d.leaveToNext(old)
+		time.Sleep(time.Minute)
+		if calls := d.callsWith(id); len(calls) != 2 || len(calls[1].messages) != 3 {
+			d.Errorf("the calls are %+v, want two with all messages", calls)
+		}
+	})
+}
+
+// No shard's lease ever expires, because each worker has handed its shard over when it crashes.
+func TestMessageThatCrashesItsLeftCallsFails(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain, d.route.Retry.MaxAttempts = time.Hour, 2
+		d.handle = func(outbox.Message, int) (time.Duration, error) { return time.Hour, nil }
+		id := d.send("crashes")
+		w := d.startWorker()
+		for range 6 {
+			time.Sleep(20 * time.Second)
+			next := d.startWorker()
+			w.signal()
+			time.Sleep(5 * time.Second)
+			w.kill()
+			w = next
+		}
+		if calls, parked := len(d.callsWith(id)), parkedAs(d.store); calls != 4 || parked != "1 failed" {
+			d.Errorf("%d calls, and parked %q; want two crashes, two trials and a failure", calls, parked)
+		}
+	})
+}

@@ -73,6 +73,9 @@ func (p *Plan) readStates(ctx context.Context, store admin.Store, routes []strin
 				return err
 			}
 			for _, m := range w.Items {
+				if m.Error == stored.CallSucceeded {
+					m.State = outbox.StateSent
+				}
 				if m.Expires.Equal(stored.ErasedExpires) && slices.Contains(unsent, m.State) { // no relay has noticed it yet
 					m.State = outbox.StateDiscarded
 				}

@@ -24,7 +24,7 @@ func TestALeftCallMarksItsFailureInAnAdoptedTable(t *testing.T) {
 	f.old.enqueue(f.old.pool, "", "job 1")
 	got, err := lease.Receive(t.Context(), 1)
 	must(t, err)
-	marker := stored.CallMarker("old", "1")
+	marker := stored.CallMarker("old", "1", 0)
 	must(t, lease.Settle(t.Context(), []relay.Outcome{{Delivery: got[0], State: outbox.StatePending, RetryAfter: time.Hour, Error: marker}}))
 	must(t, lease.Close(t.Context()))
 

@@ -45,6 +45,10 @@ const (
 				FROM (SELECT ` + keepsLeaseSQL + ` AS leased) AS lease)
 		FROM unnest($1::bigint[], $2::text[]::uuid[]) AS o (seq, id) WHERE p.shard = $6 AND p.seq = o.seq AND p.id = o.id`
 
+	// settleSucceededSQL lets the messages of left calls that have succeeded count as sent. Their shard's lease must be
+	// revoked first, because it counts their rows.
+	settleSucceededSQL = `DELETE FROM {s}.parked WHERE shard = $1 AND seq = ANY ($2::bigint[]) AND error = '` + stored.CallSucceeded + `'`
+
 	eraseReceiptsSQL = `DELETE FROM {s}.receipt WHERE shard = $1 AND seq = ANY ($2::bigint[])`
 
 	// One of the conditions completes emptyAuditSQL or findAuditSQL.
@@ -102,13 +106,14 @@ func (e eraser) Erase(ctx context.Context, p erasure.Page, keys bool, entry *adm
 	queue(noHiddenRowsSQL)
 	queue(keepUncleanedSQL, e.schema.Name(), p.Shard)
 	queue(lockAllCursorsSQL)
+	queue(fenceErasedSQL, p.Shard, p.Seqs).Query(collect(&tokens, pgx.RowTo[string]))
+	queue(settleSucceededSQL, p.Shard, p.Seqs)
 	queue(eraseLogSQL, p.Seqs, ids, keys, stored.ErasedContentType, stored.ErasedExpires)
 	queue(eraseParkedSQL, p.Seqs, ids, keys, stored.ErasedContentType, stored.ErasedExpires, p.Shard)
 	queue(emptyAuditSQL+aboutMessagesSQL, p.Shard, p.Seqs)
 	if keys {
 		queue(eraseReceiptsSQL, p.Shard, p.Seqs)
 	}
-	queue(fenceErasedSQL, p.Shard, p.Seqs).Query(collect(&tokens, pgx.RowTo[string]))
 	err = e.audited(ctx, entry, func(tx pgx.Tx, written *admin.Entry) error {
 		if err := pgtx.LimitLockWait(ctx, tx, eraseLockWait); err != nil {
 			return err

@@ -22,12 +22,25 @@ const (
 	UnleasedCall = "its handler was still running when relay "
 )
 
+const (
+	beforeNonce  = " (handover "
+	markerFormat = LeftCall + "continued in relay %q" + beforeNonce + "%s after %d crashes)"
+)
+
 // CallMarker returns the text for the running calls of one handover. No other handover may have the same nonce.
-func CallMarker(relay, nonce string) string {
-	return fmt.Sprintf("%scontinued in relay %q%s%s)", LeftCall, relay, beforeNonce, nonce)
+// crashes is how many crashes in a row these calls may have caused before.
+func CallMarker(relay, nonce string, crashes int) string {
+	return fmt.Sprintf(markerFormat, relay, nonce, crashes)
 }
 
-const beforeNonce = " (handover "
+// CrashesOf returns the count in a CallMarker.
+func CrashesOf(text string) (crashes int, isMarker bool) {
+	if !IsLeftCall(text) { // most texts are empty, and scanning is slow
+		return 0, false
+	}
+	_, err := fmt.Sscanf(text, markerFormat, new(string), new(string), &crashes)
+	return crashes, err == nil
+}
 
 // WithoutNonce returns a text that begins with LeftCall as people should see it.
 func WithoutNonce(text string) string {

@@ -12,7 +12,7 @@ import (
 
 func TestCommandsExplainACallThatHasOutlivedItsShard(t *testing.T) {
 	for text, shown := range map[string]string{
-		stored.CallMarker("old", "1"): `continued in relay "old"`,
+		stored.CallMarker("old", "1", 0): `continued in relay "old"`,
 		stored.CallCutOff:             "cut off by a stop",
 	} {
 		o := newServedOutbox(t, "handler:shop", threeOfAKey...)

@@ -37,6 +37,9 @@ const (
 	due = CASE WHEN {sqlite}NOT ?3 AND {mysql}{end}` + keepsLeaseSQL + ` THEN due END,
 	error = CASE WHEN ` + inCallSQL + ` THEN error ELSE '' END
 	WHERE shard = ?1 AND seq {in ?2}`
+	// settleSucceededSQL lets the messages of left calls that have succeeded count as sent. Their shard's lease must be
+	// revoked first, because it counts their rows.
+	settleSucceededSQL = `DELETE FROM postrider_parked WHERE shard = ?1 AND seq {in ?2} AND error = '` + stored.CallSucceeded + `'`
 	// withoutCopySQL returns the parked rows that have only the number of their message.
 	withoutCopySQL   = `SELECT route, seq FROM postrider_parked WHERE shard = ?1 AND id IS NULL AND seq {in ?2}`
 	eraseReceiptsSQL = `DELETE FROM postrider_receipt WHERE ?3 AND shard = ?1 AND seq {in ?2}`
@@ -102,10 +105,10 @@ func (e eraser) Erase(ctx context.Context, p erasure.Page, keys bool, entry *adm
 		if err := checkSameMessages(ctx, tx, p); err != nil {
 			return err
 		}
-		if err := eraseRows(ctx, tx, p, keys); err != nil {
+		if tokens, err = fenceErased(ctx, tx, p); err != nil {
 			return err
 		}
-		if tokens, err = fenceErased(ctx, tx, p); err != nil {
+		if err := eraseRows(ctx, tx, p, keys); err != nil {
 			return err
 		}
 		if err := recordEntry(ctx, tx, written, count); err != nil {
@@ -142,7 +145,7 @@ func eraseRows(ctx context.Context, tx *transaction, p erasure.Page, keys bool) 
 		return err
 	}
 	each := tx.batch()
-	for _, statement := range []string{eraseLogSQL, eraseParkedSQL, eraseReceiptsSQL} {
+	for _, statement := range []string{settleSucceededSQL, eraseLogSQL, eraseParkedSQL, eraseReceiptsSQL} {
 		each.exec(ctx, logSQL(statement, p.Shard), args...)
 	}
 	for _, r := range withoutCopy {
