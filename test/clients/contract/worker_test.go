@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -16,11 +15,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/internal/servers/reserve"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -239,17 +238,8 @@ func (w *worker) awaitNoChildren() {
 	})
 }
 
-// usedAddresses keeps two scenarios from getting the same port before either listens on it.
-var usedAddresses sync.Map
-
 func freeAddress(t *testing.T) string {
-	for {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		check(t, err)
-		address := listener.Addr().String()
-		check(t, listener.Close())
-		if _, used := usedAddresses.LoadOrStore(address, true); !used {
-			return address
-		}
-	}
+	ports, err := reserve.Ports(1)
+	check(t, err)
+	return fmt.Sprint("127.0.0.1:", ports[0])
 }
