@@ -107,6 +107,8 @@ var (
 	commit = step{Do: "commit"}
 	// usePool runs a query on a second connection of the application's pool.
 	usePool = step{Do: "pool"}
+	// postpone snoozes the message for an hour.
+	postpone = step{Do: "postpone"}
 	// killProcess ends the worker with SIGKILL.
 	killProcess = step{Do: "kill"}
 	// reportContext prints "context KEY TRACE VALUE", and then changes the value. The caller of the
@@ -115,6 +117,9 @@ var (
 )
 
 func fail(text string) step { return step{"fail", text} }
+
+// reject fails with a permanent error.
+func reject(text string) step { return step{"reject", text} }
 
 func execute(statement string) step { return step{"execute", statement} }
 

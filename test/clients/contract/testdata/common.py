@@ -197,6 +197,10 @@ def take_step(do: str, arg: str, message: postrider.Received) -> None:
     match do:
         case "fail":
             raise RuntimeError(arg)
+        case "reject":
+            raise postrider.PermanentError(arg)
+        case "postpone":
+            raise postrider.Snooze(timedelta(hours=1))
         case "wait" | "hang":
             wait_until(lambda: is_open(arg), cancellable=do == "wait")
         case "outlast":

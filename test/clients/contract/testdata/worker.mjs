@@ -44,6 +44,8 @@ async function takeSteps(name, tx, message) {
     commit: () => tx.query('COMMIT'),
     pool: () => pool.query('SELECT 1'),
     fail: (text) => Promise.reject(new Error(text)),
+    reject: (text) => Promise.reject(new postrider.PermanentError(text)),
+    postpone: () => Promise.reject(new postrider.Snooze(3600, 'not yet')),
     wait: (gate) => waitFor(gate, signal),
     hang: (gate) => waitFor(gate),
     async outlast(gate) {

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/signal"
 	"reflect"
+	"strings"
 	"syscall"
 	"time"
 
@@ -71,10 +72,8 @@ func main() {
 	check(json.Unmarshal([]byte(os.Getenv("WORKER")), &description))
 	ctx, stop := signal.NotifyContext(callerContext(), syscall.SIGTERM)
 	defer stop()
-	pool := openPool()
-	go obeyCommands(pool)
 
-	s := newService(pool)
+	s := newService()
 	listener, err := net.Listen("tcp", description.HTTP)
 	check(err)
 	http.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
@@ -93,11 +92,20 @@ func main() {
 	}
 }
 
-func newService(pool *pgxpool.Pool) service {
+func newService() service {
+	if strings.HasPrefix(description.DatabaseURL, "mysql") {
+		go obeyCommands(nil)
+		return serviceOf(newMySQLRelay())
+	}
+	pool := openPool()
+	go obeyCommands(pool)
 	if description.Handlers[0].Kind != "" {
 		return newTypedService(pool)
 	}
-	relays := newRelays(pool)
+	return serviceOf(newRelays(pool)...)
+}
+
+func serviceOf(relays ...*relay.Relay) service {
 	s := service{ready: func(context.Context) error { return readiness(relays) }}
 	for _, r := range relays {
 		s.runs = append(s.runs, r.Run)
@@ -148,7 +156,7 @@ func newRelays(pool *pgxpool.Pool) (relays []*relay.Relay) {
 			groups = append(groups, nil)
 		}
 		last := len(groups) - 1
-		groups[last] = append(groups[last], h.route(pool))
+		groups[last] = append(groups[last], newRoute(h, pgstore.Inbox{DB: pool}, untypedHandler[pgx.Tx](h.Name, pool)))
 	}
 	for _, routes := range groups {
 		config := relay.Config{Routes: routes, Lease: milliseconds(description.LeaseMS), Drain: milliseconds(description.DrainMS)}
@@ -159,16 +167,16 @@ func newRelays(pool *pgxpool.Pool) (relays []*relay.Relay) {
 	return relays
 }
 
-func (h handler) route(pool *pgxpool.Pool) relay.Route {
+func newRoute[Tx any](h handler, store inbox.Store[Tx], handle func(context.Context, Tx, outbox.Message) error) relay.Route {
 	middleware := []inbox.Middleware{tracing.Process(tracing.Config{})}
 	if h.TimeoutMS > 0 {
 		middleware = append(middleware, inbox.Timeout(milliseconds(h.TimeoutMS)))
 	}
-	box := inbox.New(pgstore.Inbox{DB: pool}, cmp.Or(h.Continue, h.Name), inbox.Options{})
+	box := inbox.New(store, cmp.Or(h.Continue, h.Name), inbox.Options{})
 	return relay.Route{
 		Name:        h.Name,
 		Topics:      []string{h.Topic},
-		Publisher:   box.Publisher(untypedHandler(h.Name, pool), middleware...),
+		Publisher:   box.Publisher(handle, middleware...),
 		Continue:    h.Continue,
 		Concurrency: h.Concurrency,
 		Retry:       relay.RetryPolicy{MaxAttempts: h.MaxAttempts, Initial: milliseconds(h.RetryMS), Max: milliseconds(h.RetryMS)},

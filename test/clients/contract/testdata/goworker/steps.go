@@ -33,8 +33,8 @@ type executor interface {
 	Exec(ctx context.Context, statement string, values ...any) (pgconn.CommandTag, error)
 }
 
-func untypedHandler(name string, pool *pgxpool.Pool) func(context.Context, pgx.Tx, outbox.Message) error {
-	return func(ctx context.Context, tx pgx.Tx, m outbox.Message) error {
+func untypedHandler[Tx executor](name string, pool *pgxpool.Pool) func(context.Context, Tx, outbox.Message) error {
+	return func(ctx context.Context, tx Tx, m outbox.Message) error {
 		var p payload
 		check(json.Unmarshal(m.Payload, &p))
 		reportUntyped(ctx, name, m, p)
@@ -62,6 +62,10 @@ func takeSteps(ctx context.Context, tx executor, pool *pgxpool.Pool, name, key s
 			_, err = pool.Exec(ctx, "SELECT 1")
 		case "fail":
 			err = errors.New(step.Arg)
+		case "reject":
+			err = outbox.Permanent(errors.New(step.Arg))
+		case "postpone":
+			err = outbox.Snooze(time.Hour, nil)
 		case "snooze":
 			if !isOpen(step.Arg) {
 				err = outbox.Snooze(200*time.Millisecond, nil)
