@@ -64,6 +64,8 @@ func openPostgres(t *testing.T, url string) *database {
 	return db
 }
 
+func (db *database) isMySQL() bool { return strings.HasPrefix(db.url, "mysql") }
+
 // logRows shows the first rows of a query, to explain a failure.
 func (db *database) logRows(query string) {
 	var rows sql.NullString
@@ -77,13 +79,15 @@ func (db *database) migrate() {
 	db.operate("migrate", "up", "--shards", strconv.Itoa(shards))
 }
 
-// operate runs a command of the binary.
-func (db *database) operate(args ...string) {
+// operate runs a command of the binary, and returns its output.
+func (db *database) operate(args ...string) string {
 	db.t.Helper()
 	env := programs.Environment(db.t, "POSTRIDER_DB="+db.url)
-	if code, stdout, stderr := programs.Run(db.t, env, binary(), args...); code != 0 {
+	code, stdout, stderr := programs.Run(db.t, env, binary(), args...)
+	if code != 0 {
 		db.t.Fatalf("%s: exit code %d\n%s%s", strings.Join(args, " "), code, stdout, stderr)
 	}
+	return stdout + stderr
 }
 
 // replay sends a handler's sent messages again, and waits until that is done.
@@ -236,8 +240,11 @@ func (db *database) expectTotal(handler string, want int) {
 // expectNumbers checks the numbers that a handler has inserted for a key, in their order.
 func (db *database) expectNumbers(handler, key, want string) {
 	db.t.Helper()
-	check(db.t, db.has(want, fmt.Sprintf(`SELECT coalesce(string_agg(n::text, ' ' ORDER BY %s), '')
-		FROM effects WHERE handler = '%s' AND k = '%s'`, db.order(), handler, key)))
+	numbers := "string_agg(n::text, ' ' ORDER BY " + db.order() + ")"
+	if db.isMySQL() {
+		numbers = "group_concat(n ORDER BY " + db.order() + " SEPARATOR ' ')"
+	}
+	check(db.t, db.has(want, fmt.Sprintf("SELECT coalesce(%s, '') FROM effects WHERE handler = '%s' AND k = '%s'", numbers, handler, key)))
 }
 
 // expectEffectsInOrder checks that each handler has inserted 0, 1, 2, … for each key.

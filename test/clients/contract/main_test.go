@@ -10,6 +10,7 @@
 //  6. A message never runs twice at once while both workers are healthy.
 //  7. A long call delays only its own key, also during a deploy.
 //  8. A hung call or a dead connection does not stop a worker.
+//  9. A deploy changes no call's result, and a worker that joins gets its share.
 //
 // Each scenario is written once, and has a subtest for each variant: a worker of testdata (go, node,
 // threads, asyncio, django) with a kind of handler (untyped, handle, call, batch, and Django's task).

@@ -143,8 +143,7 @@ func choose(t *testing.T, s scope) []variant {
 		t.Logf("not for %v: %s", e.leftOut, e.reason)
 	}
 	chosen := s.variants()
-	selectsSubtests := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
-	if !testsize.Full() && !selectsSubtests {
+	if runsSample() {
 		chosen = sample(chosen, t.Name())
 	}
 	for _, v := range chosen {
@@ -152,6 +151,11 @@ func choose(t *testing.T, s scope) []variant {
 	}
 	t.Parallel()
 	return chosen
+}
+
+func runsSample() bool {
+	selectsSubtests := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
+	return !testsize.Full() && !selectsSubtests
 }
 
 // sample returns a few of the variants, which have all their languages and kinds. A scenario always
