@@ -104,12 +104,12 @@ func testFailoverDuringLeftCalls(t *testing.T, v variant, lags bool) {
 	check(t, standby.Promote(t.Context()))
 	gate.LeadTo(t, promoted.url)
 	check(t, primary.Kill())
-	serveEachShard(promoted, "mail", "short")
 	if !lags {
 		left.old.open("end")
 	}
 	left.old.exitCode() // without its rows, it cancels its calls
 	left.successor.open("end")
+	serveEachShard(promoted, "mail", "short")
 	promoted.awaitAllSent()
 	for _, m := range left.calls {
 		if !v.kind.hasTransaction() && promoted.effectsOf(m) == 3 { // the failover may have outlasted the call's lease
