@@ -13,7 +13,7 @@ import (
 func TestCommandsExplainACallThatHasOutlivedItsShard(t *testing.T) {
 	for text, shown := range map[string]string{
 		stored.CallMarker("old", "1", 0): `continued in relay "old"`,
-		stored.CallCutOff:             "cut off by a stop",
+		stored.CallCutOff:                "cut off by a stop",
 	} {
 		o := newServedOutbox(t, "handler:shop", threeOfAKey...)
 		o.park(relay.Outcome{State: outbox.StatePending, RetryAfter: time.Hour, Error: text})
