@@ -120,7 +120,7 @@ func (f *callFixture[Tx]) standing(state outbox.State) admin.Standing {
 
 // erase erases m1, and reports whether the store can.
 func (f *callFixture[Tx]) erase(keys bool) bool {
-	store, ok := f.h.Admin.(interface{ Eraser() erasure.Store })
+	store, ok := f.h.Admin.(contract.Erasable[erasure.Store])
 	if !ok {
 		return false
 	}

@@ -46,7 +46,11 @@ func TestEachStatementIsInterrupted(t *testing.T) {
 	together(t, inMemory, names, func(t *testing.T, i int) {
 		p := busyPlan(all[i])
 		if slices.Contains(ofLeftCalls, all[i].Statement) {
-			p = duringSlowCalls(handler, 2, stopOfFirst, step{10 * time.Second, all[i]})
+			at := 10 * time.Second
+			if all[i].Statement == "EndCalls" { // the calls end after 25 s, and the interrupt must still be waiting then
+				at = 20 * time.Second
+			}
+			p = duringSlowCalls(handler, 2, stopOfFirst, step{at, all[i]})
 		}
 		if w := verify(t, inMemory, p, optionsFor(inMemory)); len(w.struck) == 0 {
 			t.Error("the plan does not run the statement")
