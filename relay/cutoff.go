@@ -35,11 +35,14 @@ func (r *Relay) endDrain(cancel func()) {
 }
 
 func (r *route) idsInCalls() (ids []string) {
+	if !r.rules.each {
+		return nil
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, d := range r.destinations {
 		for _, c := range d.calls {
-			if !r.rules.each || c.queued {
+			if c.queued {
 				continue
 			}
 			for _, it := range c.items {
@@ -101,14 +104,6 @@ func (w *worker) endCutOff(c *call) {
 	c.outlet.to.health.ProbeCancelled(c.probe)
 	w.cutOff += len(c.items)
 	w.r.countUnanswered(c)
-}
-
-func (r *route) countUnanswered(c *call) {
-	for _, it := range c.items {
-		if it.noAnswer() {
-			r.figures.duplicatesPossible.Add(1)
-		}
-	}
 }
 
 // cutOffRows returns the final outcomes of a call's messages. A call that has outlasted its timeout spends an

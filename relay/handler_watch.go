@@ -176,9 +176,7 @@ func (w *worker) recordOverdue(c *call) {
 	w.recordRunningAttempt(it, describe(errOverdue))
 	c.overdue.recorded = make(chan struct{})
 	w.ledger.tell(c.overdue.recorded)
-	if over := w.trials.end(it); over != nil { // the other trials would wait for it
-		w.ledger.tell(over)
-	}
+	c.endTrial() // the other trials would wait for it
 }
 
 // awaitOverdueRecord waits until the attempt of a call is committed, because one settle takes only one outcome
