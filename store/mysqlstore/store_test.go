@@ -136,9 +136,19 @@ func TestWorkDoesNotGrowWithParkedMessages(t *testing.T) {
 		for _, state := range []outbox.State{outbox.StateBlocked, outbox.StateRetrying, outbox.StateSent} {
 			cheap(string(state), func() error { return r.settleAs(lease, 1, state) })
 		}
+		cheap("status", func() error {
+			_, err := r.store.Admin().Status(t.Context(), admin.StatusOptions{RoutesOnly: true})
+			return err
+		})
 		cheap("list", func() error {
 			_, err := r.store.Admin().Scan(t.Context(), admin.Scan{Route: "route", After: parked / 2, Look: 10, Limit: 10})
 			return err
+		})
+		cheap("idle poll, and release of the followers", func() error {
+			// No settle announces this message, and it is not due soon. So only the idle poll finds it.
+			r.exec(`UPDATE postrider_parked SET state = 'retrying', due = 1e6 * (unix_timestamp(now(6)) + 3)
+				WHERE route = 'route' AND shard = 0 AND seq = 1`)
+			return r.settleAs(lease, 1, outbox.StateFailed)
 		})
 		cheap("replay", func() error {
 			_, err := r.store.Admin().Change(t.Context(), admin.Operation{Action: admin.Replay, Route: "route", Seqs: []int64{parked + 1}}, &admin.Entry{})

@@ -120,10 +120,13 @@ func (r *statusReader) read() []error {
 	for _, q := range []struct {
 		sql  string
 		each func(scan func(...any) error) error
-	}{{pausedRoutesSQL, r.paused}, {membersSQL, r.member}, {reportsSQL, r.report}, {relaySeenSQL, r.relaySeen}, {overdueSQL, r.overdue}} {
+	}{{pausedRoutesSQL, r.paused}, {membersSQL, r.member}, {reportsSQL, r.report}, {relaySeenSQL, r.relaySeen}} {
 		if err := sqltx.EachRow(r.ctx, r.tx, q.sql, nil, q.each); err != nil {
 			return []error{err}
 		}
+	}
+	if err := r.overdue(); err != nil {
+		return []error{err}
 	}
 	if r.options.RoutesOnly {
 		return nil
@@ -134,6 +137,20 @@ func (r *statusReader) read() []error {
 	}
 	errs = append(errs, unrouted.AddStatus(r.ctx, r.tx.coverage(), r.options, &r.status))
 	return append(errs, r.countBacklog(r.status.Routes), r.admin.database.AddStatus(r.ctx, r.tx.tx, &r.status))
+}
+
+// overdue sets OldestDue: since when the route's parked messages are due. It leaves out messages that are due at
+// once. They have no due time, so they cannot be late.
+func (r *statusReader) overdue() error {
+	dues, err := firstDueTimes(r.ctx, r.tx, 0, 0)
+	for cursor, due := range dues {
+		route := r.route(cursor.route)
+		at := time.UnixMicro(due).UTC()
+		if route.OldestDue.IsZero() || at.Before(route.OldestDue) {
+			route.OldestDue = at
+		}
+	}
+	return err
 }
 
 func (r *statusReader) route(name string) *admin.RouteStatus {

@@ -183,23 +183,6 @@ func (s *Store) Reports(ctx context.Context) (map[string][]byte, error) {
 	return all, nil
 }
 
-// overdueSQL leaves out messages that are due at once. They have no due time, so they cannot be
-// late.
-const overdueSQL = `SELECT route, min(due) FROM (
-	SELECT c.route, (SELECT due FROM postrider_parked AS p WHERE p.route = c.route AND p.shard = c.shard AND due > 0 ORDER BY due LIMIT 1) AS due FROM postrider_cursor AS c
-) AS r WHERE due <= {now} GROUP BY route`
-
-// overdue sets OldestDue: since when the route's parked messages are due.
-func (r *statusReader) overdue(scan func(...any) error) error {
-	var name string
-	var at int64
-	if err := scan(&name, &at); err != nil {
-		return err
-	}
-	r.route(name).OldestDue = time.UnixMicro(at).UTC()
-	return nil
-}
-
 func (r *statusReader) report(scan func(...any) error) error {
 	var owner, report string
 	var at int64

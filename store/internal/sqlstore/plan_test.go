@@ -22,6 +22,7 @@ func CheckPlans(t *testing.T, db *sql.DB) {
 		"due":          {dueSQL, "USING INDEX postrider_parked_due (route=? AND shard=? AND due>? AND due<?)", false},
 		"scheduled":    {scheduledSQL, "USING INDEX postrider_parked_due (route=? AND shard=? AND due>?)", false},
 		"first due":    {firstDueSQL, "postrider_parked_due (route=? AND shard=? AND due>?)", false},
+		"due after":    {firstDueAfterSQL, "postrider_parked_due (route=? AND shard=? AND due>?)", false},
 		"next due":     {nextDueSQL, "postrider_parked_due (route=? AND shard=? AND due>?)", false},
 		"park":         {q.park, "SEARCH postrider_log_0 USING INTEGER PRIMARY KEY (rowid=?)", false},
 		"copy":         {q.fillCopy, "USING INDEX postrider_parked_seq (route=? AND shard=? AND seq=?)", false},

@@ -2,17 +2,13 @@ package sqlstore
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/batching"
-	"github.com/postrider/postrider/internal/db/sqltx"
 )
-
-// dueSoonSQL lists the cursors that have a parked message which is due within ?1 microseconds.
-const dueSoonSQL = `SELECT route, shard FROM postrider_cursor AS c
-	WHERE (SELECT due FROM postrider_parked {index by_due} WHERE route = c.route AND shard = c.shard AND due IS NOT NULL ORDER BY due LIMIT 1) <= {now} + ?1`
 
 // lookTimeout keeps a connection that hangs from holding up all idle leases.
 const lookTimeout = 5 * time.Second
@@ -25,8 +21,8 @@ type waitingRoom struct {
 
 	looking  chan struct{} // full while a lease uses the fields below
 	lookedAt time.Time
-	origin   int64              // of the lease that has looked
-	dueSoon  map[cursorKey]bool // the result of dueSoonSQL; nil after an error
+	origin   int64               // of the lease that has looked
+	dueSoon  map[cursorKey]int64 // the result of readDueSoon
 }
 
 func newWaitingRoom(shards int) waitingRoom {
@@ -138,20 +134,15 @@ func (l *lease) hasDueSoon(ctx context.Context, since time.Time) (bool, error) {
 	if room.dueSoon == nil || room.origin != l.origin {
 		return true, nil // each lease asks for itself, and gets its own error
 	}
-	return room.dueSoon[cursorKey{l.claim.Route, l.claim.Shard}], nil
+	_, isDueSoon := room.dueSoon[cursorKey{l.claim.Route, l.claim.Shard}]
+	return isDueSoon, nil
 }
 
-// readDueSoon returns the result of dueSoonSQL, or nil after an error.
-func (l *lease) readDueSoon(ctx context.Context) map[cursorKey]bool {
+// readDueSoon returns the cursors with a parked message that may be due before the next look, or nil after an error.
+func (l *lease) readDueSoon(ctx context.Context) map[cursorKey]int64 {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	found := map[cursorKey]bool{}
-	err := sqltx.EachRow(ctx, l.reads, dueSoonSQL, []any{(2 * maxWait).Microseconds()}, func(scan func(...any) error) error {
-		var cursor cursorKey
-		err := scan(&cursor.route, &cursor.shard)
-		found[cursor] = true
-		return err
-	})
+	found, err := firstDueTimes(ctx, l.reads, math.MinInt64, 2*maxWait)
 	if err != nil {
 		return nil
 	}
