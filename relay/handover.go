@@ -72,7 +72,7 @@ func (w *worker) parkRunningCalls() *leftCalls {
 	left := &leftCalls{
 		w:          w,
 		marker:     stored.CallMarker(r.relay.config.Owner, uuid.NewString(), w.crashesOfRunningCalls()),
-		began:      time.Now(),
+		leasedAt:   time.Now(),
 		unanswered: w.unanswered(),
 		committed:  make(chan struct{}),
 		decided:    make(chan struct{}),
@@ -92,7 +92,30 @@ func (w *worker) parkRunningCalls() *leftCalls {
 		w.ledger.addAll(rows)
 	}
 	w.ledger.tell(left.committed)
+	w.leaving = left
 	return left
+}
+
+// renewDuringParking runs between the parts of a settle, because parking many calls can take longer than a lease.
+// It renews the rows that are parked so far. The shard's lease covers the others.
+func (w *worker) renewDuringParking() {
+	w.r.mu.Lock()
+	l := w.leaving
+	isDue := l != nil && time.Since(l.leasedAt) >= w.r.relay.callRenewalInterval()
+	w.r.mu.Unlock()
+	if !isDue {
+		return
+	}
+	requested := time.Now()
+	if _, ok := l.renewRows(); !ok {
+		return
+	}
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	if !l.clock.lapsed(time.Now()) {
+		l.leasedAt = requested
+		l.clock.renewed(w.clock.leaseEnd)
+	}
 }
 
 // awaitCommit reports whether the calls are left behind. If not, they stay with the worker, whose lease has failed.
@@ -104,6 +127,7 @@ func (l *leftCalls) awaitCommit(settled <-chan struct{}) bool {
 	r := l.w.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	l.w.leaving = nil
 	if !isClosed(l.committed) {
 		for c := range l.running {
 			c.left = nil
@@ -114,7 +138,7 @@ func (l *leftCalls) awaitCommit(settled <-chan struct{}) bool {
 	}
 	r.log.Info("releasing a shard while calls are still running; only their keys wait for them", "shard", l.w.shard, "calls", len(l.running))
 	l.w.left = l
-	l.clock.renewed(l.began.Add(r.relay.config.Lease))
+	l.clock.renewed(l.leasedAt.Add(r.relay.config.Lease))
 	r.followPause(&l.clock)
 	r.leftCalls.Go(l.run)
 	return true

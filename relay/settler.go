@@ -160,6 +160,7 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 		if recorded == len(outcomes) {
 			return recorded, nil
 		}
+		w.renewDuringParking()
 	}
 }
 
