@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -31,6 +32,13 @@ var deployPlans = []directed{
 			{6 * time.Second, load{Name: "slow", Topics: onlyA, Count: 3, PerTransaction: 3, Takes: 16 * time.Second}},
 			{7 * time.Second, load{Name: "other", Topics: onlyA, Count: 1}},
 			{8 * time.Second, actOnLoads{Action: admin.Discard, Loads: []string{"other"}}},
+			rollOut("To"),
+		},
+	}},
+	{name: "parking-calls-outlasts-a-lease", on: onMemory, plan: plan{
+		Lease: 2 * time.Second, Drain: time.Minute, Latency: 35 * time.Millisecond, Sizes: contract.Sizes{SettleRows: 1},
+		Routes: oneRoute(relay.Route{Concurrency: 60}, handler, receiver{}), Steps: []step{
+			{6 * time.Second, load{Name: "slow", Topics: onlyA, Count: 60, PerTransaction: 60, Keys: 100_000, Takes: 20 * time.Second}},
 			rollOut("To"),
 		},
 	}},
