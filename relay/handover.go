@@ -159,10 +159,13 @@ func (w *worker) undoParking() error {
 			outcomes = append(outcomes, undecided(row))
 		}
 	}
-	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
-	defer cancel()
-	if err := w.can.calls.EndCalls(ctx, l.marker, outcomes); err != nil {
-		return fmt.Errorf("undo a failed handover: %w", err)
+	for part := range slices.Chunk(outcomes, w.r.relay.callRowsTogether()) {
+		ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
+		err := w.can.calls.EndCalls(ctx, l.marker, part)
+		cancel()
+		if err != nil {
+			return fmt.Errorf("undo a failed handover: %w", err)
+		}
 	}
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()

@@ -186,25 +186,34 @@ func TestHandoverOfAnInheritedCallWhoseMessageHasExpired(t *testing.T) {
 	})
 }
 
-func TestCallsSurviveAHandoverThatTakesLongerThanALease(t *testing.T) {
-	withDeployment(t, 1, func(d *deployment) {
-		const calls = 3200 // seven settles park them
-		d.config.Drain = time.Hour
-		d.route.Concurrency = calls
-		d.slowKeys(35*time.Second, nil)
-		for i := range calls {
-			d.send(fmt.Sprint("slow-", i))
-		}
-		old := d.startWorker()
-		time.Sleep(time.Second)
-		old.slow.Store(true)
-		next := d.startWorker()
-		old.signal()
-		time.Sleep(30 * time.Second)
-		if next.shardsHeld() != 1 {
-			d.Error("the shard was not handed over during the calls")
-		}
-		time.Sleep(30 * time.Second)
-		d.wantUndisturbed()
-	})
+// Parking the messages, undoing that and recording the results each take longer than a lease.
+func TestHandoverOfManyCallsOnASlowStore(t *testing.T) {
+	for name, outage := range map[string]time.Duration{"completed": 0, "interrupted": 2 * time.Second} {
+		t.Run(name, func(t *testing.T) {
+			withDeployment(t, 1, func(d *deployment) {
+				const calls = 400
+				d.config.Drain = time.Hour
+				d.route.Concurrency = calls
+				d.slowKeys(70*time.Second, nil)
+				for i := range calls {
+					d.send(fmt.Sprint("slow-", i))
+				}
+				old := d.startWorker()
+				time.Sleep(time.Second)
+				old.slow.Store(true)
+				next := d.startWorker()
+				old.signal()
+				time.Sleep(8 * time.Second)
+				old.dead.Store(outage > 0)
+				time.Sleep(outage)
+				old.dead.Store(false)
+				time.Sleep(55 * time.Second)
+				if next.shardsHeld() != 1 {
+					d.Error("the shard was not handed over during the calls")
+				}
+				time.Sleep(30 * time.Second)
+				d.wantUndisturbed()
+			})
+		})
+	}
 }

@@ -174,3 +174,23 @@ func TestMessageThatCrashesItsLeftCallsFails(t *testing.T) {
 		}
 	})
 }
+
+func TestCrashOfBothWorkersCountsOnce(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.config.Drain = time.Hour
+		d.handle = func(outbox.Message, int) (time.Duration, error) { return time.Minute, nil }
+		first, second := d.send("a"), d.send("b")
+		old := d.startWorker()
+		time.Sleep(time.Second)
+		d.leaveToNext(old)
+		for _, w := range d.workers {
+			w.kill()
+		}
+		time.Sleep(2 * relay.DefaultLease)
+		d.startWorker()
+		time.Sleep(5 * time.Second)
+		if len(d.callsWith(first)) != 2 || len(d.callsWith(second)) != 2 {
+			d.Error("the calls were not repeated together")
+		}
+	})
+}

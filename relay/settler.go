@@ -145,7 +145,7 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 	w := s.w
 	for {
 		part := outcomes[recorded:]
-		part = part[:together(part, w.r.relay.sizes.SettleRows)]
+		part = part[:together(part, w.rowsPerSettle())]
 		// It is tried after the deadline, too. If nobody has taken the shard, that saves
 		// repetitions. If somebody has, the store refuses it, and it is counted.
 		left := time.Until(w.lease.Deadline())
@@ -162,6 +162,15 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 		}
 		w.renewDuringParking()
 	}
+}
+
+func (w *worker) rowsPerSettle() int {
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	if w.leaving != nil {
+		return w.r.relay.callRowsTogether()
+	}
+	return w.r.relay.sizes.SettleRows
 }
 
 // together is how many of the outcomes one call records.
