@@ -217,3 +217,17 @@ func TestHandoverOfManyCallsOnASlowStore(t *testing.T) {
 		})
 	}
 }
+
+func TestAcquiredShardIsReadBesideALongCallInATinyMemory(t *testing.T) {
+	withDeployment(t, 2, func(d *deployment) {
+		d.config.Drain, d.config.Limits.InFlightBytes = time.Hour, 2048
+		d.slowKeys(time.Minute, nil)
+		old := d.startWorker()
+		d.startWorker()
+		time.Sleep(5 * time.Second)
+		d.send(d.keyOn(0, "slow"), d.keyOn(1, "slow"))
+		time.Sleep(5 * time.Second)
+		old.signal()
+		d.serveShortMessages(10 * time.Second)
+	})
+}

@@ -6,6 +6,7 @@ package budget
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 )
@@ -23,7 +24,6 @@ const (
 type Budget struct {
 	maxMessages int
 	maxBytes    int64
-	slotBytes   int64
 	pageBytes   int64  // the most that is reserved for one page
 	stalled     func() // may be nil
 
@@ -58,7 +58,6 @@ func New(messages int, bytes int64, shards int, stalled func()) *Budget {
 	return &Budget{
 		maxMessages: messages,
 		maxBytes:    bytes,
-		slotBytes:   max(bytes/int64(messages), 1),
 		pageBytes:   max(bytes/int64(2*max(shards, 1)), 1),
 		stalled:     stalled,
 		freed:       make(chan struct{}),
@@ -73,11 +72,13 @@ func (b *Budget) MaxBytes() int64 { return b.maxBytes }
 
 // Slots returns how many slots so many bytes take, at least one. A slot is MaxBytes / MaxMessages.
 func (b *Budget) Slots(bytes int64) int {
-	if bytes <= b.slotBytes {
-		return 1
-	}
-	return int((bytes-1)/b.slotBytes) + 1
+	slots := float64(bytes) * float64(b.maxMessages) / float64(b.maxBytes)
+	return max(int(math.Ceil(slots)), 1)
 }
+
+// InitialSize returns the size of a message that a reader assumes until it has seen some. It fits into a page, because
+// a reader of larger messages may have to wait until nothing is in flight.
+func (b *Budget) InitialSize() int64 { return min(4<<10, b.pageBytes) }
 
 // Reserve waits until there is room for up to want messages of about the given size, and
 // reserves it. It waits for a useful amount of room, not for a single message. It returns

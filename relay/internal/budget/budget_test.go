@@ -103,3 +103,11 @@ func TestALargeMessageTakesSeveralSlots(t *testing.T) {
 		}
 	}
 }
+
+func TestAllBytesTakeAllSlots(t *testing.T) {
+	for _, bytes := range []int64{1024, 9000, 64 << 20} {
+		if got := New(5000, bytes, 1, nil).Slots(bytes); got != 5000 {
+			t.Errorf("%d bytes take %d of 5000 slots", bytes, got)
+		}
+	}
+}
