@@ -139,6 +139,41 @@ func TestCallsSurviveAnErrorOfTheStore(t *testing.T) {
 	}
 }
 
+// A discard replaces the lease. A call ends, and the worker stops, before the new lease has read that call's message.
+func TestStopRecordsAnInheritedResult(t *testing.T) {
+	for name, otherCall := range map[string]time.Duration{"alone": 0, "beside a left call": time.Minute} {
+		for wantParked, result := range map[string]error{"3 discarded": nil, "2 failed, 3 discarded": outbox.Permanent(errTest)} {
+			t.Run(name+"/"+wantParked, func(t *testing.T) {
+				withDeployment(t, 1, func(d *deployment) {
+					d.config.Drain = time.Hour
+					d.handle = func(m outbox.Message, _ int) (time.Duration, error) {
+						if m.Key == "other" {
+							return otherCall, nil
+						}
+						return 5100 * time.Millisecond, result
+					}
+					d.send("other")
+					id := d.send("ends", "ends")
+					old := d.startWorker()
+					time.Sleep(time.Second)
+					d.startWorker()
+					time.Sleep(4 * time.Second)
+					old.lagging.Store(true)
+					discardSeq(d.T, d.store, 3)
+					time.Sleep(200 * time.Millisecond)
+					if err := old.stop(); err != nil {
+						d.Error(err)
+					}
+					time.Sleep(time.Minute)
+					if calls, parked := len(d.callsWith(id)), parkedAs(d.store); calls != 1 || parked != wantParked {
+						d.Errorf("%d calls, and parked %q", calls, parked)
+					}
+				})
+			})
+		}
+	}
+}
+
 func TestLeftBatchThatFailsIsRepeatedAsABatch(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		d.config.Drain, d.batchSize, d.route.Concurrency = time.Hour, 10, 1
