@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 )
@@ -21,6 +22,20 @@ const handoverTick = 100 * time.Millisecond
 
 // shortCall is the longest time for which a running call keeps the other keys of its shard waiting.
 func (r *Relay) shortCall() time.Duration { return min(2*time.Second, r.config.Lease/4) }
+
+// awaitShortCalls lets the short calls end before a change of topics replaces the lease. The next lease could record
+// their results only after reading their messages again, which a backlog may delay beyond the handover.
+func (w *worker) awaitShortCalls() {
+	for w.r.rules.keepsShard && w.held.Err() == nil && w.usable() {
+		w.r.mu.Lock()
+		waits := w.hasShortCall()
+		w.r.mu.Unlock()
+		if !waits {
+			return
+		}
+		backoff.Pause(w.held, handoverTick)
+	}
+}
 
 // awaitCalls waits until the worker's calls have ended, or need its lease no longer. settled is closed if the
 // settler fails.
@@ -208,10 +223,8 @@ func (r *route) isShardWanted() bool {
 
 // mayLeaveCalls reports whether the worker should leave its calls behind now.
 func (w *worker) mayLeaveCalls() bool {
-	calls := w.runningCalls()
-	isShort := func(c *call) bool { return time.Since(c.began) < w.r.relay.shortCall() }
 	switch {
-	case len(calls) == 0 || slices.ContainsFunc(calls, isShort):
+	case len(w.runningCalls()) == 0 || w.hasShortCall():
 		return false
 	case !w.r.isShardWanted() || !w.canLeaveCalls() || w.deadline.IsZero():
 		return false
@@ -221,6 +234,11 @@ func (w *worker) mayLeaveCalls() bool {
 		return false
 	}
 	return w.hasReceivedInherited()
+}
+
+func (w *worker) hasShortCall() bool {
+	isShort := func(c *call) bool { return time.Since(c.began) < w.r.relay.shortCall() }
+	return slices.ContainsFunc(w.runningCalls(), isShort)
 }
 
 // canLeaveCalls reports whether calls could go on after the lease. A call on a pool's only connection would block

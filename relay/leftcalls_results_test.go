@@ -2,6 +2,7 @@ package relay_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -172,6 +173,56 @@ func TestStopRecordsAnInheritedResult(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestStopDoesNotWaitForAnObsoleteInheritedFailure(t *testing.T) {
+	for name, c := range map[string]struct {
+		discarded int64
+		takes     time.Duration
+		stopAfter time.Duration
+	}{
+		"its message is discarded": {1, 7 * time.Second, 5 * time.Second},
+		"its message has expired":  {2, 5200 * time.Millisecond, time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withDeployment(t, 1, func(d *deployment) {
+				d.slowKeys(c.takes, outbox.Retryable(errTest))
+				d.sendWith(func(m *outbox.Message) { m.Expires = time.Now().Add(time.Second) }, "slow", "slow")
+				w := d.startWorker()
+				time.Sleep(5 * time.Second)
+				w.lagging.Store(true)
+				discardSeq(d.T, d.store, c.discarded)
+				time.Sleep(c.stopAfter)
+				began := time.Now()
+				if err := w.stop(); err != nil || time.Since(began) > time.Second {
+					d.Errorf("the stop took %v, and returned %v", time.Since(began), err)
+				}
+			})
+		})
+	}
+}
+
+// The store is too slow for a later lease to read the messages again before the handover.
+func TestChangeOfTopicsRecordsShortCalls(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.route.Concurrency = 20
+		d.slowKeys(1900*time.Millisecond, outbox.Permanent(errTest))
+		old := d.startWorker()
+		time.Sleep(5 * time.Second)
+		keys := make([]string, 20)
+		for i := range keys {
+			keys[i] = fmt.Sprint("slow-", i)
+		}
+		d.send(keys...)
+		time.Sleep(100 * time.Millisecond)
+		old.lagging.Store(true)
+		d.route.Topics = []string{"orders", "refunds"}
+		d.startWorker()
+		time.Sleep(time.Minute)
+		if parked := parkedAs(d.store); strings.Count(parked, "failed") != len(keys) {
+			d.Errorf("parked %q; want a failure of each message", parked)
+		}
+	})
 }
 
 func TestLeftBatchThatFailsIsRepeatedAsABatch(t *testing.T) {
