@@ -225,6 +225,26 @@ func TestChangeOfTopicsRecordsShortCalls(t *testing.T) {
 	})
 }
 
+// The calls end more than a lease after the discard, and before the new lease has read all their messages.
+func TestLateSuccessOfAnInheritedCallIsRemembered(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		const calls = 50
+		d.route.Concurrency = calls
+		d.slowKeys(25*time.Second, nil)
+		for i := range calls + 1 {
+			d.send(fmt.Sprint("slow-", i%calls))
+		}
+		w := d.startWorker()
+		time.Sleep(5 * time.Second)
+		w.lagging.Store(true)
+		discardSeq(d.T, d.store, calls+1)
+		time.Sleep(time.Minute)
+		if n := w.relay.Stats().Routes[0].DuplicatesPossible; n != 0 {
+			d.Errorf("%d successes were forgotten", n)
+		}
+	})
+}
+
 func TestLeftBatchThatFailsIsRepeatedAsABatch(t *testing.T) {
 	withDeployment(t, 1, func(d *deployment) {
 		d.config.Drain, d.batchSize, d.route.Concurrency = time.Hour, 10, 1
