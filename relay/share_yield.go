@@ -18,7 +18,7 @@ import (
 // A rate limit is never a reason to yield. Ambiguous errors are one once 16 messages in a row are refused. If
 // the destination has never given this relay a clear answer, two refused messages suffice, or one error that
 // raises an alarm, such as a 401 or 404. A relay that has never sent is also stuck after 16 messages have spent
-// their first attempt.
+// their first attempt, or 16 destinations have failed.
 //
 // A relay that is only troubled, because one of several destinations or a shard fails, yields to nobody.
 
@@ -133,6 +133,10 @@ func (r *route) facts() yield.Facts {
 	}
 	if quiet := time.Since(f.ErrorAt); quiet > health.VerdictLifetime && (len(r.workers) == 0 && !r.choice.Yielded() || quiet/2 > r.Retry.Max) {
 		r.rejected = 0 // none of those messages will be retried here
+	}
+	// Among very many destinations, some are always untried or forgotten.
+	if sent == 0 && r.tripped.Many() && time.Since(f.ErrorAt) < verdictTick {
+		f.Stuck = true
 	}
 	if r.rejected.Many() { // a relay that has sent before has more likely met bad messages
 		f.Troubled, f.Stuck = true, f.Stuck || sent == 0

@@ -24,6 +24,9 @@ func (d *destination) trip(err error, certain bool, now time.Time) {
 		return
 	}
 	if d.health.Trip(health.Outage{Certain: certain, Throttled: contract.IsThrottled(err), Alarm: outbox.IsAlarm(err)}, now) {
+		if d.name != "" && !contract.IsThrottled(err) {
+			d.r.tripped++
+		}
 		d.r.outages.Begin(d.name, err, now)
 		d.wakeForProbe(now)
 		if d.r.relay.once == nil && !d.watched { // a single run reports the outage at its end

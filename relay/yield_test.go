@@ -254,6 +254,22 @@ func TestARelayThatCannotSendYields(t *testing.T) {
 		c.has("orders", map[string]int{"a": 6, "bad": 0})
 		c.arrived("orders")
 	})
+	withCrew(t, "among ever new destinations", func(c *crew) {
+		c.byTopic = true
+		c.add("a", nil)
+		bad := c.add("bad", func(ctx context.Context, m *outbox.Message) error {
+			time.Sleep(2 * time.Second)
+			return wrongToken(ctx, m)
+		})
+		for i := range 300 {
+			name := fmt.Sprint("customer", i)
+			enqueue(c.t, c.store, outbox.Message{Topic: name, Key: name})
+			time.Sleep(100 * time.Millisecond)
+		}
+		if !bad.route().Yielded {
+			c.t.Error("the relay keeps its shards, although all destinations refuse it")
+		}
+	})
 	withCrew(t, "what it has parked does not wait on", func(c *crew) {
 		c.byTopic = true
 		bad := c.add("bad", wrongPort)
