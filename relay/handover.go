@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 )
@@ -22,20 +21,6 @@ const handoverTick = 100 * time.Millisecond
 
 // shortCall is the longest time for which a running call keeps the other keys of its shard waiting.
 func (r *Relay) shortCall() time.Duration { return min(2*time.Second, r.config.Lease/4) }
-
-// awaitShortCalls lets the short calls end before a change of topics replaces the lease. The next lease could record
-// their results only after reading their messages again, which a backlog may delay beyond the handover.
-func (w *worker) awaitShortCalls() {
-	for w.r.rules.keepsShard && w.held.Err() == nil && w.usable() {
-		w.r.mu.Lock()
-		waits := w.hasShortCall()
-		w.r.mu.Unlock()
-		if !waits {
-			return
-		}
-		backoff.Pause(w.held, handoverTick)
-	}
-}
 
 // awaitCalls waits until the worker's calls have ended, or need its lease no longer. settled is closed if the
 // settler fails.

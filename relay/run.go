@@ -86,7 +86,7 @@ func (o *outlet) runLength(head *item, ready int, now time.Time) int {
 func (o *outlet) mayJoinRun(it *item, now time.Time) bool {
 	w, d := o.w, it.delivery
 	return w.suspects[d.Seq] == nil && !w.lacks(d) && !w.trials.holds(d) && !w.discarded(it) && !w.expired(it, now) &&
-		!w.overtakesRetried(it) && w.r.destinationOf(&d.Message) == o.to.name
+		!w.overtakesRetried(it) && !w.isInherited(d) && w.r.destinationOf(&d.Message) == o.to.name
 }
 
 // pullRun takes the run that the first message of a line begins, if it does.
