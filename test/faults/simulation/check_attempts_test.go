@@ -60,6 +60,9 @@ func (c *checker) charges(route int, m *message) {
 // mostAttempts returns how many attempts the message may have spent. An ambiguous answer counts only as a
 // strike: if another message has got through since an earlier refusal. After crashes a relay records an attempt
 // before it makes it, so each further crash can cost one.
+//
+// Guarantee 6: "uses attempts only while other messages succeed".
+// Guarantee 6: "That includes one that crashes the relay".
 func (c *checker) mostAttempts(route int, m *message, by time.Duration) int {
 	spent, strikes := 0, 0
 	since := forever // the first refusal, or the last strike

@@ -14,6 +14,8 @@ const (
 	storeBackoff = 5 * time.Second
 	// handoverTime covers the looks at the roster and at the leases, by the old and the new holder.
 	handoverTime = 2 * time.Second
+	// yieldTime is how long a relay that cannot send keeps its shards beside a healthy one.
+	yieldTime = 10*time.Second + 2*probeInterval
 	// suspectWait is how long a message stays parked after an outage has refused it.
 	suspectWait = 36 * time.Second
 	// trialTime is how long a relay tries messages one at a time after two crashes. Each further crash doubles it.
@@ -26,7 +28,7 @@ const (
 func (t *timeline) excuses(destination string) cover {
 	excused, known := t.excusedBy[destination]
 	if !known {
-		excused = union(t.outageTimes(destination), t.faultTimes(), t.handoverTimes(), t.limitedTimes())
+		excused = union(t.outageTimes(destination), t.faultTimes(), t.handoverTimes())
 		t.excusedBy[destination] = excused
 	}
 	return excused
@@ -34,6 +36,9 @@ func (t *timeline) excuses(destination string) cover {
 
 // outageTimes covers each outage of the whole destination, and each 429, until the next probe has ended. With an
 // explicit limit, the messages of any destination can stop the route's reading.
+//
+// Guarantee 5: "After an outage, it is the next probe, within 12 s".
+// Guarantee 5: "one destination's backlog delays the others".
 func (t *timeline) outageTimes(destination string) []span {
 	shared := t.plan.Limits.ParkedPending > 0
 	var all []span
@@ -52,6 +57,9 @@ func (t *timeline) outageTimes(destination string) []span {
 
 // faultTimes covers each fault of a relay until its leases have expired, the store's backoff has passed, and the
 // next holder has ended its trials.
+//
+// Guarantee 5: "After a crash, that is when the lease expires".
+// Guarantee 5: "After a database outage, it is the next request, within 5 s".
 func (t *timeline) faultTimes() (all []span) {
 	for _, l := range t.past.relays {
 		for _, f := range l.faults {
@@ -65,25 +73,81 @@ func (t *timeline) faultTimes() (all []span) {
 	return t.untilCallsEnd(all)
 }
 
+// trialTimes covers each call that a relay has recorded as a crash trial.
+//
+// Guarantee 5: "the messages that may have been in flight are sent one at a time".
+func (t *timeline) trialTimes() cover {
+	var all []span
+	for _, m := range t.past.messages {
+		d := &m.on[t.route]
+		for _, charged := range d.charges {
+			next := slices.IndexFunc(d.attempts, func(a *attempt) bool { return a.from >= charged.at })
+			if charged.forTrial && next >= 0 {
+				all = append(all, span{charged.at, d.attempts[next].to})
+			}
+		}
+	}
+	return union(all)
+}
+
 // handoverTimes covers each handover, which waits for running calls unless it can leave them behind.
+//
+// Guarantee 5: "A handover waits for the shard's running calls".
+// Guarantee 13: "A handover delays the shard's other keys by a few seconds".
 func (t *timeline) handoverTimes() []span {
 	all, brief := slices.Clone(t.past.handovers), []span(nil)
 	if t.leavesCalls(t.route) {
 		all, brief = nil, later(t.rosterChanges(t.route), shortCall+handoverTime)
 	}
-	for _, l := range t.past.relays {
-		if l.once || l.refused != unanswered { // it keeps shards from relays that would send
-			all = append(all, l.span)
-		}
-	}
 	return append(brief, later(t.untilCallsEnd(later(all, handoverTime)), handoverTime)...)
 }
 
-// limitedTimes covers the relays that have a rate limit.
-func (t *timeline) limitedTimes() (all []span) {
-	for _, l := range t.past.relays {
-		if s := l.routes[t.route].Settings; s.Rate+s.TotalRate > 0 {
-			all = append(all, l.span)
+// withheld returns when the shard of a message was with a relay that would not send it: a single run,
+// or a misconfigured relay until it had to yield.
+//
+// Guarantee 5: "keeps a shard until it has finished it".
+// Guarantee 5: "A relay that cannot send yields to one that can, in about half a minute".
+func (t *timeline) withheld(m *message) cover {
+	var all []span
+	for _, held := range t.past.routes[t.route].tenures {
+		switch {
+		case held.shard != m.shard:
+		case held.by.once:
+			all = append(all, held.span)
+		case held.by.refused != unanswered:
+			all = append(all, held.within(span{held.from, t.mustYieldAt(held, m)}))
+		}
+	}
+	return union(later(t.untilCallsEnd(later(all, handoverTime)), handoverTime))
+}
+
+// mustYieldAt returns when a misconfigured relay has failed for long enough beside a healthy one.
+func (t *timeline) mustYieldAt(held *tenure, m *message) time.Duration {
+	failing := span{max(held.from, m.joins().to), forever}
+	for _, calm := range t.excuses(t.destination(t.route, m)).gaps(failing) {
+		if calm.length() >= yieldTime {
+			return calm.from + yieldTime
+		}
+	}
+	return forever
+}
+
+// rateLimited returns when the messages that a relay has started have used up its rate.
+//
+// Guarantee 5: "A rate limit spaces the calls".
+func (t *timeline) rateLimited(l *lifetime) (all []span) {
+	s := l.routes[t.route].Settings
+	var interval, paidUntil time.Duration
+	if s.Rate > 0 {
+		interval = time.Duration(float64(time.Second) / s.Rate)
+	}
+	if s.TotalRate > 0 { // a relay's part is at least that of one shard
+		interval = max(interval, time.Duration(float64(time.Second)/s.TotalRate)*time.Duration(t.plan.Shards))
+	}
+	for _, a := range t.calls(t.route) {
+		if interval > 0 && a.by == l {
+			paidUntil = min(max(paidUntil, a.from), a.from+time.Second) + t.scale(interval)
+			all = append(all, span{a.from, paidUntil})
 		}
 	}
 	return all
@@ -109,6 +173,8 @@ func (t *timeline) untilCallsEnd(all []span) cover {
 }
 
 // paced returns when a relay may have spaced its calls because of a 429.
+//
+// Guarantee 5: "After a 429, a webhook or handler also slows down by itself".
 func (t *timeline) paced(l *lifetime) (all []span) {
 	if !l.routes[t.route].Mode.perMessage() {
 		return nil
@@ -128,6 +194,8 @@ func (t *timeline) paced(l *lifetime) (all []span) {
 // lowered returns when a relay may have had no call for a handler, because a lease has lapsed under a long one. The
 // limit is at least one, and holds for all handlers of the relay. So this is the time in which one of them runs,
 // from the lapse until a brief call of this handler ends two leases after its last long one.
+//
+// Guarantee 5: "After a lease has expired under long handlers, the worker runs fewer at once".
 func (t *timeline) lowered(l *lifetime) (all []span) {
 	if l.routes[t.route].Mode != handler {
 		return nil

@@ -78,11 +78,26 @@ func (l *lease) watchPage(page []relay.Delivery, most int) {
 		if m == nil {
 			continue
 		}
+		l.noteReread(m)
 		m.on[l.route].readAt, m.on[l.route].wasParked, m.shard = w.now(), d.Parked, l.shard
 		w.note("Oversize", m.size() > cmp.Or(w.plan.Limits.InFlightBytes, relay.DefaultInFlightBytes))
 		if d.Parked && d.Place == relay.PlaceNext {
 			l.lastScheduled[m.key] = w.now()
 		}
+	}
+}
+
+// noteReread records how long a slow store has taken to hand out the message of an inherited call again.
+func (l *lease) noteReread(m *message) {
+	p, attempts := l.store.p, m.on[l.route].attempts
+	if len(attempts) == 0 || p.w.plan.Latency == 0 {
+		return
+	}
+	last := attempts[len(attempts)-1]
+	isOpen := last.answer == unanswered || (last.answer.isResult() && !last.recorded)
+	if isOpen && last.by == p.lifetime && last.from < l.tenure.from {
+		r := p.w.routes[l.route]
+		r.rereads = append(r.rereads, span{l.tenure.from, p.w.now()})
 	}
 }
 

@@ -20,6 +20,7 @@ const (
 type breaker struct {
 	relay       *lifetime
 	destination string
+	shard       int // it counts only while its relay holds this one
 }
 
 // silence is a time in which a circuit breaker may be open: from a refusal until the next clear answer.
@@ -46,7 +47,7 @@ type refusedKeys struct {
 func (t *timeline) probes(w wait, parts []span) []span {
 	m := w.call.message
 	var explained []span
-	silences := t.silences(breaker{w.holder(), t.destination(t.route, m)})
+	silences := t.silences(breaker{w.holder(), t.destination(t.route, m), m.shard})
 	for i := range silences {
 		s := &silences[i]
 		if !s.overlaps(w.span) {
@@ -81,6 +82,9 @@ func (t *timeline) probes(w wait, parts []span) []span {
 }
 
 // allowedProbes returns how many timed probes a healthy message may wait for. With 0, the silence explains no wait.
+//
+// Guarantee 6: "is found within a few probes".
+// Guarantee 6: "An older one is found by random probes".
 func (t *timeline) allowedProbes(w wait, s *silence, part span) int {
 	m, sender := w.call.message, w.call.by
 	if s.search == nil {
@@ -92,7 +96,7 @@ func (t *timeline) allowedProbes(w wait, s *silence, part span) int {
 	tenant := t.tenantOf(m, sender)
 	refused := s.search.refused[tenant]
 	newestIsAcceptable := refused == nil || refused.newest < m.joins().from
-	crowdedOut := t.plan.window() < keySlots // a few refused messages fill the memory
+	crowdedOut := t.plan.hasTinyMemory() // a few refused messages fill the memory
 	switch {
 	case newestIsAcceptable && !s.certain && !crowdedOut && !t.mayNeedTrial(m, part.from):
 		return 0 // some probes do not wait
@@ -112,6 +116,8 @@ func (t *timeline) allowedProbes(w wait, s *silence, part span) int {
 
 // mayNeedTrial reports whether a message may have been in flight when a relay crashed again. Trials come one at a
 // time, so they wait for timed probes.
+//
+// Guarantee 5: "After two crashes in a row".
 func (t *timeline) mayNeedTrial(m *message, at time.Duration) bool {
 	crashes := t.faults(at)
 	return crashes >= 2 && t.faults(m.tx.from) < crashes
@@ -173,10 +179,27 @@ func (t *timeline) silences(b breaker) []silence {
 		calls := slices.DeleteFunc(slices.Clone(t.calls(t.route)), func(a call) bool {
 			return a.by != l || t.destination(t.route, a.message) != b.destination
 		})
-		all = append(all, silencesIn(calls, l.to)...)
+		for _, s := range silencesIn(calls, l.to) {
+			for _, held := range t.heldBy(l, b.shard).overlapping(s.span) {
+				part := s
+				part.span = s.within(held)
+				all = append(all, part)
+			}
+		}
 	}
 	t.silentAt[b] = all
 	return all
+}
+
+// heldBy returns when a relay had a shard, or was about to hand it over or to take it again.
+func (t *timeline) heldBy(l *lifetime, shard int) cover {
+	var all []span
+	for _, held := range t.past.routes[t.route].tenures {
+		if held.by == l && held.shard == shard {
+			all = append(all, held.plus(handoverTime))
+		}
+	}
+	return union(all)
 }
 
 // silencesIn finds the silences in the calls of one relay to one destination.

@@ -66,6 +66,8 @@ func (c *checker) revived(route int, m *message) (revival, bool) {
 
 // parkedFirst reports whether a later message was discarded or had expired while an earlier one of its key was still
 // pending. Retried messages keep the order in which they were parked, and both park a message out of turn.
+//
+// Guarantee 4: "any other retry of a message that no longer blocks its key".
 func parkedFirst(route int, later, earlier revival) bool {
 	parked, d := later.message.on[route].actions[0], &earlier.message.on[route]
 	discardedPending := parked.kind == admin.Discard && parked.was == outbox.StatePending

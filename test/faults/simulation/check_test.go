@@ -21,6 +21,7 @@ const (
 	ruleOwed       rule = "owed"        // 1, 9: what a route owes stays stored, also when another route has sent it
 	ruleTopic      rule = "topic"       // 1: a relay sends only its own topics
 	ruleRepeated   rule = "repeated"    // 2, 6: only a fault repeats a message that was accepted or has failed
+	ruleLease      rule = "lease"       // 2, 7: only a fault costs a relay its lease
 	ruleOrder      rule = "order"       // 4
 	ruleRetryOrder rule = "retry order" // 4: retried messages of a key keep their order among themselves
 	ruleAttempts   rule = "attempts"    // 6: an outage spends no attempt
@@ -127,6 +128,9 @@ func (c *checker) history() {
 	}
 	c.timers()
 	c.cleanStops()
+	if c.timed {
+		c.leases()
+	}
 }
 
 // atRest applies the rules that hold some time after the last fault.
@@ -172,6 +176,8 @@ func (c *checker) topicChanged(index int, topic string) bool {
 }
 
 // owed reports whether the route certainly has to send the message.
+//
+// Guarantee 1: "a removed route, start: now".
 func (c *checker) owed(index int, m *message) bool {
 	r := c.past.routes[index]
 	if !m.committed() || r.began == forever {
@@ -202,10 +208,6 @@ func (d *delivery) got(want answer, by time.Duration) bool {
 
 func (l *lifetime) faultIn(during span) bool { return slices.ContainsFunc(l.faults, during.overlaps) }
 
-func (l *lifetime) revokedIn(during span) bool {
-	return slices.ContainsFunc(l.revoked, during.contains)
-}
-
 // faults counts the faults of all relays up to a time.
 func (c *checker) faults(by time.Duration) (n int) {
 	for _, l := range c.past.relays {
@@ -218,18 +220,23 @@ func (c *checker) faults(by time.Duration) (n int) {
 	return n
 }
 
+// Guarantee 6: "After max_attempts, or a permanent error, a message is kept as failed".
 func (c *checker) mayHaveFailed(index int, m *message, by time.Duration) bool {
 	spent := c.mostAttempts(index, m, by)
 	return m.on[index].got(permanent, by) || c.anyRelay(index, span{m.tx.from, by}, func(r route) bool { return spent >= r.maxAttempts() })
 }
 
+// Guarantee 8: "no relay starts sending an erased message".
 func (m *message) mayBeErased(by time.Duration) bool { return m.erased != nil && m.erased.from <= by }
 
+// Guarantee 1: "messages that fail or expire".
 func (m *message) mayHaveExpired(by time.Duration) bool {
 	return m.expires > 0 && m.expires <= by+clockGrain || m.mayBeErased(by)
 }
 
 // mayBeDropped reports whether the message may have expired or been discarded.
+//
+// Guarantee 1: "your own choices: a discard".
 func (m *message) mayBeDropped(route int, by time.Duration) bool {
 	return m.mayHaveExpired(by) || m.on[route].did(admin.Discard, span{0, by})
 }

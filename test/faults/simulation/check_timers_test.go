@@ -35,7 +35,7 @@ func (c *checker) timers() {
 			c.report(v, "fires at %v, while a transaction has locked it", m.tx.to)
 		case c.overtakes(t) != nil:
 			c.report(v, "fires at %v, before %s, which was due earlier", m.tx.to, c.overtakes(t).message)
-		case c.timed && !c.past.needsFullScan(t):
+		case c.timed:
 			if left := c.leftWaiting(t); left.length() > timerDelay+c.slack()+c.longestRoundTrip() {
 				c.report(v, "is due, but not fired from %v to %v", left.from, left.to)
 			}
@@ -59,13 +59,21 @@ func (c *checker) overtakes(t *timer) *timer {
 }
 
 // needsFullScan reports whether the timer was scheduled for the distant past while an old snapshot made scans slow.
+//
+// Guarantee 12: "a timer that is already overdue at its commit can fire up to a minute late".
 func (h *history) needsFullScan(t *timer) bool {
 	return t.due < t.committed-time.Minute && slices.ContainsFunc(h.snapshots, func(s span) bool { return s.plus(fullScanPause).contains(t.committed) })
 }
 
 // leftWaiting returns the longest time in which one relay could have fired the timer.
+//
+// Guarantee 12: "While a relay or worker runs".
+// Guarantee 12: "if an open transaction has locked it".
 func (c *checker) leftWaiting(t *timer) span {
 	due := span{max(t.due, t.committed), t.message.tx.from}
+	if c.past.needsFullScan(t) {
+		due.from += fullScanPause
+	}
 	var all []span
 	for _, l := range c.past.relays {
 		if l.once {

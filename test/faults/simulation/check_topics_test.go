@@ -15,6 +15,8 @@ func (c *checker) grace() time.Duration { return c.scale(4 * c.plan.lease()) }
 
 // mayBeAbandoned reports whether the route may have passed the message over, or failed it, for want of a
 // relay that takes its topic.
+//
+// Guarantee 1: "A message that no route takes stays stored, and is reported".
 func (c *checker) mayBeAbandoned(route int, m *message, by time.Duration) bool {
 	if !c.topicChanged(route, m.topic) {
 		return false
@@ -43,6 +45,8 @@ func holdsKeys(r route) bool { return r.Settings.OnFailure == relay.Hold }
 
 // mayBeRemoved reports whether, at some moment, no live relay had the topic, the latest one lacked it, and
 // the route did not hold its keys.
+//
+// Guarantee 4: "the messages of a topic that you remove from the route".
 func (c *checker) mayBeRemoved(index int, topic string, during span) bool {
 	if !c.anyRelay(index, during, func(r route) bool { return !r.takes(topic) && !holdsKeys(r) }) {
 		return false
@@ -92,6 +96,8 @@ func (c *checker) mustBeRemoved(index int, topic string, during span) bool {
 
 // mayBlockForTopic reports whether the message's key may wait for the end of a grace period. The start
 // of the wait does not count, because the topic's last relay may have gone only then.
+//
+// Guarantee 4: "on_failure: hold prevents that, but only during the grace period".
 func (c *checker) mayBlockForTopic(route int, m *message, wait span) bool {
 	later := span{min(wait.from+c.scale(c.plan.lease()), wait.to), wait.to}
 	return m.tx.from < wait.to && c.mayBeAbandoned(route, m, wait.to+c.grace()) && !c.mustBeRemoved(route, m.topic, later)
@@ -99,6 +105,8 @@ func (c *checker) mayBlockForTopic(route int, m *message, wait span) bool {
 
 // mayOvertakeForTopic has the exceptions of guarantee 4 for a change of topics. A rollback keeps the order
 // within a topic, and only an operator brings back what was abandoned.
+//
+// Guarantee 4: "Other topics can overtake them".
 func (c *checker) mayOvertakeForTopic(route int, later, m *message, at time.Duration) bool {
 	d := &m.on[route]
 	switch {
@@ -166,6 +174,8 @@ func (c *checker) unrouted() {
 }
 
 // mayHaveOutcome reports whether some route may have dealt with the message, or may still do so.
+//
+// Guarantee 1: "your own choices: a discard, a removed route, start: now".
 func (c *checker) mayHaveOutcome(m *message) bool {
 	for i, r := range c.seen.config {
 		if c.mustKeepPrinted(i) {
@@ -196,6 +206,6 @@ func (c *checker) delivered(m *message) (sent bool) {
 // recorded reports whether the store certainly knows that the message was accepted.
 func (d *delivery) recorded() bool {
 	return slices.ContainsFunc(d.attempts, func(a *attempt) bool {
-		return a.answer == accepted && a.by.exitErr == nil && !a.by.faultIn(span{a.from, forever})
+		return a.answer == accepted && !a.by.faultIn(span{a.from, forever})
 	})
 }

@@ -91,11 +91,15 @@ func (c *checker) replayed(route int, m *message) {
 }
 
 // mayBeGivenUp reports whether the message may have ended unsent, in a state that retention deletes.
+//
+// Guarantee 1: "messages that fail or expire".
 func (c *checker) mayBeGivenUp(route int, m *message) bool {
 	return m.mayBeDropped(route, c.seen.to) || c.plan.Retention.Failed > 0 && c.mayHaveFailed(route, m, c.seen.to)
 }
 
 // absent checks a message that the route does not list.
+//
+// Guarantee 9: "the retention can end slightly early".
 func (c *checker) absent(route int, m *message) {
 	keep := c.scale(cmp.Or(c.plan.Retention.Sent, relay.DefaultRetentionSent))
 	c.replayed(route, m)

@@ -20,6 +20,8 @@ const (
 
 // turns checks that in these parts of a wait no other key or tenant got many turns. Each key of a plain backlog
 // has only one, so such a backlog may go first.
+//
+// Guarantee 5: "The relay must first read past the backlog in front of a message".
 func (t *timeline) turns(w wait, parts []span) {
 	m, sender := w.call.message, w.call.by
 	part := longest(parts)
@@ -68,7 +70,7 @@ func (t *timeline) mostServed(w wait, part span) (name string, turns int) {
 		case tenant == own && a.message.key != "" && a.message.shard == m.shard: // shards take turns, too
 			other, n = "key "+a.message.key, keys.add(a.message.key, a.from)
 		}
-		if n > turns && (tenant != own || n <= mostTurns || t.keysTakeTurns(w)) {
+		if n > turns && (n <= mostTurns || (tenant == own && t.keysTakeTurns(w)) || (tenant != own && t.tenantsTakeTurns(w))) {
 			name, turns = other, n
 		}
 		if turns > mostTurns {
@@ -90,6 +92,8 @@ func (t *timeline) busyUntil(w wait, at time.Duration) (until time.Duration) {
 }
 
 // keysTakeTurns reports whether the route keeps key order, and its waiting keys are few enough to have a share each.
+//
+// Guarantee 5: "thousands of waiting keys or tenants, a message can wait for more than three rounds".
 func (t *timeline) keysTakeTurns(w wait) bool {
 	if w.call.by.routes[t.route].Settings.Order == relay.OrderNone {
 		return false
@@ -101,7 +105,20 @@ func (t *timeline) keysTakeTurns(w wait) bool {
 	return len(keys) <= t.plan.window()/keySlots
 }
 
+// tenantsTakeTurns reports whether the memory has room for a message of each waiting tenant.
+//
+// Guarantee 5: "So with a low limits.in_flight_messages".
+func (t *timeline) tenantsTakeTurns(w wait) bool {
+	tenants := map[string]bool{}
+	for _, m := range slices.Concat(t.backlogAt(w.from), t.backlogAt(w.to)) {
+		tenants[m.tenant] = true
+	}
+	return len(tenants) < t.plan.window()
+}
+
 // mayBeDoubted reports whether a message has waited behind ambiguous refusals, so that newer ones may overtake it.
+//
+// Guarantee 5: "Newer messages may overtake those that waited behind a burst of ambiguous errors".
 func (t *timeline) mayBeDoubted(w wait) bool {
 	m := w.call.message
 	return len(m.on[t.route].attempts) > 0 && m.on[t.route].attempts[0] != w.call.attempt ||

@@ -37,18 +37,24 @@ func (c *checker) waiting(route int, keys map[string][]*message) {
 		}
 		t.waits = append(t.waits, t.waitsAfterSplits(m, keys[m.key])...)
 	}
+	trials := t.trialTimes()
 	for _, w := range t.waits {
 		if w.length() <= longestIdle {
 			continue
 		}
 		unexcused := t.excuses(c.destination(route, w.call.message)).gaps(w.span)
-		rest := t.probes(w, unexcused)
+		if t.mayNeedTrial(w.call.message, w.to) {
+			unexcused = trials.gaps(unexcused...)
+		}
+		rest := t.probes(w, t.withheld(w.call.message).gaps(unexcused...))
 		t.idle(w, rest)
 		t.turns(w, rest)
 	}
 }
 
 // waitOf returns the wait for the first attempt that no outage of the whole destination has refused.
+//
+// Guarantee 5: "A message that was itself rejected may wait for 36 s".
 func (t *timeline) waitOf(m *message, key []*message) (w wait, healthy bool) {
 	d := &m.on[t.route]
 	i := slices.IndexFunc(d.attempts, func(a *attempt) bool { return !a.blameless })
@@ -82,6 +88,8 @@ func (t *timeline) waitsAfterSplits(m *message, key []*message) (all []wait) {
 }
 
 // atHead leaves out the part of a wait in which other messages of the key came first.
+//
+// Guarantee 5: "A message waits for the earlier messages of its key".
 func (t *timeline) atHead(w wait, key []*message) (_ wait, healthy bool) {
 	if w.length() <= longestIdle {
 		return w, w.length() >= 0
@@ -131,13 +139,16 @@ func (w wait) holder() *lifetime {
 // idle checks that no call was free for long in these parts of a wait.
 func (t *timeline) idle(w wait, parts []span) {
 	gap := longest(t.busy(w.holder()).gaps(parts...))
-	if gap.length() > longestIdle && !t.atLimit(gap) {
+	if gap.length() > longestIdle && !t.atLimit(gap) && !t.mayBeCrowdedOut(w, gap) {
 		t.report(violation{rule: ruleIdle, route: t.route, message: w.call.message, during: gap},
 			"waits from %v to %v, while %s has a free call", gap.from, gap.to, w.call.by.name)
 	}
 }
 
 // busy returns when a relay had no free call. nil stands for any relay.
+//
+// Guarantee 5: "and then for a free call to its destination".
+// Guarantee 5: "A slow database delays each read and each result".
 func (t *timeline) busy(holder *lifetime) cover {
 	busy, known := t.busyOf[holder]
 	if known {
@@ -145,7 +156,7 @@ func (t *timeline) busy(holder *lifetime) cover {
 	}
 	for _, l := range t.past.relays {
 		if holder == nil || l == holder {
-			busy = union(busy, l.busy[t.route], t.lowered(l), t.paced(l))
+			busy = union(busy, l.busy[t.route], t.lowered(l), t.paced(l), t.rateLimited(l))
 		}
 	}
 	t.busyOf[holder] = busy
@@ -154,6 +165,9 @@ func (t *timeline) busy(holder *lifetime) cover {
 
 // atLimit reports whether a route's backlog exceeded what the plan lets a relay set aside. That takes an
 // explicit limit, a store that can neither reload messages nor limit the parked ones, or huge messages.
+//
+// Guarantee 5: "At limits.parked_pending, the route stops reading".
+// Guarantee 5: "A memory that holds only a few messages per shard can be filled".
 func (t *timeline) atLimit(during span) bool {
 	if t.plan.oneMessageFillsMemory() {
 		return true
@@ -167,6 +181,20 @@ func (t *timeline) atLimit(during span) bool {
 		return true
 	}
 	return t.plan.Minimal && backlog > t.plan.window()
+}
+
+// mayBeCrowdedOut reports whether a tiny memory may be full of messages that wait for probes, or a shard's part
+// of it full of parked messages for other destinations.
+//
+// Guarantee 5: "A memory that holds only a few messages per shard can be filled".
+func (t *timeline) mayBeCrowdedOut(w wait, during span) bool {
+	hasDestinations := t.plan.Routes[t.route].Receiver.Placeholder != ""
+	if hasDestinations && w.call.wasParked && w.call.readAt >= during.to && t.plan.window()/t.plan.Shards <= keySlots {
+		return true
+	}
+	return t.plan.hasTinyMemory() && slices.ContainsFunc(t.calls(t.route), func(a call) bool {
+		return a.answer.refusal() && a.to <= during.from && during.to <= a.to+probeInterval
+	})
 }
 
 // backlogAt returns the messages that are due at a time, and whose last attempt has not ended.

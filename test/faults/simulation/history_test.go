@@ -83,6 +83,7 @@ type attempt struct {
 type charge struct {
 	at       time.Duration
 	attempts int
+	forTrial bool // in advance, after repeated crashes
 }
 
 // action is an operator's action that has changed a message.
@@ -103,6 +104,7 @@ type routeHistory struct {
 	pauses    map[string][]span        // by name
 	outages   []*refusing
 	tenures   []*tenure
+	rereads   []span // from the replacement of a lease until it has read an inherited message
 	yields    []span // when a serving relay did not offer to take shards
 
 	backlog    []backlogChange
@@ -137,11 +139,19 @@ type lifetime struct {
 	disabled   []span          // the faults that are kills, freezes or partitions
 	cuts       []time.Duration // the faults that are single lost connections
 	acquired   []time.Duration // when it took leases
-	revoked    []time.Duration // when it learned that an operator had revoked one
+	losses     []lostLease
+	wasRevoked bool // it has learned that an operator had revoked one
 	exitErr    error
 	leasesLeft int             // that it had not released when it exited
 	backlogs   []relay.Backlog // of its last report
 	busy       [][]span        // by route: calls that used up its concurrency or its memory, and waits for a slow store
+}
+
+// lostLease is an error of the store that has ended a lease.
+type lostLease struct {
+	at    time.Duration
+	route int
+	err   error
 }
 
 // answer is a receiver's response to one message.
@@ -175,6 +185,11 @@ func (a answer) ambiguous() bool { return a == gateway || a == forbidden || a ==
 // refusal reports whether the answer may open a circuit breaker.
 func (a answer) refusal() bool {
 	return a.ambiguous() || a == unavailable || a == throttled || a == unreachable
+}
+
+// isResult reports whether a relay must record the answer as it is.
+func (a answer) isResult() bool {
+	return a == accepted || a == retryable || a == permanent || a == snoozed
 }
 
 // costs reports whether guarantee 6 lets the answer count as an attempt, whatever other messages get.

@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/postrider/postrider/admin"
 )
@@ -16,20 +15,24 @@ type knownBug struct {
 // knownBugs is the only list of exclusions. Each needs a directed plan that shows it, so TestDirectedPlans
 // fails until the entry of a fixed bug is deleted. Its plan stays as a regression test.
 var knownBugs = []knownBug{
-	// A relay that returns after its route was renamed creates the old route again, and repeats all messages.
+	// Guarantee 2: "The old route then starts over as a second route".
 	// The checker cannot tell the two routes apart.
-	{"rename-recreates-old-route", func(c *checker, v violation) bool { return c.past.routes[v.route].recreated && v.rule != ruleError }},
-	// With hardly more places in memory than waiting tenants, one of them can miss its turn in several rounds.
-	{"tenants-crowd-a-tiny-memory", func(c *checker, v violation) bool {
-		places := c.plan.Limits.InFlightMessages
-		return v.rule == ruleTurns && places > 0 && places <= 16 && strings.Contains(v.text, "while tenant ")
+	{"rename-recreates-old-route", func(c *checker, v violation) bool {
+		isOrphan := v.rule == ruleFalseAlarm && (v.kind == admin.KindOrphaned || v.kind == admin.KindRetrying)
+		return c.past.routes[v.route].recreated && (isOrphan || slices.Contains(withinOneRoute, v.rule))
 	}},
+	// Guarantee 13: "or by a lease if a discard or an erasure coincides with its last step".
 	// If a discard revokes a lease just before its release, the store keeps it, and the shard waits until it expires.
 	{"discard-spoils-a-release", func(c *checker, v violation) bool {
 		return (v.rule == ruleIdle || v.rule == ruleJoin) && slices.ContainsFunc(c.past.routes[v.route].tenures, func(t *tenure) bool {
 			return c.mayBeRevokedUnnoticed(v.route, t) && span{t.to, t.to}.plus(c.scale(c.plan.lease())).overlaps(v.during)
 		})
 	}},
+}
+
+// withinOneRoute are the rules that compare a route's calls with each other, or with what was recorded for that route.
+var withinOneRoute = []rule{
+	ruleRepeated, ruleOrder, ruleRetryOrder, ruleEarly, ruleOperator, ruleTold, ruleBatch, ruleRunning, ruleKey, ruleDiscard,
 }
 
 // mayBeRevokedUnnoticed reports whether a lease has ended during a discard that is unknown to its relay.

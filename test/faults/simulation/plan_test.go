@@ -47,6 +47,9 @@ func (p plan) largestPayload() (bytes int) {
 	return bytes
 }
 
+// hasTinyMemory reports whether a few messages fill a route's memory.
+func (p plan) hasTinyMemory() bool { return p.window() < keySlots }
+
 // oneMessageFillsMemory reports whether a route may be unable to read on while a single message waits.
 func (p plan) oneMessageFillsMemory() bool {
 	return p.Limits.InFlightBytes > 0 && 3*p.largestPayload() > int(p.Limits.InFlightBytes)/len(p.Routes)

@@ -49,6 +49,7 @@ func TestCheckerNotices(t *testing.T) {
 	} {
 		t.Run(string(want), func(t *testing.T) {
 			w := verify(t, inMemory, plan{Routes: plain, Steps: []step{{Do: load{Name: "m", Topics: onlyA, Count: 2, Over: time.Minute}}}}, options{timed: true})
+			w.routes[0].recreated = want == ruleLost || want == ruleOwed
 			falsify(w.messages[0], &w.messages[0].on[0], w.observed)
 			mustNotice(t, w, want)
 		})
@@ -120,6 +121,22 @@ var falsifiedBacklogs = []struct {
 		joined := last.on[0].first.by
 		joined.span, joined.serving = always, always
 	}},
+	{"lease lost without a fault", ruleLease, twoInABatch, func(first, _ *message) {
+		first.on[0].first.by.losses = []lostLease{{at: time.Second, err: relay.ErrFenced}}
+	}},
+	{"repeat by a relay that exits with an error", ruleRepeated, twoInABatch, func(first, _ *message) {
+		d := &first.on[0]
+		d.attempts, d.first.by.exitErr = append(d.attempts, d.first), relay.ErrFenced
+	}},
+	{"idle below the rate limit", ruleIdle, plan{Routes: oneRoute(relay.Route{Rate: 10}, webhook, receiver{}), Steps: []step{
+		{Do: burst("early", 1, 1)},
+		{time.Minute, burst("late", 1, 1)},
+	}}, enqueuedTogether},
+	{"idle beside a misconfigured relay", ruleIdle, plan{Routes: plain, Steps: []step{
+		{Do: misconfigured{Answer: unreachable, For: 3 * time.Minute}},
+		{time.Minute, burst("early", 1, 1)},
+		{2 * time.Minute, burst("late", 1, 1)},
+	}}, enqueuedTogether},
 	{"told attempt", ruleTold, twoInABatch, func(first, _ *message) { first.on[0].first.told.Last = true }},
 	{"retry order", ruleRetryOrder, plan{Routes: plain, Steps: []step{
 		{Do: outage{Load: "m", Answer: permanent, For: 5 * time.Second}},
