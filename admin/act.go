@@ -165,7 +165,8 @@ func isGivenUp(item *Item) bool {
 }
 
 // Act applies the action to all matching messages. It uses transactions of at most MaxOperation
-// messages. Each transaction also records what it did.
+// messages. Each transaction also records what it did. A discard takes the messages that block a key
+// last, so it frees none that it has yet to discard.
 //
 // After discarding pending messages that a relay may have in memory, Act waits until that relay
 // has dropped them. This takes at most the length of its lease.
@@ -208,7 +209,8 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 		return result, err
 	}
 	entry := &Entry{By: r.By, Action: string(r.Action), Route: asked.Route, Filter: &asked, Note: r.Note}
-	changes := from.begin(&actionRun{request: &r, result: &result, entry: entry, layout: layout})
+	run := &actionRun{request: &r, result: &result, entry: entry, layout: layout}
+	changes := from.begin(run)
 	var failed error
 	missing, err := from.walk(ctx, r.Filter, nil, func() int { return MaxOperation }, func(end Ref, w Window) bool {
 		if asked.Cause != "" && asked.CauseText == "" && len(w.Items) > 0 {
@@ -219,14 +221,14 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 			result.CauseText = asked.CauseText
 		}
 		failed = changes.apply(ctx, end, w.Items)
-		result.AuditID = entry.ID
-		if failed == nil && r.Progress != nil {
-			failed = r.Progress(result)
+		if failed == nil {
+			failed = run.progress()
 		}
 		return failed == nil
 	})
 	result.NotFound = missing
 	err = changes.finish(ctx, cmp.Or(failed, err))
+	result.AuditID = entry.ID
 	return result, err
 }
 

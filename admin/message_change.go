@@ -24,6 +24,8 @@ type messageChange struct {
 	freed     freedKeys
 	revoked   revocations
 	cancelled discarded // nil unless the action is a discard on several routes
+	at        foundIn   // the current shard
+	postponed
 }
 
 func (a messageSource) begin(run *actionRun) change {
@@ -36,8 +38,14 @@ func (a messageSource) begin(run *actionRun) change {
 
 func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error {
 	a, r, result, layout := c.admin, c.request, c.result, &c.layout
-	op := Operation{Action: r.Action, Route: end.Route, Shard: end.Shard, KeepNotBefore: !r.SendEarly, KeepExpires: !r.IncludeExpired}
-	touched, unrouted := make([]Touched, 0, len(items)), map[int64]bool{}
+	if at := (foundIn{end.Route, end.Shard}); at != c.at {
+		if err := c.discardBlockers(ctx); err != nil {
+			return err
+		}
+		c.at = at
+	}
+	op := Operation{Action: r.Action, Route: end.Route, Shard: end.Shard}
+	touched := make([]Touched, 0, len(items))
 	unread, err := a.cannotDiscardUnread(ctx, op, items)
 	if err != nil {
 		return err
@@ -47,7 +55,6 @@ func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error 
 		if left == "" && unread && pendingUnparked(items[i]) {
 			left = "no relay has read this shard for the route yet; until one has, its messages cannot be discarded"
 		}
-		unrouted[items[i].Seq] = items[i].State == NoRoute || endedUnrouted(&items[i])
 		if left == "" && !r.IncludeExpired && r.Action.revives(&items[i], layout.Now) {
 			left = "it expired " + Short(Age(items[i].Expires, layout.Now)) + " ago"
 			result.SkippedExpired++
@@ -67,7 +74,7 @@ func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error 
 			}
 		}
 		if left == "" {
-			op.Seqs, op.IDs = append(op.Seqs, items[i].Seq), append(op.IDs, items[i].ID)
+			op.Seqs = append(op.Seqs, items[i].Seq)
 			if r.DryRun {
 				result.Found.add(r.Action, &items[i])
 			}
@@ -78,25 +85,52 @@ func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error 
 	if err := c.freed.read(ctx, a.can.Keys, op, touched); err != nil {
 		return err
 	}
+	var page []*Touched
+	for i := range touched {
+		switch t := &touched[i]; {
+		case t.Left != "":
+		case r.Action == Discard && !r.DryRun && isBlocker(&t.Item):
+			c.blockers = append(c.blockers, t)
+		default:
+			page = append(page, t)
+		}
+	}
+	if r.Each != nil {
+		c.unreported = append(c.unreported, touched)
+	}
+	err = c.change(ctx, page)
+	if c.blockers == nil {
+		c.reportWindows()
+	}
+	return err
+}
+
+// change does the action on messages of the current shard, and counts them.
+func (c *messageChange) change(ctx context.Context, page []*Touched) (err error) {
+	r, result := c.request, c.result
+	op := Operation{Action: r.Action, Route: c.at.route, Shard: c.at.shard, KeepNotBefore: !r.SendEarly, KeepExpires: !r.IncludeExpired}
+	unrouted := map[int64]bool{}
+	for _, t := range page {
+		op.Seqs, op.IDs = append(op.Seqs, t.Seq), append(op.IDs, t.ID)
+		unrouted[t.Seq] = t.State == NoRoute || endedUnrouted(&t.Item)
+	}
 	var changed []int64
 	if !r.DryRun && len(op.Seqs) > 0 {
-		changed, err = a.changeStore(ctx, op, unrouted, c.entry)
+		changed, err = c.admin.changeStore(ctx, op, unrouted, c.entry)
 		if result.Changed += int64(len(changed)); err != nil {
 			return err
 		}
 	}
-	if r.Action == Discard && len(changed) > 0 && slices.ContainsFunc(items, pendingUnparked) {
-		c.revoked[foundIn{op.Route, op.Shard}] = time.Time{}
-	}
 	result.Counts.detach()
-	for _, t := range touched {
-		if t.Changed = slices.Contains(changed, t.Seq); t.Left == "" && !r.DryRun && !t.Changed {
-			t.Left = "it is in flight, or its state has just changed"
+	for _, t := range page {
+		if r.Action == Discard && len(changed) > 0 && pendingUnparked(t.Item) {
+			c.revoked[c.at] = time.Time{}
 		}
-		c.report(t)
-		if t.Left != "" {
+		if t.Changed = slices.Contains(changed, t.Seq); !r.DryRun && !t.Changed {
+			t.Left = "it is in flight, or its state has just changed"
 			continue
 		}
+		result.Counts.add(r, &t.Item, c.layout.Now)
 		result.Counts.addRoute(r.Action, &t.Item)
 		result.Behind += c.freed.add(&t.Item)
 		if c.cancelled != nil {
@@ -106,8 +140,12 @@ func (c *messageChange) apply(ctx context.Context, end Ref, items []Item) error 
 	return nil
 }
 
-// finish waits for the relays whose leases a discard has revoked.
+// finish ends the last shard, and waits for the relays whose leases a discard has revoked.
 func (c *messageChange) finish(ctx context.Context, err error) error {
+	if err == nil {
+		err = c.discardBlockers(ctx)
+	}
+	c.reportWindows()
 	c.cancelled.report(c.result)
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ type visit func(end Ref, w Window) (more bool)
 
 // change is the part of Act that depends on the source.
 type change interface {
-	// apply does the action on the items of one window, and reports each.
+	// apply does the action on the items of one window. It may leave some to a later call, or to finish.
 	apply(ctx context.Context, end Ref, items []Item) error
 	// finish completes the result. err is the error of the walk, and finish returns that of the action.
 	finish(ctx context.Context, err error) error
@@ -51,6 +51,15 @@ type actionRun struct {
 	result  *Result
 	entry   *Entry
 	layout  Layout
+}
+
+// progress calls Request.Progress.
+func (run *actionRun) progress() error {
+	if run.request.Progress == nil {
+		return nil
+	}
+	run.result.AuditID = run.entry.ID
+	return run.request.Progress(*run.result)
 }
 
 // report counts an item unless it was left unchanged, and calls Request.Each.

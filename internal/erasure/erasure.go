@@ -65,6 +65,7 @@ type Page struct {
 	IDs   []uuid.UUID // in the same order
 
 	topics []unique.Handle[string] // in the same order
+	stage  int                     // see keyPosition.stage
 }
 
 // Add appends a message.
@@ -132,7 +133,7 @@ func NewPlan(ctx context.Context, store Store, s Selection, shards int) (*Plan, 
 		}
 		for from := 0; from < len(all.Seqs); from += pageSize {
 			to := min(from+pageSize, len(all.Seqs))
-			plan.pages = append(plan.pages, Page{shard, all.Seqs[from:to], all.IDs[from:to], all.topics[from:to]})
+			plan.pages = append(plan.pages, Page{Shard: shard, Seqs: all.Seqs[from:to], IDs: all.IDs[from:to], topics: all.topics[from:to]})
 		}
 	}
 	return plan, nil
@@ -243,6 +244,7 @@ func (p *Plan) recorded() *admin.Filter {
 func (p *Plan) erase(ctx context.Context, o *Options, keys bool, entry *admin.Entry) error {
 	var tokens []string
 	counted := entry.Count > p.timers.Deleted
+	slices.SortStableFunc(p.pages, func(a, b Page) int { return cmp.Compare(a.stage, b.stage) })
 	for _, page := range p.pages {
 		count := int64(len(page.Seqs))
 		if counted {

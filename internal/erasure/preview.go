@@ -22,42 +22,46 @@ var precedence = slices.Concat(unsent, []outbox.State{outbox.StateExpired, outbo
 // scanWindow limits the messages that one statement reads.
 const scanWindow = 20_000
 
-// Narrow keeps the messages that match the filter's States, Header and Payload, and counts them.
+// Narrow keeps the messages that match the filter's States, Header and Payload, counts them, and splits the pages by stage.
 func (p *Plan) Narrow(ctx context.Context, store admin.Store, layout *admin.Layout, f *admin.Filter) (admin.Counts, error) {
 	p.narrowed = admin.Filter{States: f.States, Header: f.Header, Payload: f.Payload}
 	counts := admin.Counts{States: map[outbox.State]int64{}}
 	var pages []Page
 	for _, page := range p.pages {
+		positions := map[int64]keyPosition{}
 		items, err := admin.New(store).FilterContent(ctx, f, page.items())
 		if err == nil && len(items) > 0 {
-			err = p.readStates(ctx, store, layout.Routes, items)
+			err = p.readStates(ctx, store, layout.Routes, items, positions)
 		}
 		if err != nil {
 			return counts, err
 		}
-		kept := Page{Shard: page.Shard}
+		kept := make([]Page, len(layout.Routes)+1)
 		for _, m := range items {
 			state := cmp.Or(m.State, admin.Unknown)
 			if len(f.States) > 0 && !slices.Contains(f.States, state) {
 				continue
 			}
-			kept.Add(m.Seq, m.ID, m.Topic)
+			kept[positions[m.Seq].stage(len(layout.Routes))].Add(m.Seq, m.ID, m.Topic)
 			if counts.States[state]++; slices.Contains(unsent, state) {
 				if counts.Unsent++; m.NotBefore.After(layout.Now) {
 					counts.NotDue++
 				}
 			}
 		}
-		if kept.Seqs != nil {
-			pages = append(pages, kept)
+		for stage, part := range kept {
+			if part.Seqs != nil {
+				part.Shard, part.stage = page.Shard, stage
+				pages = append(pages, part)
+			}
 		}
 	}
 	p.pages = pages
 	return counts, nil
 }
 
-// readStates sets State and NotBefore of items of one shard.
-func (p *Plan) readStates(ctx context.Context, store admin.Store, routes []string, items []admin.Item) error {
+// readStates sets State and NotBefore of items of one shard, and their positions by number.
+func (p *Plan) readStates(ctx context.Context, store admin.Store, routes []string, items []admin.Item, positions map[int64]keyPosition) error {
 	filter := admin.Filter{Key: p.selection.Key, KeyPrefix: p.selection.KeyPrefix, Type: p.selection.Type}
 	unrouted := full.ResolveAdmin(store).Unrouted
 	for _, route := range append(slices.Clone(routes), "") {
@@ -79,7 +83,12 @@ func (p *Plan) readStates(ctx context.Context, store admin.Store, routes []strin
 				if m.Expires.Equal(stored.ErasedExpires) && slices.Contains(unsent, m.State) { // no relay has noticed it yet
 					m.State = outbox.StateDiscarded
 				}
-				if i, ok := find(rest, m.Seq); ok && slices.Index(precedence, m.State) < slices.Index(precedence, rest[i].State) {
+				i, ok := find(rest, m.Seq)
+				if !ok {
+					continue
+				}
+				positions[m.Seq] = positions[m.Seq].with(&m)
+				if slices.Index(precedence, m.State) < slices.Index(precedence, rest[i].State) {
 					rest[i].State, rest[i].NotBefore = m.State, m.NotBefore
 				}
 			}

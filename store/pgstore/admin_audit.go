@@ -185,9 +185,8 @@ const (
 	actionsSQL = `SELECT id, at, who, action, route, filter::text, count, note FROM {s}.audit WHERE id = ANY (ARRAY(
 		SELECT audit_id FROM {s}.audit_part WHERE shard = $1 AND last_seq >= $2 AND first_seq <= $2 AND $2 = ANY (seqs))) ORDER BY id DESC LIMIT 20`
 
-	changedMessagesSQL = `SELECT route, shard, seq FROM (SELECT route, shard, last_seq, seqs FROM {s}.audit_part
-			WHERE audit_id = $1 AND (route, shard, last_seq) > ($2, $3, $4) ORDER BY route, shard, last_seq LIMIT $5) AS p CROSS JOIN unnest(seqs) AS seq
-		WHERE (route, shard, seq) > ($2, $3, $4) ORDER BY route, shard, last_seq, seq LIMIT $5`
+	changedMessagesSQL = `SELECT route, shard, seq FROM {s}.audit_part CROSS JOIN unnest(seqs) AS seq
+		WHERE audit_id = $1 AND (route, shard, last_seq) > ($2, $3, $4) AND (route, shard, seq) > ($2, $3, $4) ORDER BY route, shard, seq LIMIT $5`
 
 	addPartSQL = `INSERT INTO {s}.audit_part (audit_id, route, shard, first_seq, last_seq, seqs) VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING`
 

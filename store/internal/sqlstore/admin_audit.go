@@ -135,7 +135,7 @@ const (
 	AND {sqlite}?2 IN (SELECT value FROM json_each(seqs)){mysql}json_contains({utf8 seqs}, {utf8 ?2}){end}) ORDER BY id DESC LIMIT 20`
 
 	changedSQL = `SELECT route, shard, value FROM postrider_audit_part AS p, {numbers p.seqs} AS j
-	WHERE audit_id = ?1 AND (route, shard, last_seq) > (?2, ?3, ?4) AND (route, shard, value) > (?2, ?3, ?4) ORDER BY route, shard, last_seq, value LIMIT ?5`
+	WHERE audit_id = ?1 AND (route, shard, last_seq) > (?2, ?3, ?4) AND (route, shard, value) > (?2, ?3, ?4) ORDER BY route, shard, value LIMIT ?5`
 
 	addPartSQL = `REPLACE INTO postrider_audit_part (audit_id, route, shard, first_seq, last_seq, seqs) VALUES (?, ?, ?, ?, ?, ?)`
 )
