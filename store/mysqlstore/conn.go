@@ -5,6 +5,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -45,12 +46,15 @@ type connector struct {
 	latest     atomic.Int64 // the origin of the newest connection
 	generation atomic.Int64 // connections of earlier generations are not used again
 	patience   atomic.Int64 // see impatientSQL
+	silence    atomic.Int64 // how long a socket waits before it asks the server; 0 until a relay uses the Store
+	asking     sync.Mutex   // one socket asks at a time
 }
 
 func newConnector(config *mysql.Config) (*connector, error) {
 	config = config.Clone()
 	config.InterpolateParams, config.MultiStatements, config.ClientFoundRows, config.CheckConnLiveness = true, true, true, true
 	config.ParseTime, config.Loc = false, time.UTC
+	watchSockets(config)
 	base, err := mysql.NewConnector(config)
 	c := &connector{Connector: base, logger: config.Logger, timeout: mysqlurl.LoginTimeout(config)}
 	c.patience.Store(longestPatience)
@@ -60,7 +64,8 @@ func newConnector(config *mysql.Config) (*connector, error) {
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	login, cancel := context.WithTimeout(ctx, c.timeout) // the driver limits only the dial
 	defer cancel()
-	opened, err := c.Connector.Connect(login)
+	s := &socket{connector: c}
+	opened, err := c.Connector.Connect(context.WithValue(login, socketKey{}, s))
 	const wrongLogin = 1045
 	if hasCode(err, wrongLogin) && c.logger != nil {
 		c.logger.Print(err) // the driver has no other hook that tells a source of tokens to renew them
@@ -71,7 +76,7 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		}
 		return nil, err
 	}
-	conn := &conn{driverConn: opened.(driverConn), connector: c}
+	conn := &conn{driverConn: opened.(driverConn), connector: c, socket: s}
 	origin, _, err := conn.runAndIdentify(login, sessionSQL)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
@@ -98,6 +103,7 @@ type driverConn interface {
 type conn struct {
 	driverConn
 	connector     *connector
+	socket        *socket
 	generation    int64
 	inTransaction bool // it may be in one
 }
@@ -132,6 +138,9 @@ func (c *conn) noted(err error, began time.Time) error {
 	if frozen || errors.Is(err, mysql.ErrInvalidConn) || hasCode(err, readOnlyCodes...) {
 		c.endGeneration()
 	}
+	if err != nil && c.socket.dropped.Load() {
+		return fmt.Errorf("the database connection stopped answering: %w", err)
+	}
 	return err
 }
 
@@ -139,15 +148,16 @@ func (c *conn) endGeneration() { c.connector.generation.CompareAndSwap(c.generat
 
 // runAndIdentify runs statements without results, and tells which server has run them.
 func (c *conn) runAndIdentify(ctx context.Context, statements string) (origin int64, readOnly bool, err error) {
-	rows, err := c.QueryContext(ctx, statements+`; SELECT `+identitySQL+`, `+readOnlySQL, nil)
+	rows, err := c.QueryContext(ctx, statements+`; SELECT `+identitySQL+`, `+readOnlySQL+`, connection_id()`, nil)
 	if err != nil {
 		return 0, false, err
 	}
 	defer rows.Close()
-	row := make([]driver.Value, 2)
+	row := make([]driver.Value, 3)
 	if err := rows.Next(row); err != nil {
 		return 0, false, err
 	}
+	c.socket.session.Store(row[2])
 	origin, err = c.connector.origins.of(fmt.Sprintf("%s", row[0]))
 	return origin, fmt.Sprint(row[1]) != "0", err
 }

@@ -78,6 +78,7 @@ func (s *Store) Look(ctx context.Context, self relay.Member, ttl time.Duration) 
 func (s *Store) serve(ctx context.Context, ttl time.Duration) {
 	s.engine.silence.SetLimit(contract.MaxPollInterval(ctx))
 	s.engine.connector.patience.Store(min(max(int64(ttl/time.Second), 1), longestPatience))
+	s.engine.connector.silence.Store(int64(min(max(ttl/3, time.Second), longestPatience*time.Second)))
 	s.engine.start()
 }
 
