@@ -32,7 +32,9 @@ func Counts(c admin.Counts) (lines []string) {
 			lines = append(lines, what+": "+phrase.Number(n))
 		}
 	}
-	add("unsent, and will not be sent", c.Unsent)
+	unrouted := min(c.Routes[""], c.States[admin.NoRoute]) // only a discard counts messages without a route
+	add("unsent, and will not be sent", c.Unsent-unrouted)
+	add("unsent, but a route that gets their topic can still send them until retention deletes them", unrouted)
 	add("not yet due", c.NotDue)
 	add("not yet due, scheduled for the original time", c.Rescheduled)
 	add("not yet due, but sent now", c.Early)
