@@ -48,6 +48,7 @@ func serverExamples() []example {
 	return []example{
 		{onPostgres, "server", func(f *facts) { f.server.is.Version, f.server.is.Number = "13.14", 130014 }},
 		{onPostgres, "server", func(f *facts) { f.server.is.Standby = true }},
+		{onPostgres, "server", func(f *facts) { f.readOnlyForAll = true }},
 		{onPostgres, "server", func(f *facts) { f.server.err = errors.New("read the server's settings: unexpected EOF") }},
 		{onPostgres, "role", func(f *facts) { f.role.is.ReadOnly = true }},
 		{onPostgres, "role", func(f *facts) { f.role.is = pgstore.RoleFacts{Name: "postgres", Login: "postgres", Superuser: true} }},

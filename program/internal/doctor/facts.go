@@ -45,6 +45,8 @@ type facts struct {
 	adopted      answer[[]adoptedTable]
 	sizes        answer[[]pgstore.TableFacts]
 
+	readOnlyForAll bool // the server or the database sets default_transaction_read_only
+
 	mysql mysqlFacts
 
 	file   answer[sqlitestore.FileFacts]
@@ -95,6 +97,9 @@ func ask(ctx context.Context, p Patient) *facts {
 // versionTimeout is how long the question for the version of the tables may take.
 const versionTimeout = 10 * time.Second
 
+const readOnlyForAllSQL = `SELECT source IN ('configuration file', 'command line', 'database', 'global')
+	FROM pg_catalog.pg_settings WHERE name = 'default_transaction_read_only'`
+
 func (f *facts) askPostgres(ctx context.Context) {
 	pool, schema := f.Postgres.Pool, f.schema()
 	d := pgstore.NewDoctor(pool, schema)
@@ -123,6 +128,9 @@ func (f *facts) askPostgres(ctx context.Context) {
 
 	limited, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
+	if f.role.is.ReadOnly {
+		f.role.err = pool.QueryRow(limited, readOnlyForAllSQL).Scan(&f.readOnlyForAll)
+	}
 	s, err := pgstore.ReadStatus(limited, pool, schema)
 	f.tables = answered(version{s.Version, s.Known, s.Shards, s.Pending}, err)
 	f.taken = s.Taken

@@ -34,6 +34,9 @@ func checkServer(f *facts) []Finding {
 		return wrong(text+" is a read-only standby. "+needsPrimary,
 			phrase.Say("Connect to the primary. To follow failovers, list all servers in the URL:"),
 			phrase.Paste("postgres://USER@HOST1,HOST2/DATABASE?target_session_attrs=read-write"))
+	case f.readOnlyForAll:
+		return wrong(text+" is read-only, because default_transaction_read_only is on for the whole server or database. "+needsPrimary,
+			phrase.Say("After a switchover, connect to the new primary. Turn the setting off only if this server is the primary."))
 	}
 	return fine(text + " is a writable primary")
 }
@@ -43,7 +46,7 @@ func checkRole(f *facts) []Finding {
 	switch {
 	case f.role.err != nil:
 		return cannotTell(f.role.err)
-	case r.ReadOnly:
+	case r.ReadOnly && !f.readOnlyForAll: // checkServer reports that
 		return wrong("role "+r.Name+" is read-only, because default_transaction_read_only is on. A relay with this role cannot record its progress, so it sends nothing.",
 			phrase.SQL("ALTER ROLE "+pgstore.Identifier(r.Login)+" SET default_transaction_read_only = off", "only if relays connect as this role"))
 	case r.Superuser:

@@ -313,6 +313,22 @@ func TestSkippedMessagesAreReplayed(t *testing.T) {
 	s.delivers(to)
 }
 
+// To make the role writable would let relays write to the old primary.
+func TestDoctorBlamesNoRoleForAReadOnlyServer(t *testing.T) {
+	t.Parallel()
+	whole, database := newServer(t, pgtest.Server(t)), newServer(t, pgtest.Server(t))
+	whole.exec(`ALTER SYSTEM SET default_transaction_read_only = on`, `SELECT pg_reload_conf()`)
+	whole.await(`current_setting('default_transaction_read_only')::boolean`)
+	database.postrider(0, "migrate", "up")
+	database.exec(`ALTER DATABASE postgres SET default_transaction_read_only = on`)
+	for scope, s := range map[string]*server{"server": whole, "database": database} {
+		out := s.postrider(1, "doctor")
+		if strings.Contains(out, "ALTER ROLE") || strings.Contains(out, "writable primary") || !strings.Contains(out, "After a switchover") {
+			t.Errorf("on a read-only %s, doctor says %s", scope, out)
+		}
+	}
+}
+
 // The old primary of a switchover was made read-only. Relays cannot report that, so status does.
 func TestStatusNamesAReadOnlyPrimary(t *testing.T) {
 	t.Parallel()
