@@ -15,6 +15,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/typed"
 	"github.com/postrider/postrider/pgrelay"
 	"github.com/postrider/postrider/relay"
@@ -184,7 +185,8 @@ func relayPoolConfig(pool *pgxpool.Pool) *pgxpool.Config {
 var errNotRunning = errors.New("the worker is not running")
 
 // Ready returns nil if the worker is running, the database answers, and each route can make progress.
-// Otherwise the error says why not. It does not check the brokers behind Handler.From.
+// Otherwise the error says why not. It does not check the brokers behind Handler.From. It omits
+// the errors of handlers, which may quote a payload. Stats and the log have them.
 func (w *Worker) Ready(ctx context.Context) error {
 	current := w.current.Load()
 	if current == nil {
@@ -234,7 +236,7 @@ func notReady(route *relay.RouteStats) string {
 	othersWork := route.DestinationsAway < route.DestinationsKnown && route.DestinationsKnown > 1
 	switch {
 	case route.Unfit != "":
-		return route.Unfit
+		return clean.HideCause(route.Unfit)
 	case route.Stalled != "":
 		return route.Stalled
 	case len(route.ShardsFailing) > 0:
@@ -244,7 +246,7 @@ func notReady(route *relay.RouteStats) string {
 	case !route.ReadingStopped.IsZero():
 		return "reading has stopped, because too many messages wait for unavailable destinations"
 	case route.BreakerOpen && !othersWork:
-		return "unavailable: " + route.LastError
+		return "unavailable: " + clean.HiddenError
 	}
 	return ""
 }

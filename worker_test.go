@@ -198,7 +198,7 @@ func TestReadiness(t *testing.T) {
 	await("<nil>")
 	down.Store(true)
 	f.enqueue(order("", "1"))
-	await(`handler "mail": unavailable: the mail server is down`)
+	await(`handler "mail": unavailable: (hidden; see the log)`)
 	down.Store(false)
 	await("<nil>")
 	stop()

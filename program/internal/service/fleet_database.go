@@ -170,7 +170,7 @@ func (f *fleetRelay) readiness() (reasons, notes []string) {
 		reasons = []string{"no database of this relay works"}
 	}
 	if problem := f.yield.choice.Status().Problem; problem != "" {
-		reasons = append(reasons, config.Redact(problem))
+		reasons = append(reasons, public(problem))
 	}
 	return reasons, notes
 }

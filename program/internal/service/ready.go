@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/db/stored"
+	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/database"
@@ -75,13 +77,16 @@ func (r *readiness) routeReasons(route *relay.RouteStats) (reasons, notes []stri
 		noun, destination = "handler", "a service that it needs"
 	}
 	say := func(to *[]string, format string, args ...any) {
-		*to = append(*to, noun+" "+route.Name+": "+config.Redact(fmt.Sprintf(format, args...)))
+		*to = append(*to, noun+" "+route.Name+": "+public(fmt.Sprintf(format, args...)))
 	}
 	if route.Paused {
 		say(&notes, "paused by an operator, resume it with: %s", r.command("resume "+cmdline.Quote(route.Name)))
 	}
-	if route.Unfit != "" {
-		say(&reasons, "%s", route.Unfit)
+	if unfit := route.Unfit; unfit != "" {
+		if r.handlers {
+			unfit = clean.HideCause(unfit)
+		}
+		say(&reasons, "%s", unfit)
 	}
 	if route.Stalled != "" {
 		say(&reasons, "%s", route.Stalled)
@@ -100,11 +105,11 @@ func (r *readiness) routeReasons(route *relay.RouteStats) (reasons, notes []stri
 		}
 		switch {
 		case d.Alarm:
-			say(to, "action needed: %s: %s", name, d.Error)
+			say(to, "action needed: %s: %s", name, r.cause(d.Error))
 		case !d.Since.IsZero() && time.Since(d.Since) < awayForLong:
-			say(&notes, "%s has been unavailable since %s: %s", name, since(d.Since), d.Error)
+			say(&notes, "%s has been unavailable since %s: %s", name, since(d.Since), r.cause(d.Error))
 		case !d.Since.IsZero():
-			say(to, "%s has been unavailable since %s: %s", name, since(d.Since), d.Error)
+			say(to, "%s has been unavailable since %s: %s", name, since(d.Since), r.cause(d.Error))
 		default:
 			continue
 		}
@@ -113,9 +118,9 @@ func (r *readiness) routeReasons(route *relay.RouteStats) (reasons, notes []stri
 	switch {
 	case named:
 	case route.Alarm:
-		say(to, "action needed: %s", route.LastError)
+		say(to, "action needed: %s", r.cause(route.LastError))
 	case route.BreakerOpen:
-		say(to, "%s has been unavailable since %s: %s", destination, since(route.BreakerSince), route.LastError)
+		say(to, "%s has been unavailable since %s: %s", destination, since(route.BreakerSince), r.cause(route.LastError))
 	}
 	if !route.ReadingStopped.IsZero() {
 		say(&reasons, "the relay has read nothing since %s, because too many messages wait for slow or unavailable keys, tenants or destinations", since(route.ReadingStopped))
@@ -135,6 +140,18 @@ func (r *readiness) routeReasons(route *relay.RouteStats) (reasons, notes []stri
 	}
 	return reasons, notes
 }
+
+// cause returns the error of a delivery, unless it is a handler's.
+func (r *readiness) cause(err string) string {
+	if r.handlers {
+		return clean.HiddenError
+	}
+	return err
+}
+
+// public removes response bodies and passwords from a text that needs no login. Redact comes last,
+// because it can remove the words that mark a body.
+func public(text string) string { return config.Redact(stored.HideReceiversWords(text)) }
 
 func since(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 

@@ -1,6 +1,8 @@
 package service
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +36,29 @@ func TestWhatKeepsARelayFromBeingReady(t *testing.T) {
 		r := readiness{command: new(config.Config).Command}
 		if reasons, notes := r.routeReasons(&tc.stats); len(reasons) != tc.reasons || len(notes) != tc.notes {
 			t.Errorf("%s: reasons %q, notes %q", name, reasons, notes)
+		}
+	}
+}
+
+func TestReadinessQuotesNoReceiverAndNoHandler(t *testing.T) {
+	const payload = `"anna@example.com has card 4111"`
+	for handlers, text := range map[bool]string{
+		false: "webhookbroker: http://shop:80/hook: the receiver answered 503 Service Unavailable: " + payload,
+		true:  "cannot charge " + payload,
+	} {
+		for name, stats := range map[string]relay.RouteStats{
+			"outage":       {Destinations: []relay.DestinationStats{{Since: time.Unix(0, 0), Error: text}}},
+			"short outage": {Destinations: []relay.DestinationStats{{Since: time.Now().Add(time.Hour), Error: text}}},
+			"alarm":        {Destinations: []relay.DestinationStats{{Alarm: true, Error: text}}},
+			"route alarm":  {Alarm: true, LastError: text},
+			"breaker":      {BreakerOpen: true, LastError: text},
+			"yielded":      {Begun: true, Unfit: "this relay cannot send, and leaves its work to other relays: " + text},
+		} {
+			r := readiness{handlers: handlers}
+			got := fmt.Sprint(r.routeReasons(&stats))
+			if strings.Contains(got, "4111") || !strings.Contains(got, "(hidden") || !handlers && !strings.Contains(got, "503 Service Unavailable") {
+				t.Errorf("%s: %s", name, got)
+			}
 		}
 	}
 }
