@@ -28,7 +28,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 	config := &r.relay.config
 	claim := Claim{
 		Route: r.Name, Shard: shard, Owner: config.Owner, TTL: config.Lease,
-		Topics: r.Topics, To: describeName(r.To), Start: r.Start, Hold: r.OnFailure == Hold, InboxRetention: r.InboxRetention,
+		Topics: r.Topics, To: describeName(r.To), Start: r.Start, Hold: r.keyed && r.OnFailure == Hold, InboxRetention: r.InboxRetention,
 	}
 	failures := 0
 	var acknowledged acknowledgements
