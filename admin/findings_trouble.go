@@ -22,6 +22,7 @@ func (r routeCheck) unavailable() (all []Finding) {
 			away = merge(away, t)
 		}
 	}
+	away = r.withIntermittent(away)
 	slices.SortStableFunc(away, olderTrouble)
 	if len(away) > mostAway {
 		first := away[0]
@@ -34,7 +35,28 @@ func (r routeCheck) unavailable() (all []Finding) {
 		if r.runsHandler() {
 			what = "a service that the handler needs"
 		}
-		all = append(all, r.outage(what+" has been unavailable for "+r.age(t.Since), t))
+		state := " has been unavailable for "
+		if t.Class == stored.ClassIntermittent {
+			state = " has been unavailable repeatedly for "
+		}
+		all = append(all, r.outage(what+state+r.age(t.Since), t))
+	}
+	return all
+}
+
+// withIntermittent replaces outages by the incidents that they belong to, once messages are late.
+func (r routeCheck) withIntermittent(away []Trouble) []Trouble {
+	if !r.isLate() {
+		return away
+	}
+	var all []Trouble
+	for _, t := range r.Troubles {
+		if t.Class == stored.ClassIntermittent {
+			all = merge(all, t)
+		}
+	}
+	for _, t := range away {
+		all = merge(all, t)
 	}
 	return all
 }
@@ -47,6 +69,9 @@ func (r routeCheck) outage(title string, t Trouble) Finding {
 		advice = "Waiting will not help. Fix the password, permission or missing resource that the error names. Delivery then resumes automatically."
 	}
 	probes := phrase.Capital(r.sender()) + " " + t.Relay + " keeps probing, and " + phrase.Count(t.Count, "probe") + phrase.Choose(t.Count, " has", " have") + " failed."
+	if t.Class == stored.ClassIntermittent {
+		probes = "It answered some requests between the outages. The latest failure was reported " + r.age(t.LastAt) + " ago."
+	}
 	f.describe(r.waiting(), keptUnlessExpired, phrase.Figure(probes))
 	f.advise(phrase.Say(advice))
 	if !r.runsHandler() {

@@ -208,7 +208,7 @@ type RouteStatus struct {
 	LastError   string    `json:"last_error,omitempty"`
 	LastErrorAt time.Time `json:"last_error_at,omitzero"`
 	// Troubles are the ongoing errors that the route's relays report, grouped by relay, the oldest
-	// first.
+	// first. Intermittent ones follow the others.
 	Troubles []Trouble `json:"troubles,omitempty"`
 	// Traffic is the throughput of each of the route's relays. Older relays do not report it.
 	Traffic []Traffic `json:"traffic,omitempty"`

@@ -23,6 +23,7 @@ type Trouble struct {
 	// Class is the class of the last error:
 	//   - "unavailable": the destination accepts no messages. Messages use no attempt.
 	//   - "retryable" and "permanent": the destination rejects messages.
+	//   - "intermittent": the destination has had several outages, at most a minute apart.
 	//   - "store": the database rejects the relay's requests.
 	Class string `json:"class"`
 	// Alarm means that an operator must act. Waiting does not help.

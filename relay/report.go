@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
@@ -58,7 +59,8 @@ type Trouble struct {
 	// Recording means that the relay could not record its results on that shard. Otherwise it could not
 	// read the shard, or get or renew its lease.
 	Recording bool `json:"recording,omitempty"`
-	// Class is the class of the last error: the text of an outbox.Class, or ClassStore.
+	// Class is the class of the last error: the text of an outbox.Class, or ClassStore. Repeated
+	// outages of a destination have an additional Trouble of the class "intermittent".
 	Class string `json:"class"`
 	// Alarm means that an operator must act. Waiting does not help.
 	Alarm bool `json:"alarm,omitempty"`
@@ -86,7 +88,7 @@ const (
 	mostReportedError = 400
 )
 
-// troubles returns the troubles of the route, by age, the oldest first. Troubles with
+// troubles returns the troubles of the route, oldest first, then the intermittent ones. Troubles with
 // destinations are left out while this relay publishes nothing on the route, unless it has yielded.
 func (r *route) troubles(now time.Time) (all []Trouble) {
 	for _, f := range r.failing.list() {
@@ -109,6 +111,16 @@ func (r *route) troubles(now time.Time) (all []Trouble) {
 		}
 		all = append(all, t)
 	}
+	var intermittent []Trouble
+	for _, row := range r.outages.Intermittent(now) {
+		intermittent = append(intermittent, Trouble{
+			Route: r.Name, Destination: row.Label, Class: stored.ClassIntermittent, Error: describe(row.Err), Since: row.AwaySince, Last: row.Last, Count: row.Count,
+		})
+	}
+	return append(oldestTroubles(all), oldestTroubles(intermittent)...)
+}
+
+func oldestTroubles(all []Trouble) []Trouble {
 	slices.SortFunc(all, func(a, b Trouble) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Destination, b.Destination))
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/outbox"
 )
@@ -178,6 +179,7 @@ func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 		for _, t := range r.Troubles {
 			longest[t.Class] = max(longest[t.Class], admin.Age(t.Since, status.At))
 		}
+		delete(longest, stored.ClassIntermittent) // it grows while messages are on time, which must fire no alert
 		for class, age := range longest {
 			gauge(trouble, age.Seconds(), r.Name, class)
 		}

@@ -23,8 +23,9 @@ type Series struct {
 	AwaySince   time.Time // zero: the destination is there
 	Alarm       bool      // an operator must act
 
-	throttled bool  // it went away with the answer "too many requests"
-	denied    error // the last 401 or 403 for which a key waits
+	name      string // the destination
+	throttled bool   // it went away with the answer "too many requests"
+	denied    error  // the last 401 or 403 for which a key waits
 	deniedAt  time.Time
 }
 
@@ -104,7 +105,7 @@ func (e *DestinationErrors) begin(name string, err error, now time.Time) Series 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.byName[name]
-	s.AwaySince, s.Err = now, err
+	s.name, s.AwaySince, s.Err = name, now, err
 	s.Alarm = s.Alarm || outbox.IsAlarm(err)
 	s.throttled = contract.IsThrottled(err)
 	e.byName[name] = s

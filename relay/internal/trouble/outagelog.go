@@ -27,6 +27,7 @@ type OutageLog struct {
 	gatherUntil time.Time // new entries wait until then
 	remindAt    time.Time // when to repeat; zero: no destination is away
 	quietUntil  time.Time // a rate limit is not logged again until then
+	incidents   map[string]incident
 	rejections  rejections
 	timer       *time.Timer
 	closed      bool
@@ -35,7 +36,7 @@ type OutageLog struct {
 // NewOutageLog returns a log that calls destinations by subject, such as "handler", and also records
 // their outages in errors. publishes reports whether this relay publishes on the route.
 func NewOutageLog(log *slog.Logger, subject string, errors *DestinationErrors, publishes func() bool) *OutageLog {
-	return &OutageLog{log: log, subject: subject, errors: errors, publishes: publishes}
+	return &OutageLog{log: log, subject: subject, errors: errors, publishes: publishes, incidents: map[string]incident{}}
 }
 
 // Begin notes that a destination has gone away because of an error.
@@ -45,6 +46,9 @@ func (l *OutageLog) Begin(destination string, err error, now time.Time) {
 	s := l.errors.begin(destination, err, now)
 	switch {
 	case !s.throttled:
+		if l.joinIncident(destination, s, now) {
+			break
+		}
 		// A recovery that is not logged yet is over. Its line would come last, and be untrue.
 		same := func(other Series) bool { return other.Label == s.Label }
 		l.back = slices.DeleteFunc(l.back, same)
@@ -59,13 +63,20 @@ func (l *OutageLog) Begin(destination string, err error, now time.Time) {
 	l.say(now)
 }
 
-// End notes that a destination is back.
+// End notes that a destination is back. After repeated outages, the log says so only once that has lasted.
 func (l *OutageLog) End(destination string, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.errors.End(destination)
 	if s.onlyThrottled(now) {
 		return
+	}
+	if i, ok := l.incidents[destination]; ok {
+		i.Count, i.backAt = i.Count+s.Count, now
+		l.incidents[destination] = i
+		if i.repeats() {
+			return
+		}
 	}
 	s.Last = now
 	l.back = append(l.back, s)
@@ -136,13 +147,17 @@ func (l *OutageLog) setTimer(now time.Time) {
 // nothing on the route, because then it cannot know.
 func (l *OutageLog) remind(now time.Time) {
 	l.remindAt = time.Time{}
+	l.reviewIncidents(now)
+	if len(l.incidents) > 0 {
+		l.remindAt = now.Add(RemindEvery)
+	}
 	var away []Series
 	for _, s := range l.errors.List(now) {
 		if !s.Away() {
 			continue
 		}
 		l.remindAt = now.Add(RemindEvery)
-		if !s.onlyThrottled(now) {
+		if !s.onlyThrottled(now) && !l.incidents[s.name].repeats() {
 			s.Last = now
 			away = append(away, s)
 		}
