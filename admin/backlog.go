@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
@@ -69,15 +70,19 @@ func mergeEntries(all, more []BacklogEntry, combine func(x, y int64) int64) []Ba
 	return all
 }
 
-// fairnessLimits returns a finding for each route at its limit. None is Bad: late messages have their own.
-func (s *Status) fairnessLimits() (all []Finding) {
+// fairnessLimits returns a finding for each route at its limit. It is Bad once messages are late.
+func (s *Status) fairnessLimits(maxAge time.Duration) (all []Finding) {
 	for _, b := range s.Backlogs {
 		if !b.LimitReached {
 			continue
 		}
-		f := Finding{Kind: KindFairness, Route: b.Route, Title: "a large backlog delays the messages of other keys and tenants"}
+		f := Finding{Kind: KindFairness, Route: b.Route, Title: "a large backlog delays the messages of other keys, tenants and destinations"}
+		if route := s.Route(b.Route); route != nil {
+			f.Bad = routeCheck{RouteStatus: route, now: s.At, maxAge: maxAge}.isLate()
+		}
 		f.describe(phrase.Fact("Other messages normally pass such a backlog, but it has outgrown the limit for that."), phrase.Fact("They wait behind it until it shrinks."))
-		f.advise(phrase.Say("Wait, or raise limits.parked_pending above the size of the backlog and restart the relays. That uses more memory in the relays, and more rows in the database."),
+		f.advise(phrase.Say("If a destination is unavailable or slow, fix that first."),
+			phrase.Say("To let the other messages pass now, raise limits.parked_pending above the size of the backlog and restart the relays. That uses more memory in the relays, and more rows in the database."),
 			phrase.Run("keys "+cmdline.Flag("route", b.Route), "shows the largest backlogs"))
 		all = append(all, f)
 	}

@@ -273,7 +273,7 @@ func (r routeCheck) late() Finding {
 	f := r.stuck("messages are late")
 	if r.isInterrupted() {
 		f.describe(r.waiting(), r.trend(), r.servedBy(), keptUnlessExpired,
-			phrase.Fact("The route also has an outage. That may be older than reported, because a restart of the "+r.sender()+" resets its clock."))
+			phrase.Fact("The route also has an outage. Its cause may be older than reported."))
 		f.advise(phrase.Say("Resolve the outage that is reported for this route first."))
 		return f
 	}

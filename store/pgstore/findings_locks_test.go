@@ -92,7 +92,10 @@ func TestStatusNamesAFrozenConsumer(t *testing.T) {
 	if err != nil || len(found) != 1 || found[0].Bad || !strings.Contains(found[0].Text, fmt.Sprintf("pid %d,", frozen.PgConn().PID())) {
 		t.Fatalf("found %+v, %v", found, err)
 	}
-	_, statement, _ := strings.Cut(found[0].Next, "\n")
+	advice, statement, _ := strings.Cut(found[0].Next, "\n")
+	if !strings.Contains(advice, "restart its worker") || !strings.Contains(advice, "timeout") {
+		t.Errorf("this does not end a hung call: %s", advice)
+	}
 	exec(t, pool, statement)
 	if err := <-done; err != nil {
 		t.Error(err)
