@@ -14,15 +14,15 @@ import (
 // A lease can settle only messages that it has read. So before a shard is given up, a draining successor reads up to
 // the messages of the inherited calls and results. It skips all others, which stay unsettled for the next holder.
 
-// mustRecordInherited reports whether the worker gives its shard up before it has recorded the results of inherited
-// calls. A draining successor then reads their messages.
+// mustRecordInherited reports whether the worker ends before it has recorded the results of inherited calls. A
+// successor then reads their messages.
 func (w *worker) mustRecordInherited() bool {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	if w.succession.draining {
+	if w.succession.draining || w.served {
 		return false
 	}
-	return w.held.Err() != nil && w.r.relay.publishing.Err() == nil && w.hasInheritedResults()
+	return w.r.relay.publishing.Err() == nil && w.hasInheritedResults()
 }
 
 // drainRevoked replaces a worker whose lease was revoked during a stop, a pause or a handover. The

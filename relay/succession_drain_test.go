@@ -2,13 +2,11 @@ package relay_test
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/broker/membroker"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
@@ -23,16 +21,17 @@ func TestStopRecordsAnAcknowledgementBehindABacklog(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := memstore.New(memstore.Options{Shards: 1})
 				backlog := testsize.Pick(2000, 200_000)
-				for i := range backlog {
-					enqueue(t, store, outbox.Message{Topic: "down", Key: fmt.Sprint(i % 3)})
+				for range backlog {
+					enqueue(t, store, outbox.Message{Topic: "hot", Key: "hot"})
 				}
-				enqueue(t, store, outbox.Message{Topic: "up", Key: "last"})
+				enqueue(t, store, outbox.Message{Topic: "quiet", Key: "last"})
 				var calls atomic.Int32
 				called := make(chan struct{}, 2)
 				publisher := &membroker.Publisher{Broker: membroker.New()}
 				publisher.Before = func(_ context.Context, m outbox.Message) error {
-					if m.Topic == "down" {
-						return outbox.Unsent(outbox.Unavailable(errAway))
+					if m.Topic == "hot" {
+						time.Sleep(300 * time.Millisecond)
+						return nil
 					}
 					calls.Add(1)
 					called <- struct{}{}
@@ -45,23 +44,43 @@ func TestStopRecordsAnAcknowledgementBehindABacklog(t *testing.T) {
 				}
 				_, stop := start(t, config)
 				<-called
-				enqueue(t, store, outbox.Message{Topic: "up", Key: "last"})
+				enqueue(t, store, outbox.Message{Topic: "quiet", Key: "last"})
 				go discardSeq(t, store, int64(backlog+2))
 				time.Sleep(stopAfter)
 				synctest.Wait()
 				if err := stop(); err != nil {
 					t.Error(err)
 				}
-				status, err := admin.New(memstore.NewAdmin(store)).Status(t.Context(), admin.StatusOptions{})
-				if err != nil {
-					t.Fatal(err)
+				_, stop = start(t, config)
+				time.Sleep(time.Minute)
+				if err := stop(); err != nil || calls.Load() != 1 {
+					t.Errorf("%d calls, and the next relay returns %v", calls.Load(), err)
 				}
-				blocked, _ := status.Routes[0].Count(outbox.StateBlocked)
-				if unsent := status.Routes[0].Pending + blocked; unsent != int64(backlog) || calls.Load() != 1 {
-					t.Errorf("%d messages are unsent after %d calls, want the backlog of %d", unsent, calls.Load(), backlog)
-				}
-				time.Sleep(time.Minute) // for the discard
 			})
 		})
 	}
+}
+
+// A late commit of the key comes first in the new lease, so the inherited message follows it.
+func TestBatchTakesNoInheritedMessageAlong(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.batchSize, d.route.Concurrency = 5, 1
+		d.slowKeys(10*time.Second, outbox.Permanent(errTest))
+		late := d.store.Begin()
+		if err := outbox.NewWriter(d.store).Enqueue(d.Context(), late, message("slow", 0)); err != nil {
+			d.Fatal(err)
+		}
+		id := d.send("slow")
+		d.startWorker()
+		time.Sleep(time.Second)
+		if err := late.Commit(); err != nil {
+			d.Fatal(err)
+		}
+		d.send("other")
+		discardSeq(d.T, d.store, 3)
+		time.Sleep(time.Minute)
+		if calls, parked := len(d.callsWith(id)), parkedAs(d.store); calls != 1 || parked != "1 failed, 2 discarded" {
+			d.Errorf("%d calls, and parked %q", calls, parked)
+		}
+	})
 }

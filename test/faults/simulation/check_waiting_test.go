@@ -168,8 +168,10 @@ func (t *timeline) busy(holder *lifetime) cover {
 //
 // Guarantee 5: "At limits.parked_pending, the route stops reading".
 // Guarantee 5: "A memory that holds only a few messages per shard can be filled".
+// Guarantee 5: "if a shard's deferred messages lie in 10,000 separate ranges".
 func (t *timeline) atLimit(during span) bool {
-	if t.plan.oneMessageFillsMemory() {
+	isScattered := slices.ContainsFunc(t.past.routes[t.route].scattered, span{during.from - longestIdle, during.to}.contains)
+	if isScattered || t.plan.oneMessageFillsMemory() {
 		return true
 	}
 	limit := t.plan.Limits.ParkedPending

@@ -104,8 +104,9 @@ type routeHistory struct {
 	pauses    map[string][]span        // by name
 	outages   []*refusing
 	tenures   []*tenure
-	rereads   []span // from the replacement of a lease until it has read an inherited message
-	yields    []span // when a serving relay did not offer to take shards
+	scattered []time.Duration // when a settle left too many ranges of unsent messages
+	rereads   []span          // from the replacement of a lease until it has read an inherited message
+	yields    []span          // when a serving relay did not offer to take shards
 
 	backlog    []backlogChange
 	departures []departure

@@ -24,8 +24,11 @@ var knownBugs = []knownBug{
 	// Guarantee 13: "or by a lease if a discard or an erasure coincides with its last step".
 	// If a discard revokes a lease just before its release, the store keeps it, and the shard waits until it expires.
 	{"discard-spoils-a-release", func(c *checker, v violation) bool {
-		return (v.rule == ruleIdle || v.rule == ruleJoin) && slices.ContainsFunc(c.past.routes[v.route].tenures, func(t *tenure) bool {
-			return c.mayBeRevokedUnnoticed(v.route, t) && span{t.to, t.to}.plus(c.scale(c.plan.lease())).overlaps(v.during)
+		// The expiry also counts as a crash, and a trial records its attempt in advance.
+		isTrial := v.rule == ruleAttempts && slices.ContainsFunc(v.message.on[v.route].charges, func(c charge) bool { return c.forTrial })
+		return slices.ContainsFunc(c.past.routes[v.route].tenures, func(t *tenure) bool {
+			waits := (v.rule == ruleIdle || v.rule == ruleJoin) && span{t.to, t.to}.plus(c.scale(c.plan.lease())).overlaps(v.during)
+			return (waits || isTrial) && c.mayBeRevokedUnnoticed(v.route, t)
 		})
 	}},
 }

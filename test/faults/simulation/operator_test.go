@@ -38,6 +38,7 @@ func (a actOnLoads) run(w *world) {
 func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen func(*message) bool) {
 	filter := admin.Filter{Route: w.config()[route].Settings.Name}
 	w.operating.do(func() {
+		time.Sleep(time.Nanosecond) // the checker tells commands apart by their time
 		items, err := w.list(admin.Filter{Route: filter.Route, States: states})
 		w.locked(func() {
 			for _, item := range items {
