@@ -307,10 +307,11 @@ func pageTests[Tx any]() []storeTest[Tx] {
 				m.Payload = bytes.Repeat([]byte{'x'}, size)
 				all = append(all, m)
 			}
-			r.enqueue(all...)
+			r.enqueue(append(all, message("other", fmt.Sprint(n)))...)
 			lease := r.acquire()
-			r.largePages(lease, n, size)
-			r.close(lease) // messages that were delivered but not settled come again
+			last := r.largePages(lease, n+1, size)[n]
+			r.settle(lease, sent(last)...) // saves a position beyond the large ones
+			r.close(lease)                 // messages that were delivered but not settled come again
 			lease = r.acquire(owner("two"))
 			got := r.largePages(lease, n, size)
 			var outcomes []relay.Outcome
@@ -319,6 +320,23 @@ func pageTests[Tx any]() []storeTest[Tx] {
 			}
 			r.settle(lease, outcomes...)
 			r.largePages(lease, n, size)
+		}},
+		{name: "more unsettled messages than a page come again", since: v07, run: func(r *storeRig[Tx]) {
+			const page = 510 // a little more than the built-in stores read at once
+			r.enqueue(messages("", numbered(3*page)...)...)
+			lease := r.acquire()
+			var done, open []relay.Delivery // one long range stays open, and then many short ones
+			for i, d := range r.take(lease, 3*page) {
+				if i > page && i%2 == 1 {
+					done = append(done, d)
+				} else {
+					open = append(open, d)
+				}
+			}
+			r.settle(lease, sent(done...)...)
+			lease = r.acquire() // as after a crash
+			r.expect(lease, names(open)...)
+			r.quiet(lease)
 		}},
 		{name: "pending messages are called back", run: func(r *storeRig[Tx]) {
 			r.enqueue(message("", "a"), message("", "b"), message("k", "c"), message("k", "d"), message("", "e"))

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/credentials"
@@ -208,6 +210,35 @@ func TestCutting(t *testing.T) {
 		if fmt.Sprint(sizes) != fmt.Sprint(want) {
 			t.Errorf("requests of %v messages, want %v", sizes, want)
 		}
+	}
+}
+
+// slowClient takes a second for each request.
+type slowClient struct{ sns.HTTPClient }
+
+func (c slowClient) Do(r *http.Request) (*http.Response, error) {
+	time.Sleep(time.Second)
+	return c.HTTPClient.Do(r)
+}
+
+func TestConcurrencyIsReachedAndKept(t *testing.T) {
+	const requests = 12
+	for _, concurrency := range []int{1, 2, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			config := (&fake{answer: well}).config()
+			config.HTTPClient = slowClient{config.HTTPClient}
+			p, err := snsbroker.NewPublisher(snsbroker.PublisherConfig{
+				Client: sns.NewFromConfig(config), Topic: "arn:aws-cn:sns:cn-north-1:123456789012:orders", Concurrency: concurrency,
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			began := time.Now()
+			p.Publish(t.Context(), messages(t, 10*requests))
+			if got, want := time.Since(began), time.Duration(requests/concurrency)*time.Second; got != want {
+				t.Errorf("with a concurrency of %d, the requests took %v, want %v", concurrency, got, want)
+			}
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package redis_test
 
 import (
+	"context"
 	"net"
 	"strings"
 	"syscall"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/redisbroker"
+	"github.com/postrider/postrider/internal/wrap"
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/redisserver"
 )
@@ -61,6 +64,27 @@ func TestWaitForReplicas(t *testing.T) {
 		t.Fatal(err)
 	}
 	brokertest.Publish(t, p, more...)
+}
+
+func TestOneReplicaIsNotEnoughForTwo(t *testing.T) {
+	t.Parallel()
+	primary, _ := pair(t)
+	p := primary.publisher(redisbroker.PublisherConfig{Stream: primary.name("stream"), WaitReplicas: 2, WaitTimeout: 100 * time.Millisecond})
+	for _, publish := range []func(context.Context, []outbox.Message) []outbox.Result{p.Publish, wrap.RunOf(p)} {
+		brokertest.Until(t, "one replica has answered in time", func() bool {
+			results := publish(t.Context(), brokertest.Run(t, "key", 2))
+			if results[0].Err == nil {
+				t.Fatal("the message counts as sent")
+			}
+			brokertest.Wants(t, results[:1], brokertest.Unavailable)
+			return strings.Contains(results[0].Err.Error(), "only 1 of 2 replicas")
+		})
+	}
+
+	ownRig(t, redisserver.Options{Password: "pair"}).follow(primary, primary.server.Addr())
+	brokertest.Until(t, "two replicas suffice", func() bool {
+		return p.Publish(t.Context(), brokertest.Orders(t, 1))[0].Err == nil
+	})
 }
 
 // A failover loses what the new primary did not have, as the documentation says; what
