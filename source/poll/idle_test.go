@@ -120,6 +120,18 @@ func (i *idleLeases) next(at int) relay.Delivery {
 	panic("not reached")
 }
 
+// nextWithin is like next, but fails after so many looks for parked messages. A busy machine delays those, too.
+func (i *idleLeases) nextWithin(looks int64, at int) relay.Delivery {
+	i.t.Helper()
+	last := i.db.parkedLooks.Load() + looks
+	for began := time.Now(); len(i.got[at]) == 0; time.Sleep(10 * time.Millisecond) {
+		if i.db.parkedLooks.Load() > last || time.Since(began) > maxWait {
+			i.t.Fatalf("nothing came to lease %d within %d looks", at, looks)
+		}
+	}
+	return <-i.got[at]
+}
+
 // Leases that have nothing to do share one statement for each poll and one for
 // all parked messages; none of them reads the log or its parked messages.
 func TestIdleLeasesShareTheirStatements(t *testing.T) {
@@ -149,14 +161,14 @@ func TestIdleLeasesShareTheirStatements(t *testing.T) {
 }
 
 // What somebody changes about a parked message is noticed, by the lease that it
-// concerns.
+// concerns. Messages for tomorrow do not hide it.
 func TestIdleLeasesNoticeWhatBecomesDue(t *testing.T) {
 	t.Parallel()
 	i := newIdleLeases(t)
-	i.exec(`INSERT INTO postrider.log_2 (id, topic, payload) VALUES (gen_random_uuid(), 't', '')`)
-	for _, at := range []int{2, 6} {
+	i.exec(`INSERT INTO postrider.log_2 (id, topic, payload) SELECT gen_random_uuid(), 't', '' FROM generate_series(1, 3)`)
+	for _, at := range []int{2, 2, 2, 6, 6, 6} {
 		d := i.next(at)
-		if err := i.leases[at].Settle(t.Context(), []relay.Outcome{{Delivery: d, State: outbox.StateRetrying, Attempts: 1, RetryAfter: time.Hour}}); err != nil {
+		if err := i.leases[at].Settle(t.Context(), []relay.Outcome{{Delivery: d, State: outbox.StateRetrying, Attempts: 1, RetryAfter: 24 * time.Hour}}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -164,8 +176,8 @@ func TestIdleLeasesNoticeWhatBecomesDue(t *testing.T) {
 	for i.db.parkedLooks.Load() < began+2 { // until it is at rest again
 		time.Sleep(10 * time.Millisecond)
 	}
-	i.exec(`UPDATE postrider.parked SET due_at = now() WHERE route = 'two'`)
-	if d := i.next(6); !d.Parked || d.Attempts != 1 {
+	i.exec(`UPDATE postrider.parked SET due_at = now() WHERE route = 'two' AND seq = 2`)
+	if d := i.nextWithin(4, 6); !d.Parked || d.Attempts != 1 {
 		t.Errorf("%+v came", d)
 	}
 	select {
@@ -173,6 +185,8 @@ func TestIdleLeasesNoticeWhatBecomesDue(t *testing.T) {
 		t.Errorf("route one got %+v", d)
 	default:
 	}
+	i.exec(`UPDATE postrider.parked SET due_at = now() WHERE route = 'one' AND seq = 2`)
+	i.nextWithin(4, 2)
 }
 
 // Whichever lease ends, the others go on, and each is woken by its own shard.

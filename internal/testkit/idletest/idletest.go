@@ -188,9 +188,13 @@ func aFiredTimerEndsThePause(f fixture) {
 	}
 }
 
+// tomorrow parks a message that must not hide those that are due earlier.
+var tomorrow = relay.Outcome{State: outbox.StateRetrying, RetryAfter: 24 * time.Hour}
+
 func anOperatorsRetryArrives(f fixture) {
 	lease := f.acquire(f.t.Context(), 0)
 	f.park(lease, relay.Outcome{State: outbox.StateFailed})
+	f.park(lease, tomorrow)
 	received := f.receive(lease)
 	time.Sleep(longSilence)
 	_, err := f.Admin.Change(f.t.Context(), admin.Operation{Action: admin.Retry, Route: "route", Seqs: []int64{1}}, &admin.Entry{})
@@ -200,6 +204,7 @@ func anOperatorsRetryArrives(f fixture) {
 
 func aRetryIsPunctual(f fixture) {
 	lease := f.acquire(f.t.Context(), 0)
+	f.park(lease, tomorrow)
 	for _, delay := range []time.Duration{10 * time.Millisecond, 1300 * time.Millisecond, 40500 * time.Millisecond} {
 		f.park(lease, relay.Outcome{State: outbox.StateRetrying, RetryAfter: delay})
 		d := f.within(delay+time.Millisecond, f.receive(lease)) // SQLite's clock ticks in milliseconds
