@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { migrate, once, topic, transaction, work } from 'postrider';
 import { z } from 'zod';
-import { list, until } from './calls.js';
+import { endPool, list, until } from './calls.js';
 
 const databaseUrl = process.env.BATCHES_URL;
 const isMysql = databaseUrl.startsWith('mysql');
@@ -22,7 +22,7 @@ describe('batches', () => {
     await migrate(pool, { shards: 1 });
     await pool.query('CREATE TABLE effects (n SERIAL, route text, body integer)');
   });
-  after(() => pool.end());
+  after(() => endPool(pool));
 
   const lent = () => ({ pool, sql: (tx, text) => tx.query(text), close() {} });
   for (const [name, connect] of Object.entries({ lent, ...drivers })) {

@@ -55,3 +55,29 @@ export async function until(check) {
     }
   }
 }
+
+/** Waits until a pool of pg or mysql2 has all its connections back. */
+function expectWhole(pool) {
+  const lent = () => (pool.pool ? pool.pool._allConnections.length - pool.pool._freeConnections.length : pool.totalCount - pool.idleCount);
+  return until(() => assert.equal(lent(), 0, 'connections were not returned'));
+}
+
+/** Ends a pool, which must be whole and must have no open transaction. */
+export async function endPool(pool) {
+  try {
+    await expectWhole(pool);
+    if (!pool.pool) await expectNoTransaction(pool);
+  } catch (error) {
+    console.error(error);
+    process.exit(1); // a lent connection would keep the process alive
+  }
+  await pool.end();
+}
+
+async function expectNoTransaction(pool) {
+  const clients = await Promise.all(Array.from({ length: pool.idleCount }, () => pool.connect()));
+  for (const client of clients) {
+    await assert.rejects(client.query('SAVEPOINT probe'), 'a connection was returned with an open transaction');
+    client.release();
+  }
+}

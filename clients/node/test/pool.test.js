@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import pg from 'pg';
 import { enqueue, migrate, transaction, work } from 'postrider';
-import { list, until } from './calls.js';
+import { endPool, list, until } from './calls.js';
 
 const databaseUrl = process.env.DATABASE_URL;
 const admin = new pg.Pool({ connectionString: databaseUrl });
@@ -37,7 +37,7 @@ function notingPool(max, connectionString = databaseUrl) {
 async function start(t, pool, ...calls) {
   const records = [];
   const workers = [];
-  t.after(() => Promise.all(workers.map((worker) => worker.stop())).then(() => pool.end()));
+  t.after(() => Promise.all(workers.map((worker) => worker.stop())).then(() => endPool(pool)));
   for (const options of calls) workers.push(await work({ databaseUrl, log: (record) => records.push(record), route: { retry: { max_attempts: 1 } }, ...options }));
   return records;
 }

@@ -9,11 +9,12 @@ import { createInterface } from 'node:readline';
 import { after, before, test } from 'node:test';
 import pg from 'pg';
 import { migrate, transaction, work } from 'postrider';
+import { endPool, until } from './calls.js';
 
 const databaseUrl = process.env.DATABASE_URL;
 const pool = new pg.Pool({ connectionString: databaseUrl });
 before(() => migrate(pool, { shards: 1 }));
-after(() => pool.end());
+after(() => endPool(pool));
 
 const hour = 3_600_000;
 
@@ -123,4 +124,18 @@ test('an ordinary call has no limit, also behind a prefetched one', async (t) =>
 test('a worker with the option transaction asks for no prefetch', async (t) => {
   const relay = await start(t, { handler() {}, transaction: (run) => transaction(pool, run) });
   assert.equal(relay.first.prefetch, undefined);
+});
+
+// This comes last, because all tests share the pool and its budget.
+test('the calls that were given back have left all places free', async (t) => {
+  const { handler, started, finish } = heldHandler();
+  const relay = await start(t, { handler });
+  const calls = [1, 2, 3, 4, 5, 6, 7, 8]; // two of the ten connections are the application's
+  for (const call of calls) relay.deliver(call);
+  try {
+    await until(() => assert.deepEqual(started.sort(), calls));
+  } finally {
+    calls.forEach(finish);
+  }
+  for (let left = calls.length; left > 0; left--) assert.match(await relay.result(), /ok/);
 });

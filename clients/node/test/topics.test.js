@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { cancel, enqueued, migrate, once, PermanentError, Snooze, topic, transaction, work } from 'postrider';
 import { drain } from 'postrider/testing';
 import { z } from 'zod';
-import { cli, failure, list, until } from './calls.js';
+import { cli, endPool, failure, list, until } from './calls.js';
 
 const require = createRequire(import.meta.url);
 const databaseUrl = process.env.DATABASE_URL;
@@ -19,7 +19,7 @@ before(async () => {
   await migrate(pool, { shards: 1 });
   await pool.query('CREATE TABLE effects (n SERIAL, topic text, body text)');
 });
-after(() => pool.end());
+after(() => endPool(pool));
 
 const rowsOf = (result) => result.rows ?? result[0];
 const effect = (tx, m) => tx.query(`INSERT INTO effects (topic, body) VALUES ('${m.topic}', '${m.data.id ?? m.data}')`);

@@ -6,12 +6,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { enqueue, migrate, PermanentError, Snooze, transaction, UnavailableError, work } from 'postrider';
 import { drain } from 'postrider/testing';
-import { failure, list, refused, until } from './calls.js';
+import { endPool, failure, list, refused, until } from './calls.js';
 
 const databaseUrl = process.env.DATABASE_URL;
 const isMysql = databaseUrl.startsWith('mysql');
 const pool = isMysql ? (await import('mysql2/promise')).createPool(databaseUrl) : new (await import('pg')).Pool({ connectionString: databaseUrl }).on('error', () => {});
-after(() => pool.end());
+after(() => endPool(pool));
 
 const effect = (tx, m) => tx.query(`INSERT INTO effects (topic, body) VALUES ('${m.topic}', '${m.payload}')`);
 const effects = (topic) => pool.query(`SELECT body FROM effects WHERE topic = '${topic}' ORDER BY n`).then((r) => (r.rows ?? r[0]).map((row) => row.body));

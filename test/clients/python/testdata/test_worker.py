@@ -12,6 +12,7 @@ import threading
 import time
 import unittest
 from collections import Counter
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, ExitStack, contextmanager, nullcontext, suppress
 from datetime import timedelta
@@ -33,7 +34,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 import postrider
 import postrider.aio
-from postrider import Message, WorkerError, _sql
+from postrider import Message, WorkerError, _budget, _sql
 from postrider._driver_choice import driver_of
 from postrider.django import database_url
 
@@ -51,6 +52,28 @@ if not MYSQL:
 def setUpModule():
     postrider.migrate(connections["admin"], shards=1)
     admin("CREATE TABLE IF NOT EXISTS handled (n serial, worker text, step text)")
+    unittest.enterModuleContext(mock.patch.object(_budget, "join", noting_lane))
+    unittest.addModuleCleanup(expect_no_leak)
+
+
+lanes = []  # of the workers that have stopped
+
+
+@contextmanager
+def noting_lane(*args: object, join: Callable = _budget.join) -> Iterator[_budget.Lane]:
+    with join(*args) as lane:
+        try:
+            yield lane
+        finally:
+            lanes.append(lane)
+
+
+def expect_no_leak() -> None:
+    """Calls can outlast their worker, so this waits."""
+    deadline = time.monotonic() + PATIENCE
+    while taken := [(lane.running, len(lane.waiting)) for lane in lanes if lane.running or lane.waiting]:
+        assert time.monotonic() < deadline, f"stopped workers have running and waiting calls: {taken}"
+        time.sleep(0.05)
 
 
 def engine_url(postgresql, mysql):
