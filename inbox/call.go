@@ -31,6 +31,7 @@ type call struct {
 	batch     *contract.Batch // nil unless it is a call of PublishBatch
 	abandoned chan error      // gets the call's result if it is abandoned
 	inEffect  atomic.Bool
+	hasBegun  atomic.Bool
 }
 
 type callKey struct{}
@@ -88,6 +89,16 @@ func (c *call) beginWait(ctx context.Context) (end func()) {
 		}
 		c.progress.SetWaiting(false)
 	})
+}
+
+// begin returns an error if the effect may no longer start. Once it has started, a middleware may run it again.
+func (c *call) begin(ctx context.Context) error {
+	if c == nil || c.hasBegun.Load() {
+		return nil
+	}
+	err := contract.CheckStart(ctx)
+	c.hasBegun.Store(err == nil)
+	return err
 }
 
 // supervise runs an effect, and abandons it if it outlives its context. An abandoned effect always

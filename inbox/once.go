@@ -118,6 +118,9 @@ func (o *once[Tx]) transact(ctx context.Context, t *contract.Transaction, m outb
 		if c != nil && ctx.Err() != nil { // it ended during the wait
 			return context.Cause(ctx)
 		}
+		if err := c.begin(ctx); err != nil {
+			return err
+		}
 		reached = handling
 		return c.supervise(ctx, t, func() error { return o.effect(ctx, tx, m) })
 	})

@@ -95,8 +95,28 @@ func HasReservation(ctx context.Context) bool { return ctx.Value(reservationKey{
 // ErrRecordHeld is what a store's Record wraps if it does not wait for another transaction; see WithNoWait.
 var ErrRecordHeld = errors.New("another transaction holds its inbox record")
 
-// ErrUnstarted is the result of a call that the publisher gives back; see Inbox.ExtraCalls. The call counts as not made.
-var ErrUnstarted = errors.New("the handler had no free slot for the message")
+// ErrUnstarted is the result of a call that the publisher gives back; see Inbox.ExtraCalls and CheckStart. The call
+// counts as not made.
+var ErrUnstarted = errors.New("the handler could not start in time")
+
+// PromptStart is how long a call may take to reach its handler without counting as having waited.
+const PromptStart = 100 * time.Millisecond
+
+type startCheckKey struct{}
+
+// WithStartCheck returns the context of a handler's call, in which CheckStart calls check.
+func WithStartCheck(ctx context.Context, check func() error) context.Context {
+	return context.WithValue(ctx, startCheckKey{}, check)
+}
+
+// CheckStart asks the relay whether a handler may still start, after its call has waited. If not, the call must
+// end with the error, which wraps ErrUnstarted.
+func CheckStart(ctx context.Context) error {
+	if check, ok := ctx.Value(startCheckKey{}).(func() error); ok {
+		return check()
+	}
+	return nil
+}
 
 type noWaitKey struct{}
 

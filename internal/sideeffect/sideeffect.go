@@ -65,6 +65,9 @@ func Run(ctx context.Context, known Inbox, id uuid.UUID, log *slog.Logger, effec
 	case done:
 		return nil
 	}
+	if err := contract.CheckStart(ctx); err != nil {
+		return err
+	}
 	if err := effect(); err != nil {
 		return err
 	}

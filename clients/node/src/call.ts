@@ -25,6 +25,10 @@ export class Call {
   checkout?: Checkout;
   /** Set if the relay has sent the call ahead of its turn. See "Prefetch" in clients/PROTOCOL.md. */
   prefetched?: Prefetched;
+  /** From this time of `Date.now`, the handler needs the relay's consent. See "Late starts" in clients/PROTOCOL.md. */
+  askAfter?: number;
+  onAsk?: () => void;
+  onAnswer?: (allowed: boolean) => void;
   private controller?: AbortController;
 
   constructor(
@@ -67,11 +71,26 @@ export class Call {
     if (this.cancelled) return;
     this.cancelled = reason;
     this.onCancel?.(reason);
+    this.onAnswer?.(false);
     this.controller?.abort(reason);
   }
 
   throwIfCancelled(): void {
     if (this.cancelled) throw this.cancelled;
+  }
+
+  get mustAsk(): boolean {
+    return Date.now() >= (this.askAfter ?? Infinity);
+  }
+
+  /** Rejects if the handler may no longer start. */
+  async askToStart(): Promise<void> {
+    const allowed = await new Promise<boolean>((resolve) => {
+      this.onAnswer = resolve;
+      this.onAsk?.();
+    });
+    this.throwIfCancelled();
+    if (!allowed) throw unstarted();
   }
 
   /** A timer is not enough: after a blocked event loop, the call may get its slot before the timer fires. */

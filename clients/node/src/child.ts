@@ -25,7 +25,9 @@ type Line =
       message?: LineMessage;
       messages?: LineMessage[];
       prefetched?: Prefetched;
+      ask_after_ms?: number;
     }
+  | { type: 'answer'; call: number; allowed?: boolean }
   | { type: 'cancel'; call: number }
   | { type: 'abandon'; call: number; terminated?: boolean }
   | { type: 'probe' | 'drop'; call: number }
@@ -139,6 +141,8 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
     // `begin` goes out at once, because the handler may block the event loop.
     const call = new Call(handler.name, timed ? () => writer.sendNow({ type: 'begin', call: line.call }) : undefined);
     call.prefetched = line.prefetched;
+    call.askAfter = line.ask_after_ms;
+    call.onAsk = () => writer.sendNow({ type: 'ask', call: line.call });
     const finish = (result: Result): void => {
       if (!calls.delete(line.call)) return;
       const reply = { type: 'result', call: line.call, ...result };
@@ -183,6 +187,8 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
         return parent.waiting();
       case 'deliver':
         return deliver(line);
+      case 'answer':
+        return calls.get(line.call)?.onAnswer?.(line.allowed === true);
       case 'cancel':
         return cancel(calls.get(line.call), 'the relay cancelled the handler');
       case 'abandon':

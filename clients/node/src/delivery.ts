@@ -135,6 +135,7 @@ class Delivery {
       if (claim) {
         this.call.throwIfCancelled();
         this.call.throwIfLate();
+        if (this.call.mustAsk && this.call.begunAt === undefined) await this.call.askToStart();
         attempt.stage = 'handling';
         this.call.begin();
         const running = tracking(tx, (calls) => this.runHandler(tx, claim, calls));

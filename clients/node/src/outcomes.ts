@@ -17,8 +17,9 @@ const mark = Symbol.for('postrider.outcome');
 export const withOutcome = (error: Error, result: Result): Error =>
   Object.defineProperty(error, mark, { value: result });
 
-/** Gives a prefetched call back. */
-export const unstarted = (): Error => withOutcome(new Error('the handler had no free slot'), { outcome: 'unstarted' });
+/** Gives a call back whose handler has not started. */
+export const unstarted = (): Error =>
+  withOutcome(new Error('the handler could not start in time'), { outcome: 'unstarted' });
 
 /** Throw it to get the message again later. It spends no attempt, and only the message's key waits. */
 export class Snooze extends Error {

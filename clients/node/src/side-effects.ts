@@ -30,6 +30,7 @@ export class SideEffects {
   private async run(incoming: Incoming, call: Call): Promise<Delivered> {
     try {
       call.throwIfCancelled();
+      if (call.mustAsk) await call.askToStart();
       call.begin();
       await this.runner.run(undefined, [incoming], call);
       return { outcome: 'ok' };

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"context"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +18,7 @@ type call struct {
 	handler  string
 	messages []uuid.UUID
 	progress *contract.Progress
+	permit   func() bool    // see permitStart
 	began    chan time.Time // gets a value when the parent reports that the handler has begun
 	result   chan input
 	probed   chan deadconn.State // gets the parent's answer to a probe
@@ -35,8 +37,9 @@ type calls struct {
 	answered time.Time // when a handler last returned without reporting an outage
 }
 
-func (cs *calls) add(handler string, messages []uuid.UUID, progress *contract.Progress) *call {
-	c := &call{handler: handler, messages: messages, progress: progress, began: make(chan time.Time, 1), result: make(chan input, 1)}
+func (cs *calls) add(ctx context.Context, handler string, messages []uuid.UUID) *call {
+	c := &call{handler: handler, messages: messages, progress: contract.ProgressOf(ctx), began: make(chan time.Time, 1), result: make(chan input, 1)}
+	c.permit = func() bool { return permitStart(ctx) }
 	c.probed, c.ended = make(chan deadconn.State, 1), make(chan struct{})
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -47,6 +50,26 @@ func (cs *calls) add(handler string, messages []uuid.UUID, progress *contract.Pr
 	c.number = cs.last
 	cs.running[c.number] = c
 	return c
+}
+
+// permitStart reports whether the parent may start a call's handler within contract.PromptStart. The relay does not
+// replace a revoked lease during that time, so an erasure does not return.
+func permitStart(ctx context.Context) bool {
+	_, endStep := contract.StepContext(ctx)
+	if contract.CheckStart(ctx) != nil {
+		endStep()
+		return false
+	}
+	time.AfterFunc(contract.PromptStart, endStep)
+	return true
+}
+
+// mayStart answers a parent whose call has waited for longer.
+func (cs *calls) mayStart(number int64) bool {
+	cs.mu.Lock()
+	c := cs.running[number]
+	cs.mu.Unlock()
+	return c != nil && c.permit()
 }
 
 // begin notes that a call's handler has its connection. It ignores an unknown call.

@@ -82,6 +82,8 @@ func (p *parent) read(in *bufio.Reader, stop func()) error {
 			stop()
 		case "result":
 			p.calls.end(line)
+		case "ask":
+			p.send(output{Type: "answer", Call: line.Call, Allowed: p.calls.mayStart(line.Call)})
 		case "begin":
 			p.calls.begin(line.Call)
 		case "probed":

@@ -87,6 +87,8 @@ type output struct {
 	Message    *message    `json:"message,omitempty"`
 	Messages   []*message  `json:"messages,omitempty"`
 	Prefetched *prefetched `json:"prefetched,omitempty"`
+	AskAfter   int64       `json:"ask_after_ms,omitempty"` // Unix time
+	Allowed    bool        `json:"allowed,omitempty"`
 	Terminated bool        `json:"terminated,omitempty"`
 	Quick      bool        `json:"quick,omitempty"`
 	Error      string      `json:"error,omitempty"`

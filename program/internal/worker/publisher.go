@@ -30,6 +30,8 @@ const (
 	forgetEvery = time.Hour
 )
 
+var errUnstarted = outbox.Unsent(outbox.Unavailable(contract.ErrUnstarted))
+
 // publisher has the parent handle each message. It is the counterpart of inbox.Inbox.Publisher.
 type publisher struct {
 	parent         *parent
@@ -103,12 +105,18 @@ func (p *publisher) handle(ctx context.Context, msgs []outbox.Message) error {
 	if err := p.incomplete.check(msgs); err != nil {
 		return err
 	}
+	if !permitStart(ctx) {
+		return errUnstarted
+	}
 	d := p.deliver(ctx, msgs)
 	if d.detached {
 		return outbox.Unavailable(errUnresponsive)
 	}
 	if d.result.Outcome == "ok" {
 		return nil
+	}
+	if d.result.Outcome == "unstarted" {
+		return errUnstarted
 	}
 	err := errors.New(cmp.Or(d.result.Error, "the handler gave no reason"))
 	if len(msgs) > 1 {
@@ -119,8 +127,6 @@ func (p *publisher) handle(ctx context.Context, msgs []outbox.Message) error {
 	}
 	m := msgs[0]
 	switch d.result.Outcome {
-	case "unstarted":
-		return outbox.Unsent(outbox.Unavailable(contract.ErrUnstarted))
 	case "permanent":
 		return outbox.Permanent(err)
 	case "snooze":
@@ -214,7 +220,7 @@ func (p *publisher) deliver(ctx context.Context, msgs []outbox.Message) (d deliv
 	c := p.parent.calls.reattach(p.route.Name, msgs[0].ID, contract.ProgressOf(ctx))
 	isNew := c == nil
 	if isNew {
-		c = p.parent.calls.add(p.route.Name, idsOf(msgs), contract.ProgressOf(ctx))
+		c = p.parent.calls.add(ctx, p.route.Name, idsOf(msgs))
 	}
 	var timeout <-chan time.Time
 	startClock := func(now time.Time) {
@@ -271,7 +277,7 @@ func idsOf(msgs []outbox.Message) []uuid.UUID {
 }
 
 func (p *publisher) deliveryLine(ctx context.Context, c *call, msgs []outbox.Message) output {
-	line := output{Type: "deliver", Call: c.number, Handler: c.handler}
+	line := output{Type: "deliver", Call: c.number, Handler: c.handler, AskAfter: time.Now().Add(contract.PromptStart).UnixMilli()}
 	if p.batchSize == 0 {
 		line.Message = messageOf(msgs[0], contract.AttemptOf(ctx, 0))
 		return line

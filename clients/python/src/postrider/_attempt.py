@@ -116,6 +116,7 @@ class Attempt:
                         raise driver.refusal()
                 driver.on_commit(lambda: self.begin_hooks(hooks, driver))  # runs before those of the handler
                 if self.keep_new(driver.run(self.record())):
+                    self.call.check_start()
                     with self.handling(driver):
                         for function, argument in self.handler.dispatch.steps(self.new):
                             call(function, tx, argument)
@@ -142,6 +143,7 @@ class Attempt:
                         if not await driver.is_open():
                             raise driver.refusal()
                     if self.keep_new(await driver.run(self.record())):
+                        await self.call.check_start_async()
                         with self.handling(driver):
                             for function, argument in self.handler.dispatch.steps(self.new):
                                 await call_async(function, tx, argument)

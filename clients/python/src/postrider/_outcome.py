@@ -16,11 +16,16 @@ Result = dict[str, Any]
 
 OK: Result = {"outcome": "ok"}
 CANCELLED: Result = {"outcome": "error", "error": "the handler was cancelled"}
+UNSTARTED: Result = {"outcome": "unstarted", "error": "the handler could not start in time"}
 STILL_CALLING: Result = {"outcome": "snooze", "error": "an earlier call has not returned", "delay_ms": 1000}
 
 
 class Held(Exception):
     """Another open transaction has the inbox record."""
+
+
+class Unstarted(Exception):
+    """The call has waited, and the relay no longer lets its handler start."""
 
 
 def unwrap(error: BaseException) -> BaseException:
@@ -30,6 +35,8 @@ def unwrap(error: BaseException) -> BaseException:
 
 
 def before_handler(error: BaseException) -> Result:
+    if isinstance(error, Unstarted):
+        return UNSTARTED
     if isinstance(error, Held) or is_lock_conflict(error):
         text = "another transaction holds its inbox record; if its process is frozen, resume or stop it"
         return _result("held", text)
@@ -38,6 +45,8 @@ def before_handler(error: BaseException) -> Result:
 
 def of_function(error: BaseException) -> Result:
     """Return what the error means whether or not the function had a transaction."""
+    if isinstance(error, Unstarted):
+        return UNSTARTED
     if isinstance(error, Snooze):
         delay = min(max(error.delay, timedelta(0)), _MAX_SNOOZE) // timedelta(milliseconds=1)
         return {**_result("snooze", str(error)), "delay_ms": delay}

@@ -1,5 +1,6 @@
 """Runs `postrider worker` as a child process, and restarts it. clients/PROTOCOL.md describes the protocol."""
 
+import asyncio
 import json
 import logging
 import subprocess
@@ -7,6 +8,7 @@ import threading
 import time
 from base64 import b64decode
 from collections.abc import Callable
+from concurrent.futures import Future, InvalidStateError
 from contextlib import suppress
 from datetime import datetime
 from typing import IO, Any, cast
@@ -16,6 +18,7 @@ from . import _binary
 from ._errors import WorkerError
 from ._message import Received
 from ._options import Config
+from ._outcome import Unstarted
 
 log = logging.getLogger("postrider")
 
@@ -76,6 +79,8 @@ class Call:
         self.messages = [_received(message) for message in messages]
         self.message = self.messages[0]  # names the call in logs and locks
         self.child, self.number, self.handler = child, number, handler
+        self.ask_after_ms: int | None = None  # Unix time; see "Late starts" in the protocol
+        self.allowed: Future[bool] = Future()
         self.has_begun = False
         self.cancelled = False
         self.is_terminated = False  # the child has ended the transaction's session
@@ -83,6 +88,24 @@ class Call:
         self.on_abandon: Callable[[], object] | None = None
         self.on_probe: Callable[[bool], object] | None = None  # takes `quick`
         self.on_drop: Callable[[], object] | None = None
+
+    def check_start(self) -> None:
+        if self.ask_if_late() and not self.allowed.result():
+            raise Unstarted
+
+    async def check_start_async(self) -> None:
+        if self.ask_if_late() and not await asyncio.wrap_future(self.allowed):
+            raise Unstarted
+
+    def ask_if_late(self) -> bool:
+        is_late = self.ask_after_ms is not None and time.time() * 1000 >= self.ask_after_ms
+        if is_late:
+            self.child.send(type="ask", call=self.number)
+        return is_late
+
+    def set_allowed(self, allowed: bool) -> None:
+        with suppress(InvalidStateError):  # an answer and a cancellation can both come
+            self.allowed.set_result(allowed)
 
     def begin(self, *, has_timeout: bool) -> None:
         self.has_begun = True
@@ -104,6 +127,7 @@ class Call:
             self.cancelled = True
             if on_cancel := self.on_cancel:
                 on_cancel()
+            self.set_allowed(False)
 
     def abandon(self) -> None:
         """Try until there is a result, because a call cannot be abandoned during its commit."""
@@ -212,7 +236,10 @@ class Relay(threading.Thread):
                     handler = event.get("handler") or self.config.handlers[0].name
                     messages = event.get("messages") or [event["message"]]
                     call = child.calls[event["call"]] = Call(child, event["call"], handler, messages)
+                    call.ask_after_ms = event.get("ask_after_ms")
                     self.deliver(call)
+                case "answer" if running := child.calls.get(event["call"]):
+                    running.set_allowed(bool(event.get("allowed")))
                 case "cancel" if running := child.calls.get(event["call"]):
                     running.cancel()
                     if not child.has_progress:  # it will not send `abandon`

@@ -35,6 +35,7 @@ class SideEffect(Attempt):
 
     def run(self) -> None:
         try:
+            self.call.check_start()
             with _django_state.checking_health(), self.interruptible(), self.calling():
                 for function, message in self.handler.dispatch.steps(self.messages):
                     call(function, message)
@@ -44,6 +45,7 @@ class SideEffect(Attempt):
 
     async def run_async(self) -> None:
         try:
+            await self.call.check_start_async()
             with self.calling():
                 for function, message in self.handler.dispatch.steps(self.messages):
                     await call_async(function, message)
