@@ -243,9 +243,14 @@ func (w *worker) chooseRecalls(now time.Time) (seqs []int64) {
 		})
 	}
 	for _, move := range w.r.plan(usage, now) {
-		seqs = w.aside.Recall(seqs, groups[move.Row], move.Slots, now)
+		seqs = w.aside.Recall(seqs, groups[move.Row], move.Slots, w.r.isAway, now)
 	}
 	return seqs
+}
+
+func (r *route) isAway(destination string) bool {
+	d := r.destinations[destination]
+	return d != nil && d.isAway()
 }
 
 // waitingOf counts the waiting messages of a flow, which may be aside.AnyFlow.

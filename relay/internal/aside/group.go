@@ -65,7 +65,7 @@ func (r *Record) Waits(why Reason) bool {
 }
 
 // Recall chooses up to n waiting messages of a group, and appends their numbers to seqs.
-func (r *Record) Recall(seqs []int64, g *Group, n int, now time.Time) []int64 {
+func (r *Record) Recall(seqs []int64, g *Group, n int, isAway func(destination string) bool, now time.Time) []int64 {
 	limit := min(len(seqs)+n, MaxRecall)
 	visited := map[*parkedKey]bool{}
 	seen := 0
@@ -80,17 +80,18 @@ func (r *Record) Recall(seqs []int64, g *Group, n int, now time.Time) []int64 {
 			seqs = r.recall(seqs, seq, now)
 		case !visited[e.key]:
 			visited[e.key] = true
-			seqs = r.recallRetried(seqs, e.key, limit, now)
+			seqs = r.recallRetried(seqs, e.key, limit, isAway, now)
 		}
 	}
 	return seqs
 }
 
-// recallRetried recalls the retried messages of a key in their order, up to one that waits for a time.
-func (r *Record) recallRetried(seqs []int64, k *parkedKey, limit int, now time.Time) []int64 {
+// recallRetried recalls the retried messages of a key in their order, up to one that waits for a time or for
+// its destination. Those behind it would only be parked again.
+func (r *Record) recallRetried(seqs []int64, k *parkedKey, limit int, isAway func(string) bool, now time.Time) []int64 {
 	for _, p := range k.retried {
 		e := r.entries[p.seq]
-		if len(seqs) >= limit || !e.group.Cause.recallable() {
+		if len(seqs) >= limit || !e.group.Cause.recallable() || isAway(e.group.Destination) {
 			break
 		}
 		if e.state == Parked {

@@ -54,7 +54,9 @@ func (f *prefetcher) inSlot(ctx context.Context, m outbox.Message, handle func(c
 	defer f.calls.Add(-1)
 	if result.Err = f.takeSlot(ctx, m); result.Err == nil {
 		defer func() { <-f.slots }()
-		result = handle(context.WithValue(ctx, waitedKey{}, time.Since(called)))
+		if result.Err = contract.CheckStart(ctx); result.Err == nil {
+			result = handle(context.WithValue(ctx, waitedKey{}, time.Since(called)))
+		}
 	}
 	if result.Err == nil && m.Expires.IsZero() {
 		f.awaited.Add(-1)
