@@ -266,8 +266,8 @@ type returning []waiting
 type waiting struct {
 	seq, arrival int64
 	// waited means that the message came again and had to wait, after the last time that
-	// any message was refused. If it comes once more, the store has no earlier message of
-	// the key left.
+	// any message was refused or an earlier one was blocked. Outcomes commit in order. So if it
+	// comes once more, the store has no earlier message of the key left.
 	waited bool
 }
 
@@ -316,5 +316,8 @@ func (l returning) index(seq int64) int {
 
 func (l *returning) insert(w waiting) {
 	i, _ := slices.BinarySearchFunc(*l, w, func(a, b waiting) int { return cmp.Compare(a.arrival, b.arrival) })
+	for later := i; later < len(*l); later++ { // the store may hand them out before it has this one back
+		(*l)[later].waited = false
+	}
 	*l = slices.Insert(*l, i, w)
 }

@@ -1,6 +1,8 @@
 package relay
 
 import (
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -45,6 +47,44 @@ func TestReturningMessagesKeepTheirOrder(t *testing.T) {
 		}
 		if got := strings.Join(got, " "); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+// The store hands out a key's messages in order, but skips those whose outcome it has not committed yet. Reads and
+// commits interleave at random. A row that was deleted by hand must not stall the key.
+func TestReturningMessagesKeepTheirOrderWithLateCommits(t *testing.T) {
+	const messages = 8
+	for seed := range uint64(2000) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var list returning
+		var due, uncommitted, passed []int64
+		if seed%2 == 0 {
+			list.follows(&Delivery{}) // the deleted row
+		}
+		followers := 1 + random.Int64N(messages)
+		for n := int64(1); n <= messages; n++ {
+			if n <= followers {
+				list.follows(&Delivery{Seq: n, Arrival: n})
+				uncommitted = append(uncommitted, n)
+			} else {
+				due = append(due, n)
+			}
+		}
+		for step := 0; step < 10_000 && len(passed) < messages; step++ {
+			switch {
+			case random.IntN(2) == 0 && len(uncommitted) > 0:
+				due, uncommitted = append(due, uncommitted[0]), uncommitted[1:]
+				slices.Sort(due)
+			case len(due) == 0:
+			case list.mustWait(&Delivery{Seq: due[0], Arrival: due[0]}):
+				uncommitted, due = append(uncommitted, due[0]), due[1:]
+			default:
+				passed, due = append(passed, due[0]), due[1:]
+			}
+		}
+		if len(passed) != messages || !slices.IsSorted(passed) {
+			t.Fatalf("seed %d: the messages pass as %v", seed, passed)
 		}
 	}
 }
