@@ -64,7 +64,7 @@ func newConnector(config *mysql.Config) (*connector, error) {
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	login, cancel := context.WithTimeout(ctx, c.timeout) // the driver limits only the dial
 	defer cancel()
-	s := &socket{connector: c}
+	s := &socket{connector: c, endStatement: func() {}}
 	opened, err := c.Connector.Connect(context.WithValue(login, socketKey{}, s))
 	const wrongLogin = 1045
 	if hasCode(err, wrongLogin) && c.logger != nil {
@@ -112,6 +112,11 @@ func (c *conn) IsValid() bool {
 	return !c.inTransaction && c.generation == c.connector.generation.Load() && c.driverConn.IsValid()
 }
 
+func (c *conn) Close() error {
+	defer c.socket.endStatement()
+	return c.driverConn.Close()
+}
+
 func (c *conn) ResetSession(ctx context.Context) error {
 	if !c.IsValid() {
 		return driver.ErrBadConn
@@ -121,12 +126,16 @@ func (c *conn) ResetSession(ctx context.Context) error {
 
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	began := time.Now()
+	ctx, stop := c.socket.watchStatement(ctx)
+	defer stop()
 	rows, err := c.driverConn.QueryContext(ctx, query, args)
 	return rows, c.noted(err, began)
 }
 
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	began := time.Now()
+	ctx, stop := c.socket.watchStatement(ctx)
+	defer stop()
 	result, err := c.driverConn.ExecContext(ctx, query, args)
 	return result, c.noted(err, began)
 }
@@ -134,12 +143,12 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 // noted returns the error of a statement. It drops all connections if the server seems to be frozen,
 // gone or demoted.
 func (c *conn) noted(err error, began time.Time) error {
+	if err != nil && c.socket.dropped.Load() {
+		err = fmt.Errorf("the database connection stopped answering: %w", mysql.ErrInvalidConn)
+	}
 	frozen := errors.Is(err, context.DeadlineExceeded) && time.Since(began) > time.Second/2
 	if frozen || errors.Is(err, mysql.ErrInvalidConn) || hasCode(err, readOnlyCodes...) {
 		c.endGeneration()
-	}
-	if err != nil && c.socket.dropped.Load() {
-		return fmt.Errorf("the database connection stopped answering: %w", err)
 	}
 	return err
 }

@@ -60,6 +60,7 @@ func (d database) behindProxy(text string, disturb func(to net.Conn, packet []by
 	}()
 	login := d.login.Clone()
 	login.Net, login.Addr = "tcp", listener.Addr().String()
+	login.DialFunc = new(net.Dialer).DialContext
 	return login
 }
 
@@ -78,6 +79,9 @@ func TestSilentConnectionIsReplaced(t *testing.T) {
 					}
 					<-t.Context().Done()
 				})
+				if name == "request" {
+					login.DialFunc = nil
+				}
 				var to destination
 				start(t, relay.Config{Store: open(t, login), Owner: "first", Lease: silentLease, Routes: []relay.Route{to.route("main")}})
 				d.arrived(&to)
@@ -106,6 +110,30 @@ func TestSlowReadKeepsItsConnection(t *testing.T) {
 
 		// An operator shares the relay's pool, and the server is silent while it works.
 		d.exec(`CREATE TRIGGER slow BEFORE INSERT ON postrider_audit FOR EACH ROW SET @slept = sleep(3)`)
+		_, err = admin.New(store.Admin()).Pause(t.Context(), "main", "anna", "")
+		must(t, err)
+	})
+}
+
+func TestSlowStatementOutlastsARefusedConnection(t *testing.T) {
+	t.Parallel()
+	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
+		d := migrated(t, mysqltest.Database(t, f), 1)
+		d.exec(`CREATE TRIGGER slow BEFORE INSERT ON postrider_audit FOR EACH ROW SET @slept = sleep(2)`)
+		var isFull atomic.Bool
+		login := d.behindProxy("INTO postrider_audit", func(to net.Conn, packet []byte) {
+			isFull.Store(true)
+			_, _ = to.Write(packet)
+		})
+		login.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if isFull.Load() {
+				return nil, errors.New("too many connections")
+			}
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+		store := open(t, login)
+		_, err := store.Acquire(t.Context(), relay.Claim{Route: "main", Owner: "first", TTL: silentLease, Topics: []string{"**"}})
+		must(t, err)
 		_, err = admin.New(store.Admin()).Pause(t.Context(), "main", "anna", "")
 		must(t, err)
 	})

@@ -35,6 +35,9 @@ func settingsOf(d config.Database) (*mysql.Config, error) {
 		return nil, advice.Usage(fmt.Errorf("database %s: %w", d, err), "")
 	}
 	u.DialFunc, u.ConnectionAttributes = Detour, "program_name:postrider"
+	if u.DialFunc == nil { // with one, the store also notices a response that stalls halfway
+		u.DialFunc = new(net.Dialer).DialContext
+	}
 	return u.Config, u.Apply(mysql.BeforeConnect(func(ctx context.Context, at *mysql.Config) (err error) {
 		if err := renew(d, u.Login, at); err != nil || source == nil {
 			return err
