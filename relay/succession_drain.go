@@ -65,8 +65,7 @@ func (r *route) reacquire(w *worker, claim Claim) (Lease, leaseCapabilities, err
 	}
 }
 
-// endWhenDrained ends the worker once it has recorded what it has inherited, or can leave the calls behind. It waits
-// only briefly after its last progress, because the store may not hand out every message again.
+// endWhenDrained ends the worker once it has recorded what it has inherited, or can leave the calls behind.
 func (w *worker) endWhenDrained() {
 	defer w.cancel()
 	for w.r.relay.publishing.Err() == nil {
@@ -74,7 +73,7 @@ func (w *worker) endWhenDrained() {
 		if w.r.rules.keepsShard {
 			w.r.followPause(&w.clock)
 		}
-		isRereading := w.hasInheritedResults() && time.Since(w.succession.lastProgress) < rereadTime
+		isRereading := w.hasInheritedResults() && time.Since(w.succession.lastProgress) < w.rereadPatience()
 		isDrained := !isRereading && (len(w.succession.inherited) == 0 || w.mayLeaveCalls())
 		w.r.mu.Unlock()
 		if isDrained || !backoff.Pause(w.ctx, settleLater) {
@@ -94,6 +93,21 @@ func (w *worker) isSearching() bool {
 }
 
 // The following methods need the route's mutex.
+
+// rereadPatience returns how long a draining worker waits without progress. Only a message that is certainly unsettled
+// in the message table must come again, however slow the store is.
+func (w *worker) rereadPatience() time.Duration {
+	s := &w.succession
+	if s.isUncertain || w.can.discards == nil {
+		return rereadTime
+	}
+	for _, o := range s.sent {
+		if w.ledger.hasAcknowledged(&o.Delivery) {
+			return max(w.r.relay.config.Lease, rereadTime)
+		}
+	}
+	return rereadTime
+}
 
 // skips reports whether a draining worker has no use for a message. It must not even block it, because it may have
 // skipped an earlier one of the key.

@@ -84,3 +84,18 @@ func TestBatchTakesNoInheritedMessageAlong(t *testing.T) {
 		}
 	})
 }
+
+func TestStopWaitsForASlowReadOfAnInheritedSuccess(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.slowKeys(2*time.Second, nil)
+		d.send("slow", "slow")
+		w := d.startWorker()
+		time.Sleep(time.Second)
+		w.locked.Store(true)
+		discardSeq(d.T, d.store, 2)
+		time.Sleep(2 * time.Second)
+		if err := w.stop(); err != nil {
+			d.Error(err)
+		}
+	})
+}

@@ -96,7 +96,10 @@ func (t *timeline) allowedProbes(w wait, s *silence, part span) int {
 	tenant := t.tenantOf(m, sender)
 	refused := s.search.refused[tenant]
 	newestIsAcceptable := refused == nil || refused.newest < m.joins().from
-	crowdedOut := t.plan.hasTinyMemory() // a few refused messages fill the memory
+	crowdedOut := t.plan.hasTinyMemory()                   // a few refused messages fill the memory
+	if t.plan.Routes[t.route].Receiver.Placeholder != "" { // each destination keeps some
+		crowdedOut = t.plan.window()/len(topics) <= keySlots
+	}
 	switch {
 	case newestIsAcceptable && !s.certain && !crowdedOut && !t.mayNeedTrial(m, part.from):
 		return 0 // some probes do not wait

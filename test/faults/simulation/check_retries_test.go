@@ -75,7 +75,7 @@ func parkedFirst(route int, later, earlier revival) bool {
 		return false
 	}
 	first := d.actions[0]
-	if first.was == outbox.StatePending {
+	if first.was == outbox.StatePending || first.was == outbox.StateExpired {
 		return parked.from < first.from
 	}
 	return slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.from < first.from && parked.from < a.to+actionDelay })
