@@ -77,3 +77,15 @@ func TestANewErrorLeavesADrainingBacklogItsEstimate(t *testing.T) {
 		t.Errorf("%+v", all)
 	}
 }
+
+func TestADrainingBacklogNamesTheMostFrequentErrors(t *testing.T) {
+	now := parkedLook(10, 1590, 0, parkedAs(outbox.StateBlocked, 3409))
+	now.SetTrends(parkedLook(0, 0, 0, parkedAs(outbox.StateBlocked, 5000)))
+	now.Routes[0].Troubles = []admin.Trouble{
+		{Destination: "a", Class: "retryable", Error: "500", Count: 1, Since: now.At, LastAt: now.At},
+		{Destination: "b", Class: "retryable", Error: "502", Count: 900, Since: now.At, LastAt: now.At},
+	}
+	if f := now.Findings(0)[0]; !f.CatchingUp || f.Error != "502" || !strings.Contains(f.Text, "900 errors") || strings.Contains(f.Next, "Wait.") {
+		t.Errorf("%+v", f)
+	}
+}

@@ -264,8 +264,10 @@ func (r routeCheck) stuck(title string) Finding {
 func (r routeCheck) catchingUp() Finding {
 	f := r.stuck("it is catching up, and will be done in about " + Short(r.Trend.Left()))
 	f.CatchingUp = true
-	f.describe(r.waiting(), r.trend())
-	f.advise(phrase.Say("Wait. The " + r.sender() + " is working through the backlog."))
+	r.describeLate(&f, r.waiting(), r.trend())
+	if f.Error == "" {
+		f.advise(phrase.Say("Wait. The " + r.sender() + " is working through the backlog."))
+	}
 	return f
 }
 
@@ -278,7 +280,7 @@ func (r routeCheck) late() Finding {
 		return f
 	}
 	if r.runsHandler() {
-		f.describe(r.waiting(), r.trend(), r.servedBy(), phrase.Fact("The handler may be slow, or a call may still be running."))
+		r.describeLate(&f, r.waiting(), r.trend(), r.servedBy(), phrase.Fact("The handler may be slow, or a call may still be running."))
 		f.advise(
 			phrase.Say("Read the worker's log, which reports a hung call or a full connection pool."),
 			phrase.Say("After a deploy or a rebalance, the call may be running in a worker that has handed its shard over. The list below then names that worker."),
@@ -286,7 +288,7 @@ func (r routeCheck) late() Finding {
 			r.command("list", "--state pending --wide", "a message without an error is being handled, or is waiting for its turn"))
 		return f
 	}
-	f.describe(r.waiting(), r.trend(), r.servedBy(), keptUnlessExpired)
+	r.describeLate(&f, r.waiting(), r.trend(), r.servedBy(), keptUnlessExpired)
 	f.advise(r.whereToLook(),
 		r.command("keys", "", "shows whether one key or tenant has most of the backlog"),
 		r.command("list", "--state pending --wide", "shows the waiting messages"))
@@ -310,14 +312,14 @@ func (r routeCheck) whereToLook() phrase.Step {
 
 func (r routeCheck) lateBlocked() Finding {
 	f := r.stuck("messages are late behind earlier messages of their keys")
-	f.describe(r.waiting(), r.trend(), phrase.Fact("No error that could block them is that old."), r.servedBy())
+	r.describeLate(&f, r.waiting(), r.trend(), phrase.Fact("No error that could block them is that old."), r.servedBy())
 	f.advise(r.command("keys", "", "shows what each key is waiting for"), r.waitOrRestart())
 	return f
 }
 
 func (r routeCheck) overdue() Finding {
 	f := r.stuck("messages are overdue by " + r.age(r.OldestDue))
-	f.describe(phrase.Fact("Their scheduled time or their next attempt is due, but they have not been sent."), r.servedBy())
+	r.describeLate(&f, phrase.Fact("Their scheduled time or their next attempt is due, but they have not been sent."), r.servedBy())
 	f.advise(r.waitOrRestart(), r.command("list", "--state scheduled,retrying --wide", "shows the messages and their due times"))
 	return f
 }

@@ -80,6 +80,24 @@ func (r routeCheck) outage(title string, t Trouble) Finding {
 	return f
 }
 
+// describeLate describes late messages, and adds the longest series of retryable errors. A destination
+// can fail most requests without an outage, and without using up an attempt.
+func (r routeCheck) describeLate(f *Finding, sentences ...phrase.Sentence) {
+	var most Trouble
+	for _, t := range r.Troubles {
+		if t.Class == "retryable" && t.Count > most.Count {
+			most = t
+		}
+	}
+	if most.Count > 0 {
+		f.Error = most.Error
+		count := phrase.Count(most.Count, "error") + " in the last " + r.age(most.Since)
+		sentences = append(sentences, phrase.Figure("A "+r.sender()+" reports "+count+", the latest "+r.age(most.LastAt)+" ago."))
+		f.advise(phrase.Say("If the errors continue, fix their cause: they slow the route down. The messages are retried automatically."))
+	}
+	f.describe(sentences...)
+}
+
 // stalledShards returns one Finding for all shards on which relays report database errors.
 func (r routeCheck) stalledShards() []Finding {
 	var troubles []Trouble

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -53,7 +54,8 @@ func TestRepeatedOutagesAreOneIncident(t *testing.T) {
 				defer func() { _ = stop() }()
 				began := time.Now()
 				isIncident := func(f admin.Finding) bool {
-					return f.Kind == admin.KindAway && f.Error == c.err.Error() && f.Since.Sub(began) < 30*time.Second
+					lasting := !strings.Contains(f.Title, "repeatedly") && time.Since(f.Since) > time.Minute
+					return f.Kind == admin.KindAway && f.Error == c.err.Error() && (lasting || f.Since.Sub(began) < 30*time.Second)
 				}
 				for time.Since(began) < 6*time.Minute {
 					numbers(t, store, 26, strings.Split("abcdefghijklmnopqrstuvwxyz", "")...)
@@ -63,7 +65,8 @@ func TestRepeatedOutagesAreOneIncident(t *testing.T) {
 						t.Fatalf("after %s: %+v", time.Since(began), got)
 					}
 				}
-				if len(log.with("available again")) > 1 || len(log.with("destination unavailable")) > 2 || len(log.with("unavailable repeatedly")) < 5 {
+				reminders := len(log.with("unavailable repeatedly")) + len(log.with("still unavailable"))
+				if len(log.with("available again")) > 1 || len(log.with("destination unavailable")) > 2 || reminders < 5 {
 					t.Errorf("the log: %s", log.with("available"))
 				}
 
@@ -83,4 +86,66 @@ func TestRepeatedOutagesAreOneIncident(t *testing.T) {
 			})
 		})
 	}
+}
+
+// With a backlog, some message always gets through in time, so there may be no outage at all.
+func TestLateBacklogNamesTheErrorsOfItsDestination(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New(memstore.Options{})
+		var requests atomic.Int64
+		route := picky(membroker.New(), func(context.Context, int) error {
+			if requests.Add(1)%20 == 0 {
+				return nil
+			}
+			return outbox.Ambiguous(errors.New("502"))
+		})
+		keys := make([]string, 6000)
+		for i := range keys {
+			keys[i] = strconv.Itoa(i)
+		}
+		numbers(t, store, len(keys), keys...)
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
+		defer func() { _ = stop() }()
+		time.Sleep(45 * time.Second)
+		if got := statusErrors(t, store); len(got) > 0 {
+			t.Errorf("while messages are on time: %+v", got)
+		}
+		time.Sleep(30 * time.Second)
+		if got := statusErrors(t, store); len(got) == 0 || got[0].Error != "502" {
+			t.Errorf("once they are late: %+v", got)
+		}
+	})
+}
+
+func TestLastingOutageAfterAShortOneIsPlain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, log := memstore.New(memstore.Options{}), &lines{}
+		var down atomic.Bool
+		route := picky(membroker.New(), func(context.Context, int) error {
+			if down.Load() {
+				return outbox.Unavailable(errors.New("503"))
+			}
+			return nil
+		})
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}, Logger: slog.New(slog.NewTextHandler(log, nil))})
+		defer func() { _ = stop() }()
+		phase := func(isDown bool, length time.Duration) {
+			down.Store(isDown)
+			numbers(t, store, 1, "a")
+			time.Sleep(length)
+		}
+		phase(true, 3*time.Second)
+		phase(false, 15*time.Second)
+		phase(true, 3*time.Minute)
+		if got := statusErrors(t, store); len(got) != 1 || !strings.Contains(got[0].Title, "has been unavailable for") {
+			t.Errorf("status: %+v", got)
+		}
+		if len(log.with("still unavailable")) != 2 || len(log.with("repeatedly")) > 1 {
+			t.Errorf("the log: %s", log.with("available"))
+		}
+		phase(false, 3*time.Minute)
+		if got := log.with("available again"); len(got) != 2 {
+			t.Errorf("recoveries: %s", got)
+		}
+	})
 }

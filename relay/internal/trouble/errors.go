@@ -32,6 +32,9 @@ type Series struct {
 // Away reports whether the destination is away.
 func (s Series) Away() bool { return !s.AwaySince.IsZero() }
 
+// lasting reports whether the current outage is too long to be reported as one of several short ones.
+func (s Series) lasting(now time.Time) bool { return s.Away() && now.Sub(s.AwaySince) > seriesEnds }
+
 // Denied returns the last 401 or 403 for which a key waits, or nil if there was none lately.
 func (s Series) Denied(now time.Time) error {
 	if now.Sub(s.deniedAt) > seriesEnds {

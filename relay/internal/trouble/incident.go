@@ -36,7 +36,8 @@ func (l *OutageLog) Intermittent(now time.Time) (all []Series) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for name, i := range l.incidents {
-		if i.repeats() && (i.justRecovered(now) || l.errors.Of(name).Away()) {
+		current := l.errors.Of(name)
+		if i.repeats() && !current.lasting(now) && (i.justRecovered(now) || current.Away()) {
 			all = append(all, i.Series)
 		}
 	}
@@ -54,7 +55,7 @@ func (l *OutageLog) reviewIncidents(now time.Time) {
 				i.Last = i.backAt
 				over = append(over, i.Series)
 			}
-		case i.repeats() && l.publishes():
+		case i.repeats() && !current.lasting(now) && l.publishes():
 			if current.Away() {
 				i.Err, i.Last, i.Count = current.Err, now, i.Count+current.Count
 			}

@@ -157,7 +157,7 @@ func (l *OutageLog) remind(now time.Time) {
 			continue
 		}
 		l.remindAt = now.Add(RemindEvery)
-		if !s.onlyThrottled(now) && !l.incidents[s.name].repeats() {
+		if !s.onlyThrottled(now) && (s.lasting(now) || !l.incidents[s.name].repeats()) {
 			s.Last = now
 			away = append(away, s)
 		}
