@@ -185,8 +185,13 @@ const (
 	actionsSQL = `SELECT id, at, who, action, route, filter::text, count, note FROM {s}.audit WHERE id = ANY (ARRAY(
 		SELECT audit_id FROM {s}.audit_part WHERE shard = $1 AND last_seq >= $2 AND first_seq <= $2 AND $2 = ANY (seqs))) ORDER BY id DESC LIMIT 20`
 
-	changedMessagesSQL = `SELECT route, shard, seq FROM {s}.audit_part CROSS JOIN unnest(seqs) AS seq
-		WHERE audit_id = $1 AND (route, shard, last_seq) > ($2, $3, $4) AND (route, shard, seq) > ($2, $3, $4) ORDER BY route, shard, seq LIMIT $5`
+	// Parts can overlap. A page of n messages lies in those that span its start, and the n that begin next.
+	changedMessagesSQL = `SELECT route, shard, seq FROM (
+			SELECT route, shard, seqs FROM {s}.audit_part WHERE audit_id = $1 AND route = $2 AND shard = $3 AND first_seq <= $4 AND last_seq > $4
+			UNION ALL (SELECT route, shard, seqs FROM {s}.audit_part
+				WHERE audit_id = $1 AND (route, shard, first_seq) > ($2, $3, $4) ORDER BY route, shard, first_seq LIMIT $5)
+		) AS p CROSS JOIN unnest(seqs) AS seq
+		WHERE (route, shard, seq) > ($2, $3, $4) ORDER BY route, shard, seq LIMIT $5`
 
 	addPartSQL = `INSERT INTO {s}.audit_part (audit_id, route, shard, first_seq, last_seq, seqs) VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING`
 

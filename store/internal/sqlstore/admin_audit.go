@@ -134,8 +134,13 @@ const (
 	SELECT audit_id FROM postrider_audit_part WHERE shard = ?1 AND last_seq >= ?2 AND first_seq <= ?2
 	AND {sqlite}?2 IN (SELECT value FROM json_each(seqs)){mysql}json_contains({utf8 seqs}, {utf8 ?2}){end}) ORDER BY id DESC LIMIT 20`
 
-	changedSQL = `SELECT route, shard, value FROM postrider_audit_part AS p, {numbers p.seqs} AS j
-	WHERE audit_id = ?1 AND (route, shard, last_seq) > (?2, ?3, ?4) AND (route, shard, value) > (?2, ?3, ?4) ORDER BY route, shard, value LIMIT ?5`
+	// Parts can overlap. A page of n messages lies in those that span its start, and the n that begin next.
+	changedSQL = `SELECT route, shard, value FROM (
+		SELECT route, shard, seqs FROM postrider_audit_part WHERE audit_id = ?1 AND route = ?2 AND shard = ?3 AND first_seq <= ?4 AND last_seq > ?4
+		UNION ALL SELECT * FROM (SELECT route, shard, seqs FROM postrider_audit_part
+			WHERE audit_id = ?1 AND (route, shard, first_seq) > (?2, ?3, ?4) ORDER BY route, shard, first_seq LIMIT ?5) AS later
+	) AS p, {numbers p.seqs} AS j
+	WHERE (route, shard, value) > (?2, ?3, ?4) ORDER BY route, shard, value LIMIT ?5`
 
 	addPartSQL = `REPLACE INTO postrider_audit_part (audit_id, route, shard, first_seq, last_seq, seqs) VALUES (?, ?, ?, ?, ?, ?)`
 )
