@@ -115,3 +115,21 @@ func TestLongHandlerWithinItsTimeoutStaysReady(t *testing.T) {
 		w.expectEvents(len(long), "started billing")
 	})
 }
+
+// This follows the advice of status for a frozen consumer.
+func TestRestartEndsAHungCallWithoutATimeout(t *testing.T) {
+	each(t, withTransaction, func(t *testing.T, v variant) {
+		db := v.postgres(t)
+		d := description{LeaseMS: 2000, Handlers: []handler{{Name: "billing"}}}
+		hung := message("billing", "hung", insert, hangUntil("end"))
+		db.enqueue(hung)
+		old := v.start(db, d)
+		db.await(1, busySessions)
+
+		old.kill()
+		restarted := v.start(db, d)
+		restarted.awaitEvents(1, "started billing hung")
+		restarted.open("end")
+		db.awaitCommitted(hung)
+	})
+}
