@@ -98,7 +98,7 @@ func (w *worker) isSearching() bool {
 // in the message table must come again, however slow the store is.
 func (w *worker) rereadPatience() time.Duration {
 	s := &w.succession
-	if s.isUncertain || w.can.discards == nil {
+	if s.isUncertain {
 		return rereadTime
 	}
 	for _, o := range s.sent {

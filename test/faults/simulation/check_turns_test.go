@@ -105,7 +105,7 @@ func (t *timeline) keysTakeTurns(w wait) bool {
 	return len(keys) <= t.plan.window()/keySlots
 }
 
-// tenantsTakeTurns reports whether the memory has room for a message of each waiting tenant.
+// tenantsTakeTurns reports whether the memory has room for two messages of each waiting tenant.
 //
 // Guarantee 5: "So with a low limits.in_flight_messages".
 func (t *timeline) tenantsTakeTurns(w wait) bool {
@@ -113,7 +113,7 @@ func (t *timeline) tenantsTakeTurns(w wait) bool {
 	for _, m := range slices.Concat(t.backlogAt(w.from), t.backlogAt(w.to)) {
 		tenants[m.tenant] = true
 	}
-	return len(tenants) < t.plan.window()
+	return 2*len(tenants) <= t.plan.window()
 }
 
 // mayBeDoubted reports whether a message has waited behind ambiguous refusals, so that newer ones may overtake it.

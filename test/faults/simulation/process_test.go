@@ -47,6 +47,7 @@ func (w *world) start(life lifetime) *process {
 		return p
 	}
 	w.logf("%s starts", p.name)
+	go p.watchStalls()
 	go func() {
 		defer close(p.exited)
 		defer disconnect()

@@ -93,7 +93,7 @@ func TestRandomPlans(t *testing.T) {
 		}
 		var mu sync.Mutex
 		messages, arrivals, empty, plansWith := 0, 0, 0, map[string]int{}
-		reached, finished := reach{}, 0
+		reached, finished, stalled := reach{}, 0, 0
 		together(t, b, names, func(t *testing.T, i int) {
 			w := verify(t, b, generate(first+int64(i)), optionsFor(b))
 			mu.Lock()
@@ -103,6 +103,7 @@ func TestRandomPlans(t *testing.T) {
 				empty++
 			}
 			finished++
+			stalled += min(w.stalls, 1)
 			reached.add(w)
 			for bug := range w.bugs() {
 				plansWith[bug]++
@@ -114,7 +115,7 @@ func TestRandomPlans(t *testing.T) {
 		if ranAll := len(names) >= b.plansInCI() && finished == len(names); ranAll && !t.Failed() {
 			reached.require(t, b, finished)
 		}
-		t.Logf("%d plans, %d messages, %d arrivals; plans with known bugs: %v", len(names), messages, arrivals, plansWith)
+		t.Logf("%d plans, %d messages, %d arrivals; %d plans with stalls; plans with known bugs: %v", len(names), messages, arrivals, stalled, plansWith)
 	})
 }
 

@@ -33,7 +33,11 @@ func query[T any](ctx context.Context, p *process, kind statement, call func() (
 	if err := p.travel(ctx, kind, false); err != nil {
 		return result, err
 	}
+	began := p.w.now()
 	response, err := call()
+	if kind != "Receive" { // it waits for messages
+		p.noteStall(began)
+	}
 	if err != nil && p.connected() {
 		return response, err
 	}

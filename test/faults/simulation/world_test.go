@@ -15,6 +15,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/relay"
 )
 
 // world runs one plan.
@@ -73,6 +74,9 @@ func simulate(t *testing.T, b backend, p plan, o options) (w *world) {
 
 func newWorld(t *testing.T, b backend, p plan, o options) *world {
 	p.Shards, p.Relays = max(p.Shards, 1), max(p.Relays, 1)
+	if o.timed && !b.fakeTime { // a shorter lease would leave a statement only 200 ms
+		p.Lease = max(p.lease(), relay.DefaultLease)
+	}
 	w := &world{
 		backend: b, options: o, plan: p, ctx: t.Context(), db: b.create(t, p.Shards),
 		deploying: newLock(), operating: newLock(), firing: newLock(), openLeases: map[*lease]bool{},
