@@ -169,6 +169,20 @@ func operateTests[Tx any]() []storeTest[Tx] {
 				}
 			}
 		}},
+		{name: "a replay keeps the content and does not expire", since: v07, run: func(r *storeRig[Tx]) {
+			m := message("k", "m1")
+			m.Headers, m.ContentType, m.Expires = map[string]string{"a": "b"}, "text/csv", r.now().Add(time.Hour)
+			r.enqueue(m)
+			lease := r.acquire()
+			first := r.expect(lease, "m1")[0]
+			r.settle(lease, sent(first)...)
+			do(r, admin.Replay, first)
+			want, got := first.Message, r.expect(lease, "m1")[0].Message
+			want.Replay, want.Expires = got.Replay, time.Time{}
+			if diff := differ(want, got); diff != "" {
+				r.tb.Fatalf("the replay differs:\n%s", diff)
+			}
+		}},
 	}
 	return tests
 }

@@ -192,6 +192,7 @@ func (f *callFixture[Tx]) testRetry() {
 }
 
 func (f *callFixture[Tx]) testFailure() {
+	f.acquire(route("other"), hold(true)) // its rule must not apply
 	f.leave(time.Hour)
 	holder := f.holder()
 	f.end(failed(f.m1))
@@ -203,6 +204,7 @@ func (f *callFixture[Tx]) testFailure() {
 }
 
 func (f *callFixture[Tx]) testFailureWithHold() {
+	f.acquire(route("other"), hold(false)) // its rule must not apply
 	f.leave(time.Hour)
 	f.holder(hold(true))
 	f.end(failed(f.m1))
