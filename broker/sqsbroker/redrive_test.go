@@ -102,6 +102,53 @@ func TestALetterWithoutASourceGoesToTheOnlySourceQueue(t *testing.T) {
 	}
 }
 
+// repeatingQueue delivers one letter twice, as after its visibility timeout. Each delivery has a new receipt handle.
+type repeatingQueue struct {
+	deliveries int
+	released   []string // receipt handles
+}
+
+func (q *repeatingQueue) Do(r *http.Request) (*http.Response, error) {
+	answer := "{}"
+	switch r.Header.Get("X-Amz-Target") {
+	case "AmazonSQS.GetQueueUrl":
+		answer = `{"QueueUrl":"https://sqs.example/1/dead"}`
+	case "AmazonSQS.ReceiveMessage":
+		if q.deliveries < 2 {
+			q.deliveries++
+			answer = fmt.Sprintf(`{"Messages":[{"MessageId":"m","ReceiptHandle":"r%d","Body":"1"}]}`, q.deliveries)
+		}
+	case "AmazonSQS.ChangeMessageVisibilityBatch":
+		var in sqs.ChangeMessageVisibilityBatchInput
+		if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
+			return nil, err
+		}
+		for _, entry := range in.Entries {
+			q.released = append(q.released, aws.ToString(entry.ReceiptHandle))
+		}
+	}
+	return &http.Response{StatusCode: http.StatusOK, Request: r, Body: io.NopCloser(strings.NewReader(answer))}, nil
+}
+
+// SQS asks for the most recent handle: see the documentation of sqs.Client.DeleteMessage.
+func TestScansReleaseALetterWithItsLatestHandle(t *testing.T) {
+	var q repeatingQueue
+	client := sqs.New(sqs.Options{Region: "us-east-1", Credentials: credentials.NewStaticCredentialsProvider("k", "s", ""), HTTPClient: &q})
+	d, err := NewDeadLetters(DeadLettersConfig{Client: client, Queue: "dead"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	found, _, err := d.List(t.Context(), 5)
+	if err != nil || len(found) != 1 || strings.Join(q.released, " ") != "r2" {
+		t.Errorf("List found %d letters and released %v (%v), want 1 and r2", len(found), q.released, err)
+	}
+	q = repeatingQueue{}
+	done, err := d.Redrive(t.Context(), inbox.Redrive{Pick: func(*inbox.DeadLetter) bool { return false }})
+	if err != nil || done.Left != 1 || strings.Join(q.released, " ") != "r2" {
+		t.Errorf("Redrive left %d letters and released %v (%v), want 1 and r2", done.Left, q.released, err)
+	}
+}
+
 // SQS counts in whole seconds, so a part of a second counts as a whole one everywhere.
 func TestDeadLettersAreHiddenForWholeSeconds(t *testing.T) {
 	for given, want := range map[time.Duration]time.Duration{

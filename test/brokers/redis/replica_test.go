@@ -66,6 +66,30 @@ func TestWaitForReplicas(t *testing.T) {
 	brokertest.Publish(t, p, more...)
 }
 
+func TestEntriesAroundARefusedOneNeedAReplica(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	stream, noStream := r.stream(), r.name("text")
+	r.do("set", noStream, "text")
+	p := r.publisher(redisbroker.PublisherConfig{Stream: "{topic}", WaitReplicas: 1, WaitTimeout: time.Millisecond})
+	msgs := brokertest.Orders(t, 3)
+	for refused := range msgs {
+		for i := range msgs {
+			msgs[i].Topic = stream
+		}
+		msgs[refused].Topic = noStream
+		for i, result := range p.Publish(t.Context(), msgs) {
+			want := "only 0 of 1 replicas"
+			if i == refused {
+				want = "WRONGTYPE"
+			}
+			if result.Err == nil || !strings.Contains(result.Err.Error(), want) {
+				t.Errorf("entry %d is refused: entry %d has the error %v, want %q", refused, i, result.Err, want)
+			}
+		}
+	}
+}
+
 func TestOneReplicaIsNotEnoughForTwo(t *testing.T) {
 	t.Parallel()
 	primary, _ := pair(t)

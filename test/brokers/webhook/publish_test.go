@@ -181,6 +181,19 @@ func TestHugeAnswer(t *testing.T) {
 	}
 }
 
+// The status also decides if the connection ends before the body is complete.
+func TestTruncatedAnswer(t *testing.T) {
+	t.Parallel()
+	answering := func(status int) string {
+		return serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Length", "1000")
+			w.WriteHeader(status)
+		}).to("/hook")
+	}
+	brokertest.Publish(t, open(t, answering(200)), brokertest.Orders(t, 1)...)
+	brokertest.Wants(t, send(t, open(t, answering(413)), 1), brokertest.Permanent, "answered 413")
+}
+
 // After Retry-After, that one URL gets no request until the time is over.
 func TestRetryAfter(t *testing.T) {
 	t.Parallel()
