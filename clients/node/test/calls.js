@@ -62,16 +62,25 @@ function expectWhole(pool) {
   return until(() => assert.equal(lent(), 0, 'connections were not returned'));
 }
 
-/** Ends a pool, which must be whole and must have no open transaction. */
+/** Ends a pool, which must be whole and must have no open transaction (pg) or changed lock timeout (mysql2). */
 export async function endPool(pool) {
   try {
     await expectWhole(pool);
-    if (!pool.pool) await expectNoTransaction(pool);
+    await (pool.pool ? expectDefaultLockWait(pool) : expectNoTransaction(pool));
   } catch (error) {
     console.error(error);
     process.exit(1); // a lent connection would keep the process alive
   }
   await pool.end();
+}
+
+async function expectDefaultLockWait(pool) {
+  const connections = await Promise.all(Array.from({ length: pool.pool._freeConnections.length }, () => pool.getConnection()));
+  for (const connection of connections) {
+    const [[{ own, usual }]] = await connection.query('SELECT @@innodb_lock_wait_timeout AS own, @@global.innodb_lock_wait_timeout AS usual');
+    assert.equal(own, usual, 'a connection was returned with another innodb_lock_wait_timeout');
+    connection.release();
+  }
 }
 
 async function expectNoTransaction(pool) {

@@ -28,6 +28,8 @@ for (const { name, d, admin } of connected) {
     test('committed', () => d.transaction((tx) => once(tx, name + text, { id }, () =>
       enqueue(tx, { id, topic: 'sent', key: name + text, headers: { [text]: text }, payload: Buffer.from([0, 255, 92]) }))));
 
+    test('locks keys, for the comparison with the order of Go', () => d.transaction((tx) => lockKeys(tx, given.keys)));
+
     test('vectors, rolled back', () => rollBack(admin, async (tx) => {
       for (const c of vectors.enqueue) if (c.refuse) await assert.rejects(enqueue(tx, [never, inputOf(c)]), TypeError);
       await assert.rejects(enqueue(tx, never, { schema: 'shop' }), /remove the option/);
@@ -38,6 +40,19 @@ for (const { name, d, admin } of connected) {
     }));
 
     test('timers', () => rollBack(d, checkTimers));
+
+    test('a replaced timer leaves nothing behind', async () => {
+      const timer = { topic: 'replaced', key: name, id, payload: Buffer.alloc(0), notBefore: new Date('2200-01-01') };
+      const old = { id: randomUUID(), payload: 'old', contentType: 'text/csv', headers: { a: 'b' }, notBefore: new Date('2201-01-01'), expires: new Date('2202-01-01') };
+      const stored = async (fields) => {
+        await d.transaction((tx) => schedule(tx, { ...timer, ...fields }));
+        const [rows] = await root.db.query("SELECT id, payload, content_type, headers, not_before, expires FROM postrider_timer WHERE topic = 'replaced' AND message_key = ?", [name]);
+        return rows;
+      };
+      const fresh = await stored();
+      assert.notDeepEqual(await stored(old), fresh);
+      assert.deepEqual(await stored(), fresh);
+    });
 
     test('a rollback between the statements of schedule or cancel keeps the timer', async () => {
       const timer = { topic: 'kept', key: name, payload: 'old', notBefore: new Date('2200-01-01') };

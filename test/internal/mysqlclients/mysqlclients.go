@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,9 +25,13 @@ const text = `ä😀 \' ? %s :p `
 
 var id = uuid.MustParse("5095ad76-dcef-4733-a90e-3736490098bc")
 
+// keys have buckets whose order as numbers differs from their order as text, and from that of the keys.
+var keys = strings.Fields("a b c d e f g h")
+
 // Check calls run with the variable MYSQL, which describes a migrated database in JSON. For each of
 // the drivers, run must commit this, and no other message:
 //
+//   - one call that locks keys;
 //   - an inbox record of id, for the consumer driver+text;
 //   - a message with id, the topic "sent", the key driver+text, the header text: text, and the bytes 0, 255, 92.
 func Check(t *testing.T, f mysqltest.Flavor, drivers []string, run func(env string)) {
@@ -37,10 +42,19 @@ func Check(t *testing.T, f mysqltest.Flavor, drivers []string, run func(env stri
 	given, err := json.Marshal(map[string]any{
 		"admin": mysqltest.URL(cfg), "application": application(t, db, cfg), "mariadb": f == mysqltest.MariaDB,
 		"full": testsize.Pick(0, 1), "text": text, "id": id,
-		"buckets": bucketsOfGo(t, db),
+		"buckets": bucketsOfGo(t, db), "keys": keys,
 	})
 	check(t, err)
-	run("MYSQL=" + string(given))
+	ofGo := lockOrder(t, db, func() {
+		tx, err := db.BeginTx(t.Context(), nil)
+		check(t, err)
+		check(t, mysqlstore.SQL{}.LockKeys(t.Context(), tx, keys))
+		check(t, tx.Commit())
+	})
+	ofDrivers := lockOrder(t, db, func() { run("MYSQL=" + string(given)) })
+	if !slices.Equal(ofDrivers, slices.Repeat(ofGo, len(drivers))) {
+		t.Errorf("the drivers lock the buckets %v, and can deadlock with Go, which locks %v", ofDrivers, ofGo)
+	}
 
 	tx, err := db.BeginTx(t.Context(), nil)
 	check(t, err)
@@ -83,6 +97,19 @@ func bucketsOfGo(t *testing.T, db *sql.DB) map[string]int {
 	check(t, tx.QueryRow("SELECT * FROM postrider_key_lock, postrider_inbox_lock").Scan(&key, &inbox))
 	check(t, tx.Rollback())
 	return map[string]int{"postrider_key_lock": key, "postrider_inbox_lock": inbox}
+}
+
+// lockOrder returns the buckets of the keys that the committed transactions of run have locked, in order.
+func lockOrder(t *testing.T, db *sql.DB, run func()) []string {
+	_, err := db.Exec(`CREATE TABLE locked (n SERIAL, bucket INT);
+		CREATE TRIGGER record_lock BEFORE INSERT ON postrider_key_lock FOR EACH ROW INSERT INTO locked (bucket) VALUES (NEW.bucket)`)
+	check(t, err)
+	run()
+	var buckets string
+	check(t, db.QueryRow("SELECT GROUP_CONCAT(bucket ORDER BY n) FROM locked").Scan(&buckets))
+	_, err = db.Exec("DROP TRIGGER record_lock; DROP TABLE locked")
+	check(t, err)
+	return strings.Split(buckets, ",")
 }
 
 // printed is a line of a route to stdout.

@@ -15,7 +15,7 @@ from second_bind import SecondBind
 from test_database import NEVER, Consumer, Failure, Pooled, Writer, delivery, fail, rolled_back
 
 import postrider
-from postrider import Message, NoTransactionError
+from postrider import Message, NoTransactionError, _mysql
 from postrider._outage import is_outage
 
 TEXT = MYSQL["text"]
@@ -69,6 +69,7 @@ class Application(Checks):
         with self.driver.begin() as tx:
             wait(self.driver.execute(tx, "SET NAMES latin1, sql_mode = 'NO_BACKSLASH_ESCAPES,ANSI'"))
             self.driver.once(tx, name, SENT, self.driver.handler("DO 0"))
+            self.driver.lock_keys(tx, MYSQL["keys"])
             self.driver.enqueue(tx, replace(SENT, key=name))
 
     def test_locks_the_same_rows_as_go_until_the_end(self):
@@ -154,6 +155,25 @@ class Libraries(unittest.TestCase):
             self.addCleanup(driver.disconnect)
             with self.subTest(kind), driver.begin() as tx:
                 self.assertRaises(NoTransactionError, driver.enqueue, tx, NEVER)
+
+
+class WorkerSession(unittest.TestCase):
+    def test_the_lock_timeout_is_restored_after_each_outcome(self) -> None:
+        def expect_restored() -> None:
+            own.execute("SELECT @@innodb_lock_wait_timeout")
+            self.assertEqual(own.fetchone(), (77,))
+
+        held, new = delivery().id, delivery().id
+        with other_session() as own, other_session() as holder:
+            own.execute("SET innodb_lock_wait_timeout = 77")
+            _mysql.try_record("billing", held, holder.execute)
+            for id, outcome in (new, "true"), (new, "false"), (held, "held"):
+                self.assertEqual(_mysql.try_record("billing", id, own.execute), outcome)
+                expect_restored()
+            own.execute("ROLLBACK")
+            own.execute("START TRANSACTION READ ONLY")
+            self.assertRaisesRegex(pymysql.Error, "READ ONLY", _mysql.try_record_batch, "billing", [new], own.execute)
+            expect_restored()
 
 
 class SecondBindOnMySQL(SecondBind, unittest.TestCase):

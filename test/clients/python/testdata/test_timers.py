@@ -145,6 +145,17 @@ class Tester(DriverChecks):
                 self.assertEqual(self.fire(tx, after(HOUR)), want)
                 self.assertIs(self.driver.cancel(tx, "never", text, text), False)
 
+    def test_a_replaced_timer_leaves_nothing_behind(self) -> None:
+        old = timer(content_type="text/csv", headers={"a": "b"}, expires=after(3 * HOUR))
+        new = replace(timer(id=uuid4()), payload=b"")
+        with rolled_back(self.driver) as tx:
+            self.driver.schedule(tx, new)
+            [want] = self.fire(tx, after(HOUR))
+        with rolled_back(self.driver) as tx:
+            self.driver.schedule(tx, old)
+            self.driver.schedule(tx, new)
+            self.assertEqual(self.fire(tx, after(HOUR)), [want])
+
 
 class Owner(DriverChecks):
     role = "admin"
