@@ -16,6 +16,7 @@ import (
 	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/internal/testkit/pgtemplate"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/pooltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source"
@@ -146,7 +147,11 @@ func poolAt(t testing.TB, url string) *pgxpool.Pool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(pool.Close)
+	t.Cleanup(func() {
+		if pooltest.Returned(t, func() int { return int(pool.Stat().AcquiredConns()) }) {
+			pool.Close() // it would wait forever for a leaked connection
+		}
+	})
 	return pool
 }
 

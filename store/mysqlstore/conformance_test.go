@@ -11,6 +11,7 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/conformance"
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
+	"github.com/postrider/postrider/internal/testkit/pooltest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/mysqlstore"
@@ -46,6 +47,7 @@ func openStore(t testing.TB, config *mysql.Config) *mysqlstore.Store {
 		if err := s.Close(); err != nil {
 			t.Error(err)
 		}
+		pooltest.Returned(t, s.ConnectionsInUse)
 	})
 	return s
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/conformance"
+	"github.com/postrider/postrider/internal/testkit/pooltest"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -58,6 +59,7 @@ func open(t testing.TB, path string, o sqlitestore.Options) *sqlitestore.Store {
 		if err := s.Close(); err != nil {
 			t.Error(err)
 		}
+		pooltest.Returned(t, s.ConnectionsInUse)
 	})
 	return s
 }

@@ -25,3 +25,13 @@ func PretendLibrary() (restore func()) {
 	ownLibrary = func() (string, error) { return "another one", nil }
 	return func() { ownLibrary = before }
 }
+
+// ConnectionsInUse counts the connections that are checked out, also after Close.
+func (s *Store) ConnectionsInUse() (n int) {
+	for _, db := range []*sql.DB{s.readDB, s.settleDB, s.durableDB, s.appDB} {
+		if db != nil {
+			n += db.Stats().InUse
+		}
+	}
+	return n
+}
