@@ -143,3 +143,26 @@ func TestSequencesBehindTheirTablesAreFound(t *testing.T) {
 		t.Errorf("%d records, want 6: %v", len(entries), err)
 	}
 }
+
+// Otherwise status reports that the database was copied.
+func TestArrivalsDoNotPassTheirSequence(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.exec(`SELECT postrider.enqueue('t', 'payload', key => 'k') FROM generate_series(1, 2)`)
+	lease := w.acquire()
+	for range 2 {
+		w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
+	}
+	w.exec(`INSERT INTO postrider.parked (route, shard, seq, state, closes, due_at, key, id, topic, created_at, type, content_type)
+		SELECT 'route', 0, seq, 'scheduled', false, now(), key, id, topic, created_at, type, content_type FROM postrider.log_0 ORDER BY seq`)
+	refused := relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, RetryAfter: time.Hour}
+	blocked := relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateBlocked}
+	w.enqueue(w.pool, "other", "payload") // it gets the highest arrival so far
+	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, RetryAfter: time.Hour})
+	w.settle(lease, refused, blocked)
+	var ahead int64
+	const aheadSQL = `SELECT max(arrival) - pg_sequence_last_value('postrider.parked_arrival_seq') FROM postrider.parked`
+	if err := w.pool.QueryRow(t.Context(), aheadSQL).Scan(&ahead); err != nil || ahead > 0 {
+		t.Errorf("the rows are %d ahead: %v", ahead, err)
+	}
+}
