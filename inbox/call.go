@@ -44,6 +44,9 @@ func callOf(ctx context.Context) *call {
 // call runs the handler in its own goroutine, until it returns or is abandoned.
 func (p *publisher) call(ctx context.Context, m outbox.Message, batch *contract.Batch) error {
 	c := &call{publisher: p, progress: contract.ProgressOf(ctx), batch: batch, abandoned: make(chan error, 1)}
+	if callOf(ctx) != nil { // another handler calls this one, so the relay's call has started
+		ctx = contract.WithStartCheck(ctx, func() error { return nil })
+	}
 	watch := p.newWatch(m.ID)
 	ctx = deadconn.WithWatch(context.WithValue(contract.WithHandler(ctx), callKey{}, c), watch)
 	returned := make(chan error, 1)

@@ -2,11 +2,13 @@ package inbox
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -105,7 +107,8 @@ func Retry(policy RetryPolicy) Middleware {
 		return func(ctx context.Context, m outbox.Message) error {
 			for attempt := 1; ; attempt++ {
 				err := handle(ctx, m)
-				if err == nil || outbox.ClassOf(err) == outbox.ClassPermanent || outbox.SnoozeDelay(err) > 0 || attempt >= policy.Attempts {
+				isFinal := outbox.ClassOf(err) == outbox.ClassPermanent || outbox.SnoozeDelay(err) > 0 || errors.Is(err, contract.ErrUnstarted)
+				if err == nil || isFinal || attempt >= policy.Attempts {
 					return err
 				}
 				select {

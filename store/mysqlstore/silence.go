@@ -83,7 +83,7 @@ func (s *socket) watch(drop func()) (stop func()) {
 	since := time.Now()
 	waiting, cancel := context.WithCancel(context.Background())
 	timer := time.AfterFunc(limit, func() {
-		for s.mayBeWorking(waiting, since, limit) {
+		for s.mayBeWorking(waiting, since) {
 			if !backoff.Pause(waiting, limit) {
 				return
 			}
@@ -108,10 +108,10 @@ const workingSQL = `SELECT 1 FROM information_schema.processlist
 
 // mayBeWorking asks on a new connection, because all those of the pool may be waiting. Only the server's answer
 // makes it false: if the relay cannot connect, it could not replace the connection either.
-func (s *socket) mayBeWorking(ctx context.Context, since time.Time, timeout time.Duration) bool {
+func (s *socket) mayBeWorking(ctx context.Context, since time.Time) bool {
 	s.connector.asking.Lock()
 	defer s.connector.asking.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, s.connector.timeout)
 	defer cancel()
 	conn, err := s.connector.Connector.Connect(ctx)
 	if err != nil {
