@@ -121,7 +121,7 @@ func (s *Status) unroutedFinding(u Unrouted) Finding {
 	name, topic := phrase.Name(u.Topic), cmdline.Flag("topic", topics.Escape(u.Topic))
 	replay := "replay " + cmdline.Flag("route", cmp.Or(u.Route, "NAME")) + " --state unrouted " + topic
 	discard := "discard --state unrouted " + topic
-	discardInstead := phrase.Run(discard, "instead, if nobody needs them: retention then deletes them")
+	discardInstead := phrase.Run(discard, "instead, if nobody needs them: after retention, they can never be sent")
 	switch route := s.Route(u.Route); {
 	case route == nil:
 		f.Title = "no route subscribes to topic " + name
