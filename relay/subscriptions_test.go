@@ -135,3 +135,37 @@ func TestRouteBeginsIfThereIsNothingToSubscribe(t *testing.T) {
 		awaitBegun(t, startOnTopics(t, struct{ relay.Store }{store}, broker, "orders", "refunds"))
 	})
 }
+
+// storeWithoutPredecessors fails the last request that a relay makes before it asks for leases.
+type storeWithoutPredecessors struct{ *memstore.Store }
+
+func (storeWithoutPredecessors) Before(context.Context, string, []string) ([]relay.Predecessor, error) {
+	return nil, errAway
+}
+
+// A relay without a share asks for no lease, so only the roster shows that the store works again.
+func TestSpareKeepsItsTopicsAfterAFailedRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, broker := memstore.New(memstore.Options{Shards: 1}), membroker.New()
+		route := orders(&membroker.Publisher{Broker: broker})
+		first, stopFirst := start(t, relay.Config{Store: store, Owner: "a", Routes: []relay.Route{route}})
+		defer func() { _ = stopFirst() }()
+		awaitBegun(t, first)
+		route.Topics = []string{"orders", "refunds"}
+		spare, stopSpare := start(t, relay.Config{Store: storeWithoutPredecessors{store}, Owner: "b", Routes: []relay.Route{route}})
+		defer func() { _ = stopSpare() }()
+		time.Sleep(time.Second)
+		if spare.Stats().Routes[0].Quota != 0 {
+			t.Fatal("the second relay is no spare")
+		}
+		awaitBegun(t, spare)
+		time.Sleep(2 * coverage.GraceLeases * relay.DefaultLease)
+		cursors, err := coverage.ReadCursors(t.Context(), store.Coverage().(coverage.Tables), coverage.AllShards, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if topics := cursors[0].Wanted(); !slices.Contains(topics, "refunds") {
+			t.Errorf("the route has only the topics %v", topics)
+		}
+	})
+}

@@ -110,6 +110,16 @@ func (b *StoreBackoff) note(ctx context.Context, err error) {
 	}
 }
 
+// Answered notes that the store has answered a request outside Do. That clears a failure which no caller
+// retries: a relay whose share is empty or paused makes no further request through Do.
+func (b *StoreBackoff) Answered() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.asking) == 0 && time.Since(b.until) > MaxStorePause {
+		b.failures = 0
+	}
+}
+
 // Away reports whether the latest request has failed.
 func (b *StoreBackoff) Away() bool {
 	b.mu.Lock()

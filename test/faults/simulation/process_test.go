@@ -103,7 +103,11 @@ func (p *process) noteReady() {
 		routes := r.Stats().Routes
 		return len(routes) == 0 || slices.ContainsFunc(routes, func(s relay.RouteStats) bool { return !s.Begun })
 	}
-	for slices.ContainsFunc(p.relays, isStarting) {
+	for end := p.w.now() + patience; slices.ContainsFunc(p.relays, isStarting); {
+		if p.w.now() > end {
+			p.w.ok("wait until "+p.name+" is ready", context.DeadlineExceeded)
+			return
+		}
 		select {
 		case <-p.exited:
 			return
