@@ -90,3 +90,21 @@ func TestExpiringBacklogDoesNotStarveBehindABusyPool(t *testing.T) {
 		}
 	})
 }
+
+func TestMessagesThatExpireInSuccessiveWaitsDoNotStart(t *testing.T) {
+	inService(t, func(s *service) {
+		s.start(routeTo("billing", s.busyInbox("billing", 2*time.Second).Publisher(func(_ context.Context, _ *memstore.Tx, m outbox.Message) error {
+			s.Errorf("a handler starts for the expired message %v", m.ID)
+			return nil
+		})))
+		for range 3 {
+			tx := s.store.Begin()
+			for _, lifetime := range []time.Duration{time.Second, 3 * time.Second, 5 * time.Second} {
+				m := outbox.Message{Topic: "orders", Key: "k", Expires: time.Now().Add(lifetime)}
+				s.must(outbox.NewWriter(s.store).Enqueue(s.Context(), tx, m))
+			}
+			s.must(tx.Commit())
+			time.Sleep(10 * time.Minute)
+		}
+	})
+}

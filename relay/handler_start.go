@@ -7,9 +7,34 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// expiryRespite is for how long new calls are not checked for expiry again, after one was refused for it. In a backlog,
-// the oldest message is always about to expire, so a route would otherwise refuse every call.
-const expiryRespite = time.Second
+// In a backlog, the oldest message is always about to expire, so a route could refuse every call. From the third
+// refusal of a series, the calls that it builds within expiryRespite of a refusal are therefore not checked for expiry.
+const (
+	refusalsBeforeRespite = 3
+	expiryRespite         = time.Second
+	refusalSeriesGap      = time.Minute
+)
+
+// expiredCalls is a series of calls that were refused because a message had expired. Concurrent ones count once.
+type expiredCalls struct {
+	count int
+	last  time.Time
+}
+
+func (e *expiredCalls) add(c *call, now time.Time) {
+	if c.began.Before(e.last) {
+		return
+	}
+	if c.began.Sub(e.last) > refusalSeriesGap {
+		e.count = 0
+	}
+	e.count++
+	e.last = now
+}
+
+func (e *expiredCalls) hasRespite(c *call) bool {
+	return e.count >= refusalsBeforeRespite && !c.began.Before(e.last) && c.began.Sub(e.last) < expiryRespite
+}
 
 // checkStart implements contract.CheckStart. A refusal is final, whatever a middleware makes of the error.
 func (w *worker) checkStart(c *call) error {
@@ -17,16 +42,15 @@ func (w *worker) checkStart(c *call) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	hasRespite := !c.began.Before(r.lastExpiredCall) && c.began.Sub(r.lastExpiredCall) < expiryRespite
 	switch {
 	case c.refused || isClosed(w.done): // an erasure waits only for the lease
 	case now.Sub(c.began) < contract.PromptStart: // the checks of waitToStart stand
 		return nil
 	case !w.mayStart(c, now):
-	case hasRespite || !w.hasExpired(c, now):
+	case r.expiredCalls.hasRespite(c) || !w.hasExpired(c, now):
 		return nil
-	case c.began.After(r.lastExpiredCall):
-		r.lastExpiredCall = now
+	default:
+		r.expiredCalls.add(c, now)
 	}
 	c.refused = true
 	return outbox.Unsent(outbox.Unavailable(contract.ErrUnstarted))
