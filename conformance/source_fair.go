@@ -21,6 +21,7 @@ func fairTests[Tx any]() []storeTest[Tx] {
 		{name: "a replay delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Replay, outbox.StateSent) }},
 		{name: "a bulk retry delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Retry, outbox.StateFailed) }},
 		{name: "hot keys leave room for another key", run: (*storeRig[Tx]).passHotKeys},
+		{name: "hot keys leave room under a new lease", run: (*storeRig[Tx]).passInheritedHotKeys},
 		{name: "a new lease lists the parked messages", run: (*storeRig[Tx]).listParked},
 		{name: "other topics do not fragment the cursor", run: (*storeRig[Tx]).interleaveTopics},
 	}
@@ -122,6 +123,24 @@ func (r *storeRig[Tx]) passHotKeys() {
 	}
 	r.settle(lease, sent(due[keys])...)
 	r.overtakes(lease, "follower", new([]relay.Delivery))
+}
+
+func (r *storeRig[Tx]) passInheritedHotKeys() {
+	const keys, each = 4, 20
+	lease := r.acquireLimited(hold(true))
+	holdKey := func(key string, names ...string) {
+		r.enqueue(messages(key, names...)...)
+		got := r.take(lease, len(names))
+		r.settle(lease, append(as(outbox.StateFailed, got[0]), blocked(got[1:]...)...)...)
+	}
+	for k := range keys {
+		holdKey(fmt.Sprint("hot", k), numbered(each)...)
+	}
+	holdKey("quiet", "head", "follower")
+	page := names(r.receive(r.acquireLimited(hold(false)), parkedLimit))
+	if !slices.Contains(page, "follower") {
+		r.tb.Fatalf("the hot keys fill the window: %v", page)
+	}
 }
 
 func (r *storeRig[Tx]) interleaveTopics() {

@@ -12,6 +12,9 @@ const (
 	// some were settled and none was refused. It starts small because a refusal makes all due messages
 	// of the key wait again, which writes each of them twice.
 	firstPage, maxPage = 16, 512
+	// minimalPage applies where the key's share of the window is unknown, as for a new lease or an operator's
+	// action. The window has that many messages for each call, so keys that fill it also use all calls.
+	minimalPage = 2
 	// DemotePage is how many of a key's first blocked messages include all that are due.
 	DemotePage = 2 * maxPage
 	// maxRememberedKeys limits Parked.pages.
@@ -21,8 +24,13 @@ const (
 // Pages says, by key, how many of its first blocked messages are due while nothing closes it.
 type Pages map[string]int
 
-// Of returns the page of a key. Pages may be nil.
-func (p Pages) Of(key string) int { return cmp.Or(p[key], firstPage) }
+// Of returns the page of a key. Pages may be nil. Messages without a key do not wait for each other.
+func (p Pages) Of(key string) int {
+	if key == "" {
+		return firstPage
+	}
+	return cmp.Or(p[key], minimalPage)
+}
 
 // keyChange is what one settle does to a key.
 type keyChange struct {
@@ -75,7 +83,7 @@ func (p *Parked) grow(c keyChange) int {
 	if c.refused {
 		delete(p.pages, c.key)
 	}
-	page := Pages(p.pages).Of(c.key)
+	page := cmp.Or(p.pages[c.key], firstPage)
 	if c.advanced {
 		p.pages[c.key] = min(2*page, maxPage)
 	}
