@@ -191,8 +191,13 @@ func (t *timeline) atLimit(during span) bool {
 // Guarantee 5: "A memory that holds only a few messages per shard can be filled".
 func (t *timeline) mayBeCrowdedOut(w wait, during span) bool {
 	hasDestinations := t.plan.Routes[t.route].Receiver.Placeholder != ""
-	if hasDestinations && w.call.wasParked && w.call.readAt >= during.to && t.plan.window()/t.plan.Shards <= keySlots {
-		return true
+	if hasDestinations && w.call.readAt >= during.to && t.plan.window()/t.plan.Shards <= keySlots {
+		holdsParked := slices.ContainsFunc(t.calls(t.route), func(a call) bool {
+			return a.by == w.call.by && a.wasParked && a.readAt <= during.from && a.from > during.from
+		})
+		if w.call.wasParked || holdsParked {
+			return true
+		}
 	}
 	return t.plan.hasTinyMemory() && slices.ContainsFunc(t.calls(t.route), func(a call) bool {
 		return a.answer.refusal() && a.to <= during.from && during.to <= a.to+probeInterval
