@@ -44,6 +44,9 @@ func (c *Cursor) DB() DB { return leaseDB{c} }
 func (c *Cursor) whyLost(ctx context.Context) (rowDeleted bool, err error) {
 	var ours, revoked bool
 	err = c.pool.QueryRow(ctx, c.schema.sql(whyLostSQL), c.claim.Route, c.claim.Shard, c.token).Scan(&ours, &rowDeleted, &revoked)
+	if err != nil && ctx.Err() != nil { // the lease may only be revoked
+		return false, ctx.Err()
+	}
 	if err == nil && ours {
 		return false, errOtherHistory
 	}
