@@ -43,10 +43,12 @@ func (c *checker) retryOrder(route int, keys map[string][]*message) {
 }
 
 // revived returns the last retry of a message, if the message has then arrived with its next attempt. One that is
-// refused again blocks nothing, and a scheduled one has lost its time.
+// refused again or whose call outlives its shard blocks nothing, and a scheduled one has lost its time.
+//
+// Guarantee 4: "any other retry of a message that no longer blocks its key".
 func (c *checker) revived(route int, m *message) (revival, bool) {
 	d := &m.on[route]
-	if len(d.actions) == 0 || d.first == nil || m.notBefore != 0 {
+	if len(d.actions) == 0 || d.first == nil || d.first.leftAt > 0 || m.notBefore != 0 {
 		return revival{}, false
 	}
 	last := d.actions[len(d.actions)-1]
@@ -76,7 +78,8 @@ func parkedFirst(route int, later, earlier revival) bool {
 	}
 	first := d.actions[0]
 	if first.was == outbox.StatePending || first.was == outbox.StateExpired {
-		return parked.from < first.from
+		expiredFirst := parked.was == outbox.StateExpired && first.was == outbox.StatePending && later.message.mayHaveExpired(first.from)
+		return parked.from < first.from || expiredFirst
 	}
 	return slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.from < first.from && parked.from < a.to+actionDelay })
 }

@@ -107,15 +107,20 @@ func (c *checker) mayBlockForTopic(route int, m *message, wait span) bool {
 // within a topic, and only an operator brings back what was abandoned.
 //
 // Guarantee 4: "Other topics can overtake them".
-func (c *checker) mayOvertakeForTopic(route int, later, m *message, at time.Duration) bool {
-	d := &m.on[route]
+// Guarantee 4: "messages that were enqueued before the route got their topic".
+func (c *checker) mayOvertakeForTopic(index int, later, m *message, at time.Duration) bool {
+	d := &m.on[index]
 	switch {
-	case (d.first == nil || len(d.actions) > 0) && c.mayBeAbandoned(route, m, at):
+	case (d.first == nil || len(d.actions) > 0) && c.mayBeAbandoned(index, m, at):
 		return true
-	case len(later.on[route].actions) > 0 && c.mayBeAbandoned(route, later, at):
+	case len(later.on[index].actions) > 0 && c.mayBeAbandoned(index, later, at):
 		return true
 	}
-	return later.topic != m.topic && c.mayBeRemoved(route, m.topic, span{m.tx.from, at})
+	hadTopic := c.owed(index, m) || slices.ContainsFunc(c.past.relays, func(l *lifetime) bool {
+		return l.routes[index].takes(m.topic) && l.serving.from < m.tx.from
+	})
+	isEarly := !hadTopic && c.anyRelay(index, span{m.tx.from, at}, func(r route) bool { return !r.takes(m.topic) })
+	return later.topic != m.topic && (isEarly || c.mayBeRemoved(index, m.topic, span{m.tx.from, at}))
 }
 
 // fates checks the first route's dropped messages against what the second has sent. A plan has both kinds.

@@ -105,10 +105,14 @@ func (t *timeline) keysTakeTurns(w wait) bool {
 	return len(keys) <= t.plan.window()/keySlots
 }
 
-// tenantsTakeTurns reports whether the memory has room for two messages of each waiting tenant.
+// tenantsTakeTurns reports whether the memory has room for two messages of each waiting tenant. Parked
+// messages come back only within their shard's part of it.
 //
 // Guarantee 5: "So with a low limits.in_flight_messages".
 func (t *timeline) tenantsTakeTurns(w wait) bool {
+	if w.call.wasParked && t.plan.window()/t.plan.Shards <= keySlots {
+		return false
+	}
 	tenants := map[string]bool{}
 	for _, m := range slices.Concat(t.backlogAt(w.from), t.backlogAt(w.to)) {
 		tenants[m.tenant] = true

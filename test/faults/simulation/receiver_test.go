@@ -143,6 +143,8 @@ func (p *publisher) end(requests []request, all answer) (results []outbox.Result
 }
 
 // occupy counts a running call, and records it if the relay has no room for another.
+//
+// Guarantee 5: "one whose running calls hold a quarter of the memory may get no further call".
 func (p *publisher) occupy(msgs []outbox.Message, run bool) (release func()) {
 	w, destination, size := p.p.w, p.Receiver.destination(msgs[0].Topic, msgs[0].Key), len(msgs)
 	w.mu.Lock()
@@ -151,7 +153,11 @@ func (p *publisher) occupy(msgs []outbox.Message, run bool) (release func()) {
 	*p.held += size
 	p.watchCall(msgs, run, p.calls[destination])
 	from := w.now()
-	busy := p.Mode == fenced || p.calls[destination] >= cmp.Or(p.Settings.Concurrency, relay.DefaultConcurrency) || *p.held >= w.plan.window()
+	room := w.plan.window() // a third of the memory
+	if destination != "" {
+		room -= room / 4
+	}
+	busy := p.Mode == fenced || p.calls[destination] >= cmp.Or(p.Settings.Concurrency, relay.DefaultConcurrency) || *p.held >= room
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
