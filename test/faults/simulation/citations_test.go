@@ -49,10 +49,13 @@ func TestEachExcuseQuotesTheGuarantees(t *testing.T) {
 	if _, quotes := checkQuotes("known_test.go"); quotes != len(knownBugs) {
 		t.Errorf("%d known bugs have %d quotes", len(knownBugs), quotes)
 	}
-	names, err := filepath.Glob("check_*.go")
+	names, err := filepath.Glob("*.go")
 	must(t, err)
 	for _, name := range names {
 		file, _ := checkQuotes(name)
+		if !strings.HasPrefix(name, "check_") {
+			continue
+		}
 		for _, declaration := range file.Decls {
 			f, ok := declaration.(*ast.FuncDecl)
 			if ok && excuseName.MatchString(f.Name.Name) && !citation.MatchString(f.Doc.Text()) {

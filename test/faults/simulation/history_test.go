@@ -142,7 +142,7 @@ type lifetime struct {
 	cuts       []time.Duration // the faults that are single lost connections
 	acquired   []time.Duration // when it took leases
 	losses     []lostLease
-	wasRevoked bool // it has learned that an operator had revoked one
+	revokedAt  time.Duration // when it last learned that an operator had revoked one; 0: never
 	exitErr    error
 	leasesLeft int             // that it had not released when it exited
 	backlogs   []relay.Backlog // of its last report

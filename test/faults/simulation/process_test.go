@@ -25,6 +25,7 @@ type process struct {
 	// The world's mutex guards these.
 	dead                          bool
 	frozenUntil, partitionedUntil time.Duration
+	hasCutSettle                  bool // the end of the drain has cancelled a settle
 }
 
 // start runs a relay. Of life it needs routes, refused and once.
@@ -56,6 +57,7 @@ func (w *world) start(life lifetime) *process {
 		w.locked(func() {
 			p.to, p.serving.to = w.now(), min(p.serving.to, w.now())
 			p.exitErr = err
+			p.noteExpiredDrain()
 			for l := range w.openLeases {
 				if l.store.p == p {
 					p.leasesLeft++

@@ -217,7 +217,7 @@ func (w *world) waitedForRate() bool {
 func (w *world) yielded() bool { return w.anyStats(func(s relay.RouteStats) bool { return s.Yielded }) }
 
 func (w *world) hasRevokedLease() bool {
-	return slices.ContainsFunc(w.relays, func(l *lifetime) bool { return l.wasRevoked })
+	return slices.ContainsFunc(w.relays, func(l *lifetime) bool { return l.revokedAt > 0 })
 }
 
 func (w *world) hasLockedTimer() bool {

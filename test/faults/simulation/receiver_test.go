@@ -70,13 +70,14 @@ func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) 
 		m := w.byID[msgs[0].ID]
 		msgs = msgs[:min(w.random("run", m.name, len(m.on[p.index].attempts)).IntN(3*len(msgs)), len(msgs))]
 	}
+	began := w.now() // the checker recognizes the messages of one call by it
 	for i, sent := range msgs {
 		m := w.byID[sent.ID]
 		if !bytes.Equal(sent.Payload, m.payload()) || sent.Key != m.key || sent.Topic != m.topic {
 			w.errors = append(w.errors, violation{rule: ruleUnchanged, route: p.index, message: m, text: fmt.Sprintf("is published as %+v", sent)})
 		}
 		d := &m.on[p.index]
-		r := request{attempt: &attempt{span: span{w.now(), forever}, by: p.p.lifetime, replay: sent.Replay, readAt: d.readAt}, message: m}
+		r := request{attempt: &attempt{span: span{began, forever}, by: p.p.lifetime, replay: sent.Replay, readAt: d.readAt}, message: m}
 		r.wasParked = d.wasParked
 		r.told = contract.AttemptOf(ctx, i)
 		r.waited, _ = ctx.Value(waitedKey{}).(time.Duration)
