@@ -3,10 +3,14 @@ package inbox_test
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
+
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/inbox"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/memstore"
@@ -27,6 +31,16 @@ func (s *service) busyInbox(name string, wait time.Duration) *inbox.Inbox[*memst
 	return inbox.New(busyPool{memstore.Inbox{Store: s.store}, wait}, name, inbox.Options{Logger: slog.New(slog.DiscardHandler)})
 }
 
+// enqueueExpiring commits a message of one key for each lifetime.
+func (s *service) enqueueExpiring(lifetimes ...time.Duration) {
+	tx := s.store.Begin()
+	for _, lifetime := range lifetimes {
+		m := outbox.Message{Topic: "orders", Key: "k", Payload: []byte("k"), Expires: time.Now().Add(lifetime)}
+		s.must(outbox.NewWriter(s.store).Enqueue(s.Context(), tx, m))
+	}
+	s.must(tx.Commit())
+}
+
 func TestMiddlewareCannotHideARefusedStart(t *testing.T) {
 	swallow := func(next inbox.Handler) inbox.Handler {
 		return func(ctx context.Context, m outbox.Message) error {
@@ -37,23 +51,44 @@ func TestMiddlewareCannotHideARefusedStart(t *testing.T) {
 	for name, middleware := range map[string]inbox.Middleware{"swallows": swallow, "retries": inbox.Retry(inbox.RetryPolicy{Attempts: 10})} {
 		t.Run(name, func(t *testing.T) {
 			inService(t, func(s *service) {
-				route := routeTo("billing", s.busyInbox("billing", time.Second).Publisher(s.note("invoices"), middleware))
-				s.enqueue("a1")
-				s.start(route)
-				time.Sleep(time.Second / 2)
-				began := time.Now()
-				s.stop()
-				if took := time.Since(began); took > time.Second {
-					s.Errorf("the stop took %v", took)
+				s.enqueueExpiring(time.Second / 2)
+				s.start(routeTo("billing", s.busyInbox("billing", time.Second).Publisher(s.note("invoices"), middleware)))
+				s.after(1500*time.Millisecond, "invoices", "")
+				s.counts(0, 0, 0)
+				if expired := s.relay.Stats().Routes[0].Expired; expired != 1 {
+					s.Errorf("%d messages have expired", expired)
 				}
-				s.start(route)
-				s.after(time.Minute, "invoices", "a1")
 			})
 		})
 	}
 }
 
-func TestStopLetsAPromptCallAndItsNestedHandlerRun(t *testing.T) {
+func TestStopLetsAWaitingCallRun(t *testing.T) {
+	inService(t, func(s *service) {
+		s.enqueue("a1")
+		s.start(routeTo("billing", s.busyInbox("billing", 3*time.Second).Publisher(s.note("invoices"))))
+		time.Sleep(time.Second)
+		s.stop()
+		s.after(0, "invoices", "a1")
+	})
+}
+
+// Each discard replaces the lease under which the calls wait.
+func TestDiscardsOfOtherMessagesRefuseNoWaitingCall(t *testing.T) {
+	inService(t, func(s *service) {
+		s.enqueue("a1", "a2", "a3", "a4", "a5", "a6", "a7")
+		s.start(routeTo("billing", s.busyInbox("billing", 10*time.Second).Publisher(s.note("invoices"))))
+		messages := s.store.Messages()
+		for _, m := range slices.Backward(messages[3:]) {
+			time.Sleep(7 * time.Second)
+			_, err := s.admin.Act(s.Context(), admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "billing", IDs: []uuid.UUID{m.ID}}})
+			s.must(err)
+		}
+		s.after(4*time.Second, "invoices", "a1 a2 a3")
+	})
+}
+
+func TestNestedHandlerRunsAfterTheExpiry(t *testing.T) {
 	inService(t, func(s *service) {
 		nested := s.busyInbox("nested", time.Second).Publisher(s.note("invoices"))
 		outer := s.busyInbox("billing", 50*time.Millisecond).Publisher(func(ctx context.Context, _ *memstore.Tx, m outbox.Message) error {
@@ -61,10 +96,8 @@ func TestStopLetsAPromptCallAndItsNestedHandlerRun(t *testing.T) {
 		})
 		s.start(routeTo("billing", outer))
 		time.Sleep(time.Second)
-		s.enqueue("a1")
-		time.Sleep(25 * time.Millisecond)
-		s.stop()
-		s.after(0, "invoices", "a1")
+		s.enqueueExpiring(time.Second / 2)
+		s.after(2*time.Second, "invoices", "k")
 	})
 }
 
@@ -79,13 +112,10 @@ func TestExpiringBacklogDoesNotStarveBehindABusyPool(t *testing.T) {
 		route.Concurrency = 1
 		s.start(route)
 		for range 600 {
-			tx := s.store.Begin()
-			m := outbox.Message{Topic: "orders", Key: "k", Expires: time.Now().Add(2 * time.Second)}
-			s.must(outbox.NewWriter(s.store).Enqueue(s.Context(), tx, m))
-			s.must(tx.Commit())
+			s.enqueueExpiring(2 * time.Second)
 			time.Sleep(50 * time.Millisecond)
 		}
-		if n := handled.Load(); n < 50 {
+		if n := handled.Load(); n < 85 {
 			s.Errorf("%d messages were handled in the time of 100 calls", n)
 		}
 	})
@@ -98,12 +128,7 @@ func TestMessagesThatExpireInSuccessiveWaitsDoNotStart(t *testing.T) {
 			return nil
 		})))
 		for range 3 {
-			tx := s.store.Begin()
-			for _, lifetime := range []time.Duration{time.Second, 3 * time.Second, 5 * time.Second} {
-				m := outbox.Message{Topic: "orders", Key: "k", Expires: time.Now().Add(lifetime)}
-				s.must(outbox.NewWriter(s.store).Enqueue(s.Context(), tx, m))
-			}
-			s.must(tx.Commit())
+			s.enqueueExpiring(time.Second, 3*time.Second, 5*time.Second)
 			time.Sleep(10 * time.Minute)
 		}
 	})

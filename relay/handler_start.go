@@ -1,39 +1,36 @@
 package relay
 
 import (
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 )
 
-// In a backlog, the oldest message is always about to expire, so a route could refuse every call. From the third
-// refusal of a series, the calls that it builds within expiryRespite of a refusal are therefore not checked for expiry.
+// In a backlog, the oldest message is always about to expire, so a route could refuse every call. After a few refusals
+// in a row, it therefore lets handlers start late, until one is on time again or the series has paused.
 const (
-	refusalsBeforeRespite = 3
-	expiryRespite         = time.Second
-	refusalSeriesGap      = time.Minute
+	maxRefusalsInARow = 3
+	expirySeriesGap   = time.Minute
 )
 
-// expiredCalls is a series of calls that were refused because a message had expired. Concurrent ones count once.
+// expiredCalls is a series of calls in whose wait a message has expired.
 type expiredCalls struct {
-	count int
+	count int // concurrent calls count once
 	last  time.Time
 }
 
-func (e *expiredCalls) add(c *call, now time.Time) {
-	if c.began.Before(e.last) {
-		return
-	}
-	if c.began.Sub(e.last) > refusalSeriesGap {
+// add extends the series, and reports whether the call must be refused.
+func (e *expiredCalls) add(c *call, now time.Time) (refuse bool) {
+	if c.began.Sub(e.last) > expirySeriesGap {
 		e.count = 0
 	}
-	e.count++
-	e.last = now
-}
-
-func (e *expiredCalls) hasRespite(c *call) bool {
-	return e.count >= refusalsBeforeRespite && !c.began.Before(e.last) && c.began.Sub(e.last) < expiryRespite
+	if !c.began.Before(e.last) {
+		e.count++
+		e.last = now
+	}
+	return e.count <= maxRefusalsInARow
 }
 
 // checkStart implements contract.CheckStart. A refusal is final, whatever a middleware makes of the error.
@@ -43,15 +40,28 @@ func (w *worker) checkStart(c *call) error {
 	defer r.mu.Unlock()
 	now := time.Now()
 	switch {
-	case c.refused || isClosed(w.done): // an erasure waits only for the lease
-	case now.Sub(c.began) < contract.PromptStart: // the checks of waitToStart stand
+	case c.refused || !c.holder().vouchesFor(c, now):
+	case now.Sub(c.began) < contract.PromptStart: // the check of waitToStart stands
 		return nil
-	case !w.mayStart(c, now):
-	case r.expiredCalls.hasRespite(c) || !w.hasExpired(c, now):
+	case !w.hasExpired(c, now):
+		r.expiredCalls = expiredCalls{}
 		return nil
-	default:
-		r.expiredCalls.add(c, now)
+	case !r.expiredCalls.add(c, now):
+		return nil
 	}
 	c.refused = true
 	return outbox.Unsent(outbox.Unavailable(contract.ErrUnstarted))
+}
+
+// vouchesFor reports whether the worker has read all messages of the call as pending, and still has its lease. An erasure
+// of one of them then has yet to return, because it waits for that lease. The caller holds the route's mutex.
+func (w *worker) vouchesFor(c *call, now time.Time) bool {
+	if isClosed(w.done) || c.left != nil || !now.Before(w.deadline) || w.hasDiscarded(c) {
+		return false
+	}
+	if w == c.outlet.w {
+		return true
+	}
+	isUnread := func(it *item) bool { return w.waitingDelivery(identityOf(it.delivery)) == nil }
+	return !w.succession.inherited[c].cancel && !slices.ContainsFunc(c.items, isUnread)
 }

@@ -17,14 +17,14 @@ func (f *prefetchFixture) wantMayStart(at int, want bool) {
 	}
 }
 
-func TestCallMayStartAfterAnyWaitUntilTheStop(t *testing.T) {
+func TestCallMayStartAfterAnyWaitAndDuringAStop(t *testing.T) {
 	withPrefetch(t, func(f *prefetchFixture) {
 		f.enqueue(1, time.Now().Add(time.Hour))
 		time.Sleep(10 * time.Minute)
 		f.wantMayStart(0, true)
 		f.stop()
 		f.receive()
-		f.wantMayStart(0, false)
+		f.wantMayStart(0, true)
 	})
 }
 
