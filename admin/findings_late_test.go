@@ -89,3 +89,12 @@ func TestADrainingBacklogNamesTheMostFrequentErrors(t *testing.T) {
 		t.Errorf("%+v", f)
 	}
 }
+
+func TestShortOutagesLeaveADrainingBacklogItsEstimate(t *testing.T) {
+	now := parkedLook(10, 1590, 0, parkedAs(outbox.StateBlocked, 3409))
+	now.SetTrends(parkedLook(0, 0, 0, parkedAs(outbox.StateBlocked, 5000)))
+	now.Routes[0].Troubles = []admin.Trouble{{Class: "intermittent", Error: "503", Count: 2, Since: now.At, LastAt: now.At}}
+	if all := now.Findings(0); !all[0].CatchingUp {
+		t.Errorf("%+v", all)
+	}
+}

@@ -44,9 +44,10 @@ func (r routeCheck) unavailable() (all []Finding) {
 	return all
 }
 
-// withIntermittent replaces outages by the incidents that they belong to, once messages are late.
+// withIntermittent replaces outages by the incidents that they belong to, once messages are late. While the backlog
+// shrinks, a few short outages do not explain it.
 func (r routeCheck) withIntermittent(away []Trouble) []Trouble {
-	if !r.isLate() {
+	if !r.isLate() || r.Trend.Left() > 0 {
 		return away
 	}
 	var all []Trouble
