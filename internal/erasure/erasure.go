@@ -65,7 +65,7 @@ type Page struct {
 	IDs   []uuid.UUID // in the same order
 
 	topics []unique.Handle[string] // in the same order
-	stage  int                     // see keyPosition.stage
+	stage  stage
 }
 
 // Add appends a message.
@@ -244,7 +244,7 @@ func (p *Plan) recorded() *admin.Filter {
 func (p *Plan) erase(ctx context.Context, o *Options, keys bool, entry *admin.Entry) error {
 	var tokens []string
 	counted := entry.Count > p.timers.Deleted
-	slices.SortStableFunc(p.pages, func(a, b Page) int { return cmp.Compare(a.stage, b.stage) })
+	slices.SortStableFunc(p.pages, erasureOrder)
 	for _, page := range p.pages {
 		count := int64(len(page.Seqs))
 		if counted {

@@ -36,22 +36,22 @@ func (p *Plan) Narrow(ctx context.Context, store admin.Store, layout *admin.Layo
 		if err != nil {
 			return counts, err
 		}
-		kept := make([]Page, len(layout.Routes)+1)
+		var kept [stageCount]Page
 		for _, m := range items {
 			state := cmp.Or(m.State, admin.Unknown)
 			if len(f.States) > 0 && !slices.Contains(f.States, state) {
 				continue
 			}
-			kept[positions[m.Seq].stage(len(layout.Routes))].Add(m.Seq, m.ID, m.Topic)
+			kept[positions[m.Seq].stage()].Add(m.Seq, m.ID, m.Topic)
 			if counts.States[state]++; slices.Contains(unsent, state) {
 				if counts.Unsent++; m.NotBefore.After(layout.Now) {
 					counts.NotDue++
 				}
 			}
 		}
-		for stage, part := range kept {
+		for i, part := range kept {
 			if part.Seqs != nil {
-				part.Shard, part.stage = page.Shard, stage
+				part.Shard, part.stage = page.Shard, stage(i)
 				pages = append(pages, part)
 			}
 		}

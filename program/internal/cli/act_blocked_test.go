@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/erasure"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
@@ -36,6 +38,11 @@ func newHeldOutbox(t *testing.T, url string, blocked int, routes ...string) *hel
 		[]outbox.Message{{Topic: "h", Key: "s", NotBefore: future}, {Topic: "h", Key: "a", Type: "one"}},
 		slices.Repeat([]outbox.Message{{Topic: "h", Key: "a"}}, blocked),
 		[]outbox.Message{{Topic: "h", Key: "a", Type: "two"}, {Topic: "h", Key: "a"}, {Topic: "h", Key: "s", Type: "all"}})
+	if len(routes) > 2 { // the second and the third each wait on one route, and fail on another
+		first := []outbox.Message{{Topic: "one.one", Key: "c", Type: "one"}, {Topic: "one.two", Key: "c", Type: "two"}}
+		msgs = slices.Insert(msgs, 1, first...)
+		msgs = append(msgs, outbox.Message{Topic: "two.three", Key: "c", Type: "three"})
+	}
 	o.total = len(msgs)
 	c, err := config.Load(config.Input{Database: true, Flags: map[string]string{"database": url, "source": "poll"}})
 	o.check(err)
@@ -80,7 +87,8 @@ func (r heldRoute) Publish(_ context.Context, msgs []outbox.Message) []outbox.Re
 func (o *heldOutbox) runRelay() {
 	c := relay.Config{Store: o.store, Logger: slog.New(slog.DiscardHandler)}
 	for _, name := range o.routes {
-		c.Routes = append(c.Routes, relay.Route{Name: name, Topics: []string{"h"}, OnFailure: relay.Hold, Publisher: heldRoute{name, &o.sent}})
+		topics := []string{"h", name + ".*", "*." + name}
+		c.Routes = append(c.Routes, relay.Route{Name: name, Topics: topics, OnFailure: relay.Hold, Publisher: heldRoute{name, &o.sent}})
 	}
 	r, err := relay.New(c)
 	o.check(err)
@@ -153,17 +161,32 @@ func TestDiscardByReferenceFreesNoMessageThatItNames(t *testing.T) {
 	})
 }
 
+// eraseAll runs a relay after each transaction.
+func (o *heldOutbox) eraseAll() (entry, count int64) {
+	ctx := o.Context()
+	layout, err := o.operator.Layout(ctx)
+	o.check(err)
+	plan, err := erasure.NewPlan(ctx, o.operator.(contract.Erasable[erasure.Store]).Eraser(), erasure.Selection{}, 1)
+	o.check(err)
+	_, err = plan.Narrow(ctx, o.operator, &layout, &admin.Filter{})
+	o.check(err)
+	audited, err := plan.Run(ctx, erasure.Options{By: "test", Progress: func(string, ...any) { o.runRelay() }})
+	o.check(err)
+	return audited.ID, audited.Count
+}
+
 func TestEraseFreesNoMessageThatItSelects(t *testing.T) {
 	onAllDatabases(t, func(t *testing.T, db string) {
-		o, ctx := newHeldOutbox(t, db, 500, "one", "two"), t.Context()
-		layout, err := o.operator.Layout(ctx)
-		o.check(err)
-		plan, err := erasure.NewPlan(ctx, o.operator.(contract.Erasable[erasure.Store]).Eraser(), erasure.Selection{}, 1)
-		o.check(err)
-		_, err = plan.Narrow(ctx, o.operator, &layout, &admin.Filter{})
-		o.check(err)
-		entry, err := plan.Run(ctx, erasure.Options{By: "test", Progress: func(string, ...any) { o.runRelay() }})
-		o.check(err)
-		o.expectAllDiscarded(entry.ID, entry.Count)
+		o := newHeldOutbox(t, db, 500, "one", "two")
+		o.expectAllDiscarded(o.eraseAll())
 	})
+}
+
+func TestEraseFreesNoMessageAlongAChainOfRoutes(t *testing.T) {
+	testsize.Slow(t)
+	o := newHeldOutbox(t, "sqlite:"+filepath.Join(t.TempDir(), "outbox.db"), 500, "one", "two", "three")
+	o.eraseAll()
+	if n := o.sent.Load(); n > 0 {
+		t.Errorf("%d of the selected messages were sent", n)
+	}
 }
