@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -149,9 +150,17 @@ func (r *readiness) cause(err string) string {
 	return err
 }
 
-// public removes response bodies and passwords from a text that needs no login. Redact comes last,
-// because it can remove the words that mark a body.
-func public(text string) string { return config.Redact(stored.HideReceiversWords(text)) }
+// brokenResponse is how net/http begins an error that quotes a response which it cannot parse.
+const brokenResponse = "transport connection broken: "
+
+// public removes responses and passwords from a text that needs no login. Redact comes last,
+// because it can remove the words that mark a response.
+func public(text string) string {
+	if before, _, found := strings.Cut(text, brokenResponse); found {
+		text = before + brokenResponse + "(hidden)"
+	}
+	return config.Redact(stored.HideReceiversWords(text))
+}
 
 func since(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 

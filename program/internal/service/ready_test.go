@@ -2,6 +2,8 @@ package service
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -59,6 +61,25 @@ func TestReadinessQuotesNoReceiverAndNoHandler(t *testing.T) {
 			if strings.Contains(got, "4111") || !strings.Contains(got, "(hidden") || !handlers && !strings.Contains(got, "503 Service Unavailable") {
 				t.Errorf("%s: %s", name, got)
 			}
+		}
+	}
+}
+
+func TestReadinessQuotesNoMalformedResponse(t *testing.T) {
+	for _, response := range []string{"4111\r\n", "card 4111\r\n", "HTTP/1.1 200 OK\r\ncard 4111\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: card 4111\r\n\r\n"} {
+		receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			conn, _, _ := http.NewResponseController(w).Hijack()
+			defer conn.Close()
+			fmt.Fprint(conn, response)
+		}))
+		defer receiver.Close()
+		_, err := receiver.Client().Get(receiver.URL)
+		if err == nil {
+			t.Fatalf("%q is a valid response", response)
+		}
+		text := strings.ReplaceAll(err.Error(), receiver.URL, "")
+		if got := public(text); !strings.Contains(text, "4111") || strings.Contains(got, "4111") {
+			t.Errorf("%q becomes %q", text, got)
 		}
 	}
 }
