@@ -160,6 +160,29 @@ func TestArrivalsDoNotPassTheirSequence(t *testing.T) {
 	w.enqueue(w.pool, "other", "payload") // it gets the highest arrival so far
 	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, RetryAfter: time.Hour})
 	w.settle(lease, refused, blocked)
+	expectArrivalsWithinSequence(t, w)
+}
+
+// A late commit gives a message a higher arrival than a later one of its key, and the next lease renumbers both.
+func TestRenumberedArrivalsDoNotPassTheirSequence(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.exec(`SELECT postrider.enqueue('t', 'payload', key => 'k') FROM generate_series(1, 3)`)
+	lease := w.acquire()
+	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateRetrying, RetryAfter: time.Hour})
+	for range 2 {
+		w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateBlocked})
+	}
+	if err := lease.Close(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	w.exec(`UPDATE postrider.parked SET arrival = nextval('postrider.parked_arrival_seq') WHERE seq = 2`)
+	w.acquire()
+	expectArrivalsWithinSequence(t, w)
+}
+
+func expectArrivalsWithinSequence(t *testing.T, w *world) {
+	t.Helper()
 	var ahead int64
 	const aheadSQL = `SELECT max(arrival) - pg_sequence_last_value('postrider.parked_arrival_seq') FROM postrider.parked`
 	if err := w.pool.QueryRow(t.Context(), aheadSQL).Scan(&ahead); err != nil || ahead > 0 {

@@ -174,13 +174,13 @@ const (
 	// looks the same. From the first such message on, all messages of the key get new ones. They are
 	// ordered by seq, except that a scheduled message goes before the first one that was created from
 	// its time on. Another statement decides later which messages are due. The planner expects few rows
-	// from "moves = 1", and so finds them by their index.
+	// from "moves = 1", and so finds them by their index. Each draws a number, or the rows would pass the sequence.
 	mendArrivalsSQL = `WITH stands AS MATERIALIZED (
 			SELECT key, seq, not_before IS NULL AND arrival <= max(arrival) FILTER (WHERE not_before IS NULL) OVER earlier AS early,
 				greatest(not_before, created_at, max(created_at) OVER earlier) AS joins
 			FROM ` + keyClosersSQL + `
 			WINDOW earlier AS (PARTITION BY key ORDER BY seq ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)),
-		n AS (SELECT seq, $3::bigint + row_number() OVER (ORDER BY joins, seq) AS arrival
+		n AS (SELECT seq, $3::bigint + row_number() OVER (ORDER BY joins, seq) AS arrival, nextval($4::text::regclass)
 			FROM (SELECT seq, joins, max(early::int) OVER (PARTITION BY key ORDER BY joins, seq) AS moves
 				FROM stands WHERE EXISTS (SELECT FROM stands WHERE early)) AS ordered WHERE moves = 1)
 		UPDATE {s}.parked AS p SET arrival = n.arrival, due_at = CASE WHEN p.state <> 'blocked' THEN p.due_at END
@@ -192,7 +192,8 @@ const (
 func (c *Cursor) loadArrivals(ctx context.Context, tx pgx.Tx) error {
 	var highest int64
 	var mustCheck bool
-	err := tx.QueryRow(ctx, c.schema.sql(lastArrivalSQL), c.claim.Route, c.claim.Shard, maxCheckedArrivals, c.schema.Table("parked_arrival_seq")).Scan(&highest, &mustCheck)
+	sequence := c.schema.Table("parked_arrival_seq")
+	err := tx.QueryRow(ctx, c.schema.sql(lastArrivalSQL), c.claim.Route, c.claim.Shard, maxCheckedArrivals, sequence).Scan(&highest, &mustCheck)
 	if err != nil {
 		return err
 	}
@@ -200,7 +201,7 @@ func (c *Cursor) loadArrivals(ctx context.Context, tx pgx.Tx) error {
 	if !mustCheck {
 		return nil
 	}
-	tag, err := tx.Exec(ctx, c.schema.sql(mendArrivalsSQL), c.claim.Route, c.claim.Shard, c.lastState.lastArrival)
+	tag, err := tx.Exec(ctx, c.schema.sql(mendArrivalsSQL), c.claim.Route, c.claim.Shard, c.lastState.lastArrival, sequence)
 	if err != nil {
 		return err
 	}
