@@ -34,3 +34,27 @@ func TestADeadLetterWaitsForAStreamThatKeepsIt(t *testing.T) {
 	brokertest.Until(t, "it is acknowledged", func() bool { return r.mustLeft(stream) == 0 })
 	r.once(dead, msgs...)
 }
+
+// The stream of the dead letters drops duplicates. What two groups or two streams give up on is no duplicate.
+func TestEachGroupAndStreamHasItsOwnDeadLetters(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	dead, msgs := r.name("dead"), brokertest.Orders(t, 2)
+	r.create(streamConfig(dead, dead))
+	want := 0
+	for _, stream := range []string{r.stream(nil), r.stream(nil)} {
+		brokertest.Publish(t, r.to(stream), msgs...)
+		for _, name := range []string{"billing", "mail"} {
+			c := r.consumer(natsbroker.ConsumerConfig{Stream: stream, Group: name, DeadLetters: dead})
+			brokertest.Consume(t, c, func(context.Context, outbox.Message) error { return outbox.Permanent(errors.New("never")) })
+			brokertest.Until(t, "the group has acknowledged all messages", func() bool {
+				state, err := r.js.Consumer(t.Context(), stream, name)
+				return err == nil && state.CachedInfo().AckFloor.Stream == uint64(len(msgs))
+			})
+			want += len(msgs)
+			if got := len(r.messages(dead)); got != want {
+				t.Fatalf("%d dead letters after group %s of %s, want %d", got, name, stream, want)
+			}
+		}
+	}
+}
