@@ -154,6 +154,34 @@ func TestDeadLettersBearManyLooks(t *testing.T) {
 	})
 }
 
+// A redriven dead letter leaves no copy behind, however often it was read before.
+func TestRedriveAfterAnyNumberOfLooks(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	dead, target := r.queue(limited(r)), r.queue(classic)
+	msgs := brokertest.Orders(t, 20) // as many as the delivery limit
+	brokertest.Publish(t, r.to(dead), msgs...)
+	letters, err := rabbitbroker.OpenDeadLetters(r.server.URL() + "?queue=" + dead)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for moved := 0; moved < len(msgs); {
+		done, err := letters.Redrive(t.Context(), inbox.Redrive{To: target, Most: 1})
+		if err != nil {
+			t.Fatalf("redrive after %d messages: %v", moved, err)
+		}
+		moved += done.Moved
+		brokertest.Until(t, "the other dead letters are there", func() bool {
+			found, _, err := letters.List(t.Context(), len(msgs))
+			if err != nil || len(found) > len(msgs)-moved {
+				t.Fatalf("%d dead letters after %d of %d were moved: %v", len(found), moved, len(msgs), err)
+			}
+			return len(found) == len(msgs)-moved
+		})
+	}
+	r.once(target, msgs...)
+}
+
 // Who may only read the dead letters hears of the delivery limit before RabbitMQ deletes them.
 func TestReaderHearsOfTheDeliveryLimit(t *testing.T) {
 	t.Parallel()
