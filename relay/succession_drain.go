@@ -110,9 +110,9 @@ func (w *worker) rereadPatience() time.Duration {
 }
 
 // skips reports whether a draining worker has no use for a message. It must not even block it, because it may have
-// skipped an earlier one of the key.
+// skipped an earlier one of the key. The store limits the parked messages that come with an outcome, but not the others.
 func (w *worker) skips(d *Delivery) bool {
-	return w.succession.draining && d.State == outbox.StatePending && !w.isInherited(d)
+	return w.succession.draining && (d.State == outbox.StatePending || !d.Parked) && !w.isInherited(d)
 }
 
 // readPast drops a skipped message, and adds its room to freed. A parked one is returned to the store, which hands out

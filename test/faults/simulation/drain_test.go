@@ -26,3 +26,13 @@ func (p *process) noteExpiredDrain() {
 		p.faults = append(p.faults, stop)
 	}
 }
+
+// noteLastSettle records how long a real database has taken for a settle of a stopping relay.
+func (l *lease) noteLastSettle(began time.Duration) {
+	p, w := l.store.p, l.store.p.w
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r := w.routes[l.route]; !w.fakeTime && p.serving.to <= w.now() {
+		r.lastSettles = append(r.lastSettles, span{began, w.now()})
+	}
+}

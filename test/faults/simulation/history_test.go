@@ -96,18 +96,19 @@ type action struct {
 }
 
 type routeHistory struct {
-	began     time.Duration            // when it had a position on each shard
-	shards    map[int]bool             // that have a position
-	retired   bool                     // an operator has removed it
-	renamed   map[string]bool          // its former names
-	leasedAt  map[string]time.Duration // last, by name
-	recreated bool                     // a relay took a lease under a former name
-	pauses    map[string][]span        // by name
-	outages   []*refusing
-	tenures   []*tenure
-	scattered []time.Duration // when a settle left too many ranges of unsent messages
-	rereads   []span          // from the replacement of a lease until it has read an inherited message
-	yields    []span          // when a serving relay did not offer to take shards
+	began       time.Duration            // when it had a position on each shard
+	shards      map[int]bool             // that have a position
+	retired     bool                     // an operator has removed it
+	renamed     map[string]bool          // its former names
+	leasedAt    map[string]time.Duration // last, by name
+	recreated   bool                     // a relay took a lease under a former name
+	pauses      map[string][]span        // by name
+	outages     []*refusing
+	tenures     []*tenure
+	scattered   []time.Duration // when a settle left too many ranges of unsent messages
+	rereads     []span          // from the replacement of a lease until it has read an inherited message
+	lastSettles []span          // on a real database, of relays that have been told to stop
+	yields      []span          // when a serving relay did not offer to take shards
 
 	backlog    []backlogChange
 	departures []departure
