@@ -33,7 +33,8 @@ func (c *checker) retryOrder(route int, keys map[string][]*message) {
 				together := r.retry.from == later.retry.from && r.retry.held == later.retry.held
 				// A new lease learns the order of only as many parked messages as its limit allows.
 				forgotten := c.plan.Limits.ParkedPending > 0 && slices.ContainsFunc(later.arrived.by.acquired, span{r.retry.from, later.arrived.from}.contains)
-				if together && !forgotten && !parkedFirst(route, later, r) && r.message.precedes(later.message) && later.arrived.arrival < r.arrived.arrival {
+				isExcused := forgotten || parkedFirst(route, later, r) || c.mayWaitForAnotherRelay(route, r)
+				if together && !isExcused && r.message.precedes(later.message) && later.arrived.arrival < r.arrived.arrival {
 					c.report(violation{rule: ruleRetryOrder, route: route, message: r.message, other: later.message},
 						"is overtaken at %v by %s, which was retried with it", later.arrived.to, later.message)
 				}
@@ -82,6 +83,13 @@ func parkedFirst(route int, later, earlier revival) bool {
 		return parked.from < first.from || expiredFirst
 	}
 	return slices.ContainsFunc(d.attempts, func(a *attempt) bool { return a.from < first.from && parked.from < a.to+actionDelay })
+}
+
+// mayWaitForAnotherRelay reports whether a relay without the topic may have parked a retried message for the others.
+//
+// Guarantee 4: "any other retry of a message that no longer blocks its key".
+func (c *checker) mayWaitForAnotherRelay(index int, r revival) bool {
+	return c.anyRelay(index, span{r.retry.from, r.arrived.from}, func(other route) bool { return !other.takes(r.message.topic) })
 }
 
 func keepsNoOrder(r route) bool { return r.Settings.Order == relay.OrderNone }
