@@ -99,3 +99,38 @@ func TestStopWaitsForASlowReadOfAnInheritedSuccess(t *testing.T) {
 		}
 	})
 }
+
+// The search for the inherited message does not wait for room, and the store is slow to park scheduled messages.
+func TestSearchKeepsNoScheduledMessagesInMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit, scheduled = 40, 500
+		store := memstore.New(memstore.Options{Shards: 1})
+		publisher := &membroker.Publisher{Broker: membroker.New(), Before: func(context.Context, outbox.Message) error {
+			time.Sleep(2 * time.Second)
+			return nil
+		}}
+		enqueue(t, store, outbox.Message{Topic: "orders", Key: "k"})
+		r, stop := start(t, relay.Config{
+			Store: &slowStore{store, 5 * time.Millisecond}, Limits: relay.Limits{InFlightMessages: limit},
+			Routes: []relay.Route{orders(publisher)},
+		})
+		time.Sleep(time.Second)
+		stopped := make(chan error, 1)
+		go func() { stopped <- stop() }()
+		synctest.Wait()
+		enqueue(t, store, outbox.Message{Topic: "orders", Key: "k"})
+		for range scheduled {
+			enqueue(t, store, outbox.Message{Topic: "orders", NotBefore: time.Now().Add(time.Hour)})
+		}
+		go discardSeq(t, store, 2)
+		most := 0
+		for range 100 {
+			time.Sleep(100 * time.Millisecond)
+			synctest.Wait()
+			most = max(most, r.Stats().Routes[0].InFlight)
+		}
+		if err := <-stopped; err != nil || most > limit {
+			t.Errorf("%d messages were in flight, and the stop returns %v", most, err)
+		}
+	})
+}
