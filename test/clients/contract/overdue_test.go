@@ -23,7 +23,7 @@ func TestHungCallsWithoutATransactionAreReplaced(t *testing.T) {
 		}
 
 		late := hang("late", "late")
-		other := message("mail", "other", insert)
+		other := message("mail", "other") // it does nothing, because connecting can outlast the timeout
 		db.enqueue(other)
 		db.awaitState("sent", other)
 		w.open("late")
