@@ -21,7 +21,7 @@ func fairTests[Tx any]() []storeTest[Tx] {
 		{name: "a replay delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Replay, outbox.StateSent) }},
 		{name: "a bulk retry delays nothing else", run: func(r *storeRig[Tx]) { r.passBulkAction(admin.Retry, outbox.StateFailed) }},
 		{name: "hot keys leave room for another key", run: (*storeRig[Tx]).passHotKeys},
-		{name: "hot keys leave room under a new lease", run: (*storeRig[Tx]).passInheritedHotKeys},
+		{name: "hot keys leave room under a new lease", since: v07, run: (*storeRig[Tx]).passInheritedHotKeys},
 		{name: "a new lease lists the parked messages", run: (*storeRig[Tx]).listParked},
 		{name: "other topics do not fragment the cursor", run: (*storeRig[Tx]).interleaveTopics},
 	}
