@@ -189,10 +189,12 @@ func (r *storeRig[Tx]) requireClaim(v release) {
 	}
 }
 
-// since marks tests of the behaviour that came with a release.
+// since marks tests of the behaviour that came with a release. A test keeps a later release of its own.
 func since[Tx any](v release, tests []storeTest[Tx]) []storeTest[Tx] {
 	for i := range tests {
-		tests[i].since = v
+		if slices.Compare(tests[i].since[:], v[:]) < 0 {
+			tests[i].since = v
+		}
 	}
 	return tests
 }
