@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-const updateSchema = "go test -p 1 ./store/pgstore ./store/mysqlstore -run TestPackagedSchema -update"
+const updateSchema = "go test -p 1 ./store/pgstore ./store/mysqlstore ./store/sqlitestore -run TestPackagedSchema -update"
 
 var schemaFiles = []string{"clients/node/schema.json", "clients/python/src/postrider/schema.json"}
 
@@ -23,11 +23,20 @@ var Placeholder = regexp.MustCompile(`[?%]|[^:\w]:\w|\$[0-9{]|\{\{`)
 // For PostgreSQL, Migrate and Inbox are the lines of one statement. For MySQL they are statements,
 // whose result rows are ("run", SQL), ("try", SQL), ("warn", text) or ("fail", error). If the server denies the
 // SQL of "try", the package sets @postrider_denied to 1. Cleanup follows the statements, also after an error.
+//
+// For SQLite, Steps replaces Migrate. It has the lines of each migration's script, and Inbox those of one script.
 type Schema struct {
 	Version int      `json:"version"`
-	Migrate []string `json:"migrate"`
+	Migrate []string `json:"migrate,omitempty"`
+	Steps   []Step   `json:"steps,omitempty"`
 	Inbox   []string `json:"inbox"`
 	Cleanup []string `json:"cleanup,omitempty"`
+}
+
+// Step is a migration for SQLite. PerShard follows Once for each shard, whose number replaces {shard}.
+type Step struct {
+	Once     []string `json:"once"`
+	PerShard []string `json:"per_shard"`
 }
 
 // ReadSchema returns a section as the packages ship it.
