@@ -29,6 +29,13 @@ func djangoSection(t *testing.T, heading string) string {
 	return text
 }
 
+// firstStepsOn returns the first steps, with the settings of a database's section after their own.
+func firstStepsOn(t *testing.T, database string) string {
+	guide := djangoSection(t, firstSteps)
+	settings := step.FindAllString(guide, -1)[1]
+	return strings.Replace(guide, settings, settings+step.FindString(djangoSection(t, database)), 1)
+}
+
 // checkTasks follows the sections about tasks and tests. The tasks are imported from the module.
 func (p project) checkTasks(t *testing.T, module string) {
 	p.follow(t, strings.Replace(djangoSection(t, "Run a task"), "from django.tasks ", "from "+module+" ", 1))
@@ -77,7 +84,7 @@ func (p project) checkCommits(t *testing.T) {
 
 func TestTheGuideForDjango(t *testing.T) {
 	p := newProject(t, pgtest.Database(t))
-	p.bill(t, djangoSection(t, firstSteps), func() string { return p.invoices(t, "orders_invoice") })
+	p.bill(t, firstStepsOn(t, "PostgreSQL"), func() string { return p.invoices(t, "orders_invoice") })
 	p.checkTasks(t, "django_tasks")
 	t.Run("a task of another package", p.checkForeignTask)
 	t.Run("Celery", p.checkCelery)
@@ -87,23 +94,36 @@ func TestTheGuideForDjango(t *testing.T) {
 		addPiece(filepath.Join(p.dir, "fast.py"), `from shop.settings import *; DATABASES["default"]["TEST"] = {"MIGRATE": False}`)
 		p.follow(t, "```sh\npython manage.py test --settings fast\n```")
 	})
-	t.Run("SQLite fails only the test that enqueues", func(t *testing.T) {
-		addPiece(filepath.Join(p.dir, "lite.py"), `from shop.settings import *; DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3"}}`)
-		if out := p.sh(t, "! python manage.py test --settings lite"); !strings.Contains(out, "Ran 1 test") || !strings.Contains(out, "needs PostgreSQL") {
-			t.Error(out)
-		}
+}
+
+// The project begins without a database server, and then changes only its settings.
+func TestTheGuideForDjangoOnSQLite(t *testing.T) {
+	p := newProject(t, pgtest.Database(t)).with("POSTRIDER_DB=")
+	p.bill(t, djangoSection(t, firstSteps), func() string { return p.sqlite(t, "SELECT group_concat(order_id) FROM orders_invoice") })
+	p.checkTasks(t, "django_tasks")
+	p.says(t, "python manage.py check --database default", "no issues")
+	t.Run("tests that commit", func(t *testing.T) {
+		addPiece(filepath.Join(p.dir, "shop", "settings.py"), `DATABASES["default"]["TEST"] = {"NAME": "test.sqlite3"}`+"\n")
+		p.checkCommits(t)
 	})
+
+	p.follow(t, djangoSection(t, "PostgreSQL"))
+	p.says(t, `python manage.py migrate
+		python manage.py shell -c 'from orders.models import *; from orders.tasks import *; place_order(5); send_receipt.enqueue(5)'
+		python manage.py postrider_work --once`, "billed 5", "receipt for 5")
+	if got := p.invoices(t, "orders_invoice"); got != "5" {
+		t.Errorf("the invoices in PostgreSQL are %q", got)
+	}
 }
 
 func TestTheGuideForDjango6(t *testing.T) {
 	p := newProject(t, pgtest.Database(t)).with(searchPath(pyclient.Django6(t)))
-	p.bill(t, djangoSection(t, firstSteps), func() string { return p.invoices(t, "orders_invoice") })
+	p.bill(t, firstStepsOn(t, "PostgreSQL"), func() string { return p.invoices(t, "orders_invoice") })
 	p.checkTasks(t, "django.tasks")
 }
 
 func TestTheGuideForDjangoOnMySQL(t *testing.T) {
-	guide := djangoSection(t, firstSteps)
-	guide = strings.Replace(guide, step.FindAllString(guide, -1)[1], step.FindString(djangoSection(t, "MySQL and MariaDB")), 1)
+	guide := firstStepsOn(t, "MySQL and MariaDB")
 	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
 		cfg := mysqltest.Database(t, f)
 		db := mysqltest.Open(t, cfg)

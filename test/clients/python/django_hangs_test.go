@@ -44,6 +44,7 @@ func TestDjangoTasksThatHangDoNotStopTheWorker(t *testing.T) {
 		p.says(t, "python manage.py postrider list --state retrying --json", "hangs.in_socket_read", "has not returned after its timeout")
 	}
 	t.Run("PostgreSQL", func(t *testing.T) { check(t, pgtest.Database(t)) })
+	t.Run("SQLite", func(t *testing.T) { check(t, "sqlite:db.sqlite3") })
 	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) { check(t, mysqltest.URL(mysqltest.Database(t, f))) })
 }
 

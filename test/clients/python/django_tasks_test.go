@@ -28,6 +28,10 @@ func TestDjangoTasks(t *testing.T) {
 	}
 	t.Run("backport", func(t *testing.T) { check(t, pyclient.Python(t), "5.2.") })
 	t.Run("Django 6", func(t *testing.T) { check(t, pyclient.Django6(t), "6.") })
+	t.Run("Django 6 on SQLite", func(t *testing.T) {
+		p := sqliteProject(t).with(searchPath(pyclient.Django6(t)))
+		p.says(t, "python manage.py test task_cases.Worker task_cases.InATestCase", "OK")
+	})
 }
 
 func TestDjangoCheckNamesTheMissingBackport(t *testing.T) {

@@ -86,7 +86,7 @@ func TestDjangoAdviceKeepsSettingsAndDatabase(t *testing.T) {
 func TestDjangoSettingAndChecks(t *testing.T) {
 	p := manageProject(t, pgtest.Database(t)).with(`MORE={"POSTRIDER": {"SCHEMA": "Out box", "SHARDS": 2}}`)
 	p.says(t, "python manage.py test cases", "Ran 12 tests")
-	p.with(`MORE={"DATABASES": {"default": {"ENGINE": "django.db.backends.sqlite3"}}}`).says(t, "python manage.py check", "postrider.W002")
+	p.with(`MORE={"DATABASES": {"default": {"ENGINE": "django.db.backends.dummy"}}}`).says(t, "python manage.py check", "postrider.W002")
 }
 
 func TestDjangoChangeOfSchemaStrandsNothingSilently(t *testing.T) {

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, cast
 from uuid import UUID
 
-from . import _outcome
+from . import _outcome, _seconds
 from ._handler import Handler, Kind
 from ._message import Received, encode_time
 from ._options import HANDLER_KEYS, Given, HandlerConfig, Options, common_schema, handler_configs
@@ -24,7 +24,6 @@ _WORKER_ARGUMENTS = {"name", "topics", "handler", "database_url", "transaction",
 # The relay's defaults and limits.
 _RETRY: dict[str, Any] = {"max_attempts": 10, "initial": "1s", "factor": 2, "max": "5m"}
 _MIN_SNOOZE = timedelta(milliseconds=100)
-_SECONDS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600, "d": 86400}
 
 
 class State(Enum):
@@ -317,14 +316,8 @@ def _retry(handler: HandlerConfig) -> dict[str, Any]:
 def _backoff(handler: HandlerConfig, attempt: int) -> timedelta:
     """Return the delay after an attempt, without jitter."""
     retry = _retry(handler)
-    delay = _seconds(retry["initial"])
-    longest = max(_seconds(retry["max"]), delay)
+    delay = _seconds.parse(retry["initial"])
+    longest = max(_seconds.parse(retry["max"]), delay)
     for _ in range(attempt - 1):
         delay = min(delay * retry["factor"], longest)
     return timedelta(seconds=delay)
-
-
-def _seconds(duration: str) -> float:
-    """Parse a duration of the configuration file, such as "1m30s"."""
-    parts = re.findall(rf"([\d.]+)({'|'.join(_SECONDS)})", duration)
-    return sum(float(number) * _SECONDS[unit] for number, unit in parts)

@@ -45,12 +45,12 @@ END $$"""
 
 def run(driver: Driver, sql: str) -> None:
     """Run NOTE or CHECK. The savepoint flushes a Session, and keeps the transaction usable after an error."""
-    if not driver.is_mysql():
+    if not driver.is_mysql() and not driver.is_sqlite():
         with driver.block():
             driver.command(sql)
 
 
 async def run_async(driver: Driver, sql: str) -> None:
-    if not driver.is_mysql():
+    if not driver.is_mysql() and not driver.is_sqlite():
         async with driver.block():
             await driver.command(sql)

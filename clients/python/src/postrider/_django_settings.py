@@ -57,9 +57,9 @@ def _valid(key: str) -> Any:
     return given().get(key)
 
 
-def shards() -> int | None:
-    """Return the number of shards for new tables, if it is set."""
-    number: int | None = _valid("SHARDS")
+def shards(connection: Any) -> int | None:
+    """Return the number of shards for new tables, if it is set. SQLite has one writer, so it needs only one."""
+    number: int | None = None if connection.vendor == "sqlite" else _valid("SHARDS")
     return number
 
 

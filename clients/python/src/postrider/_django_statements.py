@@ -12,6 +12,7 @@ from . import _loans
 from ._django_state import _is_configured
 from ._relay import log
 
+_VENDORS = ("postgresql", "mysql", "sqlite")
 # A statement that has not ended so long after its cancellation is on a connection that no longer answers.
 _DROP_SECONDS = 3
 # The time between two looks at the commits that wait for a standby.
@@ -41,7 +42,7 @@ _MYSQL_WAITS_FOR_REPLICA = """SELECT COALESCE(STATE, '') LIKE '%%semi-sync%%' FR
 @contextmanager
 def cancelling(timeout: Future[None], seconds: float) -> Iterator[None]:
     """Cancel this thread's statement when `timeout` is done. Each later one gets `seconds`, so it can clean up."""
-    connections = [connection for connection in _connections() if connection.vendor in ("postgresql", "mysql")]
+    connections = [connection for connection in _connections() if connection.vendor in _VENDORS]
     watchers = [_Watcher(connection, timeout, seconds) for connection in connections]
     for watcher in watchers:
         watcher.connection.execute_wrappers.append(watcher)
@@ -93,8 +94,12 @@ class _Watcher:
 
     def cancel(self, began: float) -> None:
         """Use a connection of its own, because hung handlers may have all of Django's pool."""
-        if self.began != began:
-            return
+        with self.lock:
+            if self.began != began:
+                return
+            if self.connection.vendor == "sqlite":
+                self.connection.connection.interrupt()
+                return
         try:
             other = self.connection.Database.connect(**self.connection.get_connection_params())
             with closing(other), closing(other.cursor()) as cursor, self.lock:

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from . import _django_settings
+from . import _django_settings, _sqlite
 
 # Each outbox has this domain. Unlike its tables, every role can see it.
 _POSTGRESQL = """SELECT nspname, split_part(typname, '_', 3)::int
@@ -10,8 +10,13 @@ _POSTGRESQL = """SELECT nspname, split_part(typname, '_', 3)::int
     WHERE typname ~ '^key_of_[0-9]+_shards$' ORDER BY 1"""
 _MYSQL = """SELECT count(*) FROM information_schema.tables
     WHERE table_schema = DATABASE() AND table_name REGEXP '^postrider_log_[0-9]+$'"""
+_SQLITE = "SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name GLOB 'postrider_log_[0-9]*'"
 
-VENDORS = ("postgresql", "mysql")
+
+def is_supported(connection: Any) -> bool:
+    if connection.vendor == "sqlite":
+        return bool(connection.Database.sqlite_version_info >= _sqlite.MIN_VERSION)
+    return connection.vendor in ("postgresql", "mysql")
 
 
 def own_schema(connection: Any) -> str:
@@ -24,7 +29,7 @@ def outboxes(connection: Any) -> dict[str, int]:
         if connection.vendor == "postgresql":
             cursor.execute(_POSTGRESQL)
             return dict(cursor.fetchall())
-        cursor.execute(_MYSQL)
+        cursor.execute(_SQLITE if connection.vendor == "sqlite" else _MYSQL)
         (shards,) = cursor.fetchone()
         return {_django_settings.DEFAULT_SCHEMA: shards} if shards else {}
 
@@ -47,7 +52,7 @@ def is_deserted(connection: Any, schema: str, shards: int) -> bool:
 
 def shards_for_new_tables(connection: Any, schema: str) -> int | None:
     """Existing tables keep their number, so that the setting cannot block an upgrade. A check reports a difference."""
-    shards = _django_settings.shards()
+    shards = _django_settings.shards(connection)
     if shards is None or schema != own_schema(connection) or schema in outboxes(connection):
         return None
     return shards

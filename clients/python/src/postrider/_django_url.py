@@ -2,7 +2,7 @@
 
 import os
 from typing import Any
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, unquote, urlencode, urlsplit
 
 from ._drivers import check_database
 
@@ -24,6 +24,8 @@ def database_url(using: str = "default") -> str:
     connection = connections[using]
     check_database(connection.vendor)
     settings = connection.settings_dict
+    if connection.vendor == "sqlite":
+        return _sqlite_url(connection)
     basics = {name: settings[key] for key, name in _LIBPQ_NAMES.items() if settings.get(key)}
     options = {k: v for k, v in settings["OPTIONS"].items() if k not in _CLIENT_OPTIONS and v is not None}
     if connection.vendor == "mysql":
@@ -31,6 +33,18 @@ def database_url(using: str = "default") -> str:
     if role := settings["OPTIONS"].get("assume_role"):
         options["role"] = role
     return _url("postgres", options | basics)
+
+
+def _sqlite_url(connection: Any) -> str:
+    path = os.fspath(connection.settings_dict["NAME"])
+    if connection.is_in_memory_db() or not path:
+        raise ValueError(
+            "this SQLite database is in memory, so no other process can open it: in a test, call "
+            'postrider.testing.drain, or give it a file with "TEST": {"NAME": "test.sqlite3"} in DATABASES'
+        )
+    if path.startswith("file:"):  # https://www.sqlite.org/uri.html
+        path = unquote(urlsplit(path).path)
+    return f"sqlite:{os.path.abspath(path)}"
 
 
 def _mysql_url(options: dict[str, Any], driver: str) -> str:

@@ -5,7 +5,7 @@ from typing import Any
 from ._driver_django import Django
 from ._driver_postgres import Asyncpg, AsyncPsycopg, Psycopg, Psycopg2
 from ._driver_sqlalchemy import AsyncSQLAlchemy, SQLAlchemy
-from ._drivers import MYSQL, Driver, check_database, is_instance
+from ._drivers import MYSQL, Driver, is_instance
 
 _DRIVERS: list[tuple[str, str, type[Driver]]] = [
     ("psycopg", "Connection", Psycopg),
@@ -41,7 +41,7 @@ def driver_of(tx: Any, *, is_async: bool) -> Driver:
             )
         return driver(tx)
     if "sqlite" in given.lower():
-        check_database("sqlite")
+        raise TypeError(f"{given} is not supported: on SQLite pass a connection of Django or SQLAlchemy")
     if given.startswith(("tortoise.backends.asyncpg.", "tortoise.backends.psycopg.")):
         raise TypeError(
             "with Tortoise, pass conn of `async with in_transaction() as tx, tx.acquire_connection() as conn:`"

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from . import _deadlocks
+from . import _deadlocks, _sqlite
 from ._django_advice import explain_missing_tables
 from ._drivers import INTRANS, MYSQL, ROLLED_BACK, Driver, NoTransactionError, check_database, is_instance, override
 from ._schema import Migration
@@ -26,6 +26,8 @@ class Django(Driver):
         is_proxy = is_instance(tx, "django.utils.connection", "ConnectionProxy")  # which all threads share
         super().__init__(sys.modules["django.db"].connections[tx.alias] if is_proxy else tx)
         check_database(self.tx.vendor)
+        if self.is_sqlite():
+            _sqlite.check_version(self.tx.Database.sqlite_version_info)
 
     @property
     def advice(self) -> str:  # type: ignore[override]
@@ -37,6 +39,8 @@ class Django(Driver):
         self.tx.validate_no_broken_transaction()
         if self.tx.vendor in MYSQL and self.tx.in_atomic_block and _deadlocks.lost_in_django(self.tx, self.execute):
             raise NoTransactionError(ROLLED_BACK)
+        if self.is_sqlite() and self.tx.in_atomic_block and not self.tx.connection.in_transaction:
+            raise NoTransactionError(_sqlite.ENDED)
         # Code that has only the transaction of a TestCase would pass its tests, and fail in production.
         return any(not getattr(block, "_from_testcase", False) for block in self.tx.atomic_blocks)
 
@@ -44,6 +48,8 @@ class Django(Driver):
         try:
             if self.tx.vendor in MYSQL:
                 return statement.run_on_mysql(self.execute)
+            if self.is_sqlite():
+                return statement.run_on_sqlite(self.execute)
             with self.tx.cursor() as cursor:
                 cursor.execute(*statement.unprepared())
                 return cursor.fetchone()[0]
@@ -84,6 +90,9 @@ class Django(Driver):
     def is_mysql(self) -> bool:
         return self.tx.vendor in MYSQL
 
+    def is_sqlite(self) -> bool:
+        return bool(self.tx.vendor == "sqlite")
+
     def is_known_intact(self) -> bool:
         return bool(
             self.tx.vendor == "postgresql" and self.is_open() and self.tx.connection.info.transaction_status == INTRANS
@@ -92,6 +101,9 @@ class Django(Driver):
     def migrate(self, migration: Migration) -> None:
         if self.tx.vendor in MYSQL:
             migration.run_on_mysql(self.execute)
+            return
+        if self.is_sqlite():
+            migration.run_on_sqlite(self.execute)
             return
         statements = migration.for_postgresql(own_transaction=self.tx.get_autocommit())
         with self.block():

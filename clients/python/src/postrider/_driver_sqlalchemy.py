@@ -4,7 +4,7 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import Any
 
-from . import _deadlocks, _session_routing, _uncommitted
+from . import _deadlocks, _session_routing, _sqlite, _uncommitted
 from ._drivers import MYSQL, ROLLED_BACK, Driver, NoTransactionError, check_database, is_instance, without_commit
 from ._schema import Migration
 from ._sql import Statement
@@ -22,6 +22,8 @@ class SQLAlchemy(Driver):
     def connection(self) -> Any:
         self.used = _session_routing.connection_of(self.sync) if self.is_session else self.sync
         check_database(self.used.dialect.name)
+        if self.is_sqlite():
+            _sqlite.check_version(self.used.dialect.server_version_info)
         return self.used
 
     def is_open(self) -> Any:
@@ -32,6 +34,11 @@ class SQLAlchemy(Driver):
             if _deadlocks.lost_in_sqlalchemy(connection, partial(self.execute, connection)):
                 raise NoTransactionError(ROLLED_BACK)
             return not connection.exec_driver_sql("SELECT @@autocommit").scalar()  # its drivers have no common flag
+        if self.is_sqlite():
+            # By default the driver sends BEGIN only before a write. A savepoint without it would commit at its release.
+            # See https://docs.sqlalchemy.org/en/20/dialects/sqlite.html#sqlite-transactions
+            _sqlite.lock(partial(self.execute, connection))
+            return connection.connection.driver_connection.in_transaction
         return not connection.connection.dbapi_connection.autocommit  # begin() does nothing then
 
     def run(self, statement: Statement) -> Any:
@@ -46,6 +53,8 @@ class SQLAlchemy(Driver):
             _session_routing.guard_commit(self.sync)
         if connection.dialect.name in MYSQL:
             result = statement.run_on_mysql(partial(self.execute, connection))
+        elif self.is_sqlite():
+            result = statement.run_on_sqlite(partial(self.execute, connection))
         else:
             result = connection.scalar(text(statement.sql(":p")), {"p": statement.parameter})
         if self.is_session and statement.change:
@@ -72,8 +81,13 @@ class SQLAlchemy(Driver):
     def is_mysql(self) -> bool:
         return self.used.dialect.name in MYSQL
 
+    def is_sqlite(self) -> bool:
+        return bool(self.used.dialect.name == "sqlite")
+
     @staticmethod
     def execute(connection: Any, sql: str, parameters: tuple[object, ...]) -> Any:
+        if connection.dialect.name == "sqlite":
+            sql = sql.replace("%s", "?")
         result = connection.exec_driver_sql(sql, parameters)
         return result.all() if result.returns_rows else result.rowcount
 
@@ -86,6 +100,8 @@ class SQLAlchemy(Driver):
             connection = self.connection()
             if connection.dialect.name in MYSQL:
                 migration.run_on_mysql(partial(self.execute, connection))
+            elif self.is_sqlite():
+                migration.run_on_sqlite(partial(self.execute, connection))
             else:
                 for sql in migration.for_postgresql(own_transaction):
                     connection.exec_driver_sql(sql)

@@ -2,7 +2,7 @@
 
 This module has the base class. The modules _driver_*.py have its subclasses, and choose among them.
 
-The checks write nothing, and keep no state in the server's session.
+The checks change no row, and keep no state in the server's session.
 
 A connection without autocommit that has not begun a transaction has none. The driver would begin
 one for us. But after a commit, that would be a transaction apart from the caller's data, which
@@ -92,6 +92,9 @@ class Driver:
     def is_mysql(self) -> bool:
         return False
 
+    def is_sqlite(self) -> bool:
+        return False
+
     def outer_connection(self) -> Any:
         """Return the connection whose transaction goes on, if tx has joined it and has ended its own part."""
         return None
@@ -126,8 +129,8 @@ def without_commit(*targets: object) -> Iterator[None]:
 
 
 def check_database(kind: str) -> None:
-    if kind in ("sqlite", "oracle", "mssql", "microsoft"):
-        raise TypeError(f"this connection is to {kind}: the package needs PostgreSQL, MySQL or MariaDB, also in tests")
+    if kind in ("oracle", "mssql", "microsoft"):
+        raise TypeError(f"this connection is to {kind}: the package needs PostgreSQL, MySQL, MariaDB or SQLite")
 
 
 def is_instance(value: object, module: str, name: str) -> bool:

@@ -15,8 +15,10 @@ from ._driver_postgres import Asyncpg, Psycopg, Psycopg2
 from ._driver_sqlalchemy import SQLAlchemy
 from ._drivers import Driver, override
 from ._mysql import Session
+from ._sqlite import NO_WORKER
 
 _LOCK_SECONDS = 1  # after the shutdown, only a handler that hangs inside copy() or stream() keeps psycopg's lock
+_SQLITE_PROGRESS_STEPS = 100_000  # of its virtual machine, which take a few milliseconds
 
 
 class Loan:
@@ -24,6 +26,7 @@ class Loan:
 
     # Whether another thread or task may exit the context manager of `transaction`, which returns the connection.
     can_exit_elsewhere = True
+    has_session = True  # on a server, where a statement can outlive the connection
 
     def __init__(self, raw: Any) -> None:
         self.raw = raw
@@ -220,6 +223,29 @@ class _DjangoLoan(Loan):
             self.pool.putconn(self.raw)
 
 
+class _DjangoSQLiteLoan(_DjangoLoan):
+    """SQLite has no socket, and no server that would roll back. So this does, and makes the connection read-only."""
+
+    has_session = False
+
+    def __init__(self, wrapper: Any) -> None:
+        super().__init__(wrapper)
+        # This ends a running statement. interrupt() would also end ours, as long as the handler has an open iterator.
+        self.raw.set_progress_handler(lambda: self.is_revoked, _SQLITE_PROGRESS_STEPS)
+
+    def can_revoke(self) -> bool:
+        return True
+
+    def forbid_reconnect(self) -> None:
+        super().forbid_reconnect()
+        self.wrapper.execute_wrappers.insert(0, _refuse)
+
+    def disconnect(self) -> None:
+        with suppress(self.wrapper.Database.Error):  # the handler has closed it
+            self.raw.execute("PRAGMA query_only = ON")
+            self.raw.rollback()
+
+
 def loan_of(driver: Driver) -> Loan:
     match driver:
         case Psycopg():
@@ -228,8 +254,10 @@ def loan_of(driver: Driver) -> Loan:
             return _Psycopg2Loan(driver.tx)
         case Asyncpg():
             return _AsyncpgLoan(driver.tx)
+        case SQLAlchemy() if driver.is_sqlite():
+            raise TypeError(NO_WORKER)
         case SQLAlchemy():
             return _SQLAlchemyLoan(driver)
         case Django():
-            return _DjangoLoan(driver.tx)
+            return _DjangoSQLiteLoan(driver.tx) if driver.is_sqlite() else _DjangoLoan(driver.tx)
     raise NotImplementedError(type(driver))

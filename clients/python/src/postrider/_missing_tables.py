@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from . import _mysql
+from . import _mysql, _sqlite
 
 PROBLEM = "Postrider's tables are missing or outdated"
 
@@ -20,7 +20,9 @@ _TIMERS_DENIED = (
 
 
 def is_missing_object(error: BaseException) -> bool:
-    return any(state in _MISSING_STATES for state in _states(error)) or _mysql.code(error) == _mysql.NO_SUCH_TABLE
+    if _mysql.code(error) == _mysql.NO_SUCH_TABLE or _sqlite.is_missing_table(error):
+        return True
+    return any(state in _MISSING_STATES for state in _states(error))
 
 
 def _states(error: BaseException) -> list[object]:

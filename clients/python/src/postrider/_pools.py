@@ -17,14 +17,21 @@ class Pool:
 
 def pool_behind(transaction: Any) -> Pool | None:
     """Return None if the pool has no limit, or if a function of the application hides it."""
+    if connection := django_connection_behind(transaction):
+        return _pool_of(getattr(connection, "pool", None))
+    if isinstance(transaction, partial):
+        transaction = transaction.func
+    return _pool_of(getattr(transaction, "__self__", transaction))
+
+
+def django_connection_behind(transaction: Any) -> Any:
+    """Return None unless `transaction` is Django's `atomic`, perhaps inside a partial."""
     alias = None
     if isinstance(transaction, partial):
         alias = transaction.args[0] if transaction.args else transaction.keywords.get("using")
         transaction = transaction.func
-    if transaction is getattr(sys.modules.get("django.db.transaction"), "atomic", None):
-        connection = sys.modules["django.db.transaction"].get_connection(alias)
-        return _pool_of(getattr(connection, "pool", None))
-    return _pool_of(getattr(transaction, "__self__", transaction))
+    module = sys.modules.get("django.db.transaction")
+    return module.get_connection(alias) if module and transaction is module.atomic else None
 
 
 def discard_idle(pool: Any) -> Any:

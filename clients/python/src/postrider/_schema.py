@@ -5,7 +5,7 @@ import logging
 from contextlib import suppress
 from importlib.resources import files
 
-from . import _mysql
+from . import _mysql, _sqlite, _sqlite_schema
 from ._message import check_text
 
 # Above this level, the loser of two concurrent migrations would not see the winner's tables.
@@ -25,10 +25,18 @@ class Migration:
         text = text.replace("__SCHEMA_HEX__", check_text("schema", schema).encode().hex())
         self.scripts = json.loads(text.replace("__SHARDS__", str(shards or 0)))
         self.schema, self.part = schema, "inbox" if inbox_only else "migrate"
+        self.shards = shards
 
     def for_postgresql(self, own_transaction: bool) -> list[str]:
         script = "\n".join(self.scripts["postgresql"][self.part])
         return [_READ_COMMITTED, script] if own_transaction else [script]
+
+    def run_on_sqlite(self, execute: _mysql.Execute) -> None:
+        _sqlite.check_schema(self.schema)
+        if self.part == "inbox":
+            _sqlite_schema.create_inbox(self.scripts["sqlite"], execute)
+        else:
+            _sqlite_schema.migrate(self.scripts["sqlite"], self.shards, execute)
 
     def run_on_mysql(self, execute: _mysql.Execute) -> None:
         """MySQL has no anonymous blocks, so queries return the statements that remain to be run."""

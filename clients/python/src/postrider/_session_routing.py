@@ -7,7 +7,7 @@ from ._session_writes import has_several_binds, may_have_written, watch_sessions
 
 _KEY = "postrider_routing"
 _WRITE = re.compile(r"\b(INSERT|(?<!FOR )UPDATE|DELETE|REPLACE|MERGE|CALL)\b", re.IGNORECASE)
-_OWN_WRITE = re.compile(r"(INSERT INTO|UPDATE|DELETE FROM) postrider_", re.IGNORECASE)
+_OWN_WRITE = re.compile(r"(INSERT INTO|REPLACE INTO|UPDATE|DELETE FROM) postrider_", re.IGNORECASE)
 
 watch_sessions()
 

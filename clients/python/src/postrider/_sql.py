@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any
 from uuid import UUID
 
-from . import _limits, _mysql, _skipped_time
+from . import _limits, _mysql, _skipped_time, _sqlite
 from ._json import Encoder
 from ._message import (
     Key,
@@ -48,6 +48,7 @@ class Statement:
     schema: str
     value: object
     mysql: Callable[[_mysql.Execute], str | None]
+    sqlite: Callable[[_mysql.Execute], str | None]
     only_row: dict[str, Any] | None = None  # if it writes one message
     call: str = ""  # the same statement with a placeholder for each value of only_row
     change: Change | None = None  # what is lost without a commit
@@ -57,6 +58,10 @@ class Statement:
     def run_on_mysql(self, execute: _mysql.Execute) -> str | None:
         _mysql.check_schema(self.schema)
         return self.mysql(execute)
+
+    def run_on_sqlite(self, execute: _mysql.Execute) -> str | None:
+        _sqlite.check_schema(self.schema)
+        return self.sqlite(execute)
 
     def sql(self, placeholder: str) -> str:
         # Drivers take % and : for placeholders, also inside quotes. So all but letters and digits are escaped.
@@ -94,6 +99,7 @@ def enqueue_rows(rows: list[dict[str, Any]], schema: str) -> Statement:
         schema,
         rows,
         partial(_mysql.enqueue, rows),
+        partial(_sqlite.enqueue, rows),
         only_row=rows[0] if len(rows) == 1 else None,
         call=f"SELECT {{schema}}.enqueue({PLACEHOLDERS})::text",
         change=Change("enqueue", rows[0]["topic"]) if rows else None,
@@ -106,7 +112,7 @@ def refuses_large_payloads(schema: str) -> Statement:
     """The result is "true" if the tables still have the constraint that `migrate up --large-payloads` drops."""
     template = """SELECT (count(*) > 0)::text FROM pg_constraint JOIN pg_namespace AS n ON n.oid = connamespace
         WHERE nspname = {json}->>0 AND conname = 'a payload has at most 16777216 bytes'"""
-    return Statement(template, schema, [schema], _mysql.refuses_large_payloads)
+    return Statement(template, schema, [schema], _mysql.refuses_large_payloads, _sqlite.refuses_large_payloads)
 
 
 def encode_row(m: object, trace: dict[str, str], encoder: Encoder) -> dict[str, Any]:
@@ -144,7 +150,7 @@ def lock_keys(keys: Key | Iterable[Key], schema: str) -> Statement:
     several: Iterable[Any] = keys if isinstance(keys, Iterable) and not isinstance(keys, str | bytes) else [keys]
     template = "SELECT {schema}.lock_keys(VARIADIC ARRAY(SELECT json_array_elements_text({json})))::text"
     texts = [encode_key(key) for key in several]
-    return Statement(template, schema, texts, partial(_mysql.lock_keys, texts))
+    return Statement(template, schema, texts, partial(_mysql.lock_keys, texts), _sqlite.lock)
 
 
 def record(consumer: str, message: Message, schema: str) -> Statement:
@@ -153,7 +159,10 @@ def record(consumer: str, message: Message, schema: str) -> Statement:
         raise TypeError("once needs a message with an id, such as the result of from_sqs")
     template = "SELECT {schema}.inbox_record(p->>0, (p->>1)::uuid)::text FROM (SELECT {json}) AS given(p)"
     id = UUID(str(message.id))
-    return Statement(template, schema, [_consumer(consumer), str(id)], partial(_mysql.record, consumer, id))
+    value = [_consumer(consumer), str(id)]
+    return Statement(
+        template, schema, value, partial(_mysql.record, consumer, id), partial(_sqlite.record, consumer, id)
+    )
 
 
 # Takes a message's advisory lock. A batch has that lock only for its first message, because one for each would fill the
@@ -178,7 +187,8 @@ def try_record(consumer: str, message: Received, schema: str) -> Statement:
         SELECT bool_or({schema}.inbox_record(consumer, (ids->>0)::uuid))::text AS result FROM impatient)"""
     template = f"{_TRY_LOCK}, {insert} {_RESULT_OR_HELD}"
     value = [consumer, [str(message.id)], _lock_name(consumer, message, schema)]
-    return Statement(template, schema, value, partial(_mysql.try_record, consumer, message.id))
+    mysql = partial(_mysql.try_record, consumer, message.id)
+    return Statement(template, schema, value, mysql, partial(_sqlite.record, consumer, message.id))
 
 
 def try_record_batch(consumer: str, first: Received, ids: list[UUID], schema: str) -> Statement:
@@ -190,7 +200,8 @@ def try_record_batch(consumer: str, first: Received, ids: list[UUID], schema: st
         finished AS MATERIALIZED (SELECT coalesce(json_agg(id), '[]')::text AS result FROM recorded)"""
     template = f"{_TRY_LOCK}, {insert} {_RESULT_OR_HELD}"
     value = [consumer, [str(id) for id in ids], _lock_name(consumer, first, schema)]
-    return Statement(template, schema, value, partial(_mysql.try_record_batch, consumer, ids))
+    mysql = partial(_mysql.try_record_batch, consumer, ids)
+    return Statement(template, schema, value, mysql, partial(_sqlite.record_batch, consumer, ids))
 
 
 def _lock_name(consumer: str, message: Received, schema: str) -> str:
@@ -210,12 +221,14 @@ def end_session(
             AND wait_event IS DISTINCT FROM 'SyncRep'
             AND xact_start <= clock_timestamp() - (p->>1)::interval"""
     value = [_lock_name(consumer, message, schema), f"{age_seconds:f} seconds"]
-    return Statement(template, schema, value, partial(_mysql.end_session, session))
+    return Statement(template, schema, value, partial(_mysql.end_session, session), lambda _: None)
 
 
 def exceeds_wait_timeout(seconds: float) -> Statement:
     """The result is "true" if MySQL would close a connection that is idle for so long."""
-    return Statement("SELECT 'false'", "postrider", None, partial(_mysql.exceeds_wait_timeout, seconds))
+    return Statement(
+        "SELECT 'false'", "postrider", None, partial(_mysql.exceeds_wait_timeout, seconds), lambda _: "false"
+    )
 
 
 def is_lost(record: Statement, mysql: Callable[[_mysql.Execute], str] = lambda _: "false") -> Statement:
@@ -229,7 +242,8 @@ def forget(consumer: str, older_than: timedelta, schema: str) -> Statement:
         raise ValueError("older_than must be a positive timedelta, such as timedelta(days=30)")
     template = "SELECT {schema}.inbox_forget(p->>0, (p->>1)::interval)::text FROM (SELECT {json}) AS given(p)"
     value = [_consumer(consumer), f"{older_than.total_seconds():f} seconds"]
-    return Statement(template, schema, value, partial(_mysql.forget, consumer, older_than))
+    mysql = partial(_mysql.forget, consumer, older_than)
+    return Statement(template, schema, value, mysql, partial(_sqlite.forget, consumer, older_than))
 
 
 def _consumer(name: str) -> str:
@@ -240,7 +254,7 @@ def _consumer(name: str) -> str:
 
 def enqueued(schema: str) -> Statement:
     template = f"SELECT coalesce(json_agg(json_build_array({FIELDS})), {{json}})::text FROM {{schema}}.enqueued()"
-    return Statement(template, schema, [], _mysql.enqueued)
+    return Statement(template, schema, [], _mysql.enqueued, _sqlite.enqueued)
 
 
 def parse_enqueued(result: str) -> list[Received]:

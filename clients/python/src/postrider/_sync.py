@@ -141,7 +141,7 @@ def migrate(
 ) -> None:
     """Create or upgrade Postrider's tables. It is safe to run this repeatedly and concurrently.
 
-    On PostgreSQL it joins an open transaction, or else commits its own. On MySQL it always commits, as DDL does.
+    It joins an open transaction, or else commits its own. On MySQL it always commits, as DDL does.
     """
     driver, schema = driver_of(connection, is_async=False), _schema(connection, schema)
     if isinstance(driver, Django) and shards is None and not inbox_only:
@@ -152,7 +152,7 @@ def migrate(
 def enqueued(tx: Tx, /, *, schema: str | None = None) -> list[Received]:
     """Return what this transaction has enqueued. It is for tests, and also works in Django's TestCase.
 
-    On MySQL it also returns committed messages that no relay has seen yet.
+    On MySQL and SQLite it also returns committed messages that no relay has seen yet.
     """
     driver = driver_of(driver_of(tx, is_async=False).outer_connection() or tx, is_async=False)
     if not (driver.tx.in_atomic_block if isinstance(driver, Django) else driver.is_open()):

@@ -7,7 +7,7 @@ from functools import partial
 from typing import NamedTuple, cast
 from uuid import UUID
 
-from . import _limits, _mysql_timers, _skipped_time
+from . import _limits, _mysql_timers, _skipped_time, _sqlite
 from ._json import Encoder
 from ._message import Message, Received, TimerKey, check_text, encode_key, encode_time, trace_headers
 from ._sql import (
@@ -45,6 +45,7 @@ def schedule(message: Message, latest: datetime | None, schema: str, encoder: En
         schema,
         row,
         partial(_mysql_timers.schedule, row),
+        partial(_sqlite.schedule, row),
         only_row=row,
         call=f"SELECT {{schema}}.schedule_bytes({PLACEHOLDERS}, %s::text::timestamptz)::text",
         change=Change("schedule", message.topic),
@@ -64,6 +65,7 @@ def cancel(topic: str, key: TimerKey, type: str, schema: str) -> Statement:
         schema,
         name,
         partial(_mysql_timers.cancel, name),
+        partial(_sqlite.cancel, name),
         change=Change("cancel", topic),
         needs_data=True,
     )
@@ -79,14 +81,17 @@ def may_exist(schema: str) -> Statement:
     """If the result is "false", skip `scheduled`. So tests without timers need neither the migration nor its grants."""
     template = """SELECT (count(*) > 0)::text FROM pg_proc AS f JOIN pg_namespace AS n ON n.oid = pronamespace
         WHERE nspname = {json}->>0 AND proname = 'schedule_bytes' AND has_function_privilege(f.oid, 'EXECUTE')"""
-    return Statement(template, schema, [schema], _mysql_timers.may_exist)
+    return Statement(template, schema, [schema], _mysql_timers.may_exist, _sqlite.has_timers)
 
 
 def scheduled(schema: str) -> Statement:
-    """The result has the transaction's waiting timers, in the order of scheduling. On MySQL, also committed ones."""
+    """The result has the transaction's waiting timers, in the order of scheduling.
+
+    On MySQL and SQLite, it also has committed ones.
+    """
     template = f"""SELECT coalesce(json_agg(json_build_array({FIELDS}, extract(epoch FROM latest))), {{json}})::text
         FROM {{schema}}.scheduled()"""
-    return Statement(template, schema, [], _mysql_timers.scheduled)
+    return Statement(template, schema, [], _mysql_timers.scheduled, _sqlite.scheduled)
 
 
 def parse_scheduled(result: str) -> list[Timer]:

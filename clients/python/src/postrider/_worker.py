@@ -14,7 +14,7 @@ from types import FrameType
 from typing import Any, NoReturn
 from uuid import UUID
 
-from . import _awaited, _binary, _budget, _connections, _loans, _outcome
+from . import _awaited, _binary, _budget, _connections, _loans, _outcome, _sqlite_writer
 from ._attempt import Attempt, State
 from ._errors import WorkerError
 from ._failure_log import FailureLog
@@ -91,6 +91,9 @@ class Worker:
         self, config: Config, transaction: Callable[[], Any] | None, *, is_async: bool, exit_when_stuck: bool = False
     ) -> None:
         check_functions(config.handlers, is_async=is_async)
+        self.sqlite_writer = _sqlite_writer.behind(transaction) if config.needs_connections else None
+        if self.sqlite_writer:
+            config, transaction = _sqlite_writer.with_timeouts(config), self.sqlite_writer.transaction
         self.config = config
         self.own_connections: _connections.Connections | None = None
         if transaction is None and config.needs_connections:
@@ -185,6 +188,8 @@ class Worker:
             yield
 
     def pool(self) -> Pool | None:
+        if self.sqlite_writer:
+            return Pool(self.sqlite_writer, 1, is_shared=False)
         if self.own_connections is None:
             return pool_behind(self.transaction) if self.config.needs_connections else None
         # One busy handler reaches its concurrency and leaves as much to the others, however many they are.

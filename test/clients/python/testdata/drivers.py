@@ -19,11 +19,14 @@ from django.db import connections, transaction
 import postrider
 import postrider.aio
 
+SQLITE = os.environ.get("SQLITE")  # the path of a file
 if MYSQL := json.loads(os.environ.get("MYSQL", "{}")):
     import pymysql
 
     pymysql.install_as_MySQLdb()
     URLS = {"admin": MYSQL["admin"], "writer": MYSQL["application"]}
+elif SQLITE:
+    URLS = {"admin": f"sqlite:///{SQLITE}", "writer": f"sqlite:///{SQLITE}"}
 else:
     URLS = json.loads(os.environ["URLS"])  # admin, writer, consumer, and pooled: the writer behind PgBouncer
 PSYCOPG2 = bool(os.environ.get("PSYCOPG2"))
@@ -41,6 +44,8 @@ else:
 
 
 def database(url):
+    if SQLITE:
+        return {"ENGINE": "django.db.backends.sqlite3", "NAME": SQLITE}
     u = urlsplit(url)
     login = {"USER": u.username, "PASSWORD": u.password, "HOST": u.hostname, "PORT": u.port}
     return {"ENGINE": "django.db.backends." + ("mysql" if MYSQL else "postgresql"), "NAME": u.path[1:], **login}
@@ -164,6 +169,8 @@ class SQLAlchemy(Driver):
             arguments["prepared_statement_cache_size"] = 0
         if MYSQL:
             url, arguments = url.set(drivername="mysql+pymysql" if self.api is postrider else "mysql+aiomysql"), {}
+        if SQLITE:
+            url, arguments = url.set(drivername="sqlite" if self.api is postrider else "sqlite+aiosqlite"), {}
         create = sqlalchemy.create_engine if self.api is postrider else sqlalchemy_asyncio.create_async_engine
         self.engine = create(url, connect_args=arguments)
         self.tx = self.connect(self.engine)

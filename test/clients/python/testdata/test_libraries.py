@@ -1,6 +1,5 @@
 """What only one library can get wrong."""
 
-import sqlite3
 import unittest
 from contextlib import suppress
 from uuid import uuid4
@@ -15,7 +14,7 @@ import wrapt
 from django.db import DatabaseError, connection, connections, transaction
 from drivers import URLS, admin, enter, wait
 from opentelemetry import baggage, context, trace
-from sqlalchemy import create_engine, event, orm
+from sqlalchemy import event, orm
 from test_database import NEVER, Failure, delivery, fail, rolled_back
 
 import postrider
@@ -88,11 +87,6 @@ class Libraries(unittest.TestCase):
             await tortoise.Tortoise.close_connections()
 
         wait(check())
-
-    def test_sqlite_is_refused_by_name(self):
-        with orm.Session(create_engine("sqlite://")) as session, session.begin():
-            for tx in session, session.connection(), sqlite3.connect(":memory:"):
-                self.assertRaisesRegex(TypeError, "sqlite: the package needs PostgreSQL", postrider.enqueue, tx, NEVER)
 
     def test_pipeline(self):
         for kind in (drivers.PsycopgAutocommit, drivers.AsyncPsycopg):

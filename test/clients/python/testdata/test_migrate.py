@@ -61,7 +61,7 @@ class DjangoApp(unittest.TestCase):
     def test_each_schema_version_has_a_migration(self):
         graph, schema = MigrationLoader(None).graph, json.loads((files("postrider") / "schema.json").read_bytes())
         [last] = graph.leaf_nodes("postrider")
-        want = {name: schema[name]["version"] for name in ("postgresql", "mysql")}
+        want = {name: schema[name]["version"] for name in ("postgresql", "mysql", "sqlite")}
         self.assertEqual(graph.nodes[last].versions, want, "add a migration to postrider/django/migrations")
 
     def test_database_url(self):

@@ -12,7 +12,7 @@ from uuid import uuid4
 import django.test
 import drivers
 from django.db import connections, transaction
-from drivers import MYSQL, URLS, admin, wait
+from drivers import MYSQL, SQLITE, URLS, admin, wait
 from sqlalchemy import orm
 from test_database import Failure, fail, rolled_back
 
@@ -21,7 +21,7 @@ from postrider import Message, NoTransactionError, Topic
 from postrider.testing import Clock, adrain, drain
 
 MINUTE, HOUR = timedelta(minutes=1), timedelta(hours=1)
-TABLE = "postrider_timer" if MYSQL else "postrider.timer"
+TABLE = "postrider_timer" if MYSQL or SQLITE else "postrider.timer"
 
 
 @dataclass
@@ -385,7 +385,7 @@ class Drain(django.test.TestCase):
         self.clock = Clock()
         self.assertEqual(self.advance(HOUR), ["a"])
 
-    if not MYSQL:
+    if not MYSQL and not SQLITE:
 
         def test_a_timer_from_sql_counts_from_the_drain_before_it(self):
             self.advance(2 * HOUR)

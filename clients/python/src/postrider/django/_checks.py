@@ -13,6 +13,8 @@ from django.db import OperationalError, connections, router
 from .. import _django_advice, _django_settings, _django_tables
 from . import _discovery, _worker_setting
 
+_SUPPORTED = "PostgreSQL, MySQL, MariaDB, or SQLite 3.37 or later"
+
 
 def check_settings(**_: object) -> list[checks.CheckMessage]:
     """Report what needs no connection."""
@@ -32,21 +34,42 @@ def _check_routers() -> Iterator[checks.CheckMessage]:
 
 def _check_vendors() -> Iterator[checks.CheckMessage]:
     try:
-        vendors = {connections[alias].vendor for alias in connections}
+        databases = connections.all()
     except ImproperlyConfigured:  # a driver is missing, which Django reports if its database is used
         return
-    if vendors.isdisjoint(_django_tables.VENDORS):
+    vendors = {connection.vendor for connection in databases}
+    if not any(map(_django_tables.is_supported, databases)):
         yield checks.Warning(
-            f"Postrider needs PostgreSQL, MySQL or MariaDB, but DATABASES has only {', '.join(sorted(vendors))}. "
+            f"Postrider needs {_SUPPORTED}, but DATABASES has only {', '.join(sorted(set(map(_kind, databases))))}. "
             "The migration does nothing, and enqueue and postrider_work fail.",
-            hint="Use the database of production also in development and tests.",
+            hint="Use one of these databases, also in development and tests.",
             id="postrider.W002",
         )
+    elif vendors.isdisjoint(("postgresql", "mysql")):  # otherwise SQLite probably has no outbox
+        for connection in databases:
+            yield from check_transaction_mode(connection)
     elif "postgresql" not in vendors and _django_settings.given().get("SCHEMA") is not None:
         yield checks.Warning(
             'POSTRIDER["SCHEMA"] has no effect: on MySQL and MariaDB the tables are in the connection\'s database.',
             hint="Remove the key.",
             id="postrider.W003",
+        )
+
+
+def _kind(connection: Any) -> str:
+    return f"SQLite {connection.Database.sqlite_version}" if connection.vendor == "sqlite" else connection.vendor
+
+
+def check_transaction_mode(connection: Any) -> Iterator[checks.CheckMessage]:
+    """See https://docs.djangoproject.com/en/5.2/ref/databases/#sqlite-transaction-behavior"""
+    if connection.vendor != "sqlite" or connection.is_in_memory_db():
+        return
+    if str(connection.settings_dict["OPTIONS"].get("transaction_mode")).upper() not in ("IMMEDIATE", "EXCLUSIVE"):
+        yield checks.Warning(
+            f"While postrider_work writes to database {connection.alias!r}, each of your transactions that reads "
+            'before it writes can fail at once with "database is locked".',
+            hint=f'Add "OPTIONS": {{"transaction_mode": "IMMEDIATE"}} to DATABASES[{connection.alias!r}].',
+            id="postrider.W007",
         )
 
 
@@ -81,10 +104,10 @@ def _check_task_backends() -> Iterator[checks.CheckMessage]:
         except ImproperlyConfigured as error:
             yield checks.Error(str(error), id="postrider.E002")
             continue
-        if connection.vendor not in _django_tables.VENDORS:
+        if not _django_tables.is_supported(connection):
             yield checks.Warning(
-                f"TASKS[{alias!r}] needs PostgreSQL, MySQL or MariaDB, but database {connection.alias!r} is "
-                f"{connection.vendor}. Enqueueing a task fails.",
+                f"TASKS[{alias!r}] needs {_SUPPORTED}, but database {connection.alias!r} is "
+                f"{_kind(connection)}. Enqueueing a task fails.",
                 hint="Use the database of production, or Django's ImmediateBackend.",
                 id="postrider.W006",
             )
@@ -103,24 +126,24 @@ def check_tables(databases: Iterable[str] | None = None, **_: object) -> list[ch
 
 
 def compare_tables(connection: Any) -> list[checks.CheckMessage]:
-    if connection.vendor not in _django_tables.VENDORS:
+    if not _django_tables.is_supported(connection):
         return []
     found: list[checks.CheckMessage] = []
-    own, wanted = _django_tables.own_schema(connection), _django_settings.shards()
+    own, wanted = _django_tables.own_schema(connection), _django_settings.shards(connection)
     for schema, shards in _django_tables.outboxes(connection).items():
         if schema == own:
             if wanted not in (None, shards):
-                found.append(_other_shards(connection.alias, shards))
+                found.append(_other_shards(connection, shards))
         # Without the setting, another outbox is news only if nobody serves it, as after the setting's removal.
         elif _django_settings.schema(connection) or _django_tables.is_deserted(connection, schema, shards):
             found.append(_other_schema(connection.alias, own, schema))
     return found
 
 
-def _other_shards(alias: str, shards: int) -> checks.CheckMessage:
+def _other_shards(connection: Any, shards: int) -> checks.CheckMessage:
     return checks.Warning(
-        f'POSTRIDER["SHARDS"] is {_django_settings.shards()}, but the tables in database {alias!r} '
-        f"were created with {shards} shards, and keep them.",
+        f'POSTRIDER["SHARDS"] is {_django_settings.shards(connection)}, but the tables in database '
+        f"{connection.alias!r} were created with {shards} shards, and keep them.",
         hint=f"Set it to {shards}. Another number needs new tables: see Shards in docs/operate/postgresql.md.",
         id="postrider.W004",
     )

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.db import connections, transaction
 
-from .._django_tables import VENDORS, own_schema
+from .._django_tables import is_supported, own_schema
 
 _DATA_TABLES = r"log_\d+|outbox|parked|receipt|inbox|cursor|gap|mark|timer"
 
@@ -16,7 +16,7 @@ def flush_after_test(using: str, plan: object = None, **_: object) -> None:
     state = getattr(sys.modules.get("django.test.utils"), "_TestState", None)
     is_test_run = hasattr(state, "saved_data")  # set by setup_test_environment
     connection = connections[using]
-    if not is_test_run or plan is not None or connection.in_atomic_block or connection.vendor not in VENDORS:
+    if not is_test_run or plan is not None or connection.in_atomic_block or not is_supported(connection):
         return
     with transaction.atomic(using=using), connection.cursor() as cursor:
         for table in _data_tables(connection, cursor):
@@ -24,8 +24,10 @@ def flush_after_test(using: str, plan: object = None, **_: object) -> None:
 
 
 def _data_tables(connection: Any, cursor: Any) -> list[str]:
-    if connection.vendor == "mysql":
-        cursor.execute("SHOW TABLES")
+    if connection.vendor != "postgresql":
+        cursor.execute(
+            "SHOW TABLES" if connection.vendor == "mysql" else "SELECT name FROM sqlite_master WHERE type = 'table'"
+        )
         return [table for (table,) in cursor.fetchall() if re.fullmatch(f"postrider_({_DATA_TABLES})", table)]
     cursor.execute(
         "SELECT quote_ident(schemaname), tablename FROM pg_tables WHERE schemaname = %s", [own_schema(connection)]

@@ -4,12 +4,13 @@ from typing import Any
 
 from django.db import migrations
 
+from .._django_tables import is_supported
 from .._sync import migrate
 
 
 def migrate_if_supported(connection: Any) -> None:
-    """Skip other databases, so that a test suite on SQLite still runs its tests that do not enqueue."""
-    if connection.vendor in ("postgresql", "mysql"):
+    """Skip other databases, so that code and tests that do not enqueue still run there."""
+    if is_supported(connection):
         migrate(connection)
 
 

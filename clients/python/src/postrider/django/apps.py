@@ -6,7 +6,7 @@ from django.db.models.signals import post_migrate, pre_migrate
 
 from .. import _django_settings
 from .._deadlocks import watch_django
-from .._django_tables import outboxes
+from .._django_tables import is_supported, outboxes, own_schema
 from ._checks import check_settings, check_tables
 from ._flush import flush_after_test
 
@@ -33,14 +33,20 @@ class PostriderConfig(AppConfig):
             migrate_if_supported(connections[using])
 
     def migrate_if_moved(self, using: str, **_: object) -> None:
-        """After a change of SCHEMA, Django takes the migrations for applied, but the new schema has no tables."""
+        """Create missing tables although Django takes the migrations for applied.
+
+        That happens after a change of SCHEMA, and where an older package or library has skipped SQLite.
+        """
         from django.db.migrations.recorder import MigrationRecorder
 
         from .._sync import migrate
 
         connection = connections[using]
-        schema = _django_settings.schema(connection)
-        if schema is None or not router.allow_migrate(using, self.label) or schema in outboxes(connection):
+        if connection.vendor != "sqlite" and _django_settings.schema(connection) is None:
+            return
+        if not is_supported(connection) or not router.allow_migrate(using, self.label):
+            return
+        if own_schema(connection) in outboxes(connection):
             return
         if any(app == self.label for app, _ in MigrationRecorder(connection).applied_migrations()):
             migrate(connection)

@@ -43,7 +43,7 @@ class Checks(SimpleTestCase):
                 self.assertEqual(ids(), [])
 
     def test_other_databases(self):
-        for vendor, want in ("sqlite", "postrider.W002"), ("mysql", "postrider.W003"):
+        for vendor, want in ("oracle", "postrider.W002"), ("mysql", "postrider.W003"):
             with mock.patch.object(connections["default"], "vendor", vendor):
                 self.assertEqual(ids(), [want])
 

@@ -18,6 +18,13 @@ database = {
     "USER": url.username,
     "PASSWORD": unquote(url.password or ""),
 }
+if url.scheme == "sqlite":
+    database = {
+        "ENGINE": "django.db.backends.sqlite3",
+        "NAME": url.path,
+        "OPTIONS": {"transaction_mode": "IMMEDIATE"},
+        "TEST": {"NAME": "test.sqlite3"},
+    }
 DATABASES = {"default": database}
 INSTALLED_APPS = ["postrider.django", "django.contrib.contenttypes"]  # without any model, a flush sends no signal
 globals().update(json.loads(os.environ.get("MORE", "{}")))

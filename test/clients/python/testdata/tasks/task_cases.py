@@ -277,7 +277,7 @@ class Configuration(SimpleTestCase):
         for worker in [], {"once": True}, {"shutdown_timeout": "5s"}, {"settings": {"schema": "other"}}:
             with self.subTest(worker), override_settings(POSTRIDER={"WORKER": worker}):
                 self.assertEqual(self.ids(), ["postrider.E001"])
-        with mock.patch.object(connections["default"], "vendor", "sqlite"):
+        with mock.patch.object(connections["default"], "vendor", "oracle"):
             self.assertEqual(self.ids(), ["postrider.W006"])
         with modify_settings(INSTALLED_APPS={"remove": "postrider.django"}):
             self.assertEqual([error.id for error in task_backends["default"].check()], ["postrider.E003"])

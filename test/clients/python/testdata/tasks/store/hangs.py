@@ -16,6 +16,8 @@ from .tasks import task
 
 def sleep_in_sql():
     with connection.cursor() as cursor:
+        if connection.vendor == "sqlite":
+            cursor.execute("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n")
         # MySQL's SLEEP alone would return 1 instead of an error.
         cursor.execute(
             "SELECT 1 FROM store_note WHERE SLEEP(3600)" if connection.vendor == "mysql" else "SELECT pg_sleep(3600)"

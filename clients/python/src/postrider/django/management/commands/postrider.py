@@ -29,7 +29,7 @@ class Command(BaseCommand):
             env["POSTRIDER_DB"] = database_url(database)  # a flag would show the password in `ps`
             if schema := _django_settings.schema(connections[database]):
                 env["POSTRIDER_SCHEMA"] = schema
-            command = [_binary.find(None), *_with_shards(args)]
+            command = [_binary.find(None), *_with_shards(args, database)]
             if self._called_from_command_line and os.name == "posix":
                 os.execve(command[0], command, env)  # so that signals reach the binary
             code = subprocess.call(command, env=env)
@@ -39,9 +39,9 @@ class Command(BaseCommand):
             raise CommandError(f"postrider exited with code {code}", returncode=code)
 
 
-def _with_shards(args: tuple[str, ...]) -> tuple[str, ...]:
+def _with_shards(args: tuple[str, ...], database: str) -> tuple[str, ...]:
     """Give SHARDS to the commands that create tables."""
-    shards = _django_settings.shards()
+    shards = _django_settings.shards(connections[database])
     flags = {arg.partition("=")[0] for arg in args}
     if shards and args[:2] in (("migrate", "up"), ("migrate", "print")) and flags.isdisjoint(_OWN_SHARDS):
         return (*args, f"--shards={shards}")

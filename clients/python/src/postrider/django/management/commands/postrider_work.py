@@ -117,13 +117,14 @@ def _variables(values: Mapping[str, str]) -> Iterator[None]:
 
 @contextmanager
 def _comparing_tables(database: str) -> Iterator[None]:
-    """Log the warnings about the tables once. A thread does it, because the database may be down."""
+    """Log the warnings about the database once. A thread does it, because the database may be down."""
     ended = threading.Event()
 
     def compare() -> None:
         while True:
             try:
-                for warning in _checks.compare_tables(connections[database]):
+                connection = connections[database]
+                for warning in *_checks.check_transaction_mode(connection), *_checks.compare_tables(connection):
                     if not warning.is_silenced():
                         log.warning("%s %s (%s)", warning.msg, warning.hint, warning.id)
                 return

@@ -1,0 +1,81 @@
+"""Shares SQLite's only write lock between a Django worker's handlers, its relay and the application."""
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import cache
+from typing import Any
+
+from . import _seconds, _sqlite
+from ._handler import Kind
+from ._options import Config, HandlerConfig
+from ._pools import django_connection_behind
+from ._relay import log
+
+# Writers that wait for the lock have no queue. Each tries again after at most 100 ms (sqliteDefaultBusyCallback in
+# SQLite's main.c), so only a longer pause is sure to let one in.
+_TURN_SECONDS, _PAUSE_SECONDS = 0.5, 0.11
+_DEFAULT_LEASE_SECONDS = 15
+_SHORTENED = (
+    "handler %s: on SQLite its timeout is %.3g s, a third of the setting `lease`, because its transaction keeps the "
+    "relay from renewing the lease: move slow work to a task or handle_without_tx, or raise `lease`"
+)
+
+
+class Writer:
+    """The transactions of all handlers on one database. The worker's budget runs one at a time."""
+
+    def __init__(self, alias: str) -> None:
+        self.alias = alias
+        self.turn = 0
+        self.released_at: float | None = 0  # None while the last transaction runs, or after it was abandoned
+
+    @contextmanager
+    def transaction(self) -> Iterator[Any]:
+        from django.db import connections, transaction
+
+        self.pause_between_turns()
+        self.released_at = None
+        connection = connections[self.alias]
+        try:
+            with transaction.atomic(using=self.alias):
+                yield connection
+        finally:
+            self.released_at = time.monotonic()
+            connection.close()  # a kept one would go on writing to a file that has been deleted or replaced
+
+    def pause_between_turns(self) -> None:
+        """The turns follow the clock, so that several workers pause together."""
+        turn = int(time.time() / _TURN_SECONDS)
+        if turn != self.turn:
+            self.turn = turn
+            free_seconds = 0 if self.released_at is None else time.monotonic() - self.released_at
+            time.sleep(max(_PAUSE_SECONDS - free_seconds, 0))
+
+
+_writer_of = cache(Writer)
+
+
+def behind(transaction: object) -> Writer | None:
+    """Return None unless `transaction` is Django's `atomic` on SQLite."""
+    connection = django_connection_behind(transaction)
+    if connection is None or connection.vendor != "sqlite":
+        return None
+    _sqlite.check_version(connection.Database.sqlite_version_info)
+    return _writer_of(connection.alias)
+
+
+def with_timeouts(config: Config) -> Config:
+    """A handler that held the lock until the lease had lapsed would repeat forever, without spending an attempt."""
+    lease_seconds = _seconds.parse(str(config.settings.get("lease"))) or _DEFAULT_LEASE_SECONDS
+    limit_ms = round(lease_seconds * 1000 / 3)
+    return replace(config, handlers=[_with_timeout(handler, limit_ms) for handler in config.handlers])
+
+
+def _with_timeout(handler: HandlerConfig, limit_ms: int) -> HandlerConfig:
+    if handler.kind is Kind.WITHOUT_TX or (handler.timeout_ms and handler.timeout_ms <= limit_ms):
+        return handler
+    if handler.timeout_ms:
+        log.warning(_SHORTENED, handler.name, limit_ms / 1000)
+    return replace(handler, timeout_ms=limit_ms)
