@@ -39,8 +39,22 @@ const budgets = new WeakMap<object, Budget>();
 export function joinBudget(pool: object): Share | undefined {
   const size = sizeOf(pool);
   if (!size) return undefined;
-  const budget = budgets.get(pool) ?? new Budget(Math.max(size - quarter(size), 1));
-  budgets.set(pool, budget);
+  const places = Math.max(size - quarter(size), 1);
+  const identity = (pool as { pool?: object }).pool ?? pool; // mysql2/promise wraps a pool
+  return join(identity, new Budget(places, quarter(places)));
+}
+
+/**
+ * Adds a handler to the budget of a pool that the application has not passed. It only keeps handlers from taking the
+ * last connection, which their queries outside `tx` need. So it delays no call while they cannot fill the pool.
+ */
+export function joinLooseBudget(identity: object, size: number): Share {
+  return join(identity, new Budget(Math.max(size - 1, 1), 0));
+}
+
+function join(identity: object, ifFirst: Budget): Share {
+  const budget = budgets.get(identity) ?? ifFirst;
+  budgets.set(identity, budget);
   return budget.join();
 }
 
@@ -57,7 +71,11 @@ class Budget {
   private taken = 0;
   private turns = 0;
 
-  constructor(private readonly places: number) {}
+  constructor(
+    private readonly places: number,
+    /** At most this many places are kept for handlers that have no running call. */
+    private readonly reserve: number,
+  ) {}
 
   join(): Share {
     const member: Member = { running: 0, waiters: [] };
@@ -107,7 +125,7 @@ class Budget {
   /** Returns the handler that gets a place now: the one with the fewest running, then the one that has waited longest. */
   private next(): Member | undefined {
     const free = this.places - this.taken;
-    const keptForIdle = Math.min(this.members.size - 1, quarter(this.places));
+    const keptForIdle = Math.min(this.members.size - 1, this.reserve);
     let best: Member | undefined;
     for (const member of this.members) {
       const needed = member.running > 0 ? keptForIdle + 1 : 1;

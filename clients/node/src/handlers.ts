@@ -1,7 +1,7 @@
 // The handlers of one call of `work`, and what they keep between messages.
 
 import { AsyncResource } from 'node:async_hooks';
-import { joinBudget, sizeOf } from './budget.js';
+import { joinBudget, joinLooseBudget, sizeOf } from './budget.js';
 import type { Call } from './call.js';
 import { type Consumer, deliver, type Delivered, isChained, type Source } from './delivery.js';
 import { errorText } from './errors.js';
@@ -79,7 +79,7 @@ export class Handlers {
   }
 
   private adopt(findings: Findings): Findings {
-    const { pool, idleLimit, terminationAdvice } = findings;
+    const { idleLimit, terminationAdvice } = findings;
     this.findings = findings;
     this.source.idleLimit = idleLimit;
     this.source.terminable = terminationAdvice === undefined;
@@ -87,13 +87,31 @@ export class Handlers {
       const fields = { route: this.transactional.map(({ runner }) => runner.name).join(), advice: terminationAdvice };
       this.log({ level: 'warn', message: 'a handler that hangs cannot be abandoned with this driver', fields });
     }
-    if (pool && !this.closed) for (const route of this.transactional) route.share = joinBudget(pool);
+    if (!this.closed) this.sharePool(findings);
     return findings;
+  }
+
+  private sharePool({ pool, ormPool }: Findings): void {
+    for (const route of this.transactional) {
+      if (pool) route.share = joinBudget(pool);
+      else if (ormPool?.size) route.share = joinLooseBudget(ormPool.identity, ormPool.size);
+    }
+    if (pool || ormPool) return;
+    const calls = this.transactional.reduce((sum, { concurrency }) => sum + concurrency, 0);
+    this.log({
+      level: 'warn',
+      message: "the pool's size is unknown: if handlers fill the pool, their queries outside tx hang",
+      fields: {
+        route: this.transactional.map(({ runner }) => runner.name).join(),
+        fix: `give work the option pool, if the library runs on a pool of pg or mysql2/promise; or else make sure that the pool has more than ${calls} connections, the sum of the handlers' concurrency`,
+      },
+    });
   }
 }
 
 class Route implements Consumer {
   readonly runner: Runner;
+  readonly concurrency: number;
   share: Consumer['share'];
   private readonly timeoutMs: number;
   private readonly maxAbandoned: number;
@@ -110,7 +128,8 @@ class Route implements Consumer {
   ) {
     this.runner = runner;
     this.timeoutMs = start.timeout_ms ?? Infinity;
-    this.maxAbandoned = abandonedPerSlot * (Number(start.route.concurrency) || defaultConcurrency);
+    this.concurrency = Number(start.route.concurrency) || defaultConcurrency;
+    this.maxAbandoned = abandonedPerSlot * this.concurrency;
     this.failures = new FailureLog(log);
     this.batchFailures = new FailureLog((record) =>
       log({ ...record, level: 'warn', message: 'batch failed, and is split' }),

@@ -11,7 +11,8 @@ export function connectionOf(tx: unknown): Connection | undefined {
   return [tx, behindDrizzle(tx)].find(isPooledConnection) as Connection | undefined;
 }
 
-const behindDrizzle = (tx: unknown): unknown => (tx as { session?: { client?: unknown } } | undefined)?.session?.client;
+export const behindDrizzle = (tx: unknown): unknown =>
+  (tx as { session?: { client?: unknown } } | undefined)?.session?.client;
 
 function isPooledConnection(candidate: unknown): boolean {
   const { release, escapeLiteral, escapeId } = (candidate ?? {}) as Record<string, unknown>;
@@ -45,9 +46,11 @@ export function prepareForTermination(tx: unknown, pool: object | undefined): st
 }
 
 // It reconnects, and then runs the old transaction's statements on the new session (`begin` in its src/index.js).
+// Bun.SQL has the same methods and more, but refuses those statements.
 function isPostgresJs3(candidate: unknown): boolean {
-  const { unsafe, savepoint, rollback } = (candidate ?? {}) as Record<string, unknown>;
-  return has(unsafe) && has(savepoint) && !has(rollback);
+  const { unsafe, savepoint, rollback, beginDistributed } = (candidate ?? {}) as Record<string, unknown>;
+  const isBun = has(beginDistributed);
+  return has(unsafe) && has(savepoint) && !has(rollback) && !isBun;
 }
 
 interface Emitter {

@@ -5,6 +5,7 @@ import { Call } from './call.js';
 import { deliver, type Delivered, type Source } from './delivery.js';
 import { loanOf } from './loan.js';
 import { type Message, refuse } from './message.js';
+import { type OrmPool, ormPoolOf } from './orm-pools.js';
 import { type IdleLimit, idleLimitOf, prepareForTermination } from './session.js';
 import { applicationVerifies } from './tls.js';
 import { isUnmigrated } from './transaction.js';
@@ -13,6 +14,8 @@ import { isUnmigrated } from './transaction.js';
 export interface Findings {
   /** The pool that it came from, if that is known. */
   pool?: object;
+  /** Otherwise, what its library tells of the pool. */
+  ormPool?: OrmPool;
   /** What the driver verifies of the server. */
   verifies?: string;
   idleLimit?: IdleLimit;
@@ -26,8 +29,10 @@ export async function checkTransactions(source: Source, name: string, databaseUr
   const message = { id: randomUUID() } as Message;
   let findings: Findings | undefined;
   async function run(tx: unknown): Promise<never> {
+    const pool = loanOf(tx)?.pool ?? source.pool;
     findings ??= {
-      pool: loanOf(tx)?.pool ?? source.pool,
+      pool,
+      ormPool: pool ? undefined : ormPoolOf(tx),
       verifies: applicationVerifies(tx, databaseUrl),
       idleLimit: await idleLimitOf(tx),
       terminationAdvice: prepareForTermination(tx, source.pool),

@@ -6,6 +6,7 @@ import (
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/test/internal/npm"
 	"github.com/postrider/postrider/test/internal/pgbouncer"
 )
 
@@ -86,4 +87,24 @@ func TestSchemaTools(t *testing.T) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		runOn(t, installedProject(t), "diffs.test.js", mysqltest.URL(mysqltest.Database(t, f)))
 	})
+}
+
+func TestHandlersThatCouldFillTheirLibrarysPool(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	t.Run("PostgreSQL", func(t *testing.T) {
+		dir := installedProject(t)
+		shell(t, dir, `../node_modules/.bin/prisma generate`)
+		runOn(t, dir, "orm-pools.test.js", pgtest.Database(t))
+	})
+	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
+		runOn(t, installedProject(t), "orm-pools.test.js", mysqltest.URL(mysqltest.Database(t, f)))
+	})
+}
+
+func TestBunSQL(t *testing.T) {
+	testsize.Soak(t)
+	_, application, relay := leastRoles(t) // Bun refuses the cheap password hash of the server's superuser
+	shell(t, installedProject(t), `for bun in "$MODULES"/@oven/*/bin/bun; do exec "$bun" bun.js; done`,
+		"MODULES="+npm.Modules(t, "testdata/bun"), "DO_NOT_TRACK=1", "DATABASE_URL="+application, "RELAY_URL="+relay, binaryOnPath())
 }

@@ -1,0 +1,111 @@
+// Handlers that also query outside their transaction, with a library's own pool, on the empty database in DATABASE_URL.
+import assert from 'node:assert/strict';
+import { createRequire } from 'node:module';
+import { after, before, describe, test } from 'node:test';
+import 'postgres'; // Drizzle cannot require it while another test imports it
+import { enqueue, migrate, transaction, work } from 'postrider';
+import { until } from './calls.js';
+import { drivers } from './drivers.js';
+
+const require = createRequire(import.meta.url);
+const url = process.env.DATABASE_URL;
+const isMysql = url.startsWith('mysql');
+const admin = isMysql ? require('mysql2/promise').createPool(url) : new (require('pg').Pool)({ connectionString: url });
+before(() => migrate(admin, { shards: 1 }));
+after(() => admin.end());
+
+const send = (topic, n) => transaction(admin, (tx) => enqueue(tx, Array.from({ length: n }, (_, i) => ({ topic, key: String(i), payload: '' }))));
+
+/** Starts one worker for each list of options, and returns the advice about the pool. */
+async function start(t, d, ...calls) {
+  const advice = [];
+  const workers = [];
+  const log = ({ message, fields }) => message.includes('size is unknown') && advice.push(fields.fix);
+  t.after(() => Promise.all(workers.map((worker) => worker.stop())).then(d.close));
+  for (const options of calls) workers.push(await work({ databaseUrl: url, transaction: d.transaction, log, ...options }));
+  return advice;
+}
+
+/** Two workers find a backlog, and each call needs a second connection. `most` of them must run at once, and no more. */
+async function checkProgress(t, name, d, most, options) {
+  const topic = name.replaceAll(/\W/g, '-');
+  const messages = 12;
+  let running = 0, peak = 0, finished = 0, open;
+  const opened = new Promise((resolve) => (open = resolve));
+  async function handler() {
+    peak = Math.max(peak, ++running);
+    await opened;
+    await d.outside();
+    running--;
+    finished++;
+  }
+  await send(topic, messages);
+  const starting = start(t, d, ...['a', 'b'].map((suffix) => ({ name: `${topic}-${suffix}`, topics: [topic], handler, ...options })));
+  await until(() => assert.ok(running >= most));
+  assert.equal(peak, most);
+  assert.deepEqual(await starting, []);
+  open();
+  await until(() => assert.equal(finished, 2 * messages));
+  assert.equal(peak, most);
+}
+
+const withOutside = (d) => ({ ...d, outside: () => d.transaction(async () => {}) });
+
+describe('on PostgreSQL', { skip: isMysql, concurrency: 4 }, () => {
+  for (const name of ['typeorm', 'typeorm-runner', 'prisma', 'knex', 'mikro-orm', 'postgres.js', 'drizzle-postgres.js', 'sequelize']) {
+    test(`${name}: handlers leave one of three connections`, async (t) => checkProgress(t, name, withOutside(await drivers[name](url)), 2));
+  }
+
+  const defaults = {
+    knex() {
+      const db = require('knex')({ client: 'pg', connection: url });
+      return { transaction: (run) => db.transaction(run), close: () => db.destroy() };
+    },
+    prisma() {
+      const adapter = new (require('@prisma/adapter-pg').PrismaPg)({ connectionString: url });
+      const db = new (require('./generated/index.js').PrismaClient)({ adapter });
+      return { transaction: (run) => db.$transaction(run, { timeout: 600_000, maxWait: 600_000 }), close: () => db.$disconnect() };
+    },
+  };
+  for (const [name, connect] of Object.entries(defaults)) {
+    test(`${name}: handlers leave one of the default ten`, (t) => checkProgress(t, `${name} default`, withOutside(connect()), 9));
+  }
+
+  test('a handler that cannot fill the pool keeps its concurrency beside an idle one', async (t) => {
+    const db = await new (require('typeorm').DataSource)({ type: 'postgres', url, installExtensions: false }).initialize();
+    let running = 0, open;
+    const opened = new Promise((resolve) => (open = resolve));
+    t.after(() => open());
+    const busy = { name: 'busy', topics: ['busy'], concurrency: 9, handler: () => (running++, opened) };
+    const idle = { name: 'idle', topics: ['idle'], async handler() {} };
+    await send('busy', 9);
+    await start(t, { transaction: (run) => db.transaction(run), close: () => db.destroy() }, { handlers: [busy, idle] });
+    await until(() => assert.equal(running, 9));
+  });
+
+  const poolOf = { kysely: (d) => d.pool, 'drizzle-pg': (d) => d.db.$client, 'pg-promise': (d) => d.db.$pool };
+  for (const [name, pool] of Object.entries(poolOf)) {
+    test(`${name} hides its pool, and gets a warning`, async (t) => {
+      const handlers = [3, 4].map((concurrency) => ({ name: `hidden-${name}-${concurrency}`, topics: ['none'], concurrency, async handler() {} }));
+      assert.match((await start(t, drivers[name](url), { handlers })).join(), /^give work the option pool.*more than 7 connections[^,]*,[^,]*$/);
+    });
+    test(`${name}: the warning's advice works`, (t) => {
+      const d = withOutside(drivers[name](url));
+      return checkProgress(t, name, d, 2, { pool: pool(d) });
+    });
+  }
+});
+
+describe('on MySQL', { skip: !isMysql }, () => {
+  test('typeorm: handlers leave one of three connections', async (t) => {
+    const db = await new (require('typeorm').DataSource)({ type: 'mysql', url, poolSize: 3 }).initialize();
+    const d = { transaction: (run) => db.transaction(async (tx) => run(await tx.queryRunner.connect())), close: () => db.destroy() };
+    await checkProgress(t, 'typeorm', withOutside(d), 2);
+  });
+
+  test('knex hides its pool, and gets a warning', async (t) => {
+    const db = require('knex')({ client: 'mysql2', connection: url });
+    const d = { transaction: (run) => db.transaction(async (tx) => run(await tx.client.acquireConnection())), close: () => db.destroy() };
+    assert.match((await start(t, d, { name: 'hidden', topics: ['none'], async handler() {} })).join(), /more than 8 connections/);
+  });
+});
