@@ -69,10 +69,14 @@ function isBundled(): boolean {
 }
 
 function packageDirectories(): string[] {
-  const here = ownPath();
-  if (!here) return [];
-  const vendor = join(dirname(here), '..', '..', 'vendor');
-  return [vendor, ...scopeDirectories().map((directory) => join(directory, binaryPackage, 'bin'))];
+  if (!ownPath()) return [];
+  // The file tracer of Nitro copies these two folders, because their paths consist of the module's URL and literals
+  // (src/analyze.ts of @vercel/nft). Turbopack follows only `new URL`, but then fails to bundle the slim package.
+  const here = dirname(fileURLToPath(import.meta.url));
+  const vendor = join(here, '..', '..', 'vendor');
+  const scopeBeside = join(here, '..', '..', '..', '@postrider');
+  const scopes = [...scopeDirectories(), scopeBeside];
+  return [vendor, ...scopes.map((directory) => join(directory, binaryPackage, 'bin'))];
 }
 
 /** Searches node_modules as Node.js does. Bundlers would rewrite or reject a call of `require.resolve`. */
