@@ -3,7 +3,7 @@
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any
 
@@ -16,11 +16,19 @@ from ._relay import log
 # Writers that wait for the lock have no queue. Each tries again after at most 100 ms (sqliteDefaultBusyCallback in
 # SQLite's main.c), so only a longer pause is sure to let one in.
 _TURN_SECONDS, _PAUSE_SECONDS = 0.5, 0.11
+# After a long transaction, the relay has several writes to catch up on.
+_PAUSE_PER_SECOND = 0.2
 _DEFAULT_LEASE_SECONDS = 15
 _SHORTENED = (
     "handler %s: on SQLite its timeout is %.3g s, a third of the setting `lease`, because its transaction keeps the "
     "relay from renewing the lease: move slow work to a task or handle_without_tx, or raise `lease`"
 )
+
+
+@dataclass
+class _Span:
+    began_at: float
+    ended_at: float | None  # None while the transaction runs, and after it was abandoned
 
 
 class Writer:
@@ -29,29 +37,31 @@ class Writer:
     def __init__(self, alias: str) -> None:
         self.alias = alias
         self.turn = 0
-        self.released_at: float | None = 0  # None while the last transaction runs, or after it was abandoned
+        self.last = _Span(0, 0)
 
     @contextmanager
     def transaction(self) -> Iterator[Any]:
         from django.db import connections, transaction
 
         self.pause_between_turns()
-        self.released_at = None
+        span = self.last = _Span(time.monotonic(), None)
         connection = connections[self.alias]
         try:
             with transaction.atomic(using=self.alias):
                 yield connection
         finally:
-            self.released_at = time.monotonic()
+            span.ended_at = time.monotonic()
             connection.close()  # a kept one would go on writing to a file that has been deleted or replaced
 
     def pause_between_turns(self) -> None:
         """The turns follow the clock, so that several workers pause together."""
         turn = int(time.time() / _TURN_SECONDS)
-        if turn != self.turn:
-            self.turn = turn
-            free_seconds = 0 if self.released_at is None else time.monotonic() - self.released_at
-            time.sleep(max(_PAUSE_SECONDS - free_seconds, 0))
+        if turn == self.turn:
+            return
+        self.turn = turn
+        ended_at = time.monotonic() if self.last.ended_at is None else self.last.ended_at
+        pause = max(_PAUSE_SECONDS, (ended_at - self.last.began_at) * _PAUSE_PER_SECOND)
+        time.sleep(max(ended_at + pause - time.monotonic(), 0))
 
 
 _writer_of = cache(Writer)
