@@ -102,6 +102,7 @@ func TestDjangoOnSQLiteRollsBackHandlersThatHang(t *testing.T) {
 from store.models import *
 for key in "in_sql", "in_iterator", "wakes_up", "healthy": publish(orders, key)'`)
 	worker := p.start(t, "python manage.py postrider_work hanging")
+	worker.Said("handler invoice has held SQLite's write lock for 2 s")
 	worker.Said("refused: this handler did not return")
 	worker.Said("refused: attempt to write a readonly database")
 	p.awaitInSQLite(t, "(SELECT count(*) FROM postrider_parked WHERE state = 'failed' AND attempts = 1) = 3")

@@ -19,9 +19,9 @@ _TURN_SECONDS, _PAUSE_SECONDS = 0.5, 0.11
 # After a long transaction, the relay has several writes to catch up on.
 _PAUSE_PER_SECOND = 0.2
 _DEFAULT_LEASE_SECONDS = 15
-_SHORTENED = (
-    "handler %s: on SQLite its timeout is %.3g s, a third of the setting `lease`, because its transaction keeps the "
-    "relay from renewing the lease: move slow work to a task or handle_without_tx, or raise `lease`"
+_TIMED_OUT = (
+    "handler %s has held SQLite's write lock for %.3g s, a third of the setting `lease`, and is cancelled so that the "
+    "relay can renew the lease: move slow work to a task or handle_without_tx, or raise `lease`"
 )
 
 
@@ -78,14 +78,21 @@ def behind(transaction: object) -> Writer | None:
 
 def with_timeouts(config: Config) -> Config:
     """A handler that held the lock until the lease had lapsed would repeat forever, without spending an attempt."""
+    return replace(config, handlers=[_with_timeout(handler, _limit_ms(config)) for handler in config.handlers])
+
+
+def explain_timeout(config: Config, handler: HandlerConfig) -> None:
+    """Say where the timeout comes from, unless it is the handler's own."""
+    if handler.kind is not Kind.WITHOUT_TX and handler.timeout_ms == _limit_ms(config):
+        log.warning(_TIMED_OUT, handler.name, _limit_ms(config) / 1000)
+
+
+def _limit_ms(config: Config) -> int:
     lease_seconds = _seconds.parse(str(config.settings.get("lease"))) or _DEFAULT_LEASE_SECONDS
-    limit_ms = round(lease_seconds * 1000 / 3)
-    return replace(config, handlers=[_with_timeout(handler, limit_ms) for handler in config.handlers])
+    return round(lease_seconds * 1000 / 3)
 
 
 def _with_timeout(handler: HandlerConfig, limit_ms: int) -> HandlerConfig:
-    if handler.kind is Kind.WITHOUT_TX or (handler.timeout_ms and handler.timeout_ms <= limit_ms):
+    if handler.kind is Kind.WITHOUT_TX:
         return handler
-    if handler.timeout_ms:
-        log.warning(_SHORTENED, handler.name, limit_ms / 1000)
-    return replace(handler, timeout_ms=limit_ms)
+    return replace(handler, timeout_ms=min(handler.timeout_ms or limit_ms, limit_ms))

@@ -225,6 +225,8 @@ class Worker:
         elif attempt.state is State.ASKING:
             attempt.call.finish(attempt.result)
         else:
+            if self.sqlite_writer and attempt.has_timed_out():
+                _sqlite_writer.explain_timeout(self.config, route.handler)
             self.interrupt(attempt)
 
     def finish(self, route: Route, attempt: Attempt) -> None:
