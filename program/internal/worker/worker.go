@@ -99,7 +99,7 @@ func serve(p *parent, process Process) (err error) {
 	w.log = newLogger(p, w.config.Log.Level)
 	service.Warn(w.log, w.config.Warnings)
 	if w.server, err = service.StartHandlerServer(w.config, w.log); err != nil {
-		return err
+		return advice.Usage(err, httpAdvice)
 	}
 	defer w.server.Close()
 	for {
@@ -294,3 +294,7 @@ func (s *withdrawable) withdraw(ctx context.Context, owner string) error {
 	_ = s.calls.Acquire(waiting, math.MaxInt64) // after a timeout, releasing the shards still helps
 	return s.Leave(ctx, owner)
 }
+
+// httpAdvice replaces the relay's advice, which names flags that a worker does not have.
+const httpAdvice = `give each worker its own free address in the setting "http". ` +
+	`If a server such as gunicorn starts several processes, set it to "off" there, or run the worker in a process of its own`
