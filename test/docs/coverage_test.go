@@ -37,6 +37,7 @@ var byPage = map[string]struct {
 	"docs/guide/demo.md text":              {1, "test/docs.TestDocumentedDemo"},
 	"docs/guide/django-tasks.md python":    {4, "test/clients/python.TestTheGuideForDjango"},
 	"docs/guide/django.md python":          {9, "test/clients/python.TestTheGuideForDjango test/clients/python.TestTheGuideForDjangoOnSQLite test/clients/python.TestTheGuideForDjangoOnMySQL"},
+	"docs/guide/flask.md python":           {4, "test/clients/python.TestTheFlaskRecipeUnderGunicorn"},
 	"docs/guide/install.md js":             {1, "test/clients/workers.TestInstallForSeveralPlatforms"},
 	"docs/guide/install.md text":           {1, "test/clients/workers.TestInstallForSeveralPlatforms"},
 	"docs/guide/install.md toml":           {1, "test/clients/workers.TestInstallForSeveralPlatforms"},

@@ -10,12 +10,13 @@ from contextvars import ContextVar
 from enum import Enum, auto
 from typing import Any
 
-from . import _mysql, _outcome, _sql
+from . import _mysql, _other_sessions, _outcome, _sql
 from ._django_state import release_connections
 from ._driver_choice import driver_of
 from ._drivers import Driver, NoTransactionError
 from ._errors import WorkerError
 from ._failure_log import FailureLog
+from ._flask_context import FlaskContext
 from ._handler import Kind, call, call_async
 from ._loans import Loan, loan_of
 from ._message import Received, continue_trace
@@ -30,7 +31,16 @@ _HOOK_HANGS = "the message is committed, but an on_commit function has not retur
 _ABANDONED = "the handler did not return after its cancellation and was abandoned"
 _ENDED = "the handler has ended the transaction, or has swallowed a database error"
 _UNFINISHED = "the handler returned while one of its queries was still running: await every task that uses tx"
+_ROLLED_BACK = (
+    "the handler left uncommitted writes in a SQLAlchemy session, and Flask's teardown has rolled them back: "
+    "pass transaction=db.session to work(), so that they commit with the message (see docs/guide/flask.md)"
+)
+_NOT_COMMITTED = (
+    "worker %s: the handler left uncommitted writes in a SQLAlchemy session that is not its tx, so they may be lost "
+    "although the message counts as handled: commit that session in the handler, or write through tx"
+)
 
+_warned_of_writes: set[str] = set()  # names of handlers
 _current: ContextVar[Call | None] = ContextVar("postrider_call", default=None)
 _connections_in_use: dict[int, "Attempt"] = {}
 
@@ -85,6 +95,9 @@ class Attempt:
         self.loan: Loan | None = None
         self.stack: Any = None  # ends the transaction, and returns the connection
         self.seized_stack: Any = None
+        self.has_callers_context = True  # a copy of its context variables
+        self.flask = FlaskContext()
+        self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned
 
     def run(self) -> None:
         self.transact()
@@ -92,7 +105,7 @@ class Attempt:
             release_connections()
             self.transact()
         if question := self.conclude():
-            with self.asking():
+            with self.asking(), self.app_context():
                 self.correct(ask(self.transaction, question))
         release_connections()
 
@@ -101,13 +114,18 @@ class Attempt:
         while self.reconnect():
             await self.transact_async()
         if question := self.conclude():
-            with self.asking():
+            with self.asking(), self.app_context():
                 self.correct(await ask_async(self.transaction, question))
 
     def transact(self) -> None:
         message = self.call.message
         try:
-            with ExitStack() as hooks, ExitStack() as self.stack, self.keeping_error():
+            with (
+                self.app_context() as self.flask,
+                ExitStack() as hooks,
+                ExitStack() as self.stack,
+                self.keeping_error(),
+            ):
                 tx = enter(self.stack, self.transaction())
                 driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=False)))
                 if not driver.is_open():
@@ -134,7 +152,8 @@ class Attempt:
 
     async def transact_async(self) -> None:
         try:
-            async with AsyncExitStack() as self.stack:
+            async with AsyncExitStack() as outer, AsyncExitStack() as self.stack:
+                self.flask = outer.enter_context(self.app_context())
                 with self.keeping_error():
                     tx = await self.stack.enter_async_context(self.transaction())
                     driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=True)))
@@ -179,6 +198,39 @@ class Attempt:
             del _connections_in_use[key]
 
     @contextmanager
+    def app_context(self) -> Iterator[FlaskContext]:
+        """Enter this before `transaction`, which may use the context's session."""
+        context = FlaskContext()
+        if self.has_callers_context:
+            context.push()
+        try:
+            yield context
+        except BaseException as error:
+            context.pop(error)
+            raise
+        context.pop(self.error)
+
+    @contextmanager
+    def checking_sessions(self) -> Iterator[None]:
+        """Fail if teardown discards writes of the handler. It may also commit them, so it has to run to show that."""
+        with _other_sessions.watching() as sessions:
+            yield
+        self.uncommitted = _other_sessions.with_writes(sessions)
+        if self.uncommitted and self.flask.is_current():
+            self.flask.pop(None)
+            if any(other.is_ended and not other.is_committed for other in self.uncommitted):
+                raise self.rolled_back()
+
+    def rolled_back(self) -> Exception:
+        return RuntimeError(_ROLLED_BACK)
+
+    def warn_of_uncommitted(self) -> None:
+        """The application may still commit them, as in a later call."""
+        if self.handler.name not in _warned_of_writes and not all(other.is_committed for other in self.uncommitted):
+            _warned_of_writes.add(self.handler.name)
+            log.warning(_NOT_COMMITTED, self.handler.name)
+
+    @contextmanager
     def handler_context(self) -> Iterator[None]:
         """Set the context variables. A batch continues no trace, because its messages have different ones."""
         token = _current.set(self.call)
@@ -194,7 +246,8 @@ class Attempt:
             self.call.begin(has_timeout=self.handler.timeout_ms is not None)
             self.is_mysql = driver.is_mysql()
             try:
-                yield
+                with self.checking_sessions():
+                    yield
             except BaseException:
                 self.handler_raised = True
                 raise
@@ -301,12 +354,12 @@ class Attempt:
     def end_session(self) -> None:
         """End the seized session from another one. A server notices a closed socket only between statements."""
         if self.may_have_session():
-            with self.logging_survivor():
+            with self.logging_survivor(), self.app_context():
                 ask_when_free(self.transaction, self.termination)
 
     async def end_session_async(self) -> None:
         if self.may_have_session():
-            with self.logging_survivor():
+            with self.logging_survivor(), self.app_context():
                 await ask_async(self.transaction, self.termination())
 
     def may_have_session(self) -> bool:
@@ -378,6 +431,8 @@ class Attempt:
                 self.log_failure("the handler took longer than its timeout")
         elif self.result["outcome"] in ("error", "disconnected"):  # the relay logs the others
             self.log_failure(self.result["error"])
+        elif self.result is _outcome.OK:
+            self.warn_of_uncommitted()
         self.call.finish(self.result)
 
     def log_failure(self, text: str) -> None:

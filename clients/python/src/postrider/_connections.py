@@ -5,17 +5,20 @@ import importlib.util
 import os
 import re
 import sys
+import threading
+import time
+from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager, suppress
+from contextlib import asynccontextmanager, contextmanager
 from functools import partial
-from queue import Empty, LifoQueue
 from typing import Any
 from urllib.parse import urlsplit
 
-from . import _django_settings
+from . import _django_settings, _pooler
 
 _ADVICE = "pass transaction=, such as pool.connection or engine.begin"
 _IDLE = 0  # libpq's PQTRANS_IDLE
+_MAX_IDLE_SECONDS = 30  # as in the relay's pool: a proxy may silently drop a connection after an idle minute
 _DRIVER_IN_SCHEME = re.compile(r"^(\w+)\+\w+:")  # as in postgresql+psycopg://
 _MYSQL_SCHEMES = ("mysql", "mariadb")
 _SQLALCHEMY_DIALECTS = {"MySQLdb": "mysqldb"}
@@ -27,28 +30,52 @@ _RELAY_PARAMETERS = ("pool_", "default_query_exec_mode=", "statement_cache_capac
 class Connections:
     """Opens connections on demand, and keeps them for the next message. The worker limits their number.
 
-    `transaction` is what the argument of that name would be. In an async worker, `close` returns an awaitable.
+    `transaction` is what the argument of that name would be. In an async worker, the other methods are awaited.
     """
 
     def transaction(self) -> Any:
+        raise NotImplementedError
+
+    def close_unused(self) -> Any:
+        """Close connections that have been idle for too long. The worker calls this several times a second."""
         raise NotImplementedError
 
     def close(self) -> Any:
         raise NotImplementedError
 
 
+class _Idle:
+    """The idle connections of a pool. Any thread may use it."""
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.entries: deque[tuple[float, Any]] = deque()  # since when, and which; the oldest first
+
+    def put(self, connection: Any) -> None:
+        with self.lock:
+            self.entries.append((time.monotonic(), connection))
+
+    def take_newest(self) -> Any:
+        with self.lock:
+            return self.entries.pop()[1] if self.entries else None
+
+    def take_older(self, seconds: float) -> list[Any]:
+        taken = []
+        with self.lock:
+            while self.entries and time.monotonic() - self.entries[0][0] >= seconds:
+                taken.append(self.entries.popleft()[1])
+        return taken
+
+
 class _Sync(Connections):
     def __init__(self, connect: Callable[[], Any]) -> None:
         self.connect = connect
-        self.idle: LifoQueue[Any] = LifoQueue()
+        self.idle = _Idle()
         self.is_closed = False
 
     @contextmanager
     def transaction(self) -> Iterator[Any]:
-        try:
-            connection = self.idle.get_nowait()
-        except Empty:
-            connection = self.connect()
+        connection = self.idle.take_newest() or self.connect()
         try:
             yield connection
         finally:
@@ -58,10 +85,12 @@ class _Sync(Connections):
                 connection.close()
                 self.close_idle()  # after an outage, the others are broken too
 
-    def close_idle(self) -> None:
-        with suppress(Empty):
-            while True:
-                self.idle.get_nowait().close()
+    def close_idle(self, seconds: float = 0) -> None:
+        for connection in self.idle.take_older(seconds):
+            connection.close()
+
+    def close_unused(self) -> None:
+        self.close_idle(_MAX_IDLE_SECONDS)
 
     def close(self) -> None:
         self.is_closed = True
@@ -71,26 +100,28 @@ class _Sync(Connections):
 class _Async(Connections):
     def __init__(self, connect: Callable[[], Any]) -> None:
         self.connect = connect
-        self.idle: list[Any] = []
+        self.idle = _Idle()
         self.is_closed = False
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[Any]:
-        connection = self.idle.pop() if self.idle else await self.connect()
+        connection = self.idle.take_newest() or await self.connect()
         try:
             yield connection
         finally:
-            self.idle.append(connection)
+            self.idle.put(connection)
             if self.is_closed or not _is_idle(connection):
                 await self.close_idle()
 
-    async def close_idle(self) -> None:
-        connections, self.idle = self.idle, []
-        for connection in connections:
+    async def close_idle(self, seconds: float = 0) -> None:
+        for connection in self.idle.take_older(seconds):
             if hasattr(connection, "terminate"):  # asyncpg, whose close() waits for the server
                 connection.terminate()
             else:
                 await connection.close()
+
+    async def close_unused(self) -> None:
+        await self.close_idle(_MAX_IDLE_SECONDS)
 
     async def close(self) -> None:
         self.is_closed = True
@@ -98,14 +129,32 @@ class _Async(Connections):
 
 
 class _Engine(Connections):
+    """SQLAlchemy cannot close single idle connections. While some are in use, `pool_recycle` replaces the old ones."""
+
     def __init__(self, engine: Any) -> None:
         self.engine = engine
+        self.used_at = time.monotonic()
 
     def transaction(self) -> Any:
+        self.used_at = time.monotonic()
         return self.engine.begin()
+
+    def is_unused(self) -> bool:
+        is_idle = self.engine.pool.checkedin() > 0 and self.engine.pool.checkedout() == 0
+        return is_idle and time.monotonic() - self.used_at >= _MAX_IDLE_SECONDS
+
+    def close_unused(self) -> Any:
+        if self.is_unused():
+            self.close()
 
     def close(self) -> Any:
         return self.engine.dispose()
+
+
+class _AsyncEngine(_Engine):
+    async def close_unused(self) -> None:
+        if self.is_unused():
+            await self.close()
 
 
 def _is_idle(connection: Any) -> bool:
@@ -127,15 +176,17 @@ def open_for(url: str, *, is_async: bool) -> Connections:
     url = _without_relay_parameters(url)
     driver = importlib.import_module(_choose(["psycopg", "asyncpg"] if is_async else ["psycopg", "psycopg2"]))
     if driver.__name__ == "asyncpg":
-        return _Async(partial(driver.connect, url))
+        return _Async(partial(_pooler.connect_asyncpg, driver, url))
     parse = driver.conninfo.conninfo_to_dict if driver.__name__ == "psycopg" else driver.extensions.parse_dsn
     try:
         parse(url)
     except driver.Error:  # its text may contain the password
         raise TypeError(f"{driver.__name__} does not accept database_url: correct it, or {_ADVICE}") from None
     if is_async:
-        return _Async(partial(driver.AsyncConnection.connect, url))
-    return _Sync(partial(driver.connect, url))
+        return _Async(partial(_pooler.connect_async_psycopg, driver, url))
+    if driver.__name__ == "psycopg":
+        return _Sync(partial(_pooler.connect_psycopg, driver, url))
+    return _Sync(partial(driver.connect, url))  # psycopg2 prepares no statements
 
 
 def _choose(modules: Sequence[str]) -> str:
@@ -165,9 +216,13 @@ def _for_mysql(url: str, *, is_async: bool) -> Connections:
     address = sqlalchemy.make_url(url).set(drivername=f"mysql+{_SQLALCHEMY_DIALECTS.get(driver, driver)}")
     if address.password is None:
         address = address.set(password=os.environ.get("MYSQL_PWD"))  # as the relay does
-    options: dict[str, Any] = {"pool_size": 0, "isolation_level": "READ COMMITTED"}  # 0 means no limit
+    options: dict[str, Any] = {
+        "pool_size": 0,  # no limit
+        "pool_recycle": _MAX_IDLE_SECONDS,
+        "isolation_level": "READ COMMITTED",
+    }
     if not is_async:
         return _Engine(sqlalchemy.create_engine(address, **options))
     from sqlalchemy.ext.asyncio import create_async_engine
 
-    return _Engine(create_async_engine(address, **options))
+    return _AsyncEngine(create_async_engine(address, **options))

@@ -45,6 +45,9 @@ def discard_idle(pool: Any) -> Any:
 
 def _pool_of(owner: Any) -> Pool | None:
     if is_instance(owner, "sqlalchemy.orm", "scoped_session"):
+        db: Any = getattr(owner.session_factory, "kw", {}).get("db")
+        if is_instance(db, "flask_sqlalchemy", "SQLAlchemy"):  # its sessions have no bind
+            return _pool_of(db.engines.get(None))
         return _pool_of(owner.session_factory)
     if is_instance(owner, "sqlalchemy.orm", "sessionmaker"):
         return _pool_of(owner.kw.get("bind"))

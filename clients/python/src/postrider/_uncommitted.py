@@ -39,6 +39,10 @@ def watch(session: Any, change: Change) -> None:
         pending.change, pending.depth = change, _savepoints(session)
 
 
+def has_change(session: Any) -> bool:
+    return _KEY in session.info and session.info[_KEY].change is not None
+
+
 class _Pending:
     """The oldest uncommitted change. No later one can outlive it."""
 

@@ -43,7 +43,8 @@ def work(
 
     Handlers leave part of a pool free for the application. For that, the worker recognizes psycopg's and asyncpg's
     pools, SQLAlchemy's engines and session makers, and Django's `pool` option, also inside a functools.partial.
-    Each call of a positional handler gets its own copy of the caller's context variables.
+    Each call of a positional handler gets its own copy of the caller's context variables, and its own Flask
+    application context if the caller has one.
 
     A handler for raw messages is a mapping with `name`, `topics` and `handler`, and optionally its own `concurrency`,
     `timeout` (a timedelta) and `route`. Its `route` replaces single keys of the worker's. A single mapping can be given
@@ -103,6 +104,8 @@ class _ThreadWorker(Worker):
             try:
                 while self.relay.is_alive() and not (stop.is_set() if stop else trap.caught):
                     time.sleep(POLL_SECONDS)
+                    if self.own_connections:
+                        self.own_connections.close_unused()
             finally:
                 self.shut_down()
         self.raise_error()
@@ -135,6 +138,7 @@ class _ThreadWorker(Worker):
         return partial(self.context.copy().run, job) if self.copies_context else job
 
     def start(self, route: Route, attempt: Attempt) -> None:
+        attempt.has_callers_context = self.copies_context
         self.threads.submit(self.in_context(partial(self.serve, route, attempt)))
 
     def serve(self, route: Route, attempt: Attempt) -> Callable[[], None] | None:

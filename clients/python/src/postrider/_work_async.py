@@ -53,7 +53,10 @@ class _TaskWorker(Worker):
         with self.registered(), _signals.trap(signals) as trap:
             self.relay.start()
             try:
-                await _until(lambda: not self.relay.is_alive() or (stop.is_set() if stop else trap.caught))
+                while self.relay.is_alive() and not (stop.is_set() if stop else trap.caught):
+                    await asyncio.sleep(POLL_SECONDS)
+                    if self.own_connections:
+                        await self.own_connections.close_unused()
             finally:
                 await self.shut_down()
         self.raise_error()

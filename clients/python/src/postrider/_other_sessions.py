@@ -1,0 +1,115 @@
+"""Finds writes that a handler leaves uncommitted in a SQLAlchemy Session other than its `tx`.
+
+Only transactions that begin during the handler are watched, which excludes that of `tx`. Only what is known to be a
+write counts, so one inside a SELECT or on a raw cursor is missed. For the events, see
+https://docs.sqlalchemy.org/en/20/orm/session_events.html#transaction-events
+"""
+
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Any
+from weakref import WeakSet
+
+from . import _uncommitted
+from ._after_import import after_import
+from ._drivers import is_instance
+
+_KEY = "postrider_transaction"
+_WRITE = re.compile(r"\s*(INSERT|UPDATE|DELETE|REPLACE|MERGE)\b", re.IGNORECASE)
+_END = re.compile(r"(^|;)\s*(COMMIT|ROLLBACK)\b", re.IGNORECASE)  # also ROLLBACK TO, which may undo every write
+
+
+class Transaction:
+    """The outermost transaction of a Session."""
+
+    def __init__(self) -> None:
+        self.has_written = False
+        self.is_committed = False
+        self.is_ended = False
+
+    def after_execute(self, connection: Any, cursor: Any, statement: str, *_: object) -> None:
+        if _END.search(statement):
+            self.has_written = False
+        elif _WRITE.match(statement) and cursor.rowcount > 0 and not _autocommits(connection):
+            self.has_written = True
+
+    def on_connection_commit(self, _: object) -> None:
+        self.has_written = False
+
+
+_begun: "ContextVar[WeakSet[Any] | None]" = ContextVar("postrider_sessions", default=None)
+
+
+@contextmanager
+def watching() -> Iterator["WeakSet[Any]"]:
+    """Collect the sessions that begin a transaction."""
+    sessions: WeakSet[Any] = WeakSet()
+    token = _begun.set(sessions)
+    try:
+        yield sessions
+    finally:
+        _begun.reset(token)
+
+
+def with_writes(sessions: Iterable[Any]) -> list[Transaction]:
+    """Return the open transactions that have something to commit."""
+    return [session.info[_KEY] for session in sessions if _KEY in session.info and _has_writes(session)]
+
+
+def _has_writes(session: Any) -> bool:
+    if not session.is_active:  # a failed flush has rolled it back
+        return False
+    if session.info[_KEY].has_written or session.new or session.deleted or _uncommitted.has_change(session):
+        return True
+    return any(session.is_modified(instance) for instance in session.dirty)
+
+
+def _autocommits(connection: Any) -> bool:
+    raw = connection.connection.dbapi_connection
+    if hasattr(raw, "get_autocommit"):  # MySQL's drivers
+        return bool(raw.get_autocommit())
+    return getattr(raw, "autocommit", None) is True or bool(connection._is_autocommit_isolation())
+
+
+def _after_transaction_create(session: Any, transaction: Any) -> None:
+    sessions = _begun.get()
+    if sessions is None or transaction.parent is not None:
+        return
+    if not is_instance(session.bind, "sqlalchemy", "Connection"):  # whose owner commits, as with Session(tx)
+        sessions.add(session)
+        session.info[_KEY] = Transaction()
+
+
+def _after_begin(session: Any, transaction: Any, connection: Any) -> None:
+    from sqlalchemy import event
+
+    if transaction.parent is None and (watched := session.info.get(_KEY)):
+        event.listen(connection, "after_cursor_execute", watched.after_execute)
+        event.listen(connection, "commit", watched.on_connection_commit)
+
+
+def _after_commit(session: Any) -> None:
+    if not session.in_nested_transaction() and (watched := session.info.get(_KEY)):
+        watched.is_committed = True
+
+
+def _after_transaction_end(session: Any, transaction: Any) -> None:
+    if transaction.parent is None and (watched := session.info.pop(_KEY, None)):
+        watched.is_ended = True
+
+
+def _listen() -> None:
+    try:
+        from sqlalchemy import event
+        from sqlalchemy.orm import Session
+    except Exception:  # a blocked or mocked SQLAlchemy must not affect users of other drivers
+        return
+    event.listen(Session, "after_transaction_create", _after_transaction_create)
+    event.listen(Session, "after_begin", _after_begin)
+    event.listen(Session, "after_commit", _after_commit)
+    event.listen(Session, "after_transaction_end", _after_transaction_end)
+
+
+after_import("sqlalchemy.orm", _listen)

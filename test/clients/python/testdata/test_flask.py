@@ -1,0 +1,317 @@
+"""Handlers that use an ambient SQLAlchemy session, such as Flask's. This module must not import Django's settings."""
+
+import asyncio
+import itertools
+import logging
+import os
+import socket
+import threading
+import unittest
+from contextlib import contextmanager, suppress
+from uuid import uuid4
+
+import flask_sqlalchemy_lite
+import sqlalchemy
+from flask import Flask, current_app, g
+from flask_sqlalchemy import SQLAlchemy
+from sqlalchemy import orm, text
+from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
+from test_own_connections import MYSQL, URL, engine
+
+import postrider
+import postrider.aio
+from postrider import _pools
+
+PATIENCE = int(os.environ["PATIENCE_SECONDS"])
+ASYNC_URL = engine.url.set(drivername="mysql+aiomysql") if MYSQL else engine.url
+
+db = SQLAlchemy()
+
+
+class Row(db.Model):
+    __tablename__ = "flask_rows"
+    id = db.Column(db.Integer, primary_key=True)
+    topic = db.Column(db.String(40), index=True)
+    n = db.Column(db.Integer)
+
+
+def setUpModule():
+    with engine.connect() as connection:
+        postrider.migrate(connection, shards=1)
+    db.metadata.create_all(engine)
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.name = "t" + uuid4().hex
+        self.topic = postrider.Topic(self.name, dict)
+        self.lines = []
+        handler = logging.Handler(logging.WARNING)
+        handler.emit = lambda record: self.lines.append(record.getMessage())
+        # The relay also warns of the test server's settings, but only it logs a permanent error.
+        handler.addFilter(lambda record: record.module != "_relay" or "uncommitted" in record.getMessage())
+        logging.getLogger("postrider").addHandler(handler)
+        self.addCleanup(logging.getLogger("postrider").removeHandler, handler)
+
+    def send(self, count=1):
+        with engine.begin() as connection:
+            for n in range(count):
+                self.topic.enqueue(connection, n, {"n": n})
+
+    def row(self, n=0):
+        return Row(topic=self.name, n=n)
+
+    def rows(self):
+        with engine.connect() as connection:
+            return sorted(connection.scalars(sqlalchemy.select(Row.n).filter_by(topic=self.name)))
+
+    def handled(self):
+        inbox = "postrider_inbox" if MYSQL else "postrider.inbox"
+        with engine.connect() as connection:
+            return connection.scalar(text(f"SELECT count(*) FROM {inbox} WHERE consumer = '{self.name}'"))
+
+    def handler(self, kind, function):
+        """The function takes only a message. No retry is due during the test."""
+        declare = getattr(self.topic, kind)(self.name, retry_initial=3600, retry_max=3600)
+        if kind == "handle_without_tx":
+            return declare(lambda message: function(message))
+        return declare(lambda tx, given: function(given[0] if kind == "handle_batch" else given))
+
+    def work(self, handler, **options):
+        postrider.work(handler, database_url=URL, once=True, **options)
+
+    def work_async(self, handler, **options):
+        asyncio.run(postrider.aio.work(handler, database_url=URL, once=True, **options))
+
+    def expect_success(self, rows):
+        self.assertEqual((self.rows(), self.lines), (rows, []))
+        self.assertGreater(self.handled(), 0)
+
+    def expect_failure(self, advice):
+        self.assertEqual((self.rows(), self.handled()), ([], 0))
+        self.assertIn(advice, "\n".join(self.lines))
+
+
+class InFlask(Case):
+    def setUp(self):
+        super().setUp()
+        self.app = Flask(__name__)
+        self.app.config["SQLALCHEMY_DATABASE_URI"] = engine.url
+        self.app.config["SQLALCHEMY_BINDS"] = {"auto": {"url": engine.url, "isolation_level": "AUTOCOMMIT"}}
+        db.init_app(self.app)
+        self.enterContext(self.app.app_context())
+        for own in db.engines.values():
+            self.addCleanup(own.dispose)
+
+    def run_one(self, function, kind="handle", **options):
+        self.send()
+        with suppress(postrider.WorkerError):  # a single run reports a failed message
+            self.work(self.handler(kind, function), **options)
+
+    def each(self, values):
+        """Give each value a fresh topic and application."""
+        for value in values:
+            self.doCleanups()
+            self.setUp()
+            yield value
+
+    def test_a_rollback_does_not_undo_another_call(self):
+        def job(message):
+            db.session.add(self.row(message.data["n"]))
+            both.wait()
+            if message.data["n"] == 0:
+                db.session.rollback()
+            both.wait()
+            if message.data["n"] == 1:
+                db.session.commit()
+
+        both = threading.Barrier(2, timeout=PATIENCE)
+        for kind in self.each(["handle", "handle_without_tx"]):
+            self.send(2)
+            self.work(self.handler(kind, job))
+            self.expect_success([1])
+
+    def test_async_calls_have_their_own_sessions(self):
+        async def job(tx, message):
+            sessions.append(db.session())
+
+        sessions = [db.session()]
+        self.send(2)
+        self.work_async(self.topic.handle(self.name)(job))
+        self.assertEqual(len(set(sessions)), 3)
+
+    def test_a_forgotten_commit_fails_the_call(self):
+        def flush(message):
+            db.session.add(self.row())
+            db.session.flush()
+
+        def in_savepoint(message):
+            with db.session.begin_nested():
+                db.session.add(self.row())
+
+        def enqueue(message):
+            db.session.begin()
+            postrider.enqueue(db.session, postrider.Message("other", {}))
+
+        def insert(message):
+            db.session.execute(text(f"INSERT INTO flask_rows (topic) VALUES ('{self.name}')"))
+
+        def add(message):
+            db.session.add(self.row())
+
+        cases = [("handle", write) for write in (add, flush, in_savepoint, enqueue, insert)]
+        for kind, write in self.each([*cases, ("handle_batch", add), ("handle_without_tx", flush)]):
+            self.run_one(write, kind)
+            self.expect_failure("db.session.commit()" if kind == "handle_without_tx" else "transaction=db.session")
+
+    def test_a_call_without_lost_writes_succeeds(self):
+        def read(message):
+            db.session.scalars(sqlalchemy.select(Row).filter_by(topic=self.name).with_for_update()).all()
+
+        def update_nothing(message):
+            db.session.execute(sqlalchemy.update(Row).filter_by(topic=self.name).values(n=1))
+
+        def undo_savepoint(message):
+            savepoint = db.session.begin_nested()
+            db.session.add(self.row())
+            db.session.flush()
+            savepoint.rollback()
+
+        def commit_and_read(message):
+            db.session.add(row := self.row())
+            db.session.commit()
+            row.n = row.n
+
+        def commit_connection(message):
+            db.session.execute(sqlalchemy.insert(Row).values(topic=self.name, n=0))
+            db.session.connection().commit()
+
+        def autocommit(message):
+            insert = sqlalchemy.insert(Row).values(topic=self.name, n=0)
+            db.session.execute(insert, bind_arguments={"bind": db.engines["auto"]})
+
+        writers = [commit_and_read, commit_connection, autocommit]
+        for function in self.each([read, update_nothing, undo_savepoint, *writers]):
+            self.run_one(function)
+            self.expect_success([0] if function in writers else [])
+            self.assertEqual(db.engine.pool.checkedout(), 0)
+
+    def test_a_teardown_function_may_commit(self):
+        def job(message):
+            db.session.add(self.row(message.data["n"]))
+            if message.data["n"] == 1:
+                raise ValueError("its row must not be committed")
+
+        for kind in self.each(["handle", "handle_without_tx"]):
+            self.app.teardown_appcontext(lambda error: error or db.session.commit())
+            self.send(2)
+            with suppress(postrider.WorkerError):
+                self.work(self.handler(kind, job))
+            self.assertEqual((self.rows(), self.handled()), ([0], 1))
+
+    def test_the_session_can_be_the_transaction(self):
+        @contextmanager
+        def in_own_context():
+            with self.app.app_context(), db.session.begin():
+                yield db.session
+
+        for kind, transaction in self.each(itertools.product(["handle", "handle_batch"], [db.session, in_own_context])):
+            self.run_one(lambda message: db.session.add(self.row()), kind, transaction=transaction)
+            self.expect_success([0])
+        self.assertEqual(_pools.pool_behind(db.session).size, 15)
+
+    def test_a_call_reads_the_callers_g_and_closes_only_its_own(self):
+        def job(message):
+            seen.append((current_app.name, g.db, g.get("db"), "db" in g))
+            g.cache = "own"
+
+        seen, closed = [], []
+        self.app.teardown_appcontext(lambda _: closed.append((g.pop("db", None), g.pop("cache", None))))
+        g.db = "caller's"
+        self.run_one(job)
+        self.assertEqual(seen, [(self.app.name, "caller's", "caller's", True)])
+        self.assertEqual((closed, g.db), ([(None, "own")], "caller's"))
+
+    def test_a_failing_teardown_repeats_no_call_and_keeps_no_connection(self):
+        self.app.teardown_appcontext(lambda _: g.db)
+        g.db = "caller's"
+        self.run_one(lambda message: db.session.scalar(text("SELECT 1")), "handle_without_tx")
+        self.assertEqual((self.handled(), db.engine.pool.checkedout()), (1, 0))
+        self.assertIn("teardown function", self.lines[0])
+
+    def test_teardown_of_a_plain_scoped_session(self):
+        session = orm.scoped_session(orm.sessionmaker(engine))
+        self.app.teardown_appcontext(lambda _: session.remove())
+        self.run_one(lambda message: session.add(self.row()))
+        self.expect_failure("transaction=db.session")
+
+    def test_flask_sqlalchemy_lite(self):
+        async def job(tx, message):
+            pass
+
+        app = Flask(__name__)
+        app.config["SQLALCHEMY_ENGINES"] = {"default": {"url": engine.url, "poolclass": sqlalchemy.NullPool}}
+        lite = flask_sqlalchemy_lite.SQLAlchemy(app)
+        with app.app_context():
+            lite.session.scalar(text("SELECT 1"))
+            self.run_one(lambda message: lite.session.add(self.row()))
+            self.expect_failure("rolled them back")
+            self.lines.clear()
+            self.work_async(self.topic.handle(self.name + "async")(job))  # it has an async teardown function
+            self.assertEqual(self.lines, [])
+
+
+class WithoutFlask(Case):
+    def expect_one_warning(self):
+        self.assertEqual((self.rows(), self.handled(), len(self.lines)), ([], 2, 1))
+        self.assertIn("uncommitted writes", self.lines[0])
+
+    def test_a_forgotten_commit_only_warns(self):
+        session = orm.scoped_session(orm.sessionmaker(engine))
+        self.send(2)
+        self.work(self.handler("handle", lambda message: session.add(self.row())))
+        self.expect_one_warning()
+
+    def test_a_forgotten_async_commit_only_warns(self):
+        async def job(message):
+            session.add(self.row())
+
+        session = self.async_session()
+        self.send(2)
+        self.work_async(self.topic.handle_without_tx(self.name)(job))
+        self.expect_one_warning()
+
+    def async_session(self):
+        async_engine = create_async_engine(ASYNC_URL, poolclass=sqlalchemy.NullPool)
+        return async_scoped_session(async_sessionmaker(async_engine), asyncio.current_task)
+
+    def test_a_scoped_session_can_be_the_transaction(self):
+        async def job(tx, message):
+            async_session.add(self.row(1))
+
+        session, async_session = orm.scoped_session(orm.sessionmaker(engine)), self.async_session()
+        self.send()
+        self.work(self.handler("handle", lambda message: session.add(self.row())), transaction=session)
+        self.send()
+        self.work_async(self.topic.handle(self.name)(job), transaction=async_session)
+        self.expect_success([0, 1])
+
+    def test_a_session_on_the_handlers_connection_needs_no_commit(self):
+        def job(tx, message):
+            sessions.append(orm.Session(tx))
+            sessions[0].add(self.row())
+            sessions[0].flush()
+
+        sessions = []
+        self.send()
+        self.work(self.topic.handle(self.name)(job), transaction=engine.begin)
+        self.expect_success([0])
+
+    def test_a_taken_address_has_advice_that_works(self):
+        handler = self.handler("handle_without_tx", lambda message: None)
+        with socket.create_server(("127.0.0.1", 0)) as taken:
+            options = {"database_url": URL, "stop": threading.Event()}
+            with self.assertRaisesRegex(postrider.WorkerError, 'already in use.*gunicorn.*set it to "off"') as caught:
+                postrider.work(handler, settings={"http": f"127.0.0.1:{taken.getsockname()[1]}"}, **options)
+        self.assertNotIn("--http", str(caught.exception))
+        self.work(handler, settings={"http": "off"})
