@@ -48,7 +48,7 @@ var byPage = map[string]struct {
 	"docs/guide/node.md js":                {5, "test/clients/node.TestTheGuideForNode test/clients/node.TestThePackageWithEachDriver"},
 	"docs/guide/node.md ts":                {2, "test/clients/node.TestThePackageWithEachDriver"},
 	"docs/guide/nuxt.md ts":                {3, "test/clients/node.TestTheGuideForNuxt"},
-	"docs/guide/python-recipes.md python":  {5, "test/clients/python.TestTheGuideForPython test/clients/python.TestAlembic"},
+	"docs/guide/python-recipes.md python":  {6, "test/clients/python.TestTheGuideForPython test/clients/python.TestAlembic test/clients/python.TestTheRecipeForSQLite"},
 	"docs/guide/python.md python":          {4, "test/clients/python.TestTheQuickStart"},
 	"docs/guide/start.md console":          {11, "test/docs.TestFirstSteps"},
 	"docs/operate/sleep.md js":             {1, "test/clients/node.TestWorkerOnDemandEndsAndSurvivesAFailedStart"},

@@ -54,6 +54,11 @@ func TestThePackageOnSQLite(t *testing.T) {
 	run(t, dir, append(env, searchPath(python), keepBytecode), python, "-m", "unittest", "test_sqlite")
 }
 
+func TestTheRecipeForSQLite(t *testing.T) {
+	t.Parallel()
+	newProject(t, "").follow(t, section(t, "SQLAlchemy on SQLite"))
+}
+
 func TestDjangoOnSQLiteSurvivesKillsInABacklog(t *testing.T) {
 	count := testsize.Pick(200, 1500)
 	p := sqliteProject(t)

@@ -10,13 +10,13 @@ from contextvars import ContextVar
 from enum import Enum, auto
 from typing import Any
 
-from . import _mysql, _other_sessions, _outcome, _sql
+from . import _mysql, _outcome, _sql
+from ._ambient import Ambient
 from ._django_state import release_connections
 from ._driver_choice import driver_of
 from ._drivers import Driver, NoTransactionError
 from ._errors import WorkerError
 from ._failure_log import FailureLog
-from ._flask_context import FlaskContext
 from ._handler import Kind, call, call_async
 from ._loans import Loan, loan_of
 from ._message import Received, continue_trace
@@ -31,16 +31,7 @@ _HOOK_HANGS = "the message is committed, but an on_commit function has not retur
 _ABANDONED = "the handler did not return after its cancellation and was abandoned"
 _ENDED = "the handler has ended the transaction, or has swallowed a database error"
 _UNFINISHED = "the handler returned while one of its queries was still running: await every task that uses tx"
-_ROLLED_BACK = (
-    "the handler left uncommitted writes in a SQLAlchemy session, and Flask's teardown has rolled them back: "
-    "pass transaction=db.session to work(), so that they commit with the message (see docs/guide/flask.md)"
-)
-_NOT_COMMITTED = (
-    "worker %s: the handler left uncommitted writes in a SQLAlchemy session that is not its tx, so they may be lost "
-    "although the message counts as handled: commit that session in the handler, or write through tx"
-)
 
-_warned_of_writes: set[str] = set()  # names of handlers
 _current: ContextVar[Call | None] = ContextVar("postrider_call", default=None)
 _connections_in_use: dict[int, "Attempt"] = {}
 
@@ -95,9 +86,7 @@ class Attempt:
         self.loan: Loan | None = None
         self.stack: Any = None  # ends the transaction, and returns the connection
         self.seized_stack: Any = None
-        self.has_callers_context = True  # a copy of its context variables
-        self.flask = FlaskContext()
-        self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned
+        self.ambient = Ambient(handler)
 
     def run(self) -> None:
         self.transact()
@@ -105,7 +94,7 @@ class Attempt:
             release_connections()
             self.transact()
         if question := self.conclude():
-            with self.asking(), self.app_context():
+            with self.asking(), self.ambient.app_context():
                 self.correct(ask(self.transaction, question))
         release_connections()
 
@@ -114,18 +103,13 @@ class Attempt:
         while self.reconnect():
             await self.transact_async()
         if question := self.conclude():
-            with self.asking(), self.app_context():
+            with self.asking(), self.ambient.app_context():
                 self.correct(await ask_async(self.transaction, question))
 
     def transact(self) -> None:
         message = self.call.message
         try:
-            with (
-                self.app_context() as self.flask,
-                ExitStack() as hooks,
-                ExitStack() as self.stack,
-                self.keeping_error(),
-            ):
+            with self.ambient.app_context(), ExitStack() as hooks, ExitStack() as self.stack, self.keeping_error():
                 tx = enter(self.stack, self.transaction())
                 driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=False)))
                 if not driver.is_open():
@@ -153,7 +137,7 @@ class Attempt:
     async def transact_async(self) -> None:
         try:
             async with AsyncExitStack() as outer, AsyncExitStack() as self.stack:
-                self.flask = outer.enter_context(self.app_context())
+                outer.enter_context(self.ambient.app_context())
                 with self.keeping_error():
                     tx = await self.stack.enter_async_context(self.transaction())
                     driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=True)))
@@ -184,7 +168,7 @@ class Attempt:
             with _mysql.explain_lost_savepoint():
                 yield
         except BaseException as error:
-            self.error = error
+            self.error = self.ambient.error = error
             raise
 
     @contextmanager
@@ -196,39 +180,6 @@ class Attempt:
             yield driver
         finally:
             del _connections_in_use[key]
-
-    @contextmanager
-    def app_context(self) -> Iterator[FlaskContext]:
-        """Enter this before `transaction`, which may use the context's session."""
-        context = FlaskContext()
-        if self.has_callers_context:
-            context.push()
-        try:
-            yield context
-        except BaseException as error:
-            context.pop(error)
-            raise
-        context.pop(self.error)
-
-    @contextmanager
-    def checking_sessions(self) -> Iterator[None]:
-        """Fail if teardown discards writes of the handler. It may also commit them, so it has to run to show that."""
-        with _other_sessions.watching() as sessions:
-            yield
-        self.uncommitted = _other_sessions.with_writes(sessions)
-        if self.uncommitted and self.flask.is_current():
-            self.flask.pop(None)
-            if any(other.is_ended and not other.is_committed for other in self.uncommitted):
-                raise self.rolled_back()
-
-    def rolled_back(self) -> Exception:
-        return RuntimeError(_ROLLED_BACK)
-
-    def warn_of_uncommitted(self) -> None:
-        """The application may still commit them, as in a later call."""
-        if self.handler.name not in _warned_of_writes and not all(other.is_committed for other in self.uncommitted):
-            _warned_of_writes.add(self.handler.name)
-            log.warning(_NOT_COMMITTED, self.handler.name)
 
     @contextmanager
     def handler_context(self) -> Iterator[None]:
@@ -246,7 +197,7 @@ class Attempt:
             self.call.begin(has_timeout=self.handler.timeout_ms is not None)
             self.is_mysql = driver.is_mysql()
             try:
-                with self.checking_sessions():
+                with self.ambient.checking_sessions():
                     yield
             except BaseException:
                 self.handler_raised = True
@@ -354,15 +305,17 @@ class Attempt:
     def end_session(self) -> None:
         """End the seized session from another one. A server notices a closed socket only between statements."""
         if self.may_have_session():
-            with self.logging_survivor(), self.app_context():
+            with self.logging_survivor(), self.ambient.app_context():
                 ask_when_free(self.transaction, self.termination)
 
     async def end_session_async(self) -> None:
         if self.may_have_session():
-            with self.logging_survivor(), self.app_context():
+            with self.logging_survivor(), self.ambient.app_context():
                 await ask_async(self.transaction, self.termination())
 
     def may_have_session(self) -> bool:
+        if self.loan and not self.loan.has_session:
+            return False
         return not self.call.is_terminated and not self.is_committed
 
     def termination(self) -> _sql.Statement:
@@ -432,7 +385,7 @@ class Attempt:
         elif self.result["outcome"] in ("error", "disconnected"):  # the relay logs the others
             self.log_failure(self.result["error"])
         elif self.result is _outcome.OK:
-            self.warn_of_uncommitted()
+            self.ambient.warn_of_uncommitted()
         self.call.finish(self.result)
 
     def log_failure(self, text: str) -> None:

@@ -14,7 +14,7 @@ from functools import partial
 from typing import Any
 from urllib.parse import urlsplit
 
-from . import _django_settings, _pooler
+from . import _django_settings, _pooler, _sqlite
 
 _ADVICE = "pass transaction=, such as pool.connection or engine.begin"
 _IDLE = 0  # libpq's PQTRANS_IDLE
@@ -171,6 +171,8 @@ def open_for(url: str, *, is_async: bool) -> Connections:
             "database_url is none of Django's databases: pass transaction=transaction.atomic, or that of your pool"
         )
     url = _DRIVER_IN_SCHEME.sub(r"\1:", url)
+    if url.startswith("sqlite:"):
+        raise TypeError(_sqlite.NO_WORKER)
     if url.startswith(_MYSQL_SCHEMES):
         return _for_mysql(url, is_async=is_async)
     url = _without_relay_parameters(url)

@@ -10,13 +10,7 @@ from contextvars import ContextVar
 
 from . import _django_state, _django_statements, _outcome
 from ._attempt import Attempt, State
-from ._errors import PermanentError
 from ._handler import call, call_async
-
-_ROLLED_BACK = (
-    "the handler left uncommitted writes in a SQLAlchemy session, and Flask's teardown has rolled them back: "
-    "call db.session.commit() in a handler without a transaction (see docs/guide/flask.md)"
-)
 
 _timeout: ContextVar[Future[None] | None] = ContextVar("postrider_timeout", default=None)
 
@@ -86,15 +80,12 @@ class SideEffect(Attempt):
             self.state = State.RUNNING
             self.started_at = time.monotonic()
         try:
-            with self.handler_context(), self.app_context() as self.flask, self.checking_sessions():
+            with self.handler_context(), self.ambient.app_context(), self.ambient.checking_sessions():
                 self.call.begin(has_timeout=self.handler.timeout_ms is not None)
                 yield
         finally:
             with self.lock:
                 self.state = State.ENDING
-
-    def rolled_back(self) -> Exception:
-        return PermanentError(_ROLLED_BACK)  # each retry would repeat the side effect, and lose the writes again
 
     def fail(self, error: BaseException) -> None:
         self.error = _outcome.unwrap(error)

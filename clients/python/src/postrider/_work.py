@@ -138,7 +138,7 @@ class _ThreadWorker(Worker):
         return partial(self.context.copy().run, job) if self.copies_context else job
 
     def start(self, route: Route, attempt: Attempt) -> None:
-        attempt.has_callers_context = self.copies_context
+        attempt.ambient.has_callers_context = self.copies_context
         self.threads.submit(self.in_context(partial(self.serve, route, attempt)))
 
     def serve(self, route: Route, attempt: Attempt) -> Callable[[], None] | None:

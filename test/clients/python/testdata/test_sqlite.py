@@ -243,6 +243,8 @@ class OwnFile(unittest.TestCase):
         worker = {"name": "a", "topics": "never", "handler": print, "database_url": f"sqlite:{self.dir / 'a.db'}"}
         with self.assertLogs("postrider"), self.assertRaisesRegex(postrider.WorkerError, "only Django"):
             postrider.work(**worker, transaction=engine.begin)
+        with mock.patch("postrider._django_settings.has_databases", return_value=False):
+            self.assertRaisesRegex(TypeError, "only Django", postrider.work, **worker)
         self.assertEqual([line for line in self.dump() if 'INTO "postrider_inbox"' in line], [])
 
     def test_database_url(self):

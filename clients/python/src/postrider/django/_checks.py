@@ -68,7 +68,8 @@ def check_transaction_mode(connection: Any) -> Iterator[checks.CheckMessage]:
         yield checks.Warning(
             f"While postrider_work writes to database {connection.alias!r}, each of your transactions that reads "
             'before it writes can fail at once with "database is locked".',
-            hint=f'Add "OPTIONS": {{"transaction_mode": "IMMEDIATE", "timeout": 20}} to DATABASES[{connection.alias!r}].',
+            hint='Add "OPTIONS": {"transaction_mode": "IMMEDIATE", "timeout": 20} '
+            f"to DATABASES[{connection.alias!r}].",
             id="postrider.W007",
         )
 

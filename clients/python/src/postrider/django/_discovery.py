@@ -137,7 +137,7 @@ def of_queues(using: str, names: Iterable[str] | None = None) -> list[Entry]:
     known = {queue for queue, _ in queues}
     wanted = known if names is None else set(names)
     if unknown := sorted(wanted - known):
-        choices = ", ".join(sorted(known)) or "none"
+        choices = ", ".join(sorted(known)) or 'none: set its BACKEND to "postrider.django.TaskBackend"'
         raise ValueError(f"TASKS has no queue {unknown[0]!r} for Postrider in database {using!r}: it has {choices}")
     return [(handler.name, handler) for queue, handler in queues if queue in wanted]
 

@@ -1,0 +1,69 @@
+"""Looks after what a call uses besides its `tx`: Flask's application context, and other SQLAlchemy sessions."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from . import _other_sessions
+from ._errors import PermanentError
+from ._flask_context import FlaskContext
+from ._handler import Kind
+from ._options import HandlerConfig
+from ._relay import log
+
+_ROLLED_BACK = (
+    "the handler left uncommitted writes in a SQLAlchemy session, and Flask's teardown has rolled them back: "
+    "{} (see docs/guide/flask.md)"
+)
+_NOT_COMMITTED = (
+    "worker %s: the handler left uncommitted writes in a SQLAlchemy session that is not its tx, so they may be lost "
+    "although the message counts as handled: commit that session in the handler, or write through tx"
+)
+
+_warned: set[str] = set()  # names of handlers
+
+
+class Ambient:
+    """It belongs to one attempt."""
+
+    def __init__(self, handler: HandlerConfig) -> None:
+        self.handler = handler
+        self.error: BaseException | None = None  # for teardown, even if the transaction swallows it
+        self.has_callers_context = True  # a copy of its context variables
+        self.flask = FlaskContext()
+        self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned
+
+    @contextmanager
+    def app_context(self) -> Iterator[None]:
+        """Enter this before `transaction`, which may use the context's session."""
+        context = self.flask = FlaskContext()
+        self.error = None
+        if self.has_callers_context:
+            context.push()
+        try:
+            yield
+        except BaseException as error:
+            context.pop(error)
+            raise
+        context.pop(self.error)
+
+    @contextmanager
+    def checking_sessions(self) -> Iterator[None]:
+        """Fail if teardown discards writes of the handler. It may also commit them, so it has to run to show that."""
+        with _other_sessions.watching() as sessions:
+            yield
+        self.uncommitted = _other_sessions.with_writes(sessions)
+        if not self.uncommitted or not self.flask.is_current():
+            return
+        self.flask.pop(None)
+        if not any(other.is_ended and not other.is_committed for other in self.uncommitted):
+            return
+        if self.handler.kind is Kind.WITHOUT_TX:  # each retry would repeat the side effect, and lose the writes again
+            raise PermanentError(_ROLLED_BACK.format("call db.session.commit() in a handler without a transaction"))
+        advice = "pass transaction=db.session to work(), so that they commit with the message"
+        raise RuntimeError(_ROLLED_BACK.format(advice))
+
+    def warn_of_uncommitted(self) -> None:
+        """The application may still commit them, as in a later call."""
+        if self.handler.name not in _warned and not all(other.is_committed for other in self.uncommitted):
+            _warned.add(self.handler.name)
+            log.warning(_NOT_COMMITTED, self.handler.name)
