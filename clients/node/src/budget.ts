@@ -41,7 +41,7 @@ export function joinBudget(pool: object): Share | undefined {
   if (!size) return undefined;
   const places = Math.max(size - quarter(size), 1);
   const identity = (pool as { pool?: object }).pool ?? pool; // mysql2/promise wraps a pool
-  return join(identity, new Budget(places, quarter(places)));
+  return join(identity, places, quarter(places));
 }
 
 /**
@@ -49,13 +49,13 @@ export function joinBudget(pool: object): Share | undefined {
  * last connection, which their queries outside `tx` need. So it delays no call while they cannot fill the pool.
  */
 export function joinLooseBudget(identity: object, size: number): Share {
-  return join(identity, new Budget(Math.max(size - 1, 1), 0));
+  return join(identity, Math.max(size - 1, 1), 0);
 }
 
-function join(identity: object, ifFirst: Budget): Share {
-  const budget = budgets.get(identity) ?? ifFirst;
+function join(identity: object, places: number, reserve: number): Share {
+  const budget = budgets.get(identity) ?? new Budget();
   budgets.set(identity, budget);
-  return budget.join();
+  return budget.join(places, reserve);
 }
 
 const quarter = (n: number): number => Math.max(Math.floor(n / 4), 1);
@@ -70,14 +70,14 @@ class Budget {
   private readonly members = new Set<Member>();
   private taken = 0;
   private turns = 0;
+  private places = Infinity;
+  /** At most this many places are kept for handlers that have no running call. */
+  private reserve = 0;
 
-  constructor(
-    private readonly places: number,
-    /** At most this many places are kept for handlers that have no running call. */
-    private readonly reserve: number,
-  ) {}
-
-  join(): Share {
+  /** The strictest limits apply, whichever worker has started first. */
+  join(places: number, reserve: number): Share {
+    this.places = Math.min(this.places, places);
+    this.reserve = Math.max(this.reserve, reserve);
     const member: Member = { running: 0, waiters: [] };
     this.members.add(member);
     return {

@@ -96,16 +96,17 @@ export class Handlers {
       if (pool) route.share = joinBudget(pool);
       else if (ormPool?.size) route.share = joinLooseBudget(ormPool.identity, ormPool.size);
     }
-    if (pool || ormPool) return;
     const calls = this.transactional.reduce((sum, { concurrency }) => sum + concurrency, 0);
-    this.log({
-      level: 'warn',
-      message: "the pool's size is unknown: if handlers fill the pool, their queries outside tx hang",
-      fields: {
-        route: this.transactional.map(({ runner }) => runner.name).join(),
-        fix: `give work the option pool, if the library runs on a pool of pg or mysql2/promise; or else make sure that the pool has more than ${calls} connections, the sum of the handlers' concurrency`,
-      },
-    });
+    const enlarge = `make sure that the pool has more than ${calls} connections, the sum of the handlers' concurrency`;
+    const route = this.transactional.map(({ runner }) => runner.name).join();
+    if (!pool && !ormPool) {
+      const message = "the pool's size is unknown: if handlers fill the pool, their queries outside tx hang";
+      const fix = `give work the option pool, if the library runs on a pool of pg or mysql2/promise; or else ${enlarge}`;
+      this.log({ level: 'warn', message, fields: { route, fix } });
+    } else if (ormPool?.size && ormPool.size <= Math.min(calls, 2)) {
+      const effect = ormPool.size === 1 ? "a handler's queries outside tx hang" : 'only one call runs at a time';
+      this.log({ level: 'warn', message: `the pool is so small that ${effect}`, fields: { route, fix: enlarge } });
+    }
   }
 }
 

@@ -20,7 +20,7 @@ const send = (topic, n) => transaction(admin, (tx) => enqueue(tx, Array.from({ l
 async function start(t, d, ...calls) {
   const advice = [];
   const workers = [];
-  const log = ({ message, fields }) => message.includes('size is unknown') && advice.push(fields.fix);
+  const log = ({ message, fields }) => message.startsWith('the pool') && advice.push(fields.fix);
   t.after(() => Promise.all(workers.map((worker) => worker.stop())).then(d.close));
   for (const options of calls) workers.push(await work({ databaseUrl: url, transaction: d.transaction, log, ...options }));
   return advice;
@@ -81,6 +81,31 @@ describe('on PostgreSQL', { skip: isMysql, concurrency: 4 }, () => {
     await send('busy', 9);
     await start(t, { transaction: (run) => db.transaction(run), close: () => db.destroy() }, { handlers: [busy, idle] });
     await until(() => assert.equal(running, 9));
+  });
+
+  const typeorm = async (poolSize) => {
+    const db = await new (require('typeorm').DataSource)({ type: 'postgres', url, installExtensions: false, poolSize }).initialize();
+    return { db, transaction: (run) => db.transaction(run), close: () => db.destroy() };
+  };
+
+  for (const size of [1, 2]) {
+    test(`a pool of ${size} gets a warning`, async (t) => {
+      const advice = await start(t, await typeorm(size), { name: `small-${size}`, topics: ['none'], async handler() {} });
+      assert.match(advice.join(), /^make sure that the pool has more than 8 connections/);
+    });
+  }
+
+  test('a worker that passes the pool leaves a quarter, although another has started first', async (t) => {
+    const d = await typeorm(8);
+    let running = 0, open;
+    const opened = new Promise((resolve) => (open = resolve));
+    t.after(() => open());
+    await send('quarter', 8);
+    const first = { name: 'quarter-first', topics: ['none'], async handler() {} };
+    await start(t, d, first, { name: 'quarter', topics: ['quarter'], pool: d.db.driver.master, handler: () => (running++, opened) });
+    await until(() => assert.ok(running >= 5)); // one of the six places is kept for the first
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    assert.equal(running, 5);
   });
 
   const poolOf = { kysely: (d) => d.pool, 'drizzle-pg': (d) => d.db.$client, 'pg-promise': (d) => d.db.$pool };
