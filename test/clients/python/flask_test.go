@@ -22,8 +22,8 @@ import (
 	"github.com/postrider/postrider/test/internal/pyclient"
 )
 
-// onEachDatabase runs a module of testdata on PostgreSQL, which also has a PgBouncer, and on MySQL.
-func onEachDatabase(t *testing.T, module string) {
+// onEachDatabase runs a module of testdata on PostgreSQL, which also has a PgBouncer, and perhaps on MySQL.
+func onEachDatabase(t *testing.T, module string, onMySQL bool) {
 	python, dir := pyclient.Python(t), t.TempDir()
 	must(0, os.CopyFS(dir, os.DirFS("testdata")))
 	check := func(t *testing.T, urls string) {
@@ -34,6 +34,9 @@ func onEachDatabase(t *testing.T, module string) {
 		db := pgtest.Database(t)
 		check(t, fmt.Sprintf(`URLS={"admin": %q, "pooled": %q}`, db, pgbouncer.New(t, db, "default_pool_size=8").URL()))
 	})
+	if !onMySQL {
+		return
+	}
 	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
 		check(t, fmt.Sprintf(`MYSQL={"admin": %q}`, mysqltest.URL(mysqltest.Database(t, f))))
 	})
@@ -42,13 +45,13 @@ func onEachDatabase(t *testing.T, module string) {
 func TestAmbientSessions(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	onEachDatabase(t, "test_flask")
+	onEachDatabase(t, "test_flask", testsize.Full())
 }
 
 func TestTheWorkersOwnPool(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	onEachDatabase(t, "test_own_pool")
+	onEachDatabase(t, "test_own_pool", true)
 }
 
 // flaskFaults continues the recipe's application. Three handlers run its function, and could together fill the pool.

@@ -2,8 +2,10 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import Any
 
 from . import _other_sessions
+from ._drivers import is_instance
 from ._errors import PermanentError
 from ._flask_context import FlaskContext
 from ._handler import Kind
@@ -19,6 +21,8 @@ _NOT_COMMITTED = (
     "although the message counts as handled: commit that session in the handler, or write through tx"
 )
 
+_LIBRARIES = ("postrider", "sqlalchemy", "psycopg", "psycopg2", "psycopg_pool", "asyncpg", "django")
+
 _warned: set[str] = set()  # names of handlers
 
 
@@ -30,6 +34,7 @@ class Ambient:
         self.error: BaseException | None = None  # for teardown, even if the transaction swallows it
         self.has_callers_context = True  # a copy of its context variables
         self.flask = FlaskContext()
+        self.may_tear_down_early = True  # before the transaction ends
         self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned
 
     @contextmanager
@@ -46,13 +51,24 @@ class Ambient:
             raise
         context.pop(self.error)
 
+    def begin(self, transaction: Any) -> Any:
+        """Return the context manager of `transaction`, and note whether teardown could interfere with it.
+
+        It would close a scoped session. And the application's own code may commit other sessions after the handler.
+        """
+        manager = transaction()
+        module = getattr(getattr(manager, "func", type(manager)), "__module__", "")  # contextlib's managers have `func`
+        is_scoped = is_instance(getattr(transaction, "__self__", transaction), "sqlalchemy.orm", "scoped_session")
+        self.may_tear_down_early = str(module).partition(".")[0] in _LIBRARIES and not is_scoped
+        return manager
+
     @contextmanager
     def checking_sessions(self) -> Iterator[None]:
         """Fail if teardown discards writes of the handler. It may also commit them, so it has to run to show that."""
         with _other_sessions.watching() as sessions:
             yield
         self.uncommitted = _other_sessions.with_writes(sessions)
-        if not self.uncommitted or not self.flask.is_current():
+        if not self.uncommitted or not self.may_tear_down_early or not self.flask.is_current():
             return
         self.flask.pop(None)
         if not any(other.is_ended and not other.is_committed for other in self.uncommitted):

@@ -110,7 +110,7 @@ class Attempt:
         message = self.call.message
         try:
             with self.ambient.app_context(), ExitStack() as hooks, ExitStack() as self.stack, self.keeping_error():
-                tx = enter(self.stack, self.transaction())
+                tx = enter(self.stack, self.ambient.begin(self.transaction))
                 driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=False)))
                 if not driver.is_open():
                     self.stack.enter_context(driver.block())
@@ -139,7 +139,7 @@ class Attempt:
             async with AsyncExitStack() as outer, AsyncExitStack() as self.stack:
                 outer.enter_context(self.ambient.app_context())
                 with self.keeping_error():
-                    tx = await self.stack.enter_async_context(self.transaction())
+                    tx = await self.stack.enter_async_context(self.ambient.begin(self.transaction))
                     driver = self.stack.enter_context(self.exclusive(driver_of(tx, is_async=True)))
                     if not await driver.is_open():
                         await self.stack.enter_async_context(driver.block())

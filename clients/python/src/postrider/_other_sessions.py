@@ -61,9 +61,11 @@ def with_writes(sessions: Iterable[Any]) -> list[Transaction]:
 def _has_writes(session: Any) -> bool:
     if not session.is_active:  # a failed flush has rolled it back
         return False
-    if session.info[_KEY].has_written or session.new or session.deleted or _uncommitted.has_change(session):
-        return True
-    return any(session.is_modified(instance) for instance in session.dirty)
+    return session.info[_KEY].has_written or _uncommitted.has_change(session) or has_unflushed(session)
+
+
+def has_unflushed(session: Any) -> bool:
+    return bool(session.new or session.deleted) or any(session.is_modified(instance) for instance in session.dirty)
 
 
 def _autocommits(connection: Any) -> bool:

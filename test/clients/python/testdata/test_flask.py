@@ -220,6 +220,86 @@ class InFlask(Case):
             self.expect_success([0])
         self.assertEqual(_pools.pool_behind(db.session).size, 15)
 
+    def test_the_applications_transaction_may_commit_another_session(self):
+        @contextmanager
+        def both():
+            with engine.begin() as connection:
+                yield connection
+                db.session.commit()
+
+        self.run_one(lambda message: db.session.add(self.row()), transaction=both)
+        self.expect_success([0])
+
+    def test_teardown_does_not_close_the_transaction(self):
+        def job(message):
+            db.session.add(self.row())
+            audit.add(self.row(1))
+
+        def commit_audit(error):
+            audit.commit()
+            audit.remove()
+
+        audit = orm.scoped_session(orm.sessionmaker(engine))
+        self.app.teardown_appcontext(commit_audit)
+        self.run_one(job, transaction=db.session)
+        self.expect_success([0, 1])
+
+    def test_a_forgotten_commit_is_reported_with_any_transaction(self):
+        @contextmanager
+        def own():
+            with engine.begin() as connection:
+                yield connection
+
+        for transaction in self.each([lambda: engine.begin(), orm.sessionmaker(engine).begin]):
+            self.run_one(lambda message: db.session.add(self.row()), transaction=transaction)
+            self.expect_failure("transaction=db.session")
+        for _ in self.each([own]):
+            self.run_one(lambda message: db.session.add(self.row()), transaction=own)
+            self.assertIn("may be lost", self.lines[0])
+
+    def test_a_change_of_the_callers_object_is_not_lost_silently(self):
+        def job(message):
+            g.row.n += 1
+            if flushes:
+                orm.object_session(g.row).flush()
+            try:
+                db.session.commit()
+            except postrider.UnavailableError as error:
+                errors.append(str(error))
+                raise
+            finally:
+                stop.set()
+
+        for flushes in self.each([False, True]):  # noqa: B007 (job reads it)
+            errors, stop = [], threading.Event()
+            g.row = self.row()
+            db.session.add(g.row)
+            db.session.commit()
+            self.send()
+            postrider.work(self.handler("handle", job), database_url=URL, stop=stop)
+            self.assertEqual(self.handled(), 0)
+            self.assertIn("let handlers load the objects", errors[0])
+
+    def test_a_call_may_read_the_callers_object(self):
+        def job(message):
+            db.session.add(self.row(g.row.n + 1))
+            db.session.commit()
+
+        g.row = self.row()
+        db.session.add(g.row)
+        db.session.commit()
+        self.run_one(job)
+        self.expect_success([0, 1])
+
+    def test_a_handler_may_leave_its_own_context_pushed(self):
+        def job(message):
+            self.app.app_context().push()
+            db.session.add(self.row())
+            db.session.commit()
+
+        self.run_one(job)
+        self.expect_success([0])
+
     def test_a_call_reads_the_callers_g_and_closes_only_its_own(self):
         def job(message):
             seen.append((current_app.name, g.db, g.get("db"), "db" in g))
