@@ -19,6 +19,8 @@ _TURN_SECONDS, _PAUSE_SECONDS = 0.5, 0.11
 # After a long transaction, the relay has several writes to catch up on.
 _PAUSE_PER_SECOND = 0.2
 _DEFAULT_LEASE_SECONDS = 15
+# One call runs, and the next is ready. More would only wait, and delay a stop.
+_MAX_CONCURRENCY = 2
 _TIMED_OUT = (
     "handler %s has held SQLite's write lock for %.3g s, a third of the setting `lease`, and is cancelled so that the "
     "relay can renew the lease: move slow work to a task or handle_without_tx, or raise `lease`"
@@ -76,9 +78,9 @@ def behind(transaction: object) -> Writer | None:
     return _writer_of(connection.alias)
 
 
-def with_timeouts(config: Config) -> Config:
+def with_limits(config: Config) -> Config:
     """A handler that held the lock until the lease had lapsed would repeat forever, without spending an attempt."""
-    return replace(config, handlers=[_with_timeout(handler, _limit_ms(config)) for handler in config.handlers])
+    return replace(config, handlers=[_limited(handler, _limit_ms(config)) for handler in config.handlers])
 
 
 def explain_timeout(config: Config, handler: HandlerConfig) -> None:
@@ -92,7 +94,8 @@ def _limit_ms(config: Config) -> int:
     return round(lease_seconds * 1000 / 3)
 
 
-def _with_timeout(handler: HandlerConfig, limit_ms: int) -> HandlerConfig:
+def _limited(handler: HandlerConfig, limit_ms: int) -> HandlerConfig:
     if handler.kind is Kind.WITHOUT_TX:
         return handler
-    return replace(handler, timeout_ms=min(handler.timeout_ms or limit_ms, limit_ms))
+    route = {**handler.route, "concurrency": min(handler.concurrency, _MAX_CONCURRENCY)}
+    return replace(handler, route=route, timeout_ms=min(handler.timeout_ms or limit_ms, limit_ms))

@@ -93,7 +93,7 @@ class Worker:
         check_functions(config.handlers, is_async=is_async)
         self.sqlite_writer = _sqlite_writer.behind(transaction) if config.needs_connections else None
         if self.sqlite_writer:
-            config, transaction = _sqlite_writer.with_timeouts(config), self.sqlite_writer.transaction
+            config, transaction = _sqlite_writer.with_limits(config), self.sqlite_writer.transaction
         self.config = config
         self.own_connections: _connections.Connections | None = None
         if transaction is None and config.needs_connections:
