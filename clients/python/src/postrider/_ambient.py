@@ -16,6 +16,7 @@ _ROLLED_BACK = (
     "the handler left uncommitted writes in a SQLAlchemy session, and Flask's teardown has rolled them back: "
     "{} (see docs/guide/flask.md)"
 )
+ROLLED_BACK_BESIDE_TX = _ROLLED_BACK.format("pass transaction=db.session to work(), and write through that session")
 _NOT_COMMITTED = (
     "worker %s: the handler left uncommitted writes in a SQLAlchemy session that is not its tx, so they may be lost "
     "although the message counts as handled: commit that session in the handler, or write through tx"
@@ -36,6 +37,7 @@ class Ambient:
         self.flask = FlaskContext()
         self.may_tear_down_early = True  # before the transaction ends
         self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned
+        self.has_lost_writes = False  # in a teardown after the transaction
 
     @contextmanager
     def app_context(self) -> Iterator[None]:
@@ -49,7 +51,9 @@ class Ambient:
         except BaseException as error:
             context.pop(error)
             raise
+        still_open = [other for other in self.uncommitted if not other.is_ended]
         context.pop(self.error)
+        self.has_lost_writes = _any_rolled_back(still_open)
 
     def begin(self, transaction: Any) -> Any:
         """Return the context manager of `transaction`, and note whether teardown could interfere with it.
@@ -71,15 +75,18 @@ class Ambient:
         if not self.uncommitted or not self.may_tear_down_early or not self.flask.is_current():
             return
         self.flask.pop(None)
-        if not any(other.is_ended and not other.is_committed for other in self.uncommitted):
+        if not _any_rolled_back(self.uncommitted):
             return
         if self.handler.kind is Kind.WITHOUT_TX:  # each retry would repeat the side effect, and lose the writes again
             raise PermanentError(_ROLLED_BACK.format("call db.session.commit() in a handler without a transaction"))
-        advice = "pass transaction=db.session to work(), so that they commit with the message"
-        raise RuntimeError(_ROLLED_BACK.format(advice))
+        raise RuntimeError(ROLLED_BACK_BESIDE_TX)
 
     def warn_of_uncommitted(self) -> None:
         """The application may still commit them, as in a later call."""
         if self.handler.name not in _warned and not all(other.is_committed for other in self.uncommitted):
             _warned.add(self.handler.name)
             log.warning(_NOT_COMMITTED, self.handler.name)
+
+
+def _any_rolled_back(transactions: list[_other_sessions.Transaction]) -> bool:
+    return any(other.is_ended and not other.is_committed for other in transactions)

@@ -11,7 +11,7 @@ from enum import Enum, auto
 from typing import Any
 
 from . import _mysql, _outcome, _sql
-from ._ambient import Ambient
+from ._ambient import ROLLED_BACK_BESIDE_TX, Ambient
 from ._django_state import release_connections
 from ._driver_choice import driver_of
 from ._drivers import Driver, NoTransactionError
@@ -338,6 +338,10 @@ class Attempt:
     def conclude(self) -> _sql.Statement | None:
         """Set the result. If the database may know better, return the statement whose answer `correct` needs."""
         if self.error is None:
+            if self.ambient.has_lost_writes:
+                self.fail_after_commit(
+                    "the handler's transaction committed without its other writes", ROLLED_BACK_BESIDE_TX
+                )
             return None
         if self.call.cancelled:
             self.result = _outcome.CANCELLED
@@ -370,7 +374,10 @@ class Attempt:
             if answer == "true":
                 self.result = _outcome.exceeded("wait_timeout", self.result["error"])
         elif answer == "false":
-            self.result = _outcome.partly_committed(self.result["error"], [message.id for message in self.new])
+            self.fail_after_commit("the handler committed with an SQL statement, and then failed", self.result["error"])
+
+    def fail_after_commit(self, what: str, text: str) -> None:
+        self.result = _outcome.partly_committed(what, text, [message.id for message in self.new])
 
     def stop_if_unusable(self, error: BaseException) -> None:
         if isinstance(error, TypeError | NoTransactionError):

@@ -74,11 +74,10 @@ def exceeded(setting: str, text: str) -> Result:
     return _result("error", f"the server ended the transaction because of {setting}: {advice} ({text})")
 
 
-def partly_committed(text: str, recorded: list[UUID]) -> Result:
+def partly_committed(what: str, text: str, recorded: list[UUID]) -> Result:
     result = _result(
         "permanent",
-        "the handler committed with an SQL statement, and then failed. Complete its work by hand, "
-        f"because the inbox has the message and a retry will skip it ({text})",
+        f"{what}. Complete its work by hand, because the inbox has the message and a retry will skip it ({text})",
     )
     return {**result, "incomplete": [str(id) for id in recorded]}
 

@@ -253,9 +253,22 @@ class InFlask(Case):
         for transaction in self.each([lambda: engine.begin(), orm.sessionmaker(engine).begin]):
             self.run_one(lambda message: db.session.add(self.row()), transaction=transaction)
             self.expect_failure("transaction=db.session")
-        for _ in self.each([own]):
-            self.run_one(lambda message: db.session.add(self.row()), transaction=own)
-            self.assertIn("may be lost", self.lines[0])
+        for kind in self.each(["handle", "handle_batch"]):
+            self.run_one(lambda message: db.session.add(self.row()), kind, transaction=own)
+            self.assertRegex(
+                "\n".join(self.lines), "messages failed.*Complete its work by hand.*transaction=db.session"
+            )
+
+    def test_the_applications_transaction_may_discard_another_session(self):
+        @contextmanager
+        def discarding():
+            with engine.begin() as connection:
+                yield connection
+            db.session.rollback()
+
+        self.run_one(lambda message: db.session.add(self.row()), transaction=discarding)
+        self.assertEqual((self.handled(), len(self.lines)), (1, 1))
+        self.assertIn("may be lost", self.lines[0])
 
     def test_a_change_of_the_callers_object_is_not_lost_silently(self):
         def job(message):
