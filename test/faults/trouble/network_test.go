@@ -1,6 +1,7 @@
 package trouble
 
 import (
+	"fmt"
 	"net/url"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/Shopify/toxiproxy/v2"
 	"github.com/rs/zerolog"
 
+	"github.com/postrider/postrider/internal/servers/reserve"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/test/internal/dbgate"
 )
@@ -45,7 +47,13 @@ func newProxy(t *testing.T, database string) *toxiproxy.Proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	proxy := toxiproxy.NewProxy(toxiproxy.NewServer(toxiproxy.NewMetricsContainer(nil), zerolog.Nop()), "database", "127.0.0.1:0", u.Host)
+	// While the proxy is stopped, any other socket could take a port that the system has chosen.
+	ports, err := reserve.Ports(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listen := fmt.Sprint("127.0.0.1:", ports[0])
+	proxy := toxiproxy.NewProxy(toxiproxy.NewServer(toxiproxy.NewMetricsContainer(nil), zerolog.Nop()), "database", listen, u.Host)
 	if err := proxy.Start(); err != nil {
 		t.Fatal(err)
 	}

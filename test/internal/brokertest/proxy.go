@@ -14,6 +14,8 @@ import (
 	"github.com/Shopify/toxiproxy/v2/toxics"
 	"github.com/rs/zerolog"
 	"go.uber.org/goleak"
+
+	"github.com/postrider/postrider/internal/servers/reserve"
 )
 
 // Proxy is a way to a server that tests make fail.
@@ -25,7 +27,13 @@ type Proxy struct {
 // NewProxy leads to the server at addr until the test ends.
 func NewProxy(t testing.TB, addr string) *Proxy {
 	t.Helper()
-	p := toxiproxy.NewProxy(toxiproxy.NewServer(toxiproxy.NewMetricsContainer(nil), zerolog.Nop()), "server", "127.0.0.1:0", addr)
+	// Between Stop and Start, any other socket could take a port that the system has chosen.
+	ports, err := reserve.Ports(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listen := fmt.Sprint("127.0.0.1:", ports[0])
+	p := toxiproxy.NewProxy(toxiproxy.NewServer(toxiproxy.NewMetricsContainer(nil), zerolog.Nop()), "server", listen, addr)
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
