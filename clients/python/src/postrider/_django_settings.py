@@ -9,6 +9,7 @@ from typing import Any
 from urllib.parse import unquote, urlsplit
 
 from ._django_url import database_url as url_of
+from ._pools import django_connection_behind
 
 DEFAULT_SCHEMA = "postrider"
 KEYS = ("SCHEMA", "SHARDS")
@@ -107,12 +108,9 @@ def schema_of_worker(transaction: object, database_url: object) -> str | None:
         return None
     from django.core.exceptions import ImproperlyConfigured
     from django.db import connections
-    from django.db.transaction import atomic, get_connection
 
-    if transaction is atomic:
-        return schema(get_connection())
-    if isinstance(transaction, partial) and transaction.func is atomic:
-        return schema(get_connection(transaction.args[0] if transaction.args else transaction.keywords.get("using")))
+    if connection := django_connection_behind(transaction):
+        return schema(connection)
     if given().get("SCHEMA") is None:
         return None
     for alias in connections:
