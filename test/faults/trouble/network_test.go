@@ -1,16 +1,12 @@
 package trouble
 
 import (
-	"fmt"
 	"net/url"
 	"strings"
 	"testing"
 
-	"github.com/Shopify/toxiproxy/v2"
-	"github.com/rs/zerolog"
-
-	"github.com/postrider/postrider/internal/servers/reserve"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/test/internal/brokertest"
 	"github.com/postrider/postrider/test/internal/dbgate"
 )
 
@@ -18,7 +14,7 @@ import (
 // reach it.
 func TestNetwork(t *testing.T) {
 	everyVersion(t, func(t *testing.T, version string) {
-		var proxy *toxiproxy.Proxy
+		var proxy *brokertest.Proxy
 		w := newWorld(t, pgtest.ServerOf(t, version), func(url string) string {
 			proxy = newProxy(t, url)
 			return dbgate.At(t, url, proxy.Listen)
@@ -41,22 +37,11 @@ func TestNetwork(t *testing.T) {
 	})
 }
 
-func newProxy(t *testing.T, database string) *toxiproxy.Proxy {
+func newProxy(t *testing.T, database string) *brokertest.Proxy {
 	t.Helper()
 	u, err := url.Parse(database)
 	if err != nil {
 		t.Fatal(err)
 	}
-	// While the proxy is stopped, any other socket could take a port that the system has chosen.
-	ports, err := reserve.Ports(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	listen := fmt.Sprint("127.0.0.1:", ports[0])
-	proxy := toxiproxy.NewProxy(toxiproxy.NewServer(toxiproxy.NewMetricsContainer(nil), zerolog.Nop()), "database", listen, u.Host)
-	if err := proxy.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(proxy.Stop)
-	return proxy
+	return brokertest.NewProxy(t, u.Host)
 }
