@@ -2,6 +2,7 @@ package pgstore_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
@@ -123,6 +125,42 @@ func TestInboxRecordGivesUpOnAFrozenConsumer(t *testing.T) {
 	_, err := beginForTest(t, pool).Exec(t.Context(), `SET LOCAL statement_timeout = '1min';`+record)
 	if err == nil || !strings.Contains(err.Error(), "55P03") {
 		t.Errorf("the duplicate ends with %v", err)
+	}
+}
+
+func TestInboxClaimReturnsTheNewIDsAndKeepsTheCallersTimeout(t *testing.T) {
+	t.Parallel()
+	tx := beginForTest(t, migrated(t, pgstore.Options{Shards: 1}))
+	a, b, c := uuid.NewString(), uuid.NewString(), uuid.NewString()
+	expectText(t, tx, "{"+a+"}", claimSQL(a))
+	expectText(t, tx, "{}", claimSQL(a))
+	expectText(t, tx, "{"+b+","+c+"}", claimSQL(b, a, c))
+	expectText(t, tx, "0", `SHOW lock_timeout`)
+	expectText(t, tx, "{}", `SET LOCAL lock_timeout = '1h';`+claimSQL(a, b))
+	expectText(t, tx, "1h", `SHOW lock_timeout`)
+}
+
+func claimSQL(ids ...string) string {
+	return `SELECT coalesce(postrider.inbox_claim('billing', '{` + strings.Join(ids, ",") + `}')::text, 'held')`
+}
+
+// Go takes the lock without the function, as released packages do.
+func TestInboxClaimAndGoExcludeEachOther(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 1})
+	box, noWait := pgstore.Inbox{DB: pool}, contract.WithNoWait(t.Context())
+	ofGo, ofSQL := beginForTest(t, pool), beginForTest(t, pool)
+	byGo, bySQL := uuid.New(), uuid.New()
+	mustAnswer[bool](t)(box.Record(noWait, ofGo, "billing", byGo))
+	expectText(t, ofSQL, "held", claimSQL(byGo.String()))
+	expectText(t, ofSQL, "{"+bySQL.String()+"}", claimSQL(bySQL.String()))
+	if _, err := box.Record(noWait, ofGo, "billing", bySQL); !errors.Is(err, contract.ErrRecordHeld) || !strings.Contains(err.Error(), "frozen") {
+		t.Errorf("Go does not find the holder of the lock: %v", err)
+	}
+	// Only the first message of a batch has a lock.
+	_, err := ofSQL.Exec(t.Context(), `SET LOCAL statement_timeout = '1min';`+claimSQL(uuid.NewString(), byGo.String()))
+	if err == nil || !strings.Contains(err.Error(), "55P03") {
+		t.Errorf("the batch ends with %v", err)
 	}
 }
 

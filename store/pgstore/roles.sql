@@ -92,6 +92,10 @@ BEGIN
 		GRANT EXECUTE ON FUNCTION {{functions "capture_lastval capture_trigger capture_upgrade"}} TO PUBLIC;
 		GRANT SELECT ON SEQUENCE {{.Schema}}.capture_last TO PUBLIC;
 	END IF;
+	IF version >= 17 THEN
+		-- This writes nothing without the privileges of a consumer.
+		GRANT EXECUTE ON FUNCTION {{functions "inbox_claim"}} TO PUBLIC;
+	END IF;
 END
 $roles$;
 

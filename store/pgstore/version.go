@@ -177,6 +177,9 @@ func expectedObjects(shards, version int) (relations, functions []string) {
 		relations = append(relations, "capture_last")
 		functions = append(functions, "capture_lastval", "capture_trigger", "capture_upgrade")
 	}
+	if version >= wakeVersion {
+		functions = append(functions, "inbox_claim")
+	}
 	return relations, functions
 }
 

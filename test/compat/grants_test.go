@@ -73,6 +73,7 @@ func TestReleasedGrantsAndNewFunctions(t *testing.T) {
 				`SELECT (SELECT count(*) FROM postrider.enqueued()) = 0`:                                                                             "writer",
 				`SELECT id IN (SELECT e.id FROM postrider.enqueued() AS e WHERE e.id = m.id) FROM postrider.enqueue_message('t', '{}', 1) AS m (id)`: "writer",
 				`SELECT postrider.inbox_record('new', gen_random_uuid())`:                                                                            "consumer",
+				`SELECT cardinality(postrider.inbox_claim('new', ARRAY[gen_random_uuid()])) = 1`:                                                     "consumer",
 				`SELECT postrider.inbox_forget('new', '1 day') = 0`:                                                                                  "consumer",
 			} {
 				for _, role := range []string{"writer", "consumer", "viewer"} {

@@ -42,21 +42,25 @@ const (
 	partitions = "0015_partitions"
 	// calls is the one that lets a running call keep its lease on a discarded message.
 	calls = "0016_calls"
+	// wake is the one that makes a worker's claim cheaper.
+	wake = "0017_wake"
 )
 
 // optional names the migrations of PostgreSQL and MySQL that concern only a feature. Everything else works
 // without them, so a released package that migrates for itself can use a newer binary.
-var optional = []string{"0012_timers", "0013_capture", triggers, partitions, calls, "0003_timers"}
+var optional = []string{"0012_timers", "0013_capture", triggers, partitions, calls, wake, "0003_timers"}
 
 // Consequence says what it means that these optional migrations are missing.
 func Consequence(missing []string) string {
 	const earlyKey = "a key does not wait for a call that is discarded during a deploy"
 	switch {
-	case slices.Equal(missing, []string{calls}):
+	case slices.Equal(missing, []string{wake}):
+		return "workers cost the database more"
+	case slices.Equal(missing, []string{calls, wake}):
 		return earlyKey
-	case slices.Equal(missing, []string{partitions, calls}):
+	case slices.Equal(missing, []string{partitions, calls, wake}):
 		return "status does not notice a restored partition of a captured table, and " + earlyKey
-	case slices.Equal(missing, []string{triggers, partitions, calls}):
+	case slices.Equal(missing, []string{triggers, partitions, calls, wake}):
 		return "captured and adopted tables keep their older triggers"
 	}
 	return "timers and capture are unavailable"

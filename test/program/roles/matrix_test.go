@@ -141,6 +141,7 @@ consumer
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
   inbox: SELECT, INSERT every, DELETE, LOCK
+  inbox_claim: EXECUTE
   inbox_forget: EXECUTE
   inbox_record: EXECUTE
 
