@@ -28,6 +28,18 @@ var settings = map[string]string{
 	"shared_buffers":     "512MB",
 	"max_wal_size":       "8GB",
 	"checkpoint_timeout": "30min",
+
+	// PostgreSQL's default, which pgserver changes. With another value, producers do not wake a relay.
+	"max_prepared_transactions": "0",
+}
+
+// startServer starts PostgreSQL with the settings above, more, and those of the command line. It returns them all.
+func (o options) startServer(ctx context.Context, more map[string]string) (*pgserver.Server, map[string]string, error) {
+	all := maps.Clone(settings)
+	maps.Copy(all, more)
+	maps.Copy(all, o.settings)
+	server, err := pgserver.Start(ctx, pgserver.Options{Settings: all})
+	return server, all, err
 }
 
 // bench is one run of this program.
@@ -44,10 +56,8 @@ type bench struct {
 
 // measure starts the server and runs the sections.
 func measure(ctx context.Context, o options, out io.Writer) (err error) {
-	all := maps.Clone(settings)
-	all["max_connections"] = strconv.Itoa(200 + len(contender.Producers)*slices.Max(o.connections)) // producers stay connected between their turns
-	maps.Copy(all, o.settings)
-	server, err := pgserver.Start(ctx, pgserver.Options{Settings: all})
+	connections := 200 + len(contender.Producers)*slices.Max(o.connections) // producers stay connected between their turns
+	server, all, err := o.startServer(ctx, map[string]string{"max_connections": strconv.Itoa(connections)})
 	if err != nil {
 		return err
 	}

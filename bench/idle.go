@@ -25,7 +25,7 @@ type idleContender struct {
 	command []string
 
 	program string // the build of postrider
-	dir     string // has the programs of bench/workers
+	dir     string // has the programs of bench/workers, or of bench/graphile
 }
 
 // idleQueue creates a contender's tables on PostgreSQL, and enqueues there.
@@ -34,7 +34,7 @@ type idleQueue interface {
 	contender.Inserter
 }
 
-// idleContenders begins with the two that section wake measures. self is the path of this program.
+// idleContenders are all that the sections idle and wake know. self is the path of this program.
 func idleContenders(self string) []idleContender {
 	ours := contender.Postrider{}
 	return []idleContender{
@@ -45,6 +45,7 @@ func idleContenders(self string) []idleContender {
 		{id: "postrider_go", name: "postrider, Go", queue: ours, command: []string{self, idleCommand, "postrider"}},
 		{id: "river", name: "river", queue: contender.River{}, command: []string{self, idleCommand, "river"}},
 		{id: "pgboss", name: "pg-boss 12.40", queue: selfFilling{}, command: []string{"node", "idle.js", "pgboss"}},
+		{id: graphileID, name: "Graphile Worker 0.17", queue: contender.Graphile{}, command: []string{"node", "idle.js"}},
 		{id: "postrider_mysql", name: "postrider relay, MySQL 8.4", routes: 1, source: "auto"},
 	}
 }
@@ -58,7 +59,11 @@ func (selfFilling) Insert(context.Context, *pgxpool.Pool) (func(context.Context,
 	return func(context.Context, pgx.Tx, contender.Message) error { return nil }, nil
 }
 
-func (c idleContender) needsNode() bool { return slices.Contains(c.command, "idle.js") }
+const graphileID = "graphile"
+
+func (c idleContender) needsWorkers() bool {
+	return slices.Contains(c.command, "node") && c.id != graphileID
+}
 
 func (c idleContender) runsProgram() bool { return c.routes > 0 || c.id == "postrider_node" }
 
@@ -73,6 +78,13 @@ func (b *bench) withIdleContenders(ctx context.Context, contenders []idleContend
 		var all []idleContender
 		for _, c := range contenders {
 			c.dir, c.program = dir, program
+			if c.id == graphileID {
+				var err error
+				if c.dir, err = install(ctx, "graphile", npmInstall); err != nil {
+					return err
+				}
+				defer os.RemoveAll(c.dir)
+			}
 			all = append(all, c)
 			if b.release != "" && c.runsProgram() {
 				c.name, c.program = c.name+", release", b.release
@@ -81,7 +93,7 @@ func (b *bench) withIdleContenders(ctx context.Context, contenders []idleContend
 		}
 		return use(all)
 	}
-	if slices.ContainsFunc(contenders, idleContender.needsNode) {
+	if slices.ContainsFunc(contenders, idleContender.needsWorkers) {
 		return withWorkers(ctx, prepared)
 	}
 	program, remove, err := contender.Program(ctx)
@@ -107,7 +119,7 @@ func (b *bench) idleSection(ctx context.Context) error {
 	return b.withIdleContenders(ctx, idleContenders(self), func(contenders []idleContender) error {
 		got := make([]idleCost, len(contenders))
 		for round := range b.rounds {
-			err := b.withInstallations(ctx, contenders, func(ctx context.Context, all []*installation) error {
+			err := b.withInstallations(ctx, contenders, nil, func(ctx context.Context, all []*installation) error {
 				b.log.Info("silent", "round", round+1)
 				return b.measureIdle(ctx, all, got)
 			})

@@ -25,8 +25,8 @@ func TestIdle(t *testing.T) {
 }
 
 func TestWake(t *testing.T) {
-	rows := document(t, "wake", "--idle", "60ms", "--span", "10ms", "--installations", "1", "--contenders", "postrider_wal")["The first message after a silence"]
-	if len(rows) != 2 || rows[1][0] != "postrider relay, streaming" || rows[1][4] != "1" {
+	rows := document(t, "wake", "--idle", "60ms", "--silences", "1", "--installations", "1", "--contenders", "postrider_wal")["The first message after a silence"]
+	if len(rows) != 2 || rows[1][0] != "postrider relay, streaming" || rows[1][5] != "1" {
 		t.Errorf("rows %v, want a header, and one streamed message", rows)
 	}
 }

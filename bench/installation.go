@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -10,61 +11,79 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/postrider/postrider/bench/contender"
 	"github.com/postrider/postrider/internal/servers/mysqlserver"
 	"github.com/postrider/postrider/internal/servers/pgserver"
 )
 
-// installation is a contender with its default settings. It posts each message to a webhook. It has
-// its own server, because transactions in other databases would wake a stream and change snapshots.
+// installation is a contender with its default settings. It posts each message to a webhook.
 type installation struct {
 	idleContender
 	receiver fairReceiver
 	cleanups []func()
 	abort    context.CancelCauseFunc // called if the contender ends
+	shared   *pgserver.Server        // nil: it has its own server, and reaches it through a meter
 
 	// Set when the database starts.
 	url    string
 	commit func(contender.Message) error
 	read   func(context.Context) (reading, error)
 
-	pid int
+	pid       int
+	delivered time.Time // when the webhook got the last message
 }
 
-// withInstallations starts the contenders, and calls use when each has handled one message.
-func (b *bench) withInstallations(ctx context.Context, contenders []idleContender, use func(context.Context, []*installation) error) (err error) {
+// withInstallations starts the contenders, and calls use when each has handled one message. Without
+// a shared server, each gets its own.
+func (b *bench) withInstallations(ctx context.Context, contenders []idleContender, shared *pgserver.Server, use func(context.Context, []*installation) error) (err error) {
 	var all []*installation
 	ctx, abort := context.WithCancelCause(ctx)
 	defer func() {
 		err = errors.Join(err, context.Cause(ctx))
 		abort(nil)
+		var closing sync.WaitGroup
 		for _, in := range all {
-			for _, cleanup := range slices.Backward(in.cleanups) {
-				cleanup()
-			}
+			closing.Go(in.close)
 		}
+		closing.Wait()
 	}()
+	var starting errgroup.Group
+	starting.SetLimit(3 * runtime.NumCPU()) // much of a start is waiting
 	for _, c := range contenders {
 		in := &installation{idleContender: c, abort: abort}
+		if c.source != "wal" { // transactions in other databases would wake a stream
+			in.shared = shared
+		}
 		all = append(all, in)
-		if err := in.start(ctx, b.settings); err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
-		}
-	}
-	for _, in := range all {
-		if _, err := in.deliver(ctx, 0); err != nil {
+		starting.Go(func() error {
+			if err := in.start(ctx, b.options); err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+			_, err := in.deliver(ctx, 0)
 			return err
-		}
+		})
+	}
+	if err := starting.Wait(); err != nil {
+		return err
 	}
 	return use(ctx, all)
+}
+
+func (in *installation) close() {
+	for _, cleanup := range slices.Backward(in.cleanups) {
+		cleanup()
+	}
 }
 
 func (in *installation) atEnd(cleanup func()) { in.cleanups = append(in.cleanups, cleanup) }
@@ -79,10 +98,11 @@ func (in *installation) deliver(ctx context.Context, n int) (time.Duration, erro
 		return 0, fmt.Errorf("%s: message %d has not arrived", in.name, n)
 	}
 	arrived, _ := in.receiver.answered.Load(n)
-	return max(0, arrived.(time.Time).Sub(committed)), nil
+	in.delivered = arrived.(time.Time)
+	return max(0, in.delivered.Sub(committed)), nil
 }
 
-func (in *installation) start(ctx context.Context, settings map[string]string) (err error) {
+func (in *installation) start(ctx context.Context, o options) (err error) {
 	if err := in.receiver.listen(); err != nil {
 		return err
 	}
@@ -90,7 +110,7 @@ func (in *installation) start(ctx context.Context, settings map[string]string) (
 	if in.queue == nil {
 		err = in.startMySQL(ctx)
 	} else {
-		err = in.startPostgres(ctx, settings)
+		err = in.startPostgres(ctx, o)
 	}
 	if err != nil {
 		return err
@@ -101,13 +121,31 @@ func (in *installation) start(ctx context.Context, settings map[string]string) (
 	return in.startProcess(ctx, in.command...)
 }
 
-func (in *installation) startPostgres(ctx context.Context, settings map[string]string) error {
-	server, err := pgserver.Start(ctx, pgserver.Options{Settings: settings})
+// createDatabase returns the URL of an empty database, on the shared server if there is one.
+func (in *installation) createDatabase(ctx context.Context, o options) (string, error) {
+	if in.shared == nil {
+		server, _, err := o.startServer(ctx, nil)
+		if err != nil {
+			return "", err
+		}
+		in.atEnd(func() { _ = server.Close() })
+		return server.URL("postgres"), nil
+	}
+	admin, err := pgx.Connect(ctx, in.shared.URL("postgres"))
 	if err != nil {
+		return "", err
+	}
+	defer admin.Close(ctx)
+	name := "bench_" + strings.ToLower(rand.Text())
+	_, err = admin.Exec(ctx, "CREATE DATABASE "+name+" TEMPLATE template0")
+	return in.shared.URL(name), err
+}
+
+func (in *installation) startPostgres(ctx context.Context, o options) (err error) {
+	if in.url, err = in.createDatabase(ctx, o); err != nil {
 		return err
 	}
-	in.atEnd(func() { _ = server.Close() })
-	db, err := pgxpool.New(ctx, server.URL("postgres"))
+	db, err := pgxpool.New(ctx, in.url)
 	if err != nil {
 		return err
 	}
@@ -120,7 +158,10 @@ func (in *installation) startPostgres(ctx context.Context, settings map[string]s
 		return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error { return insert(ctx, tx, m) })
 	}
 
-	address, err := url.Parse(server.URL("postgres"))
+	if in.shared != nil {
+		return nil
+	}
+	address, err := url.Parse(in.url)
 	if err != nil {
 		return err
 	}

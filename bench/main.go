@@ -21,7 +21,8 @@
 // Section workers has handlers in Node.js and Python beside pg-boss and procrastinate.
 //
 // Section idle has what installations without messages cost their database, beside River and pg-boss.
-// Section wake has the latency of their first message.
+// Section wake has the latency of their first message, beside River and Graphile Worker.
+// Section wakecost has what producers pay for waking a relay.
 //
 // Section enqueue has what a message adds to a transaction in Node.js and Python.
 //
@@ -129,7 +130,8 @@ type options struct {
 	rate          int           // messages per second whose latency is measured
 	span          time.Duration // how long producers and latency are measured
 	idle          time.Duration // how long an idle contender is measured
-	installations int           // that wait at the same time in section wake
+	installations int           // of each contender in section wake
+	silences      int           // of each installation in section wake
 	rounds        int           // how often each contender runs
 	limit         time.Duration // after which a run of a slow contender is cut off
 	verify        bool          // that all messages come, and in order
@@ -157,15 +159,16 @@ func parse(args []string) (options, error) {
 	flags.IntVar(&o.n, "n", 200_000, "messages of a drain; section mysql takes half, workers a twentieth, and batches up to a quarter")
 	flags.IntVar(&o.batch, "batch", 100, "the batch size in section batches")
 	flags.IntVar(&o.rounds, "rounds", 3, "how often each contender runs")
-	flags.IntVar(&o.installations, "installations", 34, "how many wait at the same time in section wake, each with its own server")
+	flags.IntVar(&o.installations, "installations", 25, "how many of each contender wait at the same time in section wake, each with its own database")
+	flags.IntVar(&o.silences, "silences", 2, "how many silences section wake measures, instead of rounds")
 	numbers(flags, &o.depths, "depths", "5000,200000,1000000", "`numbers` of messages of a drain in section depth")
-	numbers(flags, &o.connections, "connections", "8,32", "`numbers` of connections in section producers")
+	numbers(flags, &o.connections, "connections", "8,32", "`numbers` of connections in the sections producers and wakecost")
 	numbers(flags, &o.answers, "answers", "200,1000,3000,20000", "`milliseconds` that an answer takes in section receivers")
 	numbers(flags, &o.routes, "routes", "1,100,1000", "`numbers` of routes in section routes")
 	flags.IntVar(&o.sent, "sent", 5_000_000, "published rows in section sent")
 	flags.IntVar(&o.rate, "rate", 2000, "messages per second in section latency; section mysql takes half, and section sustained begins with it")
 	flags.DurationVar(&o.span, "span", 3*time.Second, "how long producers and latency are measured; section trickle takes three times as long")
-	flags.DurationVar(&o.idle, "idle", time.Minute, "how long section idle measures, after a silence that is a sixth longer; section routes takes a sixth")
+	flags.DurationVar(&o.idle, "idle", time.Minute, "how long section idle measures, after a silence that is a sixth longer; section wake is silent for this long, and section routes takes a sixth")
 	flags.BoolVar(&o.verify, "verify", false, "fail when not all messages come, or one overtakes another of its key where the contender promises an order")
 	flags.DurationVar(&o.limit, "limit", 5*time.Second, "after which a slow contender's run is cut off")
 	flags.StringVar(&o.before, "before", "", "an earlier build of this `program`; its relay runs in the same rounds, where contenders are processes")
@@ -201,7 +204,7 @@ func parse(args []string) (options, error) {
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("%q: sections come before flags", flags.Arg(0))
 	}
-	if o.n <= 0 || o.batch <= 0 || o.sent <= 0 || o.rate <= 0 || o.rounds <= 0 || o.installations <= 0 || o.span <= 0 || o.idle <= 0 || o.limit <= 0 {
+	if o.n <= 0 || o.batch <= 0 || o.sent <= 0 || o.rate <= 0 || o.rounds <= 0 || o.installations <= 0 || o.silences <= 0 || o.span <= 0 || o.idle <= 0 || o.limit <= 0 {
 		return o, errors.New("numbers and times must be positive")
 	}
 	if strings.Contains(o.release, "/") { // workers run in another directory
@@ -260,6 +263,7 @@ var sections = []section{
 	{"trickle", (*bench).trickleSection},
 	{"idle", (*bench).idleSection},
 	{"wake", (*bench).wakeSection},
+	{"wakecost", (*bench).wakeCostSection},
 	{"routes", (*bench).routesSection},
 	{"wal", (*bench).walSection},
 	{"retention", (*bench).retentionSection},

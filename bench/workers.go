@@ -28,12 +28,13 @@ type workerContender struct {
 
 func workerContenders(n int) []workerContender {
 	return []workerContender{
-		{"pg-boss 12.40", "no order; 8 workers, batches of 250, burst mode", 0, n, []string{"node", "worker.js", "pgboss"}},
+		{"pg-boss 12.40", "no order; a hand-written loop over batches of 250; 8 workers, burst mode", 0, n, []string{"node", "worker.js", "pgboss"}},
+		{"pg-boss 12.40, transactional", "no order; 8 workers, burst mode; completes the job instead of an inbox record", 0, n, []string{"node", "worker.js", "pgboss-transactional"}},
 		{"postrider, Node.js", "order per key; default settings", 0, n, []string{"node", "worker.js", "node"}},
 		{"postrider, Node.js, concurrency 32", "order per key; limited by the pool", 0, n, []string{"node", "worker.js", "queued"}},
-		{"procrastinate 3.10", "no order; async task, concurrency 30", 3, n, []string{"venv/bin/python", "worker.py", "procrastinate"}},
-		{"postrider, Python asyncio", "order per key; default settings", 3, n, []string{"venv/bin/python", "worker.py", "asyncio"}},
-		{"postrider, Python threads", "order per key; default settings", 3, n, []string{"venv/bin/python", "worker.py", "threads"}},
+		{"procrastinate 3.10", "no order; async task, concurrency 30", 4, n, []string{"venv/bin/python", "worker.py", "procrastinate"}},
+		{"postrider, Python asyncio", "order per key; default settings", 4, n, []string{"venv/bin/python", "worker.py", "asyncio"}},
+		{"postrider, Python threads", "order per key; default settings", 4, n, []string{"venv/bin/python", "worker.py", "threads"}},
 	}
 }
 
@@ -55,7 +56,7 @@ func (b *bench) workersSection(ctx context.Context) error {
 			header: []string{"contender", "handled/s", "× its peer", "PostgreSQL µs/message", "client µs/message", "remark"}}
 		for i, c := range contenders {
 			f := got[i]
-			t.add(c.name, f.rate.rate(), f.rate.over(got[c.peer].rate).plain(2), f.server.plain(0), f.client.plain(0), c.remark)
+			t.add(c.name, f.rate.rate(), f.rate.over(got[c.peer].rate).span(2), f.server.plain(0), f.client.plain(0), c.remark)
 		}
 		return b.write(t)
 	})

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,31 +20,38 @@ func withWorkers(ctx context.Context, use func(dir, binary string) error) error 
 		return err
 	}
 	defer remove()
-	dir, err := os.MkdirTemp("", "bench-workers-")
+	dir, err := install(ctx, "workers", installWorkers)
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if err := installWorkers(ctx, dir); err != nil {
-		return err
-	}
 	return use(dir, binary)
 }
 
-// installWorkers installs the programs of bench/workers in dir, with their pinned dependencies and
-// this checkout's packages.
-func installWorkers(ctx context.Context, dir string) error {
+const npmInstall = "npm install --ignore-scripts --prefer-offline --no-audit --no-update-notifier"
+
+// installWorkers installs the pinned dependencies of bench/workers, and this checkout's packages.
+const installWorkers = `python3 "$0/scripts/packages.py" slim .
+	` + npmInstall + ` ./slim/*.tgz
+	python3 -m venv venv
+	venv/bin/pip install --disable-pip-version-check --no-deps -r requirements.txt ./slim/*.whl`
+
+// install copies a folder of bench to a temporary directory, which the caller removes. It runs the
+// script there, with the checkout's path as $0.
+func install(ctx context.Context, folder, script string) (dir string, err error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/postrider/postrider").Output()
 	if err != nil {
-		return fmt.Errorf("find the checkout: %w", err)
+		return "", fmt.Errorf("find the checkout: %w", err)
 	}
 	root := strings.TrimSpace(string(out))
-	const install = `python3 "$0/scripts/packages.py" slim .
-		npm install --ignore-scripts --prefer-offline --no-audit --no-update-notifier ./slim/*.tgz
-		python3 -m venv venv
-		venv/bin/pip install --disable-pip-version-check --no-deps -r requirements.txt ./slim/*.whl`
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join(root, "bench", "workers"))); err != nil {
-		return err
+	if dir, err = os.MkdirTemp("", "bench-"+folder+"-"); err != nil {
+		return "", err
 	}
-	return installer.Run(ctx, dir, "sh", "-ec", install, root)
+	if err = os.CopyFS(dir, os.DirFS(filepath.Join(root, "bench", folder))); err == nil {
+		err = installer.Run(ctx, dir, "sh", "-ec", script, root)
+	}
+	if err != nil {
+		return "", errors.Join(err, os.RemoveAll(dir))
+	}
+	return dir, nil
 }

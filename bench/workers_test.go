@@ -10,8 +10,8 @@ import (
 func TestWorkers(t *testing.T) {
 	testsize.Soak(t)
 	tables := document(t, "workers", "batches", "enqueue", "--span", "100ms", "--batch", "10", "--n", "400")
-	if rows := tables["Enqueue in Node.js and Python"]; len(rows) != 6 || rows[5][3] == "–" {
-		t.Errorf("rows %v, want a header and 5 kinds of transaction with a ratio", rows)
+	if rows := tables["Enqueue in Node.js and Python"]; len(rows) != 8 || rows[7][3] == "–" {
+		t.Errorf("rows %v, want a header and 7 kinds of transaction with a ratio", rows)
 	}
 	rows := tables["Workers in Node.js and Python: 20 messages"]
 	if want := len(workerContenders(20)); len(rows) != want+1 {

@@ -26,6 +26,8 @@ type Producer struct {
 	SQL bool
 	// Shards is the field of pgstore.DirectSQL. With 0, pgstore.AnySQL enqueues.
 	Shards int
+	// NoWaking drops the constraint that wakes a sleeping relay.
+	NoWaking bool
 }
 
 // Enqueue is a way to write a message in the order's transaction.
@@ -52,6 +54,14 @@ var Producers = []Entry{
 	{"produce_sql_bare", "order + bare table, database/sql", "the bare table", "", Producer{Enqueue: EnqueueBare, SQL: true}},
 	{"produce_sql_writer", "order + postrider's Writer, database/sql", "outbox.Writer on pgstore.AnySQL", "", Producer{Enqueue: EnqueueWriter, SQL: true}},
 	{"produce_sql_shards", "order + postrider's Writer, DirectSQL", "a plain INSERT", "", Producer{Enqueue: EnqueueWriter, SQL: true, Shards: pgstore.DefaultShards}},
+}
+
+// WakeCost are pairs of producers: first without the constraint that wakes a sleeping relay, then with it.
+var WakeCost = []Entry{
+	{"writer_no_waking", "Writer, Pgx, without waking", "", "", Producer{Enqueue: EnqueueWriter, NoWaking: true}},
+	{"writer_waking", "Writer, Pgx", "", "", Producer{Enqueue: EnqueueWriter}},
+	{"function_no_waking", "postrider.enqueue(), without waking", "", "", Producer{Enqueue: EnqueueFunction, NoWaking: true}},
+	{"function_waking", "postrider.enqueue()", "", "", Producer{Enqueue: EnqueueFunction}},
 }
 
 const (
@@ -81,10 +91,16 @@ func (p Producer) Setup(ctx context.Context, db *pgxpool.Pool) error {
 	if err := exec(ctx, db, ordersTable, bareTable); err != nil {
 		return err
 	}
-	if err := (Postrider{}).Setup(ctx, db); err != nil || p.Enqueue != EnqueueAdopted {
+	if err := (Postrider{}).Setup(ctx, db); err != nil {
 		return err
 	}
-	return adopt(ctx, db.Config().ConnString(), "bare_outbox")
+	switch {
+	case p.NoWaking:
+		return exec(ctx, db, "ALTER DOMAIN postrider.message_topic DROP CONSTRAINT wake_relays")
+	case p.Enqueue == EnqueueAdopted:
+		return adopt(ctx, db.Config().ConnString(), "bare_outbox")
+	}
+	return nil
 }
 
 // Fill does nothing: a producer needs no messages.

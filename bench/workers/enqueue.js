@@ -1,5 +1,5 @@
-// Commits orders without a message, with Postrider's and with pg-boss's, in turns. It prints the
-// median microseconds of each kind.
+// Commits orders without a message, with a hand-written one, with Postrider's and with pg-boss's, in
+// turns. It prints the median microseconds of each kind.
 import pg from 'pg';
 import { PgBoss } from 'pg-boss';
 import { enqueue } from 'postrider';
@@ -11,8 +11,11 @@ const boss = await new PgBoss(process.env.DATABASE_URL).start();
 await boss.createQueue('orders');
 const db = { executeSql: (text, values) => tx.query(text, values) }; // https://pgboss.io/api/jobs
 
+const BY_HAND = 'INSERT INTO plain_outbox (topic, key, payload) VALUES ($1, $2, $3)';
+
 const kinds = [
   () => {},
+  (key) => tx.query(BY_HAND, ['orders', key, JSON.stringify(payload)]),
   (key) => enqueue(tx, { topic: 'orders', key, payload }),
   () => boss.send('orders', payload, { db }),
 ];

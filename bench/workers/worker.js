@@ -16,7 +16,8 @@ let max = concurrency;
 while (contender !== 'pgboss' && usable(max) < concurrency) max++;
 const pool = new pg.Pool({ connectionString: databaseUrl, max });
 
-const invoice = (tx, order) => tx.query('INSERT INTO invoices (order_id, n) VALUES ($1, $2)', [order.key, order.n]);
+const INVOICE = 'INSERT INTO invoices (order_id, n) VALUES ($1, $2)';
+const invoice = (tx, order) => tx.query(INVOICE, [order.key, order.n]);
 
 const INVOICES = 'INSERT INTO invoices (order_id, n) SELECT * FROM unnest($1::text[], $2::integer[])';
 const columns = (batch) => [batch.map(({ data }) => data.key), batch.map(({ data }) => data.n)];
@@ -71,11 +72,25 @@ async function pgBossBatches() {
   });
 }
 
+// One job per transaction. At that size, pg-boss fetches without a pause only while its cached count of
+// jobs is high. It renews that count once a minute, so count now, and let a new instance read the result.
+async function pgBossTransactional() {
+  const producer = await filledBoss({});
+  await producer.getQueueStats('orders', { force: true });
+  await producer.stop();
+  const boss = await new PgBoss({ connectionString: databaseUrl, max: 2 * concurrency }).start();
+  const options = { transactional: true, localConcurrency: concurrency, burstWhenReadyExceeds: 1, pollingIntervalSeconds: 0.5 };
+  await boss.work('orders', options, async ([job], tx) => {
+    await tx.executeSql(INVOICE, [job.data.key, job.data.n]);
+  });
+}
+
 const contenders = {
   node: () => postrider(concurrency),
   queued: () => postrider(4 * concurrency), // like pg-boss, it has more messages in hand than connections
   batches: postriderBatches,
   pgboss: pgBoss,
+  'pgboss-transactional': pgBossTransactional,
   'pgboss-batches': pgBossBatches,
 };
 await contenders[contender]();
