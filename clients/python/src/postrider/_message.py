@@ -144,7 +144,9 @@ def new_id() -> UUID:
 
 
 def trace_headers() -> dict[str, str]:
-    """Return W3C Trace Context and Baggage, if OpenTelemetry is installed."""
+    """Return W3C Trace Context and Baggage, if the application uses OpenTelemetry."""
+    if "opentelemetry.context" not in sys.modules:  # a failed import would search the path each time
+        return {}
     try:
         from opentelemetry.baggage.propagation import W3CBaggagePropagator
         from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator

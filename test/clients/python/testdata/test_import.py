@@ -42,6 +42,10 @@ class Import(unittest.TestCase):
         modules = run("import sys, postrider, postrider.aio, postrider.testing; print(*sys.modules)")
         self.assertEqual({"sqlalchemy", "django", "psycopg", "psycopg2", "asyncpg", "pydantic"} & set(modules), set())
 
+    def test_an_enqueue_does_not_look_for_opentelemetry(self):
+        program = "import sys, postrider._message as m; m.trace_headers(); print(*sys.modules)"
+        self.assertNotIn("opentelemetry", run(program))
+
     def test_sessions_are_watched_in_either_order(self):
         for imports in [
             "import sqlalchemy.orm, postrider",
