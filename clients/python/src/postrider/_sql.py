@@ -10,7 +10,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any
 from uuid import UUID
 
@@ -49,7 +49,7 @@ class Statement:
     value: object
     mysql: Callable[[_mysql.Execute], str | None]
     sqlite: Callable[[_mysql.Execute], str | None]
-    only_row: dict[str, Any] | None = None  # if it writes one message
+    only_row: dict[str, Any] | None = None  # if the parameters are those of one call
     call: str = ""  # the same statement with a placeholder for each value of only_row
     change: Change | None = None  # what is lost without a commit
     needs_data: bool = False  # it must commit together with the application's data
@@ -64,10 +64,7 @@ class Statement:
         return self.sqlite(execute)
 
     def sql(self, placeholder: str) -> str:
-        # Drivers take % and : for placeholders, also inside quotes. So all but letters and digits are escaped.
-        name = re.sub(r"\W", lambda found: f"\\+{ord(found[0]):06X}", self.schema, flags=re.ASCII)
-        schema = f'"{name}"' if name == self.schema else f'U&"{name}"'
-        return self.template.format(schema=schema, json=f"CAST({placeholder} AS text)::json")
+        return _fill(self.template, self.schema, placeholder)
 
     @property
     def parameter(self) -> str:
@@ -78,8 +75,16 @@ class Statement:
         row = self.only_row
         # Only ASCII fits each client_encoding. Of an enum, psycopg may send the name instead of the value.
         if row and all(text is None or (type(text) is str and text.isascii()) for text in row.values()):
-            return replace(self, template=self.call).sql("%s"), list(row.values())
+            return _fill(self.call, self.schema, "%s"), list(row.values())
         return self.sql("%s"), [self.parameter]
+
+
+@lru_cache(maxsize=256)
+def _fill(template: str, schema: str, placeholder: str) -> str:
+    # Drivers take % and : for placeholders, also inside quotes. So all but letters and digits are escaped.
+    name = re.sub(r"\W", lambda found: f"\\+{ord(found[0]):06X}", schema, flags=re.ASCII)
+    quoted = f'"{name}"' if name == schema else f'U&"{name}"'
+    return template.format(schema=quoted, json=f"CAST({placeholder} AS text)::json")
 
 
 def enqueue(
@@ -202,6 +207,23 @@ def try_record_batch(consumer: str, first: Received, ids: list[UUID], schema: st
     value = [consumer, [str(id) for id in ids], _lock_name(consumer, first, schema)]
     mysql = partial(_mysql.try_record_batch, consumer, ids)
     return Statement(template, schema, value, mysql, partial(_sqlite.record_batch, consumer, ids))
+
+
+def claim(consumer: str, ids: list[UUID], schema: str, *, is_batch: bool) -> Statement:
+    """Like try_record or try_record_batch, with a function that only PostgreSQL has. It locks the first id."""
+    result = "array_to_json({})" if is_batch else "(cardinality({}) > 0)"
+    select = f"SELECT coalesce({result}::text, 'held')"
+    template = select.format("{schema}.inbox_claim(p->>'consumer', (p->>'ids')::uuid[])")
+    row = {"consumer": consumer, "ids": "{" + ",".join(map(str, ids)) + "}"}
+    return Statement(
+        template + " FROM (SELECT {json}) AS given(p)",
+        schema,
+        row,
+        lambda _: None,
+        lambda _: None,
+        only_row=row,
+        call=select.format("{schema}.inbox_claim(%s::text, %s::text::uuid[])"),
+    )
 
 
 def _lock_name(consumer: str, message: Received, schema: str) -> str:

@@ -292,6 +292,35 @@ class Handlers(unittest.TestCase):
                 w.until(lambda: w.handled() == ["held", "last"])
 
 
+@unittest.skipIf(MYSQL, "only PostgreSQL has the function")
+class ClaimFunction(unittest.TestCase):
+    def test_a_worker_uses_it_while_it_exists(self):
+        for kind in MAIN:
+            with self.subTest(kind), mock.patch.object(_sql, "claim", wraps=_sql.claim) as claim:
+                with Worker(kind, ["first"]) as w:
+                    w.until(lambda: w.handled() == ["first"])
+                    self.assertEqual(claim.call_count, 1)
+                    with self.hidden():
+                        w.send("last")
+                        w.until(lambda: w.handled() == ["first", "last"])
+                claim.reset_mock()
+                with self.hidden(), Worker(kind, ["first"]) as w:
+                    w.until(lambda: w.handled() == ["first"])
+                claim.assert_not_called()
+
+    @contextmanager
+    def hidden(self):
+        """Make the schema look like one of the version before the function."""
+        [(latest,)] = admin("SELECT value FROM postrider.meta WHERE name = 'version'")
+        admin("UPDATE postrider.meta SET value = '16' WHERE name = 'version'")
+        admin("ALTER FUNCTION postrider.inbox_claim RENAME TO hidden")
+        try:
+            yield
+        finally:
+            admin("ALTER FUNCTION postrider.hidden RENAME TO inbox_claim")
+            admin(f"UPDATE postrider.meta SET value = '{latest}' WHERE name = 'version'")
+
+
 class Lifecycle(unittest.TestCase):
     def test_a_stop_waits_for_a_handler(self):
         for kind in MAIN:
