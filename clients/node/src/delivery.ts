@@ -27,6 +27,8 @@ export interface Source extends Options {
   /** Whether a session may be terminated under a running handler. */
   terminable?: boolean;
   idleLimit?: IdleLimit;
+  /** Whether PostgreSQL's function `inbox_claim` can be used. */
+  claimsByFunction?: boolean;
 }
 
 export const isChained = (source: Source): boolean => !source.transaction && poolKind(source.pool) === 'pg';
@@ -76,7 +78,7 @@ class Delivery {
   ) {
     const { name, batchSize } = consumer.runner;
     const ids = batch.map(({ message }) => message.id) as Records['ids'];
-    this.records = { consumer: name, ids, batch: batchSize !== undefined };
+    this.records = { consumer: name, ids, batch: batchSize !== undefined, byFunction: source.claimsByFunction };
   }
 
   async run(): Promise<Delivered> {
@@ -217,7 +219,12 @@ class Delivery {
     const error = errorText(cause);
     const requested = requestedBy(cause) ?? (stage === 'claiming' ? requestedBy(heldByAnother(cause)) : undefined);
     if (requested) return { ...requested, incomplete: cause instanceof CommittedEarly ? cause.ids : undefined, cause };
-    if (stage === 'claiming') return { outcome: 'unavailable', error, cause };
+    if (stage === 'claiming') {
+      // A restore can remove the function, and an older script for the roles revokes it.
+      const [undefinedFunction, denied] = ['42883', '42501'];
+      if (hasSqlState(cause, undefinedFunction, denied)) this.source.claimsByFunction = false;
+      return { outcome: 'unavailable', error, cause };
+    }
     if (this.call.cancelled) return { outcome: 'error', error, cause };
     const setting = expiredSetting(connectionError) ?? expiredSetting(cause) ?? this.exceededLimit(cause);
     if (setting) {

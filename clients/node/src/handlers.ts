@@ -82,6 +82,7 @@ export class Handlers {
     const { idleLimit, terminationAdvice } = findings;
     this.findings = findings;
     this.source.idleLimit = idleLimit;
+    this.source.claimsByFunction = findings.claimsByFunction;
     this.source.terminable = terminationAdvice === undefined;
     if (terminationAdvice) {
       const fields = { route: this.transactional.map(({ runner }) => runner.name).join(), advice: terminationAdvice };

@@ -35,6 +35,7 @@ const hex = (id: string): string => id.replaceAll('-', '');
 
 export const mysql = (driver: MysqlDriver): Database => ({
   open: (caller) => open(driver, caller),
+  write: async (caller, call) => call(await open(driver, caller)),
   claim: (records) => claim(driver, records),
   // A DELETE that scans would wait for the records of running handlers. So it looks each id up.
   async forget(consumer, days) {

@@ -32,7 +32,7 @@ export async function write(
   const caller = rows[0] ? `enqueue to topic ${rows[0].topic}` : 'enqueue';
   const database = databaseOf(tx, options);
   try {
-    await (await database.open(caller)).insert(rows);
+    await database.write(caller, (writer) => writer.insert(rows));
   } catch (error) {
     throw explainEnded(tx, caller, error);
   }
@@ -51,7 +51,7 @@ export function lockKeys(tx: Transaction, keys: readonly Key[], options?: Option
 async function lock(tx: Transaction, keys: readonly Key[], options?: Options): Promise<void> {
   if (!Array.isArray(keys)) refuse('lockKeys takes an array of keys');
   const texts = Array.from(keys, keyText);
-  await (await databaseOf(tx, options).open('lockKeys')).lockKeys(texts);
+  await databaseOf(tx, options).write('lockKeys', (writer) => writer.lockKeys(texts));
 }
 
 /**

@@ -3,11 +3,15 @@
 // They prove that a transaction is open. One statement asks for the transaction's id. The next one
 // does its work only if it runs under the same id. Without BEGIN each statement has an id of its
 // own, so nothing is written. This needs no state in the session, and works through PgBouncer.
+//
+// Only an earlier statement of the same transaction can have assigned an id. So if there is one, the
+// first statement can do the work itself.
 
 import { type Driver, driverOf, type Options, schemaOf } from './drivers.js';
 import { hasSqlState } from './errors.js';
 import { payloadBytes, refuseLargePayload, usualPayloadBytes } from './limits.js';
 import type { Row, TimerRow } from './message.js';
+import { noteOverlap } from './overlap.js';
 import {
   type Claim,
   type Database,
@@ -16,10 +20,12 @@ import {
   noTransaction,
   type Open,
   type Records,
+  type Writer,
 } from './transaction.js';
 
 // The time tells apart the transactions of different servers.
 const identity = `pg_catalog.concat(pg_catalog.pg_current_xact_id(), '/', extract(epoch FROM pg_catalog.now()))`;
+const identitySql = `SELECT ${identity} AS v`;
 
 // Some drivers let an ended transaction use its connection, which may be in another one by then.
 const firstSeen = new WeakMap<object, string>();
@@ -29,6 +35,7 @@ export function postgres(db: unknown, options?: Options): Database {
   const forget = `SELECT ${schema}.inbox_forget($1::text, $2::text::float8 * interval '24 hours')::text AS v`;
   return {
     open: (caller) => open(driver, options, caller),
+    write: (caller, call) => noteOverlap(db, (isAlone) => call(writer(schema, proving(driver, caller, isAlone)))),
     claim: (records) => claim(db, options, records),
     forget: async (consumer, days) => Number(await driver.value(forget, consumer, String(days))),
   };
@@ -53,22 +60,51 @@ export function enqueueAll(schema: string, rows: readonly Row[]): Expression {
   return [sql, JSON.stringify(rows)];
 }
 
-async function open(driver: Driver, options: Options | undefined, caller: string): Promise<Open> {
-  const schema = schemaOf(options);
-  const id = driver.outside ? undefined : await driver.value(`SELECT ${identity} AS v`);
-  if (id === undefined) throw noTransaction(caller, driver.advice);
-  if (driver.scope) {
-    if ((firstSeen.get(driver.scope) ?? id) !== id) throw noTransaction(caller);
-    firstSeen.set(driver.scope, id);
-  }
-  async function select(expression: string, ...params: string[]): Promise<string> {
+/** Returns the value of an expression, or throws if no transaction is open. */
+type Select = (...expression: Expression) => Promise<string>;
+
+/** Throws if the driver's object is known to belong to another transaction. */
+function checkScope({ scope }: Driver, caller: string, id: string): void {
+  if (scope && (firstSeen.get(scope) ?? id) !== id) throw noTransaction(caller);
+  if (scope) firstSeen.set(scope, id);
+}
+
+async function valueOf(driver: Driver, caller: string, sql: string, params: string[]): Promise<string> {
+  const value = await driver.value(sql, ...params).catch((error: unknown) => {
+    throw explainUnmigrated(caller, error);
+  });
+  if (value === undefined) throw noTransaction(caller);
+  return value;
+}
+
+function under(driver: Driver, caller: string, id: string): Select {
+  return (expression, ...params) => {
     const sql = `SELECT (${expression})::text AS v WHERE ${identity} = $${params.length + 1}::text`;
-    const value = await driver.value(sql, ...params, id as string).catch((error: unknown) => {
-      throw explainUnmigrated(caller, error);
-    });
-    if (value === undefined) throw noTransaction(caller);
-    return value;
-  }
+    return valueOf(driver, caller, sql, [...params, id]);
+  };
+}
+
+/** To send longer parameters twice would cost more than a round trip. */
+const maxRepeatedLength = 16_384;
+
+/** Proves the transaction anew for each expression, in one round trip if it can. */
+function proving(driver: Driver, caller: string, isAlone: boolean): Select {
+  return async (expression, ...params) => {
+    if (driver.outside) throw noTransaction(caller, driver.advice);
+    const known = driver.scope && firstSeen.get(driver.scope);
+    if (known && isAlone) return under(driver, caller, known)(expression, ...params);
+    const mayWrite = isAlone && params.reduce((sum, param) => sum + param.length, 0) <= maxRepeatedLength;
+    const idOrValue = `SELECT CASE WHEN pg_catalog.pg_current_xact_id_if_assigned() IS NULL THEN ${identity}
+      ELSE pg_catalog.concat(${driver.scope ? identity : "''"}, '|', (${expression})::text) END AS v`;
+    // Answers can arrive together. Calls keep their order only if each awaits the same number of promises.
+    const answer = await valueOf(driver, caller, mayWrite ? idOrValue : identitySql, mayWrite ? params : []);
+    const [id = '', value] = answer.split('|');
+    checkScope(driver, caller, id);
+    return value ?? under(driver, caller, id)(expression, ...params);
+  };
+}
+
+function writer(schema: string, select: Select): Writer {
   // Only the database knows whether it takes large payloads. A separate question would let later calls overtake this one.
   async function write(action: string, rows: Row[], [sql, ...params]: Expression): Promise<unknown> {
     const large = rows.find((row) => payloadBytes(row) > usualPayloadBytes);
@@ -78,6 +114,30 @@ async function open(driver: Driver, options: Options | undefined, caller: string
     const value = await select(`CASE WHEN ${isLimited} THEN 'too large' ELSE (${sql})::text END`, ...params);
     return value === 'too large' ? refuseLargePayload(action, large) : value;
   }
+  return {
+    insert: (rows) =>
+      write(
+        'enqueue to',
+        rows,
+        rows.length === 1 ? writeOne(`${schema}.enqueue`, rows[0] as Row) : enqueueAll(schema, rows),
+      ),
+    schedule: (row) => write('schedule on', [row], writeOne(`${schema}.schedule_bytes`, row)),
+    cancel: async ({ topic, key, type }) =>
+      (await select(`${schema}.cancel($1::text, $2::text, $3::text)`, topic, key, type)) === 'true',
+    lockKeys: (keys) =>
+      select(
+        `${schema}.lock_keys(VARIADIC ARRAY(SELECT json_array_elements_text($1::text::json)))`,
+        JSON.stringify(keys),
+      ),
+  };
+}
+
+async function open(driver: Driver, options: Options | undefined, caller: string): Promise<Open> {
+  const schema = schemaOf(options);
+  if (driver.outside) throw noTransaction(caller, driver.advice);
+  const id = await valueOf(driver, caller, identitySql, []);
+  checkScope(driver, caller, id);
+  const select = under(driver, caller, id);
   async function read(source: string, ...params: string[]): Promise<Row[]> {
     // In base64, because some plugins parse each text that looks like JSON.
     const rows = await select(
@@ -90,15 +150,7 @@ async function open(driver: Driver, options: Options | undefined, caller: string
   }
   return {
     id,
-    insert: (rows) =>
-      write(
-        'enqueue to',
-        rows,
-        rows.length === 1 ? writeOne(`${schema}.enqueue`, rows[0] as Row) : enqueueAll(schema, rows),
-      ),
-    schedule: (row) => write('schedule on', [row], writeOne(`${schema}.schedule_bytes`, row)),
-    cancel: async ({ topic, key, type }) =>
-      (await select(`${schema}.cancel($1::text, $2::text, $3::text)`, topic, key, type)) === 'true',
+    ...writer(schema, select),
     async dueTimers(time, alsoCommitted) {
       // Without this function, a table with the name timer is the application's.
       const schedule = `to_regproc(quote_ident($1::text) || '.schedule_bytes')`;
@@ -114,11 +166,6 @@ async function open(driver: Driver, options: Options | undefined, caller: string
         time.toISOString(),
       );
     },
-    lockKeys: (keys) =>
-      select(
-        `${schema}.lock_keys(VARIADIC ARRAY(SELECT json_array_elements_text($1::text::json)))`,
-        JSON.stringify(keys),
-      ),
     async enqueued(alsoCommitted) {
       const source = alsoCommitted
         ? await allMessages(driver, schema)
@@ -145,7 +192,17 @@ async function allMessages(driver: Driver, schema: string): Promise<string> {
 const lockName = (options: Options | undefined, { consumer, ids }: Records): string =>
   `postrider inbox ${options?.schema || 'postrider'} ${consumer} ${ids[0]}`;
 
-/** Returns a statement whose value is 'held', 'duplicate' or `result`. For a batch, '|' and the new ids follow `result`. */
+/** Asks whether the schema has the function `inbox_claim`, and the role may call it. This cannot fail the transaction. */
+export async function canClaimByFunction(tx: unknown, options: Options): Promise<boolean> {
+  const claim = `to_regprocedure(quote_ident($1::text) || '.inbox_claim(text, uuid[])')`;
+  const sql = `SELECT has_function_privilege(${claim}, 'EXECUTE')::text AS v`;
+  return (await driverOf(tx).value(sql, options.schema || 'postrider')) === 'true';
+}
+
+/**
+ * Returns a statement whose value is 'held', 'duplicate' or `result`. For a batch, '|' and the new ids follow `result`.
+ * With the function, the value is `result`, '|' and what that returns.
+ */
 function claimSql(
   options: Options | undefined,
   records: Records,
@@ -153,6 +210,10 @@ function claimSql(
   result: string,
 ): string {
   const schema = schemaOf(options);
+  if (records.byFunction) {
+    const added = `${schema}.inbox_claim(${text(records.consumer)}, ${text(`{${records.ids.join()}}`)}::uuid[])`;
+    return `SELECT pg_catalog.concat(${result}, '|', ${added}) AS v`;
+  }
   const locked = `pg_try_advisory_xact_lock(hashtextextended(${text(lockName(options, records))}, 0))`;
   const consumer = text(records.consumer);
   const ids = text(records.ids.join(' '));
@@ -185,7 +246,7 @@ export function heldByAnother(error: unknown): Error | undefined {
 
 /** Writes a text as SQL, whatever standard_conforming_strings and the client's encoding are. */
 const literal = (text: string): string =>
-  /^[\w .-]*$/.test(text)
+  /^[\w .,{}-]*$/.test(text)
     ? `'${text}'`
     : `pg_catalog.convert_from(pg_catalog.decode('${Buffer.from(text).toString('hex')}', 'hex'), 'UTF8')`;
 
@@ -195,7 +256,7 @@ export function claimStatement(options: Options, records: Records): string {
   return claimSql(options, records, literal, 'pg_catalog.pg_current_xact_id()::text');
 }
 
-const currentIdentity = (driver: Driver): Promise<string | undefined> => driver.value(`SELECT ${identity} AS v`);
+const currentIdentity = (driver: Driver): Promise<string | undefined> => driver.value(identitySql);
 
 // This costs one round trip before the handler. Unless the driver tracks the transaction's status, it costs one after it.
 async function claim(tx: unknown, options: Options | undefined, records: Records): Promise<Claim | undefined> {
@@ -208,12 +269,20 @@ async function claim(tx: unknown, options: Options | undefined, records: Records
   return claimFrom(tx, options, records, String(await driver.value(sql, ...params)));
 }
 
+/** Gives the value of a statement with the function the form of the others. */
+function withoutArray(value: string): string {
+  const [claimed, added] = value.split('|');
+  if (!added) return 'held';
+  return added === '{}' ? 'duplicate' : [claimed, ...added.slice(1, -1).split(',')].join('|');
+}
+
 export async function claimFrom(
   tx: unknown,
   options: Options | undefined,
   records: Records,
-  value: string,
+  answer: string,
 ): Promise<Claim | undefined> {
+  const value = records.byFunction ? withoutArray(answer) : answer;
   if (value === 'duplicate') return undefined;
   const own = driverOf(tx);
   if (value === 'held') throw held((await own.value(holder, lockName(options, records))) ?? '');

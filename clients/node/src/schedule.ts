@@ -5,7 +5,7 @@ import type { Options, Transaction } from './drivers.js';
 import { checkNameSizes, checkSizes } from './limits.js';
 import { column, type Key, keyText, type NewMessage, refuse, time, toRow } from './message.js';
 import { traceHeaders } from './trace.js';
-import { explainEnded, type Open } from './transaction.js';
+import { explainEnded, type Writer } from './transaction.js';
 import { tracked } from './unfinished.js';
 
 /** What names a timer. At most one waits under each name. */
@@ -48,7 +48,7 @@ export async function writeTimer(tx: Transaction, timer: NewTimer, options?: Opt
   checkKey(caller, row.key);
   checkSizes('schedule on', row);
   if (!row.not_before) refuse(`${caller} needs notBefore, the Date at which the timer is due`);
-  await run(tx, caller, options, (open) => open.schedule(row));
+  await run(tx, caller, options, (writer) => writer.schedule(row));
   return row.id;
 }
 
@@ -61,7 +61,7 @@ export async function deleteTimer(tx: Transaction, given: TimerName, options?: O
   const caller = `cancel on topic ${name.topic}`;
   checkKey(caller, name.key);
   checkNameSizes('cancel on', name);
-  return run(tx, caller, options, (open) => open.cancel(name));
+  return run(tx, caller, options, (writer) => writer.cancel(name));
 }
 
 const timerFields = 'topic key type payload headers contentType notBefore latest expires id'.split(' ');
@@ -74,11 +74,11 @@ async function run<T>(
   tx: Transaction,
   caller: string,
   options: Options | undefined,
-  call: (open: Open) => Promise<T>,
+  call: (writer: Writer) => Promise<T>,
 ): Promise<T> {
   const database = databaseOf(tx, options);
   try {
-    return await call(await database.open(caller));
+    return await database.write(caller, call);
   } catch (error) {
     throw explainEnded(tx, caller, error);
   }

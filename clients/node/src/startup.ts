@@ -5,7 +5,9 @@ import { Call } from './call.js';
 import { deliver, type Delivered, type Source } from './delivery.js';
 import { loanOf } from './loan.js';
 import { type Message, refuse } from './message.js';
+import { mysqlDriverOf } from './mysql-drivers.js';
 import { type OrmPool, ormPoolOf } from './orm-pools.js';
+import { canClaimByFunction } from './postgres.js';
 import { type IdleLimit, idleLimitOf, prepareForTermination } from './session.js';
 import { applicationVerifies } from './tls.js';
 import { isUnmigrated } from './transaction.js';
@@ -19,6 +21,7 @@ export interface Findings {
   /** What the driver verifies of the server. */
   verifies?: string;
   idleLimit?: IdleLimit;
+  claimsByFunction?: boolean;
   /** Set if a session must not be terminated under a handler. Says how to change that. */
   terminationAdvice?: string;
 }
@@ -35,6 +38,7 @@ export async function checkTransactions(source: Source, name: string, databaseUr
       ormPool: pool ? undefined : ormPoolOf(tx),
       verifies: applicationVerifies(tx, databaseUrl),
       idleLimit: await idleLimitOf(tx),
+      claimsByFunction: !mysqlDriverOf(tx) && (await canClaimByFunction(tx, source)),
       terminationAdvice: prepareForTermination(tx, source.pool),
     };
     throw rollback;

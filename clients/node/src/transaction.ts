@@ -9,6 +9,8 @@ import { withOutcome } from './outcomes.js';
 export interface Database {
   /** `caller` is the function that a refusal names. */
   open(caller: string): Promise<Open>;
+  /** Like `open`, for one call of a writer. That may save a round trip. */
+  write<T>(caller: string, call: (writer: Writer) => Promise<T>): Promise<T>;
   /**
    * Records messages in a transaction that has just begun, and that ends if its handler fails.
    * Returns undefined if all are duplicates. Throws `held` instead of waiting for another transaction.
@@ -25,6 +27,8 @@ export interface Records {
   ids: [string, ...string[]];
   /** Whether they are for a batch handler, which may also get a single message. */
   batch: boolean;
+  /** Whether PostgreSQL's function `inbox_claim` can record them. */
+  byFunction?: boolean;
 }
 
 export interface Claim {
@@ -39,13 +43,17 @@ export interface Claim {
 export const held = (advice: string): Error =>
   withOutcome(new Error(`another transaction holds its inbox record${advice}`), { outcome: 'held' });
 
-/** A transaction. If it is not open, the first seven methods throw and write nothing. */
-export interface Open {
+/** If the transaction is not open, these methods throw and write nothing. */
+export interface Writer {
   insert(rows: Row[]): Promise<unknown>;
   lockKeys(keys: string[]): Promise<unknown>;
   schedule(row: TimerRow): Promise<unknown>;
   /** Returns whether the timer was waiting. */
   cancel(name: NameRow): Promise<boolean>;
+}
+
+/** A transaction. If it is not open, the first three methods throw and write nothing. */
+export interface Open extends Writer {
   /** Returns the timers that are due by this time, the earliest first. Tests without timers need no privileges for it. */
   dueTimers(time: Date, alsoCommitted?: boolean): Promise<Row[]>;
   enqueued(alsoCommitted?: boolean): Promise<Row[]>;

@@ -11,7 +11,7 @@ export const unawaitedQuery =
 const shared = globalThis as Record<symbol, WeakMap<object, Unfinished[]> | undefined>;
 const byTransaction = (shared[Symbol.for('postrider.unfinished')] ??= new WeakMap());
 
-const keyOf = (tx: unknown): object => loanOf(tx) ?? (Object(tx) as object);
+export const keyOf = (tx: unknown): object => loanOf(tx) ?? (Object(tx) as object);
 
 /** Returns the promise to give to the application for its call on `tx`. */
 export const tracked = <T>(tx: unknown, call: Promise<T>): Promise<T> =>

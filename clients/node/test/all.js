@@ -10,4 +10,5 @@ import './messages.test.js';
 import './outage.test.js';
 import './payloads.test.js';
 import './recipes.test.js';
+import './round-trips.test.js';
 import './webhook.test.js';

@@ -1,6 +1,7 @@
 // Handlers on connections that the package lends, on the empty PostgreSQL database in DATABASE_URL.
 // POOLER_URL leads to it through PgBouncer, and IMPATIENT_POOLER_URL through one with an idle_transaction_timeout.
 import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { after, before, test } from 'node:test';
 import pg from 'pg';
 import { enqueue, migrate, transaction, work } from 'postrider';
@@ -55,6 +56,41 @@ test('a single message takes three round trips, whatever its handler is called',
   await admin.query('CREATE SCHEMA noted; CREATE FUNCTION noted.name() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE $m$recorded <%>$m$, NEW.consumer; END$$');
   await admin.query("CREATE TRIGGER noted BEFORE INSERT ON postrider.inbox FOR EACH ROW WHEN (NEW.consumer LIKE 'it%') EXECUTE FUNCTION noted.name()");
   await assert.rejects(work({ databaseUrl, pool, name, topics: ['a'], handler: effect, log() {} }), { message: `recorded <${name}>` });
+});
+
+test('workers use the function inbox_claim if it exists, and exclude those that do not', async (t) => {
+  const rename = (from, to, version) => admin.query(`ALTER FUNCTION postrider.${from} RENAME TO ${to};
+    UPDATE postrider.meta SET value = '${version}' WHERE name = 'version'`);
+  async function startOn(name) {
+    const pool = notingPool(4);
+    await start(t, pool, { pool, name, topics: [name], handler: effect });
+    return pool;
+  }
+  async function usesFunction(pool, name, keys) {
+    await send(name, keys.slice(-1));
+    await expect(name, keys);
+    return pool.trips.findLast((sql) => sql.includes('BEGIN;')).includes('inbox_claim');
+  }
+  const migrated = await startOn('migrated');
+  assert.equal(await usesFunction(migrated, 'migrated', ['a']), true);
+
+  // This is the lock of a worker without the function.
+  const id = randomUUID();
+  const holder = await admin.connect();
+  await holder.query(`BEGIN; SELECT pg_advisory_xact_lock(hashtextextended('postrider inbox postrider migrated ${id}', 0))`);
+  await transaction(admin, (tx) => enqueue(tx, { id, topic: 'migrated', key: 'b', payload: '' }));
+  await until(async () => assert.match(await list(databaseUrl, 'migrated', 'pending'), /holds its inbox record: session/));
+  await holder.query('ROLLBACK');
+  holder.release();
+  await expect('migrated', ['a', 'b']);
+
+  const { rows: [{ value: latest }] } = await admin.query("SELECT value FROM postrider.meta WHERE name = 'version'");
+  await rename('inbox_claim', 'hidden', 16);
+  assert.equal(await usesFunction(migrated, 'migrated', ['a', 'b', 'c']), false);
+  const early = await startOn('unmigrated');
+  assert.equal(await usesFunction(early, 'unmigrated', ['a']), false);
+  await rename('hidden', 'inbox_claim', latest);
+  await usesFunction(early, 'unmigrated', ['a', 'b']);
 });
 
 for (const [name, url] of [['direct', databaseUrl], ['pooled', process.env.POOLER_URL]]) {
