@@ -19,7 +19,7 @@ func replace(old, new string) func(string) string {
 func TestRandomWritersNoticeMistakes(t *testing.T) {
 	testsize.Slow(t)
 	// On a shared server, transactions of other tests can hide a mistake.
-	server := pgtest.Server(t)
+	server := pgtest.Server(t, pgtest.TwoPhase)
 	for _, mistake := range []struct {
 		name    string
 		prepare []string // on the database

@@ -21,7 +21,7 @@ import (
 func TestRandomWritersWithABreakingStream(t *testing.T) {
 	testsize.Slow(t)
 	for range testsize.Pick(1, 20) {
-		w := newWorldAt(t, pgtest.Server(t).URL("postgres"))
+		w := newWorldAt(t, pgtest.Server(t, pgtest.TwoPhase).URL("postgres"))
 		stream := startStream(t, w)
 		w.stream = stream
 		// The run shows nothing until the stream has fed a lease and has broken.

@@ -27,10 +27,11 @@ import (
 func TestRandomWritersAgainstKilledReaders(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
+	server := pgtest.Server(t, pgtest.TwoPhase, "fsync=off")
 	for _, inline := range []int{1000, 1} { // looked for in every read, or only with a reason
 		t.Run(fmt.Sprintf("inline %d", inline), func(t *testing.T) {
 			for range testsize.Pick(1, 20) {
-				w := newWorld(t)
+				w := newWorldAt(t, pgtest.DatabaseOn(t, server))
 				w.inline = inline
 				w.hostile, w.others = true, true
 				if err := w.run(testsize.Pick(50, 400)); err != nil {

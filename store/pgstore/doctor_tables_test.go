@@ -45,7 +45,7 @@ func (p *patient) begin(database, application string, statements ...string) pgx.
 func TestDoctorOpen(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	p := newPatient(t)
+	p := newPatient(t, pgtest.TwoPhase)
 	weak := p.as("weak", "")
 	ask := func(d *pgstore.Doctor) []pgstore.OpenTransaction {
 		return mustAnswer[[]pgstore.OpenTransaction](t)(d.Open(t.Context()))

@@ -52,7 +52,7 @@ type Options struct {
 	Dir string
 
 	// Settings are given to the server on its command line, over the defaults:
-	// wal_level=logical, max_prepared_transactions=20, shared_preload_libraries=plpgsql,
+	// wal_level=logical, shared_preload_libraries=plpgsql,
 	// and fsync as PostgreSQL has it (on). The time zone is the machine's unless set here.
 	// The address, the port and the data folder cannot be set.
 	Settings map[string]string
@@ -80,9 +80,8 @@ const (
 
 // defaults are the settings that Options.Settings may override.
 var defaults = map[string]string{
-	"wal_level":                 "logical",
-	"max_prepared_transactions": "20",
-	"log_line_prefix":           "%m [%p] %q%a@%d ",
+	"wal_level":       "logical",
+	"log_line_prefix": "%m [%p] %q%a@%d ",
 	// Otherwise each session loads it anew, which is a quarter of what a short session costs.
 	"shared_preload_libraries": "plpgsql",
 }

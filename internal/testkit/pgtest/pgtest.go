@@ -76,6 +76,9 @@ func databaseOn(t testing.TB, server *host, template string) string {
 	return of
 }
 
+// TwoPhase is the setting for a server that can prepare transactions. Its producers wake no relay.
+const TwoPhase = "max_prepared_transactions=20"
+
 // Server starts a server for this test alone. The test may stop, crash and restart it. It is
 // closed at the end of the test. Settings have the form name=value and override the defaults of
 // package pgserver.

@@ -51,10 +51,10 @@ func TestDatabaseAfterTheSpareSessionHasEnded(t *testing.T) {
 
 // What a test leaves open must not keep its database.
 func TestDatabaseIsDroppedInUse(t *testing.T) {
-	sharedServer(t)
+	server := Server(t, TwoPhase)
 	var of string
 	t.Run("leaves things open", func(t *testing.T) {
-		of = Database(t)
+		of = DatabaseOn(t, server)
 		conn, err := pgx.Connect(t.Context(), of) // never closed
 		if err != nil {
 			t.Fatal(err)

@@ -49,6 +49,7 @@ type round struct {
 	Stopped   bool // no relay runs during the switch
 	Busy      bool // one key has most messages, and the destination takes runs
 	Crowded   bool // relays have more routes, so their leases share statements
+	TwoPhase  bool // transactions can be prepared
 }
 
 func draw(random *rand.Rand) round {
@@ -66,7 +67,11 @@ type pair struct {
 }
 
 func newPair(t *testing.T, r round, random *rand.Rand) *pair {
-	primary := pgtest.Server(t)
+	var settings []string
+	if r.TwoPhase {
+		settings = append(settings, pgtest.TwoPhase)
+	}
+	primary := pgtest.Server(t, settings...)
 	p := &pair{next: newServer(t, pgtest.Standby(t, primary, nil)), old: newServer(t, primary), to: newReceiver(t), lead: func() {}}
 	if r.Busy {
 		p.to = newStreamReceiver(t)
@@ -276,7 +281,7 @@ func TestARenewalReachesTheNewPrimary(t *testing.T) {
 // A prepared transaction has drawn its number before the failover, and commits after it.
 func TestAPreparedTransactionCommitsOnTheNewPrimary(t *testing.T) {
 	t.Parallel()
-	p := newPair(t, round{Lagging: true, Way: twoHosts}, nil)
+	p := newPair(t, round{Lagging: true, Way: twoHosts, TwoPhase: true}, nil)
 	relay(t, p.to, p.flags...)
 	p.old.exec(`BEGIN; SELECT postrider.enqueue('orders', '{}', 'prepared'); PREPARE TRANSACTION 'order'`)
 	p.old.enqueue(100)

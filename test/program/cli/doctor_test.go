@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -104,7 +105,7 @@ func TestDoctorFindsAndMends(t *testing.T) {
 // Who has a transaction open for long is told, and what ends it.
 func TestDoctorFindsOpenTransactions(t *testing.T) {
 	t.Parallel()
-	w := newWard(t)
+	w := newWard(t, pgtest.TwoPhase)
 	const soon = "--max-transaction=1ms"
 	diagnose(t, w.db, soon).want(t, "transactions", "ok", "no transaction is open in this database")
 	w.open("postgres", "worker", `SELECT pg_current_xact_id()`)
