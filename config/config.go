@@ -35,6 +35,8 @@ type Config struct {
 	// Fleet has the databases if there are several. Database is then empty. Fleet is nil unless
 	// Input.Fleet is true.
 	Fleet *Fleet
+	// InFleet means that these are the settings for one database of a fleet. Applications do not need it.
+	InFleet bool
 	// DirectDatabase is the same database, reached without a connection pooler. Migrations
 	// and the stream of the write-ahead log use it, because they need a connection of their
 	// own. Its Kind is empty if the setting is missing.
@@ -52,6 +54,9 @@ type Config struct {
 	// MaxPollInterval is the longest pause between two polls; see relay.Config. The default is 250 ms,
 	// and 1 s in a fleet.
 	MaxPollInterval time.Duration
+	// MaxPollIntervalSet means that the operator has set it. The default does not apply while notifications
+	// wake the relay.
+	MaxPollIntervalSet bool
 	// HTTP is the address on which the relay serves health and metrics. It is empty if the
 	// relay must not listen. The default is DefaultHTTP.
 	HTTP string

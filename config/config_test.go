@@ -112,7 +112,7 @@ func TestEverySettingOfTheFile(t *testing.T) {
 		},
 		File: DefaultFile, Database: c.Database, Schema: "postrider", Source: "wal", Lease: 15 * time.Second, MaxPollInterval: 100 * time.Millisecond,
 		WAL:  WAL{Slot: "shop_1", Publication: "the shop's", MaxRetained: 512 << 20},
-		HTTP: "127.0.0.1:8080", HTTPSet: true, RetentionSet: true, ParkedPendingSet: true,
+		HTTP: "127.0.0.1:8080", HTTPSet: true, RetentionSet: true, ParkedPendingSet: true, MaxPollIntervalSet: true,
 		Retention: relay.Retention{Sent: 1, Failed: 720 * time.Hour},
 		Limits:    Limits{InFlightBytes: 64 << 20, InFlightMessages: 10000, ParkedPending: 200000, Connections: 8},
 		Log:       Log{Format: "json", Level: "debug"},

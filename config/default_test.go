@@ -61,7 +61,7 @@ func TestAdviceNamesTheDefault(t *testing.T) {
 					t.Errorf("%s leads to %v", p, err)
 					continue
 				}
-				got.HTTPSet, got.RetentionSet, got.ParkedPendingSet, got.Warnings = false, false, false, nil
+				got.HTTPSet, got.RetentionSet, got.ParkedPendingSet, got.MaxPollIntervalSet, got.Warnings = false, false, false, false, nil
 				for i := range got.Routes {
 					got.Routes[i].MaxAttemptsSet = false
 				}

@@ -42,7 +42,7 @@ func (f *Fleet) Names() []string { return slices.Sorted(maps.Keys(f.Databases)) 
 func (c *Config) ForDatabase(name string, d Database) *Config {
 	one := *c
 	d.again = nil
-	one.Fleet, one.Database = nil, d
+	one.Fleet, one.InFleet, one.Database = nil, true, d
 	one.Given.Database += " --db " + cmdline.Quote(name)
 	return &one
 }

@@ -32,6 +32,9 @@ func render(t interface{ Fatal(...any) }, c *Config) string {
 		},
 		"log_format": c.Log.Format, "log_level": c.Log.Level,
 	}
+	if !c.MaxPollIntervalSet {
+		delete(top, "max_poll_interval")
+	}
 	if !c.ParkedPendingSet {
 		delete(top["limits"].(map[string]any), "parked_pending")
 	}
@@ -205,7 +208,7 @@ func TestRoundTrip(t *testing.T) {
 			Schema:    "postrider", Source: pick("source", "auto", "poll"), WAL: WAL{MaxRetained: DefaultMaxRetained}, Lease: duration("lease", MinLease, MaxLease),
 			MaxPollInterval: duration("max_poll_interval", time.Millisecond, time.Second),
 			Retention:       relay.Retention{Sent: duration("sent", relay.Keep, maxRetention), Failed: duration("failed", relay.Keep, maxRetention)},
-			HTTP:            pick("http", "", "127.0.0.1:0", ":9000", "[::1]:80"), HTTPSet: true, RetentionSet: true, ParkedPendingSet: true,
+			HTTP:            pick("http", "", "127.0.0.1:0", ":9000", "[::1]:80"), HTTPSet: true, RetentionSet: true, ParkedPendingSet: true, MaxPollIntervalSet: true,
 			Limits: Limits{
 				InFlightBytes:    ByteSize(rapid.Int64Range(1<<20, 1<<40).Draw(t, "bytes")),
 				InFlightMessages: rapid.IntRange(1, 1_000_000).Draw(t, "messages"),

@@ -63,6 +63,7 @@ func Load(in Input) (*Config, error) {
 		c.MaxPollInterval = backoff.LongestPollInterval
 	}
 	if v, ok := l.pick("max_poll_interval"); ok {
+		c.MaxPollIntervalSet = true
 		c.MaxPollInterval = l.duration(v, c.MaxPollInterval, time.Millisecond, backoff.LongestPollInterval)
 	}
 	leaseAt := value{}

@@ -69,7 +69,11 @@ func (l *timerLoop) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		began := time.Now()
 		pass, err := l.fire(ctx)
-		backoff.Pause(ctx, l.pauseAfter(pass, err, time.Since(began)))
+		pause := l.pauseAfter(pass, err, time.Since(began))
+		backoff.Pause(ctx, pause)
+		if err == nil && pause == timersEvery {
+			l.relay.awaitChange(ctx, began, began.Add(quietCheckEvery))
+		}
 	}
 }
 

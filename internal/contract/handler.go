@@ -134,7 +134,7 @@ type handlerKey struct{}
 
 // WithHandler returns the context of a route's handler. Unlike the relay's own statements, those
 // of a handler may take any time.
-// Package inbox sets it, and pgstore.Watchful reads it.
+// Package inbox sets it, and so does a listener for notifications. pgstore.Watchful reads it.
 func WithHandler(ctx context.Context) context.Context {
 	return context.WithValue(ctx, handlerKey{}, ctx)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/outdated"
 	"github.com/postrider/postrider/internal/numset"
 	"github.com/postrider/postrider/store/pgstore"
@@ -20,8 +21,17 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 	if r.origin != l.cursor.Origin {
 		return errAltered
 	}
-	now := time.Now()
-	if now.After(l.nextInspection) {
+	if l.checksPostponed() {
+		return nil
+	}
+	now, inspectAt := time.Now(), l.nextInspection
+	if l.watch.pace.silence.Quiet() {
+		inspectAt = inspectAt.Add(quietInspectionDelay)
+	}
+	if now.After(l.nextHeal) { // one poll may wake all shards, which would each open a connection
+		backoff.Pause(ctx, l.watch.pace.renewalDelay(l.reader.shard))
+	}
+	if now.After(inspectAt) {
 		l.nextInspection = l.store.pace.nextCheck(l.reader.shard, now, inspectEvery)
 		if err := l.store.inspectShared(ctx, l.watch, l.reader.shard); err != nil {
 			return err
@@ -40,8 +50,13 @@ func (l *lease) checkLog(ctx context.Context, r shardResult) error {
 	return nil
 }
 
+// checksPostponed reports whether checkLog has to wait for a moment. It never does after a change was noticed.
+func (l *lease) checksPostponed() bool {
+	return l.watch.pace.checksPostponed() && !l.nextInspection.IsZero()
+}
+
 // nextCheck returns when a lease that has nothing else to do calls checkLog. In a long silence the
-// inspection waits for the heal, or for the next message.
+// inspection waits for a heal, or for the next message.
 func (l *lease) nextCheck() time.Time {
 	postponed := l.watch.pace.silence.Quiet() && !l.nextInspection.IsZero()
 	if postponed || l.nextHeal.Before(l.nextInspection) {
@@ -159,10 +174,10 @@ func (w *watch) logsChangedAt() time.Time {
 
 // lookForChanges checks twice a second whether all leases that wait can still see every message. If
 // something has changed, these leases inspect their message tables at once. In a long silence it
-// does nothing: the next message, or the next minute, brings an inspection anyway.
+// does nothing: the next message brings an inspection anyway.
 func (w *watch) lookForChanges(ctx context.Context) error {
 	now := time.Now()
-	if now.Before(w.nextLookForChanges) || w.pace.silence.Quiet() {
+	if now.Before(w.nextLookForChanges) || w.pace.silence.Quiet() || w.pace.checksPostponed() {
 		return nil
 	}
 	w.nextLookForChanges = now.Add(lookForChangesEvery)

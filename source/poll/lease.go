@@ -29,6 +29,8 @@ const (
 	// inspectEvery is the pause between two checks for changes that somebody has made to the
 	// message table by hand. The next poll already notices what ALTER SEQUENCE changes.
 	inspectEvery = 10 * time.Second
+	// quietInspectionDelay lengthens that pause in a long silence, in which no message can be missed.
+	quietInspectionDelay = 5 * time.Minute
 	// healEvery is the pause between two searches for blocked keys with nothing in their way.
 	// Somebody may have deleted parked rows by hand.
 	healEvery = time.Minute
@@ -330,7 +332,7 @@ func (l *lease) mustLookAtLog(r shardResult) bool {
 // hasWorkDue reports whether it is time for checkLog, or for the parked messages. The caller
 // holds mu.
 func (l *lease) hasWorkDue(now time.Time) bool {
-	return now.After(l.nextCheck()) || l.parkedDueAt(now)
+	return (now.After(l.nextCheck()) && !l.checksPostponed()) || l.parkedDueAt(now)
 }
 
 // hasStepToJoin reports whether the lease can take a step towards joining the stream.

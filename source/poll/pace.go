@@ -23,6 +23,8 @@ const (
 	checkSpacing = inspectionValidFor / 4
 	// renewalSpacing does the same for the renewals in a long silence. All fit into maxRenewalDelay.
 	renewalSpacing, maxRenewalDelay = 25 * time.Millisecond, 200 * time.Millisecond
+	// checksPostponedBy is how long the regular checks wait for the message that has ended a sleep.
+	checksPostponedBy = 50 * time.Millisecond
 )
 
 // pace adapts the pause between two polls to the traffic. It is safe for concurrent use.
@@ -37,6 +39,7 @@ type pace struct {
 
 	createdAt   time.Time
 	hadMessages atomic.Bool
+	checksFrom  atomic.Int64 // in ns after createdAt; see postponeChecks
 }
 
 func newPace(c Config) *pace {
@@ -54,6 +57,19 @@ func (p *pace) nextCheck(shard int, now time.Time, every time.Duration) time.Tim
 	earlier := p.headStart + time.Duration(shard)*checkSpacing%inspectionValidFor
 	return batching.Next(p.createdAt.Add(-earlier), now, every)
 }
+
+// postponeChecks lets the next messages go before the checks that have become due in a silence. They are then as
+// late as they can be under load, where they do not precede each read either.
+func (p *pace) postponeChecks() {
+	p.checksFrom.Store(int64(time.Since(p.createdAt) + checksPostponedBy))
+}
+
+func (p *pace) checksPostponed() bool {
+	return time.Since(p.createdAt) < time.Duration(p.checksFrom.Load())
+}
+
+// slowing reports whether the silence is long enough for the pause to grow, and the limit lets it.
+func (p *pace) slowing() bool { return p.silence.LongestPause() > backoff.BusyPollInterval }
 
 // renewalDelay returns how long a shard's renewals wait for those of other shards. The relay asks for all at once.
 func (p *pace) renewalDelay(shard int) time.Duration {

@@ -132,6 +132,7 @@ func (l *lease) Recall(ctx context.Context, seqs []int64) error {
 	defer l.mu.Unlock()
 	l.readParkedNow = true
 	l.wakeUp()
+	l.watch.signalLeader() // it may be asleep
 	return nil
 }
 

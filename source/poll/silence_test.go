@@ -61,3 +61,24 @@ func TestAStreamedMessageAfterASilenceWaitsForNoPoll(t *testing.T) {
 		}
 	})
 }
+
+// The database never answers, so an inspection would hang.
+func TestTheMessageThatEndsASleepPrecedesTheInspection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := joinedLease(hangingDB{})
+		l.cursor, l.nextInspection = &pgstore.Cursor{}, time.Now()
+		time.Sleep(time.Minute)
+		l.watch.recordSleep(true, true)
+		if err := l.checkLog(t.Context(), shardResult{}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(checksPostponedBy)
+		if l.checksPostponed() {
+			t.Error("the inspection does not follow")
+		}
+		l.watch.recordSleep(true, true)
+		if l.nextInspection = (time.Time{}); l.checksPostponed() {
+			t.Error("the inspection waits although a change was noticed")
+		}
+	})
+}

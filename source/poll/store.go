@@ -41,7 +41,8 @@ import (
 // Config holds the settings of a Store. Only Pool is required.
 type Config struct {
 	// Pool is the connection pool. Required. Each lease uses up to two connections at a time,
-	// and the store uses one more.
+	// and the store uses one more. If the pool is a *pgxpool.Pool of at least four connections, the
+	// store also keeps one for notifications, which it gives back when the pool has no other.
 	//
 	// Behind a pooler that shares sessions, the pool must not use named prepared statements: set
 	// pgx.QueryExecModeCacheDescribe. The search_path of the pool's role must not name a schema
@@ -176,6 +177,7 @@ func (s *Store) Shards(ctx context.Context) (int, error) {
 	}
 	s.opening.Do(func() {
 		w := newWatch(s.cfg.Pool, s.cfg.Schema, status.Shards, s.pace)
+		w.sleep = sleep{pool: lenderOf(s.cfg, s.pace), stream: s.cfg.Stream}
 		// The first poll takes all sequences for changed, and so voids earlier inspections. If it
 		// fails here, the leases' first poll does that, or reports the error.
 		_, _ = w.poll(ctx, w.sql)
@@ -287,10 +289,7 @@ func (f wakingFirer) Fire(ctx context.Context) (timers.Pass, error) {
 	}
 	s.pace.noteMessages()
 	if s.shards.Load() > 0 {
-		select {
-		case s.watch.wakeLeader <- struct{}{}:
-		default:
-		}
+		s.watch.signalLeader()
 	}
 	return pass, err
 }

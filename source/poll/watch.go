@@ -51,6 +51,7 @@ type watch struct {
 	wakeLeader  chan struct{} // since another lease cannot wait until nextPoll
 	polls       int64         // how many polls have begun
 	logsChanged time.Time     // see recordLogsChanged
+	sleep       sleep
 
 	// Only the leader uses these fields.
 	timer              *time.Timer
@@ -77,6 +78,8 @@ type pollResult struct {
 	marksAsked int
 	anyTimed   bool      // a parked message has a due time; only sqlWithParked sets it
 	began      time.Time // before the statement was sent
+	// These are 0 unless the poll had the statement of prepareSleep. The SQL function idle_state explains them.
+	wakeBudget, digest int64
 }
 
 // shardResult holds the part of a pollResult that concerns one lease.
@@ -102,6 +105,8 @@ const (
 	// marks. While any lease has not noticed it, the oldest lease is from before the crash. So
 	// its mark is missing.
 	marksPerPoll = 16
+	// marksPerSleepingPoll makes up for the longer pause, so that a revoked lease is noticed as soon.
+	marksPerSleepingPoll = 4 * marksPerPoll
 	// A lease rests if it has nothing to do. A poll that finds nothing new then skips it, for
 	// restPerLease times the number of such leases. So many idle leases cost no more than a few.
 	restPerLease, longestRest = 100 * time.Microsecond, 250 * time.Millisecond
@@ -171,6 +176,9 @@ func (w *watch) remove(l *lease) {
 	if at := slices.Index(w.leases, l); at >= 0 {
 		w.leases, w.args = slices.Delete(w.leases, at, at+1), nil
 	}
+	if len(w.leases) == 0 {
+		w.stopListening()
+	}
 }
 
 // untilNextPoll returns how long to wait before the next poll. That is the current interval,
@@ -181,7 +189,7 @@ func (w *watch) remove(l *lease) {
 func (w *watch) untilNextPoll() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	soonest := w.lastPollEnd.Add(min(w.interval, w.pace.longest()))
+	soonest := w.soonestPoll()
 	w.nextPoll = soonest
 	if quiet := w.streamSilentAt(); quiet.After(soonest) {
 		w.nextPoll = quiet
@@ -228,11 +236,11 @@ func (w *watch) waitUntilDue(ctx context.Context, l *lease) error {
 // pollAndLook polls, and makes the regular checks that are due.
 func (w *watch) pollAndLook(ctx context.Context) error {
 	sql, now := w.sql, time.Now()
-	look := !now.Before(w.nextLookForParked)
+	look := !now.Before(w.nextLookForParked.Add(-lookAhead))
 	if look {
 		sql = w.sqlWithParked
 	}
-	moved, err := w.poll(ctx, sql)
+	moved, err := w.pollWithSleep(ctx, sql)
 	if err != nil {
 		return fmt.Errorf("poll the message tables: %w", err)
 	}
@@ -268,6 +276,8 @@ func (w *watch) poll(ctx context.Context, sql string) (moved bool, err error) {
 			w.clock.Observe(time.UnixMicro(row[2]), w.lastResult.began)
 		case -3:
 			w.lastResult.anyTimed = true
+		case -4:
+			w.lastResult.wakeBudget, w.lastResult.digest = row[1], row[2]
 		default:
 			moved = moved || w.lastResult.tails[shard] != row[1]
 			altered = altered || w.lastResult.origins[shard] != row[2]
@@ -291,7 +301,11 @@ func (w *watch) beginPoll() []any {
 	w.polls++
 	if w.args == nil || len(w.leases) > marksPerPoll {
 		var tokens, routes []string
-		for at := range min(len(w.leases), marksPerPoll) {
+		marks := marksPerPoll
+		if w.sleep.armed {
+			marks = marksPerSleepingPoll
+		}
+		for at := range min(len(w.leases), marks) {
 			if at > 0 {
 				w.lastMark = w.lastMark%(len(w.leases)-1) + 1
 				at = w.lastMark
@@ -307,6 +321,7 @@ func (w *watch) beginPoll() []any {
 	w.lastResult.marksFound = 0
 	w.lastResult.marksAsked = w.argTokens
 	w.lastResult.anyTimed = false
+	w.lastResult.wakeBudget, w.lastResult.digest = 0, 0
 	return w.args
 }
 

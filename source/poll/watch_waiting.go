@@ -74,13 +74,18 @@ func (w *watch) startWaiting(l *lease) bool {
 	l.pollsBefore = w.polls
 	l.leads = !w.hasLeader
 	if w.hasLeader && l.needsPollAt().Before(w.nextPoll) {
-		select {
-		case w.wakeLeader <- struct{}{}:
-		default:
-		}
+		w.signalLeader()
 	}
 	w.hasLeader = true
 	return l.leads
+}
+
+// signalLeader makes the leader work out again when the next poll is due.
+func (w *watch) signalLeader() {
+	select {
+	case w.wakeLeader <- struct{}{}:
+	default:
+	}
 }
 
 // stopWaiting removes a lease that no longer waits.

@@ -20,7 +20,7 @@ BEGIN
 	-- An application's objects may have our names. Ours are those of the schema's version, with our signatures.
 	schema_oid := '{{.SchemaLiteral}}'::regnamespace;
 	version := coalesce((SELECT value::int FROM {{.Schema}}.meta WHERE name = 'version'), {{.DumpVersion}});
-	relations := relations || ARRAY(SELECT name::name FROM (VALUES (12, 'timer'), (13, 'backfill'), (14, 'capture_last')) AS added (since, name) WHERE since <= version);
+	relations := relations || ARRAY(SELECT name::name FROM (VALUES (12, 'timer'), (13, 'backfill'), (14, 'capture_last'), (17, 'wake_budget')) AS added (since, name) WHERE since <= version);
 	functions := ARRAY(SELECT ('{{.SchemaLiteral}}.' || signature)::regprocedure FROM (VALUES
 		{{.Functions}}) AS added (since, signature) WHERE since <= version);
 	FOREACH role IN ARRAY ARRAY[{{range $i, $r := .Literals}}{{if $i}}, {{end}}{{$r}}{{end}}] LOOP
@@ -63,7 +63,7 @@ BEGIN
 			WHERE typnamespace = schema_oid AND typtype = 'd' AND typname::text ~ '^(message_(time|topic|type|headers|payload)|key_of_{{len .Logs}}_shards)$'
 		ORDER BY kind DESC -- a column's sequence changes its owner with the table
 	LOOP
-		IF one.owner <> quote_ident(role)::regrole AND (one.kind <> 'SEQUENCE' OR one.name ~ 'capture_last"*$') THEN
+		IF one.owner <> quote_ident(role)::regrole AND (one.kind <> 'SEQUENCE' OR one.name ~ '(capture_last|wake_budget)"*$') THEN
 			EXECUTE format('ALTER %s %s OWNER TO %I', one.kind, one.name, role);
 		END IF;
 		IF one.kind <> 'DOMAIN' THEN
@@ -95,6 +95,9 @@ BEGIN
 	IF version >= 17 THEN
 		-- This writes nothing without the privileges of a consumer.
 		GRANT EXECUTE ON FUNCTION {{functions "inbox_claim"}} TO PUBLIC;
+		-- Whoever enqueues wakes sleeping relays. These allow no more than NOTIFY, and show nothing without a relay's privileges.
+		GRANT SELECT, UPDATE ON SEQUENCE {{.Schema}}.wake_budget TO PUBLIC;
+		GRANT EXECUTE ON FUNCTION {{functions "idle_state"}} TO PUBLIC;
 	END IF;
 END
 $roles$;

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/postrider/postrider/internal/testkit/pgtest"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/source/poll"
@@ -184,7 +185,7 @@ func TestUpgradeWaitsForALongTransaction(t *testing.T) {
 // A prepared transaction, which no process has, is named too.
 func TestUpgradeNamesAPreparedTransaction(t *testing.T) {
 	t.Parallel()
-	pool := migrated(t, pgstore.Options{})
+	pool := migratedOn(t, pgtest.Server(t, pgtest.TwoPhase))
 	name := "order " + time.Now().Format(time.RFC3339Nano)
 	exec(t, pool, `BEGIN; SELECT postrider.enqueue('t', ''); PREPARE TRANSACTION '`+name+`'`, pgx.QueryExecModeSimpleProtocol)
 	unnamed := strings.Replace(additive, "-- postrider:locks", "-- ", 1) // a lock that only its statement asks for

@@ -178,7 +178,8 @@ func expectedObjects(shards, version int) (relations, functions []string) {
 		functions = append(functions, "capture_lastval", "capture_trigger", "capture_upgrade")
 	}
 	if version >= wakeVersion {
-		functions = append(functions, "inbox_claim")
+		relations = append(relations, "wake_budget")
+		functions = append(functions, "inbox_claim", "idle_state")
 	}
 	return relations, functions
 }

@@ -88,6 +88,38 @@ func TestReleasedGrantsAndNewFunctions(t *testing.T) {
 	}, "postgres")
 }
 
+// A released relay role can make producers notify, and a released writer does so. If the released script
+// runs after the migration, it may take that away, but the writer still enqueues.
+func TestReleasedGrantsAndWaking(t *testing.T) {
+	eachSince(t, second, func(t *testing.T, version, kind string) {
+		for _, scriptFirst := range []bool{true, false} {
+			db := released(t, version, kind)
+			if !scriptFirst {
+				succeed(t, db, "migrate", "up")
+			}
+			as := releasedRoles(t, version, db)
+			succeed(t, as("owner"), "migrate", "up")
+			arms := db
+			if scriptFirst {
+				arms = as("relay")
+			}
+			if _, err := connect(t, arms).ExecContext(t.Context(), `SELECT setval('postrider.wake_budget', 16)`); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := connect(t, as("writer")).ExecContext(t.Context(), `SELECT postrider.enqueue('t', '')`); err != nil {
+				t.Fatal(err)
+			}
+			var budget int
+			if err := connect(t, arms).QueryRowContext(t.Context(), `SELECT coalesce(budget, 0) FROM postrider.idle_state(true)`).Scan(&budget); err != nil {
+				t.Fatal(err)
+			}
+			if budget != 15 && (scriptFirst || budget != 0) {
+				t.Errorf("the relay sees a budget of %d", budget)
+			}
+		}
+	}, "postgres")
+}
+
 // The migration grants timers to the released roles.
 func TestReleasedGrantsAndTimers(t *testing.T) {
 	eachSince(t, second, func(t *testing.T, version, kind string) {

@@ -42,7 +42,7 @@ const (
 	partitions = "0015_partitions"
 	// calls is the one that lets a running call keep its lease on a discarded message.
 	calls = "0016_calls"
-	// wake is the one that makes a worker's claim cheaper.
+	// wake is the one that lets producers wake a sleeping relay, and makes a worker's claim cheaper.
 	wake = "0017_wake"
 )
 
@@ -55,7 +55,7 @@ func Consequence(missing []string) string {
 	const earlyKey = "a key does not wait for a call that is discarded during a deploy"
 	switch {
 	case slices.Equal(missing, []string{wake}):
-		return "workers cost the database more"
+		return "the first message after a silence waits for a poll"
 	case slices.Equal(missing, []string{calls, wake}):
 		return earlyKey
 	case slices.Equal(missing, []string{partitions, calls, wake}):

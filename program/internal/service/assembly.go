@@ -10,6 +10,7 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/outdated"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
@@ -126,9 +127,13 @@ func (s *shared) newRelay(c *config.Config, store relay.Store, routes []relay.Ro
 	if !c.ParkedPendingSet && parked == relay.DefaultParkedPending {
 		parked = 0 // an explicit value also limits deferred messages
 	}
+	pollLimit := c.MaxPollInterval
+	if !c.MaxPollIntervalSet && pollLimit == backoff.DefaultMaxPollInterval {
+		pollLimit = 0 // an explicit value also limits the pause of a sleeping relay
+	}
 	r, err := relay.New(relay.Config{
 		Store: store, Routes: routes, Lease: c.Lease, Retention: keep, Logger: logger, Command: c.Command,
-		Owner: s.handlers.Owner, Drain: s.handlers.Drain, MaxPollInterval: c.MaxPollInterval,
+		Owner: s.handlers.Owner, Drain: s.handlers.Drain, MaxPollInterval: pollLimit,
 		Limits: relay.Limits{InFlightMessages: c.Limits.InFlightMessages, InFlightBytes: int64(c.Limits.InFlightBytes), ParkedPending: parked},
 	})
 	if err != nil {

@@ -40,7 +40,7 @@ func (w *world) start(life lifetime) *process {
 	inner, disconnect, err := w.db.connect()
 	if err == nil {
 		var relays []*relay.Relay
-		relays, err = newRelays(p.config(&store{p, inner}))
+		relays, err = newRelays(p.config(&store{p: p, inner: inner}))
 		w.locked(func() { p.relays = relays })
 	}
 	if !w.ok("start a relay", err) {

@@ -48,6 +48,7 @@ var fallbacks = []situation{
 	{"deferred messages", noted("Reload")},
 	{"a scheduled message behind deferred ones of its key", noted("Pinned")},
 	{"a recall", noted("Recall")},
+	{"a look that the store's polls replace", noted("AwaitChange")},
 	{"parked for a turn", settled("waits for its turn")},
 	{"parked for a slow destination", settled(", which is slow")},
 	{"parked for an outage", settled("waits for destination a: ")},

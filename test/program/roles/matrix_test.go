@@ -38,6 +38,7 @@ writer
   enqueue_message: EXECUTE
   enqueue_text: EXECUTE
   enqueued: EXECUTE
+  idle_state: EXECUTE
   lock_keys: EXECUTE
   log: INSERT (id not_before expires topic key type content_type headers payload)
   log_seq: nextval
@@ -46,6 +47,7 @@ writer
   scheduled: EXECUTE
   shard_of: EXECUTE
   uncapture: EXECUTE
+  wake_budget: SELECT, nextval, setval
 
 relay
   await_timer: EXECUTE
@@ -59,6 +61,7 @@ relay
   fire_timers: EXECUTE
   fleet: SELECT, INSERT every, UPDATE every, DELETE, LOCK
   gap: SELECT, INSERT every, UPDATE every, DELETE, LOCK
+  idle_state: EXECUTE
   log: SELECT, DELETE, LOCK
   log_seq: SELECT
   mark: SELECT, INSERT every, UPDATE every, DELETE, LOCK
@@ -72,6 +75,7 @@ relay
   route: SELECT
   takes_topic: EXECUTE
   timer: SELECT
+  wake_budget: SELECT, nextval, setval
 
 viewer
   audit: SELECT
@@ -87,6 +91,7 @@ viewer
   cursor: SELECT
   fleet: SELECT
   gap: SELECT
+  idle_state: EXECUTE
   inbox: SELECT
   log: SELECT
   log_seq: SELECT
@@ -102,6 +107,7 @@ viewer
   shard_of: EXECUTE
   takes_topic: EXECUTE
   timer: SELECT
+  wake_budget: SELECT, nextval, setval
 
 operator
   audit: SELECT, INSERT (who action route filter count note), UPDATE (filter count note)
@@ -117,6 +123,7 @@ operator
   cursor: SELECT, UPDATE (pos unsettled token lease_until seen coverage), DELETE, LOCK
   fleet: SELECT
   gap: SELECT, DELETE, LOCK
+  idle_state: EXECUTE
   inbox: SELECT
   log: SELECT, UPDATE (xid not_before expires key content_type headers payload)
   log_seq: SELECT
@@ -132,6 +139,7 @@ operator
   shard_of: EXECUTE
   takes_topic: EXECUTE
   timer: SELECT, DELETE, LOCK
+  wake_budget: SELECT, nextval, setval
 
 consumer
   capture_last: SELECT
@@ -140,10 +148,12 @@ consumer
   capture_trigger: EXECUTE
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
+  idle_state: EXECUTE
   inbox: SELECT, INSERT every, DELETE, LOCK
   inbox_claim: EXECUTE
   inbox_forget: EXECUTE
   inbox_record: EXECUTE
+  wake_budget: SELECT, nextval, setval
 
 stranger
   capture_last: SELECT
@@ -152,6 +162,8 @@ stranger
   capture_trigger: EXECUTE
   capture_upgrade: EXECUTE
   checked_payload: EXECUTE
+  idle_state: EXECUTE
+  wake_budget: SELECT, nextval, setval
 `
 
 // impossible are errors that everybody gets: a view that cannot be written to

@@ -1,0 +1,58 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/relay"
+)
+
+// sleepingPause is the pause between two polls of a sleeping relay on PostgreSQL.
+const sleepingPause = 950 * time.Millisecond
+
+// AwaitChange is PostgreSQL's own. In memory it imitates those polls, and is as late as they may be. So a relay
+// that relies on it breaks the rules for timers, pauses or joining if it waits when it should not.
+func (s *store) AwaitChange(ctx context.Context, since time.Time) {
+	if watcher, ok := s.inner.(contract.ChangeWatcher); ok {
+		watcher.AwaitChange(ctx, since)
+		return
+	}
+	for s.p.w.backend.name == "memory" && s.p.connected() && s.isCalm() && backoff.Pause(ctx, sleepingPause) {
+		s.p.w.note("AwaitChange", true)
+	}
+}
+
+// isCalm reports whether the roster is as the relay last saw it, and no timer is due soon.
+func (s *store) isCalm() bool {
+	w := s.p.w
+	waiting, err := timers.TableOf[admin.Entry](w.db.admin).Scan(w.ctx, timers.Query{Limit: admin.MaxLimit})
+	if err != nil || slices.ContainsFunc(waiting, func(t timers.Timer) bool { return time.Until(t.NotBefore) < 2*time.Second }) {
+		return false
+	}
+	status, err := w.db.admin.Status(w.ctx, admin.StatusOptions{})
+	var roster relay.Roster
+	for _, r := range status.Relays {
+		roster.Members = append(roster.Members, relay.Member{Owner: r.Owner, Routes: r.Routes})
+	}
+	for _, r := range status.Routes {
+		if r.Paused {
+			roster.Paused = append(roster.Paused, r.Name)
+		}
+	}
+	return err == nil && describeRoster(roster) == s.lastRoster.Load()
+}
+
+func describeRoster(roster relay.Roster) string {
+	parts := slices.Clone(roster.Paused)
+	for _, m := range roster.Members {
+		parts = append(parts, fmt.Sprint(m.Owner, m.Routes))
+	}
+	slices.Sort(parts)
+	return fmt.Sprint(parts)
+}
