@@ -57,6 +57,7 @@ var checks = []check{
 	{"publication", settings | stream | tables, checkPublication},
 	{"slot", settings | stream, checkSlot},
 	{"slots", settings, checkOtherSlots},
+	{"wake", relays | postgres, checkWake},
 
 	{"transactions", postgres, checkTransactions},
 	{"space", tables, checkSpace},

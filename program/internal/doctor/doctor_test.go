@@ -147,7 +147,7 @@ func TestNoAnswerIsNoGoodNews(t *testing.T) {
 	f := &facts{Patient: patient(0, nil), has: postgres | database | tables | sqlite | relays}
 	for _, err := range []*error{
 		&f.server.err, &f.role.err, &f.clock.err, &f.rights.err, &f.namesake.err, &f.tables.err, &f.transactions.err, &f.sizes.err,
-		&f.file.err, &f.damage.err, &f.status.err, &f.topics.err,
+		&f.file.err, &f.damage.err, &f.status.err, &f.topics.err, &f.wake.err,
 	} {
 		*err = &pgconn.PgError{Code: "XX000", Message: "it is broken"}
 	}

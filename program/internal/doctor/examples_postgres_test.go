@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/postrider/postrider/internal/db/pgwake"
 	"github.com/postrider/postrider/internal/testkit/findings"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -170,5 +171,18 @@ func namesakeExamples() []example {
 	return []example{
 		{onPostgres, "tables", func(f *facts) { f.taken = []string{"index postrider.timer_pkey", "table postrider.timer"} }},
 		{onPostgres, "functions", func(f *facts) { f.foreign.is = map[string][]string{"postrider.capture(bigint)": {"postrider_writer"}} }},
+	}
+}
+
+func wakeExamples() []example {
+	return []example{
+		{onPostgres.with("limits: {connections: 3}"), "wake", unchanged},
+		{onPostgres, "wake", func(f *facts) { f.Config.InFleet = true }},
+		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.NotMigrated }},
+		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.Intermediary }},
+		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.TwoPhase }},
+		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.NoCheck }},
+		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.NoPrivileges }},
+		{onPostgres, "wake", func(f *facts) { f.wake.is = unheard }},
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/db/pgwake"
 	"github.com/postrider/postrider/store/pgstore"
 	"github.com/postrider/postrider/store/sqlitestore"
 )
@@ -44,6 +45,7 @@ type facts struct {
 	transactions answer[[]pgstore.OpenTransaction]
 	adopted      answer[[]adoptedTable]
 	sizes        answer[[]pgstore.TableFacts]
+	wake         answer[pgwake.Obstacle]
 
 	readOnlyForAll bool // the server or the database sets default_transaction_read_only
 
@@ -155,6 +157,7 @@ func (f *facts) askPostgres(ctx context.Context) {
 			f.payloads = answered(askPostgresPayloads(ctx, pool, schema, s.Shards))
 		}
 		f.adopted = answered(askAdopted(ctx, pool, schema.Name()))
+		f.wake = answered(askWake(ctx, pool, schema))
 	}
 }
 

@@ -21,13 +21,14 @@ import (
 // report and an error.
 func Examine(ctx context.Context, settings config.Config, maxTransaction time.Duration, changeRoute, testUpload bool) (*doctor.Report, error) {
 	c := &settings
-	c.Limits.Connections = min(c.Limits.Connections, 2)
+	own := settings
+	own.Limits.Connections = min(c.Limits.Connections, 2)
 	var known publishers.Set
 	patient := doctor.Patient{Config: c, MaxTransaction: maxTransaction, ChangeRoute: changeRoute, Open: known.Open, QueueKeeps: known.QueueKeeps, Close: known.Close}
 	if testUpload {
 		patient.Upload = known.CheckUpload
 	}
-	db, err := databases.Open(ctx, c, database.Opening{})
+	db, err := databases.Open(ctx, &own, database.Opening{})
 	if err == nil {
 		defer db.Close()
 		err = db.Examine(ctx, &patient)
