@@ -37,7 +37,8 @@ type Options struct {
 	// cancelled half a lease after the shutdown begins.
 	Drain time.Duration
 	// MaxPollInterval is the longest pause between two polls for new messages, at most 1 s. The pause
-	// reaches it only after a silence; see relay.Config.MaxPollInterval. The default is 250 ms.
+	// reaches it only after a silence; see relay.Config.MaxPollInterval. The default is 250 ms, and 1 s
+	// while notifications wake the worker.
 	MaxPollInterval time.Duration
 	// Retention says when sent and failed messages are deleted.
 	Retention relay.Retention

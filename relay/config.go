@@ -67,8 +67,8 @@ type Config struct {
 	Lease time.Duration
 	// MaxPollInterval is the longest pause between two polls for new messages, at most 1 s. While
 	// messages arrive, the pause is at most 25 ms. In a silence it grows, to 1/64 of the time
-	// since the last message. The default is 250 ms. Polls that only check on a healthy stream of the
-	// write-ahead log are up to 1 s apart.
+	// since the last message. The default is 250 ms. On PostgreSQL, the default is 1 s while
+	// notifications or a healthy stream of the write-ahead log report new messages.
 	MaxPollInterval time.Duration
 	// Owner identifies this relay to other relays and to operators. It must be unique among the
 	// running relays. The default is made of the host name, the process ID and a random part.

@@ -9,7 +9,7 @@ relay:
     description: Maximum time until another relay takes over after a crash.
   - key: max_poll_interval
     default: '`250ms`'
-    description: Longest pause between two polls. The pause reaches it only [after a silence](../operate/idle.md). In a fleet, the default is 1 s.
+    description: Longest pause between two polls. The pause reaches it only [after a silence](../operate/idle.md). In a fleet, and while PostgreSQL's notifications wake the relay, the default is 1 s.
 
 database:
   - key: database

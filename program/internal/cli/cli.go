@@ -120,7 +120,7 @@ type relayFlags struct {
 	Lease  *string `placeholder:"DURATION" help:"Time until another relay takes over after a crash (default: 15s)."`
 	HTTP   *string `name:"http" placeholder:"ADDRESS" help:"Listen address for /healthz, /readyz, /metrics and /dashboard/, or off (default: 127.0.0.1:8080)."`
 
-	MaxPollInterval *string `placeholder:"DURATION" help:"Longest pause between two polls after a silence, at most 1s (default: 250ms; in a fleet 1s)."`
+	MaxPollInterval *string `placeholder:"DURATION" help:"Longest pause between two polls after a silence, at most 1s (default: 250ms; 1s in a fleet or with notifications)."`
 
 	ChangeRoute bool `help:"Allow changes to an existing route that are usually mistakes: replacing its destination with stdout:, or resetting its topics or on_failure: hold with --to."`
 
