@@ -39,3 +39,9 @@ type ResettablePool interface {
 	// Reset makes later statements run on new connections.
 	Reset()
 }
+
+// LimitedPool is an optional interface of a pgstore.DB. With it, poll's connection for notifications stays a part of
+// the pool. Otherwise it comes in addition, because others may need all of the pool.
+type LimitedPool interface {
+	LimitsAllConnections()
+}

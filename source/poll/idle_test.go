@@ -23,6 +23,8 @@ import (
 type countingPool struct {
 	*pgxpool.Pool
 	polls, parkedLooks, pages, parked atomic.Int64
+
+	Stat struct{} // hides the pool's method, so that the store does not sleep; see sleep_test.go
 }
 
 func (c *countingPool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {

@@ -17,10 +17,10 @@ import (
 const (
 	// listenAgainAfter is the pause after a listener that has heard nothing, as behind a pooler.
 	listenAgainAfter = time.Minute
-	// abandonedAfter is how long a listener outlives the last poll. Polls may be waiting for its connection.
+	// abandonedAfter is how long a listener outlives the last poll.
 	abandonedAfter = 1500 * time.Millisecond
-	// fullPoolPatience is how long a listener keeps its connection while polls find no free one.
-	fullPoolPatience = 250 * time.Millisecond
+	// unusedAfter is how long it outlives the last silence. Under load its connection is of no use.
+	unusedAfter = 5 * time.Second
 )
 
 // lendingPool is a pool from which a listener can take a connection.
@@ -30,8 +30,8 @@ type lendingPool interface {
 	Stat() *pgxpool.Stat
 }
 
-// listener holds one connection of the pool, and waits there for notifications. It ends after any failure, and
-// whenever the pool needs the connection. The watch then polls at its usual pace.
+// listener waits for notifications on a connection of its own. It ends after any failure. The watch then polls at its
+// usual pace.
 type listener struct {
 	pool     lendingPool
 	schema   pgstore.Schema
@@ -41,7 +41,7 @@ type listener struct {
 	beganAt  time.Time
 	changed  func() // is called after a notification, and at the end
 
-	fullSince time.Time // since when polls have found the pool full; only the leader uses it
+	lastSilent time.Time // the last poll in a silence; watch.mu guards it
 
 	mu        sync.Mutex
 	listening bool
@@ -50,7 +50,7 @@ type listener struct {
 }
 
 func startListener(pool lendingPool, schema pgstore.Schema, changed func()) *listener {
-	l := &listener{pool: pool, schema: schema, beganAt: time.Now(), changed: changed}
+	l := &listener{pool: pool, schema: schema, beganAt: time.Now(), lastSilent: time.Now(), changed: changed}
 	l.ctx, l.stop = context.WithCancel(context.Background())
 	l.watchdog = time.AfterFunc(abandonedAfter, l.stop)
 	go func() {
@@ -74,7 +74,10 @@ func (l *listener) run() error {
 	if obstacle, err := pgwake.Find(ctx, conn, l.schema); err != nil || obstacle != pgwake.None {
 		return err
 	}
-	defer conn.Close(l.ctx) //nolint:errcheck // it only keeps the pool from using the session again
+	if _, limited := l.pool.(contract.LimitedPool); !limited {
+		pooled.Hijack() // the application and its handlers may need all of the pool
+	}
+	defer conn.Close(l.ctx) //nolint:errcheck // the session must not be used again
 	for {
 		if err := l.listen(conn); err != nil {
 			return err
@@ -129,22 +132,14 @@ func (l *listener) works() bool {
 	return !l.ended() && l.heardAt.After(l.armedAt)
 }
 
-// notePoll keeps the listener running, unless the pool needs its connection.
-func (l *listener) notePoll(now time.Time) {
+// notePoll keeps the listener running while there are polls and silences.
+func (l *listener) notePoll(now time.Time, silent bool) {
 	l.watchdog.Reset(abandonedAfter)
-	switch {
-	case freeConnections(l.pool) > 0:
-		l.fullSince = time.Time{}
-	case l.fullSince.IsZero():
-		l.fullSince = now
-	case now.Sub(l.fullSince) >= fullPoolPatience:
+	if silent {
+		l.lastSilent = now
+	} else if now.Sub(l.lastSilent) > unusedAfter {
 		l.stop()
 	}
-}
-
-func freeConnections(pool lendingPool) int {
-	stat := pool.Stat()
-	return int(stat.MaxConns() - stat.AcquiredConns())
 }
 
 // arm makes the next messages notify: once after the last message, and again if nothing was heard for a while. That

@@ -85,15 +85,13 @@ func (w *watch) prepareSleep(now time.Time) (sql string) {
 		w.stopListening()
 		return ""
 	}
+	silent := w.pace.slowing()
 	if s.listener != nil && !s.listener.ended() {
-		s.listener.notePoll(now)
-		if w.pace.slowing() && s.listener.arm(s.lastMoved, now) {
+		s.listener.notePoll(now, silent)
+		if silent && s.listener.arm(s.lastMoved, now) {
 			return fmt.Sprintf(idleStateSQL, w.schema.Table("idle_state"), now.After(s.nextDigest))
 		}
-		return ""
-	}
-	mayStart := s.listener == nil || s.listener.mayRestart()
-	if mayStart && w.pace.slowing() && freeConnections(s.pool) > 1 {
+	} else if silent && (s.listener == nil || s.listener.mayRestart()) {
 		s.listener = startListener(s.pool, w.schema, w.signalLeader)
 	}
 	return ""
@@ -124,7 +122,7 @@ func (w *watch) recordSleep(asked, moved bool) {
 	}
 }
 
-// stopListening gives the listener's connection back. The caller holds mu.
+// stopListening ends the listener. The caller holds mu.
 func (w *watch) stopListening() {
 	if s := &w.sleep; s.listener != nil {
 		s.listener.stop()

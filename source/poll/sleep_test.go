@@ -57,6 +57,7 @@ const (
 	anArming      = "'test'::"
 	aTimerSearch  = "next_timer("
 	aRosterRead   = "AS roster"
+	aLookForDue   = "RECURSIVE earliest"
 )
 
 // A sleeping relay's pause is longer than this, and that of any other is much shorter.
@@ -139,7 +140,7 @@ func (s *sleeper) expectWaking() (lastPoll time.Time) {
 	return lastPoll
 }
 
-const listenersSQL = `FROM pg_stat_activity WHERE datname = current_database() AND query LIKE '%LISTEN postrider_wake'`
+const listenersSQL = `FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'SET %LISTEN postrider_wake'`
 
 func (s *sleeper) listeners() int { return s.count(`SELECT count(*) ` + listenersSQL) }
 
@@ -199,7 +200,7 @@ func TestNoCommitNotifiesUnderSteadyLoad(t *testing.T) {
 		if armings == 0 && notified > 16 {
 			t.Fatalf("%d commits have notified", notified)
 		}
-		return notified == 0
+		return notified == 0 && s.listeners() == 0 // under load the relay needs no listener
 	})
 	s.awaitAll()
 }
@@ -274,22 +275,28 @@ func TestALostListenerIsReplaced(t *testing.T) {
 }
 
 // The application shares the pool, and needs all of it.
-func TestAFullPoolGetsTheListenersConnection(t *testing.T) {
+func TestTheListenerLeavesThePoolWhole(t *testing.T) {
 	s := startSleeper(t)
 	s.awaitSleep()
-	ctx, cancel := context.WithTimeout(t.Context(), maxWait)
-	defer cancel()
-	for range 4 {
-		conn, err := s.relayPool.Acquire(ctx)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer conn.Release()
-		var listens bool
-		if err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT pg_listening_channels())`).Scan(&listens); listens || err != nil {
-			t.Errorf("the application gets a session that listens: %v, %v", listens, err)
-		}
+	s.await("a relay that listens holds no connection of the pool", func() bool {
+		return s.relayPool.Stat().AcquiredConns() == 0 && s.listeners() == 1
+	})
+}
+
+func TestARetryReachesASleepingRelay(t *testing.T) {
+	s := startSleeper(t)
+	s.enqueue(1, "orders")
+	s.awaitAll()
+	s.awaitSleep()
+	s.exec(`INSERT INTO {s}.parked (route, shard, seq, state, due_at, replay, key, id, topic, created_at, type, content_type)
+		SELECT 'all', shard, seq, 'pending', now(), 1, key, id, topic, created_at, type, content_type FROM {s}.messages`)
+	retried := time.Now()
+	s.await("the relay looks at the message", func() bool { return len(s.statements.times(aLookForDue, retried)) > 0 })
+	looked := s.statements.times(aLookForDue, retried)[0]
+	if polls := slices.DeleteFunc(s.statements.times(aPoll, retried), looked.Before); len(polls) > 1 {
+		t.Errorf("that took %d polls", len(polls))
 	}
+	s.await("the message is sent again", func() bool { return s.count(`SELECT count(*) FROM {s}.parked`) == 0 })
 }
 
 func TestSomeRelaysNeverListen(t *testing.T) {

@@ -41,8 +41,8 @@ import (
 // Config holds the settings of a Store. Only Pool is required.
 type Config struct {
 	// Pool is the connection pool. Required. Each lease uses up to two connections at a time,
-	// and the store uses one more. If the pool is a *pgxpool.Pool of at least four connections, the
-	// store also keeps one for notifications, which it gives back when the pool has no other.
+	// and the store uses one more. If the pool is a *pgxpool.Pool of at least four connections, an
+	// idle store also keeps a connection for notifications, which does not count against the pool's size.
 	//
 	// Behind a pooler that shares sessions, the pool must not use named prepared statements: set
 	// pgx.QueryExecModeCacheDescribe. The search_path of the pool's role must not name a schema

@@ -169,7 +169,7 @@ func damageLikeKnex(t *testing.T, pool *pgxpool.Pool) {
 // harden changes functions as an administrator might. Their owner differs from that of the tables.
 func harden(t *testing.T, pool *pgxpool.Pool) *pgxpool.Pool {
 	exec(t, pool, textOf(t, pool, `SELECT string_agg(format('ALTER TABLE %s OWNER TO pg_database_owner', oid::regclass), ';')
-		FROM pg_class WHERE relnamespace = 'postrider'::regnamespace AND (relkind IN ('r', 'v') OR relname IN ('capture_last', 'wake_budget'))`))
+		FROM pg_class WHERE relnamespace = 'postrider'::regnamespace AND (relkind IN ('r', 'v') OR relname = 'capture_last')`))
 	exec(t, pool, `ALTER SCHEMA postrider OWNER TO pg_database_owner`)
 	for _, name := range []string{"enqueue", "takes_topic"} {
 		exec(t, pool, fmt.Sprintf(`ALTER FUNCTION postrider.%[1]s SECURITY DEFINER SET search_path = "a, b", pg_temp SET work_mem = '7MB';

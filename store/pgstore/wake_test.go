@@ -167,6 +167,43 @@ func TestAnArmedOutboxAllowsPreparedTransactions(t *testing.T) {
 	})
 }
 
+// One commit waits for a standby that is away. It must not hold the lock that notifying commits share.
+func TestAWaitForAStandbyBlocksNoOtherProducer(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	pool := migratedOn(t, pgtest.Server(t, "synchronous_standby_names=away", "synchronous_commit=local"))
+	exec(t, pool, armSQL)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go pool.Exec(ctx, `SET LOCAL synchronous_commit = on; SELECT postrider.enqueue('t', '')`) //nolint:errcheck
+	await(t, "a commit waits", func() bool {
+		return textOf(t, pool, `SELECT count(*)::text FROM pg_stat_activity WHERE wait_event = 'SyncRep'`) == "1"
+	})
+	exec(t, pool, `SET LOCAL lock_timeout = '1s'; SELECT postrider.enqueue('t', '')`)
+	if budget := textOf(t, pool, `SELECT coalesce(budget, 0)::text FROM postrider.idle_state(false)`); budget != "0" {
+		t.Errorf("a relay would sleep, with a budget of %s", budget)
+	}
+}
+
+// Somebody has given the tables and functions to the role that migrates, but not the domains.
+func TestTheMigrationForWakingNeedsNoDomain(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	server := pgtest.Server(t)
+	pool := migratedOn(t, server)
+	exec(t, pool, pgwake.DisableSQL("postrider")+`; UPDATE postrider.meta SET value = '16' WHERE name = 'version';
+		DROP SEQUENCE postrider.wake_budget; DROP FUNCTION postrider.idle_state, postrider.inbox_claim;
+		CREATE ROLE deploy LOGIN; GRANT ALL ON SCHEMA postrider TO deploy; GRANT ALL ON ALL TABLES IN SCHEMA postrider TO deploy;
+		ALTER TABLE postrider.meta OWNER TO deploy`)
+	conn := mustAnswer[*pgx.Conn](t)(pgx.Connect(t.Context(), server.URL("postgres")))
+	defer conn.Close(context.Background()) //nolint:errcheck
+	exec(t, conn, `SET SESSION AUTHORIZATION deploy`)
+	mustAnswer[[]string](t)(pgstore.Migrate(t.Context(), conn, pgstore.Options{}))
+	if obstacle, err := pgwake.Find(t.Context(), conn, "postrider"); obstacle != pgwake.NoCheck {
+		t.Errorf("the obstacle is %q: %v", obstacle, err)
+	}
+}
+
 func TestAnArmedSubscriberAppliesMessages(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

@@ -1,6 +1,6 @@
 // Messages, and how JavaScript's values become their bytes and text.
 
-import { randomUUID } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { types } from 'node:util';
 
 /** A key. An integer becomes its digits. null and '' mean no key. */
@@ -146,10 +146,10 @@ export function formatUuid(bytes: Buffer, version: number): string {
 
 export const withDashes = (hex: string): string => hex.replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 
-/** Returns a UUID of version 7. Unlike randomBytes, randomUUID draws from a cache. */
 function newId(): string {
-  const time = Date.now().toString(16).padStart(12, '0');
-  return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`;
+  const bytes = randomBytes(16);
+  bytes.writeUIntBE(Date.now(), 0, 6);
+  return formatUuid(bytes, 7);
 }
 
 function text(value: unknown, name: string): string {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// MinConnections is the size of the smallest pool that can spare a connection for listening.
+	// MinConnections is the size of the smallest pool whose relay listens. A smaller one shows that connections are scarce.
 	MinConnections = 4
 	// TestEvery is how often a listener needs a sign that notifications still reach it.
 	TestEvery = 20 * time.Second
@@ -31,22 +31,28 @@ type Obstacle string
 const (
 	None        Obstacle = ""
 	NotMigrated Obstacle = "not migrated"
+	// NotifyRevoked means that the check calls a function that not everybody may call. Producers then fail.
+	NotifyRevoked Obstacle = "notify revoked"
 	// Intermediary means that the process id of the connection is not the server's. A pooler may then give
 	// the session to other clients, and with it the notifications.
 	Intermediary Obstacle = "intermediary"
 	TwoPhase     Obstacle = "two-phase commit"
+	Standbys     Obstacle = "synchronous standbys"
 	NoCheck      Obstacle = "no check"
 	NoPrivileges Obstacle = "no privileges"
 )
 
 const obstacleSQL = `SELECT CASE
 	WHEN budget IS NULL OR state IS NULL THEN '` + NotMigrated + `'
+	WHEN has_check AND NOT has_function_privilege('public', 'pg_catalog.pg_notify(text, text)', 'EXECUTE') THEN '` + NotifyRevoked + `'
 	WHEN pg_backend_pid() <> $4::bigint THEN '` + Intermediary + `'
 	WHEN current_setting('max_prepared_transactions') <> '0' THEN '` + TwoPhase + `'
-	WHEN NOT EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE contypid = to_regtype($3) AND conname = 'wake_relays') THEN '` + NoCheck + `'
+	WHEN current_setting('synchronous_standby_names') <> '' THEN '` + Standbys + `'
+	WHEN NOT has_check THEN '` + NoCheck + `'
 	WHEN NOT (has_sequence_privilege('public', budget, 'SELECT') AND has_sequence_privilege('public', budget, 'UPDATE')
 		AND has_function_privilege(state, 'EXECUTE')) THEN '` + NoPrivileges + `'
-	ELSE '' END FROM to_regclass($1) AS budget, to_regprocedure($2) AS state`
+	ELSE '' END FROM to_regclass($1) AS budget, to_regprocedure($2) AS state,
+		(SELECT count(*) > 0 FROM pg_catalog.pg_constraint WHERE contypid = to_regtype($3) AND conname = 'wake_relays') AS c (has_check)`
 
 // Find returns what keeps the connection from listening, or producers from notifying.
 func Find(ctx context.Context, conn *pgx.Conn, schema pgstore.Schema) (Obstacle, error) {
@@ -63,6 +69,11 @@ func Find(ctx context.Context, conn *pgx.Conn, schema pgstore.Schema) (Obstacle,
 func GrantSQL(schema pgstore.Schema) string {
 	return fmt.Sprintf("GRANT SELECT, UPDATE ON SEQUENCE %s TO PUBLIC; GRANT EXECUTE ON FUNCTION %s TO PUBLIC",
 		schema.Table("wake_budget"), schema.Table("idle_state"))
+}
+
+// DisableSQL stops all notifications.
+func DisableSQL(schema pgstore.Schema) string {
+	return fmt.Sprintf("ALTER DOMAIN %s DROP CONSTRAINT wake_relays", schema.Table("message_topic"))
 }
 
 // Listen subscribes the connection, which must not be used for anything else afterwards. The server ends its session
@@ -86,8 +97,8 @@ func Await(ctx context.Context, conn *pgx.Conn, schema pgstore.Schema) error {
 	}
 }
 
-// A notifying commit holds a lock that all others of the server need. So ours waits neither for the disk or a
-// standby, nor long for that lock.
+// A notifying commit holds a lock that all others of the server need. So ours does not wait for the disk,
+// and not long for that lock.
 const briefCommitSQL = `SELECT set_config('synchronous_commit', 'off', true), set_config('lock_timeout', '1s', true)`
 
 // Arm makes the next messages notify. It also sends a test notification, in the same way as a message does.

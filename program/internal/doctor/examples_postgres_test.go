@@ -184,5 +184,7 @@ func wakeExamples() []example {
 		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.NoCheck }},
 		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.NoPrivileges }},
 		{onPostgres, "wake", func(f *facts) { f.wake.is = unheard }},
+		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.Standbys }},
+		{onPostgres, "wake", func(f *facts) { f.wake.is = pgwake.NotifyRevoked }},
 	}
 }

@@ -48,10 +48,13 @@ func checkWake(f *facts) []Finding {
 	const polls = "the first message after a silence waits for a poll, because "
 	c := f.Config
 	switch {
-	case f.wantsStream():
-		return nil
 	case f.wake.err != nil:
 		return cannotTell(f.wake.err)
+	case f.wake.is == pgwake.NotifyRevoked:
+		return wrong("PUBLIC may not call pg_notify, which the message tables use to wake relays. Roles without that privilege cannot enqueue.",
+			phrase.Say("Turn the notifications off, as the owner of the tables. Relays then poll:"), phrase.SQL(pgwake.DisableSQL(f.schema())))
+	case f.wantsStream():
+		return nil
 	case c.InFleet:
 		return fine(polls + "the relays of a fleet keep no connection for notifications")
 	case c.Limits.Connections < pgwake.MinConnections:
@@ -64,6 +67,8 @@ func checkWake(f *facts) []Finding {
 		return fine(polls + "a pooler or proxy may give the session that listens for notifications to other clients")
 	case pgwake.TwoPhase:
 		return fine(polls + "max_prepared_transactions is above 0, and a transaction that has notified cannot be prepared")
+	case pgwake.Standbys:
+		return fine(polls + "synchronous_standby_names is set, and a notifying commit that waits for a standby would block others")
 	case pgwake.NoCheck:
 		return fine(polls + "the domain message_topic lacks the check wake_relays, which notifies")
 	case unheard:

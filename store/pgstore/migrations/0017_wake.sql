@@ -44,13 +44,18 @@ GRANT SELECT, UPDATE ON SEQUENCE {{.Schema}}.wake_budget TO PUBLIC;
 --
 -- It is always true, and must never fail. So it calls only built-in functions: the server checks the privilege for
 -- each function, even in a branch that is not taken. A transaction that has notified cannot be prepared, and
--- cannot commit if the queue is full (PostgreSQL documentation, "NOTIFY"). nextval would change lastval().
+-- cannot commit if the queue is full (PostgreSQL documentation, "NOTIFY"). It would also keep the shared lock
+-- while it waits for a synchronous standby. nextval would change lastval().
 DO $wake$
+DECLARE
+	topic pg_catalog.pg_type := (SELECT t FROM pg_catalog.pg_type AS t WHERE oid = '{{.SchemaLiteral}}.message_topic'::pg_catalog.regtype);
 BEGIN
-	IF EXISTS (SELECT FROM pg_catalog.pg_proc WHERE pronamespace = 'pg_catalog'::pg_catalog.regnamespace
+	-- Relays can poll, so a missing privilege must not stop the upgrade.
+	IF NOT pg_catalog.pg_has_role(topic.typowner, 'USAGE') AND NOT pg_catalog.pg_has_role(session_user, topic.typowner, 'USAGE')
+		OR EXISTS (SELECT FROM pg_catalog.pg_proc WHERE pronamespace = 'pg_catalog'::pg_catalog.regnamespace
 		AND proname IN ('has_sequence_privilege', 'pg_sequence_last_value', 'current_setting', 'pg_notification_queue_usage', 'setval', 'pg_notify')
 		AND NOT pg_catalog.has_function_privilege('public', oid, 'EXECUTE'))
-		OR EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE contypid = '{{.SchemaLiteral}}.message_topic'::pg_catalog.regtype AND conname = 'wake_relays')
+		OR EXISTS (SELECT FROM pg_catalog.pg_constraint WHERE contypid = topic.oid AND conname = 'wake_relays')
 	THEN
 		RETURN;
 	END IF;
@@ -60,6 +65,7 @@ BEGIN
 		WHEN NOT pg_catalog.has_sequence_privilege('{{.SchemaLiteral}}.wake_budget'::pg_catalog.regclass, 'UPDATE') THEN true
 		WHEN pg_catalog.current_setting('transaction_read_only') = 'on' THEN true
 		WHEN pg_catalog.current_setting('max_prepared_transactions') <> '0' THEN true
+		WHEN pg_catalog.current_setting('synchronous_standby_names') <> '' THEN true
 		WHEN pg_catalog.pg_notification_queue_usage() > 0.5 THEN true
 		WHEN pg_catalog.setval('{{.SchemaLiteral}}.wake_budget', greatest(pg_catalog.pg_sequence_last_value('{{.SchemaLiteral}}.wake_budget') - 1, 0)) IS NULL THEN true
 		ELSE pg_catalog.pg_notify('postrider_wake', {{.SchemaText}}) IS NOT NULL
@@ -76,7 +82,9 @@ LANGUAGE plpgsql VOLATILE SET search_path = pg_catalog, pg_temp SET lock_timeout
 DECLARE
 	counter CONSTANT regclass := '{{.SchemaLiteral}}.wake_budget';
 BEGIN
-	IF has_sequence_privilege('public', counter, 'SELECT') AND has_sequence_privilege('public', counter, 'UPDATE') THEN
+	IF has_sequence_privilege('public', counter, 'SELECT') AND has_sequence_privilege('public', counter, 'UPDATE')
+		AND current_setting('synchronous_standby_names') = ''
+	THEN
 		budget := pg_sequence_last_value(counter);
 	END IF;
 	IF look THEN

@@ -49,11 +49,12 @@ func TestAProducerBehindAPoolerWakesTheProgram(t *testing.T) {
 	direct, owner := database(t)
 	p := newPost(t, direct, connect(t, pgbouncer.New(t, direct).URL("default_query_exec_mode=cache_describe")), "postrider")
 	p.expectWake("ok", "notifications wake a sleeping relay")
-	r := p.relay()
+	p.lease = "9s"
+	r := p.relay("--limits-connections", "4")
 	programs.Eventually(t, "the relay sleeps", nil, func() error {
 		var asleep bool
 		err := owner.QueryRow(t.Context(), `SELECT coalesce(max(query_start) < now() - interval '600 ms', false) FROM pg_stat_activity
-			WHERE datname = current_database() AND query LIKE '%idle\_state"(%' AND pid <> pg_backend_pid()`).Scan(&asleep)
+			WHERE datname = current_database() AND application_name = 'postrider' HAVING bool_or(query LIKE '%LISTEN%')`).Scan(&asleep)
 		if err != nil || !asleep {
 			return fmt.Errorf("it has polled recently: %v", err)
 		}
@@ -79,6 +80,8 @@ func TestDoctorSaysWhyNothingWakesARelay(t *testing.T) {
 	mend := p.expectWake("warning", "revoked")
 	run(mend[len(mend)-1])
 	p.expectWake("ok", "notifications wake a sleeping relay")
-	run(`ALTER DOMAIN postrider.message_topic DROP CONSTRAINT wake_relays`)
+	run(`REVOKE EXECUTE ON FUNCTION pg_notify FROM PUBLIC`)
+	mend = p.expectWake("error", "cannot enqueue")
+	run(mend[len(mend)-1])
 	p.expectWake("ok", "lacks the check")
 }

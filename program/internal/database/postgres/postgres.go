@@ -17,6 +17,7 @@ import (
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/adopted"
 	"github.com/postrider/postrider/internal/db/captured"
 	"github.com/postrider/postrider/internal/db/pginbox"
@@ -194,7 +195,7 @@ func (p *DB) Store(ctx context.Context, logger *slog.Logger) (store relay.Store,
 	if p.frugal != nil {
 		return p.fleetStore()
 	}
-	reads := poll.Config{Pool: p.Pool, Schema: p.Schema}
+	reads := poll.Config{Pool: limitedPool{p.Pool}, Schema: p.Schema}
 	if p.stream, err = p.openStream(ctx, logger); err != nil {
 		return nil, err
 	}
@@ -203,6 +204,13 @@ func (p *DB) Store(ctx context.Context, logger *slog.Logger) (store relay.Store,
 	}
 	return poll.New(reads)
 }
+
+// limitedPool keeps the connection for notifications within limits.connections.
+type limitedPool struct{ *pgxpool.Pool }
+
+var _ contract.LimitedPool = limitedPool{}
+
+func (limitedPool) LimitsAllConnections() {}
 
 // idlePoll is the pause between two polls of an idle database in a fleet.
 const idlePoll = time.Second
