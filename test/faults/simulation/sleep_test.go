@@ -16,14 +16,15 @@ import (
 // sleepingPause is the pause between two polls of a sleeping relay on PostgreSQL.
 const sleepingPause = 950 * time.Millisecond
 
-// AwaitChange is PostgreSQL's own. In memory it imitates those polls, and is as late as they may be. So a relay
+// AwaitChange is PostgreSQL's own. For some plans in fake time it imitates those polls, and is as late as they may be. So a relay
 // that relies on it breaks the rules for timers, pauses or joining if it waits when it should not.
 func (s *store) AwaitChange(ctx context.Context, since time.Time) {
 	if watcher, ok := s.inner.(contract.ChangeWatcher); ok {
 		watcher.AwaitChange(ctx, since)
 		return
 	}
-	for s.p.w.backend.name == "memory" && s.p.connected() && s.isCalm() && backoff.Pause(ctx, sleepingPause) {
+	imitates := s.p.w.fakeTime && s.p.w.plan.Seed%8 == 0 // it nearly doubles the time of a plan
+	for imitates && s.p.connected() && s.isCalm() && backoff.Pause(ctx, sleepingPause) {
 		s.p.w.note("AwaitChange", true)
 	}
 }
