@@ -64,7 +64,7 @@ func checkWake(f *facts) []Finding {
 	case pgwake.NotMigrated:
 		return fine(polls + "the migration 0017_wake is left out")
 	case pgwake.Intermediary:
-		return fine(polls + "a pooler or proxy may give the session that listens for notifications to other clients",
+		return fine(polls+"a pooler or proxy may give the session that listens for notifications to other clients",
 			phrase.Say("Optional: give relays a direct URL as their database. direct_database is not used for notifications."))
 	case pgwake.TwoPhase:
 		return fine(polls + "max_prepared_transactions is above 0, and a transaction that has notified cannot be prepared")
