@@ -166,6 +166,7 @@ func TestSettingsPageTellsDefaults(t *testing.T) {
 			if got != nil {
 				got.HTTPSet, got.RetentionSet = want.HTTPSet, want.RetentionSet
 				got.ParkedPendingSet, got.Routes[0].MaxAttemptsSet = false, false
+				got.MaxPollIntervalSet = false
 			}
 			if !reflect.DeepEqual(got, want) {
 				t.Errorf("%s: %s is not the program's default %v", r.key(), literal[0], problems)
