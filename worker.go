@@ -140,6 +140,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		running.Go(func() {
 			if awaitTables(ctx, own, w.plan.Schema, w.options.Logger) {
 				relayErr = r.Run(ctx)
+				stop()
 			}
 		})
 	}

@@ -63,6 +63,12 @@ type Erasable[Store any] interface {
 	Eraser() Store
 }
 
+// Reshardable is an optional interface of an admin.Store. "postrider reshard" requires it. Store is reshard.Store.
+type Reshardable[Store any] interface {
+	// Resharder returns the store's operations for more shards.
+	Resharder() Store
+}
+
 // Vacuumer is an optional interface of an erasure.Store whose file keeps deleted data. "postrider erase" asks for it.
 type Vacuumer interface {
 	// Vacuum rewrites the file without that data.

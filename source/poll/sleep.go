@@ -157,12 +157,13 @@ func (w *watch) allRest() bool {
 // AwaitChange blocks while the store's polls show that the roster is as it was at since, and that no timer is due
 // soon. It returns at once if they do not look at that. Applications do not need it.
 func (s *Store) AwaitChange(ctx context.Context, since time.Time) {
-	if s.shards.Load() == 0 {
+	w := s.watch.Load()
+	if w == nil {
 		return
 	}
-	s.watch.mu.Lock()
-	calm := s.watch.sleep.calm
-	s.watch.mu.Unlock()
+	w.mu.Lock()
+	calm := w.sleep.calm
+	w.mu.Unlock()
 	if calm == nil || calm.began.After(since) {
 		return
 	}

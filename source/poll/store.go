@@ -31,6 +31,7 @@ import (
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/outdated"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/db/reshard"
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/relay"
@@ -84,9 +85,8 @@ type Store struct {
 	lockWaits chan struct{}
 	firer     any
 
-	opening sync.Once
-	watch   *watch       // set by opening
-	shards  atomic.Int64 // 0 until watch is set
+	opening sync.Mutex
+	watch   atomic.Pointer[watch] // for the number of shards that was read last; nil before that
 
 	mu    sync.Mutex
 	stood map[pgstore.RouteShard]*pgstore.Stood // last state of leases whose cursor row was deleted
@@ -99,6 +99,7 @@ type Store struct {
 
 	cleanMu sync.Mutex
 	cleaner *pgstore.Cleaner // created at first use
+	cleans  *watch           // whose shards the cleaner has
 }
 
 // lockWaitsAtOnce is how many calls may wait in the server for a cursor's row. It is enough for one
@@ -165,8 +166,11 @@ func (s *Store) Idle() bool { return s.pace.idle() }
 
 // Shards reads the number of shards from the database. It returns pgstore.ErrNoSchema if
 // tables are missing or incomplete. It returns pgstore.ErrNewerSchema if a later version has
-// migrated the tables and this version cannot use them.
+// migrated the tables and this version cannot use them. It also fails while `postrider reshard` runs.
 func (s *Store) Shards(ctx context.Context) (int, error) {
+	if reshard.Running(ctx, s.cfg.Pool, s.cfg.Schema.Name()) {
+		return 0, outdated.Resharding{}
+	}
 	status, err := pgstore.CheckSchema(ctx, s.cfg.Pool, s.cfg.Schema)
 	err = outdated.Tolerate(err)
 	if errors.Is(err, pgstore.ErrNoSchema) {
@@ -175,27 +179,29 @@ func (s *Store) Shards(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, markUnreachable(err)
 	}
-	s.opening.Do(func() {
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	if known := s.watch.Load(); known == nil || known.shards() != status.Shards {
 		w := newWatch(s.cfg.Pool, s.cfg.Schema, status.Shards, s.pace)
 		w.sleep = sleep{pool: lenderOf(s.cfg, s.pace), stream: s.cfg.Stream}
 		// The first poll takes all sequences for changed, and so voids earlier inspections. If it
 		// fails here, the leases' first poll does that, or reports the error.
 		_, _ = w.poll(ctx, w.sql)
 		w.firstOrigins = slices.Clone(w.lastResult.origins)
-		s.watch = w
-	})
-	s.shards.Store(int64(status.Shards))
+		s.watch.Store(w)
+	}
 	return status.Shards, nil
 }
 
 // opened returns the number of shards and the watch. It calls Shards if nobody has yet.
 func (s *Store) opened(ctx context.Context) (int, *watch, error) {
-	if s.shards.Load() == 0 {
+	if s.watch.Load() == nil {
 		if _, err := s.Shards(ctx); err != nil {
 			return 0, nil, err
 		}
 	}
-	return int(s.shards.Load()), s.watch, nil
+	w := s.watch.Load()
+	return w.shards(), w, nil
 }
 
 // Acquire takes the lease of one shard of one route. It returns relay.ErrHeld if another relay
@@ -288,8 +294,8 @@ func (f wakingFirer) Fire(ctx context.Context) (timers.Pass, error) {
 		return pass, err
 	}
 	s.pace.noteMessages()
-	if s.shards.Load() > 0 {
-		s.watch.signalLeader()
+	if w := s.watch.Load(); w != nil {
+		w.signalLeader()
 	}
 	return pass, err
 }
@@ -298,12 +304,12 @@ func (f wakingFirer) Fire(ctx context.Context) (timers.Pass, error) {
 func (s *Store) Clean(ctx context.Context, keep relay.Retention) (relay.Cleaned, error) {
 	s.cleanMu.Lock()
 	defer s.cleanMu.Unlock()
-	if s.cleaner == nil {
-		shards, err := s.Shards(ctx)
-		if err != nil {
-			return relay.Cleaned{}, err
-		}
-		s.cleaner = pgstore.NewCleaner(s.cfg.Pool, s.cfg.Schema, shards)
+	shards, w, err := s.opened(ctx)
+	if err != nil {
+		return relay.Cleaned{}, err
+	}
+	if s.cleans != w {
+		s.cleaner, s.cleans = pgstore.NewCleaner(s.cfg.Pool, s.cfg.Schema, shards), w
 	}
 	return s.cleaner.Clean(ctx, keep)
 }

@@ -151,6 +151,8 @@ func newWatch(db pgstore.DB, schema pgstore.Schema, shards int, pace *pace) *wat
 		sql:        sql, sqlWithParked: sql + fmt.Sprintf(anyTimedSQL, schema.Table("parked"))}
 }
 
+func (w *watch) shards() int { return len(w.reads) }
+
 func (w *watch) add(l *lease) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -13,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/postrider/postrider/internal/db/reshard"
 	"github.com/postrider/postrider/internal/db/sqltx"
 	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
@@ -37,9 +39,10 @@ var (
 )
 
 // Insert sends all messages in one round trip. The first Insert on a connection needs a second one,
-// to look up the number of shards. The error wraps ErrNoSchema if the tables are missing.
+// to look up the number of shards. After `postrider reshard`, a connection learns the new number within
+// a minute, and the server forwards its messages until then. The error wraps ErrNoSchema if the tables are missing.
 func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error {
-	logs, err := p.insertStatements(ctx, tx)
+	known, err := p.layout(ctx, tx)
 	if err != nil {
 		return err
 	}
@@ -50,11 +53,14 @@ func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error
 		if err != nil {
 			return err
 		}
-		batch.Queue(logs[stored.Shard(m.Key, len(logs))], args...)
+		batch.Queue(known.inserts[stored.Shard(m.Key, len(known.inserts))], args...)
+	}
+	if time.Since(known.readAt) > layoutValidFor {
+		batch.Queue(reshard.CountsSQL, p.Schema.Name()).QueryRow(func(row pgx.Row) error { return known.scan(row, p.Schema) })
 	}
 	err = tx.SendBatch(ctx, &batch).Close()
 	if sqlState(err) == undefinedObject {
-		p.forgetStatements(tx) // the tables were replaced
+		delete(p.connectionCache(tx), p.cacheKey()) // the tables were replaced
 	}
 	return err
 }
@@ -103,64 +109,72 @@ func timeArg(t time.Time) any {
 	return t.UTC()
 }
 
-const (
-	// insertSQL is the INSERT of the function enqueue, without the cost of a function. The key's
-	// type exists only for the right number of shards. So another number leads to an error,
-	// and never to a wrong shard. The statement names all types. Otherwise a parameter would get
-	// the type of its column. That is a domain, which drivers do not know.
-	insertSQL = `INSERT INTO %[1]s.log_%[2]d (topic, payload, key, type, headers, content_type, not_before, expires, id)
-		VALUES ($1::pg_catalog.text, $2::pg_catalog.bytea, $3::pg_catalog.text::%[1]s.key_of_%[3]d_shards, $4::pg_catalog.text,
+// insertSQL is the INSERT of the function enqueue, without the cost of a function. The expression for the
+// key names a type that records the number of shards. So another number leads to an error,
+// and never to a wrong shard. The statement names all types. Otherwise a parameter would get
+// the type of its column. That is a domain, which drivers do not know.
+const insertSQL = `INSERT INTO %s.log_%d (topic, payload, key, type, headers, content_type, not_before, expires, id)
+		VALUES ($1::pg_catalog.text, $2::pg_catalog.bytea, %s, $4::pg_catalog.text,
 			$5::pg_catalog.text::pg_catalog.json, $6::pg_catalog.text, $7::pg_catalog.timestamptz, $8::pg_catalog.timestamptz, $9::pg_catalog.uuid)`
-
-	// shardsSQL needs no rights on any table.
-	shardsSQL = `SELECT pg_catalog.substr(t.typname::pg_catalog.text, 8, pg_catalog.length(t.typname::pg_catalog.text) - 14)::pg_catalog.int4
-		FROM pg_catalog.pg_type AS t JOIN pg_catalog.pg_namespace AS n ON n.oid OPERATOR(pg_catalog.=) t.typnamespace
-		WHERE n.nspname OPERATOR(pg_catalog.=) $1::pg_catalog.text AND t.typname::pg_catalog.text OPERATOR(pg_catalog.~) '^key_of_[0-9]+_shards$'`
-)
 
 // undefinedObject is PostgreSQL's code for a type that does not exist.
 const undefinedObject = "42704"
 
-// insertStatement returns the statement that inserts into one of so many shards.
-func (s Schema) insertStatement(shard, shards int) string {
-	return fmt.Sprintf(insertSQL, s.quoted(), shard, shards)
+// insertStatement returns the statement that inserts into a shard. key is an expression for $3.
+func (s Schema) insertStatement(shard int, key string) string {
+	return fmt.Sprintf(insertSQL, s.quoted(), shard, key)
 }
 
-// insertStatements returns the statements that insert into each shard's message table. It asks the
-// server once for each connection.
-func (p Pgx) insertStatements(ctx context.Context, tx pgx.Tx) ([]string, error) {
+// layoutValidFor is how long a connection uses a number of shards before it reads that again.
+const layoutValidFor = time.Minute
+
+// layout is what a connection knows about the message tables.
+type layout struct {
+	inserts []string // by shard
+	readAt  time.Time
+}
+
+// scan reads the result of reshard.CountsSQL.
+func (l *layout) scan(row pgx.Row, schema Schema) error {
+	var counts []int
+	if err := row.Scan(&counts); err != nil {
+		return fmt.Errorf("read the number of shards: %w", err)
+	}
+	if len(counts) == 0 {
+		return fmt.Errorf("%w (schema %s)", ErrNoSchema, schema.Name())
+	}
+	shards := slices.Max(counts)
+	keyType := reshard.FirstType(shards)
+	if len(counts) > 1 {
+		keyType = reshard.LaterType(shards)
+	}
+	l.inserts, l.readAt = make([]string, shards), time.Now()
+	for shard := range l.inserts {
+		l.inserts[shard] = schema.insertStatement(shard, "$3::pg_catalog.text::"+schema.quoted()+"."+keyType)
+	}
+	return nil
+}
+
+// layout asks the server only the first time on each connection.
+func (p Pgx) layout(ctx context.Context, tx pgx.Tx) (*layout, error) {
 	cache := p.connectionCache(tx)
-	if logs, ok := cache[p.cacheKey()].([]string); ok {
-		return logs, nil
+	if known, ok := cache[p.cacheKey()].(*layout); ok {
+		return known, nil
 	}
 	if conn := tx.Conn(); conn != nil { // in another encoding, the server would read another key
 		if name := conn.PgConn().ParameterStatus("client_encoding"); name != "UTF8" && name != "" {
 			return nil, clientEncodingError(name)
 		}
 	}
-	rows, err := tx.Query(ctx, shardsSQL, p.Schema.Name())
-	if err != nil {
-		return nil, fmt.Errorf("read the number of shards: %w", err)
+	known := &layout{}
+	if err := known.scan(tx.QueryRow(ctx, reshard.CountsSQL, p.Schema.Name()), p.Schema); err != nil {
+		return nil, err
 	}
-	counts, err := pgx.CollectRows(rows, pgx.RowTo[int])
-	if err != nil {
-		return nil, fmt.Errorf("read the number of shards: %w", err)
-	}
-	if len(counts) != 1 {
-		return nil, fmt.Errorf("%w (schema %s)", ErrNoSchema, p.Schema.Name())
-	}
-	logs := make([]string, counts[0])
-	for shard := range logs {
-		logs[shard] = p.Schema.insertStatement(shard, len(logs))
-	}
-	cache[p.cacheKey()] = logs
-	return logs, nil
+	cache[p.cacheKey()] = known
+	return known, nil
 }
 
-// forgetStatements makes insertStatements ask the server again.
-func (p Pgx) forgetStatements(tx pgx.Tx) { delete(p.connectionCache(tx), p.cacheKey()) }
-
-// connectionCache returns what insertStatements has found out about the transaction's connection.
+// connectionCache returns what layout has found out about the transaction's connection.
 func (p Pgx) connectionCache(tx pgx.Tx) map[string]any {
 	if conn := tx.Conn(); conn != nil {
 		return conn.PgConn().CustomData()
@@ -258,8 +272,8 @@ func explainOtherDatabase(err error) error {
 // transaction does not identify its database.
 type DirectSQL struct {
 	Schema Schema
-	// Shards is the number of shards that the tables have. Required. A wrong number causes an
-	// error, and never puts a message into the wrong shard.
+	// Shards is the number of shards that the tables have, or had before `postrider reshard`. Required.
+	// Another number causes an error, and never puts a message into the wrong shard.
 	Shards int
 }
 
@@ -282,6 +296,13 @@ func (s DirectSQL) Insert(ctx context.Context, tx outbox.SQLTx, msgs []outbox.Me
 	return err
 }
 
+// checkedKey returns an expression for the key, which fails unless one of the two types records s.Shards.
+// The second cast is resolved only if it is reached.
+func (s DirectSQL) checkedKey() string {
+	const checked = `CASE WHEN coalesce(pg_catalog.to_regtype(%s), %s::pg_catalog.text::pg_catalog.regtype) IS NOT NULL THEN $3::pg_catalog.text END`
+	return fmt.Sprintf(checked, escapeLiteral(s.Schema.Table(reshard.FirstType(s.Shards))), escapeLiteral(s.Schema.Table(reshard.LaterType(s.Shards))))
+}
+
 func (s DirectSQL) insert(ctx context.Context, tx outbox.SQLTx, m *outbox.Message) error {
 	args, err := messageArgs(m.ID.String(), m)
 	if err != nil {
@@ -291,7 +312,7 @@ func (s DirectSQL) insert(ctx context.Context, tx outbox.SQLTx, m *outbox.Messag
 	if strings.ContainsFunc(m.Key, func(r rune) bool { return r > unicode.MaxASCII }) {
 		return AnySQL{s.Schema}.call(ctx, tx, s.Schema.sql(enqueueSQL), args...)
 	}
-	_, err = tx.ExecContext(ctx, s.Schema.insertStatement(stored.Shard(m.Key, s.Shards), s.Shards), args...)
+	_, err = tx.ExecContext(ctx, s.Schema.insertStatement(stored.Shard(m.Key, s.Shards), s.checkedKey()), args...)
 	if code := sqlState(err); code == "42P01" || code == undefinedObject { // no such table, no such type
 		return fmt.Errorf("%w (schema %s); if they exist, they do not have %d shards: %s: %w", ErrNoSchema, s.Schema.Name(), s.Shards, shardsAdvice, err)
 	}

@@ -31,6 +31,8 @@ var finders = []finder{
 	findCaptured,
 	findOutdatedTriggers,
 	findUnrecordedAdoptions,
+	findUnservedShards,
+	findMissingForwarding,
 }
 
 // readOnlySQL ignores a setting of this role or session, because relays may have another role.

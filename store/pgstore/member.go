@@ -1,30 +1,36 @@
 package pgstore
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/outdated"
 	"github.com/postrider/postrider/relay"
 )
 
 const (
 	// rosterSQL returns three kinds of rows: the relays at work, the paused routes (paused is
-	// true), and the version that a program must know to use the tables (paused is null). young
-	// is true while a relay's row has more than two thirds of its time left. A row that lasts
+	// true), and the version that a program must know to use the tables (paused is null; its
+	// routes have the number of shards). young is true while a relay's row has more than two thirds of its time left. A row that lasts
 	// longer than relays ask for is left out. Somebody wrote it by hand, or the server's clock
 	// was wrong.
 	rosterSQL = `SELECT name, routes, young, paused FROM (
 			SELECT owner AS name, routes, joined_at, expires > clock_timestamp() + $1 * interval '1 microsecond' * 2 / 3 AS young, false AS paused
 			FROM {s}.member WHERE expires > clock_timestamp() AND expires < clock_timestamp() + interval '1 day' + $1 * interval '1 microsecond'
 			UNION ALL SELECT name, NULL, NULL, false, true FROM {s}.route WHERE paused_at IS NOT NULL
-			UNION ALL SELECT value, NULL, NULL, false, NULL FROM {s}.meta WHERE name = 'compatible_from') AS roster
+			UNION ALL SELECT value, ARRAY(SELECT value FROM {s}.meta WHERE name = 'shards'), NULL, false, NULL
+				FROM {s}.meta WHERE name = 'compatible_from') AS roster
 		ORDER BY joined_at, name`
 
 	// joinSQL also deletes old rows of other relays. It leaves them for a minute after they
@@ -93,7 +99,7 @@ func readRoster(ctx context.Context, db DB, schema Schema, self relay.Member, tt
 	var paused *bool
 	_, err = pgx.ForEachRow(rows, []any{&name, &serves, &young, &paused}, func() error {
 		if paused == nil {
-			return checkCompatible(name)
+			return cmp.Or(checkCompatible(name), checkShards(contract.Shards(ctx), serves))
 		}
 		if *paused {
 			roster.Paused = append(roster.Paused, name)
@@ -107,6 +113,15 @@ func readRoster(ctx context.Context, db DB, schema Schema, self relay.Member, tt
 		return nil
 	})
 	return roster, known, fresh, err
+}
+
+// checkShards returns an error if the relay serves another number of shards than meta has. Either may be unknown.
+func checkShards(served int, stored []string) error {
+	shards, _ := strconv.Atoi(strings.Join(stored, ""))
+	if served == 0 || shards == 0 || shards == served {
+		return nil
+	}
+	return outdated.Resharded{From: served, To: shards}
 }
 
 // Leave removes the relay's registration. See relay.Sharer. Applications do not need it.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/postrider/postrider/internal/db/outdated"
 	"github.com/postrider/postrider/internal/db/pgtx"
+	"github.com/postrider/postrider/internal/db/reshard"
 )
 
 // DefaultShards is the number of shards of a new store.
@@ -31,8 +33,9 @@ const minServer = 140000
 // Options configures Migrate, MigrateInbox, Script and RolesScript. The zero value is ready to use.
 type Options struct {
 	Schema Schema // DefaultSchema if empty
-	// Shards is the number of shards of a new store, from 1 to MaxShards. It cannot be changed
-	// later. 0 means DefaultShards for a new store, and the current number for an existing one.
+	// Shards is the number of shards of a new store, from 1 to MaxShards. Only `postrider reshard`
+	// changes it later; Migrate then accepts the earlier number with a warning. 0 means DefaultShards
+	// for a new store, and the current number for an existing one.
 	Shards int
 	// Timeout is how long Migrate keeps trying while other transactions hold locks that it
 	// needs. The default is DefaultMigrateTimeout.
@@ -218,7 +221,7 @@ func (h history) attempt(ctx context.Context, tx pgx.Tx, opts Options) (applied 
 		return nil, err
 	}
 	opts.From = status.Version
-	if opts.Shards, err = opts.shards(status.Shards); err != nil || status.Version > len(h) {
+	if opts.Shards, err = opts.presentShards(ctx, tx, status.Shards); err != nil || status.Version > len(h) {
 		return nil, err
 	}
 	if len(status.Taken) > 0 {
@@ -284,11 +287,26 @@ func (m migration) run(ctx context.Context, tx pgx.Tx, schema Schema, shards int
 	return nil
 }
 
+// presentShards is like shards, but accepts a number that the store had before a reshard.
+func (o Options) presentShards(ctx context.Context, tx pgx.Tx, has int) (int, error) {
+	shards, mismatch := o.shards(has)
+	if mismatch == nil {
+		return shards, nil
+	}
+	counts, err := reshard.Counts(ctx, tx, o.Schema.Name())
+	if !slices.Contains(counts, o.Shards) {
+		return 0, cmp.Or(err, mismatch)
+	}
+	cmp.Or(o.Logger, slog.Default()).WarnContext(ctx, "the option for shards has no effect, because the outbox was resharded",
+		"option", o.Shards, "shards", has, "fix", fmt.Sprintf("set it to %d, or remove it", has))
+	return has, nil
+}
+
 // shards returns the number of shards. has is the number that the store has already, or 0.
 func (o Options) shards(has int) (int, error) {
 	switch {
 	case has != 0 && o.Shards != 0 && o.Shards != has:
-		return 0, fmt.Errorf("shards: the outbox was created with %d, which cannot be changed to %d", has, o.Shards)
+		return 0, fmt.Errorf("shards: the outbox has %d, which cannot be changed to %d by a migration: omit the option, or run 'postrider reshard'", has, o.Shards)
 	case has != 0:
 		return has, nil
 	case o.Shards == 0:

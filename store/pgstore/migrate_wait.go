@@ -46,7 +46,7 @@ const holdersSQL = `SELECT coalesce(l.pid, 0), coalesce(p.gid, ''), coalesce(a.a
 	ORDER BY coalesce(a.xact_start, p.prepared), l.pid LIMIT 5`
 
 // readHolders returns the transactions that were open during the whole attempt and hold locks.
-func readHolders(ctx context.Context, db DB, schema Schema, took time.Duration) ([]Holder, error) {
+func readHolders(ctx context.Context, db Querier, schema Schema, took time.Duration) ([]Holder, error) {
 	rows, err := db.Query(ctx, holdersSQL, schema.quoted(), schema.Name(), took.Microseconds())
 	if err == nil {
 		var holders []Holder

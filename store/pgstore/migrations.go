@@ -20,9 +20,10 @@ var migrationFiles embed.FS
 // Programs of the version before keep running during a migration. So a migration may add tables,
 // columns with a default, indexes on small tables, functions, and wider checks. It must accept
 // everything that an application of an earlier version sends. So these stay: the columns that
-// applications insert into, the name of the key's type, and the arguments of the functions. A
-// migration must not read or rewrite a whole message table, because enqueueing would wait that
-// long. Add each migration to dumpVersionSQL, and an optional one to takenNamesSQL. Then update the packages
+// applications insert into, the name of the key's type, and the arguments of the functions. After a
+// reshard, that name cannot be derived from .Shards. A migration must not read or rewrite a whole
+// message table, because enqueueing would wait that long.
+// Add each migration to dumpVersionSQL, and an optional one to takenNamesSQL. Then update the packages
 // (TestPackagedSchema).
 //
 // The program reads two lines of comment in each file:

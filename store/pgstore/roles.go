@@ -61,8 +61,9 @@ func (r Roles) validate() error {
 // a migration. It changes neither owner nor privileges of an application's objects in the schema. If there
 // are any, the schema keeps its owner, and the script only adds the roles' privileges on it.
 //
-// It uses only Schema, Shards and NoTransaction from opts. Shards must match the schema's number of
-// shards; 0 means DefaultShards. With a wrong number, the script fails and changes nothing.
+// It uses only Schema, Shards and NoTransaction from opts. Shards must be the schema's number of
+// shards, or one that it had before a reshard; 0 means DefaultShards.
+// With a wrong number, the script fails and changes nothing.
 func RolesScript(opts Options, roles Roles) (string, error) {
 	errs := []error{opts.validate(), roles.validate()}
 	if name := opts.Schema.Name(); name == "public" || unsafeInScript(name) {
@@ -121,8 +122,8 @@ func RolesScript(opts Options, roles Roles) (string, error) {
 	}
 	return fillTemplate(t, map[string]any{
 		"Begin": opts.begin(), "End": opts.end(), "Schema": opts.Schema.quoted(), "SchemaLiteral": quoteLiteral(opts.Schema.quoted()),
-		"KeyType": quoteLiteral(fmt.Sprintf("%s.key_of_%d_shards", opts.Schema.quoted(), shards)),
-		"Logs":    logs, "LogList": strings.Join(logs, ", "), "SequenceList": strings.Join(sequences, ", "),
+		"ShardCounts": shardCountsSQL, "IsForward": isForwardSQL,
+		"Logs": logs, "LogList": strings.Join(logs, ", "), "SequenceList": strings.Join(sequences, ", "),
 		"Relations": "'" + strings.Join(relations, "', '") + "'", "Functions": strings.Join(versions, ",\n\t\t"), "DumpVersion": dumpVersionSQL, "TableList": strings.Join(tables, ", "),
 		"Literals": literals, "All": strings.Join(quoted[1:], ", "), "AllLiteral": quoteLiteral(strings.Join(quoted[1:], ", ")),
 		"Owner": quoted[0], "Writer": quoted[1], "Relay": quoted[2], "Viewer": quoted[3], "Operator": quoted[4], "Consumer": quoted[5],

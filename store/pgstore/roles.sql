@@ -13,16 +13,22 @@ DECLARE
 	version    int;
 	relations  name[] := ARRAY[{{.Relations}}];
 	functions  oid[];
+	counts     int[];
 BEGIN
-	IF to_regtype('{{.KeyType}}') IS NULL THEN
+	schema_oid := to_regnamespace('{{.SchemaLiteral}}');
+	counts := {{.ShardCounts}};
+	IF {{len .Logs}} <> ALL (counts) THEN
 		RAISE 'schema % has no tables, or not {{len .Logs}} shards: print this with --shards', '{{.SchemaLiteral}}';
 	END IF;
 	-- An application's objects may have our names. Ours are those of the schema's version, with our signatures.
-	schema_oid := '{{.SchemaLiteral}}'::regnamespace;
 	version := coalesce((SELECT value::int FROM {{.Schema}}.meta WHERE name = 'version'), {{.DumpVersion}});
 	relations := relations || ARRAY(SELECT name::name FROM (VALUES (12, 'timer'), (13, 'backfill'), (14, 'capture_last'), (17, 'wake_budget')) AS added (since, name) WHERE since <= version);
 	functions := ARRAY(SELECT ('{{.SchemaLiteral}}.' || signature)::regprocedure FROM (VALUES
 		{{.Functions}}) AS added (since, signature) WHERE since <= version);
+	-- So is what postrider reshard has added.
+	relations := relations || ARRAY(SELECT format(name, shard)::name
+		FROM generate_series({{len .Logs}}, counts[cardinality(counts)] - 1) AS shard, unnest('{log_%s,log_%s_seq}'::text[]) AS name);
+	functions := functions || ARRAY(SELECT oid FROM pg_proc WHERE pronamespace = schema_oid AND {{.IsForward}});
 	FOREACH role IN ARRAY ARRAY[{{range $i, $r := .Literals}}{{if $i}}, {{end}}{{$r}}{{end}}] LOOP
 		IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = role) THEN
 			EXECUTE format('CREATE ROLE %I NOLOGIN', role);
@@ -60,7 +66,7 @@ BEGIN
 			WHERE relnamespace = schema_oid AND relkind IN ('r', 'p', 'v', 'S') AND relname = ANY (relations)
 		UNION ALL SELECT 'ROUTINE', oid::regprocedure::text, proowner FROM pg_proc WHERE oid = ANY (functions)
 		UNION ALL SELECT 'DOMAIN', oid::regtype::text, typowner FROM pg_type
-			WHERE typnamespace = schema_oid AND typtype = 'd' AND typname::text ~ '^(message_(time|topic|type|headers|payload)|key_of_{{len .Logs}}_shards)$'
+			WHERE typnamespace = schema_oid AND typtype = 'd' AND typname::text ~ '^(message_(time|topic|type|headers|payload)|(key_of|split_into)_[0-9]+_shards)$'
 		ORDER BY kind DESC -- a column's sequence changes its owner with the table
 	LOOP
 		IF one.owner <> quote_ident(role)::regrole AND (one.kind <> 'SEQUENCE' OR one.name ~ '(capture_last|wake_budget)"*$') THEN
@@ -148,6 +154,26 @@ GRANT UPDATE (closes, error, key, content_type, error_class, history) ON {{.Sche
 GRANT UPDATE (filter, note) ON {{.Schema}}.audit TO {{.Operator}};
 GRANT UPDATE (erased_at) ON {{.Schema}}.member TO {{.Operator}};
 GRANT DELETE ON {{.Schema}}.receipt TO {{.Operator}};
+
+-- Shards that postrider reshard has added get the privileges of the first one.
+DO $roles$
+DECLARE
+	schema_oid oid   := '{{.SchemaLiteral}}'::regnamespace;
+	counts     int[] := {{.ShardCounts}};
+	statement  text;
+BEGIN
+	FOR statement IN
+		SELECT format('GRANT %s %s ON %s.%s TO %s', a.privilege_type, granted.columns, '{{.SchemaLiteral}}', replace(c.relname, '0', shard::text), a.grantee::regrole)
+		FROM generate_series({{len .Logs}}, counts[cardinality(counts)] - 1) AS shard, pg_class AS c,
+			LATERAL (SELECT '', relacl UNION ALL SELECT format('(%I)', attname), attacl FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped) AS granted (columns, acl),
+			aclexplode(granted.acl) AS a
+		WHERE c.relnamespace = schema_oid AND c.relname IN ('log_0', 'log_0_seq')
+			AND pg_get_userbyid(a.grantee)::text IN ({{range $i, $r := slice .Literals 1}}{{if $i}}, {{end}}{{$r}}{{end}})
+	LOOP
+		EXECUTE statement;
+	END LOOP;
+END
+$roles$;
 
 -- A consumer that keeps its inbox here.
 GRANT SELECT, INSERT, DELETE ON {{.Schema}}.inbox TO {{.Consumer}};

@@ -89,12 +89,16 @@ func (h history) render(in scriptInput) (string, error) {
 		"Schema": in.schema, "Shards": in.shards, "WantedShards": in.wantedShards, "DefaultShards": DefaultShards,
 		"From": in.from, "Latest": len(h), "CompatibleFrom": h.compatibleFrom(len(h)), "Steps": steps,
 		"Inbox": in.inboxOnly, "Anchor": anchor, "Attempts": in.attempts, "LockWait": milliseconds(lockWait),
-		"Tables": strings.Join(tables, "|"), "Functions": names, "DumpVersion": dumpVersionSQL,
+		"Tables": strings.Join(tables, "|"), "Functions": names, "DumpVersion": dumpVersionSQL, "ShardCounts": shardCountsSQL,
 		"Required": h.required(), "Taken": takenNamesSQL, "TakenProblem": quoteLiteral(outdated.Taken), "TakenFix": quoteLiteral(outdated.TakenFix),
 		"Namesake":   strings.ReplaceAll(namesakeSQL, "{name}", "schema_name"),
 		"Attributes": attributesSQL + " AND pronamespace = schema_oid AND proname IN (" + names + ")",
 	})
 }
+
+// shardCountsSQL is reshard.CountsSQL for the scripts.
+const shardCountsSQL = `ARRAY(SELECT split_part(typname, '_', 3)::int FROM pg_type
+	WHERE typnamespace = schema_oid AND typname ~ '^(key_of|split_into)_[0-9]+_shards$' ORDER BY 1)`
 
 // dumpVersionSQL infers the version of a schema from its objects. Each migration needs a line, unless
 // it only replaces functions and so can run again. That of an optional migration has a signature, because
@@ -102,8 +106,9 @@ func (h history) render(in scriptInput) (string, error) {
 const dumpVersionSQL = `(SELECT max(number) FROM (VALUES (1, 'cursor.pos'), (2, 'enqueue_text'), (3, 'member.report'), (4, 'parked.history'),
 			(5, 'fleet.relay'), (7, 'cursor.destination'), (8, 'enqueue_message'), (9, 'member.erased_at'), (11, 'cursor.coverage'),
 			(12, 'fire_timers(timestamptz, timestamptz, integer, bigint, interval)'), (13, 'capture_functions(regclass, text, jsonb)'),
-			(14, 'capture_trigger(text, jsonb)'), (17, 'inbox_claim(text, uuid[])')) AS added (number, object)
+			(14, 'capture_trigger(text, jsonb)'), (17, 'inbox_claim(text, uuid[])'), (18, 'parked_shard_range')) AS added (number, object)
 		WHERE object IN (SELECT unnest(ARRAY[proname::text, ` + signatureSQL + `]) FROM pg_proc WHERE pronamespace = schema_oid
+			UNION ALL SELECT conname::text FROM pg_constraint WHERE connamespace = schema_oid
 			UNION ALL SELECT relname || '.' || attname FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid WHERE relnamespace = schema_oid))`
 
 // placeholders escapes what drivers and migration tools rewrite even inside quotes, and the script's

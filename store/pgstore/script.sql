@@ -12,6 +12,7 @@ DECLARE
 	schema_oid     pg_catalog.oid;
 	owner_role     pg_catalog.text;
 	shards         pg_catalog.int4;
+	shard_counts   pg_catalog.int4[]; -- the present number, and those before a reshard
 	version        pg_catalog.int4 := 0;
 	target         pg_catalog.int4 := {{.Latest}};
 	taken          pg_catalog.text[];
@@ -56,7 +57,8 @@ IF owner_role IS NULL OR to_regproc(schema_id || '.inbox_record') IS NULL THEN
 	steps := steps || {{(index .Steps 1).SQL}};
 END IF;
 {{else}}
-shards := (SELECT split_part(typname, '_', 3) FROM pg_type WHERE typnamespace = schema_oid AND typname ~ '^key_of_[0-9]+_shards$');
+shard_counts := {{.ShardCounts}};
+shards := shard_counts[cardinality(shard_counts)];
 IF owner_role IS NOT NULL THEN
 	EXECUTE 'SELECT jsonb_object_agg(name, value) FROM ' || schema_id || '.meta' INTO meta;
 	IF shards IS NULL AND meta ->> 'shards' IS NULL THEN
@@ -98,16 +100,19 @@ IF version < {{.From}} THEN
 END IF;
 {{- end}}
 {{- if .Shards}}
-IF shards <> {{.Shards}}{{if eq .WantedShards "0"}} AND version < {{.Latest}}{{end}} THEN
+IF shards <> {{.Shards}} AND (version < {{.Latest}}{{if ne .WantedShards "0"}} OR {{.Shards}} <> ALL (shard_counts){{end}}) THEN
 	RAISE USING MESSAGE = concat('the outbox has ', shards, ' shards, not {{.Shards}}: print this script again with the right --shards');
 END IF;
 shards := coalesce(shards, {{.Shards}});
 {{- else}}
-IF shards <> nullif({{.WantedShards}}, 0) THEN
-	RAISE USING MESSAGE = concat('the outbox was created with ', shards, ' shards, which cannot be changed: omit the option shards');
+IF shards <> nullif({{.WantedShards}}, 0) AND {{.WantedShards}} <> ALL (shard_counts) THEN
+	RAISE USING MESSAGE = concat('the outbox has ', shards, ' shards, which cannot be changed by a migration: omit the option shards, or run "postrider reshard"');
 END IF;
 shards := coalesce(shards, nullif({{.WantedShards}}, 0), {{.DefaultShards}});
 {{- end}}
+IF shards <> nullif({{.WantedShards}}, 0) THEN
+	RAISE WARNING USING MESSAGE = concat('the option for shards has no effect, because the outbox was resharded: set it to ', shards, ', or remove it');
+END IF;
 IF version = 0 AND {{.Namesake}} THEN
 	RAISE WARNING USING MESSAGE = concat('the schema has the same name as role ', schema_id, ', so tables that this role creates without a schema name land in the outbox''s schema'),
 		HINT = concat('ALTER ROLE ', schema_id, ' SET search_path = public, ', schema_id, ';');

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/postrider/postrider/internal/db/outdated"
+	"github.com/postrider/postrider/internal/db/reshard"
 )
 
 // ErrNoSchema means that the tables, or some of them, are missing.
@@ -146,11 +148,6 @@ const (
 		coalesce((SELECT value::int FROM {s}.meta WHERE name = 'compatible_from'), (SELECT value::int FROM {s}.meta WHERE name = 'version'), 0),
 		coalesce((SELECT value::int FROM {s}.meta WHERE name = 'shards'), 0)`
 
-	// shardsByTypeSQL reads the number of shards from the name of a type. It is for a schema whose
-	// meta somebody has emptied.
-	shardsByTypeSQL = `SELECT coalesce((SELECT substring(typname::text FROM 'key_of_([0-9]+)_shards')::int FROM pg_catalog.pg_type
-		WHERE typnamespace = $1::text::regnamespace AND typname::text ~ '^key_of_[0-9]+_shards$'), 0)`
-
 	missingPartsSQL = `SELECT coalesce(string_agg(name, ', ' ORDER BY name), '') FROM (
 		SELECT name FROM unnest($2::text[]) AS name WHERE to_regclass($1 || '.' || name) IS NULL
 		UNION ALL SELECT name FROM unnest($3::text[]) AS name WHERE NOT EXISTS (
@@ -187,16 +184,16 @@ func expectedObjects(shards, version int) (relations, functions []string) {
 // readVersion reads the version and the number of shards. The error is ErrIncomplete if
 // somebody has emptied meta.
 func readVersion(ctx context.Context, db rowQuerier, schema Schema) (status Status, err error) {
-	var shards int
+	var counts []int
 	err = db.QueryRow(ctx, schema.sql(versionSQL)).Scan(&status.Version, &status.CompatibleFrom, &status.Shards)
 	if err == nil && status.Version == 0 && status.Shards == 0 {
-		err = db.QueryRow(ctx, shardsByTypeSQL, schema.quoted()).Scan(&shards)
+		counts, err = reshard.Counts(ctx, db, schema.Name())
 	}
 	if err != nil {
 		return Status{}, fmt.Errorf("read the version of the outbox tables: %w", err)
 	}
-	if shards > 0 {
-		return Status{Shards: shards}, fmt.Errorf("%w: table %s is empty, %w", ErrIncomplete, schema.Table("meta"), errNoVersion)
+	if len(counts) > 0 {
+		return Status{Shards: slices.Max(counts)}, fmt.Errorf("%w: table %s is empty, %w", ErrIncomplete, schema.Table("meta"), errNoVersion)
 	}
 	return status, nil
 }

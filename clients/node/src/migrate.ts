@@ -9,7 +9,7 @@ import * as scripts from './schema.js';
 import { sleep } from './timers.js';
 
 interface MigrateOptions extends Options {
-  /** The number of shards of a new outbox, from 1 to 64. The default is 4. It cannot be changed later. */
+  /** The number of shards of a new outbox, from 1 to 64. The default is 4. `postrider reshard` adds more later. */
   shards?: number;
   /** Creates only the inbox, for a consumer with a database of its own. */
   inboxOnly?: boolean;

@@ -3,6 +3,7 @@ package outdated
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -35,6 +36,18 @@ func (e NotMigrated) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e NotMigrated) Unwrap() error { return e.Err }
 
+// Resharding means that the number of shards is being changed.
+type Resharding struct{}
+
+func (Resharding) Error() string { return "postrider reshard is running" }
+
+// Resharded means that the number of shards has changed since a relay read it.
+type Resharded struct{ From, To int }
+
+func (e Resharded) Error() string {
+	return fmt.Sprintf("the number of shards has changed from %d to %d, so this process must be restarted", e.From, e.To)
+}
+
 const (
 	// triggers is the migration that upgrades the triggers of captured and adopted tables.
 	triggers = "0014_triggers"
@@ -44,16 +57,21 @@ const (
 	calls = "0016_calls"
 	// wake is the one that lets producers wake a sleeping relay, and makes a worker's claim cheaper.
 	wake = "0017_wake"
+	// reshard is the one that prepares the tables for more shards.
+	reshard = "0018_reshard"
 )
 
 // optional names the migrations of PostgreSQL and MySQL that concern only a feature. Everything else works
 // without them, so a released package that migrates for itself can use a newer binary.
-var optional = []string{"0012_timers", "0013_capture", triggers, partitions, calls, wake, "0003_timers"}
+var optional = []string{"0012_timers", "0013_capture", triggers, partitions, calls, wake, reshard, "0003_timers"}
 
 // Consequence says what it means that these optional migrations are missing.
 func Consequence(missing []string) string {
 	const earlyKey = "a key does not wait for a call that is discarded during a deploy"
+	missing = slices.DeleteFunc(slices.Clone(missing), func(name string) bool { return name == reshard })
 	switch {
+	case len(missing) == 0:
+		return "postrider reshard is unavailable"
 	case slices.Equal(missing, []string{wake}):
 		return "the first message after a silence waits for a poll"
 	case slices.Equal(missing, []string{calls, wake}):

@@ -19,6 +19,7 @@ import (
 type cli struct {
 	Init    initCommand    `cmd:"" group:"setup" help:"Create a starter configuration file."`
 	Migrate migrateCommand `cmd:"" group:"setup" help:"Create, upgrade and check Postrider's tables."`
+	Reshard reshardCommand `cmd:"" group:"setup" help:"Add shards, so that more relays or workers can share a route."`
 	Adopt   adoptCommand   `cmd:"" group:"setup" help:"Take over an existing outbox table without application changes."`
 
 	Relay     relayCommand     `cmd:"" group:"run" help:"Deliver committed messages to their destinations."`

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -34,7 +35,7 @@ type migrateCommand struct {
 
 type migrateUp struct {
 	commonFlags
-	Shards  *int          `placeholder:"N" help:"Number of shards to distribute among relays. It cannot be changed later (default: 4)."`
+	Shards  *int          `placeholder:"N" help:"Number of shards for new tables, which limits how many relays share a route (default: 4)."`
 	Timeout time.Duration `placeholder:"DURATION" default:"5m" help:"How long to retry while other transactions hold locks on the tables (default: 5m)."`
 
 	InboxOnly     bool `help:"Create only the inbox's table and functions, for a consumer that enqueues nothing. You can add the other tables later."`
@@ -161,9 +162,12 @@ func (m *migrateUp) apply(p *process, ctx context.Context, c *config.Config, sha
 	if err != nil && !errors.Is(err, pgstore.ErrIncomplete) { // Migrate completes the tables, or says why not
 		return databases.TablesError(c, err)
 	}
-	if shards != 0 && before.Shards != 0 && shards != before.Shards {
-		return advice.Usage(fmt.Errorf("--shards %d: the tables were created with %d shards, which cannot be changed", shards, before.Shards),
-			fmt.Sprintf("remove --shards, or use --shards %d", before.Shards))
+	if shards != 0 && before.Shards != 0 && shards != before.Shards && !slices.Contains(shardCounts(ctx, db), shards) {
+		next := fmt.Sprintf("remove --shards, or use --shards %d", before.Shards)
+		if c.Database.Kind == config.Postgres && shards > before.Shards {
+			next += ". For more shards, use postrider reshard"
+		}
+		return advice.Usage(fmt.Errorf("--shards %d: the tables have %d shards, which cannot be changed by a migration", shards, before.Shards), next)
 	}
 	if m.Timeout < 0 {
 		return advice.Usage(fmt.Errorf("--timeout %s is negative", m.Timeout), "")

@@ -232,7 +232,7 @@ func (o *office) printRoutes(s *admin.Status, problems []adminview.Problem) erro
 	if n := len(s.Routes) - len(routes); n > 0 {
 		others = []string{"and " + phrase.Count(n, "more "+noun) + ":", "    " + o.config.Command("route list")}
 	}
-	return cmp.Or(t.flush(), printLines(o.p.Stdout, slices.Concat(others, trendLines(routes, problems), retentionLines(s), standbyLines(s))...))
+	return cmp.Or(t.flush(), printLines(o.p.Stdout, slices.Concat(others, trendLines(routes, problems), retentionLines(s), o.standbyLines(s))...))
 }
 
 func routeCells(s *admin.Status, r *admin.RouteStatus) []string {

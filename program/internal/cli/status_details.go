@@ -19,6 +19,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/backfill"
 	"github.com/postrider/postrider/program/internal/display"
+	"github.com/postrider/postrider/store/pgstore"
 )
 
 // trendLines returns an empty line and a line for each route with a trend, or nothing. It leaves out
@@ -51,8 +52,8 @@ func subject(r *admin.RouteStatus) string {
 }
 
 // standbyLines names the routes that have more relays than shards. That is not a finding, because
-// spare relays may be intended.
-func standbyLines(s *admin.Status) (lines []string) {
+// spare relays may be intended. If they could help with a backlog, it also says how to use them.
+func (o *office) standbyLines(s *admin.Status) (lines []string) {
 	workers := map[string]int{}
 	for _, r := range s.Relays {
 		for _, route := range r.Routes {
@@ -60,10 +61,14 @@ func standbyLines(s *admin.Status) (lines []string) {
 		}
 	}
 	routes := map[int][]string{} // by their number of workers
+	wanted := 0                  // the most workers of a route with a backlog
 	for i := range s.Routes {
 		name := s.Routes[i].Name
 		if n := workers[name]; n > s.Shards {
 			routes[n] = append(routes[n], name)
+			if r := &s.Routes[i]; r.Pending > 0 && !r.Paused && admin.Age(r.OldestPending, s.At) >= backlogAfter {
+				wanted = max(wanted, n)
+			}
 		}
 	}
 	for _, n := range slices.Sorted(maps.Keys(routes)) {
@@ -71,7 +76,25 @@ func standbyLines(s *admin.Status) (lines []string) {
 		lines = append(lines, fmt.Sprintf("shards limit the workers of %s: %d workers share %s, which leaves %d on standby",
 			names, n, phrase.Count(s.Shards, "shard"), n-s.Shards))
 	}
+	if wanted > 0 {
+		lines = append(lines, o.moreShardsLines(s.Shards, wanted)...)
+	}
 	return lines
+}
+
+// backlogAfter is how long a message must have waited to count as a backlog, and not as ordinary traffic.
+const backlogAfter = 5 * time.Second
+
+// moreShardsLines suggests the smallest number of shards that gives each worker one.
+func (o *office) moreShardsLines(shards, workers int) []string {
+	enough := min((workers+shards-1)/shards, pgstore.MaxShards/shards) * shards
+	if o.config.Database.Kind != config.Postgres || enough == shards {
+		return []string{"Spare workers cannot help with the backlog. To work through it faster, raise concurrency."}
+	}
+	return []string{
+		"To let the spare workers help with the backlog, add shards:",
+		"    " + o.config.Command(fmt.Sprintf("reshard --shards %d    # shows the steps, and asks before it changes anything", enough)),
+	}
 }
 
 // capturedLines returns a line for each captured table.

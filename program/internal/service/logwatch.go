@@ -24,9 +24,13 @@ type logWatch struct {
 	found []string
 }
 
-func newLogWatch(db database.Database, shards int, log *slog.Logger) *logWatch {
+func newLogWatch(db database.Database, log *slog.Logger) *logWatch {
 	return &logWatch{log: log, find: func(ctx context.Context) (all []admin.LogProblem, err error) {
-		for shard := range shards {
+		tables, err := db.Status(ctx) // the relay may have started during a reshard
+		if err != nil {
+			return nil, err
+		}
+		for shard := range tables.Shards {
 			problems, err := db.Inspect(ctx, shard)
 			if err != nil {
 				return nil, err

@@ -143,7 +143,7 @@ func (s *shared) relayDatabase(ctx context.Context, c *config.Config) error {
 		if s.once != nil && s.listener == nil {
 			return s.once.run(ctx, a.relay)
 		}
-		watch := newLogWatch(a.db, a.shards, logger)
+		watch := newLogWatch(a.db, logger)
 		defer watch.start(ctx)()
 		mux := healthAndMetrics(s.registry, (&readiness{ctx: ctx, relay: a.relay, db: a.db, log: watch, command: c.Command, handlers: s.handlers.Open != nil}).ask, logger)
 		stopDashboard, err := addDashboard(ctx, mux, s.listener, c, a.db, a.delays, logger)

@@ -24,6 +24,8 @@ const (
 	retryPause = time.Second
 	// roundTimeout ends a round on a server that does not answer.
 	roundTimeout = time.Minute
+	// layoutEvery is how soon a reshard is noticed.
+	layoutEvery = 5 * time.Second
 	// roundBytes is about how much a round holds in memory. Each shard may add one message to that.
 	roundBytes = 32 << 20
 )
@@ -42,8 +44,9 @@ type Follower struct {
 	Show func(*outbox.Message) error
 	Say  func(text string)
 
-	count  int // of shards
-	shards []*shard
+	count     int // of shards
+	countedAt time.Time
+	shards    []*shard
 }
 
 // round is the result of one Source.Read. It is valid even if that ended with an error.
@@ -54,7 +57,7 @@ type round struct {
 	more     bool
 }
 
-var errOtherTables = errors.New("the tables were replaced, and have a different number of shards: run the command again")
+var errOtherTables = errors.New("the number of shards has changed, so some messages were not shown: run the command again")
 
 // Run returns nil when ctx ends.
 func (f *Follower) Run(ctx context.Context) error {
@@ -95,7 +98,7 @@ func (f *Follower) Run(ctx context.Context) error {
 func (f *Follower) read(ctx context.Context, unsure bool) (round, error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
-	if unsure {
+	if unsure || time.Since(f.countedAt) > layoutEvery {
 		layout, err := f.Layout(ctx)
 		if err != nil {
 			return round{}, err
@@ -103,7 +106,7 @@ func (f *Follower) read(ctx context.Context, unsure bool) (round, error) {
 		if f.count != 0 && f.count != layout.Shards {
 			return round{}, errOtherTables
 		}
-		f.count = layout.Shards
+		f.count, f.countedAt = layout.Shards, time.Now()
 	}
 	got := round{messages: make([][]outbox.Message, f.count)}
 	err := f.Source.Read(ctx, func(r Reader) error {

@@ -6,6 +6,7 @@ const (
 	NoLease         = "cannot get the lease, so the shard's messages wait; retrying automatically"
 	LeaseNotGivenUp = "cannot release the lease, so other relays take the shard only when the lease expires"
 	NotMigrated     = "the database is not migrated, so nothing is sent; the relay starts automatically after the migration"
+	Resharding      = "shards are being added, so nothing is sent; the relay starts automatically afterwards"
 	NoTables        = "cannot read the outbox tables, so nothing is sent; retrying automatically"
 	CannotContinue  = "cannot continue from the old name's position, so the messages wait; retrying automatically"
 	UnknownRepeats  = "cannot check whether the messages were already sent under another name; starting anyway"

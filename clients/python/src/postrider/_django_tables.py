@@ -4,10 +4,10 @@ from typing import Any
 
 from . import _django_settings, _sqlite
 
-# Each outbox has this domain. Unlike its tables, every role can see it.
-_POSTGRESQL = """SELECT nspname, split_part(typname, '_', 3)::int
+# Each number of shards that an outbox has had is in the name of a domain. Unlike its tables, every role can see that.
+_POSTGRESQL = """SELECT nspname, max(split_part(typname, '_', 3)::int)
     FROM pg_catalog.pg_type JOIN pg_catalog.pg_namespace AS n ON n.oid = typnamespace
-    WHERE typname ~ '^key_of_[0-9]+_shards$' ORDER BY 1"""
+    WHERE typname ~ '^(key_of|split_into)_[0-9]+_shards$' GROUP BY 1 ORDER BY 1"""
 _MYSQL = """SELECT count(*) FROM information_schema.tables
     WHERE table_schema = DATABASE() AND table_name REGEXP '^postrider_log_[0-9]+$'"""
 _SQLITE = "SELECT count(*) FROM sqlite_master WHERE type = 'table' AND name GLOB 'postrider_log_[0-9]*'"

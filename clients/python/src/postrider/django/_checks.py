@@ -133,19 +133,22 @@ def compare_tables(connection: Any) -> list[checks.CheckMessage]:
     own, wanted = _django_tables.own_schema(connection), _django_settings.shards(connection)
     for schema, shards in _django_tables.outboxes(connection).items():
         if schema == own:
-            if wanted not in (None, shards):
-                found.append(_other_shards(connection, shards))
+            if wanted is not None and wanted != shards:
+                found.append(_other_shards(connection, wanted, shards))
         # Without the setting, another outbox is news only if nobody serves it, as after the setting's removal.
         elif _django_settings.schema(connection) or _django_tables.is_deserted(connection, schema, shards):
             found.append(_other_schema(connection.alias, own, schema))
     return found
 
 
-def _other_shards(connection: Any, shards: int) -> checks.CheckMessage:
+def _other_shards(connection: Any, wanted: int, shards: int) -> checks.CheckMessage:
+    hint = f"Set it to {shards}."
+    if connection.vendor == "postgresql" and wanted % shards == 0:
+        hint += f" Or add shards: {_django_advice.command('postrider', connection.alias)} reshard --shards {wanted}"
     return checks.Warning(
-        f'POSTRIDER["SHARDS"] is {_django_settings.shards(connection)}, but the tables in database '
-        f"{connection.alias!r} were created with {shards} shards, and keep them.",
-        hint=f"Set it to {shards}. Another number needs new tables: see Shards in docs/operate/postgresql.md.",
+        f'POSTRIDER["SHARDS"] is {wanted}, but the tables in database {connection.alias!r} have {shards} shards. '
+        "The setting applies only to new tables.",
+        hint=hint,
         id="postrider.W004",
     )
 

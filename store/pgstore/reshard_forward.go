@@ -1,0 +1,138 @@
+package pgstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/postrider/postrider/internal/db/reshard"
+	"github.com/postrider/postrider/internal/text/phrase"
+)
+
+// Pgx and DirectSQL choose the message table themselves, and a running call of enqueue keeps its old body. So each
+// parent gets a trigger that forwards a message whose key belongs to a child.
+
+const (
+	// forwardFunctionSQL does not depend on the number of shards, so it forwards nothing before the split commits.
+	//
+	// Reading the sequence is the gate. It takes a lock until the transaction ends, and waits while a split has that lock.
+	// A session also learns of changed functions when it takes a lock, whatever its snapshot is.
+	//
+	// The function runs as the tables' owner, because a producer may have no privilege but INSERT.
+	forwardFunctionSQL = `CREATE OR REPLACE FUNCTION {s}.forward_message() RETURNS trigger
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $forward$
+DECLARE
+	gate bigint := pg_sequence_last_value({gate}::regclass);
+BEGIN
+	IF NEW.key <> '' AND {s}.shard_of(NEW.key::text) <> TG_ARGV[0]::integer THEN
+		PERFORM {s}.enqueue(NEW.topic::text, NEW.payload::bytea, NEW.key::text, NEW.type::text, NEW.headers::json, NEW.content_type::text,
+			NEW.not_before::timestamptz, NEW.expires::timestamptz, NEW.id);
+		RETURN NULL;
+	END IF;
+	RETURN NEW;
+END
+$forward$;
+REVOKE ALL ON FUNCTION {s}.forward_message() FROM PUBLIC`
+
+	// isForwardSQL is true for that function in pg_proc, and not for an application's with the same name.
+	isForwardSQL = `proname = 'forward_message' AND strpos(prosrc, 'wake_budget') > 0`
+	// ownForwardSQL is its oid in the quoted schema $1, or NULL.
+	ownForwardSQL = `(SELECT oid FROM pg_catalog.pg_proc WHERE pronamespace = $1::text::regnamespace AND ` + isForwardSQL + `)`
+
+	forwardOwnerSQL = `SELECT format('ALTER FUNCTION %s.forward_message() OWNER TO %s', relnamespace::regnamespace, relowner::regrole) FROM pg_class WHERE oid = $1::text::regclass`
+
+	// forwardTriggerSQL also applies to sessions with session_replication_role = replica.
+	forwardTriggerSQL = `CREATE OR REPLACE TRIGGER forward_message BEFORE INSERT ON {log} FOR EACH ROW EXECUTE FUNCTION {s}.forward_message({shard}); ` +
+		`ALTER TABLE {log} ENABLE ALWAYS TRIGGER forward_message`
+	dropForwardTriggerSQL = `DROP TRIGGER forward_message ON {log}`
+
+	// forwardingSQL lists the shards whose trigger works.
+	forwardingSQL = `SELECT ARRAY(SELECT substr(relname::text, 5)::int FROM pg_catalog.pg_trigger JOIN pg_catalog.pg_class AS c ON c.oid = tgrelid
+		WHERE tgfoid = ` + ownForwardSQL + ` AND tgenabled IN ('A', 'O') AND relname::text ~ '^log_[0-9]{1,2}$')`
+)
+
+// removalTimeout limits the cleanup after a failed split.
+const removalTimeout = 10 * time.Second
+
+// forwarding returns the result of forwardingSQL.
+func forwarding(ctx context.Context, db rowQuerier, schema Schema) (shards []int, err error) {
+	err = db.QueryRow(ctx, forwardingSQL, schema.quoted()).Scan(&shards)
+	return shards, err
+}
+
+// formerParents returns how many shards need the trigger: those that existed before the last split.
+func formerParents(ctx context.Context, db rowQuerier, schema Schema) (int, error) {
+	counts, err := reshard.Counts(ctx, db, schema.Name())
+	if len(counts) < 2 {
+		return 0, err
+	}
+	return counts[len(counts)-2], nil
+}
+
+// addTriggers commits each trigger separately, so that it locks only one message table at a time.
+func (s *split) addTriggers(ctx context.Context) error {
+	var existing []int
+	err := s.change(ctx, func() (err error) {
+		function := strings.Replace(s.schema.sql(forwardFunctionSQL), "{gate}", escapeLiteral(s.schema.Table("wake_budget")), 1)
+		if err := s.exec(ctx, function); err != nil {
+			return err
+		}
+		if existing, err = forwarding(ctx, s.tx, s.schema); err != nil {
+			return err
+		}
+		return s.execResults(ctx, forwardOwnerSQL, s.schema.Log(0))
+	})
+	for parent := 0; err == nil && parent < s.from; parent++ {
+		if !slices.Contains(existing, parent) {
+			err = s.change(ctx, func() error { return s.retry(ctx, s.alterParent(ctx, forwardTriggerSQL, parent)) })
+		}
+	}
+	return err
+}
+
+// alterParent returns an attempt to run a statement that locks one message table.
+func (s *split) alterParent(ctx context.Context, statement string, parent int) func() error {
+	return func() error {
+		return s.inSavepoint(ctx, true, func() error {
+			if err := s.exec(ctx, s.schema.LogSQL(lockOutVacuumSQL, parent)); err != nil {
+				return err
+			}
+			return s.blockProducers(ctx, s.schema.LogSQL(statement, parent))
+		})
+	}
+}
+
+// requireTriggers notices that another split has failed meanwhile, and has removed the triggers.
+func (s *split) requireTriggers(ctx context.Context) error {
+	existing, err := forwarding(ctx, s.tx, s.schema)
+	for parent := 0; err == nil && parent < s.from; parent++ {
+		if !slices.Contains(existing, parent) {
+			return &reshard.Refusal{Why: fmt.Sprintf("the trigger on %s was removed meanwhile", s.schema.Log(parent)), Next: phrase.Say("run the command again")}
+		}
+	}
+	return err
+}
+
+// removeUnusedTriggers cleans up after a split that may have failed. It ignores errors, because these triggers do no harm.
+func (s *split) removeUnusedTriggers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removalTimeout)
+	defer cancel()
+	remove := func(shard int, drop func() error) error {
+		return s.change(ctx, func() error {
+			needed, err := formerParents(ctx, s.tx, s.schema) // only under the lock is this certain
+			if err != nil || shard < needed {
+				return err
+			}
+			return drop()
+		})
+	}
+	existing, _ := forwarding(ctx, s.db, s.schema)
+	for _, parent := range existing {
+		if remove(parent, s.alterParent(ctx, dropForwardTriggerSQL, parent)) != nil {
+			return
+		}
+	}
+	_ = remove(0, func() error { return s.exec(ctx, s.schema.sql(`DROP FUNCTION {s}.forward_message()`)) })
+}
