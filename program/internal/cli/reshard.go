@@ -105,7 +105,7 @@ func (o *office) reshardWithProgress(ctx context.Context, store reshard.Store, o
 	options.Progress = func(examined int64) {
 		total := max(stored, examined)
 		line.show("examined %s of %s", phrase.Number(examined), phrase.Count(total, "message"))
-		if !line.shown && time.Since(loggedAt) > progressLogEvery {
+		if !o.p.isScreen(o.p.Stderr) && time.Since(loggedAt) > progressLogEvery {
 			loggedAt = time.Now()
 			logger.Info("moving messages", "examined", examined, "of", total)
 		}
@@ -155,7 +155,7 @@ func (r *reshardResult) preview() []string {
 		fmt.Sprintf("From %d to %d shards:", r.From, r.To),
 		fmt.Sprintf("  copies     about %d%% of %s and %s to the new shards",
 			100-100*r.From/r.To, phrase.Count(r.Stored, "stored message"), phrase.Count(r.Parked, "parked row")),
-		fmt.Sprintf("  disk       about %s MiB more for the tables, and up to twice that for the write-ahead log", phrase.Number(r.DiskBytes>>20+1)),
+		fmt.Sprintf("  disk       about %s MiB more for the tables, and about three times that is written to the write-ahead log", phrase.Number(r.DiskBytes>>20+1)),
 		"  must stop  all relays and workers. " + running,
 		"             If an application embeds one, deploy it with the worker off first.",
 		"  producers  keep writing, with a few short pauses",
