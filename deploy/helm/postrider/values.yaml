@@ -55,7 +55,7 @@ migration:
   fleet: []
   volume: {}
   key: url
-  shards: null        # only for new tables; the default is 4
+  shards: null        # only for new tables; the default is 4. postrider reshard adds more
   # The Job runs before the chart creates the relays' account. For a role in the cloud it needs its own.
   serviceAccount:
     create: false
