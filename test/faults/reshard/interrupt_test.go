@@ -3,6 +3,7 @@ package reshard
 import (
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -36,6 +37,11 @@ var interruptions = []interruption{
 	}},
 }
 
+// lasting returns the lines of outboxSQL that must stay the same. Without a cleanup, enqueue may stay prepared for a split.
+func (i interruption) lasting(lines []string) []string {
+	return slices.DeleteFunc(lines, func(line string) bool { return !i.cleansUp && strings.HasPrefix(line, "function postrider.enqueue(") })
+}
+
 // crash shuts the server down immediately, and starts it when the command has failed with this advice.
 func (s *shop) crash(p *producers, split *heldSplit, advice string) {
 	s.t.Helper()
@@ -51,6 +57,7 @@ func (s *shop) crash(p *producers, split *heldSplit, advice string) {
 const outboxSQL = `SELECT format('relation %s %s %s', relname, relacl, CASE relkind WHEN 'v' THEN md5(pg_get_viewdef(oid)) END)
 		FROM pg_class WHERE relnamespace = 'postrider'::regnamespace
 	UNION ALL SELECT format('function %s %s', oid::regprocedure, md5(prosrc)) FROM pg_proc WHERE pronamespace = 'postrider'::regnamespace AND proname <> 'forward_message'
+	UNION ALL SELECT 'enqueue inserts into ' || (regexp_matches(prosrc, 'log_[0-9]+', 'g'))[1] FROM pg_proc WHERE proname = 'enqueue'
 	UNION ALL SELECT 'type ' || typname FROM pg_type WHERE typnamespace = 'postrider'::regnamespace
 	UNION ALL SELECT 'published ' || tablename FROM pg_publication_tables
 	UNION ALL SELECT 'meta ' || r FROM postrider.meta AS r
@@ -94,13 +101,13 @@ func TestInterruptedSplitChangesNothing(t *testing.T) {
 				t.Parallel()
 				s := newShop(t)
 				s.park()
-				before := column[string](s, outboxSQL)
+				before := how.lasting(column[string](s, outboxSQL))
 				producers := s.produce(s.somePaths()...)
 				for _, at := range some {
 					t.Log("interrupting when", at.name)
 					split := s.splitUntil(8, at)
 					if at.blocks {
-						producers.awaitBlocked(1)
+						producers.awaitAttempt()
 					} else {
 						producers.awaitWrites()
 					}
@@ -108,7 +115,7 @@ func TestInterruptedSplitChangesNothing(t *testing.T) {
 					s.awaitNone("the command's transaction ends", commandSQL)
 					producers.awaitWrites()
 
-					now := column[string](s, outboxSQL)
+					now := how.lasting(column[string](s, outboxSQL))
 					if added, removed := without(now, before), without(before, now); len(added)+len(removed) > 0 {
 						t.Fatalf("the outbox has got\n%q\nand lost\n%q", added, removed)
 					}

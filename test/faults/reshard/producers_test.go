@@ -126,6 +126,17 @@ func (p *producers) awaitBlocked(n int) {
 		AND application_name <> 'timer' HAVING count(DISTINCT application_name) >= %d`, application, n))
 }
 
+// awaitAttempt waits until a write waits for a lock, or a new one has committed.
+func (p *producers) awaitAttempt() {
+	p.s.t.Helper()
+	last := p.s.numbers.Load()
+	for _, one := range p.all {
+		one.wake()
+	}
+	p.s.awaitSome("a producer tries to write", fmt.Sprintf(`SELECT FROM pg_stat_activity WHERE usename = '%s' AND wait_event_type = 'Lock'
+		UNION ALL SELECT FROM written WHERE n > %d`, application, last))
+}
+
 func (p *producer) wake() {
 	select {
 	case p.hurry <- struct{}{}:

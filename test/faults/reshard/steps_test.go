@@ -40,7 +40,7 @@ var (
 	someTriggers = step{"some triggers exist", atStatement("start", `^CREATE OR REPLACE TRIGGER forward_message .*log_2`), false}
 	someTables   = step{"some tables exist", atStatement("start", `^CREATE SEQUENCE .*log_6`), false}
 	stateDivided = step{"some state is divided", after("UPDATE ON postrider.parked"), false}
-	newFunction  = step{"a function is replaced", atStatement("end", `FUNCTION \S+\.enqueue\(`), false}
+	newFunction  = step{"a function is replaced", atStatement("end", `FUNCTION \S+\.shard_of\(`), false}
 	writerOpen   = step{"a writer is in the way", newFunction.trigger, true} // see behindWriter
 	mostMoved    = step{"most messages are moved", atStatement("start", `^CREATE OR REPLACE VIEW`), false}
 	gateClosed   = step{"the gate is closed", atStatement("end", `^ALTER SEQUENCE \S+wake_budget`), true}
