@@ -100,6 +100,7 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 	diskFull := slices.ContainsFunc(s.Found, func(f Finding) bool { return f.Kind == KindDisk })
 	for i := range s.Routes {
 		check := routeCheck{RouteStatus: &s.Routes[i], now: s.At, maxAge: maxAge, diskFull: diskFull, noRelays: len(s.Relays) == 0}
+		check.hasSpares = s.hasSpares(s.Routes[i].Name)
 		for _, f := range check.findings() {
 			f.Route = s.Routes[i].Name
 			if f.Kind != KindStopped || !s.locked(f.Route) { // a relay sees only that it gets no answer
@@ -117,6 +118,17 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 		add(s.unroutedFinding(u))
 	}
 	return append(bad, other...)
+}
+
+// hasSpares reports whether the route has more relays than shards.
+func (s *Status) hasSpares(route string) bool {
+	relays := 0
+	for _, relay := range s.Relays {
+		if slices.Contains(relay.Routes, route) {
+			relays++
+		}
+	}
+	return relays > s.Shards && s.Shards > 0
 }
 
 // locked reports whether a Bad finding names a session that blocks the route.

@@ -23,6 +23,8 @@ type routeCheck struct {
 	maxAge   time.Duration
 	diskFull bool
 	noRelays bool // none runs, for any route
+
+	hasSpares bool // it has more relays than shards
 }
 
 // findings returns the route's findings, without its name.
@@ -266,7 +268,7 @@ func (r routeCheck) catchingUp() Finding {
 	f.CatchingUp = true
 	r.describeLate(&f, r.waiting(), r.trend())
 	if f.Error == "" {
-		f.advise(phrase.Say("Wait. The " + r.sender() + " is working through the backlog."))
+		f.advise(r.useSpares(), phrase.Say("Wait. The "+r.sender()+" is working through the backlog."))
 	}
 	return f
 }
@@ -282,6 +284,7 @@ func (r routeCheck) late() Finding {
 	if r.runsHandler() {
 		r.describeLate(&f, r.waiting(), r.trend(), r.servedBy(), phrase.Fact("The handler may be slow, or a call may still be running."))
 		f.advise(
+			r.useSpares(),
 			phrase.Say("Read the worker's log, which reports a hung call or a full connection pool."),
 			phrase.Say("After a deploy or a rebalance, the call may be running in a worker that has handed its shard over. The list below then names that worker."),
 			phrase.Say("If the handler is expected to take this long, run status with a larger --max-age."),
@@ -289,10 +292,18 @@ func (r routeCheck) late() Finding {
 		return f
 	}
 	r.describeLate(&f, r.waiting(), r.trend(), r.servedBy(), keptUnlessExpired)
-	f.advise(r.whereToLook(),
+	f.advise(r.whereToLook(), r.useSpares(),
 		r.command("keys", "", "shows whether one key or tenant has most of the backlog"),
 		r.command("list", "--state pending --wide", "shows the waiting messages"))
 	return f
+}
+
+// useSpares returns an empty step if no relay stands by.
+func (r routeCheck) useSpares() phrase.Step {
+	if !r.hasSpares {
+		return phrase.Step{}
+	}
+	return phrase.Say("There are more " + r.sender() + "s than shards, so some stand by. To go faster, raise concurrency or, on PostgreSQL, add shards with reshard.")
 }
 
 // isInterrupted reports whether a relay reports an outage of the destination or the database.

@@ -113,3 +113,31 @@ func TestAnUntriedMessageIsParkedWithoutACopy(t *testing.T) {
 	w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateFailed})
 	w.wantAtMost(0, `SELECT count(*) - count(payload) FROM postrider.parked`)
 }
+
+// After a reshard, most numbers of a backlog are missing. Each pass would look for all of them again.
+func TestAForeignTransactionKeepsNoGapsOfABacklogAlive(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.exec(`INSERT INTO postrider.log_0 (seq, id, topic, payload) SELECT 300 * n, gen_random_uuid(), 't', '' FROM generate_series(1, 5000) AS n;
+		SELECT setval('postrider.log_0_seq', 300 * 5000)`)
+	foreign := w.begin()
+	defer func() { _ = foreign.Rollback(t.Context()) }()
+	if _, err := foreign.Exec(t.Context(), `SELECT pg_current_xact_id()`); err != nil {
+		t.Fatal(err)
+	}
+	lease := w.acquire()
+	for range 100 { // far from the end of the backlog
+		got, err := lease.Receive(t.Context(), 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.settle(lease, relay.Outcome{Delivery: got[0], State: outbox.StateSent})
+		var firstIsOpen bool
+		err = w.pool.QueryRow(t.Context(), `SELECT EXISTS (SELECT FROM postrider.cursor WHERE unsettled @> 1::bigint UNION SELECT FROM postrider.gap WHERE numbers @> 1::bigint)`).Scan(&firstIsOpen)
+		if err == nil && !firstIsOpen {
+			return
+		}
+		time.Sleep(20 * time.Millisecond) // a longer pause only helps
+	}
+	t.Error("the first gap is still open")
+}

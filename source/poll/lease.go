@@ -71,7 +71,7 @@ type lease struct {
 	restoredSeq      int64
 	nextHeal         time.Time // see healEvery
 	healedUpTo       string    // the next such search starts after this key
-	nextWritersCheck time.Time // see checkWriters
+	lastWritersCheck time.Time // see checkWriters
 	// finite is true in a single run. The lease then polls only once, and reads up to that tail.
 	finite, polled bool
 	begun          bool // Receive was called
@@ -288,7 +288,7 @@ func (l *lease) wait(ctx context.Context, max int) error {
 	}
 	l.tail = min(tail, maxNumber)
 	if missing {
-		if err := l.checkWriters(ctx); err != nil {
+		if err := l.checkWriters(ctx, time.Second); err != nil {
 			return err
 		}
 	}

@@ -122,13 +122,14 @@ func (l *lease) endPass() {
 
 // checkWriters finds groups of missing numbers that only foreign transactions keep alive. Such a
 // transaction is older than the group's horizon, but has never written to the message table.
-func (l *lease) checkWriters(ctx context.Context) error {
+// It looks at most once in the given time, and only at groups whose horizon is that old.
+func (l *lease) checkWriters(ctx context.Context, every time.Duration) error {
 	now := time.Now()
-	if now.Before(l.nextWritersCheck) {
+	if now.Sub(l.lastWritersCheck) < every {
 		return nil
 	}
-	l.nextWritersCheck = now.Add(time.Second)
-	return l.findWriters(ctx, now.Add(-time.Second))
+	l.lastWritersCheck = now
+	return l.findWriters(ctx, now.Add(-every))
 }
 
 // findWriters does that for the groups that got their horizon up to the given time.

@@ -200,10 +200,10 @@ func (r *statusReader) lastError(row pgx.CollectableRow) error {
 
 // windowTopicsSQL counts the topics in the windows of one shard. ORDER BY makes the planner look
 // each window up in the index.
-const windowTopicsSQL = `SELECT w.shard, w.route, l.topic::text, count(*), min(l.created_at) FILTER (WHERE isfinite(l.created_at))
-	FROM unnest($1::int[], $2::int[], $3::bigint[], $4::bigint[]) AS w (shard, route, first, last)
+const windowTopicsSQL = `SELECT {shard}, w.route, l.topic::text, count(*), min(l.created_at) FILTER (WHERE isfinite(l.created_at))
+	FROM unnest($%d::int[], $%d::bigint[], $%d::bigint[]) AS w (route, first, last)
 	CROSS JOIN LATERAL (SELECT topic, created_at FROM {log} WHERE seq >= w.first AND seq <= w.last ORDER BY seq) AS l
-	WHERE w.shard = {shard} GROUP BY 1, 2, 3`
+	GROUP BY 2, 3`
 
 // unsettledSQL returns the numbers that routes have read past without an outcome. Those of a
 // transaction that stays open move from the cursor to the table gap.
@@ -222,7 +222,7 @@ func countUnsettled(ctx context.Context, tx pgx.Tx, schema Schema, routes []admi
 	if err != nil {
 		return err
 	}
-	unsettled := map[int][]backlog.Window{}
+	unsettled, added := map[int][]backlog.Window{}, map[int]int64{}
 	var name, text string
 	var shard int
 	if _, err := pgx.ForEachRow(rows, []any{&name, &shard, &text}, func() error {
@@ -233,7 +233,7 @@ func countUnsettled(ctx context.Context, tx pgx.Tx, schema Schema, routes []admi
 			return err
 		}
 		s := &routes[i].Shards[at]
-		routes[i].Pending += numbers.Len() - s.Unsettled
+		added[i] += numbers.Len() - s.Unsettled
 		s.Unsettled = numbers.Len()
 		for _, r := range numbers.Ranges() {
 			unsettled[i] = append(unsettled[i], backlog.Window{Shard: shard, First: r.First, Last: r.Last})
@@ -242,7 +242,13 @@ func countUnsettled(ctx context.Context, tx pgx.Tx, schema Schema, routes []admi
 	}); err != nil {
 		return err
 	}
-	return backlog.CountUnsettled(routes, unsettled, windowReader(ctx, tx, schema))
+	if err := backlog.CountUnsettled(routes, unsettled, windowReader(ctx, tx, schema)); err != nil {
+		return err // most gaps have no message, so Pending is closer without them
+	}
+	for i, n := range added {
+		routes[i].Pending += n
+	}
+	return nil
 }
 
 // countBacklog makes Pending of the routes count only their own unread messages.
@@ -255,17 +261,21 @@ func countBacklog(ctx context.Context, tx pgx.Tx, schema Schema, routes []admin.
 // windowReader reads all windows in one statement, so that one time limit covers it.
 func windowReader(ctx context.Context, tx pgx.Tx, schema Schema) backlog.AgeReader {
 	return func(windows []backlog.Window, found func(int, int, string, int64, time.Time)) error {
-		var shards, owners []int
-		var firsts, lasts []int64
+		last := slices.MaxFunc(windows, func(a, b backlog.Window) int { return a.Shard - b.Shard }).Shard
+		owners, firsts, lasts := make([][]int, last+1), make([][]int64, last+1), make([][]int64, last+1)
 		for _, w := range windows {
-			shards, owners, firsts, lasts = append(shards, w.Shard), append(owners, w.Route), append(firsts, w.First), append(lasts, w.Last)
+			owners[w.Shard] = append(owners[w.Shard], w.Route)
+			firsts[w.Shard] = append(firsts[w.Shard], w.First)
+			lasts[w.Shard] = append(lasts[w.Shard], w.Last)
 		}
 		// Shards without a window are named, too. So the connection prepares few different statements.
 		var parts []string
-		for shard := range slices.Max(shards) + 1 {
-			parts = append(parts, schema.LogSQL(windowTopicsSQL, shard))
+		var args []any
+		for shard := range last + 1 {
+			parts = append(parts, schema.LogSQL(fmt.Sprintf(windowTopicsSQL, len(args)+1, len(args)+2, len(args)+3), shard))
+			args = append(args, owners[shard], firsts[shard], lasts[shard])
 		}
-		rows, err := tx.Query(ctx, strings.Join(parts, " UNION ALL "), shards, owners, firsts, lasts)
+		rows, err := tx.Query(ctx, strings.Join(parts, " UNION ALL "), args...)
 		if err != nil {
 			return err
 		}

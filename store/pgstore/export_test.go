@@ -3,6 +3,8 @@ package pgstore
 import (
 	"context"
 	"io/fs"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // Migrations are the ones of this version.
@@ -10,6 +12,12 @@ var Migrations fs.FS = migrationFiles
 
 // InboxHolders lets a test choose the idle time.
 var InboxHolders = inboxHolders
+
+// AgeLayout makes what Pgx knows about the shards on a connection as old as it can get.
+func AgeLayout(conn *pgx.Conn) {
+	known := conn.PgConn().CustomData()[Pgx{}.cacheKey()].(*layout)
+	known.readAt = known.readAt.Add(-layoutValidFor)
+}
 
 // MigrateWith is Migrate of a version that has other migrations.
 func MigrateWith(ctx context.Context, files fs.FS, db DB, opts Options) ([]string, error) {

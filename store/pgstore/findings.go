@@ -20,7 +20,7 @@ type finder func(ctx context.Context, tx pgx.Tx, schema Schema, o admin.StatusOp
 // finders run in this order.
 var finders = []finder{
 	findReadOnly,
-	findLockers,
+	findSplitOrLockers,
 	findInboxHolders,
 	findLogProblems,
 	findHidden,
@@ -31,8 +31,7 @@ var finders = []finder{
 	findCaptured,
 	findOutdatedTriggers,
 	findUnrecordedAdoptions,
-	findUnservedShards,
-	findMissingForwarding,
+	findAfterSplit,
 }
 
 // readOnlySQL ignores a setting of this role or session, because relays may have another role.

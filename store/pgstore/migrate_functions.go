@@ -122,7 +122,7 @@ func (h history) changedFunctions(ctx context.Context, tx pgx.Tx, schema Schema,
 	var signature, body, definition string
 	_, err = pgx.ForEachRow(rows, []any{&oid, &signature, &body, &definition}, func() error {
 		f, ours := expected[signature]
-		if !ours || f.matches(body) {
+		if !ours || f.matches(strings.Replace(body, schema.sql(fallbackSQL), "", 1)) { // a killed reshard leaves that
 			return nil
 		}
 		c := changedFunction{function: f}

@@ -28,7 +28,7 @@ func TestMigrateIsIdempotentAndFixesShards(t *testing.T) {
 			t.Fatalf("again with %d shards: %v, %v", shards, applied, err)
 		}
 	}
-	if _, err = pgstore.Migrate(t.Context(), pool, pgstore.Options{Shards: 4}); err == nil || !strings.Contains(err.Error(), "created with 3") {
+	if _, err = pgstore.Migrate(t.Context(), pool, pgstore.Options{Shards: 4}); err == nil || !strings.Contains(err.Error(), "has 3, which cannot be changed") {
 		t.Fatalf("with other shards: %v", err)
 	}
 	if status, err = pgstore.ReadStatus(t.Context(), pool, ""); err != nil || status.Shards != 3 || len(status.Pending) > 0 {

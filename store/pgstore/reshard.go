@@ -44,8 +44,6 @@ const (
 	// closeGateSQL changes nothing but takes the lock that each insert into a parent needs; see forwardFunctionSQL.
 	// It blocks the functions that read a sequence (PostgreSQL documentation, "ALTER SEQUENCE").
 	closeGateSQL = `ALTER SEQUENCE {s}.wake_budget OWNED BY NONE`
-
-	setShardsSQL = `UPDATE {s}.meta SET value = $1::int::text WHERE name = 'shards'`
 )
 
 const (
@@ -69,6 +67,11 @@ type split struct {
 	done     []int64 // by parent: no message up to this number is left to move
 	examined int64
 	moved    int64
+}
+
+// Counts implements reshard.Store.
+func (r resharder) Counts(ctx context.Context) ([]int, error) {
+	return reshard.Counts(ctx, r.db, r.schema.Name())
 }
 
 // Plan implements reshard.Store.
@@ -98,12 +101,12 @@ func (r resharder) Run(ctx context.Context, o reshard.Options) (reshard.Result, 
 	if o.Note != "" {
 		entry.Note += ": " + o.Note
 	}
-	err := s.addTriggers(ctx)
+	err := s.prepare(ctx)
 	if err == nil {
 		err = s.commit(ctx, &entry)
 	}
 	if err != nil {
-		s.removeUnusedTriggers(ctx)
+		s.undoPreparation(ctx)
 		return reshard.Result{}, err
 	}
 	return reshard.Result{Moved: s.moved, AuditID: entry.ID}, nil
@@ -145,15 +148,12 @@ func (s *split) commit(ctx context.Context, entry *admin.Entry) error {
 	err := s.change(ctx, func() error {
 		record := func(ctx context.Context) error { return s.recordEntry(ctx, s.tx, entry, 0) }
 		for _, step := range []func(context.Context) error{
-			s.lockState, s.requireReady, s.requireTriggers, s.createChildren, s.splitState, s.replaceFunctions,
+			s.lockState, s.requireReady, s.requirePrepared, s.createChildren, s.splitState, s.replaceFunctions,
 			s.moveUntilGateCloses, s.moveRest, s.publishChildren, record,
 		} {
 			if err := step(ctx); err != nil {
 				return err
 			}
-		}
-		if err := s.exec(ctx, s.schema.sql(setShardsSQL), s.Shards); err != nil {
-			return err
 		}
 		err := s.exec(ctx, durableSQL)
 		committing = err == nil
@@ -210,13 +210,17 @@ func (s *split) closeGate(ctx context.Context) error {
 	if err := s.checkVersion(ctx); err != nil {
 		return err
 	}
-	if err := pgtx.LimitLockWait(ctx, s.tx, s.MaxPause); err != nil {
+	if err := s.recordCount(ctx); err != nil {
 		return err
 	}
-	if err := s.replaceView(ctx); err != nil {
+	view, err := s.viewSQL(ctx)
+	if err != nil {
 		return err
 	}
-	return s.blockProducers(ctx, s.schema.sql(closeGateSQL))
+	if err := s.blockProducers(ctx, s.schema.sql(closeGateSQL)); err != nil {
+		return err
+	}
+	return s.exec(ctx, `SET LOCAL lock_timeout = '1ms'; `+view+`; SET LOCAL lock_timeout = '3s'`) // a reader of the view may be waiting at the gate
 }
 
 // blockProducers runs a statement behind whose lock producers queue.
@@ -292,7 +296,7 @@ func (s *split) texts(ctx context.Context, query string, args ...any) ([]string,
 func (s *split) execResults(ctx context.Context, query string, args ...any) error {
 	statements, err := s.texts(ctx, query, args...)
 	for i := 0; err == nil && i < len(statements); i++ {
-		err = s.exec(ctx, statements[i])
+		err = s.tx.Conn().PgConn().Exec(ctx, statements[i]).Close() // pgx must not look for parameters in it
 	}
 	return err
 }

@@ -46,7 +46,7 @@ const (
 	// takenBySplitSQL lists an application's objects with a name that the split needs. Here $2 has those of new relations.
 	takenBySplitSQL = `SELECT pg_describe_object(tableoid, oid, 0) FROM pg_class WHERE oid IN (` + parentsSQL + `)
 		UNION ALL SELECT pg_describe_object(tableoid, oid, 0) FROM pg_proc
-			WHERE oid = to_regprocedure($1::text || '.forward_message()') AND oid IS DISTINCT FROM ` + ownForwardSQL
+			WHERE pronamespace = $1::text::regnamespace AND proname IN ('forward_message', 'keep_shards') AND pronargs = 0 AND NOT ` + isAddedSQL
 
 	// copyingSlotsSQL lists the slots through which a subscription may be copying the outbox. A publisher does not
 	// know which publications they read. The relays' own publication has no state, and their slots are temporary.
@@ -61,7 +61,7 @@ const (
 )
 
 // forwardCalls are the functions that the trigger calls.
-var forwardCalls = []string{"shard_of(text)", "enqueue(text, bytea, text, text, json, text, timestamptz, timestamptz, uuid)"}
+var forwardCalls = []string{"shard_of(text)", enqueueSignature}
 
 // check returns a *reshard.Refusal if the split is impossible, even after the relays have stopped. It sets s.from.
 func (s *split) check(ctx context.Context) (plan reshard.Plan, err error) {

@@ -16,9 +16,6 @@ import (
 // This file divides the messages and their state. A message keeps its number, and each child gets a copy of its
 // parent's cursors. The numbers of the other shards' messages then look like rollbacks.
 
-// splitOwner is the owner of a cursor from a split until a relay takes its lease.
-const splitOwner = "postrider reshard"
-
 // movePage is how many messages one statement examines.
 const movePage = 10_000
 
@@ -36,10 +33,8 @@ const (
 	// shardOfNumberSQL is the new shard of the message with the number n.seq. One that was deleted stays with the parent.
 	shardOfNumberSQL = `coalesce((SELECT ` + targetSQL + ` FROM ` + keyOfSQL + ` AS m), {shard})`
 
-	// fenceSplitSQL makes sure that a frozen relay can write nothing. A cursor without an owner has never been served.
-	fenceSplitSQL = `UPDATE {s}.cursor AS c SET token = gen_random_uuid(), seen = ` + seenHereSQL + `,
-		owner = CASE WHEN owner = '' THEN '' ELSE '` + splitOwner + `' END,
-		described_by = CASE WHEN described_by = owner AND owner <> '' THEN '` + splitOwner + `' ELSE '' END WHERE shard = {shard}`
+	// fenceSplitSQL makes sure that a frozen relay can write nothing.
+	fenceSplitSQL  = `UPDATE {s}.cursor AS c SET token = gen_random_uuid(), seen = ` + seenHereSQL + ` WHERE shard = {shard}`
 	unmarkSplitSQL = `UPDATE {s}.mark SET token = gen_random_uuid() WHERE shard = {shard}`
 
 	// inheritSQL gives each child a copy of the parent's rows in a table.

@@ -38,7 +38,19 @@ const (
 	// viewOptionsSQL returns the statements that give the view $1 its present options, which CREATE OR REPLACE drops.
 	viewOptionsSQL = `SELECT format('ALTER VIEW %s SET (%I = %L)', $1::text, option_name, option_value) FROM pg_class, pg_options_to_table(reloptions) WHERE oid = $1::text::regclass`
 
-	countOwnerSQL = `SELECT format('ALTER DOMAIN %s OWNER TO %s', $2::text, relowner::regrole) FROM pg_class WHERE oid = $1::text::regclass`
+	// recordCountSQL also adds a trigger to meta. When versions up to 0.6.0 complete a schema-only dump, they store
+	// the first number of shards, and their relays would then leave the other shards out.
+	recordCountSQL = `CREATE DOMAIN {s}.{type} AS text; REVOKE ALL ON TYPE {s}.{type} FROM PUBLIC;
+		CREATE OR REPLACE FUNCTION {s}.keep_shards() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.value := TG_ARGV[0]; RETURN NEW; END';
+		REVOKE ALL ON FUNCTION {s}.keep_shards() FROM PUBLIC;
+		CREATE OR REPLACE TRIGGER keep_shards BEFORE INSERT OR UPDATE ON {s}.meta FOR EACH ROW WHEN (NEW.name = 'shards') EXECUTE FUNCTION {s}.keep_shards({to});
+		UPDATE {s}.meta SET value = '{to}' WHERE name = 'shards'`
+
+	// isAddedSQL is true for the functions in pg_proc that a split adds, and not for an application's with the same names.
+	isAddedSQL = `(` + isForwardSQL + ` OR proname = 'keep_shards' AND strpos(prosrc, 'NEW.value := TG_ARGV[0]') > 0)`
+
+	// sameOwnerSQL returns the statement that gives the object $2, such as "DOMAIN name", to the owner of the table $1.
+	sameOwnerSQL = `SELECT format('ALTER %s OWNER TO %s', $2::text, relowner::regrole) FROM pg_class WHERE oid = $1::text::regclass`
 
 	// publicationsSQL returns a statement for each publication that names a parent in $1, to add the children in $2.
 	publicationsSQL = `SELECT format('ALTER PUBLICATION %I ADD TABLE %s', pubname, string_agg(pair.child, ', ' ORDER BY pair.place))
@@ -47,18 +59,32 @@ const (
 		WHERE pg_has_role(pubowner, 'USAGE') = $3 GROUP BY pubname ORDER BY pubname`
 )
 
-// createChildren creates the new message tables, and the type that records their number.
 func (s *split) createChildren(ctx context.Context) error {
 	for child := s.from; child < s.Shards; child++ {
 		if err := s.createChild(ctx, child%s.from, child); err != nil {
 			return err
 		}
 	}
-	record := s.schema.Table(reshard.LaterType(s.Shards))
-	if err := s.exec(ctx, `CREATE DOMAIN `+record+` AS text; REVOKE ALL ON TYPE `+record+` FROM PUBLIC`); err != nil {
+	return nil
+}
+
+// recordCount stores the new number of shards.
+func (s *split) recordCount(ctx context.Context) error {
+	record := reshard.LaterType(s.Shards)
+	if err := s.exec(ctx, s.parentSQL(strings.ReplaceAll(recordCountSQL, "{type}", record), 0)); err != nil {
 		return err
 	}
-	return s.execResults(ctx, countOwnerSQL, s.schema.Log(0), record)
+	return s.giveToOwner(ctx, "DOMAIN "+s.schema.Table(record), "FUNCTION "+s.schema.Table("keep_shards")+"()")
+}
+
+// giveToOwner gives objects to the owner of the message tables.
+func (s *split) giveToOwner(ctx context.Context, objects ...string) error {
+	for _, object := range objects {
+		if err := s.execResults(ctx, sameOwnerSQL, s.schema.Log(0), object); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *split) createChild(ctx context.Context, parent, child int) error {
@@ -124,25 +150,25 @@ func (s *split) replaceFunctions(ctx context.Context) error {
 
 var viewDefinition = regexp.MustCompile(`(?ms)^CREATE OR REPLACE VIEW .*?;$`)
 
-// replaceView renders the last definition of the view messages.
-func (s *split) replaceView(ctx context.Context) error {
+// viewSQL returns the statements that replace the view messages.
+func (s *split) viewSQL(ctx context.Context) (string, error) {
 	h, err := knownMigrations()
 	if err != nil {
-		return err
+		return "", err
 	}
 	options, err := s.texts(ctx, viewOptionsSQL, s.schema.Table("messages"))
 	if err != nil {
-		return err
+		return "", err
 	}
 	var view string
 	for i := len(h) - 1; view == ""; i-- {
 		sql, err := h[i].sql(s.schema, s.Shards)
 		if err != nil {
-			return err
+			return "", err
 		}
 		view = viewDefinition.FindString(sql)
 	}
-	return s.exec(ctx, view+strings.Join(options, "; "))
+	return view + strings.Join(options, "; "), nil
 }
 
 // publicationChanges returns the statements for the publications that this role owns, or for the others.

@@ -122,7 +122,7 @@ func RolesScript(opts Options, roles Roles) (string, error) {
 	}
 	return fillTemplate(t, map[string]any{
 		"Begin": opts.begin(), "End": opts.end(), "Schema": opts.Schema.quoted(), "SchemaLiteral": quoteLiteral(opts.Schema.quoted()),
-		"ShardCounts": shardCountsSQL, "IsForward": isForwardSQL,
+		"ShardCounts": shardCountsSQL, "IsAdded": isAddedSQL,
 		"Logs": logs, "LogList": strings.Join(logs, ", "), "SequenceList": strings.Join(sequences, ", "),
 		"Relations": "'" + strings.Join(relations, "', '") + "'", "Functions": strings.Join(versions, ",\n\t\t"), "DumpVersion": dumpVersionSQL, "TableList": strings.Join(tables, ", "),
 		"Literals": literals, "All": strings.Join(quoted[1:], ", "), "AllLiteral": quoteLiteral(strings.Join(quoted[1:], ", ")),

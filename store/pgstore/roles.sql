@@ -28,7 +28,7 @@ BEGIN
 	-- So is what postrider reshard has added.
 	relations := relations || ARRAY(SELECT format(name, shard)::name
 		FROM generate_series({{len .Logs}}, counts[cardinality(counts)] - 1) AS shard, unnest('{log_%s,log_%s_seq}'::text[]) AS name);
-	functions := functions || ARRAY(SELECT oid FROM pg_proc WHERE pronamespace = schema_oid AND {{.IsForward}});
+	functions := functions || ARRAY(SELECT oid FROM pg_proc WHERE pronamespace = schema_oid AND {{.IsAdded}});
 	FOREACH role IN ARRAY ARRAY[{{range $i, $r := .Literals}}{{if $i}}, {{end}}{{$r}}{{end}}] LOOP
 		IF NOT EXISTS (SELECT FROM pg_roles WHERE rolname = role) THEN
 			EXECUTE format('CREATE ROLE %I NOLOGIN', role);

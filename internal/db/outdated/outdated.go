@@ -57,21 +57,16 @@ const (
 	calls = "0016_calls"
 	// wake is the one that lets producers wake a sleeping relay, and makes a worker's claim cheaper.
 	wake = "0017_wake"
-	// reshard is the one that prepares the tables for more shards.
-	reshard = "0018_reshard"
 )
 
 // optional names the migrations of PostgreSQL and MySQL that concern only a feature. Everything else works
 // without them, so a released package that migrates for itself can use a newer binary.
-var optional = []string{"0012_timers", "0013_capture", triggers, partitions, calls, wake, reshard, "0003_timers"}
+var optional = []string{"0012_timers", "0013_capture", triggers, partitions, calls, wake, "0003_timers"}
 
 // Consequence says what it means that these optional migrations are missing.
 func Consequence(missing []string) string {
 	const earlyKey = "a key does not wait for a call that is discarded during a deploy"
-	missing = slices.DeleteFunc(slices.Clone(missing), func(name string) bool { return name == reshard })
 	switch {
-	case len(missing) == 0:
-		return "postrider reshard is unavailable"
 	case slices.Equal(missing, []string{wake}):
 		return "the first message after a silence waits for a poll"
 	case slices.Equal(missing, []string{calls, wake}):

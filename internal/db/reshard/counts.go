@@ -43,7 +43,9 @@ const LockKeySQL = `pg_catalog.hashtextextended(pg_catalog.concat('postrider res
 
 // Running reports whether the command is at work. It is false if the database cannot tell.
 func Running(ctx context.Context, db Querier, schema string) bool {
-	var free bool
-	err := db.QueryRow(ctx, `SELECT pg_catalog.pg_try_advisory_xact_lock_shared(`+LockKeySQL+`)`, schema).Scan(&free)
-	return err == nil && !free
+	const runningSQL = `SELECT EXISTS (SELECT FROM pg_catalog.pg_locks WHERE locktype = 'advisory' AND granted AND (classid::bigint << 32 | objid::bigint) = ` + LockKeySQL + `
+		AND database = (SELECT oid FROM pg_catalog.pg_database WHERE datname = current_database()))`
+	var running bool
+	err := db.QueryRow(ctx, runningSQL, schema).Scan(&running)
+	return err == nil && running
 }

@@ -18,6 +18,8 @@ var ErrInDoubt = errors.New("the database did not confirm the commit")
 
 // Store divides each shard of an outbox into several.
 type Store interface {
+	// Counts returns each number of shards that the outbox has had.
+	Counts(ctx context.Context) ([]int, error)
 	// Plan describes the change, and changes nothing. Running relays are not an error here.
 	Plan(ctx context.Context, o Options) (Plan, error)
 	// Run makes the change. After an error the outbox has its old shards, unless the error wraps ErrInDoubt.

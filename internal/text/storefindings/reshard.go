@@ -8,12 +8,18 @@ import (
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
-// UnservedShards reports the shards of a route that no relay has taken since `postrider reshard`. shards ascend.
-func UnservedShards(route string, shards []int) admin.Finding {
-	f := bad(admin.KindStopped, "nobody has served "+phrase.Choose(len(shards), "shard ", "shards ")+ranges(shards)+" since the reshard",
-		"Their messages wait. A relay or worker of version 0.6.0 or earlier keeps the number of shards that it found at its start.",
-		phrase.Say("Restart all relays and workers of the route."))
-	f.Route = route
+// Resharding reports that `postrider reshard` is running.
+func Resharding() admin.Finding {
+	return describe(admin.KindLocked, "shards are being added", "Nothing is sent meanwhile. Relays and workers that have been started wait, and are not listed.",
+		phrase.Say("Wait until the command reshard has finished. If you interrupt it, the outbox keeps its old shards."))
+}
+
+// UnservedShards reports the shards of a route that have no lease after `postrider reshard`. shards ascend.
+func UnservedShards(route string, shards []int, late bool) admin.Finding {
+	f := describe(admin.KindStopped, "nobody serves "+phrase.Choose(len(shards), "shard ", "shards ")+ranges(shards),
+		"Their messages wait. A relay or worker of version 0.6.0 or earlier does not notice a reshard after its start.",
+		phrase.Say("If this persists, restart all relays and workers of the route."))
+	f.Route, f.Bad = route, late
 	return f
 }
 

@@ -63,7 +63,7 @@ func (c *adoptCommand) Run(p *process, ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return inOffice(p, ctx, &adminFlags{commonFlags: c.commonFlags}, true, func(ctx context.Context, o *office) error {
+	return inEachShard(p, ctx, &adminFlags{commonFlags: c.commonFlags}, true, func(ctx context.Context, o *office) error {
 		db, ok := o.db.(*postgres.DB)
 		if !ok {
 			return advice.Usage(errors.New("adopt works only on PostgreSQL"), "")

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -162,7 +161,7 @@ func (m *migrateUp) apply(p *process, ctx context.Context, c *config.Config, sha
 	if err != nil && !errors.Is(err, pgstore.ErrIncomplete) { // Migrate completes the tables, or says why not
 		return databases.TablesError(c, err)
 	}
-	if shards != 0 && before.Shards != 0 && shards != before.Shards && !slices.Contains(shardCounts(ctx, db), shards) {
+	if shards != 0 && before.Shards != 0 && shards != before.Shards && !hadShards(ctx, db, shards) {
 		next := fmt.Sprintf("remove --shards, or use --shards %d", before.Shards)
 		if c.Database.Kind == config.Postgres && shards > before.Shards {
 			next += ". For more shards, use postrider reshard"

@@ -83,9 +83,6 @@ func inOffice(p *process, ctx context.Context, flags *adminFlags, write bool, ru
 	if err != nil {
 		return err
 	}
-	if write {
-		run = unlessResharded(run)
-	}
 	return o.work(ctx, run)
 }
 

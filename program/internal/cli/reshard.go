@@ -10,13 +10,13 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/reshard"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/database"
-	"github.com/postrider/postrider/program/internal/database/postgres"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/display"
 	"github.com/postrider/postrider/program/internal/service"
@@ -112,7 +112,7 @@ func (o *office) reshardWithProgress(ctx context.Context, store reshard.Store, o
 	}
 	options.Waiting = func(heldBy string) {
 		line.clear()
-		logger.Warn("waiting for locks on the tables", "held_by", heldBy, "fix", "if this persists, let the transactions in held_by finish")
+		logger.Warn("waiting for locks on the tables", "held_by", heldBy, "fix", "if this persists, let the transactions in held_by finish, or raise --max-pause")
 	}
 	result, err := store.Run(ctx, options)
 	if err != nil && ctx.Err() != nil && !errors.Is(err, reshard.ErrInDoubt) {
@@ -182,22 +182,34 @@ func (r *reshardResult) print(o *office) error {
 		return printLines(o.p.Stdout, r.preview()...)
 	}
 	done := fmt.Sprintf("the outbox has %d shards now: moved %s (audit entry %d)", r.To, phrase.Count(r.Moved, "message"), r.AuditID)
-	return printLines(o.p.Stdout, slices.Concat([]string{done, "Start the relays and workers again."}, r.publicationLines())...)
+	const next = "Start the relays and workers again. Update each setting that has the old number, such as SHARDS in Django."
+	return printLines(o.p.Stdout, slices.Concat([]string{done, next}, r.publicationLines())...)
 }
 
 // shardCounts returns each number of shards that the outbox has had. It is empty if they are not known.
-func shardCounts(ctx context.Context, db database.Database) (counts []int) {
-	if pg, ok := db.(*postgres.DB); ok {
-		counts, _ = reshard.Counts(ctx, pg.Pool, pg.Schema.Name())
+func shardCounts(ctx context.Context, store admin.Store) (counts []int) {
+	if can, ok := store.(contract.Reshardable[reshard.Store]); ok {
+		counts, _ = can.Resharder().Counts(ctx)
 	}
 	return counts
+}
+
+// hadShards reports whether the outbox had this number of shards before a reshard.
+func hadShards(ctx context.Context, db database.Database, shards int) bool {
+	store, err := db.Admin(ctx, false)
+	return err == nil && slices.Contains(shardCounts(ctx, store), shards)
+}
+
+// inEachShard is inOffice for a command that looks for messages in each shard.
+func inEachShard(p *process, ctx context.Context, flags *adminFlags, write bool, run func(context.Context, *office) error) error {
+	return inOffice(p, ctx, flags, write, unlessResharded(run))
 }
 
 // unlessResharded makes a command fail if a reshard has moved the messages that it was looking for.
 func unlessResharded(run func(context.Context, *office) error) func(context.Context, *office) error {
 	return func(ctx context.Context, o *office) error {
-		before := shardCounts(ctx, o.db)
-		if err := run(ctx, o); err != nil || len(before) == 0 || len(shardCounts(ctx, o.db)) <= len(before) {
+		before := shardCounts(ctx, o.store)
+		if err := run(ctx, o); err != nil || len(before) == 0 || len(shardCounts(ctx, o.store)) <= len(before) {
 			return err
 		}
 		return &advice.Failure{Code: advice.ExitFinding, Err: errors.New("the outbox was resharded meanwhile, so this command may have missed messages"), Next: "run it again"}

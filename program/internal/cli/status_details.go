@@ -92,7 +92,7 @@ func (o *office) moreShardsLines(shards, workers int) []string {
 		return []string{"Spare workers cannot help with the backlog. To work through it faster, raise concurrency."}
 	}
 	return []string{
-		"To let the spare workers help with the backlog, add shards:",
+		"To work through the backlog faster, raise concurrency, or add shards for the spare workers:",
 		"    " + o.config.Command(fmt.Sprintf("reshard --shards %d    # shows the steps, and asks before it changes anything", enough)),
 	}
 }

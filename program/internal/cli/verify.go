@@ -95,7 +95,7 @@ func (v *verifyCommand) Run(p *process, ctx context.Context) error {
 	if v.Replay && !v.Yes && !p.Terminal { // said now, and not after the grace period
 		return advice.Usage(errors.New("--replay asks first, but there is no terminal to ask you"), "remove --replay to list the messages, or add --yes")
 	}
-	return inOffice(p, ctx, &v.adminFlags, v.Replay, func(ctx context.Context, o *office) error {
+	return inEachShard(p, ctx, &v.adminFlags, v.Replay, func(ctx context.Context, o *office) error {
 		if err := v.complete(ctx, o, &c); err != nil {
 			return err
 		}

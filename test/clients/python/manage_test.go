@@ -101,6 +101,15 @@ func TestDjangoChangeOfSchemaStrandsNothingSilently(t *testing.T) {
 	stopAfter(t, p.start(t, "python manage.py postrider_work handlers.OLD"), "billing got 7")
 }
 
+func TestDjangoAdvisesAReshardAndAcceptsTheOldSetting(t *testing.T) {
+	old := manageProject(t, pgtest.Database(t)).with(`MORE={"POSTRIDER": {"SHARDS": 2}}`)
+	old.sh(t, "python manage.py migrate; "+placeOrder)
+	p := old.with(`MORE={"POSTRIDER": {"SHARDS": 6}}`)
+	out := p.says(t, "python manage.py check --database default", "postrider.W004")
+	p.says(t, advised(t, "Or add shards: (.*)", out)+" --yes; python manage.py check --database default", "has 6 shards now", "no issues")
+	old.says(t, "python manage.py migrate; python manage.py postrider migrate up", "have 6 shards", "set it to 6")
+}
+
 func TestDjangoWaitsAndRunsSeveralHandlers(t *testing.T) {
 	server := pgtest.Server(t)
 	p := manageProject(t, pgtest.DatabaseOn(t, server))

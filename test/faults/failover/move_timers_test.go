@@ -19,15 +19,15 @@ func TestTheStepsForAMoveCopyTimers(t *testing.T) {
 	m.next.await(`(SELECT count(*) = 2 FROM postrider.timer)`)
 }
 
-func TestTheStepsForMoreShardsMoveTimers(t *testing.T) {
+func TestTheStepsForAnotherSchemaMoveTimers(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, pgtest.Server(t))
 	s.postrider(0, "migrate", "up")
-	s.postrider(0, "migrate", "up", "--schema", "outbox2", "--shards", "16")
+	s.postrider(0, "migrate", "up", "--schema", "outbox", "--shards", "16")
 	s.exec(scheduleTwoTimers)
 
-	page, err := os.ReadFile("../../../docs/operate/postgresql.md")
+	page, err := os.ReadFile("../../../docs/guide/django.md")
 	must(t, err)
 	s.exec(string(regexp.MustCompile("WITH moved AS [^`]+").Find(page)))
-	s.await(`(SELECT count(*) = 0 FROM postrider.timer) AND (SELECT count(*) = 2 FROM outbox2.timer)`)
+	s.await(`(SELECT count(*) = 0 FROM postrider.timer) AND (SELECT count(*) = 2 FROM outbox.timer)`)
 }

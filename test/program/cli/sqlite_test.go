@@ -36,7 +36,7 @@ func TestMigrateSQLite(t *testing.T) {
 	if !strings.Contains(again.stdout.String(), "nothing to do") {
 		t.Errorf("second up: %s", again.stdout.String())
 	}
-	world{}.run(t, "migrate", "up", "--db", db, "--shards", "3").wantExit(2, "created with 2 shards")
+	world{}.run(t, "migrate", "up", "--db", db, "--shards", "3").wantExit(2, "have 2 shards")
 
 	status = world{}.run(t, "migrate", "status", "--db", db)
 	status.wantExit(0)

@@ -11,6 +11,8 @@ import (
 	"github.com/postrider/postrider/internal/text/phrase"
 )
 
+// This file has what a split commits before its main transaction. None of it has an effect until that commits, too.
+//
 // Pgx and DirectSQL choose the message table themselves, and a running call of enqueue keeps its old body. So each
 // parent gets a trigger that forwards a message whose key belongs to a child.
 
@@ -41,8 +43,6 @@ REVOKE ALL ON FUNCTION {s}.forward_message() FROM PUBLIC`
 	// ownForwardSQL is its oid in the quoted schema $1, or NULL.
 	ownForwardSQL = `(SELECT oid FROM pg_catalog.pg_proc WHERE pronamespace = $1::text::regnamespace AND ` + isForwardSQL + `)`
 
-	forwardOwnerSQL = `SELECT format('ALTER FUNCTION %s.forward_message() OWNER TO %s', relnamespace::regnamespace, relowner::regrole) FROM pg_class WHERE oid = $1::text::regclass`
-
 	// forwardTriggerSQL also applies to sessions with session_replication_role = replica.
 	forwardTriggerSQL = `CREATE OR REPLACE TRIGGER forward_message BEFORE INSERT ON {log} FOR EACH ROW EXECUTE FUNCTION {s}.forward_message({shard}); ` +
 		`ALTER TABLE {log} ENABLE ALWAYS TRIGGER forward_message`
@@ -53,8 +53,21 @@ REVOKE ALL ON FUNCTION {s}.forward_message() FROM PUBLIC`
 		WHERE tgfoid = ` + ownForwardSQL + ` AND tgenabled IN ('A', 'O') AND relname::text ~ '^log_[0-9]{1,2}$')`
 )
 
-// removalTimeout limits the cleanup after a failed split.
-const removalTimeout = 10 * time.Second
+const (
+	enqueueSignature = "enqueue(text, bytea, text, text, json, text, timestamptz, timestamptz, uuid)"
+
+	// fallbackSQL is a last branch for the CASE in enqueue. A running call can get the new shard_of, and so a shard for
+	// which its body has no INSERT. It then calls the new body.
+	fallbackSQL = "ELSE RETURN {s}.enqueue(topic, payload, key, type, headers, content_type, not_before, expires, id); "
+	// setFallbackSQL returns the definition of the function $1 without the branch $2, and with the branch $3.
+	setFallbackSQL = `SELECT replace(replace(pg_get_functiondef($1::text::regprocedure), $2, ''), 'END CASE;', $3 || 'END CASE;')`
+
+	// allowShardsSQL keeps readers out, which the main transaction must not do for as long as it lasts.
+	allowShardsSQL = `ALTER TABLE {s}.parked DROP CONSTRAINT IF EXISTS parked_shard_check, ADD CONSTRAINT parked_shard_check CHECK (shard BETWEEN 0 AND {to} - 1) NOT VALID`
+)
+
+// undoTimeout limits the cleanup after a failed split.
+const undoTimeout = 10 * time.Second
 
 // forwarding returns the result of forwardingSQL.
 func forwarding(ctx context.Context, db rowQuerier, schema Schema) (shards []int, err error) {
@@ -71,10 +84,16 @@ func formerParents(ctx context.Context, db rowQuerier, schema Schema) (int, erro
 	return counts[len(counts)-2], nil
 }
 
-// addTriggers commits each trigger separately, so that it locks only one message table at a time.
-func (s *split) addTriggers(ctx context.Context) error {
+// prepare commits each trigger separately, so that it locks only one message table at a time.
+func (s *split) prepare(ctx context.Context) error {
 	var existing []int
 	err := s.change(ctx, func() (err error) {
+		if err := s.requireReady(ctx); err != nil { // another split may have ended meanwhile
+			return err
+		}
+		if err := s.retry(ctx, func() error { return s.inSavepoint(ctx, true, func() error { return s.allow(ctx, fallbackSQL) }) }); err != nil {
+			return err
+		}
 		function := strings.Replace(s.schema.sql(forwardFunctionSQL), "{gate}", escapeLiteral(s.schema.Table("wake_budget")), 1)
 		if err := s.exec(ctx, function); err != nil {
 			return err
@@ -82,7 +101,7 @@ func (s *split) addTriggers(ctx context.Context) error {
 		if existing, err = forwarding(ctx, s.tx, s.schema); err != nil {
 			return err
 		}
-		return s.execResults(ctx, forwardOwnerSQL, s.schema.Log(0))
+		return s.giveToOwner(ctx, "FUNCTION "+s.schema.Table("forward_message")+"()")
 	})
 	for parent := 0; err == nil && parent < s.from; parent++ {
 		if !slices.Contains(existing, parent) {
@@ -90,6 +109,14 @@ func (s *split) addTriggers(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// allow lets the table parked take s.Shards shards, and sets the last branch of enqueue.
+func (s *split) allow(ctx context.Context, branch string) error {
+	if err := s.exec(ctx, s.parentSQL(allowShardsSQL, 0)); err != nil {
+		return err
+	}
+	return s.execResults(ctx, setFallbackSQL, s.schema.quoted()+"."+enqueueSignature, s.schema.sql(fallbackSQL), s.schema.sql(branch))
 }
 
 // alterParent returns an attempt to run a statement that locks one message table.
@@ -104,8 +131,8 @@ func (s *split) alterParent(ctx context.Context, statement string, parent int) f
 	}
 }
 
-// requireTriggers notices that another split has failed meanwhile, and has removed the triggers.
-func (s *split) requireTriggers(ctx context.Context) error {
+// requirePrepared notices that another split has failed meanwhile, and has undone the preparation.
+func (s *split) requirePrepared(ctx context.Context) error {
 	existing, err := forwarding(ctx, s.tx, s.schema)
 	for parent := 0; err == nil && parent < s.from; parent++ {
 		if !slices.Contains(existing, parent) {
@@ -115,24 +142,40 @@ func (s *split) requireTriggers(ctx context.Context) error {
 	return err
 }
 
-// removeUnusedTriggers cleans up after a split that may have failed. It ignores errors, because these triggers do no harm.
-func (s *split) removeUnusedTriggers(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), removalTimeout)
+// undoPreparation cleans up after a split that may have failed. It stops at the first error, because what is left does
+// no harm. Each step reads under the lock which shards there are.
+func (s *split) undoPreparation(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
-	remove := func(shard int, drop func() error) error {
+	undo := func(step func(needed int) error) error {
 		return s.change(ctx, func() error {
-			needed, err := formerParents(ctx, s.tx, s.schema) // only under the lock is this certain
-			if err != nil || shard < needed {
+			needed, err := formerParents(ctx, s.tx, s.schema)
+			if err != nil {
 				return err
 			}
-			return drop()
+			return step(needed)
 		})
 	}
 	existing, _ := forwarding(ctx, s.db, s.schema)
 	for _, parent := range existing {
-		if remove(parent, s.alterParent(ctx, dropForwardTriggerSQL, parent)) != nil {
+		if undo(func(needed int) error {
+			if parent < needed {
+				return nil
+			}
+			return s.alterParent(ctx, dropForwardTriggerSQL, parent)()
+		}) != nil {
 			return
 		}
 	}
-	_ = remove(0, func() error { return s.exec(ctx, s.schema.sql(`DROP FUNCTION {s}.forward_message()`)) })
+	_ = undo(func(needed int) error {
+		present, err := readVersion(ctx, s.tx, s.schema)
+		if err == nil && needed == 0 {
+			err = s.exec(ctx, s.schema.sql(`DROP FUNCTION {s}.forward_message()`))
+		}
+		if err != nil {
+			return err
+		}
+		s.Shards = present.Shards
+		return s.allow(ctx, "")
+	})
 }
