@@ -10,6 +10,8 @@ import (
 	"text/template"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/db/reshard"
 )
 
 //go:embed roles.sql
@@ -122,7 +124,7 @@ func RolesScript(opts Options, roles Roles) (string, error) {
 	}
 	return fillTemplate(t, map[string]any{
 		"Begin": opts.begin(), "End": opts.end(), "Schema": opts.Schema.quoted(), "SchemaLiteral": quoteLiteral(opts.Schema.quoted()),
-		"ShardCounts": shardCountsSQL, "IsAdded": isAddedSQL,
+		"KeyType": quoteLiteral(opts.Schema.quoted() + "." + reshard.FirstType(shards)), "LaterCounts": laterCountsSQL, "IsAdded": isAddedSQL,
 		"Logs": logs, "LogList": strings.Join(logs, ", "), "SequenceList": strings.Join(sequences, ", "),
 		"Relations": "'" + strings.Join(relations, "', '") + "'", "Functions": strings.Join(versions, ",\n\t\t"), "DumpVersion": dumpVersionSQL, "TableList": strings.Join(tables, ", "),
 		"Literals": literals, "All": strings.Join(quoted[1:], ", "), "AllLiteral": quoteLiteral(strings.Join(quoted[1:], ", ")),

@@ -13,11 +13,11 @@ DECLARE
 	version    int;
 	relations  name[] := ARRAY[{{.Relations}}];
 	functions  oid[];
-	counts     int[];
+	counts     int[]; -- of shards, after each postrider reshard
 BEGIN
 	schema_oid := to_regnamespace('{{.SchemaLiteral}}');
-	counts := {{.ShardCounts}};
-	IF {{len .Logs}} <> ALL (counts) THEN
+	counts := {{.LaterCounts}};
+	IF to_regtype('{{.KeyType}}') IS NULL AND {{len .Logs}} <> ALL (counts) THEN
 		RAISE 'schema % has no tables, or not {{len .Logs}} shards: print this with --shards', '{{.SchemaLiteral}}';
 	END IF;
 	-- An application's objects may have our names. Ours are those of the schema's version, with our signatures.
@@ -66,7 +66,8 @@ BEGIN
 			WHERE relnamespace = schema_oid AND relkind IN ('r', 'p', 'v', 'S') AND relname = ANY (relations)
 		UNION ALL SELECT 'ROUTINE', oid::regprocedure::text, proowner FROM pg_proc WHERE oid = ANY (functions)
 		UNION ALL SELECT 'DOMAIN', oid::regtype::text, typowner FROM pg_type
-			WHERE typnamespace = schema_oid AND typtype = 'd' AND typname::text ~ '^(message_(time|topic|type|headers|payload)|(key_of|split_into)_[0-9]+_shards)$'
+			WHERE typnamespace = schema_oid AND typtype = 'd' AND (typname::text ~ '^(message_(time|topic|type|headers|payload)|split_into_[0-9]+_shards)$'
+				OR oid IN (SELECT atttypid FROM pg_attribute WHERE attrelid = '{{.SchemaLiteral}}.log_0'::regclass AND attname = 'key'))
 		ORDER BY kind DESC -- a column's sequence changes its owner with the table
 	LOOP
 		IF one.owner <> quote_ident(role)::regrole AND (one.kind <> 'SEQUENCE' OR one.name ~ '(capture_last|wake_budget)"*$') THEN
@@ -159,7 +160,7 @@ GRANT DELETE ON {{.Schema}}.receipt TO {{.Operator}};
 DO $roles$
 DECLARE
 	schema_oid oid   := '{{.SchemaLiteral}}'::regnamespace;
-	counts     int[] := {{.ShardCounts}};
+	counts     int[] := {{.LaterCounts}};
 	statement  text;
 BEGIN
 	FOR statement IN

@@ -89,16 +89,15 @@ func (h history) render(in scriptInput) (string, error) {
 		"Schema": in.schema, "Shards": in.shards, "WantedShards": in.wantedShards, "DefaultShards": DefaultShards,
 		"From": in.from, "Latest": len(h), "CompatibleFrom": h.compatibleFrom(len(h)), "Steps": steps,
 		"Inbox": in.inboxOnly, "Anchor": anchor, "Attempts": in.attempts, "LockWait": milliseconds(lockWait),
-		"Tables": strings.Join(tables, "|"), "Functions": names, "DumpVersion": dumpVersionSQL, "ShardCounts": shardCountsSQL,
+		"Tables": strings.Join(tables, "|"), "Functions": names, "DumpVersion": dumpVersionSQL, "LaterCounts": laterCountsSQL,
 		"Required": h.required(), "Taken": takenNamesSQL, "TakenProblem": quoteLiteral(outdated.Taken), "TakenFix": quoteLiteral(outdated.TakenFix),
 		"Namesake":   strings.ReplaceAll(namesakeSQL, "{name}", "schema_name"),
 		"Attributes": attributesSQL + " AND pronamespace = schema_oid AND proname IN (" + names + ")",
 	})
 }
 
-// shardCountsSQL is reshard.CountsSQL for the scripts.
-const shardCountsSQL = `ARRAY(SELECT split_part(typname, '_', 3)::int FROM pg_type
-	WHERE typnamespace = schema_oid AND typname ~ '^(key_of|split_into)_[0-9]+_shards$' ORDER BY 1)`
+// laterCountsSQL lists the numbers of shards that reshards have recorded, in ascending order; see reshard.LaterType.
+const laterCountsSQL = `ARRAY(SELECT split_part(typname, '_', 3)::int FROM pg_type WHERE typnamespace = schema_oid AND typname ~ '^split_into_[0-9]+_shards$' ORDER BY 1)`
 
 // dumpVersionSQL infers the version of a schema from its objects. Each migration needs a line, unless
 // it only replaces functions and so can run again. That of an optional migration has a signature, because

@@ -57,7 +57,8 @@ IF owner_role IS NULL OR to_regproc(schema_id || '.inbox_record') IS NULL THEN
 	steps := steps || {{(index .Steps 1).SQL}};
 END IF;
 {{else}}
-shard_counts := {{.ShardCounts}};
+shards := (SELECT split_part(typname, '_', 3) FROM pg_type WHERE typnamespace = schema_oid AND typname ~ '^key_of_[0-9]+_shards$');
+shard_counts := shards || {{.LaterCounts}};
 shards := shard_counts[cardinality(shard_counts)];
 IF owner_role IS NOT NULL THEN
 	EXECUTE 'SELECT jsonb_object_agg(name, value) FROM ' || schema_id || '.meta' INTO meta;

@@ -42,17 +42,17 @@ var (
 	stateDivided = step{"some state is divided", after("UPDATE ON postrider.parked"), false}
 	newFunction  = step{"a function is replaced", atStatement("end", `FUNCTION \S+\.shard_of\(`), false}
 	writerOpen   = step{"a writer is in the way", newFunction.trigger, true} // see behindWriter
-	mostMoved    = step{"most messages are moved", atStatement("start", `^CREATE OR REPLACE VIEW`), false}
+	mostMoved    = step{"most messages are moved", atStatement("start", `^CREATE DOMAIN`), false}
 	gateClosed   = step{"the gate is closed", atStatement("end", `^ALTER SEQUENCE \S+wake_budget`), true}
 	published    = step{"the tables are published", atStatement("end", `^ALTER PUBLICATION`), true}
 	audited      = step{"the audit has its entry", after("INSERT ON postrider.audit"), true}
-	numberSet    = step{"the number is set", after("UPDATE ON postrider.meta"), true}
+	numberSet    = step{"the number is set", after("UPDATE ON postrider.meta"), false}
 	committing   = step{"the commit has begun",
 		`CREATE CONSTRAINT TRIGGER hold AFTER UPDATE ON postrider.meta INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION hold.change()`, true}
 )
 
 // allSteps has the steps before the commit, in their order.
-var allSteps = []step{someTriggers, someTables, stateDivided, newFunction, writerOpen, mostMoved, gateClosed, published, audited, numberSet}
+var allSteps = []step{someTriggers, someTables, stateDivided, newFunction, writerOpen, mostMoved, numberSet, gateClosed, published, audited}
 
 // heldSplit is a run of the command that waits at a step.
 type heldSplit struct {
