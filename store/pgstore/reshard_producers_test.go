@@ -98,15 +98,16 @@ func TestProducersThatWaitAtTheGateUseTheNewShards(t *testing.T) {
 	wantPlaced(t, pool, "", 12, 63)
 }
 
-// The session knows the old enqueue, and has never called shard_of.
+// The session has looked the old enqueue up, and learns of the new shard_of during its first call.
 func TestEnqueueWorksInATransactionThatBeganBeforeAReshardCommitted(t *testing.T) {
 	t.Parallel()
-	pool := migrated(t, pgstore.Options{Shards: 1})
+	pool := migrated(t, pgstore.Options{Shards: 3})
 	var conn *pgx.Conn
-	o := splitOptions(64)
+	o := splitOptions(12)
 	o.Progress = func(int64) {
 		if conn == nil {
-			conn = connectAndRun(t, pool, `PREPARE write (text) AS SELECT postrider.enqueue('t', '', $1); SET plan_cache_mode = force_generic_plan; EXECUTE write('k')`)
+			conn = connectAndRun(t, pool, `PREPARE write (bool) AS SELECT CASE WHEN $1 THEN postrider.enqueue('t', '', 'a') END;
+				SET plan_cache_mode = force_generic_plan; EXECUTE write(false)`)
 			exec(t, conn, `BEGIN`)
 			if found := findingsOf(t, pool); len(found) != 1 || found[0].Title != "shards are being added" {
 				t.Errorf("status meanwhile: %v", found)
@@ -118,8 +119,8 @@ func TestEnqueueWorksInATransactionThatBeganBeforeAReshardCommitted(t *testing.T
 		}
 	}
 	mustAnswer[reshard.Result](t)(pgstore.NewAdmin(pool, "").Resharder().Run(t.Context(), o))
-	exec(t, conn, `EXECUTE write(''); COMMIT`)
-	wantPlaced(t, pool, "", 64, 2)
+	exec(t, conn, `EXECUTE write(true); COMMIT`)
+	wantPlaced(t, pool, "", 12, 1)
 }
 
 // At every moment, some transaction has written to one shard and is about to write to another.
