@@ -59,7 +59,7 @@ func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error
 		batch.Queue(reshard.CountsSQL, p.Schema.Name()).QueryRow(func(row pgx.Row) error { return known.scan(row, p.Schema) })
 	}
 	err = tx.SendBatch(ctx, &batch).Close()
-	if sqlState(err) == undefinedObject {
+	if code := sqlState(err); code == undefinedObject || code == undefinedTable {
 		delete(p.connectionCache(tx), p.cacheKey()) // the tables were replaced
 	}
 	return err
@@ -313,7 +313,7 @@ func (s DirectSQL) insert(ctx context.Context, tx outbox.SQLTx, m *outbox.Messag
 		return AnySQL{s.Schema}.call(ctx, tx, s.Schema.sql(enqueueSQL), args...)
 	}
 	_, err = tx.ExecContext(ctx, s.Schema.insertStatement(stored.Shard(m.Key, s.Shards), s.checkedKey()), args...)
-	if code := sqlState(err); code == "42P01" || code == undefinedObject { // no such table, no such type
+	if code := sqlState(err); code == undefinedTable || code == undefinedObject {
 		return fmt.Errorf("%w (schema %s); if they exist, they do not have %d shards: %s: %w", ErrNoSchema, s.Schema.Name(), s.Shards, shardsAdvice, err)
 	}
 	return explainOtherDatabase(err)

@@ -21,10 +21,10 @@ import (
 
 const (
 	// rosterSQL returns three kinds of rows: the relays at work, the paused routes (paused is
-	// true), and the version that a program must know to use the tables (paused is null; its
-	// routes have the number of shards). young is true while a relay's row has more than two thirds of its time left. A row that lasts
-	// longer than relays ask for is left out. Somebody wrote it by hand, or the server's clock
-	// was wrong.
+	// true), and the version that a program must know to use the tables (paused is null, and
+	// routes has the number of shards). young is true while a relay's row has more than two thirds
+	// of its time left. A row that lasts longer than relays ask for is left out. Somebody wrote it
+	// by hand, or the server's clock was wrong.
 	rosterSQL = `SELECT name, routes, young, paused FROM (
 			SELECT owner AS name, routes, joined_at, expires > clock_timestamp() + $1 * interval '1 microsecond' * 2 / 3 AS young, false AS paused
 			FROM {s}.member WHERE expires > clock_timestamp() AND expires < clock_timestamp() + interval '1 day' + $1 * interval '1 microsecond'

@@ -22,9 +22,8 @@ var migrationFiles embed.FS
 // everything that an application of an earlier version sends. So these stay: the columns that
 // applications insert into, the name of the key's type, and the arguments of the functions. After a
 // reshard, that name cannot be derived from .Shards. A migration must not read or rewrite a whole
-// message table, because enqueueing would wait that long.
-// Add each migration to dumpVersionSQL, and an optional one to takenNamesSQL. Then update the packages
-// (TestPackagedSchema).
+// message table, because enqueueing would wait that long. Add each migration to dumpVersionSQL, and
+// an optional one to takenNamesSQL. Then update the packages (TestPackagedSchema).
 //
 // The program reads two lines of comment in each file:
 //

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/postrider/postrider/internal/db/reshard"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/store/pgstore"
 )
@@ -45,6 +46,23 @@ func TestPgxIsForwardedUntilItLearnsTheNewNumber(t *testing.T) {
 	exec(t, pool, `DROP TRIGGER forward_message ON postrider.log_0`)
 	write()
 	wantPlaced(t, pool, "", 4, 80)
+}
+
+// A pooler can keep the connection, while the database is restored to a time before the reshard.
+func TestPgxForgetsShardsThatAreGone(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 1})
+	splitTo(t, pool, "", 2)
+	conn := connectAndRun(t, pool, "")
+	message := outbox.Message{Topic: "t"}
+	for n := 0; stored.Shard(message.Key, 2) != 1 || n == 0; n++ {
+		message.Key = strconv.Itoa(n)
+	}
+	wantError(t, enqueueWithPgx(t.Context(), conn, message), "")
+	exec(t, pool, `DROP SCHEMA postrider CASCADE`)
+	mustAnswer[[]string](t)(pgstore.Migrate(t.Context(), pool, pgstore.Options{Shards: 1}))
+	wantError(t, enqueueWithPgx(t.Context(), conn, message), "log_1")
+	wantError(t, enqueueWithPgx(t.Context(), conn, message), "")
 }
 
 func TestDirectSQLWorksWithEachNumberThatTheOutboxHasHad(t *testing.T) {

@@ -64,8 +64,8 @@ func (r Roles) validate() error {
 // are any, the schema keeps its owner, and the script only adds the roles' privileges on it.
 //
 // It uses only Schema, Shards and NoTransaction from opts. Shards must be the schema's number of
-// shards, or one that it had before a reshard; 0 means DefaultShards.
-// With a wrong number, the script fails and changes nothing.
+// shards, or one that it had before a reshard; 0 means DefaultShards. With another number, the
+// script fails and changes nothing.
 func RolesScript(opts Options, roles Roles) (string, error) {
 	errs := []error{opts.validate(), roles.validate()}
 	if name := opts.Schema.Name(); name == "public" || unsafeInScript(name) {
