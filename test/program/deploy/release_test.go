@@ -108,7 +108,7 @@ func TestCompletionInBash(t *testing.T) {
 	t.Parallel()
 	const script = `source <("$0" completion bash); COMP_WORDS=("$0" "$@") COMP_CWORD=$#; _postrider "$0"; echo "${COMPREPLY[*]}"`
 	for line, want := range map[string]string{
-		"re": "relay retry release replay resume", "migrate ": "up status print", "migrate up --sh": "--shards", "compl": "completion",
+		"re": "reshard relay retry release replay resume", "migrate ": "up status print", "migrate up --sh": "--shards", "compl": "completion",
 		"completion ": "bash zsh fish", "relay --db x --lea": "--lease", "status --config ": "", "status -c s": "", "$(nonsense) --x": "",
 	} {
 		args := slices.Concat([]string{"-c", script, programs.Path(programs.Postrider)}, strings.Split(line, " "))
