@@ -131,7 +131,8 @@ func (n *session) readOrigins(ctx context.Context) error {
 // again. The caller holds mu.
 func (s *Stream) mayFeed(shard int, f source.Follower) bool {
 	lease, ok := f.(contract.OriginFollower)
-	if shard >= len(s.origins) || ok && lease.Origin() != s.origins[shard] { // the first after a reshard
+	addedByReshard := shard >= len(s.origins)
+	if addedByReshard || (ok && lease.Origin() != s.origins[shard]) {
 		s.otherOrigin.Store(true)
 		return false
 	}

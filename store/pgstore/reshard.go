@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/db/pgtx"
@@ -159,9 +158,7 @@ func (s *split) commit(ctx context.Context, entry *admin.Entry) error {
 		committing = err == nil
 		return err
 	})
-	// A server that shuts down says FATAL, even if it has committed.
-	answer, answered := errors.AsType[*pgconn.PgError](err)
-	if refused := answered && answer.SeverityUnlocalized == "ERROR"; err != nil && committing && !refused {
+	if err != nil && committing && !pgtx.Refused(err) {
 		return fmt.Errorf("%w: %w", reshard.ErrInDoubt, err)
 	}
 	return err

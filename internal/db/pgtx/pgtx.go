@@ -91,6 +91,13 @@ func Run(ctx context.Context, db DB, mode Mode, lease time.Duration, work func(p
 	return err
 }
 
+// Refused reports whether the server has answered a commit with an error, and so has saved nothing. A server that
+// shuts down says FATAL, even if it has committed.
+func Refused(err error) bool {
+	answer, answered := errors.AsType[*pgconn.PgError](err)
+	return answered && answer.SeverityUnlocalized == "ERROR"
+}
+
 // ErrEnded means that the server has ended a transaction, and has saved nothing of it.
 var ErrEnded = errors.New("the database rolled the open transaction back")
 

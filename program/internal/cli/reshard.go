@@ -58,11 +58,9 @@ func (c *reshardCommand) Run(p *process, ctx context.Context) error {
 	if c.MaxPause < time.Millisecond || c.Timeout < 0 {
 		return advice.Usage(fmt.Errorf("--max-pause %s must be at least 1ms, and --timeout %s not negative", c.MaxPause, c.Timeout), "")
 	}
-	o, err := openOffice(p, ctx, &c.adminFlags, true)
-	if err != nil {
-		return err
-	}
-	return o.work(ctx, func(ctx context.Context, o *office) error { return explainReshard(o.config, c.run(ctx, o)) })
+	return inOffice(p, ctx, &c.adminFlags, true, func(ctx context.Context, o *office) error {
+		return explainReshard(o.config, c.run(ctx, o))
+	})
 }
 
 func (c *reshardCommand) run(ctx context.Context, o *office) (err error) {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/admin"
@@ -313,9 +312,7 @@ func (p *DB) Enqueue(ctx context.Context, pages database.Pages) error {
 		committing = true
 		return nil
 	})
-	// A server that shuts down says FATAL, even if it has committed.
-	answer, answered := errors.AsType[*pgconn.PgError](err)
-	if refused := answered && answer.SeverityUnlocalized == "ERROR" || errors.Is(err, pgtx.ErrEnded); err != nil && committing && !refused {
+	if refused := pgtx.Refused(err) || errors.Is(err, pgtx.ErrEnded); err != nil && committing && !refused {
 		return fmt.Errorf("%w: %w", database.ErrInDoubt, err)
 	}
 	return p.session.explain(err)
