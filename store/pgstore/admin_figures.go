@@ -222,7 +222,7 @@ func countUnsettled(ctx context.Context, tx pgx.Tx, schema Schema, routes []admi
 	if err != nil {
 		return err
 	}
-	unsettled, added := map[int][]backlog.Window{}, map[int]int64{}
+	unsettled := map[int][]backlog.Window{}
 	var name, text string
 	var shard int
 	if _, err := pgx.ForEachRow(rows, []any{&name, &shard, &text}, func() error {
@@ -233,7 +233,7 @@ func countUnsettled(ctx context.Context, tx pgx.Tx, schema Schema, routes []admi
 			return err
 		}
 		s := &routes[i].Shards[at]
-		added[i] += numbers.Len() - s.Unsettled
+		routes[i].Pending += numbers.Len() - s.Unsettled
 		s.Unsettled = numbers.Len()
 		for _, r := range numbers.Ranges() {
 			unsettled[i] = append(unsettled[i], backlog.Window{Shard: shard, First: r.First, Last: r.Last})
@@ -242,13 +242,7 @@ func countUnsettled(ctx context.Context, tx pgx.Tx, schema Schema, routes []admi
 	}); err != nil {
 		return err
 	}
-	if err := backlog.CountUnsettled(routes, unsettled, windowReader(ctx, tx, schema)); err != nil {
-		return err // most gaps have no message, so Pending is closer without them
-	}
-	for i, n := range added {
-		routes[i].Pending += n
-	}
-	return nil
+	return backlog.CountUnsettled(routes, unsettled, windowReader(ctx, tx, schema))
 }
 
 // countBacklog makes Pending of the routes count only their own unread messages.

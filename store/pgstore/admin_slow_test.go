@@ -63,10 +63,11 @@ func TestASlowFigureCostsARelayOnlyThatFigure(t *testing.T) {
 	}
 }
 
-// lateContext is a context whose deadline passes when the statement for the last errors begins.
+// lateContext is a context whose deadline passes when a certain statement begins.
 type lateContext struct {
 	context.Context
-	done chan struct{}
+	done      chan struct{}
+	statement string // a part of it
 }
 
 func (c lateContext) Done() <-chan struct{} { return c.done }
@@ -81,7 +82,7 @@ func (c lateContext) Err() error {
 }
 
 func (c lateContext) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
-	if strings.Contains(q.SQL, "e.error, e.changed_at") {
+	if strings.Contains(q.SQL, c.statement) {
 		close(c.done)
 	}
 	return ctx
@@ -91,12 +92,30 @@ func (lateContext) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndDa
 
 func TestStatusKeepsTheFiguresReadBeforeItsDeadline(t *testing.T) {
 	t.Parallel()
-	ctx := lateContext{context.Background(), make(chan struct{})}
+	ctx := lateContext{context.Background(), make(chan struct{}), "e.error, e.changed_at"}
 	status, err := pgstore.NewAdmin(relayPool(t, ctx), "").Status(ctx, admin.StatusOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if n, _ := status.Route("orders").Count(outbox.StateFailed); n != 10 || status.Knows(admin.FigureLastError) || status.Knows(admin.FigureUnrouted) {
 		t.Errorf("%d failed, unknown %v", n, status.Unknown)
+	}
+}
+
+// The gaps may be those of an import that has committed since. Without them, an alert on the backlog would end.
+func TestGapsArePendingIfTheirCountTimesOut(t *testing.T) {
+	t.Parallel()
+	ctx := lateContext{context.Background(), make(chan struct{}), "AS w (route, first, last)"}
+	pool := relayPool(t, ctx)
+	exec(t, pool, `INSERT INTO postrider.log_0 (seq, id, topic, payload) SELECT n, gen_random_uuid(), 'orders', '' FROM generate_series(101, 150) AS n;
+		SELECT setval('postrider.log_0_seq', 150);
+		UPDATE postrider.cursor SET pos = 150 WHERE shard = 0;
+		INSERT INTO postrider.gap VALUES ('orders', 0, 1, '{[101,151)}')`)
+	status, err := pgstore.NewAdmin(pool, "").Status(ctx, admin.StatusOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if pending := status.Route("orders").Pending; pending != 50 || status.Knows(admin.FigureOldestPending) {
+		t.Errorf("%d pending, unknown %v", pending, status.Unknown)
 	}
 }
