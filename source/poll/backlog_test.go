@@ -141,3 +141,33 @@ func TestAForeignTransactionKeepsNoGapsOfABacklogAlive(t *testing.T) {
 	}
 	t.Error("the first gap is still open")
 }
+
+// An open import also leaves many numbers missing. Reading pg_locks is expensive, and cannot close these gaps.
+func TestAnOpenImportIsLookedForOnceASecond(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	bulk := w.begin()
+	defer func() { _ = bulk.Rollback(t.Context()) }()
+	if _, err := bulk.Exec(t.Context(), `SELECT postrider.enqueue('t', '') FROM generate_series(1, 2000)`); err != nil {
+		t.Fatal(err)
+	}
+	var checks atomic.Int64
+	w.rewrite = func(sql string) string {
+		if strings.Contains(sql, "'RowExclusiveLock'") {
+			checks.Add(1)
+		}
+		return sql
+	}
+	began := time.Now()
+	lease := w.acquire()
+	for checks.Load() < 2 {
+		if time.Since(began) > maxWait {
+			t.Fatalf("only %d checks", checks.Load())
+		}
+		w.enqueue(w.pool, "", "live")
+		w.settle(lease, relay.Outcome{Delivery: w.receiveSome(lease, 1)[0], State: outbox.StateSent})
+	}
+	if took := time.Since(began); took < time.Second {
+		t.Errorf("two checks in %v", took)
+	}
+}

@@ -72,6 +72,7 @@ type lease struct {
 	nextHeal         time.Time // see healEvery
 	healedUpTo       string    // the next such search starts after this key
 	lastWritersCheck time.Time // see checkWriters
+	foundWriter      bool      // in that check
 	// finite is true in a single run. The lease then polls only once, and reads up to that tail.
 	finite, polled bool
 	begun          bool // Receive was called
@@ -288,7 +289,7 @@ func (l *lease) wait(ctx context.Context, max int) error {
 	}
 	l.tail = min(tail, maxNumber)
 	if missing {
-		if err := l.checkWriters(ctx, time.Second); err != nil {
+		if err := l.checkWriters(ctx, checkWritersEvery); err != nil {
 			return err
 		}
 	}

@@ -14,10 +14,6 @@ import (
 // After a page that is not full, the position moves to the tail, and the numbers without a row become gaps. So
 // the next read does not step over the rows of a large open transaction again.
 
-// checkWritersInBacklog keeps the missing numbers of a backlog few. Each pass looks for all of them, and after a
-// reshard most numbers are missing.
-const checkWritersInBacklog = 100 * time.Millisecond
-
 // readPage reads the next rows of the message table, with at most so many messages of the route
 // (most). The same statement looks for the missing numbers, if there are few. The caller has read
 // the tail before.
@@ -33,7 +29,7 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 	}
 	l.mu.Unlock()
 	if !inline {
-		if err := l.checkWriters(ctx, checkWritersInBacklog); err != nil {
+		if err := l.checkWriters(ctx, checkWritersOfManyGaps); err != nil {
 			return err
 		}
 	}

@@ -120,10 +120,20 @@ func (l *lease) endPass() {
 	l.advance(p.pageAfter)
 }
 
+const (
+	checkWritersEvery = time.Second
+	// checkWritersOfManyGaps keeps the missing numbers of a backlog few. Each pass looks for all of them, and after a
+	// reshard most numbers are missing.
+	checkWritersOfManyGaps = 100 * time.Millisecond
+)
+
 // checkWriters finds groups of missing numbers that only foreign transactions keep alive. Such a
 // transaction is older than the group's horizon, but has never written to the message table.
 // It looks at most once in the given time, and only at groups whose horizon is that old.
 func (l *lease) checkWriters(ctx context.Context, every time.Duration) error {
+	if l.foundWriter { // such as an open import: reading pg_locks more often would close no gap
+		every = checkWritersEvery
+	}
 	now := time.Now()
 	if now.Sub(l.lastWritersCheck) < every {
 		return nil
@@ -142,6 +152,7 @@ func (l *lease) findWriters(ctx context.Context, upTo time.Time) error {
 		}
 	}
 	l.mu.Unlock()
+	l.foundWriter = false
 	if len(old) == 0 {
 		return nil
 	}
@@ -153,6 +164,9 @@ func (l *lease) findWriters(ctx context.Context, upTo time.Time) error {
 	defer l.mu.Unlock()
 	for _, g := range old {
 		g.noWriters = !slices.ContainsFunc(writers, func(low uint32) bool { return olderThan(low, g.horizon) })
+		if !g.noWriters {
+			l.foundWriter = true
+		}
 	}
 	return nil
 }
