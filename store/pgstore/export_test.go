@@ -5,6 +5,8 @@ import (
 	"io/fs"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/postrider/postrider/internal/db/reshard"
 )
 
 // Migrations are the ones of this version.
@@ -35,4 +37,14 @@ func StatusWith(ctx context.Context, files fs.FS, db DB, schema Schema) (Status,
 		return Status{}, err
 	}
 	return h.status(ctx, db, schema)
+}
+
+// PrepareSplit runs only the transactions that come before the main one of a reshard.
+func PrepareSplit(ctx context.Context, db DB, o reshard.Options) error {
+	return (&split{Admin: NewAdmin(db, ""), Options: o}).prepare(ctx)
+}
+
+// UndoSplit cleans up as a failed reshard does.
+func UndoSplit(ctx context.Context, db DB, o reshard.Options) {
+	(&split{Admin: NewAdmin(db, ""), Options: o}).undoPreparation(ctx)
 }

@@ -2,7 +2,6 @@ package pgstore
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -64,6 +63,10 @@ const (
 
 	// allowShardsSQL keeps readers out, which the main transaction must not do for as long as it lasts.
 	allowShardsSQL = `ALTER TABLE {s}.parked DROP CONSTRAINT IF EXISTS parked_shard_check, ADD CONSTRAINT parked_shard_check CHECK (shard BETWEEN 0 AND {to} - 1) NOT VALID`
+	// isAllowedSQL is true if the table $1 still has that constraint, and the function $2 the branch $3.
+	isAllowedSQL = `SELECT EXISTS (SELECT FROM pg_constraint WHERE conrelid = $1::text::regclass AND conname = 'parked_shard_check'
+			AND strpos(pg_get_constraintdef(oid), '({to} - 1)') > 0)
+		AND strpos(pg_get_functiondef($2::text::regprocedure), $3) > 0`
 )
 
 // undoTimeout limits the cleanup after a failed split.
@@ -116,8 +119,10 @@ func (s *split) allow(ctx context.Context, branch string) error {
 	if err := s.exec(ctx, s.parentSQL(allowShardsSQL, 0)); err != nil {
 		return err
 	}
-	return s.execResults(ctx, setFallbackSQL, s.schema.quoted()+"."+enqueueSignature, s.schema.sql(fallbackSQL), s.schema.sql(branch))
+	return s.execResults(ctx, setFallbackSQL, s.enqueueFunction(), s.schema.sql(fallbackSQL), s.schema.sql(branch))
 }
+
+func (s *split) enqueueFunction() string { return s.schema.quoted() + "." + enqueueSignature }
 
 // alterParent returns an attempt to run a statement that locks one message table.
 func (s *split) alterParent(ctx context.Context, statement string, parent int) func() error {
@@ -131,12 +136,26 @@ func (s *split) alterParent(ctx context.Context, statement string, parent int) f
 	}
 }
 
-// requirePrepared notices that another split has failed meanwhile, and has undone the preparation.
+var errUnprepared = &reshard.Refusal{
+	Why:  "the preparations were changed meanwhile, probably by another postrider reshard",
+	Next: phrase.Say("run the command again"),
+}
+
+// requirePrepared checks all that prepare has committed. Between two transactions of this split, another may have
+// prepared for a different number, or undone the preparation.
 func (s *split) requirePrepared(ctx context.Context) error {
+	var allowed bool
+	row := s.tx.QueryRow(ctx, s.parentSQL(isAllowedSQL, 0), s.schema.Table("parked"), s.enqueueFunction(), s.schema.sql(fallbackSQL))
+	if err := row.Scan(&allowed); err != nil {
+		return err
+	}
+	if !allowed {
+		return errUnprepared
+	}
 	existing, err := forwarding(ctx, s.tx, s.schema)
 	for parent := 0; err == nil && parent < s.from; parent++ {
 		if !slices.Contains(existing, parent) {
-			return &reshard.Refusal{Why: fmt.Sprintf("the trigger on %s was removed meanwhile", s.schema.Log(parent)), Next: phrase.Say("run the command again")}
+			return errUnprepared
 		}
 	}
 	return err

@@ -244,6 +244,50 @@ func TestReshardNamesTheTransactionInItsWay(t *testing.T) {
 	wantRefusal(t, pool, pool, o, fmt.Sprintf("pid %d,", holder.PgConn().PID()))
 }
 
+// beforeSecondLock runs a function between the first two transactions in which a reshard changes something.
+type beforeSecondLock struct {
+	locks *int
+	run   func()
+}
+
+func (b beforeSecondLock) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
+	if strings.Contains(q.SQL, "pg_advisory_xact_lock("+reshard.LockKeySQL) {
+		if *b.locks++; *b.locks == 2 {
+			b.run()
+		}
+	}
+	return ctx
+}
+
+func (beforeSecondLock) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+
+func TestReshardRefusesIfAnotherHasChangedItsPreparations(t *testing.T) {
+	t.Parallel()
+	for name, other := range map[string]func(*testing.T, *pgxpool.Pool){
+		"it prepares for fewer shards": func(t *testing.T, pool *pgxpool.Pool) {
+			wantError(t, pgstore.PrepareSplit(t.Context(), pool, splitOptions(4)), "")
+		},
+		"it cleans up": func(t *testing.T, pool *pgxpool.Pool) {
+			pgstore.UndoSplit(t.Context(), pool, splitOptions(8))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			pool := migrated(t, pgstore.Options{Shards: 1})
+			splitTo(t, pool, "", 2)
+			config := pool.Config().Copy()
+			config.ConnConfig.Tracer = beforeSecondLock{new(int), func() { other(t, pool) }}
+			caller := mustAnswer[*pgxpool.Pool](t)(pgxpool.NewWithConfig(t.Context(), config))
+			defer caller.Close()
+			wantRefusal(t, pool, caller, splitOptions(8), "changed meanwhile")
+
+			splitTo(t, pool, "", 8)
+			exec(t, pool, `INSERT INTO postrider.parked (route, shard, seq, state, due_at, key, id, created_at, topic, type, content_type)
+				VALUES ('route', 7, 1, 'scheduled', now(), '', gen_random_uuid(), now(), 't', '', '')`)
+		})
+	}
+}
+
 func TestMigratorsAcceptTheNumberFromBeforeAReshard(t *testing.T) {
 	t.Parallel()
 	eachMigrator(t, func(t *testing.T, migrate func(pgstore.DB, pgstore.Options) error) {
