@@ -1,0 +1,162 @@
+package pgstore_test
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/outdated"
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay"
+	"github.com/postrider/postrider/source/poll"
+	"github.com/postrider/postrider/store/pgstore"
+)
+
+func TestMigratorsAcceptTheNumberFromBeforeAReshard(t *testing.T) {
+	t.Parallel()
+	eachMigrator(t, func(t *testing.T, migrate func(pgstore.DB, pgstore.Options) error) {
+		pool := migrated(t, pgstore.Options{Shards: 2})
+		splitTo(t, pool, "", 4)
+		splitTo(t, pool, "", 8)
+		before := shape(t, pool)
+		var log strings.Builder
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		for _, shards := range []int{0, 2, 4, 8} {
+			wantError(t, migrate(pool, pgstore.Options{Shards: shards, Logger: logger}), "")
+		}
+		if strings.HasSuffix(t.Name(), "Migrate") && strings.Count(log.String(), "set it to 8") != 2 {
+			t.Errorf("the warnings: %s", &log)
+		}
+		wantError(t, migrate(pool, pgstore.Options{Shards: 16}), "shards")
+		exec(t, pool, `TRUNCATE postrider.meta, postrider.audit`) // as in a schema-only dump
+		wantError(t, migrate(pool, pgstore.Options{Shards: 2, Logger: logger}), "")
+		if after := shape(t, pool); after != before {
+			t.Errorf("before: %s\nafter: %s", before, after)
+		}
+	})
+}
+
+func TestAReleasedMigratorCannotStoreTheFirstNumberAfterAReshard(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 2})
+	splitTo(t, pool, "", 4)
+	exec(t, pool, `TRUNCATE postrider.meta; INSERT INTO postrider.meta VALUES ('version', 14), ('shards', 2), ('compatible_from', 1)`)
+	if status := mustAnswer[pgstore.Status](t)(pgstore.ReadStatus(t.Context(), pool, "")); status.Shards != 4 {
+		t.Errorf("%+v", status)
+	}
+	mustAnswer[[]string](t)(pgstore.Migrate(t.Context(), pool, pgstore.Options{}))
+	enqueueKeys(t, pool, "", 20)
+	wantPlaced(t, pool, "", 4, 20)
+}
+
+// After a reshard, the name of the key's type no longer has the number of shards.
+func TestNoLaterMigrationNamesTheKeysType(t *testing.T) {
+	t.Parallel()
+	for _, path := range mustAnswer[[]string](t)(fs.Glob(pgstore.Migrations, "migrations/*.sql"))[12:] {
+		if text := mustAnswer[[]byte](t)(fs.ReadFile(pgstore.Migrations, path)); strings.Contains(string(text), "key_of_{{") {
+			t.Errorf("%s derives it from the number of shards", path)
+		}
+	}
+}
+
+func findingsOf(t *testing.T, pool *pgxpool.Pool) []admin.Finding {
+	t.Helper()
+	return mustAnswer[admin.Status](t)(pgstore.NewAdmin(pool, "").Status(t.Context(), admin.StatusOptions{})).Found
+}
+
+func TestStatusNamesTheShardsThatAnOlderRelayDoesNotServe(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 1})
+	take := func(shard int) {
+		claim := claimOf("old")
+		claim.Shard = shard
+		mustAnswer[*pgstore.Cursor](t)(pgstore.Acquire(t.Context(), pool, "", claim, nil))
+	}
+	take(0)
+	exec(t, pool, `UPDATE postrider.cursor SET lease_until = '-infinity'`)
+	splitTo(t, pool, "", 4)
+	mustAnswer[relay.Roster](t)(pgstore.Look(t.Context(), pool, "", relay.Member{Owner: "old", Routes: []string{"route"}}, time.Hour))
+	take(0)
+	exec(t, pool, `UPDATE postrider.member SET joined_at = now() + '1 hour'`)
+	if found := findingsOf(t, pool); len(found) > 0 {
+		t.Errorf("before the relay has had time: %v", found)
+	}
+	exec(t, pool, `UPDATE postrider.member SET joined_at = now() - '1 minute'::interval`)
+	for _, late := range []bool{false, true} {
+		found := findingsOf(t, pool)
+		if len(found) != 1 || found[0].Bad != late || !strings.Contains(found[0].Title, "shards 1 to 3") || !strings.Contains(found[0].Next, "restart") {
+			t.Errorf("%v", found)
+		}
+		exec(t, pool, `INSERT INTO postrider.log_2 (id, topic, payload, created_at) VALUES (gen_random_uuid(), 't', '', now() - '1 minute'::interval)`)
+	}
+	for shard := range 4 {
+		take(shard)
+	}
+	if found := findingsOf(t, pool); len(found) > 0 {
+		t.Errorf("after a restart: %v", found)
+	}
+}
+
+func TestStatusRepairsTheTriggerOfAReshard(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 2})
+	splitTo(t, pool, "", 4)
+	exec(t, pool, `DROP TRIGGER forward_message ON postrider.log_0; ALTER TABLE postrider.log_1 DISABLE TRIGGER ALL`)
+	found := findingsOf(t, pool)
+	if len(found) != 1 || !found[0].Bad {
+		t.Fatalf("%v", found)
+	}
+	exec(t, pool, found[0].Mend)
+	if found := findingsOf(t, pool); len(found) > 0 {
+		t.Errorf("after the repair: %v", found)
+	}
+}
+
+type acceptAll struct{ sent chan uuid.UUID }
+
+func (p acceptAll) Publish(_ context.Context, msgs []outbox.Message) []outbox.Result {
+	for i := range msgs {
+		p.sent <- msgs[i].ID
+	}
+	return make([]outbox.Result, len(msgs))
+}
+
+// staleStore lets a reshard happen just after a relay has read the number of shards.
+type staleStore struct {
+	*poll.Store
+	then func()
+}
+
+func (s staleStore) Shards(ctx context.Context) (int, error) {
+	defer s.then()
+	return s.Store.Shards(ctx)
+}
+
+func TestARelayWithTheOldNumberStopsAndItsSuccessorServesAllShards(t *testing.T) {
+	t.Parallel()
+	pool := migrated(t, pgstore.Options{Shards: 1})
+	store := mustAnswer[*poll.Store](t)(poll.New(poll.Config{Pool: pool}))
+	publisher := acceptAll{make(chan uuid.UUID, 50)}
+	newRelay := func(store relay.Store) *relay.Relay {
+		routes := []relay.Route{{Name: "route", Topics: []string{"**"}, Publisher: publisher}}
+		return mustAnswer[*relay.Relay](t)(relay.New(relay.Config{Store: store, Routes: routes, Logger: slog.New(slog.DiscardHandler)}))
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err := newRelay(staleStore{store, func() { splitTo(t, pool, "", 4) }}).Run(ctx)
+	if !errors.Is(err, outdated.Resharded{From: 1, To: 4}) {
+		t.Fatalf("Run has returned %v", err)
+	}
+	enqueueKeys(t, pool, "", 50)
+	if result := mustAnswer[relay.Result](t)(newRelay(store).RunOnce(ctx)); result.Sent != 50 {
+		t.Errorf("%+v", result)
+	}
+}
