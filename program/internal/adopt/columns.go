@@ -211,15 +211,6 @@ func (p *Plan) json(s source) string {
 	return value
 }
 
-// aboutColumn begins the reason for which a column's value is refused. The rehearsal recognizes it.
-func aboutColumn(name string) string { return "column " + name + " " }
-
-func (p *Plan) refuseRow(when, reason string) {
-	if clause := "WHEN " + when + " THEN " + literal(reason); !slices.Contains(p.sql.Problems, clause) {
-		p.sql.Problems = append(p.sql.Problems, clause)
-	}
-}
-
 // readsVirtualColumn reports whether a message depends on a virtual generated column. Such a column
 // is NULL in a trigger's row, so the trigger has to compute it:
 // https://www.postgresql.org/docs/18/trigger-definition.html
