@@ -184,9 +184,10 @@ func (p *Plan) doubt(rows []rehearsed) error {
 	if refused < len(rows) || unsent == 0 {
 		return nil
 	}
+	why := rows[0].Problem
 	for _, name := range []string{"topic", "key", "type", "content_type", "headers"} {
-		why := rows[0].Problem
-		if s := m[name]; s.guessed && s.column != nil && (strings.Contains(why+" ", "the "+name+" ") || strings.HasPrefix(why, aboutColumn(s.column.Name))) {
+		s := m[name]
+		if s.guessed && s.column != nil && blames(why, name, s.column.Name) {
 			return ask([]string{name + "=", name + "=" + strings.Join(append([]string{s.column.Name}, s.path...), ".")},
 				"The first choice ignores the column, and the second keeps it. You can also map another column.", "all rows would be rejected: %s", why)
 		}
