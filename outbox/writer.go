@@ -107,11 +107,18 @@ func (m *Message) setDefaults() error {
 
 // writeError wraps the store's error of an action, such as "enqueue".
 func (w *Writer[Tx]) writeError(action string, err error) error {
-	// Each store names the limit in the error of its check.
-	if w.large && strings.Contains(err.Error(), strconv.Itoa(MaxPayload)) {
+	if w.large && violatesPayloadCheck(err) {
 		return fmt.Errorf("outbox: %s a large payload (the tables need `postrider migrate up --large-payloads`): %w", action, err)
 	}
 	return fmt.Errorf("outbox: %s: %w", action, err)
+}
+
+// violatesPayloadCheck reports whether the tables have refused a payload above MaxPayload.
+//
+// The database writes that error, and each store's released migrations put the limit into its text. A
+// typed error cannot replace the text, because a user's Inserter may return the driver's error as it is.
+func violatesPayloadCheck(err error) bool {
+	return strings.Contains(err.Error(), strconv.Itoa(MaxPayload))
 }
 
 // LockKeys makes transactions that enqueue under the same keys run one after the other.
