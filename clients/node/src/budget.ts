@@ -1,7 +1,7 @@
 // Divides a pool's connections among all handlers that use it, and leaves some to the application.
 
 import type { Call } from './call.js';
-import type { Opening } from './chain.js';
+import type { Opening } from './opening.js';
 import { unstarted } from './outcomes.js';
 import { clearTimeout, setTimeout } from './timers.js';
 

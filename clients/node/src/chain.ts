@@ -5,29 +5,13 @@
 
 import type { Place } from './budget.js';
 import { errorText } from './errors.js';
-import { type Connection, disconnect, type Loan } from './loan.js';
+import { type Connection, disconnect } from './loan.js';
+import type { Begun, Opening } from './opening.js';
 import { withOutcome } from './outcomes.js';
 import { borrow, checkCommit } from './pool.js';
 
 /** How long a chain may keep a connection. A pooler can give its server to another client only between chains. */
 const chainMs = 250;
-
-/** How a call begins its transaction. */
-export interface Opening {
-  /** The statement that follows BEGIN. It has no parameters, and returns one value. */
-  sql: string;
-  /** Set by the call that passes its place on. Resolves to undefined if that call could not begin this one. */
-  handover?: Promise<Begun | undefined>;
-  /** Gets the connection that the call has borrowed itself, before BEGIN. */
-  onLoan(loan: Loan): void;
-}
-
-interface Begun {
-  loan: Loan;
-  /** The value of the opening statement. */
-  value: string;
-  borrowedAt: number;
-}
 
 interface PgPool {
   waitingCount?: number;

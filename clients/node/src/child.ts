@@ -4,10 +4,10 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { Call, type Prefetched } from './call.js';
 import { LineWriter } from './line-writer.js';
+import type { LogRecord } from './log.js';
 import type { Incoming, Message } from './message.js';
 import type { Result } from './outcomes.js';
 import { setTimeout } from './timers.js';
-import type { LogRecord } from './work-options.js';
 
 const protocol = 1;
 

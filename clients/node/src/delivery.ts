@@ -2,13 +2,14 @@
 
 import type { Place, Share } from './budget.js';
 import type { Call } from './call.js';
-import { chainedTransaction, type Opening } from './chain.js';
+import { chainedTransaction } from './chain.js';
 import { databaseOf } from './database.js';
 import type { Options } from './drivers.js';
 import { errorText, hasSqlState, isOutage, isSocketError, survived } from './errors.js';
 import { promised } from './inbox.js';
 import { type Loan, loanOf } from './loan.js';
 import type { Incoming } from './message.js';
+import type { Opening } from './opening.js';
 import { PermanentError, requestedBy, type Result } from './outcomes.js';
 import { onLoan, type Pool, poolKind, transaction } from './pool.js';
 import { claimFrom, claimStatement, heldByAnother } from './postgres.js';

@@ -1,7 +1,12 @@
 // Where a worker's log goes, and how much of it a failing handler may fill.
 
 import { clearTimeout, setTimeout } from './timers.js';
-import type { LogRecord } from './work-options.js';
+
+export interface LogRecord {
+  level: string;
+  message: string;
+  fields: Record<string, unknown>;
+}
 
 export type Log = (record: LogRecord) => void;
 

@@ -13,17 +13,12 @@ import {
   milliseconds,
   routeOf,
 } from './handler-options.js';
+import type { LogRecord } from './log.js';
 import { refuse } from './message.js';
 import { type Pool, poolKind } from './pool.js';
 import { runnersOf, sameName, type Subscription } from './runners.js';
 import type { SslOptions } from './tls.js';
 import type { Handler, Runner } from './typed-handler.js';
-
-export interface LogRecord {
-  level: string;
-  message: string;
-  fields: Record<string, unknown>;
-}
 
 /** An element of `handlers`. Its options replace those beside `handlers`; `route` does so key by key. */
 type Listed<Tx> = Handler<Tx> | (Omit<Subscription<Tx>, 'schema'> & HandlerOptions);
