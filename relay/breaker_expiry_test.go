@@ -8,7 +8,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-func TestOutageVerdictExpires(t *testing.T) {
+func TestOutageExpires(t *testing.T) {
 	unavailable := refusing(outbox.Unavailable(errors.New("503")), nil)
 	for name, ownerFault := range map[string]lineFault{"on the idle relay": nil, "so a relay with a wrong secret yields": wrongToken} {
 		withCrew(t, name, func(c *crew) {

@@ -48,10 +48,10 @@ func TestCallRules(t *testing.T) {
 		timeout   time.Duration
 		want      callRules
 	}{
-		"a broker":                  {struct{ outbox.Publisher }{}, 3 * s, callRules{each: false, places: 8, grace: 3 * s, endless: false}},
-		"its own timeout":           {limited{calls: 16, timeout: 30 * s}, 0, callRules{each: true, places: 16, grace: 30 * s, endless: false}},
-		"no timeout, and no places": {limited{}, 0, callRules{each: true, places: 1, grace: 10 * s, endless: true, keepsShard: true}},
-		"the route's timeout wins":  {limited{calls: 2, timeout: 30 * s}, 3 * s, callRules{each: true, places: 2, grace: 3 * s, endless: false}},
+		"a broker":                  {struct{ outbox.Publisher }{}, 3 * s, callRules{perMessage: false, concurrency: 8, grace: 3 * s, noTimeout: false}},
+		"its own timeout":           {limited{calls: 16, timeout: 30 * s}, 0, callRules{perMessage: true, concurrency: 16, grace: 30 * s, noTimeout: false}},
+		"no timeout, and no places": {limited{}, 0, callRules{perMessage: true, concurrency: 1, grace: 10 * s, noTimeout: true, keepsShard: true}},
+		"the route's timeout wins":  {limited{calls: 2, timeout: 30 * s}, 3 * s, callRules{perMessage: true, concurrency: 2, grace: 3 * s, noTimeout: false}},
 	} {
 		if got := callRulesOf(&Route{Publisher: c.publisher, Concurrency: 8, PublishTimeout: c.timeout}, resolvePublisher(c.publisher).limiter, 20*s); got != c.want {
 			t.Errorf("%s: %+v, want %+v", name, got, c.want)

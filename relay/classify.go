@@ -9,16 +9,16 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/prove/planted"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/health"
 	"github.com/postrider/postrider/relay/internal/schedule"
+	"github.com/postrider/postrider/relay/internal/spill"
 )
 
 // Everything in this file needs the route's mutex.
 
 // classify decides what each result means for its message, and for the destination.
 func (d *destination) classify(c *call, results []outbox.Result, now time.Time) {
-	r, o, w := d.r, c.outlet, c.outlet.w
+	r, q, w := d.r, c.queue, c.queue.w
 	if err := r.batchError(c, results); err != nil {
 		d.split(c, err)
 		return
@@ -32,7 +32,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 	for i := first; i < len(results); i++ {
 		it, err := c.items[i], results[i].Err
 		if err == nil || planted.Is(planted.SentEarly) {
-			d.passed(c, it, now)
+			d.accepted(c, it, now)
 			w.sent(it, results[i].BrokerID)
 			continue
 		}
@@ -45,10 +45,10 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			w.snooze(it, err)
 			continue
 		}
-		r.figures.noteError(err, now)
+		r.counters.noteError(err, now)
 		if outbox.IsFenced(err) {
-			o.unpop([]*item{it}) // the next lease hands it out again
-			w.shut(fmt.Errorf("publish: %w", err))
+			q.requeue([]*item{it}) // the next lease hands it out again
+			w.endAsFenced(fmt.Errorf("publish: %w", err))
 			continue
 		}
 		r.errors.Add(d.name, err, now)
@@ -57,7 +57,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			d.health.Answered()
 			w.fail(it, err)
 		case outbox.ClassUnavailable:
-			r.figures.unavailable.Add(1)
+			r.counters.unavailable.Add(1)
 			unavailable = append(unavailable, i)
 		default:
 			if it.delivery.Attempts == 0 {
@@ -68,15 +68,15 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			w.retry(it, err)
 		}
 	}
-	seen := d.judge(c, unavailable, results, now)
+	seen := d.assignBlame(c, unavailable, results, now)
 	if !seen[health.CauseDestination] && !probe && !c.cut && !c.run {
-		d.adapt(len(c.items), seen[health.CauseSilence])
+		d.adaptBatchSize(len(c.items), seen[health.CauseTimeout])
 	}
-	if c.flow.Class == schedule.Doubted && c.probe == nil {
-		d.triedDoubted(c, len(unavailable) > 0)
+	if c.flow.Class == schedule.Demoted && c.probe == nil {
+		d.demotedCallEnded(c, len(unavailable) > 0)
 	}
 	switch {
-	case len(unavailable) == 0 && (probe || d.health.InDoubt() && d.health.Answers() != c.answers):
+	case len(unavailable) == 0 && (probe || d.health.Unconfirmed() && d.health.Answers() != c.answers):
 		d.recovered(c, now)
 	case probe:
 		d.health.ProbeFailed(c.probe, health.Failure{Causes: seen, Unsent: outbox.IsUnsent(results[0].Err)}, now)
@@ -90,18 +90,18 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 func (d *destination) logRejection(it *item, err error, now time.Time) {
 	retryable := outbox.ClassOf(err) != outbox.ClassUnavailable
 	lastAttempt := it.delivery.Attempts+1 >= d.r.Retry.MaxAttempts
-	if d.isAway() || (retryable && (lastAttempt || d.r.can.handler != nil)) {
+	if d.isUnavailable() || (retryable && (lastAttempt || d.r.can.handler != nil)) {
 		return
 	}
 	d.r.outages.Rejected(d.name, it.delivery.Message.ID, err, now)
 }
 
-// passed notes that a message of the call got through.
-func (d *destination) passed(c *call, it *item, now time.Time) {
-	s := c.outlet.w.suspects[it.delivery.Seq]
+// accepted notes that a message of the call got through.
+func (d *destination) accepted(c *call, it *item, now time.Time) {
+	s := c.queue.w.suspects[it.delivery.Seq]
 	d.r.rejected = 0
-	d.health.Passed(s, c.number, now)
-	if s.WasUnprepared() && !d.isAway() {
+	d.health.Accepted(s, c.number, now)
+	if s.WasUnprepared() && !d.isUnavailable() {
 		d.r.errors.End(d.name) // its alarm is over
 	}
 }
@@ -112,7 +112,7 @@ func (c *call) causeOf(err error) health.Cause {
 	case outbox.IsAmbiguous(err) && outbox.IsUnsent(err):
 		return health.CauseUnprepared
 	case c.timedOut(err) && !c.cut:
-		return health.CauseSilence
+		return health.CauseTimeout
 	case outbox.IsAmbiguous(err) && !c.timedOut(err):
 		return health.CauseAmbiguous
 	}
@@ -121,13 +121,13 @@ func (c *call) causeOf(err error) health.Cause {
 
 func (c *call) timedOut(err error) bool { return c.late || outbox.IsTimeout(err) }
 
-// judge deals with the messages of a call whose errors have outbox.ClassUnavailable.
-func (d *destination) judge(c *call, unavailable []int, results []outbox.Result, now time.Time) (seen health.Causes) {
+// assignBlame deals with the messages of a call whose errors have outbox.ClassUnavailable.
+func (d *destination) assignBlame(c *call, unavailable []int, results []outbox.Result, now time.Time) (seen health.Causes) {
 	if len(unavailable) == 0 {
 		return seen
 	}
-	o, w := c.outlet, c.outlet.w
-	f := health.Refusal{At: now, Calls: d.r.calls.begun, Alone: len(c.items) == 1, Heard: d.health.Answers() != c.answers, Busy: d.busy(c), Down: d.isAway()}
+	q, w := c.queue, c.queue.w
+	f := health.Refusal{At: now, Calls: d.r.calls.begun, Alone: len(c.items) == 1, OthersAnswered: d.health.Answers() != c.answers, OthersWaiting: d.hasOtherMessages(c), Down: d.isUnavailable()}
 	var again []*item
 	var down error
 	keys := map[string]bool{} // a key repeats in a call if the route keeps no order
@@ -135,7 +135,7 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 		it, err := c.items[i], results[i].Err
 		sent, key := !outbox.IsUnsent(err), it.delivery.Message.Key
 		if c.timedOut(err) && sent && it.noAnswer() {
-			d.r.figures.duplicatesPossible.Add(1)
+			d.r.counters.duplicatesPossible.Add(1)
 		}
 		if f.Cause = c.causeOf(err); f.Cause == health.CauseUnprepared && keys[key] {
 			again = append(again, it) // it has the error of the message before it
@@ -143,12 +143,12 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 		}
 		keys[key], seen[f.Cause] = key != "", true
 		f.Tenant, f.Unsent = d.r.tenantOf(&it.delivery.Message), !sent
-		f.Doubted = it.isDoubted()
+		f.Demoted = it.isDemoted()
 		f.Denied = contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
 		if f.Denied {
 			d.r.errors.NoteDenied(d.name, err, now)
 		}
-		r := d.rule(w, it, f)
+		r := d.weighRefusal(w, it, f)
 		if r.Down {
 			down = err
 		} else if r.Step == health.StepPark || r.Step == health.StepAttempt {
@@ -158,36 +158,36 @@ func (d *destination) judge(c *call, unavailable []int, results []outbox.Result,
 		case r.Step == health.StepAttempt:
 			w.retry(it, outbox.Retryable(err))
 		case r.Step == health.StepPark:
-			w.parkSuspect(it, o, err, r.Wait)
+			w.parkSuspect(it, q, err, r.Wait)
 		case r.Step == health.StepLater:
-			o.pushLater(it)
-		case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseSilence && sent && (f.Alone || !f.Down):
-			o.pushSingle(it)
+			q.pushLater(it)
+		case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseTimeout && sent && (f.Alone || !f.Down):
+			q.pushSingle(it)
 		case c.probe != nil && (sent || c.flow == suspects):
-			o.pushSingle(it)
+			q.pushSingle(it)
 		case c.probe != nil: // the destination has not seen it
-			o.push(it)
+			q.push(it)
 		default:
 			again = append(again, it)
 		}
 	}
-	o.unpop(again)
+	q.requeue(again)
 	if down != nil && (c.probe == nil || d.health.IsCurrent(c.probe) || seen[health.CauseDestination]) {
 		d.trip(down, seen[health.CauseDestination], now)
 	}
 	return seen
 }
 
-// rule asks the evidence about a refusal. An error that a whole call has makes no suspect. One that
+// weighRefusal asks the evidence about a refusal. An error that a whole call has makes no suspect. One that
 // came before the message was sent never counts against it.
-func (d *destination) rule(w *worker, it *item, f health.Refusal) health.Ruling {
+func (d *destination) weighRefusal(w *worker, it *item, f health.Refusal) health.Decision {
 	s := w.suspects[it.delivery.Seq]
 	switch {
 	case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseUnprepared, f.Alone && !f.Unsent:
-	case s.WasParked(), f.Alone && (f.Cause == health.CauseDestination || !f.Heard): // an operator may want to discard it
+	case s.WasParked(), f.Alone && (f.Cause == health.CauseDestination || !f.OthersAnswered): // an operator may want to discard it
 		f.Cause = health.CauseDestination
 	default:
-		return health.Ruling{Down: f.Cause == health.CauseDestination || !f.Heard}
+		return health.Decision{Down: f.Cause == health.CauseDestination || !f.OthersAnswered}
 	}
 	if s == nil {
 		s = w.newSuspect(it.delivery)
@@ -208,8 +208,8 @@ func (w *worker) newSuspect(d *Delivery) *health.Suspect {
 	return health.Inherit(due, d.Again && w.r.relay.once != nil)
 }
 
-// busy reports whether messages that are no suspects wait, or are in another call than c.
-func (d *destination) busy(c *call) bool {
+// hasOtherMessages reports whether messages that are no suspects wait, or are in another call than c.
+func (d *destination) hasOtherMessages(c *call) bool {
 	for _, b := range d.calls {
 		if b != c && b.flow != suspects {
 			return true
@@ -220,9 +220,9 @@ func (d *destination) busy(c *call) bool {
 
 // parkSuspect parks a message as pending. An operator can now discard or retry it. The more suspects
 // there are, the longer each one waits.
-func (w *worker) parkSuspect(it *item, o *outlet, err error, wait time.Duration) {
-	wait = max(wait, aside.Wait(len(w.suspects), false))
-	w.parkFor(it, o.reason(aside.Refusal, aside.AnyFlow), describe(err), backoff.Jittered(wait))
+func (w *worker) parkSuspect(it *item, q *sendQueue, err error, wait time.Duration) {
+	wait = max(wait, spill.Wait(len(w.suspects), false))
+	w.parkFor(it, q.reason(spill.Refusal, spill.AnyFlow), describe(err), backoff.Jittered(wait))
 }
 
 // forgetSuspect forgets the refusals of a message that will not come again.
@@ -234,7 +234,7 @@ func (w *worker) forgetSuspect(o *Outcome) {
 	delete(w.suspects, d.Seq)
 	if o.State == outbox.StateDiscarded {
 		m := d.Message // a pointer into o would move every outcome to the heap
-		w.outletFor(&m).to.expireVerdict(0)
+		w.queueFor(&m).to.expireOutage(0)
 	}
 }
 
@@ -245,7 +245,7 @@ func (w *worker) retry(it *item, err error) {
 		w.fail(it, err)
 		return
 	}
-	w.refused(it, Outcome{
+	w.recordUnsent(it, Outcome{
 		State: outbox.StateRetrying, Attempts: attempts, Error: describe(err), Class: outbox.ClassOf(err).String(),
 		RetryAfter: w.beforeExpiry(it.delivery, w.r.Retry.wait(attempts, rand.Float64())),
 	})
@@ -256,7 +256,7 @@ func (w *worker) fail(it *item, err error) {
 	d := it.delivery
 	o := Outcome{State: outbox.StateFailed, Attempts: d.Attempts + 1, Error: describe(err), Class: outbox.ClassOf(err).String()}
 	w.r.failed.add(w.shard, d, o)
-	w.refused(it, o)
+	w.recordUnsent(it, o)
 }
 
 // A snoozed message is stored as a retry with an unchanged number of attempts. So relays of all versions
@@ -268,7 +268,7 @@ func (w *worker) snooze(it *item, err error) {
 	if d.Attempts == 0 && w.r.can.reopener != nil {
 		w.snoozed[d.Seq] = struct{}{}
 	}
-	w.refused(it, Outcome{
+	w.recordUnsent(it, Outcome{
 		State: outbox.StateRetrying, Attempts: d.Attempts, Error: describe(err),
 		RetryAfter: w.beforeExpiry(d, outbox.SnoozeDelay(err)),
 	})

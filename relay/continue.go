@@ -16,7 +16,7 @@ import (
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/trouble"
+	"github.com/postrider/postrider/relay/internal/incident"
 )
 
 // Continuer is an optional interface of a Store. With it a new route can continue at the
@@ -70,8 +70,8 @@ func (r *route) begin(ctx context.Context) {
 }
 
 func (r *route) takeOver(ctx context.Context, store Continuer) {
-	said, here := "", trouble.Route(r.Name)
-	defer r.relay.failing.GoesOn(here)
+	said, here := "", incident.Route(r.Name)
+	defer r.relay.failing.Resumed(here)
 	for ctx.Err() == nil {
 		var moved bool
 		err := r.relay.backoff.Do(ctx, func() (err error) {
@@ -92,11 +92,11 @@ func (r *route) takeOver(ctx context.Context, store Continuer) {
 		}
 		if !errors.Is(err, ErrHeld) {
 			if ctx.Err() == nil {
-				r.relay.failing.Stops(here, trouble.CannotContinue, err)
+				r.relay.failing.Stalled(here, incident.CannotContinue, err)
 			}
 			continue // the backoff makes the next try wait
 		}
-		r.relay.failing.GoesOn(here)
+		r.relay.failing.Resumed(here)
 		if text := describe(err); text != said {
 			said = text
 			r.log.Warn(r.noun()+" waits to continue from the old name's position, and sends nothing until that name is free", "continue", r.Continue, "error", text,
@@ -121,8 +121,8 @@ func (r *route) warnOfRepeats(ctx context.Context, store Continuer) {
 	})
 	if err != nil {
 		if ctx.Err() == nil {
-			r.relay.failing.Stops(trouble.Route(r.Name), trouble.UnknownRepeats, err)
-			r.relay.failing.GoesOn(trouble.Route(r.Name)) // the route begins in spite of the error
+			r.relay.failing.Stalled(incident.Route(r.Name), incident.UnknownRepeats, err)
+			r.relay.failing.Resumed(incident.Route(r.Name)) // the route begins in spite of the error
 		}
 		return
 	}

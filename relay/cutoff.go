@@ -35,7 +35,7 @@ func (r *Relay) endDrain(cancel func()) {
 }
 
 func (r *route) idsInCalls() (ids []string) {
-	if !r.rules.each {
+	if !r.rules.perMessage {
 		return nil
 	}
 	r.mu.Lock()
@@ -101,7 +101,7 @@ func (w *worker) endCutOff(c *call) {
 		}
 		w.ledger.addAll(w.cutOffRows(c, wait))
 	}
-	c.outlet.to.health.ProbeCancelled(c.probe)
+	c.queue.to.health.ProbeCancelled(c.probe)
 	w.cutOff += len(c.items)
 	w.r.countUnanswered(c)
 }

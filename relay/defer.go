@@ -10,9 +10,9 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/budget"
 	"github.com/postrider/postrider/relay/internal/schedule"
+	"github.com/postrider/postrider/relay/internal/spill"
 )
 
 // A deferred message leaves the memory without an outcome. It stays unsettled in its lease, so the next
@@ -28,27 +28,27 @@ type pinned struct {
 }
 
 func (w *worker) pin(it *item) {
-	w.aside.pinned.items[it.delivery.Seq] = it
-	w.aside.pinned.slots += w.r.budget.Slots(it.size)
+	w.spill.pinned.items[it.delivery.Seq] = it
+	w.spill.pinned.slots += w.r.budget.Slots(it.size)
 }
 
 // unpin returns nil if the message is not pinned.
 func (w *worker) unpin(seq int64) *item {
-	it := w.aside.pinned.items[seq]
+	it := w.spill.pinned.items[seq]
 	if it != nil {
-		delete(w.aside.pinned.items, seq)
-		w.aside.pinned.slots -= w.r.budget.Slots(it.size)
+		delete(w.spill.pinned.items, seq)
+		w.spill.pinned.slots -= w.r.budget.Slots(it.size)
 	}
 	return it
 }
 
 // mayDefer reports whether the worker can have a list for the owner.
-func (w *worker) mayDefer(o aside.Owner) bool {
+func (w *worker) mayDefer(o spill.Owner) bool {
 	if w.can.reloader == nil {
 		return false
 	}
-	lists := w.aside.Deferred.Lists()
-	return lists[o] != nil || o == aside.Owner{Flow: pooled} || len(lists) < w.r.asideLimits.MaxLists()
+	lists := w.spill.Deferred.Lists()
+	return lists[o] != nil || o == spill.Owner{Flow: pooled} || len(lists) < w.r.spillLimits.MaxLists()
 }
 
 // deferrable reports whether a message and its followers can be reloaded without loss of information.
@@ -76,20 +76,20 @@ func (it *item) anyReloadable() bool {
 }
 
 // deferAll defers messages that have left their outlets and keys. Each key's messages are in order.
-func (w *worker) deferAll(o aside.Owner, items []*item) {
+func (w *worker) deferAll(o spill.Owner, items []*item) {
 	// The list gets the order of receipt, so that a part of it has many keys.
 	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.admitted, b.admitted) })
-	refs := make([]aside.Ref, len(items))
+	refs := make([]spill.Ref, len(items))
 	for i, it := range items {
 		refs[i] = it.ref()
 	}
-	w.aside.Deferred.Prepend(o, refs)
-	l := w.aside.Deferred.Lists()[o]
+	w.spill.Deferred.Prepend(o, refs)
+	l := w.spill.Deferred.Lists()[o]
 	var freed budget.Room
 	for _, it := range items {
 		w.unloadOrPin(it, l, &freed)
 	}
-	w.r.aside.Use(aside.Deferred, len(items))
+	w.r.spill.Use(spill.Deferred, len(items))
 	w.release(freed)
 }
 
@@ -100,28 +100,28 @@ func (w *worker) deferBehind(it *item, freed *budget.Room) bool {
 	if l == nil {
 		return false
 	}
-	w.aside.Deferred.Append(l, it.ref())
+	w.spill.Deferred.Append(l, it.ref())
 	w.unloadOrPin(it, l, freed)
 	return true
 }
 
 // unloadOrPin frees the memory of a message that has joined a list, and adds its room to freed. One that cannot be
 // reloaded stays, and too many of those have the list parked.
-func (w *worker) unloadOrPin(it *item, l *aside.List, freed *budget.Room) {
+func (w *worker) unloadOrPin(it *item, l *spill.List, freed *budget.Room) {
 	if it.reloadable() {
 		it.unload(freed)
 		return
 	}
 	it.turn.end()
 	w.pin(it.detach())
-	if w.aside.pinned.slots > w.r.page/4 {
+	if w.spill.pinned.slots > w.r.page/4 {
 		l.Parking = true
 	}
 }
 
 // listFor returns the list that a new message must join, or nil.
-func (w *worker) listFor(it *item) *aside.List {
-	d, deferred := it.delivery, &w.aside.Deferred
+func (w *worker) listFor(it *item) *spill.List {
+	d, deferred := it.delivery, &w.spill.Deferred
 	if deferred.Len() == 0 || d.Place != PlaceNext {
 		return nil
 	}
@@ -135,11 +135,11 @@ func (w *worker) listFor(it *item) *aside.List {
 	if !w.deferrable(it) || w.hasInheritedCall(it) {
 		return nil
 	}
-	return deferred.Lists()[aside.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)}]
+	return deferred.Lists()[spill.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)}]
 }
 
-func (it *item) ref() aside.Ref {
-	return aside.Ref{Seq: it.delivery.Seq, Key: it.key, Size: it.size}
+func (it *item) ref() spill.Ref {
+	return spill.Ref{Seq: it.delivery.Seq, Key: it.key, Size: it.size}
 }
 
 // unload frees the memory of a deferred message, and adds its room to freed.
@@ -152,7 +152,7 @@ func (it *item) unload(freed *budget.Room) {
 // release gives the room of unloaded messages back.
 func (w *worker) release(freed budget.Room) {
 	if freed.Messages > 0 {
-		w.r.review(time.Now()) // a reader must not take the room that reloads need
+		w.r.reviewSpill(time.Now()) // a reader must not take the room that reloads need
 		w.inFlight.remove(freed.Messages, freed.Bytes)
 		w.r.budget.Release(freed.Messages, freed.Bytes)
 	}
@@ -160,7 +160,7 @@ func (w *worker) release(freed budget.Room) {
 
 // reload is a plan to bring deferred messages back.
 type reload struct {
-	lists  map[*aside.List]listReload
+	lists  map[*spill.List]listReload
 	seqs   []int64     // without the pinned messages
 	room   budget.Room // reserved for seqs
 	denied bool        // there was no room for some
@@ -201,7 +201,7 @@ func (w *worker) reloadLoop() error {
 		}
 		w.r.mu.Lock()
 		w.readmit(plan, deliveries, time.Now())
-		w.kick()
+		w.dispatch()
 		w.r.mu.Unlock()
 		w.r.logFailed()
 	}
@@ -226,53 +226,53 @@ func (w *worker) load(seqs []int64) (all []Delivery, err error) {
 
 // planReload chooses up to a page of messages, and reserves their room.
 func (w *worker) planReload(now time.Time) reload {
-	plan := reload{lists: map[*aside.List]listReload{}}
+	plan := reload{lists: map[*spill.List]listReload{}}
 	usage := w.listUsage()
 	for _, move := range w.r.plan(usage, now) {
 		l := usage.Rows[move.Row].List
 		w.addToReload(&plan, l, move.Slots)
 		if l.Owner.Key == "" && plan.lists[l].messages > 0 {
-			w.r.aside.turns.Use(l.Owner, usage.Owners)
+			w.r.spill.turns.Use(l.Owner, usage.Owners)
 		}
 		plan.denied = plan.denied || move.Slots == 0
 	}
 	for _, row := range usage.Rows {
 		if row.Parking && row.Owner.Key != "" && !row.Closed {
-			w.aside.overflowing[row.Owner.Key] = struct{}{}
+			w.spill.overflowing[row.Owner.Key] = struct{}{}
 		}
 	}
 	if len(plan.lists) > 0 {
-		w.aside.wanted = samples{}
+		w.spill.wanted = samples{}
 	} else if plan.denied {
 		w.r.evict(now) // only before a pause, or reloads and evictions could undo each other in a busy loop
 	}
 	return plan
 }
 
-func (w *worker) listUsage() aside.Lists {
-	r, lists := w.r, w.aside.Deferred.Lists()
-	usage := aside.Lists{
-		Rows:        make([]aside.ListUse, 0, len(lists)),
+func (w *worker) listUsage() spill.Lists {
+	r, lists := w.r, w.spill.Deferred.Lists()
+	usage := spill.Lists{
+		Rows:        make([]spill.ListUse, 0, len(lists)),
 		Owners:      r.owners(),
-		Spare:       r.asideLimits.Spare(r.slotsInFlight()),
-		Fragments:   w.aside.fragments,
-		MayPark:     r.aside.Parkable() > 0,
-		Pinned:      w.aside.pinned.slots > 0,
+		Spare:       r.spillLimits.Spare(r.slotsInFlight()),
+		Fragments:   w.spill.fragments,
+		MayPark:     r.spill.Parkable() > 0,
+		Pinned:      w.spill.pinned.slots > 0,
 		Uncommitted: !w.ledger.empty(),
-		Samples:     w.aside.wanted.count(),
+		Samples:     w.spill.wanted.count(),
 	}
-	quota, targets := r.asideLimits.Quota(usage.Owners), targets{}
+	quota, targets := r.spillLimits.Quota(usage.Owners), targets{}
 	for owner, l := range lists {
-		row := aside.ListUse{List: l, Slots: l.Len() * r.budget.Slots(l.FirstSize())}
+		row := spill.ListUse{List: l, Slots: l.Len() * r.budget.Slots(l.FirstSize())}
 		if owner.Key != "" {
 			row.Closed = w.order.isClosed(owner.Key)
 			row.Used = r.slotsOf(quota, w.order.heads[owner.Key])
 		} else {
-			o := w.outlet(owner.Destination)
-			waiting := o.queue.Line(owner.Flow).Items()
-			row.Turn = r.aside.turns.Last(owner)
-			row.To, row.InLine = targets.of(o.to), len(waiting) > 0
-			row.Used = r.slotsOf(quota, waiting...) + o.followerSlots(owner.Flow, quota)
+			q := w.queueTo(owner.Destination)
+			waiting := q.lines.Line(owner.Flow).Items()
+			row.Turn = r.spill.turns.Last(owner)
+			row.To, row.InLine = targets.of(q.to), len(waiting) > 0
+			row.Used = r.slotsOf(quota, waiting...) + q.followerSlots(owner.Flow, quota)
 		}
 		usage.Rows = append(usage.Rows, row)
 	}
@@ -289,18 +289,18 @@ func (r *route) slotsInFlight() int {
 }
 
 // addToReload adds the first messages of a list to the plan, as far as there is room.
-func (w *worker) addToReload(plan *reload, l *aside.List, slots int) {
+func (w *worker) addToReload(plan *reload, l *spill.List, slots int) {
 	r, part := w.r, listReload{}
-	if l.Owner.Class == schedule.Doubted {
+	if l.Owner.Class == schedule.Demoted {
 		part.sampled = w.promoteSamples(l)
 	}
 	for seq, size := range l.All() {
 		if slots <= 0 || len(plan.seqs) >= r.page || plan.room.Bytes >= r.relay.sizes.ReloadBytes {
 			break
 		}
-		if w.aside.pinned.items[seq] == nil {
+		if w.spill.pinned.items[seq] == nil {
 			// Pinned messages could otherwise keep the room from the ones that they wait for.
-			force := len(plan.seqs) == 0 && w.inFlight.messages == len(w.aside.pinned.items)
+			force := len(plan.seqs) == 0 && w.inFlight.messages == len(w.spill.pinned.items)
 			if !r.budget.TryReserve(&plan.room, size, force) {
 				plan.denied = true
 				break
@@ -315,23 +315,23 @@ func (w *worker) addToReload(plan *reload, l *aside.List, slots int) {
 
 // promoteSamples moves the messages that probes want to the front of a list. It returns the number of the
 // random one, or 0.
-func (w *worker) promoteSamples(l *aside.List) (random int64) {
-	if w.aside.wanted.random {
-		w.aside.Deferred.PromoteRandom(l)
+func (w *worker) promoteSamples(l *spill.List) (random int64) {
+	if w.spill.wanted.random {
+		w.spill.Deferred.PromoteRandom(l)
 		random = l.First()
 	}
-	if w.aside.wanted.newest {
-		w.aside.Deferred.PromoteNewest(l, 4*w.r.budget.MaxMessages()) // the latest evictions are at the front
+	if w.spill.wanted.newest {
+		w.spill.Deferred.PromoteNewest(l, 4*w.r.budget.MaxMessages()) // the latest evictions are at the front
 	}
 	return random
 }
 
 // followerSlots counts, up to about limit, the slots of the messages that wait for a flow's running calls.
-func (o *outlet) followerSlots(f schedule.Flow, limit int) (n int) {
-	for _, c := range o.to.calls {
-		if c.outlet == o && c.flow == f {
+func (q *sendQueue) followerSlots(f schedule.Flow, limit int) (n int) {
+	for _, c := range q.to.calls {
+		if c.queue == q && c.flow == f {
 			for _, head := range c.heads() {
-				n += o.w.r.slotsOf(limit-n, head.turn.next)
+				n += q.w.r.slotsOf(limit-n, head.turn.next)
 			}
 		}
 	}
@@ -355,7 +355,7 @@ func (w *worker) readmit(plan reload, deliveries []Delivery, now time.Time) {
 				}
 				it, admitted[i] = &items[i], true
 			}
-			w.aside.Deferred.Pop(l)
+			w.spill.Deferred.Pop(l)
 			w.restore(it, l, seq == part.sampled)
 			w.decide(it, now)
 		}
@@ -370,15 +370,15 @@ func (w *worker) readmit(plan reload, deliveries []Delivery, now time.Time) {
 }
 
 // restore gives a reloaded message what its list knows of it.
-func (w *worker) restore(it *item, l *aside.List, sampled bool) {
+func (w *worker) restore(it *item, l *spill.List, sampled bool) {
 	if it.delivery.State == outbox.StateScheduled { // the store's clock was set back
 		it.delivery.State = outbox.StatePending
 	}
-	it.standing = w.standingOf(l.Owner.Destination, l.Owner.Flow)
+	it.classOverride = w.classOverrideOf(l.Owner.Destination, l.Owner.Flow)
 	switch {
 	case l.Parking && l.Owner.Key == "":
-		it.origin = aside.ForParking
+		it.origin = spill.ForParking
 	case sampled:
-		it.origin = aside.AsSample
+		it.origin = spill.AsSample
 	}
 }

@@ -16,12 +16,12 @@ import (
 // has its own batches and circuit breaker, but the order of a key spans all of them.
 
 const (
-	// mostCalls is the maximum number of Publish calls that a route with several
+	// defaultMaxCalls is the maximum number of Publish calls that a route with several
 	// destinations makes at the same time. A high Concurrency raises it.
-	mostCalls = 256
-	// mostKnown is the maximum number of destinations that a route remembers without
+	defaultMaxCalls = 256
+	// maxKnownDestinations is the maximum number of destinations that a route remembers without
 	// messages in flight for them.
-	mostKnown = 1000
+	maxKnownDestinations = 1000
 )
 
 // destination is one of the places to which a route sends messages. Each has its own calls,
@@ -32,8 +32,8 @@ type destination struct {
 
 	// The route's mutex guards what follows.
 
-	outlets []*outlet // one for each worker that has, or had, messages for it
-	queued  bool      // it is in the route's runnable queue
+	queues []*sendQueue // one for each worker that has, or had, messages for it
+	queued bool         // it is in the route's runnable queue
 
 	calls []*call   // the running Publish calls
 	used  time.Time // when it last got a message
@@ -44,10 +44,10 @@ type destination struct {
 	batch       int // maximum messages per call; 0: the usual number
 	runRefusals int // how often in a row it has refused the shortest run
 
-	turns schedule.Turns[*outlet, *item]
+	turns schedule.Turns[*sendQueue, *item]
 
 	health  health.Destination
-	watched bool // watchVerdict is scheduled
+	watched bool // watchOutage is scheduled
 
 	revokedAt time.Time // when a revoked lease last dropped its messages for it
 }
@@ -69,13 +69,13 @@ func (r *route) destination(name string) *destination {
 // If there are still too many, it also forgets those that are away. A destination comes
 // back with its next message.
 func (r *route) sweep() {
-	for _, alsoAway := range []bool{false, true} {
+	for _, alsoUnavailable := range []bool{false, true} {
 		for _, d := range r.destinations {
-			if d.inFlight() || d.stuck() && !alsoAway {
+			if d.inFlight() || d.stuck() && !alsoUnavailable {
 				continue
 			}
 			r.errors.End(d.name)
-			delete(r.aside.stuck, d)
+			delete(r.spill.stuck, d)
 			delete(r.destinations, d.name)
 			d.forgotten()
 		}
@@ -87,18 +87,18 @@ func (r *route) sweep() {
 }
 
 // add gives the destination the messages of one more outlet.
-func (d *destination) add(o *outlet) { d.outlets = append(d.outlets, o) }
+func (d *destination) add(q *sendQueue) { d.queues = append(d.queues, q) }
 
 // remove takes the messages of an outlet away.
-func (d *destination) remove(o *outlet) {
-	o.queue.Withdraw()
-	d.outlets = slices.DeleteFunc(d.outlets, func(other *outlet) bool { return other == o })
+func (d *destination) remove(q *sendQueue) {
+	q.lines.Withdraw()
+	d.queues = slices.DeleteFunc(d.queues, func(other *sendQueue) bool { return other == q })
 }
 
 // forgotten makes the workers forget the destination, too.
 func (d *destination) forgotten() {
-	for _, o := range d.outlets {
-		o.w.forget(d)
+	for _, q := range d.queues {
+		q.w.forget(d)
 	}
 }
 
@@ -108,13 +108,13 @@ func (d *destination) inFlight() bool { return len(d.calls)+d.waiting() > 0 }
 // hasMessages reports whether messages are in flight or parked for the destination.
 func (d *destination) hasMessages() bool { return d.inFlight() || d.parked() > 0 }
 
-// isAway reports whether the destination is away, or may be.
-func (d *destination) isAway() bool { return d.health.Verdict() != health.Up }
+// isUnavailable reports whether the destination is away, or may be.
+func (d *destination) isUnavailable() bool { return d.health.State() != health.Up }
 
 // takesTrial reports whether a trial would be published soon: the destination works, as far as is known, or
 // needs a message for a probe.
 func (d *destination) takesTrial(now time.Time) bool {
-	return !d.isAway() || !d.inFlight() || d.health.WakeAt().Sub(now) < trialTick
+	return !d.isUnavailable() || !d.inFlight() || d.health.WakeAt().Sub(now) < trialTick
 }
 
 // enqueue puts the destination into the route's runnable queue if it has something to
@@ -131,7 +131,7 @@ func (d *destination) mayRun() bool {
 	switch {
 	case len(d.calls) >= d.callLimit():
 		return false
-	case d.isAway():
+	case d.isUnavailable():
 		return d.health.WantsProbe(time.Now())
 	default:
 		return d.hasReady()
@@ -150,13 +150,13 @@ func (d *destination) callLimit() int {
 
 // underused reports whether the destination works, and no message waits for a call that it could get.
 func (d *destination) underused() bool {
-	return !d.isAway() && d.ready() == 0 && len(d.calls) < d.callLimit()
+	return !d.isUnavailable() && d.ready() == 0 && len(d.calls) < d.callLimit()
 }
 
 // lines returns the lines of all outlets.
 func (d *destination) lines() (lines []*line) {
-	for _, o := range d.outlets {
-		lines = append(lines, o.queue.Lines()...)
+	for _, q := range d.queues {
+		lines = append(lines, q.lines.Lines()...)
 	}
 	return lines
 }
@@ -179,7 +179,7 @@ func (d *destination) take(now time.Time) *call {
 	if len(d.calls) >= d.callLimit() {
 		return nil // when a call ends, the destination gets its next turn
 	}
-	if d.isAway() {
+	if d.isUnavailable() {
 		return d.takeProbe(now)
 	}
 	most, bytes := d.batchLimit()
@@ -202,7 +202,7 @@ func (d *destination) stamp(c *call) { c.answers = d.health.Answers() }
 
 // putBack puts back the messages of a call that was not made.
 func (d *destination) putBack(c *call) {
-	c.outlet.putBack(&c.batch)
+	c.queue.putBack(&c.batch)
 	d.health.ProbeCancelled(c.probe)
 }
 
@@ -226,7 +226,7 @@ func (d *destination) logger() *slog.Logger {
 func (d *destination) batchLimit() (most int, bytes int64) {
 	r := d.r
 	most, bytes = largestBatch, r.budget.MaxBytes()
-	if r.rules.each {
+	if r.rules.perMessage {
 		return 1, bytes
 	}
 	if r.limiter != nil {
@@ -245,7 +245,7 @@ func (d *destination) batchLimit() (most int, bytes int64) {
 	if d.name != "" {
 		bytes /= 16
 		room := r.freeMessages()/2 - publishing
-		if room < min(smallestBatch, r.asideLimits.Shared()) && len(d.calls) > 0 {
+		if room < min(smallestBatch, r.spillLimits.Shared()) && len(d.calls) > 0 {
 			return 0, 0
 		}
 		part = min(part, max(room, smallestBatch))
@@ -253,10 +253,10 @@ func (d *destination) batchLimit() (most int, bytes int64) {
 	return min(part, most), bytes
 }
 
-// adapt halves the size of calls after a call with several messages ran out of time. When
+// adaptBatchSize halves the size of calls after a call with several messages ran out of time. When
 // calls of that size succeed, it doubles the size again. Otherwise a destination that is
 // slow for each message would let whole calls time out again and again.
-func (d *destination) adapt(size int, late bool) {
+func (d *destination) adaptBatchSize(size int, late bool) {
 	switch {
 	case late && size > 1:
 		d.batch = max(size/2, 1)
@@ -281,7 +281,7 @@ func (d *destination) paced(now time.Time) bool {
 // adaptPace tells the pace how a call with one message has ended. A probe that is refused lowers
 // nothing: it belongs to the refusal that has opened the breaker.
 func (d *destination) adaptPace(c *call, results []outbox.Result, now time.Time) {
-	if !d.r.rules.each {
+	if !d.r.rules.perMessage {
 		return
 	}
 	switch err := results[0].Err; {

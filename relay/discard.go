@@ -21,12 +21,12 @@ const discardsEvery = 500 * time.Millisecond
 func (w *worker) discardLoop() {
 	for w.can.discards != nil {
 		select {
-		case <-w.cameBack:
+		case <-w.mayBeDiscarded:
 			backoff.Pause(w.ctx, discardsEvery)
 		case <-w.ctx.Done():
 		}
 		w.r.mu.Lock()
-		inherited, parked := w.inheritedSeqs(), w.aside.InMemory()
+		inherited, parked := w.inheritedSeqs(), w.spill.InMemory()
 		w.r.mu.Unlock()
 		if w.ctx.Err() != nil {
 			if w.usable() { // a stop must not report discarded messages as unsettled
@@ -42,7 +42,7 @@ func (w *worker) discardLoop() {
 // watchDrainingCalls lets operators reach the calls that an ending worker waits for. It no longer reads, so only
 // a settle shows that its lease is revoked.
 func (w *worker) watchDrainingCalls() {
-	for w.r.rules.each {
+	for w.r.rules.perMessage {
 		select {
 		case <-w.done:
 			return
@@ -66,7 +66,7 @@ func (w *worker) findDiscarded(ctx context.Context, seqs []int64) {
 	if len(seqs) == 0 {
 		return
 	}
-	signal(w.cameBack) // they may still be in flight next time
+	signal(w.mayBeDiscarded) // they may still be in flight next time
 	ctx, cancel := context.WithTimeout(ctx, w.r.relay.config.Lease/3)
 	defer cancel()
 	if found, err := w.can.discards.Discarded(ctx, seqs); err != nil { // Receive or Settle reports a store that fails
@@ -82,35 +82,35 @@ func (w *worker) dropDiscarded(found map[int64]string) {
 	defer w.r.mu.Unlock()
 	w.dropInherited(found)
 	for seq, lastError := range found {
-		w.aside.Discard(seq, lastError)
+		w.spill.Discard(seq, lastError)
 	}
-	for _, o := range w.outlets {
-		for _, it := range o.remove(w.discarded, o.queue.Lines()...) {
-			w.drop(it)
+	for _, q := range w.queues {
+		for _, it := range q.remove(w.discarded, q.lines.Lines()...) {
+			w.dropIfDiscarded(it)
 		}
 	}
-	w.expireVerdicts()
-	w.kick()
+	w.expireOutages()
+	w.dispatch()
 }
 
 // discarded reports whether an operator has discarded the message. The caller holds the route's mutex.
 func (w *worker) discarded(it *item) bool {
-	_, discarded := w.aside.Discarded(it.delivery.Seq)
+	_, discarded := w.spill.Discarded(it.delivery.Seq)
 	return discarded
 }
 
 // hasDiscarded reports whether that holds for a message of the call.
 func (w *worker) hasDiscarded(c *call) bool { return slices.ContainsFunc(c.items, w.discarded) }
 
-// drop parks a discarded message again, and returns false for any other. The store decides what
+// dropIfDiscarded parks a discarded message again, and returns false for any other. The store decides what
 // follows: the message stays discarded, or comes back at once if it was retried in the meantime.
-func (w *worker) drop(it *item) bool {
-	lastError, discarded := w.aside.Discarded(it.delivery.Seq)
+func (w *worker) dropIfDiscarded(it *item) bool {
+	lastError, discarded := w.spill.Discarded(it.delivery.Seq)
 	if discarded {
 		if it.key == "" || it.turn.free { // the store hands out only discarded messages that close a key
 			delete(w.suspects, it.delivery.Seq)
 		}
-		w.refused(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: time.Millisecond, Error: lastError})
+		w.recordUnsent(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: time.Millisecond, Error: lastError})
 	}
 	return discarded
 }

@@ -25,10 +25,10 @@ func TestDiscardedMessageIsNotProbed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store, broker := memstore.New(memstore.Options{}), membroker.New()
-				var mended atomic.Bool
+				var recovered atomic.Bool
 				tried := make(chan struct{})
 				_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{picky(broker, func(context.Context, int) error {
-					if mended.Load() {
+					if recovered.Load() {
 						return nil
 					}
 					select {
@@ -43,7 +43,7 @@ func TestDiscardedMessageIsNotProbed(t *testing.T) {
 				<-tried
 				time.Sleep(3 * time.Second)
 				operate(t, store, admin.Discard, "1")
-				mended.Store(true)
+				recovered.Store(true)
 				time.Sleep(time.Second)
 				if got := strings.Join(payloads(broker.Messages("orders")), " "); got != "2" {
 					t.Errorf("a second after the discard, %q has arrived", got)
@@ -63,9 +63,9 @@ func TestDiscardedMessageThatWaitsIsNotSent(t *testing.T) {
 		t.Run(waitsFor, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store, broker := memstore.New(memstore.Options{Shards: 1}), membroker.New()
-				var mended atomic.Bool
+				var recovered atomic.Bool
 				route := inBatches(broker, func(context.Context, int) error {
-					if !mended.Load() {
+					if !recovered.Load() {
 						return outbox.Permanent(errTest)
 					}
 					if waitsFor != "rate" {
@@ -86,7 +86,7 @@ func TestDiscardedMessageThatWaitsIsNotSent(t *testing.T) {
 				_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
 				defer stop()
 				time.Sleep(time.Minute)
-				mended.Store(true)
+				recovered.Store(true)
 				for _, payload := range []string{"1", "2"} {
 					operate(t, store, admin.Retry, payload)
 					time.Sleep(time.Second)

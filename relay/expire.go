@@ -10,10 +10,10 @@ import (
 // waiting for a rate limit or a handler's connection. A retry is due at the expiry at the latest, which
 // unblocks its key.
 
-// expire ends a message that was discarded, or whose Expires has passed. It returns false for any
+// endIfObsolete ends a message that was discarded, or whose Expires has passed. It returns false for any
 // other message.
-func (w *worker) expire(it *item, now time.Time) bool {
-	if w.drop(it) {
+func (w *worker) endIfObsolete(it *item, now time.Time) bool {
+	if w.dropIfDiscarded(it) {
 		return true
 	}
 	if !w.expired(it, now) {
@@ -24,7 +24,7 @@ func (w *worker) expire(it *item, now time.Time) bool {
 }
 
 func (w *worker) endExpired(it *item) {
-	w.refused(it, Outcome{State: outbox.StateExpired, Attempts: it.delivery.Attempts})
+	w.recordUnsent(it, Outcome{State: outbox.StateExpired, Attempts: it.delivery.Attempts})
 }
 
 func (w *worker) expired(it *item, now time.Time) bool {

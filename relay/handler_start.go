@@ -40,7 +40,7 @@ func (w *worker) checkStart(c *call) error {
 	defer r.mu.Unlock()
 	now := time.Now()
 	switch {
-	case c.refused || !c.holder().vouchesFor(c, now):
+	case c.startDenied || !c.holder().vouchesFor(c, now):
 	case now.Sub(c.began) < contract.PromptStart: // the check of waitToStart stands
 		return nil
 	case !w.hasExpired(c, now):
@@ -49,7 +49,7 @@ func (w *worker) checkStart(c *call) error {
 	case !r.expiredCalls.add(c, now):
 		return nil
 	}
-	c.refused = true
+	c.startDenied = true
 	return outbox.Unsent(outbox.Unavailable(contract.ErrUnstarted))
 }
 
@@ -59,7 +59,7 @@ func (w *worker) vouchesFor(c *call, now time.Time) bool {
 	if isClosed(w.done) || c.left != nil || !now.Before(w.deadline) || w.hasDiscarded(c) {
 		return false
 	}
-	if w == c.outlet.w {
+	if w == c.queue.w {
 		return true
 	}
 	isUnread := func(it *item) bool { return w.waitingDelivery(identityOf(it.delivery)) == nil }

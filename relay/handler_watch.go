@@ -9,7 +9,7 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/admission"
-	"github.com/postrider/postrider/relay/internal/trouble"
+	"github.com/postrider/postrider/relay/internal/incident"
 )
 
 const (
@@ -30,12 +30,12 @@ func (r *route) watchHandler(ctx context.Context) {
 				"calls", freed, "fix", "give what the handler waits for a timeout of its own")
 		}
 		report := r.pool.admission.Review()
-		if report.LongestWait >= min(lease, longPoolWait) && time.Since(warnedOfWait) >= trouble.RemindEvery {
+		if report.LongestWait >= min(lease, longPoolWait) && time.Since(warnedOfWait) >= incident.RemindEvery {
 			warnedOfWait = time.Now()
 			r.warnOfWait(report)
 		}
 		isStalled := report.Stall != admission.NotStalled
-		if isStalled && time.Since(warnedOfStall) >= trouble.RemindEvery {
+		if isStalled && time.Since(warnedOfStall) >= incident.RemindEvery {
 			warnedOfStall = time.Now()
 			reason, fix := explainStall(report)
 			r.log.Error("the handler makes no progress, and its messages wait", "reason", reason, "fix", fix)
@@ -132,7 +132,7 @@ func (r *route) reviewOverdue(now time.Time) (freed int) {
 			continue
 		}
 		if timedOut {
-			c.outlet.w.recordOverdue(c)
+			c.queue.w.recordOverdue(c)
 		}
 		if late >= r.relay.config.Lease && !c.overdue.replaced {
 			hung = append(hung, c)
@@ -175,7 +175,7 @@ func (w *worker) recordOverdue(c *call) {
 	it := c.items[0]
 	w.recordRunningAttempt(it, describe(errOverdue))
 	c.overdue.recorded = make(chan struct{})
-	w.ledger.tell(c.overdue.recorded)
+	w.ledger.closeAfterCommit(c.overdue.recorded)
 	c.endTrial() // the other trials would wait for it
 }
 

@@ -91,7 +91,7 @@ func (w *worker) parkRunningCalls() *leftCalls {
 		}
 		w.ledger.addAll(rows)
 	}
-	w.ledger.tell(left.committed)
+	w.ledger.closeAfterCommit(left.committed)
 	w.leaving = left
 	return left
 }
@@ -159,7 +159,7 @@ func (w *worker) undoParking() error {
 			outcomes = append(outcomes, undecided(row))
 		}
 	}
-	for part := range slices.Chunk(outcomes, w.r.relay.callRowsTogether()) {
+	for part := range slices.Chunk(outcomes, w.r.relay.callRowsPerWrite()) {
 		ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
 		err := w.can.calls.EndCalls(ctx, l.marker, part)
 		cancel()
@@ -264,7 +264,7 @@ func (w *worker) hasReceivedInherited() bool {
 // deliveryOf returns a message of a running call as this lease knows it, if it does.
 func (w *worker) deliveryOf(c *call, it *item) (Delivery, bool) {
 	d := *it.delivery
-	if w == c.outlet.w {
+	if w == c.queue.w {
 		return d, true
 	}
 	if again := w.waitingDelivery(identityOf(&d)); again != nil {
@@ -297,10 +297,10 @@ func (w *worker) waitingDelivery(message identity) *Delivery {
 
 // endTrial ends the call's crash trial, which would write its row again. It reports whether there was one.
 func (c *call) endTrial() bool {
-	w := c.outlet.w
+	w := c.queue.w
 	over := w.trials.end(c.items[0])
 	if over != nil {
-		w.ledger.tell(over)
+		w.ledger.closeAfterCommit(over)
 	}
 	return over != nil
 }

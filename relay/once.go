@@ -14,8 +14,8 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/timers"
-	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/pacing"
+	"github.com/postrider/postrider/relay/internal/spill"
 )
 
 // A single run joins the roster without routes, so it takes no part in handovers or yielding. Before it takes
@@ -76,7 +76,7 @@ func (r *Relay) RunOnce(ctx context.Context) (Result, error) {
 		return Result{}, err
 	}
 	err := r.relayUntil(ctx)
-	return o.result(r), errors.Join(append(o.troubles(r), err)...)
+	return o.result(r), errors.Join(append(o.failures(r), err)...)
 }
 
 // singleRun is the state of RunOnce. It is safe for concurrent use.
@@ -191,9 +191,9 @@ func (o *singleRun) result(r *Relay) Result {
 	return out
 }
 
-// troubles returns what a running relay would still be waiting for: for each route, the first
+// failures returns what a running relay would still be waiting for: for each route, the first
 // destination and the first shard.
-func (o *singleRun) troubles(r *Relay) (errs []error) {
+func (o *singleRun) failures(r *Relay) (errs []error) {
 	o.mu.Lock()
 	if len(o.shards) < max(o.all, 1) {
 		errs = append(errs, cmp.Or(o.err, errors.New("the run ended before it had got the leases of all shards")))
@@ -222,7 +222,7 @@ func (r *route) outage() error {
 	defer r.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(r.destinations)) {
 		// A short run can end before the first attempt to connect has timed out.
-		if d := r.destinations[name]; d.isAway() || d.health.NeverReached() {
+		if d := r.destinations[name]; d.isUnavailable() || d.health.NeverReached() {
 			err := cmp.Or(r.errors.Of(name).Err, errors.New("no answer"))
 			return fmt.Errorf("route %q: the destination is unavailable: %s", r.Name, describe(err))
 		}
@@ -230,9 +230,9 @@ func (r *route) outage() error {
 	return nil
 }
 
-// ended notes how the work on a shard has ended. It returns true in a single run, which asks for no
+// endsSingleRun notes how the work on a shard has ended. It returns true in a single run, which asks for no
 // shard twice.
-func (r *route) ended(shard int, end shardEnd) bool {
+func (r *route) endsSingleRun(shard int, end shardEnd) bool {
 	if o := r.relay.once; o != nil {
 		o.note(routeShard{r.Name, shard}, end)
 		return true
@@ -264,11 +264,11 @@ func (w *worker) idle() bool {
 	}
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	if w.inFlight.messages > 0 || w.aside.Deferred.Len() > 0 {
+	if w.inFlight.messages > 0 || w.spill.Deferred.Len() > 0 {
 		return false
 	}
-	for _, why := range w.aside.Awaited() {
-		if w.outlets[why.Destination] != nil { // nobody recalls those of a forgotten destination
+	for _, why := range w.spill.Awaited() {
+		if w.queues[why.Destination] != nil { // nobody recalls those of a forgotten destination
 			return false
 		}
 	}
@@ -277,7 +277,7 @@ func (w *worker) idle() bool {
 
 // awaitCommit waits until outcomes are committed, or until parked messages may have become due.
 func (w *worker) awaitCommit() {
-	timer := time.NewTimer(aside.MinWait / 4)
+	timer := time.NewTimer(spill.MinWait / 4)
 	defer timer.Stop()
 	select {
 	case <-w.committed:

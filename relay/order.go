@@ -44,13 +44,13 @@ type turn struct {
 // end takes a head out of its line.
 func (t *turn) end() { *t = turn{counted: t.counted, free: t.free} }
 
-// verdict says what may happen to a message that has come in.
-type verdict int8
+// orderDecision says what may happen to a message that has come in.
+type orderDecision int8
 
 const (
-	goes    verdict = iota // it may be published
-	follows                // it waits for the head of its key
-	blocked                // parked messages of its key come first
+	publishNow        orderDecision = iota // it may be published
+	followHead                             // it waits for the head of its key
+	blockBehindParked                      // parked messages of its key come first
 )
 
 func newKeyOrder(hold bool, closedKeys map[string]int) keyOrder {
@@ -68,19 +68,19 @@ func (o *keyOrder) enter(it *item) {
 }
 
 // admit lines a message up that is to be published.
-func (o *keyOrder) admit(it *item) verdict {
+func (o *keyOrder) admit(it *item) orderDecision {
 	if it.key == "" {
-		return goes
+		return publishNow
 	}
 	if o.mustWait(it) {
-		return blocked
+		return blockBehindParked
 	}
 	heads := o.headsOf(it)
 	head := heads[it.key]
 	if head == nil {
 		it.turn.head = true
 		heads[it.key] = it
-		return goes
+		return publishNow
 	}
 	it = it.detach()
 	if head.turn.last == nil {
@@ -90,7 +90,7 @@ func (o *keyOrder) admit(it *item) verdict {
 	}
 	head.turn.last = it
 	head.turn.behind++
-	return follows
+	return followHead
 }
 
 // mustWait reports whether parked messages stand in the item's way.
@@ -150,7 +150,7 @@ func (o *keyOrder) record(it *item, out *Outcome) (closes bool) {
 		o.closed[it.key] = c
 	}
 	if out.State != outbox.StateBlocked {
-		c.again.refused(it.delivery)
+		c.again.addUnsent(it.delivery)
 	}
 	if !it.turn.counted {
 		it.turn.counted = true
@@ -165,7 +165,7 @@ func (o *keyOrder) reopen(it *item) {
 	if c == nil {
 		return
 	}
-	c.again.gone(it.delivery.Seq)
+	c.again.remove(it.delivery.Seq)
 	if c.parked--; c.parked <= 0 {
 		delete(o.closed, it.key)
 	}
@@ -179,7 +179,7 @@ func (o *keyOrder) split(head *item) (followers []*item) {
 		next := f.turn.next
 		f.turn.next, f.turn.last = nil, nil
 		if f.turn.counted {
-			o.closed[head.key].again.follows(f.delivery)
+			o.closed[head.key].again.addFollower(f.delivery)
 		}
 		followers = append(followers, f)
 		f = next
@@ -287,24 +287,24 @@ func (l *returning) mustWait(d *Delivery) bool {
 	return true
 }
 
-// refused puts a refused message into the list. The others wait for it.
-func (l *returning) refused(d *Delivery) {
-	l.gone(d.Seq)
+// addUnsent puts a refused message into the list. The others wait for it.
+func (l *returning) addUnsent(d *Delivery) {
+	l.remove(d.Seq)
 	for i := range *l {
 		(*l)[i].waited = false
 	}
 	l.insert(waiting{d.Seq, d.Arrival, false})
 }
 
-// follows puts a message that is in flight into the list. It must wait for another one that is
+// addFollower puts a message that is in flight into the list. It must wait for another one that is
 // also in flight.
-func (l *returning) follows(d *Delivery) {
-	l.gone(d.Seq)
+func (l *returning) addFollower(d *Delivery) {
+	l.remove(d.Seq)
 	l.insert(waiting{d.Seq, d.Arrival, false})
 }
 
-// gone removes a message from the list.
-func (l *returning) gone(seq int64) {
+// remove removes a message from the list.
+func (l *returning) remove(seq int64) {
 	if i := l.index(seq); i >= 0 {
 		*l = slices.Delete(*l, i, i+1)
 	}

@@ -314,11 +314,11 @@ func converse(o *keyOrder, verb, name string, items map[string]*item, arrivals m
 	items[name] = it
 	o.enter(it)
 	may := o.admit(it)
-	if may == follows { // it has moved
+	if may == followHead { // it has moved
 		items[name] = o.headsOf(it)[key].turn.last
 	}
-	if may == blocked {
+	if may == blockBehindParked {
 		o.record(it, &Outcome{Delivery: *it.delivery, State: outbox.StateBlocked})
 	}
-	return map[verdict]string{goes: "goes", follows: "follows", blocked: "blocked"}[may]
+	return map[orderDecision]string{publishNow: "goes", followHead: "follows", blockBehindParked: "blocked"}[may]
 }

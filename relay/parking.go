@@ -9,40 +9,40 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/schedule"
+	"github.com/postrider/postrider/relay/internal/spill"
 )
 
 // An evicted message is parked if it cannot be deferred, or if its destination is away, so that operators
-// see the error. It spends no attempt, and later messages of its key are blocked. callBack brings it back.
+// see the error. It spends no attempt, and later messages of its key are blocked. recallParked brings it back.
 
 // reason returns why a message of this outlet is parked.
-func (o *outlet) reason(cause aside.Cause, f schedule.Flow) aside.Reason {
-	return aside.Reason{Cause: cause, Destination: o.to.name, Flow: f}
+func (q *sendQueue) reason(cause spill.Cause, f schedule.Flow) spill.Reason {
+	return spill.Reason{Cause: cause, Destination: q.to.name, Flow: f}
 }
 
 // parkUnavailable parks the waiting messages of destinations that are away, if they take too much room. It
 // completes the usage.
-func (r *route) parkUnavailable(usage aside.Outages, now time.Time) {
-	if len(r.aside.stuck) == 0 || r.aside.Full() {
+func (r *route) parkUnavailable(usage spill.Outages, now time.Time) {
+	if len(r.spill.stuck) == 0 || r.spill.Full() {
 		return
 	}
-	var away []*destination
-	usage.Troubled = len(r.aside.stuck)
-	sparesDoubt := usage.SparesDoubt(r.asideLimits)
-	for d := range r.aside.stuck {
-		if d.name == "" || !d.isAway() || d.waiting() == 0 || (sparesDoubt && d.health.InDoubt()) {
+	var unavailable []*destination
+	usage.Stuck = len(r.spill.stuck)
+	sparesUnconfirmed := usage.SparesUnconfirmed(r.spillLimits)
+	for d := range r.spill.stuck {
+		if d.name == "" || !d.isUnavailable() || d.waiting() == 0 || (sparesUnconfirmed && d.health.Unconfirmed()) {
 			continue
 		}
-		away = append(away, d)
+		unavailable = append(unavailable, d)
 		usage.Waiting += d.waiting()
 		usage.Longest = max(usage.Longest, d.waiting())
-		for _, o := range d.outlets {
-			usage.Bytes += o.bytes
+		for _, q := range d.queues {
+			usage.Bytes += q.bytes
 		}
 	}
 	for _, move := range r.plan(usage, now) {
-		for _, d := range away {
+		for _, d := range unavailable {
 			d.parkWaiting(move.Slots, now)
 		}
 	}
@@ -51,57 +51,57 @@ func (r *route) parkUnavailable(usage aside.Outages, now time.Time) {
 // parkWaiting parks the destination's waiting messages, except for at most keep.
 func (d *destination) parkWaiting(keep int, now time.Time) {
 	kept := d.keptForProbes(keep, now)
-	for _, o := range d.outlets {
-		mayPark := func(it *item) bool { return !slices.Contains(kept, it) && !o.w.losesOrderAside(it) }
-		excess := o.remove(mayPark, o.queue.Lines()...)
+	for _, q := range d.queues {
+		mayPark := func(it *item) bool { return !slices.Contains(kept, it) && !q.w.losesOrderParked(it) }
+		excess := q.remove(mayPark, q.lines.Lines()...)
 		if len(excess) == 0 {
 			continue
 		}
-		why := o.reason(aside.Outage, aside.AnyFlow)
-		text := o.explain(why)
+		why := q.reason(spill.Outage, spill.AnyFlow)
+		text := q.explain(why)
 		for _, it := range excess {
-			o.park(it, why, text, now)
+			q.park(it, why, text, now)
 		}
 	}
 }
 
 // parksOnArrival reports whether a message joins the parked ones of its flow.
-func (o *outlet) parksOnArrival(it *item, f schedule.Flow) bool {
-	w := o.w
-	nothingParked := it.origin != aside.ForParking && o.parked.Count(aside.Turn) == 0
-	if nothingParked || w.r.aside.Parkable() <= 0 {
+func (q *sendQueue) parksOnArrival(it *item, f schedule.Flow) bool {
+	w := q.w
+	nothingParked := it.origin != spill.ForParking && q.parked.Count(spill.Turn) == 0
+	if nothingParked || w.r.spill.Parkable() <= 0 {
 		return false
 	}
-	return aside.Arrival{
+	return spill.Arrival{
 		Origin:       it.origin,
 		WasParked:    it.wasParked(),
-		MayProbe:     it.isDoubted() && !it.delivery.Parked,
-		FlowParked:   w.can.recaller != nil && w.aside.Waits(o.reason(aside.Turn, f)),
-		FlowDeferred: w.aside.Deferred.Lists()[aside.Owner{Destination: o.to.name, Flow: f}] != nil,
-		Groups:       w.aside.RecallableLen(),
+		MayProbe:     it.isDemoted() && !it.delivery.Parked,
+		FlowParked:   w.can.recaller != nil && w.spill.Waits(q.reason(spill.Turn, f)),
+		FlowDeferred: w.spill.Deferred.Lists()[spill.Owner{Destination: q.to.name, Flow: f}] != nil,
+		Groups:       w.spill.RecallableLen(),
 		ReturnedAt: func(back int) bool {
-			waiting := o.queue.Line(f).Items()
+			waiting := q.lines.Line(f).Items()
 			return back < len(waiting) && waiting[len(waiting)-1-back].wasParked()
 		},
-	}.Parks(w.r.asideLimits)
+	}.Parks(w.r.spillLimits)
 }
 
 // parkForTurn parks a message until its flow has room.
-func (o *outlet) parkForTurn(it *item, f schedule.Flow, now time.Time) {
-	why := o.reason(aside.Turn, f)
-	o.park(it, why, o.explain(why), now)
-	o.w.r.noteStuck(o.to)
+func (q *sendQueue) parkForTurn(it *item, f schedule.Flow, now time.Time) {
+	why := q.reason(spill.Turn, f)
+	q.park(it, why, q.explain(why), now)
+	q.w.r.noteStuck(q.to)
 }
 
-func (o *outlet) explain(why aside.Reason) string {
+func (q *sendQueue) explain(why spill.Reason) string {
 	name, lastError := "", ""
-	if o.to.name != "" {
-		name = describeName(o.to.name)
-		if o.to.isAway() { // also if the message only waits for its turn in a search
-			why.Cause = aside.Outage
+	if q.to.name != "" {
+		name = describeName(q.to.name)
+		if q.to.isUnavailable() { // also if the message only waits for its turn in a search
+			why.Cause = spill.Outage
 		}
 	}
-	if err := o.w.r.errors.Of(o.to.name).Err; err != nil {
+	if err := q.w.r.errors.Of(q.to.name).Err; err != nil {
 		lastError = describe(err)
 	}
 	return why.Explain(name, lastError)
@@ -110,40 +110,40 @@ func (o *outlet) explain(why aside.Reason) string {
 // parkOverflow blocks the next message of a hot key and its followers. Nothing is in their way, so the
 // store hands them out again at once, a page at a time.
 func (w *worker) parkOverflow(next *item) {
-	var why aside.Reason
-	o := w.outletFor(&next.delivery.Message)
-	if w.r.asideLimits.ParkedIncludesDeferred {
-		why = o.reason(aside.Turn, aside.AnyFlow)
+	var why spill.Reason
+	q := w.queueFor(&next.delivery.Message)
+	if w.r.spillLimits.ParkedIncludesDeferred {
+		why = q.reason(spill.Turn, spill.AnyFlow)
 	}
-	w.refusedFor(next, Outcome{State: outbox.StateBlocked, Attempts: next.delivery.Attempts}, why)
-	w.r.noteStuck(o.to)
+	w.recordUnsentFor(next, Outcome{State: outbox.StateBlocked, Attempts: next.delivery.Attempts}, why)
+	w.r.noteStuck(q.to)
 }
 
 // park parks a message and its followers until they are recalled.
-func (o *outlet) park(it *item, why aside.Reason, text string, now time.Time) {
-	w := o.w
-	w.r.aside.Use(aside.Parked, it.lineLength())
+func (q *sendQueue) park(it *item, why spill.Reason, text string, now time.Time) {
+	w := q.w
+	w.r.spill.Use(spill.Parked, it.lineLength())
 	var followers []*item
-	if w.keepsOrderAside(it) { // they are not blocked, and would otherwise come one at a time
+	if w.keepsOrderParked(it) { // they are not blocked, and would otherwise come one at a time
 		followers = w.order.cutAfter(it, it)
 	}
-	w.parkFor(it, why, text, o.comeBack(now))
+	w.parkFor(it, why, text, q.parkDuration(now))
 	for _, f := range followers {
 		f.turn.end()
-		w.parkFor(f, why, text, o.comeBack(now))
+		w.parkFor(f, why, text, q.parkDuration(now))
 	}
 }
 
 // parkFor gives a message the outcome that parks it as pending.
-func (w *worker) parkFor(it *item, why aside.Reason, text string, wait time.Duration) {
-	w.r.figures.pending.Add(1)
-	w.refusedFor(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: text}, why)
+func (w *worker) parkFor(it *item, why spill.Reason, text string, wait time.Duration) {
+	w.r.counters.pending.Add(1)
+	w.recordUnsentFor(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: text}, why)
 }
 
-// comeBack returns how long a message that is parked now stays in the store if nobody recalls it.
-func (o *outlet) comeBack(now time.Time) time.Duration {
-	wait := aside.Wait(o.to.parked(), o.w.can.recaller != nil)
-	return backoff.Jittered(max(wait, o.to.health.WakeAt().Sub(now)))
+// parkDuration returns how long a message that is parked now stays in the store if nobody recalls it.
+func (q *sendQueue) parkDuration(now time.Time) time.Duration {
+	wait := spill.Wait(q.to.parked(), q.w.can.recaller != nil)
+	return backoff.Jittered(max(wait, q.to.health.WakeAt().Sub(now)))
 }
 
 // isRetried reports whether an operator has retried the message, and it waits only for others like it of its key.
@@ -151,37 +151,37 @@ func (it *item) isRetried() bool {
 	return it.turn.free && it.key != "" && it.delivery.Message.Replay == 0
 }
 
-// keepsOrderAside reports whether the worker's record keeps the message's order while it is parked. That holds
+// keepsOrderParked reports whether the worker's record keeps the message's order while it is parked. That holds
 // for retried messages, if the worker can recall them and notices their discard.
-func (w *worker) keepsOrderAside(it *item) bool {
+func (w *worker) keepsOrderParked(it *item) bool {
 	return it.isRetried() && w.can.recaller != nil && w.can.lister != nil
 }
 
-// losesOrderAside reports whether later retried messages of its key could pass the message while it is parked.
-func (w *worker) losesOrderAside(it *item) bool { return it.isRetried() && !w.keepsOrderAside(it) }
+// losesOrderParked reports whether later retried messages of its key could pass the message while it is parked.
+func (w *worker) losesOrderParked(it *item) bool { return it.isRetried() && !w.keepsOrderParked(it) }
 
 // overtakesRetried reports whether a retried message must be parked behind an earlier one of its key.
 func (w *worker) overtakesRetried(it *item) bool {
-	return it.turn.free && w.aside.Overtakes(w.asideMessage(it, false))
+	return it.turn.free && w.spill.Overtakes(w.spillMessage(it, false))
 }
 
-func (w *worker) asideMessage(it *item, closes bool) aside.Message {
-	m := aside.Message{Seq: it.delivery.Seq, Key: it.key, Closes: closes}
-	if w.keepsOrderAside(it) {
+func (w *worker) spillMessage(it *item, closes bool) spill.Message {
+	m := spill.Message{Seq: it.delivery.Seq, Key: it.key, Closes: closes}
+	if w.keepsOrderParked(it) {
 		m.Arrival = it.delivery.Arrival
 	}
 	return m
 }
 
 // noteOutcome tells the record what an outcome does to its message.
-func (w *worker) noteOutcome(it *item, o *Outcome, closes bool, why aside.Reason) {
+func (w *worker) noteOutcome(it *item, o *Outcome, closes bool, why spill.Reason) {
 	switch {
 	case o.State == outbox.StateBlocked:
-		w.aside.Block(w.asideMessage(it, closes), why)
-	case why.Cause != aside.NoCause:
-		w.aside.Park(w.asideMessage(it, closes), why)
+		w.spill.Block(w.spillMessage(it, closes), why)
+	case why.Cause != spill.NoCause:
+		w.spill.Park(w.spillMessage(it, closes), why)
 	default:
-		w.aside.End(o.Delivery.Seq)
+		w.spill.End(o.Delivery.Seq)
 	}
 }
 
@@ -190,10 +190,10 @@ func (w *worker) noteReturned(it *item) {
 	if it.delivery.State != outbox.StatePending {
 		return // its outcome follows at once
 	}
-	why, origin := w.aside.Return(it.delivery.Seq)
+	why, origin := w.spill.Return(it.delivery.Seq)
 	it.origin = origin
-	it.standing = w.standingOf(why.Destination, why.Flow)
-	signal(w.cameBack)
+	it.classOverride = w.classOverrideOf(why.Destination, why.Flow)
+	signal(w.mayBeDiscarded)
 }
 
 // Recaller is an optional interface of a Lease. With it, messages that were parked as pending
@@ -210,11 +210,11 @@ type Recaller interface {
 	Recall(ctx context.Context, seqs []int64) error
 }
 
-// callBack recalls parked messages of flows that have room. It runs after each settle. A flow that has less to
+// recallParked recalls parked messages of flows that have room. It runs after each settle. A flow that has less to
 // do always has an outcome to settle.
-func (r *route) callBack(now time.Time) {
+func (r *route) recallParked(now time.Time) {
 	for _, w := range r.workers {
-		if w.aside.RecallableLen() == 0 || w.can.recaller == nil || len(w.recalled) > 0 {
+		if w.spill.RecallableLen() == 0 || w.can.recaller == nil || len(w.recalled) > 0 {
 			continue
 		}
 		seqs := w.chooseRecalls(now)
@@ -225,40 +225,40 @@ func (r *route) callBack(now time.Time) {
 }
 
 func (w *worker) chooseRecalls(now time.Time) (seqs []int64) {
-	usage := aside.Groups{Owners: w.r.owners()}
-	var groups []*aside.Group
+	usage := spill.Groups{Owners: w.r.owners()}
+	var groups []*spill.Group
 	targets := targets{}
-	for g := range w.aside.Recallable() {
-		o := w.outlets[g.Destination]
-		if o == nil || o.to.isAway() { // a forgotten destination comes back with its next message
+	for g := range w.spill.Recallable() {
+		q := w.queues[g.Destination]
+		if q == nil || q.to.isUnavailable() { // a forgotten destination comes back with its next message
 			continue
 		}
 		groups = append(groups, g)
-		usage.Rows = append(usage.Rows, aside.GroupUse{
+		usage.Rows = append(usage.Rows, spill.GroupUse{
 			Reason:   g.Reason,
-			To:       targets.of(o.to),
-			InLine:   o.waitingOf(g.Flow),
-			Returned: g.Count(aside.Returned),
+			To:       targets.of(q.to),
+			InLine:   q.waitingOf(g.Flow),
+			Returned: g.Count(spill.Returned),
 			Expected: g.Expected(now),
 		})
 	}
 	for _, move := range w.r.plan(usage, now) {
-		seqs = w.aside.Recall(seqs, groups[move.Row], move.Slots, w.r.isAway, now)
+		seqs = w.spill.Recall(seqs, groups[move.Row], move.Slots, w.r.isUnavailable, now)
 	}
 	return seqs
 }
 
-func (r *route) isAway(destination string) bool {
+func (r *route) isUnavailable(destination string) bool {
 	d := r.destinations[destination]
-	return d != nil && d.isAway()
+	return d != nil && d.isUnavailable()
 }
 
-// waitingOf counts the waiting messages of a flow, which may be aside.AnyFlow.
-func (o *outlet) waitingOf(f schedule.Flow) int {
-	if f == aside.AnyFlow {
-		return o.queue.Len(schedule.Live) + o.queue.Len(schedule.Retry) + o.queue.Len(schedule.Doubted)
+// waitingOf counts the waiting messages of a flow, which may be spill.AnyFlow.
+func (q *sendQueue) waitingOf(f schedule.Flow) int {
+	if f == spill.AnyFlow {
+		return q.lines.Len(schedule.Live) + q.lines.Len(schedule.Retry) + q.lines.Len(schedule.Demoted)
 	}
-	return len(o.queue.Line(f).Items())
+	return len(q.lines.Line(f).Items())
 }
 
 // recall sends a request to the store.
@@ -287,7 +287,7 @@ func (w *worker) recallForNext() error {
 	if w.can.recaller == nil {
 		return nil
 	}
-	for part := range slices.Chunk(w.dueForNext(), aside.MaxRecall) {
+	for part := range slices.Chunk(w.dueForNext(), spill.MaxRecall) {
 		if err := w.recall(part); err != nil {
 			return err
 		}
@@ -301,13 +301,13 @@ func (w *worker) dueForNext() (seqs []int64) {
 	yielded := r.choice.Status().Yielded || contract.HasYielded(w.ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_, stuck := r.awayState()
+	_, stuck := r.outageState()
 	handsOver := !paused && !r.relay.stopping() && r.relay.once == nil
 	all := yielded || (stuck && handsOver)
-	for seq, why := range w.aside.Awaited() {
-		o := w.outlets[why.Destination]
-		stillAway := why.Cause == aside.Outage && (o == nil || o.to.isAway())
-		if all || !stillAway {
+	for seq, why := range w.spill.Awaited() {
+		q := w.queues[why.Destination]
+		stillUnavailable := why.Cause == spill.Outage && (q == nil || q.to.isUnavailable())
+		if all || !stillUnavailable {
 			seqs = append(seqs, seq)
 		}
 	}

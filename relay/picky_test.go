@@ -226,9 +226,9 @@ func TestUnpreparedMessagesDelayOnlyTheirKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, broker := memstore.New(memstore.Options{}), membroker.New()
 		const large = 40
-		var mended atomic.Bool
+		var recovered atomic.Bool
 		r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{inBatches(broker, func(_ context.Context, n int) error {
-			if n <= large && !mended.Load() {
+			if n <= large && !recovered.Load() {
 				return outbox.Unsent(errForbidden)
 			}
 			return nil
@@ -244,7 +244,7 @@ func TestUnpreparedMessagesDelayOnlyTheirKeys(t *testing.T) {
 				break
 			}
 		}
-		mended.Store(true)
+		recovered.Store(true)
 		time.Sleep(40 * time.Second)
 		if s := r.Stats().Routes[0]; s.Retried+s.Failed > 0 || s.Alarm {
 			t.Errorf("stats %+v", s)

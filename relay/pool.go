@@ -36,7 +36,7 @@ func sharePools(routes []*route, lease time.Duration) (leave func()) {
 	var leaves []func()
 	for _, r := range routes {
 		inbox, isHandler := r.can.inbox()
-		if !isHandler || !r.rules.each {
+		if !isHandler || !r.rules.perMessage {
 			continue
 		}
 		p := &r.pool

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/health"
+	"github.com/postrider/postrider/relay/internal/spill"
 )
 
 // This file chooses the messages that probe a destination whose circuit breaker is open. The breaker decides only
@@ -32,37 +32,37 @@ func (d *destination) takeProbe(now time.Time) *call {
 		if at.line == nil {
 			continue
 		}
-		o, flow := at.line.Shard(), at.line.Flow()
+		q, flow := at.line.Shard(), at.line.Flow()
 		tenant := d.r.tenantOf(&at.item().delivery.Message) // the flow may be the pool of many
 		probe := d.health.ProbeBegan(kind, health.Choice{Tenant: tenant, At: at.position, Suspect: flow == suspects}, now)
 		if kind == health.ProbeTimed {
 			time.AfterFunc(d.health.OverdueAt().Sub(now), d.wake)
 		}
-		return d.r.newCall(o, batch{items: []*item{o.take(at.line, at.index)}, flow: flow, probe: probe}, now)
+		return d.r.newCall(q, batch{items: []*item{q.take(at.line, at.index)}, flow: flow, probe: probe}, now)
 	}
 	return nil
 }
 
 // nextProbe chooses a message that has neither expired nor been discarded. It ends those that it meets.
-func (d *destination) nextProbe(kind health.ProbeKind, now time.Time) spot {
+func (d *destination) nextProbe(kind health.ProbeKind, now time.Time) location {
 	for {
 		at := d.chooseProbe(kind, now)
 		if at.line == nil {
 			return at
 		}
-		o := at.line.Shard()
-		isOver := func(it *item) bool { return o.w.discarded(it) || o.w.expired(it, now) }
+		q := at.line.Shard()
+		isOver := func(it *item) bool { return q.w.discarded(it) || q.w.expired(it, now) }
 		if !isOver(at.item()) {
 			return at
 		}
-		for _, it := range o.remove(isOver, o.queue.Lines()...) {
-			o.w.expire(it, now)
+		for _, it := range q.remove(isOver, q.lines.Lines()...) {
+			q.w.endIfObsolete(it, now)
 		}
 	}
 }
 
 // chooseProbe returns the message for a probe of this kind, if there is one.
-func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
+func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) location {
 	var lines, suspectLines []*line
 	for _, l := range d.lines() {
 		switch {
@@ -86,7 +86,7 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) spot {
 	for _, l := range suspectLines {
 		at := slices.Index(l.Items(), l.Shard().w.trials.running())
 		if at >= 0 { // other messages wait for the end of its trial
-			return spot{line: l, index: at, position: health.Oldest}
+			return location{line: l, index: at, position: health.Oldest}
 		}
 	}
 	if len(suspectLines) > 0 && (len(lines) == 0 || d.health.RetriesSuspect()) {
@@ -110,7 +110,7 @@ func (d *destination) keptForProbes(n int, now time.Time) (kept []*item) {
 		newest = append(newest, slices.MaxFunc(l.Items(), compareAge))
 		others = append(others, l.Items()...)
 	}
-	room := d.r.asideLimits.Shared() / len(d.r.aside.stuck)
+	room := d.r.spillLimits.Shared() / len(d.r.spill.stuck)
 	isDue := d.health.WantsProbe(now)
 	for _, it := range append(newest, others...) {
 		slots := d.r.slotsOf(room+1, it)
@@ -146,20 +146,20 @@ func (d *destination) untried(suspectLines []*line) filter {
 }
 
 // chooseSuspect chooses the suspect that has waited longest, or the newest of the next tenant.
-func (d *destination) chooseSuspect(lines []*line) spot {
+func (d *destination) chooseSuspect(lines []*line) location {
 	if d.health.SuspectPosition() == health.Oldest {
-		return spot{line: lines[rand.IntN(len(lines))], position: health.Oldest}
+		return location{line: lines[rand.IntN(len(lines))], position: health.Oldest}
 	}
-	var best spot
+	var best location
 	earliest := uint64(math.MaxUint64)
 	for _, l := range lines {
 		for i, it := range l.Items() {
 			tried := d.health.LastTried(d.r.tenantOf(&it.delivery.Message))
 			if tried < earliest {
-				earliest, best = tried, spot{}
+				earliest, best = tried, location{}
 			}
 			if tried == earliest {
-				best = newer(best, spot{line: l, index: i})
+				best = newer(best, location{line: l, index: i})
 			}
 		}
 	}
@@ -167,10 +167,10 @@ func (d *destination) chooseSuspect(lines []*line) spot {
 }
 
 // chooseNext applies the rule.
-func (d *destination) chooseNext(lines []*line, eligible filter) spot {
+func (d *destination) chooseNext(lines []*line, eligible filter) location {
 	next := d.nextTenants(lines, eligible)
 	if len(next) == 0 {
-		return spot{}
+		return location{}
 	}
 	at := d.health.Position(next[0].Flow().Tenant)
 	if at == health.Random {
@@ -180,9 +180,9 @@ func (d *destination) chooseNext(lines []*line, eligible filter) spot {
 }
 
 // chooseFresh chooses the newest message of the next tenant, among those that have just arrived.
-func (d *destination) chooseFresh(lines []*line, untried filter) spot {
+func (d *destination) chooseFresh(lines []*line, untried filter) location {
 	fresh := func(it *item) bool { return d.health.IsFresh(it.page.at) && untried(it) }
-	lines = slices.DeleteFunc(lines, isDoubted)
+	lines = slices.DeleteFunc(lines, isDemoted)
 	return choose(d.nextTenants(lines, fresh), health.Newest, fresh)
 }
 
@@ -209,14 +209,14 @@ func (d *destination) nextTenants(lines []*line, eligible filter) (next []*line)
 // messages join a line behind newer ones.
 const tailLength = 32
 
-// spot is where a message waits. The zero value means that there is none.
-type spot struct {
+// location is where a message waits. The zero value means that there is none.
+type location struct {
 	line     *line
 	index    int
 	position health.Position // that has led to it
 }
 
-func (s spot) item() *item { return s.line.Items()[s.index] }
+func (s location) item() *item { return s.line.Items()[s.index] }
 
 // filter says which messages may be chosen.
 type filter func(*item) bool
@@ -224,7 +224,7 @@ type filter func(*item) bool
 func anyItem(*item) bool { return true }
 
 // choose returns the eligible message at a position. Each line must have an eligible one.
-func choose(lines []*line, at health.Position, eligible filter) (best spot) {
+func choose(lines []*line, at health.Position, eligible filter) (best location) {
 	switch at {
 	case health.Random:
 		best = chooseRandom(lines, eligible)
@@ -245,24 +245,24 @@ func choose(lines []*line, at health.Position, eligible filter) (best spot) {
 }
 
 // firstEligible searches a line from an index on, and then from its beginning.
-func firstEligible(l *line, from int, eligible filter) spot {
+func firstEligible(l *line, from int, eligible filter) location {
 	items := l.Items()
 	for n := range items {
 		i := (from + n) % len(items)
 		if eligible(items[i]) {
-			return spot{line: l, index: i}
+			return location{line: l, index: i}
 		}
 	}
-	return spot{}
+	return location{}
 }
 
-func newestEligible(l *line, eligible filter) (best spot) {
+func newestEligible(l *line, eligible filter) (best location) {
 	seen := 0
 	for i, it := range slices.Backward(l.Items()) {
 		if !eligible(it) {
 			continue
 		}
-		best = newer(best, spot{line: l, index: i})
+		best = newer(best, location{line: l, index: i})
 		seen++
 		if seen == tailLength {
 			break
@@ -273,7 +273,7 @@ func newestEligible(l *line, eligible filter) (best spot) {
 
 // newer returns the first of two messages, unless the second is newer. The messages of a transaction may have the
 // same time, so their numbers decide then.
-func newer(a, b spot) spot {
+func newer(a, b location) location {
 	if a.line == nil || a.item().olderThan(b.item()) {
 		return b
 	}
@@ -288,7 +288,7 @@ func compareAge(a, b *item) int {
 
 // chooseRandom gives each waiting message the same chance, including the deferred ones of the lines' flows. A
 // sample stands in for those.
-func chooseRandom(lines []*line, eligible filter) spot {
+func chooseRandom(lines []*line, eligible filter) location {
 	total := 0
 	for _, l := range lines {
 		total += len(l.Items()) + deferredOf(l)
@@ -307,22 +307,22 @@ func chooseRandom(lines []*line, eligible filter) spot {
 		}
 		return firstEligible(l, n%inMemory, eligible)
 	}
-	return spot{}
+	return location{}
 }
 
 func deferredOf(l *line) int {
-	o := l.Shard()
-	return o.w.aside.Deferred.Lists()[aside.Owner{Destination: o.to.name, Flow: l.Flow()}].Len()
+	q := l.Shard()
+	return q.w.spill.Deferred.Lists()[spill.Owner{Destination: q.to.name, Flow: l.Flow()}].Len()
 }
 
-func lastSample(l *line, eligible filter) spot {
+func lastSample(l *line, eligible filter) location {
 	items := l.Items()
 	for i := len(items) - 1; i >= max(len(items)-tailLength, 0); i-- {
-		if items[i].origin == aside.AsSample && eligible(items[i]) {
-			return spot{line: l, index: i}
+		if items[i].origin == spill.AsSample && eligible(items[i]) {
+			return location{line: l, index: i}
 		}
 	}
-	return spot{}
+	return location{}
 }
 
 // samples says which of the deferred messages a probe may want next.
@@ -341,12 +341,12 @@ func (s samples) count() (n int) {
 // sample has each shard reload its doubted messages at these positions, so that probes and the scout also
 // reach the deferred ones.
 func (d *destination) sample(at ...health.Position) {
-	for _, o := range d.outlets {
-		w := o.w
-		if w.aside.Deferred.Len() == 0 {
+	for _, q := range d.queues {
+		w := q.w
+		if w.spill.Deferred.Len() == 0 {
 			continue
 		}
-		wanted := &w.aside.wanted
+		wanted := &w.spill.wanted
 		wanted.newest = wanted.newest || slices.Contains(at, health.Newest)
 		wanted.random = wanted.random || slices.Contains(at, health.Random)
 		signal(w.mayReload)

@@ -8,7 +8,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/trouble"
+	"github.com/postrider/postrider/relay/internal/incident"
 )
 
 // ReceiptKeeper is an optional interface of a Store. Routes with Receipts need it. It is safe for
@@ -51,7 +51,7 @@ func (s *settler) keepReceipts(keeper ReceiptKeeper, outcomes []Outcome) {
 	if err := keeper.KeepReceipts(ctx, r.Name, s.w.shard, receipts); err != nil {
 		s.receiptsFailed = time.Now()
 		r.log.Warn("cannot store receipts: messages are sent without them for a minute", "shard", s.w.shard, "error", describe(err),
-			"fix", trouble.CheckDatabase(r.relay.config.Command))
+			"fix", incident.CheckDatabase(r.relay.config.Command))
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/postrider/postrider/internal/db/timers"
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/aside"
-	"github.com/postrider/postrider/relay/internal/trouble"
+	"github.com/postrider/postrider/relay/internal/incident"
+	"github.com/postrider/postrider/relay/internal/spill"
 )
 
 // Reporter is an optional interface of a Store that keeps each relay's report of its current
@@ -88,9 +88,9 @@ const (
 	mostReportedError = 400
 )
 
-// troubles returns the troubles of the route, oldest first, then the intermittent ones. Troubles with
+// currentTroubles returns the troubles of the route, oldest first, then the intermittent ones. Troubles with
 // destinations are left out while this relay publishes nothing on the route, unless it has yielded.
-func (r *route) troubles(now time.Time) (all []Trouble) {
+func (r *route) currentTroubles(now time.Time) (all []Trouble) {
 	for _, f := range r.failing.list() {
 		all = append(all, Trouble{
 			Route: r.Name, Shard: &f.Shard, Recording: f.recording, Class: ClassStore, Error: f.Error, Since: f.Since, Last: f.last, Count: f.count,
@@ -104,8 +104,8 @@ func (r *route) troubles(now time.Time) (all []Trouble) {
 	}
 	for _, row := range r.errors.List(now) {
 		t := Trouble{Route: r.Name, Destination: row.Label, Class: outbox.ClassOf(row.Err).String(), Alarm: row.Alarm, Error: describe(row.Err), Since: row.Since, Last: row.Last, Count: row.Count}
-		if row.Away() {
-			t.Since = row.AwaySince
+		if row.Unavailable() {
+			t.Since = row.UnavailableSince
 		} else if denied := row.Denied(now); denied != nil && !row.Alarm {
 			t.Alarm, t.Error = true, describe(denied)
 		}
@@ -114,7 +114,7 @@ func (r *route) troubles(now time.Time) (all []Trouble) {
 	var intermittent []Trouble
 	for _, row := range r.outages.Intermittent(now) {
 		intermittent = append(intermittent, Trouble{
-			Route: r.Name, Destination: row.Label, Class: stored.ClassIntermittent, Error: describe(row.Err), Since: row.AwaySince, Last: row.Last, Count: row.Count,
+			Route: r.Name, Destination: row.Label, Class: stored.ClassIntermittent, Error: describe(row.Err), Since: row.UnavailableSince, Last: row.Last, Count: row.Count,
 		})
 	}
 	return append(oldestTroubles(all), oldestTroubles(intermittent)...)
@@ -124,7 +124,7 @@ func oldestTroubles(all []Trouble) []Trouble {
 	slices.SortFunc(all, func(a, b Trouble) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Destination, b.Destination))
 	})
-	return all[:min(len(all), mostListed)]
+	return all[:min(len(all), maxListedDestinations)]
 }
 
 // reporter writes the relay's troubles into the store. It is not safe for concurrent use.
@@ -153,7 +153,7 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	}
 	troubles := []Trouble{}
 	for _, route := range p.relay.running() {
-		troubles = append(troubles, route.troubles(now)...)
+		troubles = append(troubles, route.currentTroubles(now)...)
 	}
 	for i := range troubles {
 		troubles[i].Error = clean.Cut(troubles[i].Error, mostReportedError)
@@ -166,7 +166,7 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	switch age := now.Sub(p.said.At); {
 	case !slices.EqualFunc(troubles, p.said.Troubles, sameTrouble), !maps.Equal(sending, p.said.Sending):
 		p.next = now.Add(reportEvery)
-	case len(troubles) == 0 && p.relay.backoff.Away(): // traffic is not worth another connect
+	case len(troubles) == 0 && p.relay.backoff.Unavailable(): // traffic is not worth another connect
 		return
 	case !reflect.DeepEqual(report.Backlogs, p.said.Backlogs):
 	case report.Timers != p.said.Timers || report.TimerError != p.said.TimerError:
@@ -178,9 +178,9 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	err := p.store.Report(ctx, p.relay.config.Owner, report)
 	if err != nil {
 		// After one failure the whole store may be away, and the log shows that anyway.
-		if p.fails++; p.fails > 1 && !p.noted && ctx.Err() == nil && !p.relay.backoff.Away() {
+		if p.fails++; p.fails > 1 && !p.noted && ctx.Err() == nil && !p.relay.backoff.Unavailable() {
 			p.relay.config.Logger.Warn("cannot save this relay's problems in the database, so status does not show them", "error", describe(err),
-				"fix", trouble.CheckDatabase(p.relay.config.Command))
+				"fix", incident.CheckDatabase(p.relay.config.Command))
 			p.noted = true
 		}
 		p.said, p.next = Report{}, now.Add(reportEvery)
@@ -238,7 +238,7 @@ func (m *trafficMeter) read(routes []*route, now time.Time) []Traffic {
 	}
 	all := make([]Traffic, len(routes))
 	for i, r := range routes {
-		all[i] = Traffic{Route: r.Name, To: describeName(r.To), Sent: r.figures.sent.Load(), Stalled: r.stalled(),
+		all[i] = Traffic{Route: r.Name, To: describeName(r.To), Sent: r.counters.sent.Load(), Stalled: r.stalled(),
 			MaxAttempts: r.Retry.MaxAttempts, FirstWait: r.Retry.Initial.Seconds(), LongestWait: r.Retry.Max.Seconds()}
 		if i < len(m.last) {
 			all[i].Rate = float64(all[i].Sent-m.last[i].Sent) / passed.Seconds()
@@ -250,7 +250,7 @@ func (m *trafficMeter) read(routes []*route, now time.Time) []Traffic {
 
 func (m *trafficMeter) woke(routes []*route) bool {
 	for i, t := range m.last {
-		if t.Rate == 0 && routes[i].figures.sent.Load() > t.Sent {
+		if t.Rate == 0 && routes[i].counters.sent.Load() > t.Sent {
 			return true
 		}
 	}
@@ -303,19 +303,19 @@ func (r *route) backlog() Backlog {
 			w.countTenants(tenants)
 		}
 	}
-	return Backlog{Route: r.Name, Keys: largest(keys), Tenants: largest(tenants), TenantHeader: r.TenantHeader, LimitReached: !r.aside.StoppedAt().IsZero() && len(r.workers) > 0}
+	return Backlog{Route: r.Name, Keys: largest(keys), Tenants: largest(tenants), TenantHeader: r.TenantHeader, LimitReached: !r.spill.StoppedAt().IsZero() && len(r.workers) > 0}
 }
 
 // backlogOf counts the messages of a key, except those that are deferred with their flow.
 func (w *worker) backlogOf(key string) int {
-	return w.order.length(key) + w.aside.Deferred.Lists()[aside.Owner{Key: key}].Len()
+	return w.order.length(key) + w.spill.Deferred.Lists()[spill.Owner{Key: key}].Len()
 }
 
 func (w *worker) countKeys(into map[string]int) {
 	for key := range w.order.keysWith(minBacklog) {
 		into[key] = w.backlogOf(key)
 	}
-	for owner := range w.aside.Deferred.Lists() {
+	for owner := range w.spill.Deferred.Lists() {
 		if owner.Key != "" {
 			into[owner.Key] = w.backlogOf(owner.Key)
 		}
@@ -333,22 +333,22 @@ func (w *worker) countTenants(into map[string]int) {
 			into[w.r.tenantOf(&it.delivery.Message)] += n
 		}
 	}
-	for _, o := range w.outlets {
-		for _, l := range o.queue.Lines() {
+	for _, q := range w.queues {
+		for _, l := range q.lines.Lines() {
 			count(l.Items())
 		}
-		for _, c := range o.to.calls {
-			if c.outlet == o {
+		for _, c := range q.to.calls {
+			if c.queue == q {
 				count(c.heads())
 			}
 		}
 	}
-	for g := range w.aside.Recallable() {
-		if g.Flow != aside.AnyFlow && g.Flow != suspects {
-			into[g.Flow.Tenant] += g.Count(aside.Parked)
+	for g := range w.spill.Recallable() {
+		if g.Flow != spill.AnyFlow && g.Flow != suspects {
+			into[g.Flow.Tenant] += g.Count(spill.Parked)
 		}
 	}
-	for owner, l := range w.aside.Deferred.Lists() {
+	for owner, l := range w.spill.Deferred.Lists() {
 		if owner.Key == "" && owner.Flow != suspects {
 			into[owner.Tenant] += l.Len()
 		}

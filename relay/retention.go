@@ -8,8 +8,8 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/incident"
 	"github.com/postrider/postrider/relay/internal/pacing"
-	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
 // Keep means "forever" in the fields of [Retention] and in Route.InboxRetention.
@@ -121,12 +121,12 @@ func (j *janitor) run(ctx context.Context) {
 	failures, turns := 0, routine{relay: j.relay}
 	for backoff.Pause(ctx, backoff.Jittered(every)) {
 		// With a short retention, the pause grows with the silence: by then the last message is long gone.
-		quietPause := max(retention/100, j.relay.silence.Length()/10)
+		quietPause := max(retention/100, j.relay.idle.Length()/10)
 		if !turns.due(min(quietPause, quietCleanAtMost)) {
 			continue
 		}
 		for more := true; more; {
-			if j.relay.backoff.Away() { // the calls for leases find out whether the store is back
+			if j.relay.backoff.Unavailable() { // the calls for leases find out whether the store is back
 				break
 			}
 			begun := time.Now()
@@ -181,7 +181,7 @@ func (j *janitor) note(ctx context.Context, cleaned Cleaned, err error) {
 	switch {
 	case err != nil && !failing:
 		j.relay.config.Logger.Warn("old messages cannot be deleted, so the tables grow; delivery is not affected", "error", describe(err),
-			"fix", trouble.CheckDatabase(j.relay.config.Command))
+			"fix", incident.CheckDatabase(j.relay.config.Command))
 	case err == nil && failing:
 		j.relay.config.Logger.Info("old messages can be deleted again")
 	}

@@ -36,11 +36,11 @@ func TestReturningMessagesKeepTheirOrder(t *testing.T) {
 			d := &Delivery{Seq: 100 - arrival, Arrival: arrival} // numbers do not decide
 			switch word[0] {
 			case 'r':
-				l.refused(d)
+				l.addUnsent(d)
 			case 'f':
-				l.follows(d)
+				l.addFollower(d)
 			case 'g':
-				l.gone(d.Seq)
+				l.remove(d.Seq)
 			case 'c':
 				got = append(got, map[bool]string{true: "waits", false: "goes"}[l.mustWait(d)])
 			}
@@ -60,12 +60,12 @@ func TestReturningMessagesKeepTheirOrderWithLateCommits(t *testing.T) {
 		var list returning
 		var due, uncommitted, passed []int64
 		if seed%2 == 0 {
-			list.follows(&Delivery{}) // the deleted row
+			list.addFollower(&Delivery{}) // the deleted row
 		}
 		followers := 1 + random.Int64N(messages)
 		for n := int64(1); n <= messages; n++ {
 			if n <= followers {
-				list.follows(&Delivery{Seq: n, Arrival: n})
+				list.addFollower(&Delivery{Seq: n, Arrival: n})
 				uncommitted = append(uncommitted, n)
 			} else {
 				due = append(due, n)

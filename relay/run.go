@@ -57,21 +57,21 @@ func (w window) after(length int, results []outbox.Result, took time.Duration) w
 
 // runLength returns the length of the run that a ready message begins. It returns 0 unless that is
 // at least the number of ready messages, since a batch of many keys is just as fast.
-func (o *outlet) runLength(head *item, ready int, now time.Time) int {
-	r, least := o.w.r, max(ready, shortestRun)
+func (q *sendQueue) runLength(head *item, ready int, now time.Time) int {
+	r, least := q.w.r, max(ready, shortestRun)
 	most := min(head.lineLength(), head.turn.window.size())
-	if most < least || o.w.runs == nil {
+	if most < least || q.w.runs == nil {
 		return 0
 	}
 	if r.limiter != nil {
 		most = min(most, r.limiter.Burst())
 	}
-	if o.to.name != "" { // leave room for the calls to other destinations
+	if q.to.name != "" { // leave room for the calls to other destinations
 		most = min(most, r.freeMessages()/4)
 	}
 	n, bytes := 0, int64(0)
 	for it := head; n < most; it = it.turn.next {
-		if bytes += it.size; bytes > r.relay.sizes.RunBytes || !o.mayJoinRun(it, now) {
+		if bytes += it.size; bytes > r.relay.sizes.RunBytes || !q.mayJoinRun(it, now) {
 			break
 		}
 		n++
@@ -83,22 +83,22 @@ func (o *outlet) runLength(head *item, ready int, now time.Time) int {
 }
 
 // mayJoinRun reports whether offer and pull would put the message into a batch of this outlet.
-func (o *outlet) mayJoinRun(it *item, now time.Time) bool {
-	w, d := o.w, it.delivery
-	return w.suspects[d.Seq] == nil && !w.lacks(d) && !w.trials.holds(d) && !w.discarded(it) && !w.expired(it, now) &&
-		!w.overtakesRetried(it) && !w.isInherited(d) && w.r.destinationOf(&d.Message) == o.to.name
+func (q *sendQueue) mayJoinRun(it *item, now time.Time) bool {
+	w, d := q.w, it.delivery
+	return w.suspects[d.Seq] == nil && !w.lacksTopic(d) && !w.trials.holds(d) && !w.discarded(it) && !w.expired(it, now) &&
+		!w.overtakesRetried(it) && !w.isInherited(d) && w.r.destinationOf(&d.Message) == q.to.name
 }
 
 // pullRun takes the run that the first message of a line begins, if it does.
-func (o *outlet) pullRun(l *line, now time.Time) []*item {
+func (q *sendQueue) pullRun(l *line, now time.Time) []*item {
 	it := l.Items()[0]
-	items := make([]*item, o.runLength(it, o.queue.Len(l.Flow().Class), now))
+	items := make([]*item, q.runLength(it, q.lines.Len(l.Flow().Class), now))
 	for i := range items {
 		it.accompanies = i > 0
 		items[i], it = it, it.turn.next
 	}
 	if len(items) > 0 {
-		o.take(l, 0)
+		q.take(l, 0)
 	}
 	return items
 }
@@ -106,13 +106,13 @@ func (o *outlet) pullRun(l *line, now time.Time) []*item {
 // endRun ends the messages of a run before the last one with a result. That one is then the head of
 // its key. endRun returns its position.
 func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (last int) {
-	w := c.outlet.w
+	w := c.queue.w
 	last = max(len(results)-1, 0)
 	for _, it := range c.items[last+1:] {
 		it.accompanies = false // it has no result
 	}
 	for i, it := range c.items[:last] {
-		d.passed(c, it, now)
+		d.accepted(c, it, now)
 		w.recordSent(it, results[i].BrokerID)
 		w.order.next(it)
 	}
@@ -122,14 +122,14 @@ func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (l
 		if head.turn.window.size() < shortestRun {
 			head.turn.window = d.refusedRuns()
 		}
-		c.outlet.unpop(c.items[:1])
+		c.queue.requeue(c.items[:1])
 		return last
 	}
 	d.runRefusals = 0
 	if err := results[last].Err; err != nil && c.timedOut(err) && !outbox.IsUnsent(err) {
 		for _, it := range c.items[last+1:] {
 			if it.noAnswer() {
-				d.r.figures.duplicatesPossible.Add(1)
+				d.r.counters.duplicatesPossible.Add(1)
 			}
 		}
 	}

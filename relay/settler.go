@@ -19,19 +19,19 @@ const (
 	// settleLater if nobody does.
 	settleSoon  = 5 * time.Millisecond
 	settleLater = 25 * time.Millisecond
-	// rowsTogether is how many outcomes that write or delete a row are recorded in one
+	// rowsPerSettle is how many outcomes that write or delete a row are recorded in one
 	// call. The others cost next to nothing.
-	rowsTogether = 500
+	rowsPerSettle = 500
 )
 
 // settler commits the outcomes of one worker, and renews its lease. Only its own goroutine
 // uses it, until that has ended.
 type settler struct {
-	w          *worker
-	useful     bool      // it has settled something
-	fenced     bool      // the store refused a write: another relay has the lease
-	lastDanger time.Time // when a dangerous message was in flight last
-	survived   bool      // the store counts crashes from zero again
+	w             *worker
+	hasSettled    bool      // it has settled something
+	fenced        bool      // the store refused a write: another relay has the lease
+	lastCandidate time.Time // when a dangerous message was in flight last
+	survived      bool      // the store counts crashes from zero again
 
 	receiptsFailed time.Time
 	late           lateMarks
@@ -94,12 +94,12 @@ func (s *settler) collect(moment *time.Timer) bool {
 		moment.Reset(wait)
 		select {
 		case <-moment.C:
-		case <-s.w.ledger.now:
+		case <-s.w.ledger.flushNow:
 			return true
 		case <-s.w.done:
 			return false
 		}
-		if s.w.ledger.inHurry() {
+		if s.w.ledger.isUrgent() {
 			break
 		}
 	}
@@ -116,7 +116,7 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 	e := w.ledger.take()
 	s.markLate(e.outcomes)
 	recorded, err := s.settleInParts(e.outcomes)
-	s.useful = s.useful || recorded > 0
+	s.hasSettled = s.hasSettled || recorded > 0
 	r.logExpired(e.outcomes[:recorded])
 	if err != nil {
 		s.fenced = errors.Is(err, ErrFenced)
@@ -145,7 +145,7 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 	w := s.w
 	for {
 		part := outcomes[recorded:]
-		part = part[:together(part, w.rowsPerSettle())]
+		part = part[:settleLength(part, w.rowsPerSettle())]
 		// It is tried after the deadline, too. If nobody has taken the shard, that saves
 		// repetitions. If somebody has, the store refuses it, and it is counted.
 		left := time.Until(w.lease.Deadline())
@@ -168,13 +168,13 @@ func (w *worker) rowsPerSettle() int {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	if w.leaving != nil {
-		return w.r.relay.callRowsTogether()
+		return w.r.relay.callRowsPerWrite()
 	}
 	return w.r.relay.sizes.SettleRows
 }
 
-// together is how many of the outcomes one call records.
-func together(outcomes []Outcome, maxRows int) int {
+// settleLength is how many of the outcomes one call records.
+func settleLength(outcomes []Outcome, maxRows int) int {
 	rows := 0
 	for i := range outcomes {
 		if o := &outcomes[i]; o.Delivery.Parked || o.Parks() {

@@ -14,8 +14,8 @@ import (
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/incident"
 	"github.com/postrider/postrider/relay/internal/pacing"
-	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
 // acquireTimeout limits a request that prepares or takes a lease.
@@ -38,7 +38,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 	defer stopAsking()
 	idle := func() {
 		r.failing.notOurs(shard)
-		if _, paused := r.share.state(); paused && r.ended(shard, endPaused) {
+		if _, paused := r.share.state(); paused && r.endsSingleRun(shard, endPaused) {
 			stopAsking()
 		}
 	}
@@ -51,18 +51,18 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			r.failing.heldByOther(shard)
 			// The other relay has what the last lease left unsettled, and may publish it
 			// again.
-			r.figures.duplicatesPossible.Add(uint64(len(acknowledged)))
+			r.counters.duplicatesPossible.Add(uint64(len(acknowledged)))
 			acknowledged = nil
-			r.share.refused(shard, r.nextTry())
+			r.share.heldByOther(shard, r.nextTry())
 			revoked.endWithoutSuccessor(publishing)
 			revoked = nil
-			if r.ended(shard, endBusy) {
+			if r.endsSingleRun(shard, endBusy) {
 				stopAsking()
 			}
 			continue
 		case err != nil:
 			if ctx.Err() == nil {
-				r.failing.add(shard, trouble.NoLease, err)
+				r.failing.add(shard, incident.NoLease, err)
 			}
 			retake = asking.Err() == nil && revoked.coversCalls()
 			if !retake {
@@ -72,8 +72,8 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			continue           // the backoff makes the next try wait
 		}
 		r.log.Debug("lease taken", "shard", shard)
-		r.ended(shard, endOpen)
-		r.relay.held.GoesOn(trouble.Shard(r.Name, shard))
+		r.endsSingleRun(shard, endOpen)
+		r.relay.heldByOthers.Resumed(incident.Shard(r.Name, shard))
 		r.warnOfPassed(ctx, shard, can.passed, request.Reads)
 		held, done := r.share.hold(ctx, shard)
 		claim.Alive = true
@@ -99,13 +99,13 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 			w.awaitSteps(ctx)
 			continue
 		}
-		r.figures.duplicatesPossible.Add(uint64(publishing))
+		r.counters.duplicatesPossible.Add(uint64(publishing))
 		if err == nil {
-			if w.served && r.ended(shard, endServed) {
+			if w.served && r.endsSingleRun(shard, endServed) {
 				break
 			}
 			if ctx.Err() == nil {
-				r.figures.handedOver.Add(1)
+				r.counters.handedOver.Add(1)
 				r.log.Debug("lease released", "shard", shard)
 			}
 			failures = 0
@@ -113,16 +113,16 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		}
 		w.lost(err)
 		if errors.Is(err, ErrFenced) {
-			r.figures.duplicatesPossible.Add(uint64(len(acknowledged)))
+			r.counters.duplicatesPossible.Add(uint64(len(acknowledged)))
 			acknowledged = nil
 		}
-		if w.settler.useful {
+		if w.settler.hasSettled {
 			failures = 0
 		}
 		failures++
 		backoff.Pause(ctx, pacing.StorePause(failures))
 	}
-	r.figures.duplicatesPossible.Add(uint64(len(acknowledged)))
+	r.counters.duplicatesPossible.Add(uint64(len(acknowledged)))
 	revoked.endWithoutSuccessor(publishing)
 	return unsettled
 }
@@ -137,10 +137,10 @@ func (r *route) nextTry() time.Time {
 	defer relay.mu.Unlock()
 	now := time.Now()
 	switch {
-	case relay.members == 0 || now.Before(relay.eager):
+	case relay.members == 0 || now.Before(relay.retryEagerlyUntil):
 		return now
 	case r.rules.keepsShard:
-		return now.Add(min(lookEvery, relay.config.Lease/3))
+		return now.Add(min(heartbeatEvery, relay.config.Lease/3))
 	}
 	return now.Add(relay.config.Lease / 3)
 }
@@ -167,7 +167,7 @@ func (r *Relay) acquire(ctx context.Context, claim Claim, request *coverage.Requ
 		}
 		lease, err = r.config.Store.Acquire(asking, claim)
 		if err != nil && r.stopping() && asking.Err() != nil {
-			r.failing.Stops(trouble.Shard(claim.Route, claim.Shard), trouble.LeaseNotGivenUp, err)
+			r.failing.Stalled(incident.Shard(claim.Route, claim.Shard), incident.LeaseNotGivenUp, err)
 		}
 		return err
 	})
@@ -185,11 +185,11 @@ func (r *Relay) acquire(ctx context.Context, claim Claim, request *coverage.Requ
 }
 
 // newFailingLog returns the log of shards that the store gives no lease on, or whose lease was lost.
-func newFailingLog(log *slog.Logger, command func(string) string) *trouble.StallLog {
-	return trouble.NewStallLog(log, trouble.StallOptions{
+func newFailingLog(log *slog.Logger, command func(string) string) *incident.StallLog {
+	return incident.NewStallLog(log, incident.StallOptions{
 		Level:       slog.LevelWarn,
 		Over:        "all shards work again",
-		Gather:      trouble.GatherFor,
+		Collect:     incident.CollectFor,
 		Command:     command,
 		Unreachable: isUnreachable,
 		Fenced:      func(err error) bool { return errors.Is(err, ErrFenced) || outbox.IsFenced(err) },
@@ -206,11 +206,11 @@ func isUnreachable(err error) bool {
 }
 
 // newHeldLog returns the log of shards of this relay's share that another relay still holds.
-func newHeldLog(log *slog.Logger, command func(string) string) *trouble.StallLog {
-	return trouble.NewStallLog(log, trouble.StallOptions{
+func newHeldLog(log *slog.Logger, command func(string) string) *incident.StallLog {
+	return incident.NewStallLog(log, incident.StallOptions{
 		Level:   slog.LevelInfo,
 		Over:    "another relay's leases are free",
-		Gather:  2 * trouble.GatherFor,
+		Collect: 2 * incident.CollectFor,
 		Brief:   true,
 		Command: command,
 	})
@@ -220,10 +220,10 @@ func newHeldLog(log *slog.Logger, command func(string) string) *trouble.StallLog
 // for the report in the store and for the log. It is safe for concurrent use. Its mutex may
 // be taken while holding the route's.
 type shardFailures struct {
-	route   string
-	relay   *Relay
-	log     *slog.Logger
-	figures *figures
+	route    string
+	relay    *Relay
+	log      *slog.Logger
+	counters *counters
 
 	mu      sync.Mutex
 	byShard map[int]ShardFailure
@@ -234,20 +234,20 @@ func (f *shardFailures) add(shard int, text string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
-	said := f.figures.noteError(err, now)
+	said := f.counters.noteError(err, now)
 	failure, ok := f.byShard[shard]
 	if !ok {
 		failure = ShardFailure{Shard: shard, Since: now}
 	}
-	at := trouble.Shard(f.route, shard)
-	f.relay.held.GoesOn(at)
+	at := incident.Shard(f.route, shard)
+	f.relay.heldByOthers.Resumed(at)
 	if _, alone := errors.AsType[*ShardError](err); !alone {
-		f.relay.failing.Stops(at, text, err)
+		f.relay.failing.Stalled(at, text, err)
 	} else {
-		f.relay.failing.MovesOut(at)
-		if failure.Error != said || now.Sub(failure.said) >= trouble.RemindEvery {
+		f.relay.failing.Exclude(at)
+		if failure.Error != said || now.Sub(failure.loggedAt) >= incident.RemindEvery {
 			f.log.Warn(text, "shard", shard, "error", said, "fix", "to see the steps, run "+f.relay.config.Command("status"))
-			failure.said = now
+			failure.loggedAt = now
 		}
 	}
 	failure.Error, failure.last = said, now
@@ -264,20 +264,20 @@ func (f *shardFailures) end(shard int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.byShard, shard)
-	f.relay.failing.GoesOn(trouble.Shard(f.route, shard))
+	f.relay.failing.Resumed(incident.Shard(f.route, shard))
 }
 
 // notOurs notes that the shard does not belong to this relay's share.
 func (f *shardFailures) notOurs(shard int) {
 	f.end(shard)
-	f.relay.held.GoesOn(trouble.Shard(f.route, shard))
+	f.relay.heldByOthers.Resumed(incident.Shard(f.route, shard))
 }
 
 // heldByOther notes that another relay holds the shard.
 func (f *shardFailures) heldByOther(shard int) {
 	f.end(shard)
 	if f.relay.once == nil && f.relay.seesOthers() { // otherwise the relay does not know whose share the shard belongs to
-		f.relay.held.Stops(trouble.Shard(f.route, shard), "waiting for another relay's leases to be released or to expire", nil)
+		f.relay.heldByOthers.Stalled(incident.Shard(f.route, shard), "waiting for another relay's leases to be released or to expire", nil)
 	}
 }
 

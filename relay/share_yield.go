@@ -107,8 +107,8 @@ func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
 			continue
 		}
 		own := r.health.Observe(r.facts(), peers[r.Name])
-		yielded, mended := r.choice.Step(own, peers[r.Name], r.log)
-		if mended {
+		yielded, recovered := r.choice.Step(own, peers[r.Name], r.log)
+		if recovered {
 			r.checkPassed()
 		}
 		if !yielded {
@@ -124,18 +124,18 @@ func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
 func (r *route) facts() yield.Facts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	sent := r.figures.sent.Load()
+	sent := r.counters.sent.Load()
 	f := yield.Facts{Sent: sent != r.sentSeen, Troubled: len(r.failing.list()) > 0}
 	r.sentSeen = sent
-	f.Away, f.Stuck = r.awayState()
-	if last := r.figures.lastError.Load(); last != nil {
+	f.Away, f.Stuck = r.outageState()
+	if last := r.counters.lastError.Load(); last != nil {
 		f.Error, f.ErrorAt = last.text, last.at
 	}
-	if quiet := time.Since(f.ErrorAt); quiet > health.VerdictLifetime && (len(r.workers) == 0 && !r.choice.Yielded() || quiet/2 > r.Retry.Max) {
+	if quiet := time.Since(f.ErrorAt); quiet > health.OutageLifetime && (len(r.workers) == 0 && !r.choice.Yielded() || quiet/2 > r.Retry.Max) {
 		r.rejected = 0 // none of those messages will be retried here
 	}
 	// Among very many destinations, some are always untried or forgotten.
-	if sent == 0 && r.tripped.Many() && time.Since(f.ErrorAt) < verdictTick {
+	if sent == 0 && r.tripped.Many() && time.Since(f.ErrorAt) < outageTick {
 		f.Stuck = true
 	}
 	if r.rejected.Many() { // a relay that has sent before has more likely met bad messages
@@ -144,12 +144,12 @@ func (r *route) facts() yield.Facts {
 	return f
 }
 
-// awayState reports whether some destination may be away, and whether all certainly are. A rate limit is
+// outageState reports whether some destination may be away, and whether all certainly are. A rate limit is
 // no outage: it would hold for another relay, too. The caller holds mu.
-func (r *route) awayState() (some, all bool) {
+func (r *route) outageState() (some, all bool) {
 	certain := 0
 	for _, d := range r.destinations {
-		switch d.health.Verdict() {
+		switch d.health.State() {
 		case health.Down:
 			some, certain = true, certain+1
 		case health.Uncertain:
@@ -163,7 +163,7 @@ func (r *route) awayState() (some, all bool) {
 // are about to. Parked messages may be waiting behind another destination's. The caller holds mu.
 func (r *route) destinationsWithEvidence() (n int) {
 	for _, d := range r.destinations {
-		if d.health.Answers() > 0 || d.isAway() || d.inFlight() {
+		if d.health.Answers() > 0 || d.isUnavailable() || d.inFlight() {
 			n++
 		}
 	}
@@ -175,7 +175,7 @@ func (r *route) checkPassed() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, d := range r.destinations {
-		d.expireVerdict(0)
+		d.expireOutage(0)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/trouble"
+	"github.com/postrider/postrider/relay/internal/incident"
 )
 
 // Stats contains the relay's state and its counters since New.
@@ -121,8 +121,8 @@ type RouteStats struct {
 	LastErrorAt time.Time
 }
 
-// mostListed is the maximum number of destinations in RouteStats.
-const mostListed = 20
+// maxListedDestinations is the maximum number of destinations in RouteStats.
+const maxListedDestinations = 20
 
 // DestinationStats describes a destination that is unavailable or slow.
 type DestinationStats struct {
@@ -150,9 +150,9 @@ type ShardFailure struct {
 	// Error is the text of the last error, without passwords.
 	Error string
 
-	last  time.Time // time of the last error
-	said  time.Time // when the log showed it; zero: never, or only as one of many
-	count int       // errors in the series
+	last     time.Time // time of the last error
+	loggedAt time.Time // when the log showed it; zero: never, or only as one of many
+	count    int       // errors in the series
 
 	recording bool // see Trouble.Recording
 }
@@ -179,7 +179,7 @@ func (r *Relay) Stats() Stats {
 func (r *route) snapshot() RouteStats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := r.figures.stats()
+	out := r.counters.stats()
 	out.Name, out.Limits = r.Name, r.limits
 	out.ShardsHeld = len(r.workers)
 	for _, w := range r.workers {
@@ -194,7 +194,7 @@ func (r *route) snapshot() RouteStats {
 	r.destinationStats(&out)
 	if s := r.choice.Status(); !out.Paused {
 		out.Yielded, out.Unfit = s.Yielded, s.Problem
-		_, out.Stuck = r.awayState()
+		_, out.Stuck = r.outageState()
 	}
 	if why := r.relay.subscriptions.whyNotSubscribed(); why != "" && out.Begun {
 		out.Begun, out.Unfit = false, why
@@ -210,27 +210,27 @@ func (r *route) destinationStats(out *RouteStats) {
 	if out.Paused || len(r.workers) == 0 {
 		return
 	}
-	for d := range r.aside.stuck { // a backlog that flows is no reason to fail a readiness check
-		if d.name != "" && (d.isAway() || r.TenantHeader == "" && len(r.destinations) > 1) {
-			out.ReadingStopped = r.aside.StoppedAt()
+	for d := range r.spill.stuck { // a backlog that flows is no reason to fail a readiness check
+		if d.name != "" && (d.isUnavailable() || r.TenantHeader == "" && len(r.destinations) > 1) {
+			out.ReadingStopped = r.spill.StoppedAt()
 		}
 	}
 	// Messages that cannot be prepared raise an alarm although their destination works.
-	out.Alarm = slices.ContainsFunc(r.errors.List(time.Now()), func(row trouble.Series) bool { return row.Alarm })
+	out.Alarm = slices.ContainsFunc(r.errors.List(time.Now()), func(row incident.Series) bool { return row.Alarm })
 	deferred := r.deferredByDestination()
 	for _, d := range r.destinations {
-		if !d.isAway() && (d.name == "" || !d.stuck() && deferred[d.name] == 0) {
+		if !d.isUnavailable() && (d.name == "" || !d.stuck() && deferred[d.name] == 0) {
 			continue
 		}
 		s := DestinationStats{Name: describeName(d.name), Parked: d.parked() + deferred[d.name]}
-		if row := r.errors.Of(d.name); row.Away() {
-			s.Since = row.AwaySince
+		if row := r.errors.Of(d.name); row.Unavailable() {
+			s.Since = row.UnavailableSince
 			s.Alarm = row.Alarm
 			s.Error = describe(row.Err)
 			out.DestinationsAway++
 			out.BreakerOpen = true
-			if out.BreakerSince.IsZero() || row.AwaySince.Before(out.BreakerSince) {
-				out.BreakerSince = row.AwaySince
+			if out.BreakerSince.IsZero() || row.UnavailableSince.Before(out.BreakerSince) {
+				out.BreakerSince = row.UnavailableSince
 			}
 		}
 		out.Destinations = append(out.Destinations, s)
@@ -244,8 +244,8 @@ func (r *route) destinationStats(out *RouteStats) {
 		}
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Name, b.Name))
 	})
-	if len(out.Destinations) > mostListed {
-		out.Destinations = slices.Clip(out.Destinations[:mostListed])
+	if len(out.Destinations) > maxListedDestinations {
+		out.Destinations = slices.Clip(out.Destinations[:maxListedDestinations])
 	}
 }
 
@@ -253,7 +253,7 @@ func (r *route) destinationStats(out *RouteStats) {
 func (r *route) deferredByDestination() map[string]int {
 	counts := map[string]int{}
 	for _, w := range r.workers {
-		for owner, l := range w.aside.Deferred.Lists() {
+		for owner, l := range w.spill.Deferred.Lists() {
 			if head := w.order.heads[owner.Key]; head != nil && head.delivery != &noDelivery {
 				owner.Destination = r.destinationOf(&head.delivery.Message)
 			}
@@ -263,8 +263,8 @@ func (r *route) deferredByDestination() map[string]int {
 	return counts
 }
 
-// figures are the counters of a route, and its last error. They need no lock.
-type figures struct {
+// counters are the counters of a route, and its last error. They need no lock.
+type counters struct {
 	received, sent, retried, failed, blocked, scheduled, expired atomic.Uint64
 
 	unavailable, fenced, leasesLost, handedOver atomic.Uint64
@@ -281,14 +281,14 @@ type errorAt struct {
 }
 
 // noteError keeps the error as the last one, and returns its text.
-func (f *figures) noteError(err error, now time.Time) string {
+func (f *counters) noteError(err error, now time.Time) string {
 	text := describe(err)
 	f.lastError.Store(&errorAt{text, now})
 	return text
 }
 
 // count adds an outcome. Sent messages are counted when the broker acknowledges them.
-func (f *figures) count(o *Outcome) {
+func (f *counters) count(o *Outcome) {
 	switch o.State {
 	case outbox.StateRetrying:
 		f.retried.Add(1)
@@ -305,7 +305,7 @@ func (f *figures) count(o *Outcome) {
 	}
 }
 
-func (f *figures) stats() RouteStats {
+func (f *counters) stats() RouteStats {
 	out := RouteStats{
 		Received: f.received.Load(), Sent: f.sent.Load(), Retried: f.retried.Load(), Failed: f.failed.Load(),
 		Blocked: f.blocked.Load(), Scheduled: f.scheduled.Load(), Expired: f.expired.Load(),

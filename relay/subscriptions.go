@@ -10,12 +10,12 @@ import (
 
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/text/cmdline"
+	"github.com/postrider/postrider/relay/internal/incident"
 	"github.com/postrider/postrider/relay/internal/pacing"
-	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
-// subscribeTogether is how many cursors one transaction changes.
-const subscribeTogether = 100
+// cursorsPerUpdate is how many cursors one transaction changes.
+const cursorsPerUpdate = 100
 
 // subscriptionWatch tells the store which topics this relay takes, also on shards that it does not hold.
 // It ends the subscriptions of relays that are gone. Package coverage has the rules.
@@ -115,14 +115,14 @@ func (s *subscriptionWatch) run(ctx context.Context) {
 	lease, failures := r.config.Lease, 0
 	defer time.AfterFunc(lease/3, join).Stop()
 	for ctx.Err() == nil {
-		began, pause := time.Now(), min(lookEvery, lease/3)
-		if !r.backoff.Away() {
-			switch calm, err := s.look(ctx); {
+		began, pause := time.Now(), min(heartbeatEvery, lease/3)
+		if !r.backoff.Unavailable() {
+			switch calm, err := s.refresh(ctx); {
 			case err != nil:
 				s.lastError.Store(new(describe(err)))
-				if failures++; failures == 5 && ctx.Err() == nil && !r.backoff.Away() {
+				if failures++; failures == 5 && ctx.Err() == nil && !r.backoff.Unavailable() {
 					r.config.Logger.Warn("cannot record this relay's topics in the database, so a change of topics may not take effect; retrying automatically", "error", describe(err),
-						"fix", trouble.CheckDatabase(r.config.Command))
+						"fix", incident.CheckDatabase(r.config.Command))
 				}
 				pause = min(pacing.StorePause(failures), lease)
 			case calm:
@@ -142,9 +142,9 @@ func (s *subscriptionWatch) run(ctx context.Context) {
 	}
 }
 
-// look brings the subscriptions up to date. calm means that no rollout is under way. With many shards it
+// refresh brings the subscriptions up to date. calm means that no rollout is under way. With many shards it
 // may take long, so it gives up only when no request has succeeded for a lease.
-func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
+func (s *subscriptionWatch) refresh(ctx context.Context) (calm bool, err error) {
 	r, began := s.relay, time.Now()
 	reading, cancel := context.WithTimeout(ctx, r.config.Lease)
 	defer cancel()
@@ -183,14 +183,14 @@ func (s *subscriptionWatch) look(ctx context.Context) (calm bool, err error) {
 		if routes[c.Route] == nil || c.Unserved {
 			continue
 		}
-		rivals := len(c.Subscriptions()) > 1
+		subscriptions := len(c.Subscriptions()) > 1
 		renew(c, c.Pos)
-		if c.Encode() && (settledIn || rivals || len(c.Subscriptions()) > 1) || c.Outdated() && !c.Held {
+		if c.Encode() && (settledIn || subscriptions || len(c.Subscriptions()) > 1) || c.Outdated() && !c.Held {
 			stale[c.Shard] = append(stale[c.Shard], c.Route)
 		}
 	}
 	for shard, names := range stale {
-		for some := range slices.Chunk(names, subscribeTogether) {
+		for some := range slices.Chunk(names, cursorsPerUpdate) {
 			err = cmp.Or(s.update(ctx, shard, some, renew), err)
 		}
 	}
@@ -232,7 +232,7 @@ func (s *subscriptionWatch) update(ctx context.Context, shard int, routes []stri
 		s.lastAnswer = time.Now()
 		return nil
 	}
-	if half := len(routes) / 2; half > 0 && writing.Err() == nil && !s.relay.backoff.Away() {
+	if half := len(routes) / 2; half > 0 && writing.Err() == nil && !s.relay.backoff.Unavailable() {
 		return cmp.Or(s.update(ctx, shard, routes[:half], change), s.update(ctx, shard, routes[half:], change))
 	}
 	return err

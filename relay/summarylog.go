@@ -7,7 +7,7 @@ import (
 
 	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/trouble"
+	"github.com/postrider/postrider/relay/internal/incident"
 )
 
 // gatherSummary is how long a summary waits at least for more messages.
@@ -38,7 +38,7 @@ func (s *summaryLog) add(n int, first *Outcome) (summarized bool) {
 		s.count += n
 		return true
 	}
-	if s.ownLines > 0 && time.Since(s.minute) >= trouble.RemindEvery {
+	if s.ownLines > 0 && time.Since(s.minute) >= incident.RemindEvery {
 		s.minute, s.lines = time.Now(), 0
 	}
 	if s.lines < s.ownLines {
@@ -50,7 +50,7 @@ func (s *summaryLog) add(n int, first *Outcome) (summarized bool) {
 	if first.Error != "" {
 		s.first = append(s.first, "first_error", first.Error)
 	}
-	s.timer = time.AfterFunc(max(gatherSummary, time.Until(s.minute.Add(trouble.RemindEvery))), s.flush)
+	s.timer = time.AfterFunc(max(gatherSummary, time.Until(s.minute.Add(incident.RemindEvery))), s.flush)
 	return true
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/postrider/postrider/internal/backoff"
 	"github.com/postrider/postrider/internal/db/coverage"
 	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/relay/internal/incident"
 	"github.com/postrider/postrider/relay/internal/pacing"
-	"github.com/postrider/postrider/relay/internal/trouble"
 )
 
 // TimerStats counts the firing of timers since New.
@@ -82,7 +82,7 @@ func (l *timerLoop) pauseAfter(pass timers.Pass, err error, took time.Duration) 
 	switch {
 	case l.denied && err == nil:
 		return deniedEvery
-	case err != nil && l.relay.backoff.Away():
+	case err != nil && l.relay.backoff.Unavailable():
 		return backoff.Jittered(pacing.MaxStorePause)
 	case err != nil:
 		return timersEvery + pacing.StorePause(max(l.failures, 1))
@@ -200,13 +200,13 @@ func (l *timerLoop) failed(err error) {
 	l.stats.LastError = describe(err)
 	l.mu.Unlock()
 	l.failures++
-	outage := isUnreachable(err) || l.relay.backoff.Away() // the routes log it
+	outage := isUnreachable(err) || l.relay.backoff.Unavailable() // the routes log it
 	if l.failures < lastingFailures || l.warned || outage {
 		return
 	}
 	l.warned = true
 	l.relay.config.Logger.Warn("timers cannot be fired, so they are late; other messages are not affected", "error", describe(err),
-		"fix", trouble.CheckDatabase(l.relay.config.Command))
+		"fix", incident.CheckDatabase(l.relay.config.Command))
 }
 
 func (l *timerLoop) logBroken(broken []timers.Timer) {

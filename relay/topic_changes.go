@@ -42,7 +42,7 @@ func (r *route) follow(c *coverage.Cursor, readAfter time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c.Shard == 0 {
-		r.rivals = c.Subscriptions()
+		r.subscriptions = c.Subscriptions()
 	}
 	for _, w := range r.workers {
 		if w.shard == c.Shard && w.began.Before(readAfter) && w.outdatedBy(c) {
@@ -69,13 +69,13 @@ func (w *worker) outdatedBy(c *coverage.Cursor) bool {
 // topics. The sum stays the same, also beside older versions, which keep their shards.
 func (r *route) quotaOf(owner string, quotas map[string]int) int {
 	r.mu.Lock()
-	rivals := r.rivals
+	subscriptions := r.subscriptions
 	r.mu.Unlock()
 	var chosen, patterns []string
 	shards := 0
 	subscribed := false
 	kinds := 0
-	for _, s := range rivals {
+	for _, s := range subscriptions {
 		var serving []string
 		for _, relay := range slices.Sorted(maps.Keys(s.Relays)) {
 			if quota, serves := quotas[relay]; serves {
@@ -100,14 +100,14 @@ func (r *route) quotaOf(owner string, quotas map[string]int) int {
 	}
 }
 
-// lacks reports whether this relay must not send the message.
-func (w *worker) lacks(d *Delivery) bool {
+// lacksTopic reports whether this relay must not send the message.
+func (w *worker) lacksTopic(d *Delivery) bool {
 	return w.topics.reads != nil && (w.topics.readsMore || d.Parked) && !topics.Match(w.r.Topics, d.Message.Topic)
 }
 
-// dropped reports whether no relay of the route takes the message's topic any more.
-func (w *worker) dropped(d *Delivery) bool {
-	return w.lacks(d) && !topics.Match(w.topics.reads, d.Message.Topic)
+// hasDroppedTopic reports whether no relay of the route takes the message's topic any more.
+func (w *worker) hasDroppedTopic(d *Delivery) bool {
+	return w.lacksTopic(d) && !topics.Match(w.topics.reads, d.Message.Topic)
 }
 
 // parkForOthers leaves a message to a relay that takes its topic. It keeps its place in its key,
@@ -116,7 +116,7 @@ func (w *worker) parkForOthers(it *item) {
 	wait := coverage.GraceLeases * w.r.relay.config.Lease // a new lease makes it due earlier
 	o := Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: coverage.WaitsError}
 	if w.r.keepsKeys() || topics.Match(w.topics.ordered, it.delivery.Message.Topic) {
-		w.refused(it, o)
+		w.recordUnsent(it, o)
 		return
 	}
 	// The next message need not wait for the commit: it may overtake this one even if the outcome is lost.
@@ -125,8 +125,8 @@ func (w *worker) parkForOthers(it *item) {
 	w.follow(it)
 }
 
-// failDropped fails a message without blocking its key, whatever on_failure says.
-func (w *worker) failDropped(it *item) {
+// failDroppedTopic fails a message without blocking its key, whatever on_failure says.
+func (w *worker) failDroppedTopic(it *item) {
 	d := it.delivery
 	d.State = outbox.StateFailed
 	d.Error = coverage.DroppedError
@@ -159,14 +159,14 @@ const (
 	// collectPassed is how long the route waits for its other shards before it logs what they
 	// have passed.
 	collectPassed = time.Second
-	// mostPassedTopics is the maximum number of topics that the warning names.
-	mostPassedTopics = 10
+	// maxPassedTopics is the maximum number of topics that the warning names.
+	maxPassedTopics = 10
 )
 
 // passedLog collects what the shards of a route have passed, for one warning.
 type passedLog struct {
 	mu       sync.Mutex
-	looking  int // shards that have not finished
+	counting int // shards that have not finished
 	messages map[string]int64
 	more     bool
 	err      error
@@ -183,7 +183,7 @@ func (r *route) warnOfPassed(ctx context.Context, shard int, counter PassedCount
 	}
 	p := &r.passed
 	p.mu.Lock()
-	p.looking++
+	p.counting++
 	p.mu.Unlock()
 	r.background.Go(func() {
 		// The next lease no longer knows the old topics. So a relay that stops still counts.
@@ -246,7 +246,7 @@ func (p *passedLog) add(passed *Passed, topics []string, err error) bool {
 func (p *passedLog) finish(r *route) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.looking--; p.looking > 0 {
+	if p.counting--; p.counting > 0 {
 		return
 	}
 	messages, more, err := p.messages, p.more, p.err
@@ -263,7 +263,7 @@ func (p *passedLog) finish(r *route) {
 	var commands []string
 	for i, topic := range passed {
 		total += messages[topic]
-		if i < mostPassedTopics {
+		if i < maxPassedTopics {
 			commands = append(commands, r.relay.config.Command("replay --route "+cmdline.Quote(r.Name)+" --state "+r.passedStates()+" --topic "+cmdline.Quote(topics.Escape(topic))))
 		}
 	}
@@ -271,11 +271,11 @@ func (p *passedLog) finish(r *route) {
 	if commands != nil {
 		fix = append(fix, "to send them, unless another route already has, run: "+strings.Join(commands, "; "))
 	}
-	if more || len(passed) > mostPassedTopics {
+	if more || len(passed) > maxPassedTopics {
 		fix = append(fix, "to list further ones, run: "+r.listPassed())
 	}
 	r.log.Warn(r.noun()+" subscribes to new topics, but their older messages were skipped and are not sent",
-		"messages", total, "topics", strings.Join(passed[:min(len(passed), mostPassedTopics)], ", "), "fix", strings.Join(fix, "; "))
+		"messages", total, "topics", strings.Join(passed[:min(len(passed), maxPassedTopics)], ", "), "fix", strings.Join(fix, "; "))
 }
 
 func (r *route) listPassed() string {

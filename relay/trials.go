@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/aside"
 	"github.com/postrider/postrider/relay/internal/schedule"
+	"github.com/postrider/postrider/relay/internal/spill"
 )
 
 // A message can crash the process that publishes it, for example because it needs too
@@ -70,8 +70,8 @@ func (t *trials) needed(d *Delivery) bool {
 	return t != nil && t.crashes >= trialsAfter && d.State == outbox.StatePending && (d.Again || t.blocked[d.Seq])
 }
 
-// dangerous is like needed, but returns true only once for a message that was blocked.
-func (t *trials) dangerous(d *Delivery) bool {
+// takeCandidate is like needed, but returns true only once for a message that was blocked.
+func (t *trials) takeCandidate(d *Delivery) bool {
 	needed := t.needed(d)
 	if t != nil {
 		delete(t.blocked, d.Seq)
@@ -91,7 +91,7 @@ func (t *trials) begin(it *item) *trial {
 // record notes the outcome of an item. It returns what is to be closed after the commit,
 // or nil.
 func (t *trials) record(it *item, o *Outcome) (over chan struct{}) {
-	if t.dangerous(&o.Delivery) && o.State == outbox.StateBlocked {
+	if t.takeCandidate(&o.Delivery) && o.State == outbox.StateBlocked {
 		t.blocked[o.Delivery.Seq] = true
 	}
 	if t != nil && o.State == outbox.StateSent {
@@ -150,8 +150,8 @@ func (t *trials) next(destinationOf func(*item) *destination) *item {
 	return nil
 }
 
-// cautious reports whether the process may crash by what it publishes next.
-func (w *worker) cautious() bool {
+// followsCrash reports whether the process may crash by what it publishes next.
+func (w *worker) followsCrash() bool {
 	return w.trials != nil && time.Since(w.began) < w.r.relay.config.Lease
 }
 
@@ -159,10 +159,10 @@ func (w *worker) cautious() bool {
 // flight for as long as a lease lasts.
 func (s *settler) survive() {
 	now := time.Now()
-	if s.w.inDanger() {
-		s.lastDanger = now
+	if s.w.hasCrashCandidates() {
+		s.lastCandidate = now
 	}
-	if now.Sub(s.lastDanger) < s.w.r.relay.config.Lease || s.w.mayCrashLate() {
+	if now.Sub(s.lastCandidate) < s.w.r.relay.config.Lease || s.w.mayCrashLate() {
 		return
 	}
 	if counter := s.w.can.deaths; counter != nil {
@@ -171,8 +171,8 @@ func (s *settler) survive() {
 	s.survived = true
 }
 
-// inDanger reports whether dangerous messages are in flight.
-func (w *worker) inDanger() bool {
+// hasCrashCandidates reports whether dangerous messages are in flight.
+func (w *worker) hasCrashCandidates() bool {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	return w.trials.left()
@@ -184,7 +184,7 @@ func (w *worker) mayCrashLate() bool {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	oldest := w.inFlight.oldest()
-	return w.r.rules.each && !oldest.IsZero() && oldest.Sub(w.began) < w.r.relay.config.Lease
+	return w.r.rules.perMessage && !oldest.IsZero() && oldest.Sub(w.began) < w.r.relay.config.Lease
 }
 
 // After a crash, a whole backlog counts as read. But the cause was being published, so it is among the first
@@ -205,11 +205,11 @@ const (
 type trialBudget struct {
 	scale int
 	spent time.Duration
-	flows map[aside.Owner]int // dangerous messages so far
+	flows map[spill.Owner]int // dangerous messages so far
 }
 
 func newTrialBudget(crashes int) trialBudget {
-	return trialBudget{scale: 1 << min(max(crashes-trialsAfter, 0), maxTrialDoublings), flows: map[aside.Owner]int{}}
+	return trialBudget{scale: 1 << min(max(crashes-trialsAfter, 0), maxTrialDoublings), flows: map[spill.Owner]int{}}
 }
 
 // covers reports whether there is time left for the trial of a message.
@@ -222,7 +222,7 @@ func (b *trialBudget) covers(d *Delivery) bool {
 }
 
 // amongFirst counts a message, and reports whether it is one of the first of its flow.
-func (b *trialBudget) amongFirst(flow aside.Owner) bool {
+func (b *trialBudget) amongFirst(flow spill.Owner) bool {
 	if b.flows[flow] == 0 && len(b.flows) >= firstTrialFlows*b.scale {
 		return false
 	}
@@ -236,7 +236,7 @@ func (t *trials) holds(d *Delivery) bool { return t.needed(d) && t.budget.covers
 // needsTrial decides about a dangerous message whose turn has come in its key. The caller holds the route's mutex.
 func (w *worker) needsTrial(it *item) bool {
 	b, d := &w.trials.budget, it.delivery
-	it.leading = !it.followed && b.amongFirst(aside.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)})
+	it.leading = !it.followed && b.amongFirst(spill.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)})
 	return it.leading || b.covers(d)
 }
 
@@ -256,7 +256,7 @@ func (w *worker) spendOnTrials(took time.Duration) {
 					w.enqueue(it)
 				}
 			}
-			w.kick()
+			w.dispatch()
 		}
 	}
 }

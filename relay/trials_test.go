@@ -13,20 +13,20 @@ func TestWhatIsDangerous(t *testing.T) {
 	fresh := Delivery{Seq: 2, State: outbox.StatePending}
 	expired := Delivery{Seq: 3, State: outbox.StateExpired, Again: true}
 	for crashes, want := range map[int]bool{1: false, 2: true, 3: true} {
-		if got := newTrials(crashes).dangerous(&again); got != want {
+		if got := newTrials(crashes).takeCandidate(&again); got != want {
 			t.Errorf("after %d crashes: %t, want %t", crashes, got, want)
 		}
 	}
 	var none *trials
 	trials := newTrials(2)
-	if none.dangerous(&again) || trials.dangerous(&fresh) || trials.dangerous(&expired) {
+	if none.takeCandidate(&again) || trials.takeCandidate(&fresh) || trials.takeCandidate(&expired) {
 		t.Error("something harmless is dangerous")
 	}
 	trials.record(&item{}, &Outcome{Delivery: Delivery{Seq: 2, State: outbox.StatePending, Again: true}, State: outbox.StateBlocked})
-	if !trials.dangerous(&fresh) {
+	if !trials.takeCandidate(&fresh) {
 		t.Error("a blocked message is harmless when it comes again")
 	}
-	if trials.dangerous(&fresh) {
+	if trials.takeCandidate(&fresh) {
 		t.Error("it was blocked once, and is dangerous twice")
 	}
 }

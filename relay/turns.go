@@ -11,25 +11,27 @@ import (
 // This file chooses the messages of the next call to a destination that works. Everything in it needs
 // the route's mutex.
 
-// standing is what the relay knows of a message's class beyond what the store does.
-type standing int8
+// classOverride is what the relay knows of a message's class beyond what the store does.
+type classOverride int8
 
 const (
-	asStored  standing = iota
-	asRetry            // it had the class schedule.Retry before it was parked as pending
-	asDoubted          // it has the class schedule.Doubted
-	asPooled           // the same, in the flow pooled instead of its tenant's
+	asStored  classOverride = iota
+	asRetry                 // it had the class schedule.Retry before it was parked as pending
+	asDemoted               // it has the class schedule.Demoted
+	asPooled                // the same, in the flow pooled instead of its tenant's
 )
 
-func (it *item) isDoubted() bool { return it.standing == asDoubted || it.standing == asPooled }
+func (it *item) isDemoted() bool {
+	return it.classOverride == asDemoted || it.classOverride == asPooled
+}
 
-// standingOf returns the standing of a message that comes back after an eviction from the flow.
-func (w *worker) standingOf(destination string, f schedule.Flow) standing {
+// classOverrideOf returns the standing of a message that comes back after an eviction from the flow.
+func (w *worker) classOverrideOf(destination string, f schedule.Flow) classOverride {
 	switch {
-	case f == pooled && w.outlet(destination).to.keepsPool():
+	case f == pooled && w.queueTo(destination).to.keepsPool():
 		return asPooled
-	case f.Class == schedule.Doubted:
-		return asDoubted
+	case f.Class == schedule.Demoted:
+		return asDemoted
 	case f.Class == schedule.Retry:
 		return asRetry
 	}
@@ -40,13 +42,13 @@ func (w *worker) standingOf(destination string, f schedule.Flow) standing {
 func (r *route) flowOf(it *item) schedule.Flow {
 	d, class := it.delivery, schedule.Live
 	switch {
-	case it.standing == asPooled:
+	case it.classOverride == asPooled:
 		return pooled
-	case it.standing == asDoubted:
-		class = schedule.Doubted
+	case it.classOverride == asDemoted:
+		class = schedule.Demoted
 	case d.Message.Replay != 0:
 		return schedule.Flow{Class: schedule.Replay}
-	case d.Attempts > 0 || d.Retried || it.standing == asRetry:
+	case d.Attempts > 0 || d.Retried || it.classOverride == asRetry:
 		class = schedule.Retry
 	}
 	return schedule.Flow{Tenant: r.tenantOf(&d.Message), Class: class}
@@ -54,29 +56,29 @@ func (r *route) flowOf(it *item) schedule.Flow {
 
 // openings says what the next call to a destination may carry.
 type openings struct {
-	class [schedule.Classes]bool
-	scout bool // a doubted message that is not the oldest
+	class        [schedule.Classes]bool
+	backlogProbe bool // a doubted message that is not the oldest
 }
 
 // openings gives messages that are likely to be refused at most half of all calls, because they may hang.
 // One more call, the scout, looks for good messages among the doubted ones, as a probe does.
 func (d *destination) openings() openings {
-	_, scout := d.health.Scout()
+	_, backlogProbe := d.health.NextBacklogProbe()
 	risky := 0
 	for _, b := range d.calls {
 		if b.overdue.recorded != nil || b.overdue.replaced {
 			continue // it may never end
 		}
-		if b.scout {
-			scout = false
-		} else if b.flow == suspects || b.flow.Class == schedule.Doubted && d.health.Selective() {
+		if b.probesBacklog {
+			backlogProbe = false
+		} else if b.flow == suspects || b.flow.Class == schedule.Demoted && d.health.Selective() {
 			risky++
 		}
 	}
 	mayRisk := risky < max(1, d.r.Concurrency/2)
-	return openings{scout: scout, class: [...]bool{
+	return openings{backlogProbe: backlogProbe, class: [...]bool{
 		schedule.Live: true, schedule.Retry: true, schedule.Replay: true,
-		schedule.Doubted: mayRisk || scout || !d.health.Selective(), schedule.Suspect: mayRisk,
+		schedule.Demoted: mayRisk || backlogProbe || !d.health.Selective(), schedule.Suspect: mayRisk,
 	}}
 }
 
@@ -101,38 +103,38 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 		if l == nil {
 			return nil
 		}
-		o, b := l.Shard(), batch{flow: l.Flow()}
+		q, b := l.Shard(), batch{flow: l.Flow()}
 		switch {
 		case b.flow == suspects:
-			b.items = o.pullAt(l, 0, now)
-		case b.flow.Class == schedule.Doubted && open.scout:
-			at := d.scoutSpot(b.flow, now)
-			o, b.scout = at.line.Shard(), true
-			b.items = o.pullAt(at.line, at.index, now)
+			b.items = q.pullAt(l, 0, now)
+		case b.flow.Class == schedule.Demoted && open.backlogProbe:
+			at := d.backlogProbeLocation(b.flow, now)
+			q, b.probesBacklog = at.line.Shard(), true
+			b.items = q.pullAt(at.line, at.index, now)
 		case d.takesBatches(b.flow.Class):
-			b.items = o.pullBatch(l, now)
+			b.items = q.pullBatch(l, now)
 		default:
-			b.items = o.pullRun(l, now)
+			b.items = q.pullRun(l, now)
 			if b.run = len(b.items) > 0; !b.run {
-				b.items = o.pull(l, most, bytes, now)
+				b.items = q.pull(l, most, bytes, now)
 			}
 		}
 		if len(b.items) > 0 {
-			return d.r.newCall(o, b, now)
+			return d.r.newCall(q, b, now)
 		}
 	}
 }
 
-// scoutSpot returns the scout's message, among the lines of a flow.
-func (d *destination) scoutSpot(f schedule.Flow, now time.Time) spot {
+// backlogProbeLocation returns the scout's message, among the lines of a flow.
+func (d *destination) backlogProbeLocation(f schedule.Flow, now time.Time) location {
 	var lines []*line
-	for _, o := range d.outlets {
-		l := o.queue.Line(f)
-		if l != nil && o.w.mayCall(now) {
+	for _, q := range d.queues {
+		l := q.lines.Line(f)
+		if l != nil && q.w.mayCall(now) {
 			lines = append(lines, l)
 		}
 	}
-	at, _ := d.health.Scout()
+	at, _ := d.health.NextBacklogProbe()
 	return choose(lines, at, anyItem)
 }
 

@@ -11,7 +11,7 @@ import (
 func (w *worker) recallUnleased(owner string, seqs []int64) {
 	relay := w.r.relay
 	for seen := time.Now(); time.Since(seen) < relay.config.Lease; {
-		if !backoff.Pause(w.ctx, lookEvery) {
+		if !backoff.Pause(w.ctx, heartbeatEvery) {
 			return
 		}
 		live := relay.subscriptions.live(w.r.Name)
@@ -20,7 +20,7 @@ func (w *worker) recallUnleased(owner string, seqs []int64) {
 		}
 	}
 	for !w.tryRecall(seqs) {
-		if !backoff.Pause(w.ctx, lookEvery) {
+		if !backoff.Pause(w.ctx, heartbeatEvery) {
 			return
 		}
 	}

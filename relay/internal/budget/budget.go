@@ -27,14 +27,14 @@ type Budget struct {
 	pageBytes   int64  // the most that is reserved for one page
 	stalled     func() // may be nil
 
-	mu       sync.Mutex
-	messages int   // in flight or reserved
-	bytes    int64 // in flight
-	reserved int64 // bytes
-	gate     Gate
-	waiting  int           // number of callers that wait for room
-	told     time.Time     // when stalled was called last
-	freed    chan struct{} // closed and replaced when room becomes free while callers wait
+	mu        sync.Mutex
+	messages  int   // in flight or reserved
+	bytes     int64 // in flight
+	reserved  int64 // bytes
+	gate      Gate
+	waiting   int           // number of callers that wait for room
+	stalledAt time.Time     // when stalled was called last
+	freed     chan struct{} // closed and replaced when room becomes free while callers wait
 }
 
 // Room is an amount of the budget.
@@ -45,8 +45,8 @@ type Room struct {
 
 // Gate restricts Reserve. The zero value restricts nothing.
 type Gate struct {
-	Shut  bool // the route must not receive anything for now
-	Spare bool // an eighth of the room is left for TryReserve
+	Closed bool // the route must not receive anything for now
+	Spare  bool // an eighth of the room is left for TryReserve
 }
 
 // New returns a budget with one reader for each shard. Pages that still wait for messages take at
@@ -99,9 +99,9 @@ func (b *Budget) Reserve(ctx context.Context, want int, size int64) Room {
 		freed := b.freed
 		b.waiting++
 		now := time.Now()
-		tell := b.stalled != nil && now.Sub(b.told) >= stallTick/2
+		tell := b.stalled != nil && now.Sub(b.stalledAt) >= stallTick/2
 		if tell {
-			b.told = now
+			b.stalledAt = now
 		}
 		b.mu.Unlock()
 
@@ -117,7 +117,7 @@ func (b *Budget) Reserve(ctx context.Context, want int, size int64) Room {
 
 // fit returns the room that is free for up to want messages. The caller holds mu.
 func (b *Budget) fit(want int, size int64) Room {
-	if b.gate.Shut {
+	if b.gate.Closed {
 		return Room{}
 	}
 	messages, bytes := b.maxMessages, b.maxBytes

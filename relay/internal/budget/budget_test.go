@@ -23,7 +23,7 @@ func TestReserve(t *testing.T) {
 		"not less than an eighth":          {inFlight: Room{71, 71}, want: 20, size: 10},
 		"a message above the limit, alone": {want: 20, size: 9000, gets: Room{1, 4000}},
 		"but not beside another":           {inFlight: Room{1, 1}, want: 20, size: 9000},
-		"nothing through a shut gate":      {gate: Gate{Shut: true}, want: 1, size: 1},
+		"nothing through a shut gate":      {gate: Gate{Closed: true}, want: 1, size: 1},
 		"not the spare messages":           {gate: Gate{Spare: true}, want: 80, size: 10, gets: Room{70, 700}},
 		"not the spare bytes":              {inFlight: Room{1, 6850}, gate: Gate{Spare: true}, want: 20, size: 10, gets: Room{15, 150}},
 	} {
@@ -80,7 +80,7 @@ func TestAWaitingReaderKeepsAskingForRoom(t *testing.T) {
 
 func TestTryReserveExceedsTheLimitOnlyByForce(t *testing.T) {
 	b := New(2, 100, 1, nil)
-	b.SetGate(Gate{Shut: true})
+	b.SetGate(Gate{Closed: true})
 	var room Room
 	for i, step := range []struct {
 		size        int64

@@ -21,7 +21,7 @@ const (
 // at a time.
 type ProbeKind int8
 
-// All kinds but the last begin without a wait, and only while the breaker is InDoubt.
+// All kinds but the last begin without a wait, and only while the breaker is Unconfirmed.
 const (
 	ProbeTenant ProbeKind = iota // a tenant that was not refused has messages
 	ProbeFresh                   // a message has just arrived
@@ -71,14 +71,14 @@ type breaker struct {
 	freshAfter time.Time
 }
 
-// InDoubt reports whether the breaker is open only because of errors that messages can cause.
-func (d *Destination) InDoubt() bool { return d.breaker.open && !d.breaker.Certain }
+// Unconfirmed reports whether the breaker is open only because of errors that messages can cause.
+func (d *Destination) Unconfirmed() bool { return d.breaker.open && !d.breaker.Certain }
 
 // Searching reports whether probes need a choice among all waiting messages. A destination that claims to be
 // unavailable may be wrong, but a short outage is not worth reading a backlog twice.
 func (d *Destination) Searching() bool {
 	b := &d.breaker
-	return d.InDoubt() || (b.reached && b.wait == probeMax)
+	return d.Unconfirmed() || (b.reached && b.wait == probeMax)
 }
 
 // Trip opens the breaker. It returns false if it was open already.
@@ -190,7 +190,7 @@ func (d *Destination) ProbeFailed(p *Probe, f Failure, now time.Time) {
 		b.refill()
 		b.wait = min(2*b.wait, probeMax)
 		d.Postpone(now)
-	case p.kind == ProbeCheck && f.Causes[CauseSilence]:
+	case p.kind == ProbeCheck && f.Causes[CauseTimeout]:
 		b.tokens[p.kind] = 0
 	default:
 		b.tokens[p.kind]--

@@ -8,14 +8,14 @@ import (
 
 var (
 	ambiguous    = Failure{Causes: Causes{CauseAmbiguous: true}}
-	silence      = Failure{Causes: Causes{CauseSilence: true}}
+	timedOut     = Failure{Causes: Causes{CauseTimeout: true}}
 	unavailable  = Failure{Causes: Causes{CauseDestination: true}}
 	noConnection = Failure{Causes: Causes{CauseDestination: true}, Unsent: true}
 	unprepared   = Failure{Causes: Causes{CauseUnprepared: true}, Unsent: true}
 
-	doubtful  = Outage{}
-	certain   = Outage{Certain: true}
-	throttled = Outage{Certain: true, Throttled: true}
+	unconfirmed = Outage{}
+	certain     = Outage{Certain: true}
+	throttled   = Outage{Certain: true, Throttled: true}
 )
 
 // fixture is a destination with a clock.
@@ -71,14 +71,14 @@ func (f *fixture) waits(want time.Duration) bool {
 
 func TestClosedBreakerWantsNoProbe(t *testing.T) {
 	f := working()
-	if f.WantsProbe(f.now) || f.InDoubt() || f.Searching() || !f.WakeAt().IsZero() {
+	if f.WantsProbe(f.now) || f.Unconfirmed() || f.Searching() || !f.WakeAt().IsZero() {
 		t.Errorf("%+v", f.breaker)
 	}
 }
 
 func TestOnlyTheFirstErrorOpensTheBreaker(t *testing.T) {
 	f := working()
-	if !f.Trip(doubtful, f.now) {
+	if !f.Trip(unconfirmed, f.now) {
 		t.Error("the first error has not opened it")
 	}
 	due := f.WakeAt()
@@ -109,16 +109,16 @@ func TestProbesWithoutAWaitAreLimited(t *testing.T) {
 		before func(*fixture)
 		want   immediate
 	}{
-		{"messages may be the cause", doubtful, func(*fixture) {}, all},
+		{"messages may be the cause", unconfirmed, func(*fixture) {}, all},
 		{"no message is the cause", certain, func(*fixture) {}, immediate{}},
-		{"a later error is certain", doubtful, func(f *fixture) { f.Trip(certain, f.now) }, immediate{}},
-		{"a later error is ambiguous, but is no probe's", certain, func(f *fixture) { f.Trip(doubtful, f.now) }, immediate{}},
+		{"a later error is certain", unconfirmed, func(f *fixture) { f.Trip(certain, f.now) }, immediate{}},
+		{"a later error is ambiguous, but is no probe's", certain, func(f *fixture) { f.Trip(unconfirmed, f.now) }, immediate{}},
 		{"a probe's error is ambiguous", certain, func(f *fixture) { f.fail(ProbeTimed, ambiguous) }, all},
-		{"timed probes save none up", doubtful, func(f *fixture) { f.fail(ProbeTimed, times(3, ambiguous)...) }, all},
-		{"unprepared messages use none", doubtful, func(f *fixture) { f.fail(ProbeCheck, times(3, unprepared)...) }, all},
-		{"a time-out ends only the checks", doubtful, func(f *fixture) {
+		{"timed probes save none up", unconfirmed, func(f *fixture) { f.fail(ProbeTimed, times(3, ambiguous)...) }, all},
+		{"unprepared messages use none", unconfirmed, func(f *fixture) { f.fail(ProbeCheck, times(3, unprepared)...) }, all},
+		{"a time-out ends only the checks", unconfirmed, func(f *fixture) {
 			for kind := range ProbeTimed {
-				f.fail(kind, silence)
+				f.fail(kind, timedOut)
 			}
 		}, immediate{ProbeTenant: 3, ProbeFresh: 3}},
 	} {
@@ -138,9 +138,9 @@ func TestTimedProbesAllowMoreWithoutAWait(t *testing.T) {
 		outages []Outage
 		want    []immediate
 	}{
-		{"never confirmed", []Outage{doubtful, doubtful}, []immediate{oneEach, oneEach, oneEach}},
+		{"never confirmed", []Outage{unconfirmed, unconfirmed}, []immediate{oneEach, oneEach, oneEach}},
 		{"confirmed at first", []Outage{certain}, rationed},
-		{"confirmed later", []Outage{doubtful, certain}, rationed},
+		{"confirmed later", []Outage{unconfirmed, certain}, rationed},
 	} {
 		f := working()
 		for _, o := range c.outages {
@@ -159,7 +159,7 @@ func TestTimedProbesAllowMoreWithoutAWait(t *testing.T) {
 
 func TestOneProbeOfEachKindRunsAtATime(t *testing.T) {
 	for running := range ProbeKinds {
-		f := tripped(doubtful)
+		f := tripped(unconfirmed)
 		f.now = f.WakeAt()
 		p := f.begin(running, Choice{})
 		for kind := range ProbeKinds {
@@ -213,7 +213,7 @@ func TestProbeOfAnEarlierOutageChangesNothing(t *testing.T) {
 }
 
 func TestMessagesAreFreshUntilTheNextFreshProbe(t *testing.T) {
-	f := tripped(doubtful)
+	f := tripped(unconfirmed)
 	arrival := f.now.Add(1)
 	if f.IsFresh(f.now) || !f.IsFresh(arrival) {
 		t.Error("messages are not fresh from the beginning of the outage on")
@@ -232,15 +232,15 @@ func TestMessagesAreFreshUntilTheNextFreshProbe(t *testing.T) {
 func TestBacklogIsSearchedIfMessagesMayBeTheCause(t *testing.T) {
 	const untilLongestWait = 7
 	for _, c := range []struct {
-		name               string
-		outage             Outage
-		probes             []Failure
-		inDoubt, searching bool
+		name                   string
+		outage                 Outage
+		probes                 []Failure
+		unconfirmed, searching bool
 	}{
-		{"an ambiguous error", doubtful, nil, true, true},
+		{"an ambiguous error", unconfirmed, nil, true, true},
 		{"an ambiguous error after a certain one", certain, []Failure{ambiguous}, true, true},
-		{"no answer after a certain error", certain, []Failure{silence}, true, true},
-		{"a time-out before it was sent", certain, []Failure{{Causes: silence.Causes, Unsent: true}}, false, false},
+		{"no answer after a certain error", certain, []Failure{timedOut}, true, true},
+		{"a time-out before it was sent", certain, []Failure{{Causes: timedOut.Causes, Unsent: true}}, false, false},
 		{"an unprepared message", certain, []Failure{unprepared}, false, false},
 		{"unavailable for a short time", certain, times(untilLongestWait-1, unavailable), false, false},
 		{"unavailable for a long time", certain, times(untilLongestWait, unavailable), false, true},
@@ -248,14 +248,14 @@ func TestBacklogIsSearchedIfMessagesMayBeTheCause(t *testing.T) {
 	} {
 		f := tripped(c.outage)
 		f.fail(ProbeTimed, c.probes...)
-		if f.InDoubt() != c.inDoubt || f.Searching() != c.searching {
-			t.Errorf("%s: in doubt: %t, searching: %t", c.name, f.InDoubt(), f.Searching())
+		if f.Unconfirmed() != c.unconfirmed || f.Searching() != c.searching {
+			t.Errorf("%s: in doubt: %t, searching: %t", c.name, f.Unconfirmed(), f.Searching())
 		}
 	}
 }
 
 func TestEveryThirdTimedProbeIsASuspect(t *testing.T) {
-	f := tripped(doubtful)
+	f := tripped(unconfirmed)
 	for i, want := range []bool{false, false, true, false, false, true} {
 		if f.RetriesSuspect() != want {
 			t.Errorf("probe %d should be a suspect: %t", i, want)

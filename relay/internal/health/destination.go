@@ -5,47 +5,47 @@ package health
 
 import "time"
 
-// VerdictLifetime is how long an outage is reported without a message to probe with. It exceeds
+// OutageLifetime is how long an outage is reported without a message to probe with. It exceeds
 // suspectWaitMax with its jitter, so a parked suspect comes back in time.
-const VerdictLifetime = 40 * time.Second
+const OutageLifetime = 40 * time.Second
 
-// Verdict says whether a destination can be sent to.
-type Verdict int8
+// State says whether a destination can be sent to.
+type State int8
 
 // With any verdict but Up, the circuit breaker is open.
 const (
-	Up        Verdict = iota // it works, as far as is known
-	Throttled                // it limits the rate, which would hold for another relay, too
-	Uncertain                // no message gets through, but the messages may be the cause
-	Down                     // this relay cannot send to it
+	Up        State = iota // it works, as far as is known
+	Throttled              // it limits the rate, which would hold for another relay, too
+	Uncertain              // no message gets through, but the messages may be the cause
+	Down                   // this relay cannot send to it
 )
 
 // Destination is the health of one destination. The zero value is one that works.
 type Destination struct {
-	breaker   breaker
-	evidence  evidence
-	rotation  rotation
-	scout     scout
-	outages   uint64 // how many have ended
-	answers   uint64
-	passedAt  time.Time
-	idleSince time.Time // zero: it has messages
-	distrust  int       // see Selective
-	sawBurst  bool      // a doubted message was refused since the breaker closed
-	unreached bool
+	breaker      breaker
+	evidence     evidence
+	rotation     rotation
+	backlogProbe backlogProbe
+	outages      uint64 // how many have ended
+	answers      uint64
+	acceptedAt   time.Time
+	idleSince    time.Time // zero: it has messages
+	selectivity  int       // see Selective
+	sawBurst     bool      // a doubted message was refused since the breaker closed
+	unreached    bool
 }
 
-// Verdict returns the present verdict.
-func (d *Destination) Verdict() Verdict {
+// State returns the present verdict.
+func (d *Destination) State() State {
 	b := &d.breaker
 	// With few keys, downAfter is never reached. A wrong secret shows from the first message on.
-	neverWorked := d.answers == 0 && (d.evidence.inARow > 1 || b.Alarm)
+	neverWorked := d.answers == 0 && (d.evidence.refusedInARow > 1 || b.Alarm)
 	switch {
 	case !b.open:
 		return Up
 	case b.Throttled:
 		return Throttled
-	case b.Certain || d.evidence.inARow >= downAfter || neverWorked:
+	case b.Certain || d.evidence.refusedInARow >= downAfter || neverWorked:
 		return Down
 	}
 	return Uncertain
@@ -61,30 +61,30 @@ func (d *Destination) Answered() {
 	d.evidence.answered()
 }
 
-// Passed records that a message got through, in the call with this number. s may be nil.
-func (d *Destination) Passed(s *Suspect, call uint64, now time.Time) {
+// Accepted records that a message got through, in the call with this number. s may be nil.
+func (d *Destination) Accepted(s *Suspect, call uint64, now time.Time) {
 	d.Answered()
-	d.passedAt = now
-	d.evidence.passed(s, call, now)
+	d.acceptedAt = now
+	d.evidence.accepted(s, call, now)
 }
 
 // Refused records a refusal in s, and decides what happens to the message.
-func (d *Destination) Refused(s *Suspect, f Refusal) Ruling {
+func (d *Destination) Refused(s *Suspect, f Refusal) Decision {
 	if !f.Unsent {
 		d.rotation.refused(f.Tenant)
 	}
-	s.doubted = s.doubted || f.Doubted
-	f.Doubted = s.doubted && d.expectsRefusals() && f.At.Sub(d.passedAt) < selectiveLifetime
+	s.demoted = s.demoted || f.Demoted
+	f.Demoted = s.demoted && d.expectsRefusals() && f.At.Sub(d.acceptedAt) < selectiveLifetime
 	return d.evidence.refused(s, f)
 }
 
 // Recovered closes the breaker after a clear answer. wasSuspect says that the destination has refused that
 // message before. If not, the refused messages may have been the cause, and the result is Selective.
 func (d *Destination) Recovered(wasSuspect bool) {
-	if d.InDoubt() && !wasSuspect {
-		d.distrust = max(d.distrust, 1)
+	if d.Unconfirmed() && !wasSuspect {
+		d.selectivity = max(d.selectivity, 1)
 	} else {
-		d.distrust = 0
+		d.selectivity = 0
 	}
 	d.close()
 }
@@ -107,7 +107,7 @@ func (d *Destination) NoMessagesLeft(now time.Time, grace time.Duration) (expire
 }
 
 func (d *Destination) close() {
-	d.breaker, d.rotation, d.scout = breaker{}, rotation{}, scout{}
+	d.breaker, d.rotation, d.backlogProbe = breaker{}, rotation{}, backlogProbe{}
 	d.sawBurst = false
 	d.outages++
 }
@@ -127,13 +127,13 @@ func (r Rejections) Many() bool { return r >= downAfter }
 const (
 	// selectiveLifetime is how long one accepted message shows that refusals are no outage.
 	selectiveLifetime = time.Minute
-	// maxDistrust is how many doubted messages in a row must get through to end the doubt.
-	maxDistrust = 4
+	// maxSelectivity is how many doubted messages in a row must get through to end the doubt.
+	maxSelectivity = 4
 )
 
-// scout is the call that goes on probing after the breaker has closed, while the other calls work through the
+// backlogProbe is the call that goes on probing after the breaker has closed, while the other calls work through the
 // doubted messages from the oldest on. It stays at a position as long as messages get through there.
-type scout struct {
+type backlogProbe struct {
 	atRandom bool
 	refused  bool // it waits for a result from the oldest messages
 }
@@ -141,37 +141,37 @@ type scout struct {
 // Selective reports whether the destination seems to refuse a burst of messages and accept others. The
 // messages that waited when this showed are doubted: they get only some of the calls, and their refusals
 // do not open the breaker.
-func (d *Destination) Selective() bool { return d.distrust > 0 }
+func (d *Destination) Selective() bool { return d.selectivity > 0 }
 
-// TriedDoubted records the result of a call with the oldest doubted messages. After a real outage, the
+// DemotedCallEnded records the result of a call with the oldest doubted messages. After a real outage, the
 // first one ends the doubt. If one was refused, each later refusal brings the doubt back, because the backlog
 // may have several bursts.
-func (d *Destination) TriedDoubted(refused bool) {
-	d.scout.refused = false
+func (d *Destination) DemotedCallEnded(refused bool) {
+	d.backlogProbe.refused = false
 	switch {
 	case refused && d.expectsRefusals():
-		d.distrust = min(d.distrust+1, maxDistrust)
+		d.selectivity = min(d.selectivity+1, maxSelectivity)
 		d.sawBurst = true
 	case !refused && d.Selective():
-		d.distrust--
+		d.selectivity--
 	}
 }
 
 // expectsRefusals reports whether the refusal of a doubted message is no sign of an outage.
 func (d *Destination) expectsRefusals() bool { return d.Selective() || d.sawBurst }
 
-// Scout returns where the scout takes its next message, and whether it may.
-func (d *Destination) Scout() (at Position, ready bool) {
+// NextBacklogProbe returns where the scout takes its next message, and whether it may.
+func (d *Destination) NextBacklogProbe() (at Position, ready bool) {
 	at = Newest
-	if d.scout.atRandom {
+	if d.backlogProbe.atRandom {
 		at = Random
 	}
-	return at, d.Selective() && !d.scout.refused
+	return at, d.Selective() && !d.backlogProbe.refused
 }
 
-// Scouted records the result of the scout.
-func (d *Destination) Scouted(refused bool) {
+// BacklogProbeEnded records the result of the scout.
+func (d *Destination) BacklogProbeEnded(refused bool) {
 	if refused {
-		d.scout = scout{atRandom: !d.scout.atRandom, refused: true}
+		d.backlogProbe = backlogProbe{atRandom: !d.backlogProbe.atRandom, refused: true}
 	}
 }

@@ -8,11 +8,11 @@ import (
 // refuse records an ambiguous refusal of so many messages.
 func (f *fixture) refuse(messages int) {
 	for range messages {
-		f.Refused(&Suspect{}, Refusal{Cause: CauseAmbiguous, At: f.now, Busy: true})
+		f.Refused(&Suspect{}, Refusal{Cause: CauseAmbiguous, At: f.now, OthersWaiting: true})
 	}
 }
 
-func TestVerdict(t *testing.T) {
+func TestState(t *testing.T) {
 	alarm := Outage{Alarm: true}
 	for _, c := range []struct {
 		name    string
@@ -20,16 +20,16 @@ func TestVerdict(t *testing.T) {
 		refused int
 		outages []Outage
 		probes  []Failure
-		want    Verdict
+		want    State
 	}{
 		{name: "refusals alone", refused: downAfter, want: Up},
 		{name: "a certain error", worked: true, outages: []Outage{certain}, want: Down},
-		{name: "some refusals", worked: true, refused: downAfter - 1, outages: []Outage{doubtful}, want: Uncertain},
-		{name: "many refusals", worked: true, refused: downAfter, outages: []Outage{doubtful}, want: Down},
-		{name: "never worked, one refusal", refused: 1, outages: []Outage{doubtful}, want: Uncertain},
-		{name: "never worked, two refusals", refused: 2, outages: []Outage{doubtful}, want: Down},
-		{name: "never worked, an alarm at first", outages: []Outage{alarm, doubtful}, want: Down},
-		{name: "never worked, an alarm later", outages: []Outage{doubtful, alarm}, want: Down},
+		{name: "some refusals", worked: true, refused: downAfter - 1, outages: []Outage{unconfirmed}, want: Uncertain},
+		{name: "many refusals", worked: true, refused: downAfter, outages: []Outage{unconfirmed}, want: Down},
+		{name: "never worked, one refusal", refused: 1, outages: []Outage{unconfirmed}, want: Uncertain},
+		{name: "never worked, two refusals", refused: 2, outages: []Outage{unconfirmed}, want: Down},
+		{name: "never worked, an alarm at first", outages: []Outage{alarm, unconfirmed}, want: Down},
+		{name: "never worked, an alarm later", outages: []Outage{unconfirmed, alarm}, want: Down},
 		{name: "an alarm after it worked", worked: true, outages: []Outage{alarm}, want: Uncertain},
 		{name: "throttled", outages: []Outage{throttled}, probes: []Failure{unavailable}, want: Throttled},
 		{name: "throttled after an outage", outages: []Outage{certain, throttled}, want: Throttled},
@@ -39,24 +39,24 @@ func TestVerdict(t *testing.T) {
 		f := working()
 		if c.worked {
 			f.refuse(downAfter)
-			f.Passed(nil, 1, f.now)
+			f.Accepted(nil, 1, f.now)
 		}
 		f.refuse(c.refused)
 		for _, o := range c.outages {
 			f.Trip(o, f.now)
 		}
 		f.fail(ProbeTimed, c.probes...)
-		if got := f.Verdict(); got != c.want {
+		if got := f.State(); got != c.want {
 			t.Errorf("%s: verdict %d, want %d", c.name, got, c.want)
 		}
 		f.Recovered(false)
-		if got := f.Verdict(); got != Up {
+		if got := f.State(); got != Up {
 			t.Errorf("%s: verdict %d after the recovery", c.name, got)
 		}
 	}
 }
 
-func TestVerdictExpiresWithoutMessages(t *testing.T) {
+func TestOutageExpiresWithoutMessages(t *testing.T) {
 	const grace = time.Minute
 	f := working()
 	expiresAfter := func(wait time.Duration) bool {
@@ -67,7 +67,7 @@ func TestVerdictExpiresWithoutMessages(t *testing.T) {
 		t.Error("a verdict has expired without an outage")
 	}
 	f.refuse(downAfter)
-	f.Trip(doubtful, f.now)
+	f.Trip(unconfirmed, f.now)
 	if expiresAfter(0) || expiresAfter(grace-1) {
 		t.Error("the verdict has expired early")
 	}
@@ -75,22 +75,22 @@ func TestVerdictExpiresWithoutMessages(t *testing.T) {
 	if expiresAfter(1) || expiresAfter(grace-1) {
 		t.Error("a message has not restarted the wait")
 	}
-	if !expiresAfter(1) || f.Verdict() != Up {
+	if !expiresAfter(1) || f.State() != Up {
 		t.Error("the verdict has not expired")
 	}
-	f.Trip(doubtful, f.now)
-	if f.Verdict() != Uncertain {
+	f.Trip(unconfirmed, f.now)
+	if f.State() != Uncertain {
 		t.Error("the refusals of the expired outage still count")
 	}
 }
 
-func TestAcceptedMessageIsAnAnswerAndAWitness(t *testing.T) {
+func TestAcceptedMessageIsAnAnswerAndAllowsAStrike(t *testing.T) {
 	f := working()
 	var s Suspect
-	var last Ruling
+	var last Decision
 	for call := range uint64(firstStrikes + 1) {
 		f.now = f.now.Add(StrikesApart)
-		f.Passed(nil, call, f.now)
+		f.Accepted(nil, call, f.now)
 		last = f.Refused(&s, Refusal{Cause: CauseAmbiguous, At: f.now, Calls: call, Alone: true})
 	}
 	if last.Step != StepAttempt || f.Answers() != firstStrikes+1 {

@@ -22,11 +22,11 @@ const (
 	// counts as down, while further messages wait.
 	downAfter = 16
 	// firstStrikes is how many strikes cost a message its first attempt. Each further one takes
-	// one strike. Both numbers grow by strikesPerFluke for each of evidence.flukes.
-	firstStrikes    = 3
-	strikesPerFluke = 3
-	// flukesHalve is the time after which half of the flukes are forgotten.
-	flukesHalve = time.Hour
+	// one strike. Both numbers grow by strikesPerFlakiness for each of evidence.flakinessNow.
+	firstStrikes        = 3
+	strikesPerFlakiness = 3
+	// flakinessHalfLife is the time after which half of the flukes are forgotten.
+	flakinessHalfLife = time.Hour
 	// StrikesApart is the minimum time between a strike and the refusal before it.
 	StrikesApart = 500 * time.Millisecond
 	// A parked suspect waits for suspectWait. If others get through, each further wait is twice
@@ -47,7 +47,7 @@ type Cause int8
 const (
 	CauseDestination Cause = iota // the destination says that it is unavailable
 	CauseAmbiguous                // an answer that can mean the message or the destination
-	CauseSilence                  // no answer in time, which can also mean both
+	CauseTimeout                  // no answer in time, which can also mean both
 	CauseUnprepared               // the message could not be prepared, so the destination did not see it
 )
 
@@ -56,36 +56,36 @@ type Causes [CauseUnprepared + 1]bool
 
 // Refusal is one try of a message that ended with such an error.
 type Refusal struct {
-	Cause  Cause
-	At     time.Time
-	Tenant string
-	Calls  uint64 // how many calls the route had begun by then
-	Unsent bool   // it has not reached the destination
-	Alone  bool   // its call had no other message
-	Heard  bool   // the destination gave a clear answer about another message during the call
-	Busy   bool   // messages that are no suspects wait, or are being published
-	Down   bool   // the destination already counts as down
+	Cause          Cause
+	At             time.Time
+	Tenant         string
+	Calls          uint64 // how many calls the route had begun by then
+	Unsent         bool   // it has not reached the destination
+	Alone          bool   // its call had no other message
+	OthersAnswered bool   // the destination gave a clear answer about another message during the call
+	OthersWaiting  bool   // messages that are no suspects wait, or are being published
+	Down           bool   // the destination already counts as down
 
 	// Denied marks a 401 or 403 that costs no attempt during deniedGrace.
 	Denied bool
-	// Doubted marks a message that waited behind a burst of refusals; see Destination.Selective.
-	Doubted bool
+	// Demoted marks a message that waited behind a burst of refusals; see Destination.Selective.
+	Demoted bool
 }
 
 // Suspect is what is known of a message that was refused. The zero value is a message that was not.
 type Suspect struct {
-	first, last time.Time // of its refusals
-	since       time.Time // when its refusals began, as far as is known
-	calls       uint64    // Refusal.Calls of the last one
-	ambiguous   bool      // one of them could mean the message
-	doubted     bool      // one of them was Doubted
-	unprepared  bool      // the last one had CauseUnprepared
-	passedOver  bool      // another message got through between two of them
-	inherited   bool      // an earlier single run has parked it, and it has had no strike in this one
-	parked      bool      // it was parked because of them
-	waits       int       // how often its wait has doubled since its last attempt
-	strikes     int
-	spent       int // strikes that have cost an attempt
+	first, last    time.Time // of its refusals
+	since          time.Time // when its refusals began, as far as is known
+	calls          uint64    // Refusal.Calls of the last one
+	ambiguous      bool      // one of them could mean the message
+	demoted        bool      // one of them was Doubted
+	unprepared     bool      // the last one had CauseUnprepared
+	othersAccepted bool      // another message got through between two of them
+	inherited      bool      // an earlier single run has parked it, and it has had no strike in this one
+	parked         bool      // it was parked because of them
+	waits          int       // how often its wait has doubled since its last attempt
+	strikes        int
+	spent          int // strikes that have cost an attempt
 }
 
 // Inherit returns the Suspect for a message that was parked before. Earlier refusals of it or its key are not
@@ -110,8 +110,8 @@ const (
 	StepAttempt             // it spends an attempt
 )
 
-// Ruling is the result of a refusal.
-type Ruling struct {
+// Decision is the result of a refusal.
+type Decision struct {
 	Step Step
 	Wait time.Duration // for StepPark
 	Down bool          // the destination counts as down from now on
@@ -119,35 +119,35 @@ type Ruling struct {
 
 // evidence decides for one destination who is at fault. It does no I/O and has no lock.
 type evidence struct {
-	witness  uint64 // number of the latest call in which a message got through
-	inARow   int    // messages that were refused for the first time since the last clear answer
-	flukes   int    // the most strikes of a message that got through after all, plus one
-	flukesAt time.Time
+	lastAccepted  uint64 // number of the latest call in which a message got through
+	refusedInARow int    // messages that were refused for the first time since the last clear answer
+	flakiness     int    // the most strikes of a message that got through after all, plus one
+	flakinessAt   time.Time
 }
 
 // answered notes a clear answer about a message: it was accepted, or rejected for its own fault.
-func (e *evidence) answered() { e.inARow = 0 }
+func (e *evidence) answered() { e.refusedInARow = 0 }
 
-// passed notes that a message got through, in the call with this number. s may be nil.
-func (e *evidence) passed(s *Suspect, call uint64, now time.Time) {
-	e.witness = max(e.witness, call)
-	if s != nil && s.ambiguous && s.strikes+1 >= e.flakiness(now) {
-		e.flukes, e.flukesAt = s.strikes+1, now
+// accepted notes that a message got through, in the call with this number. s may be nil.
+func (e *evidence) accepted(s *Suspect, call uint64, now time.Time) {
+	e.lastAccepted = max(e.lastAccepted, call)
+	if s != nil && s.ambiguous && s.strikes+1 >= e.flakinessNow(now) {
+		e.flakiness, e.flakinessAt = s.strikes+1, now
 	}
 }
 
-// flakiness returns the flukes that still count.
-func (e *evidence) flakiness(now time.Time) int {
-	return e.flukes >> uint64(now.Sub(e.flukesAt)/flukesHalve)
+// flakinessNow returns the flukes that still count.
+func (e *evidence) flakinessNow(now time.Time) int {
+	return e.flakiness >> uint64(now.Sub(e.flakinessAt)/flakinessHalfLife)
 }
 
 // refused notes a refusal in s, and decides what follows.
-func (e *evidence) refused(s *Suspect, f Refusal) Ruling {
+func (e *evidence) refused(s *Suspect, f Refusal) Decision {
 	first := s.first.IsZero()
 	// A call that began before the last refusal shows nothing: the destination may have gone down
 	// in between.
-	witnessed := !first && (e.witness > s.calls || s.inherited && e.witness > 0)
-	ambiguous := f.Cause == CauseAmbiguous || f.Cause == CauseSilence
+	witnessed := !first && (e.lastAccepted > s.calls || s.inherited && e.lastAccepted > 0)
+	ambiguous := f.Cause == CauseAmbiguous || f.Cause == CauseTimeout
 	strike := ambiguous && witnessed && f.Alone && f.At.Sub(s.last) >= StrikesApart
 	if first {
 		s.first, s.since = f.At, cmp.Or(s.since, f.At)
@@ -155,27 +155,27 @@ func (e *evidence) refused(s *Suspect, f Refusal) Ruling {
 	if f.Denied && f.At.Sub(s.since) < deniedGrace {
 		strike, s.inherited = false, false
 	}
-	if first && ambiguous && !f.Doubted {
-		e.inARow++
+	if first && ambiguous && !f.Demoted {
+		e.refusedInARow++
 	}
 	s.last, s.calls, s.unprepared = f.At, f.Calls, f.Cause == CauseUnprepared
-	s.ambiguous, s.passedOver = s.ambiguous || ambiguous, s.passedOver || witnessed
+	s.ambiguous, s.othersAccepted = s.ambiguous || ambiguous, s.othersAccepted || witnessed
 	if strike && e.strike(s, f.At) {
-		return Ruling{Step: StepAttempt}
+		return Decision{Step: StepAttempt}
 	}
 
-	r := Ruling{Down: f.Cause == CauseDestination}
-	if ambiguous && !f.Heard && !s.passedOver && !f.Doubted {
-		r.Down = f.Cause == CauseSilence || e.inARow >= downAfter || !first && !f.Busy
+	r := Decision{Down: f.Cause == CauseDestination}
+	if ambiguous && !f.OthersAnswered && !s.othersAccepted && !f.Demoted {
+		r.Down = f.Cause == CauseTimeout || e.refusedInARow >= downAfter || !first && !f.OthersWaiting
 	}
-	if s.inherited && ambiguous && !r.Down && !f.Down && (first || f.Busy || witnessed) {
-		return Ruling{Step: StepLater} // if it were parked, the run would end without a strike
+	if s.inherited && ambiguous && !r.Down && !f.Down && (first || f.OthersWaiting || witnessed) {
+		return Decision{Step: StepLater} // if it were parked, the run would end without a strike
 	}
 	patience := parkAnyAfter
 	if f.Cause == CauseAmbiguous {
 		patience = parkAmbiguousAfter
 	}
-	aside := ambiguous && !first && (s.passedOver || !r.Down && !f.Down)
+	aside := ambiguous && !first && (s.othersAccepted || !r.Down && !f.Down)
 	if aside || s.unprepared || s.parked || f.At.Sub(s.first) >= patience {
 		r.Step, r.Wait = StepPark, s.park()
 	}
@@ -190,7 +190,7 @@ func (e *evidence) strike(s *Suspect, now time.Time) bool {
 		needed = 1
 	}
 	s.inherited = false
-	if s.strikes-s.spent < needed+strikesPerFluke*e.flakiness(now) {
+	if s.strikes-s.spent < needed+strikesPerFlakiness*e.flakinessNow(now) {
 		return false
 	}
 	s.spent, s.waits = s.strikes, 0
@@ -201,7 +201,7 @@ func (e *evidence) strike(s *Suspect, now time.Time) bool {
 func (s *Suspect) park() time.Duration {
 	s.parked = true
 	wait := min(suspectWait<<s.waits, suspectWaitMax)
-	if wait < suspectWaitMax && (s.passedOver || s.unprepared) {
+	if wait < suspectWaitMax && (s.othersAccepted || s.unprepared) {
 		s.waits++
 	}
 	return wait

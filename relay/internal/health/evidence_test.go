@@ -64,23 +64,23 @@ func TestEvidence(t *testing.T) {
 			}
 			switch word {
 			case "+":
-				e.passed(nil, calls, now)
+				e.accepted(nil, calls, now)
 			case "<":
-				e.passed(nil, 1, now)
+				e.accepted(nil, 1, now)
 			case "=":
-				e.passed(nil, s.calls, now)
+				e.accepted(nil, s.calls, now)
 			case "p":
-				e.passed(&s, calls, now)
+				e.accepted(&s, calls, now)
 				s = Suspect{}
 			case "i":
 				s = *Inherit(now, true)
 			case "f":
-				e.passed(&Suspect{ambiguous: true}, calls, now)
+				e.accepted(&Suspect{ambiguous: true}, calls, now)
 			default:
 				has := func(letter string) bool { return strings.Contains(word[1:], letter) }
 				got = append(got, describeRuling(e.refused(&s, Refusal{
-					Cause: map[byte]Cause{'?': CauseAmbiguous, 't': CauseSilence, '!': CauseDestination, 'u': CauseUnprepared}[word[0]],
-					At:    now, Calls: calls, Alone: !has("c"), Heard: has("h"), Busy: has("b"), Down: has("d"), Denied: has("x"),
+					Cause: map[byte]Cause{'?': CauseAmbiguous, 't': CauseTimeout, '!': CauseDestination, 'u': CauseUnprepared}[word[0]],
+					At:    now, Calls: calls, Alone: !has("c"), OthersAnswered: has("h"), OthersWaiting: has("b"), Down: has("d"), Denied: has("x"),
 				})))
 			}
 		}
@@ -90,7 +90,7 @@ func TestEvidence(t *testing.T) {
 	}
 }
 
-func describeRuling(r Ruling) string {
+func describeRuling(r Decision) string {
 	switch {
 	case r.Step == StepAttempt:
 		return "attempt"
@@ -110,7 +110,7 @@ func TestManyRefusalsInARowMeanAnOutage(t *testing.T) {
 	var e evidence
 	for range 2 {
 		for i := 1; i <= downAfter; i++ {
-			if r := e.refused(&Suspect{}, Refusal{Cause: CauseAmbiguous, At: time.Now(), Busy: true}); r.Down != (i == downAfter) {
+			if r := e.refused(&Suspect{}, Refusal{Cause: CauseAmbiguous, At: time.Now(), OthersWaiting: true}); r.Down != (i == downAfter) {
 				t.Errorf("refusal %d: %+v", i, r)
 			}
 		}
@@ -124,10 +124,10 @@ func TestOnlyFirstAmbiguousRefusalsCountInARow(t *testing.T) {
 	now := time.Now()
 	e.refused(&s, Refusal{Cause: CauseAmbiguous, At: now})
 	e.refused(&s, Refusal{Cause: CauseAmbiguous, At: now})
-	e.refused(&Suspect{}, Refusal{Cause: CauseAmbiguous, At: now, Doubted: true})
+	e.refused(&Suspect{}, Refusal{Cause: CauseAmbiguous, At: now, Demoted: true})
 	e.refused(&Suspect{}, Refusal{Cause: CauseUnprepared, At: now})
-	if e.inARow != 1 {
-		t.Errorf("%d refusals count, want 1", e.inARow)
+	if e.refusedInARow != 1 {
+		t.Errorf("%d refusals count, want 1", e.refusedInARow)
 	}
 }
 
@@ -159,7 +159,7 @@ func TestSuspectRemembersItsRefusals(t *testing.T) {
 }
 
 func TestSuspectWaitDoesNotOverflow(t *testing.T) {
-	s := Suspect{passedOver: true}
+	s := Suspect{othersAccepted: true}
 	for i := range 100 {
 		if wait := s.park(); wait < suspectWait || wait > suspectWaitMax {
 			t.Fatalf("wait %d is %v", i, wait)

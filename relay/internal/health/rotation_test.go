@@ -30,7 +30,7 @@ func TestProbesRotateOverTenantsAndPositions(t *testing.T) {
 		{"a clear answer makes all tenants equal", "rb ra +", "a:newest b:newest c:newest"},
 		{"the next outage begins anew", "b a up", "a:newest b:newest c:newest"},
 	} {
-		f := tripped(doubtful)
+		f := tripped(unconfirmed)
 		for word := range strings.FieldsSeq(c.story) {
 			event, tenant := word[:len(word)-1], word[len(word)-1:]
 			switch {
@@ -64,7 +64,7 @@ func describeTurns(d *Destination) string {
 }
 
 func TestOverlappingProbesSkipNoPosition(t *testing.T) {
-	f := tripped(doubtful)
+	f := tripped(unconfirmed)
 	first, second := f.begin(ProbeTenant, Choice{At: Newest}), f.begin(ProbeCheck, Choice{At: Newest})
 	f.ProbeFailed(first, ambiguous, f.now)
 	f.ProbeFailed(second, ambiguous, f.now)
@@ -82,7 +82,7 @@ func TestTenantKeepsItsTurnIfTheDestinationHasNotSeenItsMessage(t *testing.T) {
 }
 
 func TestSuspectsAreRetriedFromBothEnds(t *testing.T) {
-	f := tripped(doubtful)
+	f := tripped(unconfirmed)
 	for _, want := range []Position{Newest, Oldest, Newest} {
 		if got := f.SuspectPosition(); got != want {
 			t.Fatalf("%s, want %s", positionNames[got], positionNames[want])

@@ -8,21 +8,21 @@ import (
 
 // selective returns a destination that has accepted a message after it refused others.
 func selective() *fixture {
-	f := tripped(doubtful)
-	f.Passed(nil, 1, f.now)
+	f := tripped(unconfirmed)
+	f.Accepted(nil, 1, f.now)
 	f.Recovered(false)
 	return f
 }
 
 // A story begins with a selective destination. Each word is one event:
 //
-//	o+ o-  the oldest doubted messages get through, or are refused
+//	o+ o-  the oldest demoted messages get through, or are refused
 //	s+ s-  the same for the scout
 //	new, suspect  the breaker opens in doubt, and such a message closes it
 //	certain       the breaker opens for certain, and a new message closes it
 //
 // The result says what the scout does after each event, or that the doubt is over.
-func TestDoubtAndItsScout(t *testing.T) {
+func TestSelectiveDestinationAndItsBacklogProbe(t *testing.T) {
 	for _, c := range []struct{ name, story, want string }{
 		{"the oldest end the doubt", "o+", "over"},
 		{"each refusal takes one more success", "o- o+ o+", "newest newest over"},
@@ -41,14 +41,14 @@ func TestDoubtAndItsScout(t *testing.T) {
 		for word := range strings.FieldsSeq(c.story) {
 			switch word {
 			case "o+", "o-":
-				f.TriedDoubted(word == "o-")
+				f.DemotedCallEnded(word == "o-")
 			case "s+", "s-":
-				f.Scouted(word == "s-")
+				f.BacklogProbeEnded(word == "s-")
 			default:
 				f.Trip(Outage{Certain: word == "certain"}, f.now)
 				f.Recovered(word == "suspect")
 			}
-			got = append(got, describeScout(&f.Destination))
+			got = append(got, describeBacklogProbe(&f.Destination))
 		}
 		if got := strings.Join(got, " "); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
@@ -56,8 +56,8 @@ func TestDoubtAndItsScout(t *testing.T) {
 	}
 }
 
-func describeScout(d *Destination) string {
-	at, ready := d.Scout()
+func describeBacklogProbe(d *Destination) string {
+	at, ready := d.NextBacklogProbe()
 	switch {
 	case ready:
 		return positionNames[at]
@@ -67,24 +67,24 @@ func describeScout(d *Destination) string {
 	return "over"
 }
 
-func TestDoubtedMessagesDoNotOpenTheBreaker(t *testing.T) {
+func TestDemotedMessagesDoNotOpenTheBreaker(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		f       *fixture
 		after   time.Duration // since a message got through
-		doubted []bool        // for each refusal
+		demoted []bool        // for each refusal
 		down    bool
 	}{
-		{"doubted", selective(), selectiveLifetime - 1, []bool{true}, false},
-		{"doubted before it was parked", selective(), 0, []bool{true, false}, false},
-		{"not doubted", selective(), 0, []bool{false}, true},
+		{"demoted", selective(), selectiveLifetime - 1, []bool{true}, false},
+		{"demoted before it was parked", selective(), 0, []bool{true, false}, false},
+		{"not demoted", selective(), 0, []bool{false}, true},
 		{"nothing got through for long", selective(), selectiveLifetime, []bool{true}, true},
 		{"the doubt is over", working(), 0, []bool{true}, true},
 	} {
-		c.f.Passed(nil, 1, c.f.now)
+		c.f.Accepted(nil, 1, c.f.now)
 		var s Suspect
-		for _, doubted := range c.doubted {
-			r := c.f.Refused(&s, Refusal{Cause: CauseSilence, At: c.f.now.Add(c.after), Calls: 2, Doubted: doubted})
+		for _, demoted := range c.demoted {
+			r := c.f.Refused(&s, Refusal{Cause: CauseTimeout, At: c.f.now.Add(c.after), Calls: 2, Demoted: demoted})
 			if r.Down != c.down {
 				t.Errorf("%s: %+v", c.name, r)
 			}
@@ -92,20 +92,20 @@ func TestDoubtedMessagesDoNotOpenTheBreaker(t *testing.T) {
 	}
 }
 
-func TestSecondBurstBringsTheDoubtBack(t *testing.T) {
-	f := tripped(doubtful)
+func TestSecondBurstMakesTheDestinationSelectiveAgain(t *testing.T) {
+	f := tripped(unconfirmed)
 	f.Recovered(false)
-	f.TriedDoubted(true)
+	f.DemotedCallEnded(true)
 	for f.Selective() {
-		f.TriedDoubted(false)
+		f.DemotedCallEnded(false)
 	}
-	f.TriedDoubted(true)
+	f.DemotedCallEnded(true)
 	if !f.Selective() {
 		t.Error("the second burst counts as an outage")
 	}
 	f.Trip(certain, f.now)
 	f.Recovered(false)
-	f.TriedDoubted(true)
+	f.DemotedCallEnded(true)
 	if f.Selective() {
 		t.Error("the burst is remembered after a later outage")
 	}

@@ -61,7 +61,7 @@ func (b *StoreBackoff) Do(ctx context.Context, ask func() error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if b.Away() {
+	if b.Unavailable() {
 		select {
 		case b.turn <- struct{}{}:
 			defer func() { <-b.turn }()
@@ -120,8 +120,8 @@ func (b *StoreBackoff) Answered() {
 	}
 }
 
-// Away reports whether the latest request has failed.
-func (b *StoreBackoff) Away() bool {
+// Unavailable reports whether the latest request has failed.
+func (b *StoreBackoff) Unavailable() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.failures > 0

@@ -60,8 +60,8 @@ func TestWhichErrorsMeanThatTheStoreIsAway(t *testing.T) {
 				return step.err
 			})
 			cancel()
-			if err != step.err || b.Away() != step.away || b.Failures() != step.failures {
-				t.Errorf("step %d, %+v: error %v, away %v, %d failures", i, step, err, b.Away(), b.Failures())
+			if err != step.err || b.Unavailable() != step.away || b.Failures() != step.failures {
+				t.Errorf("step %d, %+v: error %v, away %v, %d failures", i, step, err, b.Unavailable(), b.Failures())
 			}
 		}
 	})

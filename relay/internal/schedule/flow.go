@@ -12,7 +12,7 @@ const (
 	Live    Class = iota
 	Retry         // retried or snoozed
 	Replay        // sent before
-	Doubted       // waited behind a burst of refusals
+	Demoted       // waited behind a burst of refusals
 	Suspect       // published one at a time
 	Classes
 )

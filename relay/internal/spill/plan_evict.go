@@ -1,0 +1,280 @@
+package spill
+
+import (
+	"slices"
+	"time"
+
+	"github.com/postrider/postrider/relay/internal/schedule"
+)
+
+const (
+	// A slow key is evicted even while all calls are busy if it has one of so many parts of the memory. The
+	// second number holds where other destinations or tenants compete for it.
+	hotPart, competingHotPart = 16, 128
+	// crowdDepth is the average number of slots per key from which followers, and not keys, fill the memory.
+	crowdDepth = 4
+)
+
+// Keys is the Usage of a route whose memory is full. Its moves defer followers.
+type Keys struct {
+	Rows     []Key // the keys with at least MinEvicted messages
+	Total    int   // all keys in memory
+	Deferred int   // keys that have a List
+}
+
+// Key is the first message of a key in memory, with its followers.
+type Key struct {
+	To    *Target
+	Slots int
+	Since time.Time // when the first was read
+}
+
+func (u Keys) plan(l Limits, now time.Time) (moves []Move) {
+	crowded := u.crowded(l, now)
+	var rows, demands []int
+	for i, k := range u.Rows {
+		readingHelps := k.To.Siblings || !k.To.Unavailable || k.To.Searching
+		if readingHelps && (crowded || k.isHot(l, now)) {
+			rows, demands = append(rows, i), append(demands, k.Slots)
+		}
+	}
+	share := schedule.FairShare(demands, l.Shared())
+	for _, i := range rows {
+		if Exceeds(u.Rows[i].Slots, share) {
+			moves = append(moves, Move{Defer, i, share})
+		}
+	}
+	return moves
+}
+
+// isHot reports whether the key alone is in the way of others.
+func (k Key) isHot(l Limits, now time.Time) bool {
+	switch {
+	case now.Sub(k.Since) <= l.Patience():
+		return false
+	case k.To.Underused:
+		return true
+	case k.To.competes(l):
+		return k.Slots > l.Slots/competingHotPart
+	}
+	return k.Slots > l.Slots/hotPart
+}
+
+// crowded reports whether keys that outnumber the calls fill the memory with their followers. Once more keys
+// are deferred than there are calls, it is known that further followers would wait long, too.
+func (u Keys) crowded(l Limits, now time.Time) bool {
+	if u.Deferred > l.Calls {
+		return true
+	}
+	slots, slow := 0, false
+	for _, k := range u.Rows {
+		slots += k.Slots
+		if !k.To.Unavailable && now.Sub(k.Since) > l.crowdPatience() {
+			slow = true
+		}
+	}
+	return slow && slots >= crowdDepth*u.Total
+}
+
+// Line is the messages of one flow that wait for a destination on one shard.
+type Line struct {
+	To    *Target
+	Flow  schedule.Flow
+	Slots int
+	Since time.Time // when the first was read
+}
+
+// Lines is the Usage of a route whose memory is full. Its moves defer messages with their followers.
+type Lines []Line
+
+func (u Lines) plan(l Limits, now time.Time) []Move {
+	rows := u.slow(l, now.Add(-l.Patience()))
+	if u.crowded(rows, l, now) {
+		return u.planFlows(rows, l)
+	}
+	return u.divide(rows, l.Shared(), Defer)
+}
+
+// slow returns the rows that may be evicted, and have waited since before the given time.
+func (u Lines) slow(l Limits, before time.Time) (rows []int) {
+	for i, line := range u {
+		if line.Since.Before(before) && line.To.mayEvict(line.Flow.Class, l) {
+			rows = append(rows, i)
+		}
+	}
+	return rows
+}
+
+// divide gives each of the rows a fair share of the room.
+func (u Lines) divide(rows []int, room int, kind Kind) (moves []Move) {
+	demands := make([]int, len(rows))
+	for n, i := range rows {
+		demands[n] = u[i].Slots
+	}
+	share := schedule.FairShare(demands, room)
+	for _, i := range rows {
+		if Exceeds(u[i].Slots, share) {
+			moves = append(moves, Move{kind, i, share})
+		}
+	}
+	return moves
+}
+
+// crowded reports whether the lines to a slow destination are too many to have a share each.
+func (u Lines) crowded(rows []int, l Limits, now time.Time) bool {
+	return len(rows) > l.MaxLines() && slices.ContainsFunc(rows, func(i int) bool {
+		return !u[i].To.Unavailable && now.Sub(u[i].Since) > l.crowdPatience()
+	})
+}
+
+// planFlows gives each flow one share for all its shards. The oldest lines keep it, and the others become empty.
+func (u Lines) planFlows(rows []int, l Limits) (moves []Move) {
+	type owner struct {
+		to   *Target
+		flow schedule.Flow
+	}
+	totals := map[owner]int{}
+	for _, i := range rows {
+		totals[owner{u[i].To, u[i].Flow}] += u[i].Slots
+	}
+	demands := make([]int, 0, len(totals))
+	for _, slots := range totals {
+		demands = append(demands, slots)
+	}
+	share := schedule.FairShare(demands, l.Shared())
+
+	slices.SortStableFunc(rows, func(a, b int) int { return u[a].Since.Compare(u[b].Since) })
+	kept := map[owner]int{}
+	for _, i := range rows {
+		o := owner{u[i].To, u[i].Flow}
+		keep := min(u[i].Slots, share-kept[o])
+		kept[o] += keep
+		if keep < u[i].Slots && totals[o] > withTolerance(share) {
+			moves = append(moves, Move{Defer, i, keep})
+		}
+	}
+	return moves
+}
+
+// ReturnedLines is the Usage of one shard, whose Slots count only messages that were parked before. A lease hands
+// out only so many of them, so the retries of other flows would wait behind them in the store, even if the
+// memory has room. Its moves park them again.
+type ReturnedLines []Line
+
+func (u ReturnedLines) plan(l Limits, now time.Time) []Move {
+	lines := Lines(u)
+	rows := slices.DeleteFunc(lines.slow(l, now.Add(-slowAfter)), func(i int) bool { return u[i].To.Unavailable })
+	return lines.divide(rows, l.ReturnedRoom(), Park)
+}
+
+const (
+	// keptForProbes is how many messages of an unavailable destination stay in memory, if there is room.
+	keptForProbes = 10
+	// outagePart is the part of the memory that unavailable destinations may take. So a short outage causes no writes.
+	outagePart = 4
+)
+
+// Outages is the Usage of the unavailable destinations of a route with several. Their messages are parked, so
+// that operators see the error. Its one move applies to each of them.
+type Outages struct {
+	Stuck      int   // destinations that are unavailable or slow
+	Waiting    int   // messages in memory
+	Longest    int   // those of the destination with the most
+	Bytes      int64 // their size
+	Returned   int   // parked messages in memory, on one shard and for any destination
+	MemoryFull bool
+	// SearchFailed means that destinations in doubt keep too much memory after an eviction.
+	SearchFailed bool
+}
+
+// SparesUnconfirmed reports whether the destinations are left out whose messages may be the cause of their outage. Their
+// backlog is deferred instead, which lets probes choose from all of it. It is parked only if it would still keep
+// other destinations from the memory, or from their parked messages.
+func (u Outages) SparesUnconfirmed(l Limits) bool { return !u.SearchFailed && !u.fillsWindow(l) }
+
+// fillsWindow is about the parked messages that a lease hands out.
+func (u Outages) fillsWindow(l Limits) bool { return u.Returned > l.Page/8 }
+
+func (u Outages) plan(l Limits, _ time.Time) []Move {
+	fillsMemory := u.Waiting > l.Slots/outagePart || u.Bytes > l.Bytes/outagePart
+	fillsWindow := u.Longest > keptForProbes && u.fillsWindow(l)
+	if u.Waiting > 0 && (u.MemoryFull || fillsMemory || fillsWindow) {
+		return []Move{{Kind: Park, Slots: min(l.Slots/outagePart/u.Stuck, keptForProbes)}}
+	}
+	return nil
+}
+
+// Scattered is the Usage of one shard after a settle. If its deferred messages lie among sent ones, its moves
+// park the most scattered lists.
+type Scattered struct {
+	Lists     []*List
+	Fragments int // ranges of unsettled numbers
+	Parkable  int // messages
+}
+
+// IsScattered reports whether so many ranges of unsettled numbers may be worth a Scattered plan.
+func (l Limits) IsScattered(fragments int) bool { return fragments >= l.Fragments }
+
+func (u Scattered) plan(Limits, time.Time) (moves []Move) {
+	parkable := u.Parkable
+	for i, list := range u.Lists {
+		cost := list.Len()
+		if list.Owner.Key != "" {
+			cost = 0 // blocked messages take no memory
+		}
+		if cost > parkable || list.Owner.Class == schedule.Suspect {
+			continue
+		}
+		halfOfAverage := 2*list.Ranges()*len(u.Lists) >= u.Fragments
+		if halfOfAverage {
+			moves = append(moves, Move{Kind: Park, Row: i})
+			parkable -= cost
+		}
+	}
+	return moves
+}
+
+// Arrival describes a message that is about to join its flow's line.
+type Arrival struct {
+	Origin    Origin
+	WasParked bool // it comes from the parked messages, and was not just scheduled
+	MayProbe  bool // it is doubted and was reloaded, perhaps for a probe
+
+	FlowParked   bool // messages of its flow wait for a recall
+	FlowDeferred bool
+	// ReturnedAt reports whether the message so many places before the end of the line was parked before.
+	ReturnedAt func(back int) bool
+	Groups     int // on the shard, that wait for a recall
+}
+
+// Parks reports whether the message joins the parked ones of its flow instead. Unlike Plan, it runs for
+// single messages.
+func (a Arrival) Parks(l Limits) bool {
+	switch {
+	case a.WasParked:
+		return a.Origin != OnRequest && a.FlowParked && a.ReturnedAt(l.returnedQuota(a.Groups))
+	case a.Origin == ForParking:
+		return true
+	case a.MayProbe:
+		return false
+	}
+	return a.FlowParked && !a.FlowDeferred
+}
+
+const (
+	// Parked messages also come back by themselves, in case no relay recalls them. Their waits are chosen so that
+	// about backPerSecond come back per second and destination.
+	backPerSecond = 100
+	MinWait       = time.Second
+	// MaxWait is the longest wait without a recall, and maxWaitForRecall that with one.
+	MaxWait, maxWaitForRecall = time.Minute, 10 * time.Minute
+)
+
+// Wait returns how long a message stays in the store by itself, if so many others are parked with it.
+func Wait(others int, recallable bool) time.Duration {
+	limit := MaxWait
+	if recallable {
+		limit = maxWaitForRecall
+	}
+	return min(max(time.Duration(others)*time.Second/backPerSecond, MinWait), limit)
+}
