@@ -117,7 +117,7 @@ func (e *engine) addUnnumbered(ctx context.Context, tx *sql.Tx, s *admin.Status)
 		}
 	}
 	var counted int64
-	query := fmt.Sprintf(unnumberedSQL, e.numberer.window.Load().oldestSQL("topic, created_at", mostUnnumbered))
+	query := fmt.Sprintf(unnumberedSQL, e.sequencer.window.Load().oldestSQL("topic, created_at", mostUnnumbered))
 	return sqltx.EachRow(ctx, tx, query, nil, func(scan func(...any) error) error {
 		var topic string
 		var n, age, newestAge int64

@@ -50,7 +50,7 @@ func (e *engine) lockFindings(caller context.Context, status *admin.Status) []ad
 	type suspect struct{ what, route, row string }
 	var suspects []suspect
 	now := status.At
-	query := fmt.Sprintf(overdueSQL, e.numberer.window.Load().oldestSQL("created_at", 1))
+	query := fmt.Sprintf(overdueSQL, e.sequencer.window.Load().oldestSQL("created_at", 1))
 	_ = sqltx.EachRow(ctx, e.db, query, []any{now.UnixMicro(), now.UnixMicro()}, func(scan func(...any) error) error {
 		var s suspect
 		err := scan(&s.what, &s.route, &s.row)
@@ -182,7 +182,7 @@ func (e *engine) snapshotFindings(ctx context.Context, now time.Time) []admin.Fi
 // scanExceeds tries twice, because a busy server can delay any statement.
 func (e *engine) scanExceeds(ctx context.Context, limit time.Duration) bool {
 	for range 2 {
-		if _, slow, _ := e.numberer.probeScan(ctx, limit); !slow {
+		if _, slow, _ := e.sequencer.probeScan(ctx, limit); !slow {
 			return false
 		}
 	}

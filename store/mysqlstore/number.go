@@ -15,9 +15,9 @@ import (
 	"github.com/postrider/postrider/store/internal/sqlstore"
 )
 
-// numberer moves committed messages from postrider_outbox to the message tables, and gives them
+// sequencer moves committed messages from postrider_outbox to the message tables, and gives them
 // their numbers. docs/design/mysql.md says why. It is safe for concurrent use, also by several processes.
-type numberer struct {
+type sequencer struct {
 	db      *sql.DB // with multiStatements, at READ COMMITTED
 	shards  int
 	origins *origins
@@ -33,11 +33,11 @@ const (
 	// newestSQL has no WHERE, so that every plan stops at the first committed row.
 	newestSQL = `SELECT arrival FROM postrider_outbox ORDER BY arrival DESC LIMIT 1`
 
-	// peekSQL is one statement, so a message that another numberer moves meanwhile shows in one of the columns.
+	// peekSQL is one statement, so a message that another sequencer moves meanwhile shows in one of the columns.
 	// Without a counter it has no row, but then the pass goes on anyway.
 	peekSQL = `SELECT shard, last_seq, (%s) IS NOT NULL AS waiting FROM postrider_counter`
 
-	// catchUpPause is how long catchUp leaves the work to another numberer.
+	// catchUpPause is how long catchUp leaves the work to another sequencer.
 	catchUpPause = 10 * time.Millisecond
 
 	// codeStatementBinlog is ER_BINLOG_STMT_MODE_AND_ROW_ENGINE on both servers.
@@ -45,8 +45,8 @@ const (
 )
 
 // pass numbers at most one batch. It returns each shard's last committed number, and how many
-// messages it has moved. It moves none while another numberer is at work.
-func (n *numberer) pass(ctx context.Context) (last []int64, moved int, err error) {
+// messages it has moved. It moves none while another sequencer is at work.
+func (n *sequencer) pass(ctx context.Context) (last []int64, moved int, err error) {
 	var seen shardCounters
 	waiting := n.busy.Swap(false)
 	if !waiting {
@@ -75,11 +75,11 @@ func (n *numberer) pass(ctx context.Context) (last []int64, moved int, err error
 
 // takeRest returns how long to pause after the last pass. A list is slow if it passes many uncommitted or
 // deleted rows. Without a pause, a few messages would occupy a core of the server. See also gatherPause.
-func (n *numberer) takeRest() time.Duration { return time.Duration(n.rest.Swap(0)) }
+func (n *sequencer) takeRest() time.Duration { return time.Duration(n.rest.Swap(0)) }
 
 // peek reads the counters, and whether a message waits for its number. It locks nothing.
 // It checks the counters against the other tables at first, and when one has gone back.
-func (n *numberer) peek(ctx context.Context) (seen shardCounters, waiting bool, err error) {
+func (n *sequencer) peek(ctx context.Context) (seen shardCounters, waiting bool, err error) {
 	seen = newShardCounters(n.shards)
 	trusted := n.trusted.Load()
 	err = n.readWindow(ctx, n.db, func(w *window) string {
@@ -92,7 +92,7 @@ func (n *numberer) peek(ctx context.Context) (seen shardCounters, waiting bool, 
 }
 
 // catchUp returns when every message that was committed before the call has a number.
-func (n *numberer) catchUp(ctx context.Context) error {
+func (n *sequencer) catchUp(ctx context.Context) error {
 	newest, err := n.newestArrival(ctx)
 	for oldest := newest; err == nil && oldest <= newest; oldest, err = n.oldestArrival(ctx) {
 		_, moved, err := n.pass(ctx)
@@ -110,7 +110,7 @@ func (n *numberer) catchUp(ctx context.Context) error {
 }
 
 // oldestArrival returns sql.ErrNoRows if no message waits.
-func (n *numberer) oldestArrival(ctx context.Context) (int64, error) {
+func (n *sequencer) oldestArrival(ctx context.Context) (int64, error) {
 	var oldest sql.NullInt64
 	err := n.readWindow(ctx, n.db, func(w *window) string { return w.oldestSQL("arrival", 1) }, scanInto(&oldest))
 	if err == nil && !oldest.Valid {
@@ -120,7 +120,7 @@ func (n *numberer) oldestArrival(ctx context.Context) (int64, error) {
 }
 
 // newestArrival returns an arrival that no waiting message exceeds, or sql.ErrNoRows.
-func (n *numberer) newestArrival(ctx context.Context) (newest int64, err error) {
+func (n *sequencer) newestArrival(ctx context.Context) (newest int64, err error) {
 	if n.window.Load() != nil { // a descending scan would not stop at its edge
 		table, err := n.describeOutbox(ctx)
 		return table.nextArrival, err
@@ -139,10 +139,10 @@ const (
 	stalledAfter = 3
 )
 
-// watch runs the numberer, and tells all leases of a Store about new numbers. So waiting costs the
+// watch runs the sequencer, and tells all leases of a Store about new numbers. So waiting costs the
 // same for any number of leases.
 type watch struct {
-	numberer   *numberer
+	sequencer  *sequencer
 	generation *atomic.Int64 // of the pool; the numbers of two servers cannot be compared
 	silence    *sqlstore.Silence
 	start      func() // does nothing after its first call
@@ -155,8 +155,8 @@ type watch struct {
 	err      error
 }
 
-func newWatch(n *numberer, generation *atomic.Int64) *watch {
-	w := &watch{numberer: n, generation: generation, silence: sqlstore.NewSilence()}
+func newWatch(n *sequencer, generation *atomic.Int64) *watch {
+	w := &watch{sequencer: n, generation: generation, silence: sqlstore.NewSilence()}
 	for shard := range n.shards {
 		w.outdated = append(w.outdated, make(chan struct{}))
 		w.versions = append(w.versions, sqlstore.LogVersion{Outdated: w.outdated[shard]})
@@ -169,12 +169,12 @@ func newWatch(n *numberer, generation *atomic.Int64) *watch {
 }
 
 func (w *watch) run(ctx context.Context) {
-	surveys, took := surveyor{numberer: w.numberer}, passTimeout
+	surveys, took := surveyor{sequencer: w.sequencer}, passTimeout
 	for pause := time.Duration(0); ctx.Err() == nil; {
 		surveys.step(ctx, took)
 		began, generation := time.Now(), w.generation.Load()
 		bounded, cancel := context.WithTimeout(ctx, passTimeout)
-		last, moved, err := w.numberer.pass(bounded)
+		last, moved, err := w.sequencer.pass(bounded)
 		cancel()
 		took = time.Since(began)
 		grown := w.note(generation, last, err)
@@ -194,7 +194,7 @@ func (w *watch) run(ctx context.Context) {
 			// Even a pass that finds nothing can be slow. It must not occupy the server.
 			pause = max(min(pause*3/2, longest), minPause, min(2*took, time.Second))
 		}
-		if rest := max(pause, w.numberer.takeRest()); rest > 0 {
+		if rest := max(pause, w.sequencer.takeRest()); rest > 0 {
 			select {
 			case <-time.After(rest):
 			case <-broken:

@@ -60,7 +60,7 @@ const (
 )
 
 // numberBatch moves one batch in one transaction, and repairs the counters. It returns them as they are afterwards.
-func (n *numberer) numberBatch(ctx context.Context, lockSQL string) (seen shardCounters, moved int, err error) {
+func (n *sequencer) numberBatch(ctx context.Context, lockSQL string) (seen shardCounters, moved int, err error) {
 	tx, err := n.db.BeginTx(ctx, nil)
 	if err != nil {
 		return seen, 0, err
@@ -91,7 +91,7 @@ func (n *numberer) numberBatch(ctx context.Context, lockSQL string) (seen shardC
 	} else if len(batch.all) >= busyBatch && !backlog {
 		n.rest.Store(int64(gatherPause))
 	}
-	// If a counter has changed, another numberer has moved rows of the list. A restored counter is 0.
+	// If a counter has changed, another sequencer has moved rows of the list. A restored counter is 0.
 	if !locked || !slices.EqualFunc(before.stored, seen.stored, func(a, b int64) bool { return max(a, 0) == max(b, 0) }) {
 		next = min(batch.nextLimit(), usualBatch)
 		return seen, 0, nil

@@ -87,7 +87,7 @@ func TestNumberingPassesPreparedTransactions(t *testing.T) {
 }
 
 // At REPEATABLE READ, MySQL turns the lock of the undone row into a lock of the gap. That stops
-// other producers, as the guarantees say. It must not stop the numberer.
+// other producers, as the guarantees say. It must not stop the sequencer.
 func TestNumberingAfterRollbackToSavepoint(t *testing.T) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) {
 		config := mysqltest.Database(t, f)
@@ -124,7 +124,7 @@ func TestNumberingBySeveralRelaysKeepsTheOrder(t *testing.T) {
 		r := newNumberRig(t, config, shards)
 		var producing, numbering errgroup.Group
 		var produced atomic.Bool
-		for _, n := range []*numberer{r.numberer, r.numberer, r.another()} {
+		for _, n := range []*sequencer{r.sequencer, r.sequencer, r.another()} {
 			numbering.Go(func() (err error) {
 				for err == nil && !produced.Load() {
 					_, _, err = n.pass(r.ctx)

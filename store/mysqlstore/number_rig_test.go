@@ -14,9 +14,9 @@ import (
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
 )
 
-// numberRig is a migrated database with a numberer. Nothing runs in the background.
+// numberRig is a migrated database with a sequencer. Nothing runs in the background.
 type numberRig struct {
-	*numberer
+	*sequencer
 	t      *testing.T
 	ctx    context.Context
 	config *mysql.Config
@@ -27,7 +27,7 @@ func newNumberRig(t *testing.T, config *mysql.Config, shards int) *numberRig {
 	t.Helper()
 	r := &numberRig{t: t, ctx: t.Context(), config: config, app: mysqltest.Open(t, config)}
 	r.must(Migrate(r.ctx, r.app, Options{Shards: shards}))
-	r.numberer = r.another()
+	r.sequencer = r.another()
 	return r
 }
 
@@ -36,8 +36,8 @@ func onEachServer(t *testing.T, test func(*testing.T, *numberRig)) {
 	mysqltest.Each(t, func(t *testing.T, f mysqltest.Flavor) { test(t, newNumberRig(t, mysqltest.Database(t, f), 1)) })
 }
 
-// another returns the numberer of another relay.
-func (r *numberRig) another() *numberer { return r.open(r.config).numberer }
+// another returns the sequencer of another relay.
+func (r *numberRig) another() *sequencer { return r.open(r.config).sequencer }
 
 func (r *numberRig) open(config *mysql.Config) *engine {
 	s, err := Open(r.ctx, config)

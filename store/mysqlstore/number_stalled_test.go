@@ -42,7 +42,7 @@ func (r *numberRig) stall(seconds int64) (wake func() error) {
 	})
 	e.connector.patience.Store(seconds)
 	go func() {
-		_, _, err := e.numberer.pass(r.ctx)
+		_, _, err := e.sequencer.pass(r.ctx)
 		ended <- err
 	}()
 	select {
@@ -55,7 +55,7 @@ func (r *numberRig) stall(seconds int64) (wake func() error) {
 	return wake
 }
 
-func TestStalledNumbererBlocksNoProducer(t *testing.T) {
+func TestStalledSequencerBlocksNoProducer(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *numberRig) {
 		run, _ := r.session()
 		run(put("first"), "BEGIN", put("undone"), "ROLLBACK", put("second"))
@@ -71,7 +71,7 @@ func TestStalledNumbererBlocksNoProducer(t *testing.T) {
 	})
 }
 
-func TestServerEndsAStalledNumberer(t *testing.T) {
+func TestServerEndsAStalledSequencer(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *numberRig) {
 		t.Parallel()
 		run, _ := r.session()
@@ -89,11 +89,11 @@ func TestServerEndsAStalledNumberer(t *testing.T) {
 func TestNumberingSparesTheServer(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *numberRig) {
 		var requests int
-		r.numberer = r.openWatched(func(request string) {
+		r.sequencer = r.openWatched(func(request string) {
 			if requests++; strings.Contains(request, batchColumns) {
 				time.Sleep(2 * slowList) // as behind an old snapshot
 			}
-		}).numberer
+		}).sequencer
 		run, _ := r.session()
 		run(put(slices.Repeat([]string{"x"}, usualBatch+1)...))
 		var last int64

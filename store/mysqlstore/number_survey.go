@@ -40,7 +40,7 @@ func (w *window) oldestSQL(columns string, limit int64) string {
 
 // readWindow is readResults for statements that depend on the window. After a restart or a failover,
 // it forgets the window and reads the whole table.
-func (n *numberer) readWindow(ctx context.Context, q sqltx.Querier, statements func(*window) string, readers ...rowReader) error {
+func (n *sequencer) readWindow(ctx context.Context, q sqltx.Querier, statements func(*window) string, readers ...rowReader) error {
 	if w := n.window.Load(); w != nil {
 		if err := n.readAt(ctx, q, w.origin, statements(w), readers...); !errors.Is(err, errOtherOrigin) {
 			return err
@@ -51,7 +51,7 @@ func (n *numberer) readWindow(ctx context.Context, q sqltx.Querier, statements f
 }
 
 // readAt is readResults on one origin. On any other, it calls no reader.
-func (n *numberer) readAt(ctx context.Context, q sqltx.Querier, wanted int64, statements string, readers ...rowReader) error {
+func (n *sequencer) readAt(ctx context.Context, q sqltx.Querier, wanted int64, statements string, readers ...rowReader) error {
 	check := func(rows *sql.Rows) error {
 		var identity string
 		if err := rows.Scan(&identity); err != nil {
@@ -80,7 +80,7 @@ func withTimeLimit(query string, limit time.Duration) string {
 		limit.Seconds(), limit.Milliseconds(), query[len("SELECT"):])
 }
 
-// A survey computes the numberer's window. These steps prove that no row can appear outside it:
+// A survey computes the sequencer's window. These steps prove that no row can appear outside it:
 //
 //  1. Read the table's AUTO_INCREMENT value. Later statements draw higher arrivals.
 //  2. See In_use = 0 in SHOW OPEN TABLES. No statement is running, so each lower arrival has its row or never
@@ -107,7 +107,7 @@ const (
 
 // surveyor decides when to survey. It runs between passes.
 type surveyor struct {
-	*numberer
+	*sequencer
 	due   time.Time
 	extra time.Duration // added to passTimeout, since the first survey reads all deleted rows
 }
@@ -134,7 +134,7 @@ func (s *surveyor) step(ctx context.Context, lastPass time.Duration) {
 }
 
 // needsWindow reports whether reading the table from its start is slow. If not, it forgets the window.
-func (n *numberer) needsWindow(ctx context.Context) (bool, error) {
+func (n *sequencer) needsWindow(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, passTimeout)
 	defer cancel()
 	oldest, slow, err := n.probeScan(ctx, cheapScan)
@@ -149,7 +149,7 @@ func (n *numberer) needsWindow(ctx context.Context) (bool, error) {
 }
 
 // probeScan searches the whole table for its oldest row, for a limited time. oldest is 0 without a row.
-func (n *numberer) probeScan(ctx context.Context, limit time.Duration) (oldest int64, slow bool, err error) {
+func (n *sequencer) probeScan(ctx context.Context, limit time.Duration) (oldest int64, slow bool, err error) {
 	const mariaDBTimeout, mySQLTimeout = 1969, 3024
 	var whole *window
 	err = readResults(ctx, n.db, withTimeLimit(whole.oldestSQL("arrival", 1), limit), scanInto(&oldest))
@@ -160,7 +160,7 @@ func (n *numberer) probeScan(ctx context.Context, limit time.Duration) (oldest i
 }
 
 // survey narrows the window, unless statements use the table all the time. It locks nothing.
-func (n *numberer) survey(ctx context.Context) error {
+func (n *sequencer) survey(ctx context.Context) error {
 	table, err := n.describeOutbox(ctx)
 	if err != nil || table.readOnly { // a replica gets arrivals that another server has drawn
 		return err
@@ -198,7 +198,7 @@ var autoIncrementOption = regexp.MustCompile(`(?m)^\).*? AUTO_INCREMENT=(\d+)`)
 
 // describeOutbox also forgets a window of another origin, or from before a TRUNCATE.
 // It does not ask information_schema, where MySQL caches AUTO_INCREMENT.
-func (n *numberer) describeOutbox(ctx context.Context) (t outboxTable, err error) {
+func (n *sequencer) describeOutbox(ctx context.Context) (t outboxTable, err error) {
 	w := n.window.Load()
 	var identity, name, definition string
 	err = readResults(ctx, n.db, `SELECT `+identitySQL+`, database(), @@auto_increment_increment, `+readOnlySQL+`; SHOW CREATE TABLE postrider_outbox`,
@@ -218,7 +218,7 @@ func (n *numberer) describeOutbox(ctx context.Context) (t outboxTable, err error
 
 // seenUnused reports whether it saw a moment at which no statement had the table open. A transaction
 // does not count between its statements.
-func (n *numberer) seenUnused(ctx context.Context, t outboxTable) (bool, error) {
+func (n *sequencer) seenUnused(ctx context.Context, t outboxTable) (bool, error) {
 	query := "SHOW OPEN TABLES FROM `" + strings.ReplaceAll(t.database, "`", "``") + "` LIKE 'postrider_outbox'"
 	for range unusedAttempts {
 		var listed, used bool
@@ -240,7 +240,7 @@ func (n *numberer) seenUnused(ctx context.Context, t outboxTable) (bool, error) 
 // The first maxSingles+1 have none missing between them.
 //
 // The first read shows uncommitted INSERTs. The second shows rows whose DELETE may be rolled back.
-func (n *numberer) possibleArrivals(ctx context.Context, origin int64, w *window) (arrivals []int64, err error) {
+func (n *sequencer) possibleArrivals(ctx context.Context, origin int64, w *window) (arrivals []int64, err error) {
 	conn, err := n.db.Conn(ctx)
 	if err != nil {
 		return nil, err

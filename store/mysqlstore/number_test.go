@@ -68,7 +68,7 @@ func TestNumberingRepairsItsCounters(t *testing.T) {
 			run(damage, put("a", "b"))
 			r.moves(2, last)
 			// Without new messages, by the same relay and by a new one.
-			for _, r.numberer = range []*numberer{r.numberer, r.another()} {
+			for _, r.sequencer = range []*sequencer{r.sequencer, r.another()} {
 				run(damage)
 				r.moves(0, last)
 				r.equal(r.column("SELECT last_seq FROM postrider_counter"), fmt.Sprint(last))
@@ -94,7 +94,7 @@ func TestNumberingKeepsWhatItCannotCopy(t *testing.T) {
 
 func TestNumberingCatchesUpUnderEndlessTraffic(t *testing.T) {
 	onEachServer(t, func(t *testing.T, r *numberRig) {
-		// The test plays another numberer, which keeps the lock and never empties the table.
+		// The test plays another sequencer, which keeps the lock and never empties the table.
 		run, _ := r.session()
 		run(put("old"))
 		holder, _ := r.session()
@@ -143,7 +143,7 @@ func TestNumberingNamesTheWrongBinlogFormat(t *testing.T) {
 		open("BEGIN", put("open"))
 		for i, format := range []string{"ROW", "MIXED"} {
 			run("SET GLOBAL binlog_format = " + format)
-			r.numberer = r.another()
+			r.sequencer = r.another()
 			r.moves(1, int64(i+1))
 			run(put("a"))
 		}

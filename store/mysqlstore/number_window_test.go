@@ -52,7 +52,7 @@ func TestWindowWaitsForARunningInsert(t *testing.T) {
 		config.User, config.Passwd = "window_"+config.DBName, ""
 		user := "'" + config.User + "'@'127.0.0.1'"
 		run("CREATE USER "+user, "GRANT SELECT ON postrider_meta TO "+user, "GRANT SELECT ON postrider_outbox TO "+user, "DO GET_LOCK(database(), 60)")
-		limited := r.open(config).numberer
+		limited := r.open(config).sequencer
 		inserted := make(chan error, 1)
 		go func() {
 			_, err := r.app.Exec("INSERT INTO postrider_outbox (topic, payload) VALUES ('t', '0'), ('t', GET_LOCK(database(), 600))")
@@ -93,7 +93,7 @@ func TestWindowEndsWhenArrivalsCanRepeat(t *testing.T) {
 		r.narrow()
 		run(low)
 		eventually(func() bool {
-			(&surveyor{numberer: r.numberer}).step(r.ctx, 0)
+			(&surveyor{sequencer: r.sequencer}).step(r.ctx, 0)
 			return r.window.Load() == nil
 		})
 		r.moves(1, 3)

@@ -50,7 +50,7 @@ func Open(ctx context.Context, config *mysql.Config) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("mysqlstore: open: %w", err), e.db.Close())
 	}
-	e.watch = newWatch(&numberer{db: e.db, shards: shards, origins: &c.origins}, &c.generation)
+	e.watch = newWatch(&sequencer{db: e.db, shards: shards, origins: &c.origins}, &c.generation)
 	return &Store{sqlstore.NewStore(e, shards, e.db, e.db), e}, nil
 }
 
@@ -109,4 +109,4 @@ func (*engine) CheckTables(ctx context.Context, q sqlstore.Querier) (shards int,
 	return v.Shards, outdated.Tolerate(v.Usable())
 }
 
-func (e *engine) Number(ctx context.Context) error { return e.numberer.catchUp(ctx) }
+func (e *engine) Number(ctx context.Context) error { return e.sequencer.catchUp(ctx) }

@@ -14,7 +14,7 @@ import (
 	"github.com/postrider/postrider/internal/db/timers"
 )
 
-// On MySQL, a pass is one READ COMMITTED transaction, with the same timeouts as the numberer's:
+// On MySQL, a pass is one READ COMMITTED transaction, with the same timeouts as the sequencer's:
 //
 //  1. Lock the row version of postrider_meta with SKIP LOCKED, so that one relay fires at a time.
 //  2. List the due timers without a lock. Lock them by primary key, skipping locked ones.

@@ -7,7 +7,7 @@
 // Three producers enqueue one message each. They commit, roll back or stay open. Message 2 has
 // the key of message 1, and is enqueued after that transaction has ended.
 //
-// A numberer lists a batch, locks the counter, and commits the move. It may fail or freeze in between.
+// A sequencer lists a batch, locks the counter, and commits the move. It may fail or freeze in between.
 // A survey finds arrivals that later lists may skip.
 // A relay loads the position, publishes and settles. Somebody may set the counter back.
 //
@@ -21,7 +21,7 @@
 //   - No server gives a number twice.
 //   - A message that counts as sent was published.
 //   - From every state, each message of the surviving server can still be sent and settled.
-//     That needs no step of a producer or of a frozen numberer.
+//     That needs no step of a producer or of a frozen sequencer.
 //
 // # What is left out
 //

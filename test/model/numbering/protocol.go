@@ -6,7 +6,7 @@ const messages = 3
 
 // instance says what may happen.
 type instance struct {
-	messages, numberers, relays    int
+	messages, sequencers, relays   int
 	freeze, crash, failover, reset bool
 	surveys                        bool
 	mistake                        mistake
@@ -24,7 +24,7 @@ const (
 	noLock             mistake = "the counter is not locked"
 	counterBeforeLock  mistake = "the counter is read only before the lock"
 	trustCounter       mistake = "the counter is not compared with the numbers in use"
-	noTimeout          mistake = "the server keeps the transaction of a frozen numberer"
+	noTimeout          mistake = "the server keeps the transaction of a frozen sequencer"
 	readAnywhere       mistake = "a read does not prove its origin"
 	settleAnywhere     mistake = "a settle does not prove its origin"
 	noStartTime        mistake = "the origin lacks the server's start time"
@@ -74,7 +74,7 @@ type server struct {
 	counter, pos uint8
 }
 
-type numberer struct {
+type sequencer struct {
 	locked, frozen bool
 	on             uint8 // the server of its transaction
 	last           uint8 // the counter as it has read it
@@ -91,7 +91,7 @@ type relay struct {
 type state struct {
 	servers             [2]server
 	survivor            uint8 // 1 once the copy is taken
-	numberers           [2]numberer
+	sequencers          [2]sequencer
 	relays              [2]relay
 	window, survey      window
 	enqueued, published [messages + 1]bool
@@ -137,7 +137,7 @@ func (in instance) appendSteps(steps []step, from state) []step {
 		}
 		if db.up {
 			each("producer", in.messages, actor.produce)
-			each("numberer", in.numberers, actor.number)
+			each("sequencer", in.sequencers, actor.number)
 			each("relay", in.relays, actor.relay)
 			each("surveyor", 1, actor.surveyStep)
 			each("fault", 1, actor.fail)
@@ -167,11 +167,11 @@ func (a actor) produce(db server) {
 
 // number is numberBatch of store/mysqlstore.
 func (a actor) number(db server) {
-	n := a.state.numberers[a.which]
-	rollBack := func(s *step, _ *server) { s.numberers[s.which] = numberer{} }
+	n := a.state.sequencers[a.which]
+	rollBack := func(s *step, _ *server) { s.sequencers[s.which] = sequencer{} }
 	switch {
 	case n.batch == (list{}):
-		a.list(db, numberer{on: a.on, before: db.counter})
+		a.list(db, sequencer{on: a.on, before: db.counter})
 	case n.on != a.on:
 	case !n.locked:
 		a.does("rolls back", rollBack)
@@ -180,14 +180,14 @@ func (a actor) number(db server) {
 			a.list(db, n)
 		}
 	case n.frozen:
-		a.may("wakes", func(s *step, _ *server) { s.numberers[s.which].frozen = false })
+		a.may("wakes", func(s *step, _ *server) { s.sequencers[s.which].frozen = false })
 		if a.mistake != noTimeout {
 			a.does("is disconnected by the server", rollBack)
 		}
 	default:
 		a.does("rolls back", rollBack)
 		if a.freeze {
-			a.may("freezes", func(s *step, _ *server) { s.numberers[s.which].frozen = true })
+			a.may("freezes", func(s *step, _ *server) { s.sequencers[s.which].frozen = true })
 		}
 		if a.mistake != scanWaits || !slices.Contains(db.fates[:], open) {
 			a.does("moves the batch and commits", a.move)
@@ -197,7 +197,7 @@ func (a actor) number(db server) {
 
 // lock leads on only if the list is still current. A counter that was set back hides a change,
 // and then the count of moved rows shows it.
-func (a actor) lock(db server, n numberer) {
+func (a actor) lock(db server, n sequencer) {
 	n.locked, n.last = true, max(db.counter, uint8(len(db.log.items())))
 	current := db.counter == n.before
 	if a.reset {
@@ -209,13 +209,13 @@ func (a actor) lock(db server, n numberer) {
 	case counterBeforeLock:
 		n.last, current = n.before, true
 	}
-	if other := a.state.numberers[1-a.which]; current && (!other.locked || other.on != a.on || a.mistake == noLock) {
-		a.does("locks", func(s *step, _ *server) { s.numberers[s.which] = n })
+	if other := a.state.sequencers[1-a.which]; current && (!other.locked || other.on != a.on || a.mistake == noLock) {
+		a.does("locks", func(s *step, _ *server) { s.sequencers[s.which] = n })
 	}
 }
 
 // list may cut the batch after any row.
-func (a actor) list(db server, n numberer) {
+func (a actor) list(db server, n sequencer) {
 	arrivals := db.arrivals.items()
 	for at := n.scanned; int(at) < len(arrivals); at++ {
 		m := arrivals[at]
@@ -225,14 +225,14 @@ func (a actor) list(db server, n numberer) {
 		if db.fates[m] == waiting || db.fates[m] == open && a.mistake == dirtyRead {
 			n.batch.add(m)
 			n.scanned = at + 1
-			a.does("lists a batch", func(s *step, _ *server) { s.numberers[s.which] = n })
+			a.does("lists a batch", func(s *step, _ *server) { s.sequencers[s.which] = n })
 		}
 	}
 }
 
 func (a actor) move(s *step, db *server) {
-	n := s.numberers[s.which]
-	s.numberers[s.which], db.counter = numberer{}, n.last
+	n := s.sequencers[s.which]
+	s.sequencers[s.which], db.counter = sequencer{}, n.last
 	for _, m := range n.batch.items() {
 		if db.counter == messages || db.log[db.counter] != 0 {
 			s.broken = reused
@@ -296,9 +296,9 @@ func (a actor) fail(db server) {
 	if a.on != a.survivor {
 		a.does("stops the server", func(s *step, db *server) {
 			*db, s.servers[1].up = server{}, true
-			for i, n := range s.numberers {
+			for i, n := range s.sequencers {
 				if n.on == s.on {
-					s.numberers[i] = numberer{}
+					s.sequencers[i] = sequencer{}
 				}
 			}
 		})

@@ -7,17 +7,17 @@ import (
 )
 
 var (
-	several       = instance{messages: 3, numberers: 2, relays: 2}
-	frozen        = instance{messages: 3, numberers: 2, relays: 1, freeze: true}
-	reset         = instance{messages: 3, numberers: 1, relays: 1, reset: true}
-	surveyed      = instance{messages: testsize.Pick(2, 3), numberers: 1, relays: 1, surveys: true}
-	surveyedCrash = instance{messages: 2, numberers: 1, relays: 1, surveys: true, crash: true}
-	crash         = instance{messages: 3, numberers: 1, relays: 1, crash: true}
-	failover      = instance{messages: testsize.Pick(2, 3), numberers: 1, relays: 1, failover: true}
+	several       = instance{messages: 3, sequencers: 2, relays: 2}
+	frozen        = instance{messages: 3, sequencers: 2, relays: 1, freeze: true}
+	reset         = instance{messages: 3, sequencers: 1, relays: 1, reset: true}
+	surveyed      = instance{messages: testsize.Pick(2, 3), sequencers: 1, relays: 1, surveys: true}
+	surveyedCrash = instance{messages: 2, sequencers: 1, relays: 1, surveys: true, crash: true}
+	crash         = instance{messages: 3, sequencers: 1, relays: 1, crash: true}
+	failover      = instance{messages: testsize.Pick(2, 3), sequencers: 1, relays: 1, failover: true}
 )
 
 func TestNoOrderOfEventsBreaksAPromiseOnMySQL(t *testing.T) {
-	everything := instance{messages: 2, numberers: 2, relays: testsize.Pick(1, 2), freeze: true, failover: true}
+	everything := instance{messages: 2, sequencers: 2, relays: testsize.Pick(1, 2), freeze: true, failover: true}
 	for _, in := range []instance{several, frozen, reset, crash, failover, surveyed, surveyedCrash, everything} {
 		states, broken, way := in.explore()
 		t.Logf("%+v: %d states", in, states)

@@ -37,7 +37,7 @@ func (a actor) surveyStep(db server) {
 				return
 			}
 		case readUncommitted:
-			deleting := slices.ContainsFunc(a.state.numberers[:], func(n numberer) bool { return n.locked && n.on == a.on && slices.Contains(n.batch[:], m) })
+			deleting := slices.ContainsFunc(a.state.sequencers[:], func(n sequencer) bool { return n.locked && n.on == a.on && slices.Contains(n.batch[:], m) })
 			found = (db.fates[m] == open || db.fates[m] == waiting && !deleting) && a.mistake != noDirtySurvey
 		case readCommitted:
 			found = db.fates[m] == waiting && a.mistake != onlyDirtySurvey
