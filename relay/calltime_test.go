@@ -22,12 +22,12 @@ func TestCallClock(t *testing.T) {
 	} {
 		clock := callClock{margin: s, leaseEnd: zero.Add(15 * s)}
 		if c.leave > 0 {
-			clock.leave(zero.Add(c.leave))
+			clock.limitTo(zero.Add(c.leave))
 		}
 		if c.renewed > 0 {
 			clock.renewed(zero.Add(c.renewed))
 		}
-		if got := clock.left(zero.Add(c.now)); got != c.want {
+		if got := clock.timeLeft(zero.Add(c.now)); got != c.want {
 			t.Errorf("%s: %v are left, want %v", name, got, c.want)
 		}
 	}
@@ -50,7 +50,7 @@ func TestCallRules(t *testing.T) {
 	}{
 		"a broker":                  {struct{ outbox.Publisher }{}, 3 * s, callRules{perMessage: false, concurrency: 8, grace: 3 * s, noTimeout: false}},
 		"its own timeout":           {limited{calls: 16, timeout: 30 * s}, 0, callRules{perMessage: true, concurrency: 16, grace: 30 * s, noTimeout: false}},
-		"no timeout, and no places": {limited{}, 0, callRules{perMessage: true, concurrency: 1, grace: 10 * s, noTimeout: true, keepsShard: true}},
+		"no timeout, and no places": {limited{}, 0, callRules{perMessage: true, concurrency: 1, grace: 10 * s, noTimeout: true, unbounded: true}},
 		"the route's timeout wins":  {limited{calls: 2, timeout: 30 * s}, 3 * s, callRules{perMessage: true, concurrency: 2, grace: 3 * s, noTimeout: false}},
 	} {
 		if got := callRulesOf(&Route{Publisher: c.publisher, Concurrency: 8, PublishTimeout: c.timeout}, resolvePublisher(c.publisher).limiter, 20*s); got != c.want {

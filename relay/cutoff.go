@@ -54,13 +54,14 @@ func (r *route) idsInCalls() (ids []string) {
 }
 
 // cutOffRunningCalls parks the messages of a handler's calls that have not returned.
-func (w *worker) cutOffRunningCalls() {
+func (h *handover) cutOffRunningCalls() {
+	w := h.w
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	if w.r.can.handler == nil {
 		return
 	}
-	for _, c := range w.runningCalls() {
+	for _, c := range w.succession.runningCalls() {
 		w.ledger.addAll(w.cutOffRows(c, w.r.relay.cutOffWait()))
 	}
 }
@@ -102,7 +103,7 @@ func (w *worker) endCutOff(c *call) {
 		w.ledger.addAll(w.cutOffRows(c, wait))
 	}
 	c.queue.to.health.ProbeCancelled(c.probe)
-	w.cutOff += len(c.items)
+	w.cancelled += len(c.items)
 	w.r.countUnanswered(c)
 }
 

@@ -27,32 +27,32 @@ type pinned struct {
 	slots int
 }
 
-func (w *worker) pin(it *item) {
-	w.spill.pinned.items[it.delivery.Seq] = it
-	w.spill.pinned.slots += w.r.budget.Slots(it.size)
+func (s *workerSpill) pin(it *item) {
+	s.pinned.items[it.delivery.Seq] = it
+	s.pinned.slots += s.w.r.budget.Slots(it.size)
 }
 
 // unpin returns nil if the message is not pinned.
-func (w *worker) unpin(seq int64) *item {
-	it := w.spill.pinned.items[seq]
+func (s *workerSpill) unpin(seq int64) *item {
+	it := s.pinned.items[seq]
 	if it != nil {
-		delete(w.spill.pinned.items, seq)
-		w.spill.pinned.slots -= w.r.budget.Slots(it.size)
+		delete(s.pinned.items, seq)
+		s.pinned.slots -= s.w.r.budget.Slots(it.size)
 	}
 	return it
 }
 
 // mayDefer reports whether the worker can have a list for the owner.
-func (w *worker) mayDefer(o spill.Owner) bool {
-	if w.can.reloader == nil {
+func (s *workerSpill) mayDefer(o spill.Owner) bool {
+	if s.w.can.reloader == nil {
 		return false
 	}
-	lists := w.spill.Deferred.Lists()
-	return lists[o] != nil || o == spill.Owner{Flow: pooled} || len(lists) < w.r.spillLimits.MaxLists()
+	lists := s.Deferred.Lists()
+	return lists[o] != nil || o == spill.Owner{Flow: pooled} || len(lists) < s.w.r.spillLimits.MaxLists()
 }
 
 // deferrable reports whether a message and its followers can be reloaded without loss of information.
-func (w *worker) deferrable(it *item) bool {
+func (s *workerSpill) deferrable(it *item) bool {
 	for ; it != nil; it = it.turn.next {
 		if !it.reloadable() {
 			return false
@@ -76,52 +76,53 @@ func (it *item) anyReloadable() bool {
 }
 
 // deferAll defers messages that have left their outlets and keys. Each key's messages are in order.
-func (w *worker) deferAll(o spill.Owner, items []*item) {
+func (s *workerSpill) deferAll(o spill.Owner, items []*item) {
 	// The list gets the order of receipt, so that a part of it has many keys.
 	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.admitted, b.admitted) })
 	refs := make([]spill.Ref, len(items))
 	for i, it := range items {
 		refs[i] = it.ref()
 	}
-	w.spill.Deferred.Prepend(o, refs)
-	l := w.spill.Deferred.Lists()[o]
+	s.Deferred.Prepend(o, refs)
+	l := s.Deferred.Lists()[o]
 	var freed budget.Room
 	for _, it := range items {
-		w.unloadOrPin(it, l, &freed)
+		s.unloadOrPin(it, l, &freed)
 	}
-	w.r.spill.Use(spill.Deferred, len(items))
-	w.release(freed)
+	s.w.r.spill.Use(spill.Deferred, len(items))
+	s.w.release(freed)
 }
 
 // deferBehind defers a new message if its key or flow has deferred ones, and adds its room to freed. It returns
 // false otherwise.
-func (w *worker) deferBehind(it *item, freed *budget.Room) bool {
-	l := w.listFor(it)
+func (s *workerSpill) deferBehind(it *item, freed *budget.Room) bool {
+	l := s.listFor(it)
 	if l == nil {
 		return false
 	}
-	w.spill.Deferred.Append(l, it.ref())
-	w.unloadOrPin(it, l, freed)
+	s.Deferred.Append(l, it.ref())
+	s.unloadOrPin(it, l, freed)
 	return true
 }
 
 // unloadOrPin frees the memory of a message that has joined a list, and adds its room to freed. One that cannot be
 // reloaded stays, and too many of those have the list parked.
-func (w *worker) unloadOrPin(it *item, l *spill.List, freed *budget.Room) {
+func (s *workerSpill) unloadOrPin(it *item, l *spill.List, freed *budget.Room) {
 	if it.reloadable() {
 		it.unload(freed)
 		return
 	}
 	it.turn.end()
-	w.pin(it.detach())
-	if w.spill.pinned.slots > w.r.page/4 {
+	s.pin(it.detach())
+	if s.pinned.slots > s.w.r.page/4 {
 		l.Parking = true
 	}
 }
 
 // listFor returns the list that a new message must join, or nil.
-func (w *worker) listFor(it *item) *spill.List {
-	d, deferred := it.delivery, &w.spill.Deferred
+func (s *workerSpill) listFor(it *item) *spill.List {
+	w := s.w
+	d, deferred := it.delivery, &s.Deferred
 	if deferred.Len() == 0 || d.Place != PlaceNext {
 		return nil
 	}
@@ -132,7 +133,7 @@ func (w *worker) listFor(it *item) *spill.List {
 	if l := deferred.ListOf(it.key); l != nil {
 		return l
 	}
-	if !w.deferrable(it) || w.hasInheritedCall(it) {
+	if !s.deferrable(it) || w.succession.hasInheritedCall(it) {
 		return nil
 	}
 	return deferred.Lists()[spill.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)}]
@@ -173,25 +174,26 @@ type listReload struct {
 }
 
 // reloadLoop brings deferred messages back until the worker ends. The error is the lease's.
-func (w *worker) reloadLoop() error {
+func (s *workerSpill) reloadLoop() error {
+	w := s.w
 	for {
 		select {
-		case <-w.mayReload:
+		case <-s.mayReload:
 		case <-w.ctx.Done():
 			return nil
 		}
 		w.r.mu.Lock()
-		plan := w.planReload(time.Now())
+		plan := s.planReload(time.Now())
 		w.r.mu.Unlock()
 		if len(plan.lists) == 0 {
 			backoff.Pause(w.ctx, settleSoon)
 			if plan.denied {
 				w.r.budget.AwaitRelease(w.ctx)
-				signal(w.mayReload)
+				signal(s.mayReload)
 			}
 			continue
 		}
-		deliveries, err := w.load(plan.seqs)
+		deliveries, err := s.load(plan.seqs)
 		if err != nil {
 			w.r.budget.Received(plan.room, 0, 0)
 			if w.ctx.Err() != nil || errors.Is(err, coverage.ErrOutdated) {
@@ -200,7 +202,7 @@ func (w *worker) reloadLoop() error {
 			return fmt.Errorf("read postponed messages: %w", err)
 		}
 		w.r.mu.Lock()
-		w.readmit(plan, deliveries, time.Now())
+		s.readmit(plan, deliveries, time.Now())
 		w.dispatch()
 		w.r.mu.Unlock()
 		w.r.logFailed()
@@ -209,10 +211,10 @@ func (w *worker) reloadLoop() error {
 
 // load reads messages in the order of their numbers. If one is gone, the lease ends, and the next one
 // deals with it as with any unsettled number that has no row.
-func (w *worker) load(seqs []int64) (all []Delivery, err error) {
+func (s *workerSpill) load(seqs []int64) (all []Delivery, err error) {
 	slices.Sort(seqs)
 	for len(all) < len(seqs) {
-		part, err := w.can.reloader.Reload(w.ctx, seqs[len(all):])
+		part, err := s.w.can.reloader.Reload(s.w.ctx, seqs[len(all):])
 		if err != nil {
 			return nil, err
 		}
@@ -225,41 +227,42 @@ func (w *worker) load(seqs []int64) (all []Delivery, err error) {
 }
 
 // planReload chooses up to a page of messages, and reserves their room.
-func (w *worker) planReload(now time.Time) reload {
+func (s *workerSpill) planReload(now time.Time) reload {
 	plan := reload{lists: map[*spill.List]listReload{}}
-	usage := w.listUsage()
-	for _, move := range w.r.plan(usage, now) {
+	usage := s.listUsage()
+	for _, move := range s.w.r.plan(usage, now) {
 		l := usage.Rows[move.Row].List
-		w.addToReload(&plan, l, move.Slots)
+		s.addToReload(&plan, l, move.Slots)
 		if l.Owner.Key == "" && plan.lists[l].messages > 0 {
-			w.r.spill.turns.Use(l.Owner, usage.Owners)
+			s.w.r.spill.turns.Use(l.Owner, usage.Owners)
 		}
 		plan.denied = plan.denied || move.Slots == 0
 	}
 	for _, row := range usage.Rows {
 		if row.Parking && row.Owner.Key != "" && !row.Closed {
-			w.spill.overflowing[row.Owner.Key] = struct{}{}
+			s.overflowing[row.Owner.Key] = struct{}{}
 		}
 	}
 	if len(plan.lists) > 0 {
-		w.spill.wanted = samples{}
+		s.wanted = samples{}
 	} else if plan.denied {
-		w.r.evict(now) // only before a pause, or reloads and evictions could undo each other in a busy loop
+		s.w.r.evict(now) // only before a pause, or reloads and evictions could undo each other in a busy loop
 	}
 	return plan
 }
 
-func (w *worker) listUsage() spill.Lists {
-	r, lists := w.r, w.spill.Deferred.Lists()
+func (s *workerSpill) listUsage() spill.Lists {
+	w := s.w
+	r, lists := w.r, s.Deferred.Lists()
 	usage := spill.Lists{
 		Rows:        make([]spill.ListUse, 0, len(lists)),
 		Owners:      r.owners(),
 		Spare:       r.spillLimits.Spare(r.slotsInFlight()),
-		Fragments:   w.spill.fragments,
+		Fragments:   s.fragments,
 		MayPark:     r.spill.Parkable() > 0,
-		Pinned:      w.spill.pinned.slots > 0,
+		Pinned:      s.pinned.slots > 0,
 		Uncommitted: !w.ledger.empty(),
-		Samples:     w.spill.wanted.count(),
+		Samples:     s.wanted.count(),
 	}
 	quota, targets := r.spillLimits.Quota(usage.Owners), targets{}
 	for owner, l := range lists {
@@ -289,18 +292,18 @@ func (r *route) slotsInFlight() int {
 }
 
 // addToReload adds the first messages of a list to the plan, as far as there is room.
-func (w *worker) addToReload(plan *reload, l *spill.List, slots int) {
-	r, part := w.r, listReload{}
+func (s *workerSpill) addToReload(plan *reload, l *spill.List, slots int) {
+	r, part := s.w.r, listReload{}
 	if l.Owner.Class == schedule.Demoted {
-		part.sampled = w.promoteSamples(l)
+		part.sampled = s.promoteSamples(l)
 	}
 	for seq, size := range l.All() {
 		if slots <= 0 || len(plan.seqs) >= r.page || plan.room.Bytes >= r.relay.sizes.ReloadBytes {
 			break
 		}
-		if w.spill.pinned.items[seq] == nil {
+		if s.pinned.items[seq] == nil {
 			// Pinned messages could otherwise keep the room from the ones that they wait for.
-			force := len(plan.seqs) == 0 && w.inFlight.messages == len(w.spill.pinned.items)
+			force := len(plan.seqs) == 0 && s.w.inFlight.messages == len(s.pinned.items)
 			if !r.budget.TryReserve(&plan.room, size, force) {
 				plan.denied = true
 				break
@@ -315,13 +318,13 @@ func (w *worker) addToReload(plan *reload, l *spill.List, slots int) {
 
 // promoteSamples moves the messages that probes want to the front of a list. It returns the number of the
 // random one, or 0.
-func (w *worker) promoteSamples(l *spill.List) (random int64) {
-	if w.spill.wanted.random {
-		w.spill.Deferred.PromoteRandom(l)
+func (s *workerSpill) promoteSamples(l *spill.List) (random int64) {
+	if s.wanted.random {
+		s.Deferred.PromoteRandom(l)
 		random = l.First()
 	}
-	if w.spill.wanted.newest {
-		w.spill.Deferred.PromoteNewest(l, 4*w.r.budget.MaxMessages()) // the latest evictions are at the front
+	if s.wanted.newest {
+		s.Deferred.PromoteNewest(l, 4*s.w.r.budget.MaxMessages()) // the latest evictions are at the front
 	}
 	return random
 }
@@ -340,14 +343,15 @@ func (q *sendQueue) followerSlots(f schedule.Flow, limit int) (n int) {
 
 // readmit takes reloaded messages in. An eviction may have put others before them meanwhile. Then they
 // stay deferred.
-func (w *worker) readmit(plan reload, deliveries []Delivery, now time.Time) {
+func (s *workerSpill) readmit(plan reload, deliveries []Delivery, now time.Time) {
+	w := s.w
 	items, bytes := w.newItems(deliveries, now)
 	w.r.budget.Received(plan.room, len(items), bytes)
 	admitted := make([]bool, len(items))
 	for l, part := range plan.lists {
 		for n := 0; n < part.messages && l.Len() > 0; n++ {
 			seq := l.First()
-			it := w.unpin(seq)
+			it := s.unpin(seq)
 			if it == nil {
 				i, loaded := slices.BinarySearch(plan.seqs, seq)
 				if !loaded {
@@ -355,8 +359,8 @@ func (w *worker) readmit(plan reload, deliveries []Delivery, now time.Time) {
 				}
 				it, admitted[i] = &items[i], true
 			}
-			w.spill.Deferred.Pop(l)
-			w.restore(it, l, seq == part.sampled)
+			s.Deferred.Pop(l)
+			s.restore(it, l, seq == part.sampled)
 			w.decide(it, now)
 		}
 	}
@@ -370,11 +374,11 @@ func (w *worker) readmit(plan reload, deliveries []Delivery, now time.Time) {
 }
 
 // restore gives a reloaded message what its list knows of it.
-func (w *worker) restore(it *item, l *spill.List, sampled bool) {
+func (s *workerSpill) restore(it *item, l *spill.List, sampled bool) {
 	if it.delivery.State == outbox.StateScheduled { // the store's clock was set back
 		it.delivery.State = outbox.StatePending
 	}
-	it.classOverride = w.classOverrideOf(l.Owner.Destination, l.Owner.Flow)
+	it.classOverride = s.classOverrideOf(l.Owner.Destination, l.Owner.Flow)
 	switch {
 	case l.Parking && l.Owner.Key == "":
 		it.origin = spill.ForParking

@@ -17,31 +17,39 @@ import (
 // discardsEvery is how often a worker asks, while parked messages are in flight.
 const discardsEvery = 500 * time.Millisecond
 
-// discardLoop looks for discarded messages until the worker ends.
-func (w *worker) discardLoop() {
+// discardWatch finds out which of a worker's messages an operator has discarded, and drops them.
+type discardWatch struct {
+	w    *worker
+	wake chan struct{} // of capacity one: parked or inherited messages are in flight
+}
+
+// run looks for discarded messages until the worker ends.
+func (d *discardWatch) run() {
+	w := d.w
 	for w.can.discards != nil {
 		select {
-		case <-w.mayBeDiscarded:
+		case <-d.wake:
 			backoff.Pause(w.ctx, discardsEvery)
 		case <-w.ctx.Done():
 		}
 		w.r.mu.Lock()
-		inherited, parked := w.inheritedSeqs(), w.spill.InMemory()
+		inherited, parked := w.succession.inheritedSeqs(), w.spill.InMemory()
 		w.r.mu.Unlock()
 		if w.ctx.Err() != nil {
 			if w.usable() { // a stop must not report discarded messages as unsettled
-				w.findDiscarded(w.r.relay.recording, inherited)
+				d.find(w.r.relay.recording, inherited)
 			}
-			w.watchDrainingCalls()
+			d.watchDrainingCalls()
 			return
 		}
-		w.findDiscarded(w.ctx, append(inherited, parked...))
+		d.find(w.ctx, append(inherited, parked...))
 	}
 }
 
 // watchDrainingCalls lets operators reach the calls that an ending worker waits for. It no longer reads, so only
 // a settle shows that its lease is revoked.
-func (w *worker) watchDrainingCalls() {
+func (d *discardWatch) watchDrainingCalls() {
+	w := d.w
 	for w.r.rules.perMessage {
 		select {
 		case <-w.done:
@@ -49,38 +57,40 @@ func (w *worker) watchDrainingCalls() {
 		case <-time.After(discardsEvery):
 		}
 		w.r.mu.Lock()
-		seqs := w.inheritedSeqs()
+		seqs := w.succession.inheritedSeqs()
 		for _, running := range w.succession.own {
 			seqs = append(seqs, running.seqs...)
 		}
 		w.r.mu.Unlock()
 		if w.usable() && w.r.pool.Connections != 1 {
-			signal(w.renewNow)
-			w.findDiscarded(w.r.relay.recording, seqs)
+			signal(w.settler.renewNow)
+			d.find(w.r.relay.recording, seqs)
 		}
 	}
 }
 
-// findDiscarded drops those of the messages that are discarded.
-func (w *worker) findDiscarded(ctx context.Context, seqs []int64) {
+// find drops those of the messages that are discarded.
+func (d *discardWatch) find(ctx context.Context, seqs []int64) {
+	w := d.w
 	if len(seqs) == 0 {
 		return
 	}
-	signal(w.mayBeDiscarded) // they may still be in flight next time
+	signal(d.wake) // they may still be in flight next time
 	ctx, cancel := context.WithTimeout(ctx, w.r.relay.config.Lease/3)
 	defer cancel()
 	if found, err := w.can.discards.Discarded(ctx, seqs); err != nil { // Receive or Settle reports a store that fails
 		w.r.log.Debug("cannot look for discarded messages", "shard", w.shard, "error", describe(err))
 	} else if len(found) > 0 {
-		w.dropDiscarded(found)
+		d.drop(found)
 	}
 }
 
-// dropDiscarded ends the discarded messages that wait in an outlet. The others end when it is their turn.
-func (w *worker) dropDiscarded(found map[int64]string) {
+// drop ends the discarded messages that wait in an outlet. The others end when it is their turn.
+func (d *discardWatch) drop(found map[int64]string) {
+	w := d.w
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	w.dropInherited(found)
+	w.succession.dropInherited(found)
 	for seq, lastError := range found {
 		w.spill.Discard(seq, lastError)
 	}

@@ -109,8 +109,8 @@ func (q *sendQueue) evictFollowers(head *item, share int) {
 	switch first := last.turn.next; {
 	case first == nil:
 	case first.turn.counted: // the store hands parked followers out in small pages
-	case w.mayDefer(owner) && first.anyReloadable():
-		w.deferAll(owner, w.order.cutAfter(head, last))
+	case w.spill.mayDefer(owner) && first.anyReloadable():
+		w.spill.deferAll(owner, w.order.cutAfter(head, last))
 	default:
 		w.spill.overflowing[head.key] = struct{}{}
 	}
@@ -148,7 +148,7 @@ func describeLine(l *line, targets targets, slots int) spill.Line {
 func (q *sendQueue) evictLine(l *line, share int, now time.Time) {
 	w, r := q.w, q.w.r
 	owner := spill.Owner{Destination: q.to.name, Flow: l.Flow()}
-	mayDefer, searching := w.mayDefer(owner), q.to.health.Searching()
+	mayDefer, searching := w.spill.mayDefer(owner), q.to.health.Searching()
 	capacity := r.spill.Capacity // a copy, to count ahead
 	var deferred, parked []*item
 	q.remove(func(it *item) bool {
@@ -176,13 +176,13 @@ func (q *sendQueue) evictLine(l *line, share int, now time.Time) {
 	for _, it := range parked {
 		q.parkForTurn(it, owner.Flow, now)
 	}
-	w.deferAll(owner, withFollowers)
+	w.spill.deferAll(owner, withFollowers)
 }
 
 // evictedState returns the state that an eviction gives a waiting message, or spill.None if it must stay.
 func (q *sendQueue) evictedState(it *item, mayDefer bool, capacity *spill.Capacity) spill.State {
 	w := q.w
-	defers := mayDefer && w.deferrable(it)
+	defers := mayDefer && w.spill.deferrable(it)
 	keyHasShare := it.key != "" && w.spill.Deferred.Lists()[spill.Owner{Key: it.key}] != nil
 	switch {
 	case capacity.Evictable() <= 0 || it == w.trials.running():
@@ -191,7 +191,7 @@ func (q *sendQueue) evictedState(it *item, mayDefer bool, capacity *spill.Capaci
 		return spill.Deferred
 	case keyHasShare || capacity.Parkable() <= 0:
 		return spill.None
-	case w.losesOrderParked(it):
+	case w.spill.losesOrderParked(it):
 		return spill.None
 	case q.to.isUnavailable() && !it.delivery.Parked: // an outage adds no rows
 		return spill.None
@@ -200,13 +200,14 @@ func (q *sendQueue) evictedState(it *item, mayDefer bool, capacity *spill.Capaci
 }
 
 // evictReturned shortens slow lines of messages that were parked before. It runs after each settle.
-func (w *worker) evictReturned(now time.Time) {
+func (s *workerSpill) evictReturned(now time.Time) {
+	w := s.w
 	r := w.r
-	crowded := w.spill.InMemoryLen() >= r.spillLimits.ReturnedRoom()
-	if !crowded || w.can.recaller == nil || w.ending || now.Before(w.spill.nextEviction) {
+	crowded := s.InMemoryLen() >= r.spillLimits.ReturnedRoom()
+	if !crowded || w.can.recaller == nil || w.ending || now.Before(s.nextEviction) {
 		return
 	}
-	w.spill.nextEviction = now.Add(spill.MinPatience)
+	s.nextEviction = now.Add(spill.MinPatience)
 	var usage spill.ReturnedLines
 	var lines []*line
 	targets := targets{}
@@ -233,7 +234,7 @@ func (w *worker) evictReturned(now time.Time) {
 // parkReturned parks the messages of a line that were parked before, except for the first ones.
 func (q *sendQueue) parkReturned(l *line, keep int, now time.Time) {
 	excess := q.remove(func(it *item) bool {
-		if !it.wasParked() || q.w.losesOrderParked(it) || it == q.w.trials.running() {
+		if !it.wasParked() || q.w.spill.losesOrderParked(it) || it == q.w.trials.running() {
 			return false
 		}
 		keep--
@@ -320,18 +321,19 @@ func (r *route) spillTotals() (t spill.Totals) {
 
 // noteFragments runs after each settle. If the deferred messages are scattered among sent ones, it has the
 // most scattered lists parked.
-func (w *worker) noteFragments(now time.Time) {
-	w.spill.fragments = 0
-	if w.spill.Deferred.Len() > 0 {
-		w.spill.fragments = w.can.reloader.Fragments()
+func (s *workerSpill) noteFragments(now time.Time) {
+	w := s.w
+	s.fragments = 0
+	if s.Deferred.Len() > 0 {
+		s.fragments = w.can.reloader.Fragments()
 	}
-	if !w.r.spillLimits.IsScattered(w.spill.fragments) || now.Before(w.spill.nextDefragment) {
+	if !w.r.spillLimits.IsScattered(s.fragments) || now.Before(s.nextDefragment) {
 		return
 	}
-	w.spill.nextDefragment = now.Add(defragmentEvery)
+	s.nextDefragment = now.Add(defragmentEvery)
 	usage := spill.Scattered{
-		Lists:     slices.Collect(maps.Values(w.spill.Deferred.Lists())),
-		Fragments: w.spill.fragments,
+		Lists:     slices.Collect(maps.Values(s.Deferred.Lists())),
+		Fragments: s.fragments,
 		Parkable:  w.r.spill.Parkable() / max(len(w.r.workers), 1),
 	}
 	for _, move := range w.r.plan(usage, now) {
@@ -340,7 +342,8 @@ func (w *worker) noteFragments(now time.Time) {
 }
 
 // settlePause returns how long the next settle must wait. The caller does not hold the route's mutex.
-func (w *worker) settlePause() time.Duration {
+func (s *settler) settlePause() time.Duration {
+	w := s.w
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	return min(w.r.spillLimits.SettlePause(w.spill.fragments), w.r.relay.config.Lease/20)

@@ -62,6 +62,6 @@ func (w *worker) vouchesFor(c *call, now time.Time) bool {
 	if w == c.queue.w {
 		return true
 	}
-	isUnread := func(it *item) bool { return w.waitingDelivery(identityOf(it.delivery)) == nil }
+	isUnread := func(it *item) bool { return w.succession.waitingDelivery(identityOf(it.delivery)) == nil }
 	return !w.succession.inherited[c].cancel && !slices.ContainsFunc(c.items, isUnread)
 }

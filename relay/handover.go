@@ -22,9 +22,19 @@ const handoverTick = 100 * time.Millisecond
 // shortCall is the longest time for which a running call keeps the other keys of its shard waiting.
 func (r *Relay) shortCall() time.Duration { return min(2*time.Second, r.config.Lease/4) }
 
+// handover is what an ending worker does about its running calls. The route's mutex guards it.
+type handover struct {
+	w *worker
+
+	parking     *leftCalls // calls whose messages are being parked now; nil: there are none
+	left        *leftCalls // calls that the worker has left behind; nil: there are none
+	unconfirmed *leftCalls // calls whose parking has failed, but may be committed. A successor undoes it
+}
+
 // awaitCalls waits until the worker's calls have ended, or need its lease no longer. settled is closed if the
 // settler fails.
-func (w *worker) awaitCalls(settled <-chan struct{}) {
+func (h *handover) awaitCalls(settled <-chan struct{}) {
+	w := h.w
 	tick := time.NewTicker(handoverTick)
 	defer tick.Stop()
 	late := time.After(w.r.relay.config.Lease)
@@ -35,12 +45,12 @@ func (w *worker) awaitCalls(settled <-chan struct{}) {
 		case <-w.succession.revoked:
 			return
 		case <-w.r.relay.overdue: // a publisher that does not return must not hold up the stop
-			w.cutOffRunningCalls()
+			h.cutOffRunningCalls()
 			return
 		case <-late:
-			w.warnOfLateHandover()
+			h.warnOfLateHandover()
 		case <-tick.C:
-			left := w.parkRunningCalls()
+			left := h.parkRunningCalls()
 			if left != nil && left.awaitCommit(settled) {
 				return
 			}
@@ -48,9 +58,10 @@ func (w *worker) awaitCalls(settled <-chan struct{}) {
 	}
 }
 
-func (w *worker) warnOfLateHandover() {
+func (h *handover) warnOfLateHandover() {
+	w := h.w
 	w.r.mu.Lock()
-	isLate := w.r.rules.keepsShard && w.r.isShardWanted() && !w.deadline.IsZero()
+	isLate := w.r.rules.unbounded && w.r.isShardWanted() && !w.deadline.IsZero()
 	w.r.mu.Unlock()
 	if isLate {
 		w.r.log.Warn("a shard cannot be handed over until its running calls end, and all its messages wait", "shard", w.shard,
@@ -59,19 +70,20 @@ func (w *worker) warnOfLateHandover() {
 }
 
 // parkRunningCalls begins to leave the calls behind. It returns nil if the worker must keep its shard for now.
-func (w *worker) parkRunningCalls() *leftCalls {
+func (h *handover) parkRunningCalls() *leftCalls {
+	w := h.w
 	r := w.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.rules.keepsShard {
-		r.followPause(&w.clock)
+	if r.rules.unbounded {
+		r.limitCallsWhilePaused(&w.clock)
 	}
-	if !w.mayLeaveCalls() {
+	if !h.mayLeaveCalls() {
 		return nil
 	}
 	left := &leftCalls{
 		w:          w,
-		marker:     stored.CallMarker(r.relay.config.Owner, uuid.NewString(), w.crashesOfRunningCalls()),
+		marker:     stored.CallMarker(r.relay.config.Owner, uuid.NewString(), h.crashesOfRunningCalls()),
 		leasedAt:   time.Now(),
 		unanswered: w.unanswered(),
 		committed:  make(chan struct{}),
@@ -80,7 +92,7 @@ func (w *worker) parkRunningCalls() *leftCalls {
 		clock:      w.clock,
 		running:    map[*call][]Outcome{},
 	}
-	for _, c := range w.runningCalls() {
+	for _, c := range w.succession.runningCalls() {
 		rows := w.rowsOf(c, left.marker, r.relay.config.Lease)
 		c.left = left
 		left.running[c] = slices.Clone(rows)
@@ -92,15 +104,16 @@ func (w *worker) parkRunningCalls() *leftCalls {
 		w.ledger.addAll(rows)
 	}
 	w.ledger.closeAfterCommit(left.committed)
-	w.leaving = left
+	h.parking = left
 	return left
 }
 
 // renewDuringParking runs between the parts of a settle, because parking many calls can take longer than a lease.
 // It renews the rows that are parked so far. The shard's lease covers the others.
-func (w *worker) renewDuringParking() {
+func (h *handover) renewDuringParking() {
+	w := h.w
 	w.r.mu.Lock()
-	l := w.leaving
+	l := h.parking
 	isDue := l != nil && time.Since(l.leasedAt) >= w.r.relay.callRenewalInterval()
 	w.r.mu.Unlock()
 	if !isDue {
@@ -127,28 +140,29 @@ func (l *leftCalls) awaitCommit(settled <-chan struct{}) bool {
 	r := l.w.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l.w.leaving = nil
+	l.w.handover.parking = nil
 	if !isClosed(l.committed) {
 		for c := range l.running {
 			c.left = nil
 		}
-		l.w.succession.unconfirmed = l
+		l.w.handover.unconfirmed = l
 		close(l.decided)
 		return false
 	}
 	r.log.Info("releasing a shard while calls are still running; only their keys wait for them", "shard", l.w.shard, "calls", len(l.running))
-	l.w.left = l
+	l.w.handover.left = l
 	l.clock.renewed(l.leasedAt.Add(r.relay.config.Lease))
-	r.followPause(&l.clock)
+	r.limitCallsWhilePaused(&l.clock)
 	r.leftCalls.Go(l.run)
 	return true
 }
 
 // undoParking makes the rows due that an earlier lease may have parked before it failed. This lease covers their calls,
 // and must receive the messages to record a result or to park them again. The error is the lease's.
-func (w *worker) undoParking() error {
+func (h *handover) undoParking() error {
+	w := h.w
 	w.r.mu.Lock()
-	l := w.succession.unconfirmed
+	l := h.unconfirmed
 	w.r.mu.Unlock()
 	if l == nil {
 		return nil
@@ -169,7 +183,7 @@ func (w *worker) undoParking() error {
 	}
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	w.succession.unconfirmed = nil
+	h.unconfirmed = nil
 	return nil
 }
 
@@ -207,36 +221,37 @@ func (r *route) isShardWanted() bool {
 }
 
 // mayLeaveCalls reports whether the worker should leave its calls behind now.
-func (w *worker) mayLeaveCalls() bool {
+func (h *handover) mayLeaveCalls() bool {
+	w := h.w
 	switch {
-	case len(w.runningCalls()) == 0 || w.hasShortCall():
+	case len(w.succession.runningCalls()) == 0 || h.hasShortCall():
 		return false
-	case !w.r.isShardWanted() || !w.canLeaveCalls() || w.deadline.IsZero():
+	case !w.r.isShardWanted() || !h.canLeaveCalls() || w.deadline.IsZero():
 		return false
 	case !w.ledger.empty(): // a settle takes only one outcome of a message
 		return false
 	case w.succession.steps.Load() > 0: // an erasure waits for uploads by the shard's lease
 		return false
 	}
-	return w.hasReceivedInherited()
+	return w.succession.hasReceivedInherited()
 }
 
-func (w *worker) hasShortCall() bool {
-	isShort := func(c *call) bool { return time.Since(c.began) < w.r.relay.shortCall() }
-	return slices.ContainsFunc(w.runningCalls(), isShort)
+func (h *handover) hasShortCall() bool {
+	isShort := func(c *call) bool { return time.Since(c.began) < h.w.r.relay.shortCall() }
+	return slices.ContainsFunc(h.w.succession.runningCalls(), isShort)
 }
 
 // canLeaveCalls reports whether calls could go on after the lease. A call on a pool's only connection would block
 // its own renewal.
-func (w *worker) canLeaveCalls() bool {
-	return w.can.calls != nil && w.unfence == nil && w.r.pool.Connections != 1
+func (h *handover) canLeaveCalls() bool {
+	return h.w.can.calls != nil && h.w.unfence == nil && h.w.r.pool.Connections != 1
 }
 
 // rowsOf returns the outcomes that park the messages of a running call. The items stay as they are, so the call's
 // result is classified as usual. The messages behind them stay unsettled, and the next holder blocks them.
 func (w *worker) rowsOf(c *call, text string, wait time.Duration) (rows []Outcome) {
 	for _, it := range c.items {
-		d, isKnown := w.deliveryOf(c, it)
+		d, isKnown := w.succession.deliveryOf(c, it)
 		if !isKnown {
 			continue
 		}
@@ -250,10 +265,10 @@ func (w *worker) rowsOf(c *call, text string, wait time.Duration) (rows []Outcom
 }
 
 // hasReceivedInherited reports whether the lease can park the messages of all inherited calls.
-func (w *worker) hasReceivedInherited() bool {
-	for c := range w.succession.inherited {
+func (s *succession) hasReceivedInherited() bool {
+	for c := range s.inherited {
 		for _, it := range c.items {
-			if _, ok := w.deliveryOf(c, it); !ok && !c.queued {
+			if _, ok := s.deliveryOf(c, it); !ok && !c.queued {
 				return false
 			}
 		}
@@ -262,12 +277,12 @@ func (w *worker) hasReceivedInherited() bool {
 }
 
 // deliveryOf returns a message of a running call as this lease knows it, if it does.
-func (w *worker) deliveryOf(c *call, it *item) (Delivery, bool) {
+func (s *succession) deliveryOf(c *call, it *item) (Delivery, bool) {
 	d := *it.delivery
-	if w == c.queue.w {
+	if s.w == c.queue.w {
 		return d, true
 	}
-	if again := w.waitingDelivery(identityOf(&d)); again != nil {
+	if again := s.waitingDelivery(identityOf(&d)); again != nil {
 		place := d.Place
 		d = *again
 		if d.Place == PlaceNone { // a discard and a retry must not open the key during the call
@@ -278,14 +293,14 @@ func (w *worker) deliveryOf(c *call, it *item) (Delivery, bool) {
 	if it.accompanies && d.Parked { // the store may not hand it out before its head is settled
 		return d, true
 	}
-	_, discarded := w.succession.discarded[d.Seq]
+	_, discarded := s.discarded[d.Seq]
 	d.Parked, d.Streamed = true, false // as the operator has left it
 	return d, discarded
 }
 
 // waitingDelivery finds a message among those that wait for inherited calls, and their followers. It may return nil.
-func (w *worker) waitingDelivery(message identity) *Delivery {
-	for _, head := range w.succession.waiting {
+func (s *succession) waitingDelivery(message identity) *Delivery {
+	for _, head := range s.waiting {
 		for it := head; it != nil; it = it.turn.next {
 			if identityOf(it.delivery) == message {
 				return it.delivery

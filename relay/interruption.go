@@ -24,7 +24,7 @@ func (w *worker) coversCalls() bool {
 	}
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	return w.left == nil && len(w.runningCalls()) > 0 && !w.clock.lapsed(time.Now())
+	return w.handover.left == nil && len(w.succession.runningCalls()) > 0 && !w.clock.lapsed(time.Now())
 }
 
 // reportInterruption logs the error of a worker whose lease is replaced, unless it was only revoked. It then pauses,

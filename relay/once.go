@@ -276,13 +276,13 @@ func (w *worker) idle() bool {
 }
 
 // awaitCommit waits until outcomes are committed, or until parked messages may have become due.
-func (w *worker) awaitCommit() {
+func (s *settler) awaitCommit() {
 	timer := time.NewTimer(spill.MinWait / 4)
 	defer timer.Stop()
 	select {
-	case <-w.committed:
+	case <-s.committed:
 	case <-timer.C:
-	case <-w.ctx.Done():
+	case <-s.w.ctx.Done():
 	}
 }
 

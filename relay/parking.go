@@ -52,7 +52,7 @@ func (r *route) parkUnavailable(usage spill.Outages, now time.Time) {
 func (d *destination) parkWaiting(keep int, now time.Time) {
 	kept := d.keptForProbes(keep, now)
 	for _, q := range d.queues {
-		mayPark := func(it *item) bool { return !slices.Contains(kept, it) && !q.w.losesOrderParked(it) }
+		mayPark := func(it *item) bool { return !slices.Contains(kept, it) && !q.w.spill.losesOrderParked(it) }
 		excess := q.remove(mayPark, q.lines.Lines()...)
 		if len(excess) == 0 {
 			continue
@@ -109,7 +109,8 @@ func (q *sendQueue) explain(why spill.Reason) string {
 
 // parkOverflow blocks the next message of a hot key and its followers. Nothing is in their way, so the
 // store hands them out again at once, a page at a time.
-func (w *worker) parkOverflow(next *item) {
+func (s *workerSpill) parkOverflow(next *item) {
+	w := s.w
 	var why spill.Reason
 	q := w.queueFor(&next.delivery.Message)
 	if w.r.spillLimits.ParkedIncludesDeferred {
@@ -124,7 +125,7 @@ func (q *sendQueue) park(it *item, why spill.Reason, text string, now time.Time)
 	w := q.w
 	w.r.spill.Use(spill.Parked, it.lineLength())
 	var followers []*item
-	if w.keepsOrderParked(it) { // they are not blocked, and would otherwise come one at a time
+	if w.spill.keepsOrderParked(it) { // they are not blocked, and would otherwise come one at a time
 		followers = w.order.cutAfter(it, it)
 	}
 	w.parkFor(it, why, text, q.parkDuration(now))
@@ -153,47 +154,49 @@ func (it *item) isRetried() bool {
 
 // keepsOrderParked reports whether the worker's record keeps the message's order while it is parked. That holds
 // for retried messages, if the worker can recall them and notices their discard.
-func (w *worker) keepsOrderParked(it *item) bool {
-	return it.isRetried() && w.can.recaller != nil && w.can.lister != nil
+func (s *workerSpill) keepsOrderParked(it *item) bool {
+	return it.isRetried() && s.w.can.recaller != nil && s.w.can.lister != nil
 }
 
 // losesOrderParked reports whether later retried messages of its key could pass the message while it is parked.
-func (w *worker) losesOrderParked(it *item) bool { return it.isRetried() && !w.keepsOrderParked(it) }
-
-// overtakesRetried reports whether a retried message must be parked behind an earlier one of its key.
-func (w *worker) overtakesRetried(it *item) bool {
-	return it.turn.free && w.spill.Overtakes(w.spillMessage(it, false))
+func (s *workerSpill) losesOrderParked(it *item) bool {
+	return it.isRetried() && !s.keepsOrderParked(it)
 }
 
-func (w *worker) spillMessage(it *item, closes bool) spill.Message {
+// overtakesRetried reports whether a retried message must be parked behind an earlier one of its key.
+func (s *workerSpill) overtakesRetried(it *item) bool {
+	return it.turn.free && s.Overtakes(s.messageOf(it, false))
+}
+
+func (s *workerSpill) messageOf(it *item, closes bool) spill.Message {
 	m := spill.Message{Seq: it.delivery.Seq, Key: it.key, Closes: closes}
-	if w.keepsOrderParked(it) {
+	if s.keepsOrderParked(it) {
 		m.Arrival = it.delivery.Arrival
 	}
 	return m
 }
 
 // noteOutcome tells the record what an outcome does to its message.
-func (w *worker) noteOutcome(it *item, o *Outcome, closes bool, why spill.Reason) {
+func (s *workerSpill) noteOutcome(it *item, o *Outcome, closes bool, why spill.Reason) {
 	switch {
 	case o.State == outbox.StateBlocked:
-		w.spill.Block(w.spillMessage(it, closes), why)
+		s.Block(s.messageOf(it, closes), why)
 	case why.Cause != spill.NoCause:
-		w.spill.Park(w.spillMessage(it, closes), why)
+		s.Park(s.messageOf(it, closes), why)
 	default:
-		w.spill.End(o.Delivery.Seq)
+		s.End(o.Delivery.Seq)
 	}
 }
 
 // noteReturned notes that a parked message is in flight again. It gets the class that it had.
-func (w *worker) noteReturned(it *item) {
+func (s *workerSpill) noteReturned(it *item) {
 	if it.delivery.State != outbox.StatePending {
 		return // its outcome follows at once
 	}
-	why, origin := w.spill.Return(it.delivery.Seq)
+	why, origin := s.Return(it.delivery.Seq)
 	it.origin = origin
-	it.classOverride = w.classOverrideOf(why.Destination, why.Flow)
-	signal(w.mayBeDiscarded)
+	it.classOverride = s.classOverrideOf(why.Destination, why.Flow)
+	signal(s.w.discards.wake)
 }
 
 // Recaller is an optional interface of a Lease. With it, messages that were parked as pending
@@ -214,21 +217,22 @@ type Recaller interface {
 // do always has an outcome to settle.
 func (r *route) recallParked(now time.Time) {
 	for _, w := range r.workers {
-		if w.spill.RecallableLen() == 0 || w.can.recaller == nil || len(w.recalled) > 0 {
+		if w.spill.RecallableLen() == 0 || w.can.recaller == nil || len(w.settler.recalled) > 0 {
 			continue
 		}
-		seqs := w.chooseRecalls(now)
+		seqs := w.spill.chooseRecalls(now)
 		if len(seqs) > 0 {
-			w.recalled <- seqs // has room: only callers that hold the route's mutex send to it
+			w.settler.recalled <- seqs // has room: only callers that hold the route's mutex send to it
 		}
 	}
 }
 
-func (w *worker) chooseRecalls(now time.Time) (seqs []int64) {
+func (s *workerSpill) chooseRecalls(now time.Time) (seqs []int64) {
+	w := s.w
 	usage := spill.Groups{Owners: w.r.owners()}
 	var groups []*spill.Group
 	targets := targets{}
-	for g := range w.spill.Recallable() {
+	for g := range s.Recallable() {
 		q := w.queues[g.Destination]
 		if q == nil || q.to.isUnavailable() { // a forgotten destination comes back with its next message
 			continue
@@ -243,7 +247,7 @@ func (w *worker) chooseRecalls(now time.Time) (seqs []int64) {
 		})
 	}
 	for _, move := range w.r.plan(usage, now) {
-		seqs = w.spill.Recall(seqs, groups[move.Row], move.Slots, w.r.isUnavailable, now)
+		seqs = s.Recall(seqs, groups[move.Row], move.Slots, w.r.isUnavailable, now)
 	}
 	return seqs
 }
@@ -261,16 +265,17 @@ func (q *sendQueue) waitingOf(f schedule.Flow) int {
 	return len(q.lines.Line(f).Items())
 }
 
-// recall sends a request to the store.
-func (s *settler) recall(seqs []int64) error {
+// recallIfServing makes parked messages due, unless the worker is ending.
+func (s *settler) recallIfServing(seqs []int64) error {
 	w := s.w
 	if len(seqs) == 0 || !w.usable() || w.ctx.Err() != nil {
 		return nil
 	}
-	return w.recall(seqs)
+	return w.settler.recall(seqs)
 }
 
-func (w *worker) recall(seqs []int64) error {
+func (s *settler) recall(seqs []int64) error {
+	w := s.w
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
 	defer cancel()
 	if err := w.can.recaller.Recall(ctx, seqs); err != nil {
@@ -283,29 +288,29 @@ func (w *worker) recall(seqs []int64) error {
 // recallForNext makes the parked messages due that only wait for their turn, or all if this relay hands the
 // shard over while it cannot send. The next relay may be of a version that does not know why they wait. Call it
 // after the last settle.
-func (w *worker) recallForNext() error {
-	if w.can.recaller == nil {
+func (s *settler) recallForNext() error {
+	if s.w.can.recaller == nil {
 		return nil
 	}
-	for part := range slices.Chunk(w.dueForNext(), spill.MaxRecall) {
-		if err := w.recall(part); err != nil {
+	for part := range slices.Chunk(s.w.spill.dueForNext(), spill.MaxRecall) {
+		if err := s.recall(part); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *worker) dueForNext() (seqs []int64) {
-	r := w.r
+func (s *workerSpill) dueForNext() (seqs []int64) {
+	r := s.w.r
 	_, paused := r.share.state()
-	yielded := r.choice.Status().Yielded || contract.HasYielded(w.ctx)
+	yielded := r.choice.Status().Yielded || contract.HasYielded(s.w.ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, stuck := r.outageState()
 	handsOver := !paused && !r.relay.stopping() && r.relay.once == nil
 	all := yielded || (stuck && handsOver)
-	for seq, why := range w.spill.Awaited() {
-		q := w.queues[why.Destination]
+	for seq, why := range s.Awaited() {
+		q := s.w.queues[why.Destination]
 		stillUnavailable := why.Cause == spill.Outage && (q == nil || q.to.isUnavailable())
 		if all || !stillUnavailable {
 			seqs = append(seqs, seq)

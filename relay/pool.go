@@ -177,7 +177,8 @@ func (w *worker) nextAttempt(d *Delivery) overrun {
 }
 
 // forgetOverruns forgets the attempts among the committed outcomes.
-func (w *worker) forgetOverruns(committed []Outcome) {
+func (s *settler) forgetOverruns(committed []Outcome) {
+	w := s.w
 	if w.r.pool.Connections != 1 {
 		return
 	}

@@ -349,6 +349,6 @@ func (d *destination) sample(at ...health.Position) {
 		wanted := &w.spill.wanted
 		wanted.newest = wanted.newest || slices.Contains(at, health.Newest)
 		wanted.random = wanted.random || slices.Contains(at, health.Random)
-		signal(w.mayReload)
+		signal(w.spill.mayReload)
 	}
 }

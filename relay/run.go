@@ -85,8 +85,8 @@ func (q *sendQueue) runLength(head *item, ready int, now time.Time) int {
 // mayJoinRun reports whether offer and pull would put the message into a batch of this outlet.
 func (q *sendQueue) mayJoinRun(it *item, now time.Time) bool {
 	w, d := q.w, it.delivery
-	return w.suspects[d.Seq] == nil && !w.lacksTopic(d) && !w.trials.holds(d) && !w.discarded(it) && !w.expired(it, now) &&
-		!w.overtakesRetried(it) && !w.isInherited(d) && w.r.destinationOf(&d.Message) == q.to.name
+	return w.suspects[d.Seq] == nil && !w.topics.lacks(d) && !w.trials.holds(d) && !w.discarded(it) && !w.expired(it, now) &&
+		!w.spill.overtakesRetried(it) && !w.succession.isInherited(d) && w.r.destinationOf(&d.Message) == q.to.name
 }
 
 // pullRun takes the run that the first message of a line begins, if it does.

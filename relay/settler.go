@@ -24,17 +24,34 @@ const (
 	rowsPerSettle = 500
 )
 
-// settler commits the outcomes of one worker, and renews its lease. Only its own goroutine
-// uses it, until that has ended.
+// settler commits the outcomes of one worker, and renews its lease.
 type settler struct {
-	w             *worker
-	hasSettled    bool      // it has settled something
+	w *worker
+
+	committed chan struct{} // of capacity one: outcomes were committed
+	renewNow  chan struct{} // of capacity one: the lease must be renewed
+	recalled  chan []int64  // of capacity one: parked messages that the store must make due
+
+	// Only settleLoop uses what follows, until it has returned.
+
+	hasSettled    bool      // it has committed an outcome
 	fenced        bool      // the store refused a write: another relay has the lease
-	lastCandidate time.Time // when a dangerous message was in flight last
+	lastCandidate time.Time // when a message that may have caused a crash was in flight last
 	survived      bool      // the store counts crashes from zero again
 
 	receiptsFailed time.Time
 	late           lateMarks
+}
+
+func newSettler(w *worker) settler {
+	return settler{
+		w:             w,
+		committed:     make(chan struct{}, 1),
+		renewNow:      make(chan struct{}, 1),
+		recalled:      make(chan []int64, 1),
+		lastCandidate: w.began,
+		survived:      w.trials == nil,
+	}
 }
 
 // recordingError is an error of the store that has kept outcomes from being committed.
@@ -46,7 +63,7 @@ func (e recordingError) Unwrap() error { return e.error }
 // when no more will come and all are committed, or with the first error.
 func (s *settler) settleLoop() error {
 	w := s.w
-	renewal := time.NewTimer(w.untilRenewal())
+	renewal := time.NewTimer(w.settler.untilRenewal())
 	defer renewal.Stop()
 	moment := time.NewTimer(0)
 	defer moment.Stop()
@@ -56,10 +73,10 @@ func (s *settler) settleLoop() error {
 		select {
 		case <-w.ledger.wake:
 			last = !s.collect(moment)
-		case recalled = <-w.recalled:
+		case recalled = <-w.settler.recalled:
 		case <-renewal.C:
 			renew = true
-		case <-w.renewNow:
+		case <-w.settler.renewNow:
 			renew = true
 		case <-w.done:
 			last = true
@@ -69,20 +86,20 @@ func (s *settler) settleLoop() error {
 		}
 		settled, err := s.settle(renew)
 		if err == nil && !last {
-			err = s.recall(recalled)
+			err = s.recallIfServing(recalled)
 		}
 		if err != nil || last {
 			return err
 		}
 		if settled {
-			renewal.Reset(w.untilRenewal())
+			renewal.Reset(w.settler.untilRenewal())
 		}
 	}
 }
 
 // collect waits a moment for more outcomes. It returns false if no more will come.
 func (s *settler) collect(moment *time.Timer) bool {
-	if pause := s.w.settlePause(); pause > 0 {
+	if pause := s.settlePause(); pause > 0 {
 		backoff.Pause(s.w.ctx, pause)
 	}
 	for waited := time.Duration(0); waited < s.w.r.settleWithin; {
@@ -132,7 +149,7 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 		close(c)
 	}
 	s.keepReceipts(cmp.Or(w.can.receipts, r.relay.can.receipts), e.outcomes)
-	w.forgetOverruns(e.outcomes)
+	w.settler.forgetOverruns(e.outcomes)
 	w.ledger.restore(e)
 	w.settled(&e)
 	return true, nil
@@ -145,7 +162,7 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 	w := s.w
 	for {
 		part := outcomes[recorded:]
-		part = part[:settleLength(part, w.rowsPerSettle())]
+		part = part[:settleLength(part, w.settler.rowsPerSettle())]
 		// It is tried after the deadline, too. If nobody has taken the shard, that saves
 		// repetitions. If somebody has, the store refuses it, and it is counted.
 		left := time.Until(w.lease.Deadline())
@@ -160,14 +177,15 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 		if recorded == len(outcomes) {
 			return recorded, nil
 		}
-		w.renewDuringParking()
+		w.handover.renewDuringParking()
 	}
 }
 
-func (w *worker) rowsPerSettle() int {
+func (s *settler) rowsPerSettle() int {
+	w := s.w
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	if w.leaving != nil {
+	if w.handover.parking != nil {
 		return w.r.relay.callRowsPerWrite()
 	}
 	return w.r.relay.sizes.SettleRows

@@ -78,8 +78,8 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		held, done := r.share.hold(ctx, shard)
 		claim.Alive = true
 		w := r.newWorker(held, shard, lease, can, acknowledged)
-		w.setTopics(request)
-		w.inherit(revoked)
+		w.topics.set(request)
+		w.succession.inherit(revoked)
 		revoked, err = nil, w.run()
 		w.reportInterruption(held, err)
 		if held.Err() != nil {
@@ -96,7 +96,7 @@ func (r *route) runShard(ctx context.Context, shard int) (unsettled int) {
 		if isRevoked(err) {
 			r.log.Debug("taking the lease again after a discard, an erasure, an error or a change of topics", "shard", shard)
 			revoked = w
-			w.awaitSteps(ctx)
+			w.succession.awaitSteps(ctx)
 			continue
 		}
 		r.counters.duplicatesPossible.Add(uint64(publishing))
@@ -139,7 +139,7 @@ func (r *route) nextTry() time.Time {
 	switch {
 	case relay.members == 0 || now.Before(relay.retryEagerlyUntil):
 		return now
-	case r.rules.keepsShard:
+	case r.rules.unbounded:
 		return now.Add(min(heartbeatEvery, relay.config.Lease/3))
 	}
 	return now.Add(relay.config.Lease / 3)

@@ -29,12 +29,29 @@ type routeSpill struct {
 // workerSpill is a worker's part.
 type workerSpill struct {
 	spill.Record
+	w *worker
+
+	mayReload chan struct{} // of capacity one: there may be room for deferred messages
+	mayAudit  chan struct{} // of capacity one: parked messages may disappear unnoticed
+
+	// The route's mutex guards the Record and what follows.
+
 	pinned      pinned
 	overflowing map[string]struct{} // hot keys whose followers are to be parked
 	wanted      samples             // see destination.sample
 	fragments   int                 // ranges of unsettled numbers, while messages are deferred
 
 	nextDefragment, nextEviction time.Time
+}
+
+func newWorkerSpill(w *worker) workerSpill {
+	return workerSpill{
+		w:           w,
+		mayReload:   make(chan struct{}, 1),
+		mayAudit:    make(chan struct{}, 1),
+		pinned:      pinned{items: map[int64]*item{}},
+		overflowing: map[string]struct{}{},
+	}
 }
 
 func (r *route) newSpillLimits() spill.Limits {

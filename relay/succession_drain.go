@@ -16,13 +16,14 @@ import (
 
 // mustRecordInherited reports whether the worker ends before it has recorded the results of inherited calls. A
 // successor then reads their messages.
-func (w *worker) mustRecordInherited() bool {
+func (s *succession) mustRecordInherited() bool {
+	w := s.w
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	if w.succession.draining || w.served {
+	if s.draining || w.served {
 		return false
 	}
-	return w.r.relay.publishing.Err() == nil && w.hasInheritedResults()
+	return w.r.relay.publishing.Err() == nil && s.hasInheritedResults()
 }
 
 // drainRevoked replaces a worker whose lease was revoked during a stop, a pause or a handover. The
@@ -30,7 +31,7 @@ func (w *worker) mustRecordInherited() bool {
 // returns the last worker and its error.
 func (r *route) drainRevoked(w *worker, claim Claim, err error) (*worker, error) {
 	for isRevoked(err) && r.relay.publishing.Err() == nil {
-		w.awaitSteps(r.relay.publishing)
+		w.succession.awaitSteps(r.relay.publishing)
 		lease, can, refused := r.reacquire(w, claim)
 		if refused != nil {
 			break
@@ -40,12 +41,12 @@ func (r *route) drainRevoked(w *worker, claim Claim, err error) (*worker, error)
 		if can.parked != nil { // the messages of all running calls must fit
 			can.parked.LimitParked(largestPage, r.Concurrency)
 		}
-		next.clock.leave(w.clock.graceEnd)
+		next.clock.limitTo(w.clock.graceEnd)
 		if w.succession.keepsLease { // after a revocation, they may have been discarded
-			_, next.cutOff, _ = w.mayBeRepeated()
+			_, next.cancelled, _ = w.mayBeRepeated()
 		}
-		next.inherit(w)
-		r.background.Go(next.endWhenDrained)
+		next.succession.inherit(w)
+		r.background.Go(next.succession.endWhenDrained)
 		w, err = next, next.run()
 		w.served = false
 		w.reportInterruption(r.relay.publishing, err)
@@ -66,15 +67,16 @@ func (r *route) reacquire(w *worker, claim Claim) (Lease, leaseCapabilities, err
 }
 
 // endWhenDrained ends the worker once it has recorded what it has inherited, or can leave the calls behind.
-func (w *worker) endWhenDrained() {
+func (s *succession) endWhenDrained() {
+	w := s.w
 	defer w.cancel()
 	for w.r.relay.publishing.Err() == nil {
 		w.r.mu.Lock()
-		if w.r.rules.keepsShard {
-			w.r.followPause(&w.clock)
+		if w.r.rules.unbounded {
+			w.r.limitCallsWhilePaused(&w.clock)
 		}
-		isRereading := w.hasInheritedResults() && time.Since(w.succession.lastProgress) < w.rereadPatience()
-		isDrained := !isRereading && (len(w.succession.inherited) == 0 || w.mayLeaveCalls())
+		isRereading := s.hasInheritedResults() && time.Since(s.lastProgress) < s.rereadPatience()
+		isDrained := !isRereading && (len(s.inherited) == 0 || w.handover.mayLeaveCalls())
 		w.r.mu.Unlock()
 		if isDrained || !backoff.Pause(w.ctx, settleLater) {
 			return
@@ -83,27 +85,26 @@ func (w *worker) endWhenDrained() {
 }
 
 // isSearching reports whether a draining worker has yet to read an inherited message.
-func (w *worker) isSearching() bool {
-	if !w.succession.draining || w.ctx.Err() != nil {
+func (s *succession) isSearching() bool {
+	if !s.draining || s.w.ctx.Err() != nil {
 		return false
 	}
-	w.r.mu.Lock()
-	defer w.r.mu.Unlock()
-	return w.hasInheritedResults() || !w.hasReceivedInherited()
+	s.w.r.mu.Lock()
+	defer s.w.r.mu.Unlock()
+	return s.hasInheritedResults() || !s.hasReceivedInherited()
 }
 
 // The following methods need the route's mutex.
 
 // rereadPatience returns how long a draining worker waits without progress. Only a message that is certainly unsettled
 // in the message table must come again, however slow the store is.
-func (w *worker) rereadPatience() time.Duration {
-	s := &w.succession
+func (s *succession) rereadPatience() time.Duration {
 	if s.isUncertain {
 		return rereadTime
 	}
 	for _, o := range s.sent {
-		if w.ledger.hasAcknowledged(&o.Delivery) {
-			return max(w.r.relay.config.Lease, rereadTime)
+		if s.w.ledger.hasAcknowledged(&o.Delivery) {
+			return max(s.w.r.relay.config.Lease, rereadTime)
 		}
 	}
 	return rereadTime
@@ -111,15 +112,15 @@ func (w *worker) rereadPatience() time.Duration {
 
 // skips reports whether a draining worker has no use for a message. It must not even block it, because it may have
 // skipped an earlier one of the key. The store limits the parked messages that come with an outcome, but not the others.
-func (w *worker) skips(d *Delivery) bool {
-	return w.succession.draining && (d.State == outbox.StatePending || !d.Parked) && !w.isInherited(d)
+func (s *succession) skips(d *Delivery) bool {
+	return s.draining && (d.State == outbox.StatePending || !d.Parked) && !s.isInherited(d)
 }
 
 // readPast drops a skipped message, and adds its room to freed. A parked one is returned to the store, which hands out
 // only a limited number of those at a time.
-func (w *worker) readPast(it *item, freed *budget.Room) {
+func (s *succession) readPast(it *item, freed *budget.Room) {
 	if it.delivery.Parked {
-		w.ledger.addAll([]Outcome{{Delivery: *it.delivery, State: outbox.StatePending}})
+		s.w.ledger.addAll([]Outcome{{Delivery: *it.delivery, State: outbox.StatePending}})
 	}
 	it.unload(freed)
 }

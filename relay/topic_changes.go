@@ -20,16 +20,20 @@ import (
 
 // leaseTopics are the topics of one lease. If they change, the lease is taken again.
 type leaseTopics struct {
+	w *worker
+
 	reads     []string // nil: the store does not tell
 	readsMore bool     // they include some that this relay lacks
 	ordered   []string // those that are not removed; see coverage.Cursor.Ordered
 }
 
-// setTopics stores what the store has answered to the lease's request.
-func (w *worker) setTopics(granted *coverage.Request) {
-	w.topics = leaseTopics{reads: granted.Reads, readsMore: !topics.Covers(w.r.Topics, granted.Reads), ordered: granted.Ordered}
-	if w.topics.readsMore {
-		signal(w.r.relay.subscriptions.wake)
+// set stores what the store has answered to the lease's request.
+func (t *leaseTopics) set(granted *coverage.Request) {
+	t.reads = granted.Reads
+	t.readsMore = !topics.Covers(t.w.r.Topics, granted.Reads)
+	t.ordered = granted.Ordered
+	if t.readsMore {
+		signal(t.w.r.relay.subscriptions.wake)
 	}
 }
 
@@ -45,23 +49,23 @@ func (r *route) follow(c *coverage.Cursor, readAfter time.Time) {
 		r.subscriptions = c.Subscriptions()
 	}
 	for _, w := range r.workers {
-		if w.shard == c.Shard && w.began.Before(readAfter) && w.outdatedBy(c) {
+		if w.shard == c.Shard && w.began.Before(readAfter) && w.topics.outdatedBy(c) {
 			w.cancel() // the lease is taken again
 		}
 	}
 }
 
 // outdatedBy reports whether a new lease would have other topics.
-func (w *worker) outdatedBy(c *coverage.Cursor) bool {
+func (t *leaseTopics) outdatedBy(c *coverage.Cursor) bool {
 	switch {
-	case w.topics.reads == nil:
+	case t.reads == nil:
 		return false
 	case c.Outdated():
 		return true
-	case !w.topics.readsMore || w.r.keepsKeys():
+	case !t.readsMore || t.w.r.keepsKeys():
 		return false
 	}
-	return !topics.Same(w.topics.ordered, c.Ordered(w.r.relay.subscriptions.live(w.r.Name)))
+	return !topics.Same(t.ordered, c.Ordered(t.w.r.relay.subscriptions.live(t.w.r.Name)))
 }
 
 // quotaOf returns the owner's number of shards. During a rollout, the relays of one subscription get those
@@ -100,14 +104,14 @@ func (r *route) quotaOf(owner string, quotas map[string]int) int {
 	}
 }
 
-// lacksTopic reports whether this relay must not send the message.
-func (w *worker) lacksTopic(d *Delivery) bool {
-	return w.topics.reads != nil && (w.topics.readsMore || d.Parked) && !topics.Match(w.r.Topics, d.Message.Topic)
+// lacks reports whether this relay must not send the message.
+func (t *leaseTopics) lacks(d *Delivery) bool {
+	return t.reads != nil && (t.readsMore || d.Parked) && !topics.Match(t.w.r.Topics, d.Message.Topic)
 }
 
-// hasDroppedTopic reports whether no relay of the route takes the message's topic any more.
-func (w *worker) hasDroppedTopic(d *Delivery) bool {
-	return w.lacksTopic(d) && !topics.Match(w.topics.reads, d.Message.Topic)
+// isDropped reports whether no relay of the route takes the message's topic any more.
+func (t *leaseTopics) isDropped(d *Delivery) bool {
+	return t.lacks(d) && !topics.Match(t.reads, d.Message.Topic)
 }
 
 // parkForOthers leaves a message to a relay that takes its topic. It keeps its place in its key,

@@ -159,10 +159,10 @@ func (w *worker) followsCrash() bool {
 // flight for as long as a lease lasts.
 func (s *settler) survive() {
 	now := time.Now()
-	if s.w.hasCrashCandidates() {
+	if s.w.trialRunner.hasCrashCandidates() {
 		s.lastCandidate = now
 	}
-	if now.Sub(s.lastCandidate) < s.w.r.relay.config.Lease || s.w.mayCrashLate() {
+	if now.Sub(s.lastCandidate) < s.w.r.relay.config.Lease || s.w.trialRunner.mayCrashLate() {
 		return
 	}
 	if counter := s.w.can.deaths; counter != nil {
@@ -172,15 +172,16 @@ func (s *settler) survive() {
 }
 
 // hasCrashCandidates reports whether dangerous messages are in flight.
-func (w *worker) hasCrashCandidates() bool {
-	w.r.mu.Lock()
-	defer w.r.mu.Unlock()
-	return w.trials.left()
+func (tr *trialRunner) hasCrashCandidates() bool {
+	tr.w.r.mu.Lock()
+	defer tr.w.r.mu.Unlock()
+	return tr.w.trials.left()
 }
 
 // mayCrashLate reports whether a message that was received while the worker was cautious is still
 // in flight, on a route whose calls can outlast a lease. It may yet crash the process again.
-func (w *worker) mayCrashLate() bool {
+func (tr *trialRunner) mayCrashLate() bool {
+	w := tr.w
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	oldest := w.inFlight.oldest()
@@ -234,15 +235,15 @@ func (b *trialBudget) amongFirst(flow spill.Owner) bool {
 func (t *trials) holds(d *Delivery) bool { return t.needed(d) && t.budget.covers(d) }
 
 // needsTrial decides about a dangerous message whose turn has come in its key. The caller holds the route's mutex.
-func (w *worker) needsTrial(it *item) bool {
-	b, d := &w.trials.budget, it.delivery
-	it.leading = !it.followed && b.amongFirst(spill.Owner{Destination: w.r.destinationOf(&d.Message), Flow: w.r.flowOf(it)})
+func (tr *trialRunner) needsTrial(it *item) bool {
+	b, d := &tr.w.trials.budget, it.delivery
+	it.leading = !it.followed && b.amongFirst(spill.Owner{Destination: tr.w.r.destinationOf(&d.Message), Flow: tr.w.r.flowOf(it)})
 	return it.leading || b.covers(d)
 }
 
-// spendOnTrials charges the time of a trial to all shards, and releases the messages that get none.
-func (w *worker) spendOnTrials(took time.Duration) {
-	r := w.r
+// spend charges the time of a trial to all shards, and releases the messages that get none.
+func (tr *trialRunner) spend(took time.Duration) {
+	r := tr.w.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, w := range r.workers {

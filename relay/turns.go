@@ -26,9 +26,9 @@ func (it *item) isDemoted() bool {
 }
 
 // classOverrideOf returns the standing of a message that comes back after an eviction from the flow.
-func (w *worker) classOverrideOf(destination string, f schedule.Flow) classOverride {
+func (s *workerSpill) classOverrideOf(destination string, f schedule.Flow) classOverride {
 	switch {
-	case f == pooled && w.queueTo(destination).to.keepsPool():
+	case f == pooled && s.w.queueTo(destination).to.keepsPool():
 		return asPooled
 	case f.Class == schedule.Demoted:
 		return asDemoted

@@ -8,7 +8,8 @@ import (
 
 // recallUnleased makes the messages due whose calls a stopping relay of version 0.6.0 has left behind. It has parked
 // them for its whole drain, which may be hours. Its calls end once it has been off the roster for a lease.
-func (w *worker) recallUnleased(owner string, seqs []int64) {
+func (s *workerSpill) recallUnleased(owner string, seqs []int64) {
+	w := s.w
 	relay := w.r.relay
 	for seen := time.Now(); time.Since(seen) < relay.config.Lease; {
 		if !backoff.Pause(w.ctx, heartbeatEvery) {
@@ -19,7 +20,7 @@ func (w *worker) recallUnleased(owner string, seqs []int64) {
 			seen = time.Now()
 		}
 	}
-	for !w.tryRecall(seqs) {
+	for !w.settler.tryRecall(seqs) {
 		if !backoff.Pause(w.ctx, heartbeatEvery) {
 			return
 		}
@@ -27,11 +28,11 @@ func (w *worker) recallUnleased(owner string, seqs []int64) {
 }
 
 // tryRecall returns false if the settler has not taken the previous recall yet.
-func (w *worker) tryRecall(seqs []int64) bool {
-	w.r.mu.Lock() // other senders rely on the channel's length
-	defer w.r.mu.Unlock()
+func (s *settler) tryRecall(seqs []int64) bool {
+	s.w.r.mu.Lock() // other senders rely on the channel's length
+	defer s.w.r.mu.Unlock()
 	select {
-	case w.recalled <- seqs:
+	case s.recalled <- seqs:
 		return true
 	default:
 		return false
