@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/db/stored"
@@ -18,40 +17,6 @@ const (
 	// idsPerLine keeps a line of the log short enough for log collectors.
 	idsPerLine = 100
 )
-
-// endDrain cancels the running calls, and logs the messages of handlers and webhooks.
-func (r *Relay) endDrain(cancel func()) {
-	ids := map[*route][]string{}
-	for _, route := range r.running() {
-		ids[route] = route.idsInCalls()
-	}
-	cancel()
-	for _, route := range r.running() {
-		for part := range slices.Chunk(ids[route], idsPerLine) {
-			route.log.Warn("the drain has ended, so running calls are cut off; their messages are delivered again unless they still succeed",
-				"ids", part, "fix", "make the drain longer than your longest call")
-		}
-	}
-}
-
-func (r *route) idsInCalls() (ids []string) {
-	if !r.rules.perMessage {
-		return nil
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, d := range r.destinations {
-		for _, c := range d.calls {
-			if c.queued {
-				continue
-			}
-			for _, it := range c.items {
-				ids = append(ids, it.delivery.Message.ID.String())
-			}
-		}
-	}
-	return ids
-}
 
 // cutOffRunningCalls parks the messages of a handler's calls that have not returned.
 func (h *handover) cutOffRunningCalls() {
@@ -85,7 +50,8 @@ func (r *Relay) cutOffWait() time.Duration {
 // The following methods need the route's mutex.
 
 // isCutOff reports whether the end of the drain has cancelled a handler's call that has not succeeded.
-func (w *worker) isCutOff(c *call, results []outbox.Result) bool {
+func (c *call) isCutOff(results []outbox.Result) bool {
+	w := c.queue.w
 	if w.r.can.handler == nil || !c.withdrawn || w.r.relay.publishing.Err() == nil {
 		return false
 	}
@@ -94,7 +60,8 @@ func (w *worker) isCutOff(c *call, results []outbox.Result) bool {
 }
 
 // endCutOff ends a call that has returned after it was cut off.
-func (w *worker) endCutOff(c *call) {
+func (c *call) endCutOff() {
+	w := c.queue.w
 	if !c.cutOff {
 		wait := w.r.relay.cutOffWait()
 		if time.Since(w.r.relay.cutAt()) < promptReturn {

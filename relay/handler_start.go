@@ -34,7 +34,8 @@ func (e *expiredCalls) add(c *call, now time.Time) (refuse bool) {
 }
 
 // checkStart implements contract.CheckStart. A refusal is final, whatever a middleware makes of the error.
-func (w *worker) checkStart(c *call) error {
+func (c *call) checkStart() error {
+	w := c.queue.w
 	r := w.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -43,7 +44,7 @@ func (w *worker) checkStart(c *call) error {
 	case c.startDenied || !c.holder().vouchesFor(c, now):
 	case now.Sub(c.began) < contract.PromptStart: // the check of waitToStart stands
 		return nil
-	case !w.hasExpired(c, now):
+	case !c.hasExpired(now):
 		r.expiredCalls = expiredCalls{}
 		return nil
 	case !r.expiredCalls.add(c, now):

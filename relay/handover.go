@@ -264,52 +264,6 @@ func (w *worker) rowsOf(c *call, text string, wait time.Duration) (rows []Outcom
 	return rows
 }
 
-// hasReceivedInherited reports whether the lease can park the messages of all inherited calls.
-func (s *succession) hasReceivedInherited() bool {
-	for c := range s.inherited {
-		for _, it := range c.items {
-			if _, ok := s.deliveryOf(c, it); !ok && !c.queued {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// deliveryOf returns a message of a running call as this lease knows it, if it does.
-func (s *succession) deliveryOf(c *call, it *item) (Delivery, bool) {
-	d := *it.delivery
-	if s.w == c.queue.w {
-		return d, true
-	}
-	if again := s.waitingDelivery(identityOf(&d)); again != nil {
-		place := d.Place
-		d = *again
-		if d.Place == PlaceNone { // a discard and a retry must not open the key during the call
-			d.Place = place
-		}
-		return d, true
-	}
-	if it.accompanies && d.Parked { // the store may not hand it out before its head is settled
-		return d, true
-	}
-	_, discarded := s.discarded[d.Seq]
-	d.Parked, d.Streamed = true, false // as the operator has left it
-	return d, discarded
-}
-
-// waitingDelivery finds a message among those that wait for inherited calls, and their followers. It may return nil.
-func (s *succession) waitingDelivery(message identity) *Delivery {
-	for _, head := range s.waiting {
-		for it := head; it != nil; it = it.turn.next {
-			if identityOf(it.delivery) == message {
-				return it.delivery
-			}
-		}
-	}
-	return nil
-}
-
 // endTrial ends the call's crash trial, which would write its row again. It reports whether there was one.
 func (c *call) endTrial() bool {
 	w := c.queue.w

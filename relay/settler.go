@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
+	"github.com/postrider/postrider/internal/batching"
 )
 
 // If a settle fails, the relay ends the lease, but remembers which messages the broker has acknowledged. If it
@@ -202,4 +203,11 @@ func settleLength(outcomes []Outcome, maxRows int) int {
 		}
 	}
 	return len(outcomes)
+}
+
+// untilRenewal returns the time until the next renewal: at most a third of the lease. All leases of
+// a relay are renewed at the same moments, so the store can do it in batches.
+func (s *settler) untilRenewal() time.Duration {
+	r := s.w.r.relay
+	return time.Until(batching.Next(r.began, time.Now(), r.config.Lease/3))
 }

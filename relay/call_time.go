@@ -2,20 +2,15 @@ package relay
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
-	"github.com/postrider/postrider/relay/internal/admission"
 )
 
 // watchEvery is the longest time between two looks at the clock of a running call. A timer alone
 // would miss that the machine has slept.
 const watchEvery = 250 * time.Millisecond
-
-// longCall is the time after which a call that is still running is logged.
-const longCall = time.Minute
 
 const lapsedError = "the relay cancelled the call: it could not renew its lease in time, and the message is delivered again"
 
@@ -61,9 +56,6 @@ func (r *route) limitCallsWhilePaused(clock *callClock) {
 	}
 }
 
-// recordingTime returns the end of a drain that is reserved for recording outcomes.
-func recordingTime(drain time.Duration) time.Duration { return min(drain/2, 5*time.Second) }
-
 // callClock says how long the running calls of one lease may go on. It does no I/O and has no lock.
 type callClock struct {
 	margin   time.Duration // unused time at the end of the lease
@@ -95,9 +87,10 @@ func untilByBothClocks(end, now time.Time) time.Duration {
 	return min(end.Sub(now), end.Round(0).Sub(now.Round(0)))
 }
 
-// callContext returns the context of a call that begins now. left is the result of publishTime.
+// newContext returns the context of a call that begins now. left is the result of publishTime.
 // Call end when Publish has returned: it notes in the call how its time went.
-func (w *worker) callContext(c *call, msgs []outbox.Message, left time.Duration) (ctx context.Context, end func()) {
+func (c *call) newContext(msgs []outbox.Message, left time.Duration) (ctx context.Context, end func()) {
+	w := c.queue.w
 	r := w.r
 	if !r.rules.perMessage {
 		ctx, cancel := context.WithTimeout(r.relay.publishing, left)
@@ -116,7 +109,7 @@ func (w *worker) callContext(c *call, msgs []outbox.Message, left time.Duration)
 		ctx, cancel = context.WithCancel(ctx)
 	}
 	ctx = c.reserved.inContext(ctx)
-	watch := w.watchCall(ctx, c, msgs, cancel, left)
+	watch := c.watch(ctx, msgs, cancel, left)
 	return ctx, func() {
 		c.late = ctx.Err() != nil
 		c.cut = ctx.Err() == context.Canceled
@@ -126,9 +119,10 @@ func (w *worker) callContext(c *call, msgs []outbox.Message, left time.Duration)
 	}
 }
 
-// watchCall cancels a call when the worker's clock has no time left. It needs nothing from the
+// watch cancels a call when the worker's clock has no time left. It needs nothing from the
 // store, so it also works while a renewal hangs.
-func (w *worker) watchCall(ctx context.Context, c *call, msgs []outbox.Message, cancel func(), left time.Duration) (watch *time.Timer) {
+func (c *call) watch(ctx context.Context, msgs []outbox.Message, cancel func(), left time.Duration) (watch *time.Timer) {
+	w := c.queue.w
 	log := w.callLogger(msgs)
 	began := time.Now()
 	told := ""
@@ -164,56 +158,6 @@ func (w *worker) watchCall(ctx context.Context, c *call, msgs []outbox.Message, 
 	return watch
 }
 
-// callWarnings counts a route's warnings about running calls. The route's mutex guards it.
-type callWarnings struct {
-	since time.Time
-	count int
-}
-
-// mayWarnOfCall admits ten warnings a minute. The other calls get theirs later. In a stop there are none, because
-// the drain ends the calls.
-func (r *route) mayWarnOfCall(now time.Time) bool {
-	const perMinute = 10
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if now.Sub(r.callWarnings.since) >= time.Minute {
-		r.callWarnings = callWarnings{since: now}
-	}
-	r.callWarnings.count++
-	return r.callWarnings.count <= perMinute && !r.relay.stopping()
-}
-
-// callLogger returns a function that makes the logger for a call. That names no message of a batch, because an
-// operator would take it for the cause.
-func (w *worker) callLogger(msgs []outbox.Message) func() *slog.Logger {
-	id := msgs[0].ID
-	key := msgs[0].Key
-	messages := len(msgs)
-	return func() *slog.Logger {
-		if messages > 1 {
-			return w.r.log.With("shard", w.shard, "batch", messages)
-		}
-		return w.r.log.With("shard", w.shard, "id", id, "key", key)
-	}
-}
-
-// describeLongCall returns the warning about a running call, or "". progress may be nil.
-func describeLongCall(progress *contract.Progress, messages int, began, now time.Time) (text, fix string) {
-	deadline, hasTimeout := progress.Deadline()
-	switch {
-	case progress.Waiting():
-		return "", ""
-	case hasTimeout && now.Sub(deadline) > admission.OverdueAfter:
-		return "a handler has not returned after its timeout, so its key and its slot wait", "make the handler return when it is cancelled" + fixDeadConnection
-	case now.Sub(began) > longCall && messages > 1:
-		return "a batch has been running for a long time, and later messages of its keys wait; any of its messages may be the cause",
-			"if it hangs, or its connection has stopped answering, give it a timeout and restart the process; its messages are then handled one at a time"
-	case now.Sub(began) > longCall:
-		return "a call has been running for a long time, and later messages of its key wait", "if it hangs, or its connection has stopped answering, give it a timeout and restart the process"
-	}
-	return "", ""
-}
-
 // clock returns the clock of the lease that covers the call. The caller holds the route's mutex.
 func (c *call) clock() *callClock {
 	if c.left != nil {
@@ -234,4 +178,14 @@ func (w *worker) timeLeft() time.Duration {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
 	return w.succession.currentWorker().clock.timeLeft(time.Now())
+}
+
+// publishTime returns how long a Publish call that begins now may take if the lease is not
+// renewed. It must end a little before the lease does.
+func (r *route) publishTime(deadline, now time.Time) time.Duration {
+	left := untilByBothClocks(deadline, now) - leaseMargin(r.relay.config.Lease)
+	if r.PublishTimeout == 0 {
+		return left
+	}
+	return min(left, r.PublishTimeout)
 }

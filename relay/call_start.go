@@ -1,0 +1,93 @@
+package relay
+
+import (
+	"slices"
+	"time"
+)
+
+// takeCall returns the next call, or nil if nothing may be published now. The destinations
+// take turns.
+func (r *route) takeCall(now time.Time) *call {
+	if !r.mayBeginCall() {
+		return nil
+	}
+	for range r.runnable.Len() {
+		d := r.runnable.Pop()
+		if c := d.take(now); c != nil {
+			d.enqueue()
+			return c
+		}
+	}
+	return nil
+}
+
+// newCall begins a call with messages that were taken out of an outlet.
+func (r *route) newCall(q *sendQueue, b batch, now time.Time) *call {
+	c := &call{batch: b, queue: q, began: now, credit: r.rateCredit.Take(len(b.items), now)}
+	c.queued = r.pool.admission != nil
+	r.calls.begun++
+	c.number = r.calls.begun
+	r.calls.add(c, r.weight(len(q.to.calls)), +1)
+	if b.probe == nil && r.limiter != nil {
+		r.awaitsRate = true
+	}
+	c.round = q.to.pace.Began(now)
+	q.w.callBegan(c)
+	q.to.callBegan(c, now)
+	return c
+}
+
+// waitToStart waits for the rate limit, and then for the handler's connection. It returns false if the
+// messages may no longer be published.
+func (r *route) waitToStart(c *call) bool {
+	limited := r.limiter != nil && c.probe == nil
+	if !limited && r.pool.admission == nil {
+		return true
+	}
+	if limited && !r.waitForRate(c) {
+		return false
+	}
+	reserved := r.pool.take(c.queue.w.ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c.reserved = reserved
+	w := c.queue.w
+	d := c.queue.to
+	now := time.Now()
+	if w.ctx.Err() != nil || d.isUnavailable() && c.probe == nil || !w.mayPublish(now) || w.hasDiscarded(c) {
+		return false
+	}
+	if c.hasExpired(now) {
+		r.rateCredit.Add(len(c.items), now)
+		return false
+	}
+	if w.stamp(c); c.probe == nil {
+		d.stamp(c)
+	}
+	if c.reserved.ticket != nil {
+		c.began = now
+	}
+	c.queued = false
+	return true
+}
+
+func (c *call) hasExpired(now time.Time) bool {
+	w := c.queue.w
+	return slices.ContainsFunc(c.items, func(it *item) bool { return w.expired(it, now) })
+}
+
+// waitForRate waits until the rate limit allows the call. It returns false if the call must be put back.
+// The next call is chosen only afterwards, so that a backlog cannot book the rate ahead of other flows.
+func (r *route) waitForRate(c *call) bool {
+	n, begun := len(c.items)-c.credit, time.Now()
+	allowed := n <= 0 || r.limiter.Wait(c.queue.w.ctx, n)
+	r.counters.rateWait.Add(int64(time.Since(begun)))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.awaitsRate = false
+	r.wakePublisher()
+	return allowed
+}
+
+// addRunnable gives a destination its turn when the others have had theirs.
+func (r *route) addRunnable(d *destination) { r.runnable.Push(d) }

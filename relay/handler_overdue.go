@@ -1,0 +1,102 @@
+package relay
+
+import (
+	"errors"
+	"time"
+
+	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/relay/internal/admission"
+)
+
+// Nothing can end a handler that has no transaction and ignores its timeout. Its key must wait, because it may
+// still succeed. Two rules keep such calls from stopping the route:
+//
+//   - The attempt is recorded while the call runs, so it counts if the process ends first. The call's own
+//     outcome replaces that record.
+//   - Once all slots have been overdue for a lease, their calls are abandoned, and new calls take the slots.
+
+// overduePerSlot bounds the running calls of a handler, abandoned ones included, in multiples of Route.Concurrency.
+const overduePerSlot = 4
+
+var errOverdue = outbox.Retryable(errors.New("the handler has not returned after its timeout"))
+
+// overdueState is what the route has done about an overdue call. The route's mutex guards it.
+type overdueState struct {
+	recorded chan struct{} // closed once the attempt is committed; nil: it was not recorded
+	replaced bool          // another call may have its slot
+}
+
+// reviewOverdue applies both rules. It returns how many slots it has freed.
+func (r *route) reviewOverdue(now time.Time) (freed int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d := r.destinations[""] // a handler has only one
+	if d == nil {
+		return 0
+	}
+	var hung []*call
+	for _, c := range d.calls {
+		late, timedOut := c.reserved.late(now)
+		if late < admission.OverdueAfter {
+			continue
+		}
+		if timedOut {
+			c.recordOverdue()
+		}
+		if late >= r.relay.config.Lease && !c.overdue.replaced {
+			hung = append(hung, c)
+		}
+	}
+	if len(hung) < r.Concurrency || r.pool.fixedSlots {
+		return 0
+	}
+	for _, c := range hung {
+		if r.slots() >= overduePerSlot*r.Concurrency { // it keeps its slot, but the publisher may end the process
+			c.reserved.ticket.Progress.Abandon()
+			continue
+		}
+		c.overdue.replaced = true
+		c.reserved.abandoned()
+		r.calls.replaced++
+		freed++
+	}
+	d.enqueue()
+	r.wakePublisher()
+	return freed
+}
+
+// The following methods need the route's mutex.
+
+// recordOverdue records the attempt of a call once. That of a batch counts against no message.
+func (c *call) recordOverdue() {
+	w := c.queue.w
+	if c.overdue.recorded != nil || len(c.items) > 1 || w.ending {
+		return
+	}
+	it := c.items[0]
+	w.recordRunningAttempt(it, describe(errOverdue))
+	c.overdue.recorded = make(chan struct{})
+	w.ledger.closeAfterCommit(c.overdue.recorded)
+	c.endTrial() // the other trials would wait for it
+}
+
+// awaitOverdueRecord waits until the attempt of a call is committed, because one settle takes only one outcome
+// of a message. It releases the mutex meanwhile.
+func (c *call) awaitOverdueRecord() {
+	w := c.queue.w
+	recorded := c.overdue.recorded
+	if recorded == nil {
+		return
+	}
+	w.r.mu.Unlock()
+	defer w.r.mu.Lock()
+	for w.usable() {
+		select {
+		case <-recorded:
+			return
+		case <-w.ended:
+			return
+		case <-time.After(settleLater):
+		}
+	}
+}

@@ -1,0 +1,77 @@
+package relay
+
+import (
+	"context"
+	"slices"
+	"time"
+)
+
+func (r *Relay) stopping() bool { return r.run.Err() != nil }
+
+// cutAt returns when a stop that has begun cancels the running calls.
+func (r *Relay) cutAt() time.Time { return r.stoppedAt().Add(r.drain - recordingTime(r.drain)) }
+
+// watchStop limits the duration of a stop. It ends running Publish calls early enough to
+// leave time for recording their results.
+func (r *Relay) watchStop(ctx context.Context, finished <-chan struct{}, cutPublishing, cutRecording func()) {
+	select {
+	case <-ctx.Done():
+	case <-finished:
+		return
+	}
+	rest := recordingTime(r.drain)
+	for _, step := range []struct {
+		wait time.Duration
+		then func()
+	}{
+		{time.Until(r.cutAt()), func() { r.endDrain(cutPublishing) }},
+		{rest / 5, func() { close(r.overdue) }},
+		{rest - rest/5, cutRecording},
+	} {
+		timer := time.NewTimer(step.wait)
+		select {
+		case <-timer.C:
+			step.then()
+		case <-finished:
+			timer.Stop()
+			return
+		}
+	}
+}
+
+// recordingTime returns the end of a drain that is reserved for recording outcomes.
+func recordingTime(drain time.Duration) time.Duration { return min(drain/2, 5*time.Second) }
+
+// endDrain cancels the running calls, and logs the messages of handlers and webhooks.
+func (r *Relay) endDrain(cancel func()) {
+	ids := map[*route][]string{}
+	for _, route := range r.running() {
+		ids[route] = route.idsInCalls()
+	}
+	cancel()
+	for _, route := range r.running() {
+		for part := range slices.Chunk(ids[route], idsPerLine) {
+			route.log.Warn("the drain has ended, so running calls are cut off; their messages are delivered again unless they still succeed",
+				"ids", part, "fix", "make the drain longer than your longest call")
+		}
+	}
+}
+
+func (r *route) idsInCalls() (ids []string) {
+	if !r.rules.perMessage {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, d := range r.destinations {
+		for _, c := range d.calls {
+			if c.queued {
+				continue
+			}
+			for _, it := range c.items {
+				ids = append(ids, it.delivery.Message.ID.String())
+			}
+		}
+	}
+	return ids
+}
