@@ -15,7 +15,7 @@ func (c *call) causeOf(err error) health.Cause {
 	switch {
 	case outbox.IsAmbiguous(err) && outbox.IsUnsent(err):
 		return health.CauseUnprepared
-	case c.timedOut(err) && !c.cut:
+	case c.timedOut(err) && c.timing.hadFullTime():
 		return health.CauseTimeout
 	case outbox.IsAmbiguous(err) && !c.timedOut(err):
 		return health.CauseAmbiguous
@@ -23,7 +23,7 @@ func (c *call) causeOf(err error) health.Cause {
 	return health.CauseDestination
 }
 
-func (c *call) timedOut(err error) bool { return c.late || outbox.IsTimeout(err) }
+func (c *call) timedOut(err error) bool { return c.timing.contextEnded() || outbox.IsTimeout(err) }
 
 // assignBlame deals with the messages of a call whose errors have outbox.ClassUnavailable.
 func (d *destination) assignBlame(c *call, unavailable []int, results []outbox.Result, now time.Time) (seen health.Causes) {

@@ -1,17 +1,49 @@
 package relay
 
 import (
+	"errors"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/spill"
 )
+
+// endCall gives the messages of a call their outcomes, or puts them back, after Publish has returned or was abandoned.
+//
+// The outcomes go into the ledger of the worker that began the call. If a successor or leftCalls covers the call by now,
+// callEnded passes them on.
+func (r *route) endCall(c *call, results []outbox.Result) {
+	w := c.queue.w
+	d := c.queue.to
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	c.awaitOverdueRecord()
+	r.awaitHandover(c)
+
+	isUnstarted := c.startDenied || (r.can.handler != nil && errors.Is(results[0].Err, contract.ErrUnstarted))
+	switch now := time.Now(); {
+	case c.state == callCutOff || c.isCutOff(results):
+		c.endCutOff()
+	case isUnstarted:
+		d.putBack(c)
+	default:
+		d.adaptPace(c, results, now)
+		d.classify(c, results, now)
+	}
+	if !isUnstarted {
+		w.trialRunner.callEnded(c.items[0]) // a trial is alone in its call
+	}
+	r.callEnded(c)
+	w.dispatch()
+}
 
 // callEnded notes that the messages of the call are no longer being published.
 func (r *route) callEnded(c *call) {
 	if c.left != nil {
 		c.left.end(c, c.queue.w.ledger.take().outcomes) // the settler has ended, so these are the call's
 	}
+	c.moveTo(callEnded)
 	for _, it := range c.items {
 		it.accompanies = false
 	}
@@ -30,26 +62,28 @@ func (r *route) putBack(c *call) {
 	r.dispatch(c.queue.w)
 }
 
-// withdraw parks the message of a call that the relay has cancelled, so that an operator can see
-// and discard it. The cancellation says nothing about the message or the destination.
+// withdraw ends the message of a call that the relay has cancelled, and that has returned outbox.ClassUnavailable. This
+// says nothing about the message or the destination. So the message is usually parked as pending, where an operator can
+// see and discard it, and spends no attempt.
 func (d *destination) withdraw(c *call, err error) {
-	w, it := c.queue.w, c.items[0]
-	if !outbox.IsUnsent(err) && it.noAnswer() {
-		d.r.counters.duplicatesPossible.Add(1)
+	w := c.queue.w
+	it := c.items[0]
+	if !outbox.IsUnsent(err) {
+		d.r.markUnanswered(it)
 	}
 	d.health.ProbeCancelled(c.probe)
 	if w.dropIfDiscarded(it) || c.chargeOverrun(err) {
 		return
 	}
-	if c.overdue.recorded != nil { // it had used its attempt before
+	if c.overdue.recorded != nil { // it had outlasted its timeout before, so that attempt stands
 		w.retry(it, errOverdue)
 		return
 	}
-	if w.ending && it.mayHaveArrived() {
+	if w.isEnding() && it.mayHaveArrived() {
 		w.cancelled++
 	}
 	why := "the relay cancelled the call: it was still running after a pause, a stop or a handover"
-	if c.lapsed {
+	if c.cancelledFor == leaseLapsed {
 		why = lapsedError
 	}
 	w.parkFor(it, c.queue.reason(spill.Refusal, spill.AnyFlow), why, time.Millisecond) // the next owner of the shard need not wait

@@ -21,10 +21,12 @@ func (r *route) takeCall(now time.Time) *call {
 	return nil
 }
 
-// newCall begins a call with messages that were taken out of an outlet.
+// newCall begins a call with messages that were taken out of a send queue.
 func (r *route) newCall(q *sendQueue, b batch, now time.Time) *call {
-	c := &call{batch: b, queue: q, began: now, credit: r.rateCredit.Take(len(b.items), now)}
-	c.queued = r.pool.admission != nil
+	c := &call{batch: b, queue: q, state: callRunning, began: now, credit: r.rateCredit.Take(len(b.items), now)}
+	if r.pool.admission != nil {
+		c.state = callQueued
+	}
 	r.calls.begun++
 	c.number = r.calls.begun
 	r.calls.add(c, r.weight(len(q.to.calls)), +1)
@@ -54,23 +56,30 @@ func (r *route) waitToStart(c *call) bool {
 	w := c.queue.w
 	d := c.queue.to
 	now := time.Now()
-	if w.ctx.Err() != nil || d.isUnavailable() && c.probe == nil || !w.mayPublish(now) || w.hasDiscarded(c) {
+	if w.ctx.Err() != nil || !w.mayPublish(now) || w.hasDiscarded(c) {
+		return false
+	}
+	if d.isUnavailable() && c.probe == nil { // the breaker has opened during the wait
 		return false
 	}
 	if c.hasExpired(now) {
 		r.rateCredit.Add(len(c.items), now)
 		return false
 	}
-	if w.stamp(c); c.probe == nil {
+	w.stamp(c)
+	if c.probe == nil {
 		d.stamp(c)
 	}
 	if c.reserved.ticket != nil {
 		c.began = now
 	}
-	c.queued = false
+	if c.state == callQueued {
+		c.moveTo(callRunning)
+	}
 	return true
 }
 
+// hasExpired reports whether a message of the call has expired.
 func (c *call) hasExpired(now time.Time) bool {
 	w := c.queue.w
 	return slices.ContainsFunc(c.items, func(it *item) bool { return w.expired(it, now) })
@@ -79,7 +88,8 @@ func (c *call) hasExpired(now time.Time) bool {
 // waitForRate waits until the rate limit allows the call. It returns false if the call must be put back.
 // The next call is chosen only afterwards, so that a backlog cannot book the rate ahead of other flows.
 func (r *route) waitForRate(c *call) bool {
-	n, begun := len(c.items)-c.credit, time.Now()
+	n := len(c.items) - c.credit
+	begun := time.Now()
 	allowed := n <= 0 || r.limiter.Wait(c.queue.w.ctx, n)
 	r.counters.rateWait.Add(int64(time.Since(begun)))
 	r.mu.Lock()

@@ -13,41 +13,137 @@ type batch struct {
 	items         []*item
 	flow          schedule.Flow // whose turn it is
 	probe         *health.Probe // not nil: the message probes whether the destination is back
-	probesBacklog bool          // see openings
+	probesBacklog bool          // it is the backlog probe; see destination.openings
 	run           bool          // the messages are a run of one key
 }
 
-// heads returns the messages that were taken out of the outlet.
+// heads returns the messages that were taken out of the send queue, without the followers that accompany them.
 func (b *batch) heads() []*item {
 	return slices.DeleteFunc(slices.Clone(b.items), func(it *item) bool { return it.accompanies })
 }
 
-// call is a Publish call. All of its messages belong to one worker and go to one
-// destination. Only the goroutine that publishes them uses it.
+// call is one Publish call. All of its messages belong to one worker, and go to one destination.
 type call struct {
 	batch
-	queue    *sendQueue
-	began    time.Time
-	deadline time.Time // end of the lease
-	number   uint64    // among the calls of the route, from 1
-	answers  uint64    // clear answers of the destination when the call began
-	late     bool      // it has run out of time
-	cut      bool      // it got less time than usual
+	queue  *sendQueue // from which its messages were taken
+	number uint64     // among the calls of the route, from 1
+	credit int        // so many of its messages need not wait for Route.Rate
+	round  int        // of the destination's pace when the call began
 
-	reserved    reservation // for a handler. It is set under the route's mutex
-	overdue     overdueState
-	startDenied bool // checkStart has not let its handler start. The route's mutex guards it
+	// Only the call's own goroutine writes these fields. All but timing are written under route.mu.
 
-	credit    int  // so many of its messages need not wait for Route.Rate
-	round     int  // of the destination's pace when the call began
-	withdrawn bool // the relay cancelled it because of its lease, a handover, a stop or a discard
+	began    time.Time   // for a handler: when it got its connection
+	deadline time.Time   // the end of the lease when the call began
+	answers  uint64      // the destination's clear answers when the call began
+	reserved reservation // a handler's connection
+	timing   callTiming  // set when Publish has returned
 
-	// The route's mutex guards what follows.
+	// route.mu guards what follows.
 
-	lapsed bool // it was withdrawn because of its lease
-	queued bool // it is a handler's, and still waits for the rate limit or a connection
-	cutOff bool // a stop has given its messages their outcomes, so its result is not recorded
+	state        callState
+	cancelledFor cancelReason
+	overdue      overdueState
+	// startDenied means that checkStart has not let the handler start. It is no callState, because it must last through
+	// all of them: a middleware may ask again at any time.
+	startDenied bool
 
-	left    *leftCalls // nil: the lease on its shard covers it
-	lostRow bool       // it is left, and one of its rows is discarded, gone or due
+	left    *leftCalls // nil: the lease on its shard covers the call
+	lostRow bool       // the call is left behind, and one of its rows is discarded, gone or due
+}
+
+// callState says how far a call has come. It does not depend on which lease covers the call; see holder.
+type callState string
+
+const (
+	// callQueued is a handler's call that waits for the rate limit or a connection. If its worker ends, it is put back.
+	callQueued callState = "queued"
+	// callRunning is a call that is in Publish, or about to be. Calls that are no handler's begin in this state.
+	callRunning callState = "running"
+	// callCutOff is a handler's call, or one that was left behind, that the end of the drain has overtaken. Its messages
+	// have their outcomes already, so its result is ignored.
+	callCutOff callState = "cut off"
+	// callEnded is a call that no longer takes a slot. A handler that the relay has abandoned may still be running.
+	callEnded callState = "ended"
+)
+
+// callTransitions lists the states that may follow each state of a call.
+var callTransitions = map[callState][]callState{
+	callQueued: {
+		callRunning, // waitToStart: it has its connection, and its messages may still be published
+		callEnded,   // putBack: they may not
+	},
+	callRunning: {
+		callCutOff, // cutOffRows: the drain has ended, and the call has not succeeded
+		callEnded,  // endCall: Publish has returned or is abandoned. putBack: it was not called
+	},
+	callCutOff: {
+		callEnded, // endCall: Publish has returned
+	},
+}
+
+// moveTo changes the state of the call.
+func (c *call) moveTo(next callState) {
+	c.queue.w.r.check(func() error { return checkTransition("call", callTransitions, c.state, next) })
+	c.state = next
+}
+
+// callTiming says how a call has fared with its context. It decides whom an error of outbox.ClassUnavailable is blamed
+// on. A success or an error of another class counts as usual, even after a cancellation.
+type callTiming int8
+
+const (
+	// returnedInTime means that Publish returned before its context ended.
+	returnedInTime callTiming = iota
+	// returnedInShortTime means that it returned in time, although the lease left it less than Route.PublishTimeout.
+	returnedInShortTime
+	// ranOutOfTime means that Route.PublishTimeout has passed. The message or the destination may be at fault.
+	ranOutOfTime
+	// cutShort means that the lease's end or the drain's end has ended a call to a broker. No message is at fault.
+	cutShort
+	// withdrawn means that the relay has cancelled a per-message call, for a cancelReason or at the drain's end. Neither
+	// the message nor the destination is at fault.
+	withdrawn
+)
+
+// contextEnded reports whether the call's context ended before Publish returned.
+func (t callTiming) contextEnded() bool { return t == ranOutOfTime || t == cutShort || t == withdrawn }
+
+// hadFullTime reports whether the relay gave the call all of Route.PublishTimeout.
+func (t callTiming) hadFullTime() bool { return t == returnedInTime || t == ranOutOfTime }
+
+// cancelReason says why the relay cancels a per-message call. The end of the drain needs none: it ends
+// Relay.publishing, from which the contexts of all calls derive.
+type cancelReason int8
+
+const (
+	notCancelled cancelReason = iota
+	// leaseLapsed means that the lease which covers the call was not renewed in time.
+	leaseLapsed
+	// graceOver means that the call has used up its graceTime in a pause or a handover.
+	graceOver
+	// messageGone means that the message is discarded, or that another relay may have received it.
+	messageGone
+)
+
+// reasonToCancel decides whether a per-message call must be cancelled now.
+func (c *call) reasonToCancel(now time.Time) cancelReason {
+	w := c.queue.w
+	clock := c.clock()
+	switch {
+	case clock.lapsed(now):
+		return leaseLapsed
+	case clock.timeLeft(now) <= 0:
+		return graceOver
+	case c.lostRow:
+		return messageGone
+	case c.holder().succession.inherited[c].cancel:
+		// The discard of a message that is not parked, as on its first attempt, revokes the lease. The successor then
+		// cancels the call, even if that has a timeout.
+		return messageGone
+	case w.r.rules.noTimeout && w.hasDiscarded(c):
+		// The discard of a parked message, as on a retry, revokes nothing. If the call has a timeout, it runs on, and a
+		// success overrides the discard.
+		return messageGone
+	}
+	return notCancelled
 }

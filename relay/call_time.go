@@ -8,7 +8,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// watchEvery is the longest time between two looks at the clock of a running call. A timer alone
+// watchEvery is the longest time between two checks of a running call. A timer alone
 // would miss that the machine has slept.
 const watchEvery = 250 * time.Millisecond
 
@@ -16,15 +16,18 @@ const lapsedError = "the relay cancelled the call: it could not renew its lease 
 
 // callRules say how a route calls its publisher. They never change.
 type callRules struct {
-	// perMessage means that the publisher is an outbox.CallLimiter. Each message or handler's batch has its
-	// own call, and a call may take longer than a lease.
-	perMessage  bool
-	concurrency int           // calls to one destination at a time
-	grace       time.Duration // how long a stop or a handover waits for a running call
-	noTimeout   bool          // a call has no time limit, so a discard cancels it
+	// perMessage means that the publisher is an outbox.CallLimiter, such as a handler or a webhook. Each message or
+	// handler's batch has its own call, and a call may outlast a lease.
+	perMessage bool
+	// unbounded means that such a publisher has no timeout of its own, like a handler. A handover never cancels its
+	// calls, whatever Route.PublishTimeout is. A pause does.
+	unbounded bool
+	// noTimeout means that the calls are unbounded, and that Route.PublishTimeout is not set either.
+	noTimeout bool
 
-	unbounded bool // no timeout bounds a call, so a handover never cancels one
-	batchSize int  // of a handler; see contract.Inbox
+	concurrency int           // calls to one destination at a time
+	grace       time.Duration // the shortest graceTime
+	batchSize   int           // of a handler; see contract.Inbox
 }
 
 // callRulesOf returns the rules of a route whose defaults are filled in. limiter may be nil.
@@ -33,24 +36,32 @@ func callRulesOf(r *Route, limiter outbox.CallLimiter, lease time.Duration) call
 		return callRules{concurrency: r.Concurrency, grace: r.PublishTimeout}
 	}
 	calls, timeout := limiter.CallLimits(r.Concurrency)
-	rules := callRules{perMessage: true, concurrency: max(calls, 1), grace: r.PublishTimeout, noTimeout: timeout == 0 && r.PublishTimeout == 0}
-	rules.unbounded = timeout == 0
+	rules := callRules{
+		perMessage:  true,
+		unbounded:   timeout == 0,
+		noTimeout:   timeout == 0 && r.PublishTimeout == 0,
+		concurrency: max(calls, 1),
+		grace:       r.PublishTimeout,
+	}
 	orDefault(&rules.grace, max(timeout, lease/2))
 	return rules
 }
 
-// graceTime returns how long running calls may continue after a pause, or a handover that waits for them, has begun.
+// graceTime returns how long a per-message call may go on after a pause has begun, or a handover that must wait for it.
+// That is Route.PublishTimeout if set, and otherwise the longer of the publisher's timeout and half a lease. If the user
+// has set Config.Drain, the call gets at least as long as in a stop.
 func (r *route) graceTime() time.Duration {
 	drain := r.relay.explicit.drain
 	return max(r.rules.grace, drain-recordingTime(drain))
 }
 
-// limitCallsWhilePaused limits the time of running calls while the route is paused, and only then.
+// limitCallsWhilePaused gives the clock's calls graceTime from when it first sees the route paused. Once the route is not
+// paused, it removes any limit. A stop does not extend a limit.
 func (r *route) limitCallsWhilePaused(clock *callClock) {
 	_, paused := r.share.state()
 	switch {
 	case !paused:
-		clock.limitTo(time.Time{})
+		clock.removeLimit()
 	case clock.graceEnd.IsZero():
 		clock.limitTo(time.Now().Add(r.graceTime()))
 	}
@@ -60,14 +71,17 @@ func (r *route) limitCallsWhilePaused(clock *callClock) {
 type callClock struct {
 	margin   time.Duration // unused time at the end of the lease
 	leaseEnd time.Time     // by the last renewal that succeeded
-	graceEnd time.Time     // zero: the relay keeps the shard
+	graceEnd time.Time     // zero: only the lease limits the calls
 }
 
 // renewed notes that the lease now lasts until end.
 func (c *callClock) renewed(end time.Time) { c.leaseEnd = end }
 
-// limitTo notes that the relay gives the shard up. Renewals no longer let calls go on after end.
+// limitTo ends the calls at the given time, even if the lease is renewed. The zero time sets no limit.
 func (c *callClock) limitTo(end time.Time) { c.graceEnd = end }
+
+// removeLimit lets the calls go on for as long as the lease is renewed.
+func (c *callClock) removeLimit() { c.graceEnd = time.Time{} }
 
 // timeLeft returns the time after which calls must be cancelled, unless the lease is renewed before.
 func (c *callClock) timeLeft(now time.Time) time.Duration {
@@ -87,19 +101,40 @@ func untilByBothClocks(end, now time.Time) time.Duration {
 	return min(end.Sub(now), end.Round(0).Sub(now.Round(0)))
 }
 
-// newContext returns the context of a call that begins now. left is the result of publishTime.
-// Call end when Publish has returned: it notes in the call how its time went.
+// newContext returns the context of a call that begins now. left is the result of publishTime. Call end when Publish
+// has returned: it sets the call's timing.
 func (c *call) newContext(msgs []outbox.Message, left time.Duration) (ctx context.Context, end func()) {
+	if c.queue.w.r.rules.perMessage {
+		return c.newWatchedContext(msgs, left)
+	}
+	return c.newBoundedContext(left)
+}
+
+// newBoundedContext is for a call to a broker, which must end within the present lease. Only its deadline and the
+// drain's end cancel it.
+func (c *call) newBoundedContext(left time.Duration) (ctx context.Context, end func()) {
+	r := c.queue.w.r
+	ctx, cancel := context.WithTimeout(r.relay.publishing, left)
+	hasFullTime := left >= r.PublishTimeout
+	return ctx, func() {
+		switch err := ctx.Err(); {
+		case err == nil && hasFullTime:
+			c.timing = returnedInTime
+		case err == nil:
+			c.timing = returnedInShortTime
+		case err == context.DeadlineExceeded && hasFullTime:
+			c.timing = ranOutOfTime
+		default:
+			c.timing = cutShort
+		}
+		cancel()
+	}
+}
+
+// newWatchedContext is for a per-message call, which goes on for as long as a lease covers it.
+func (c *call) newWatchedContext(msgs []outbox.Message, left time.Duration) (ctx context.Context, end func()) {
 	w := c.queue.w
 	r := w.r
-	if !r.rules.perMessage {
-		ctx, cancel := context.WithTimeout(r.relay.publishing, left)
-		return ctx, func() {
-			c.late = ctx.Err() != nil
-			c.cut = left < r.PublishTimeout || ctx.Err() == context.Canceled
-			cancel()
-		}
-	}
 	ctx = contract.WithStepTimeout(r.relay.publishing, r.relay.config.Lease/2)
 	ctx = contract.WithStepCounter(ctx, w.succession.steps)
 	var cancel context.CancelFunc
@@ -111,21 +146,26 @@ func (c *call) newContext(msgs []outbox.Message, left time.Duration) (ctx contex
 	ctx = c.reserved.inContext(ctx)
 	watch := c.watch(ctx, msgs, cancel, left)
 	return ctx, func() {
-		c.late = ctx.Err() != nil
-		c.cut = ctx.Err() == context.Canceled
-		c.withdrawn = c.cut
+		switch ctx.Err() {
+		case nil:
+			c.timing = returnedInTime
+		case context.Canceled:
+			c.timing = withdrawn
+		default:
+			c.timing = ranOutOfTime
+		}
 		cancel()
 		watch.Stop()
 	}
 }
 
-// watch cancels a call when the worker's clock has no time left. It needs nothing from the
-// store, so it also works while a renewal hangs.
+// watch cancels a call once there is a reasonToCancel, and warns if it runs for long. It needs nothing from the store,
+// so it also works while a renewal hangs.
 func (c *call) watch(ctx context.Context, msgs []outbox.Message, cancel func(), left time.Duration) (watch *time.Timer) {
 	w := c.queue.w
 	log := w.callLogger(msgs)
 	began := time.Now()
-	told := ""
+	logged := ""
 	warn := func(text, fix string) {
 		log().Warn(text, "running", time.Since(began).Round(time.Second), "fix", fix)
 	}
@@ -134,22 +174,25 @@ func (c *call) watch(ctx context.Context, msgs []outbox.Message, cancel func(), 
 			return
 		}
 		w.r.mu.Lock()
-		now, clock := time.Now(), c.clock()
-		left, lapsed := clock.timeLeft(now), clock.lapsed(now)
-		discarded := (w.r.rules.noTimeout && w.hasDiscarded(c)) || c.holder().succession.inherited[c].cancel || c.lostRow
-		c.lapsed = lapsed
+		now := time.Now()
+		left := c.clock().timeLeft(now)
+		reason := c.reasonToCancel(now)
+		c.cancelledFor = reason
 		w.r.mu.Unlock()
-		if left <= 0 || discarded {
-			if lapsed {
-				w.r.throttle(c) // before the first call ends, because it counts them
-			}
-			if cancel(); lapsed {
-				warn(lapsedError, "check that the database is reachable and has free connections, or raise lease")
-			}
+
+		if reason == leaseLapsed {
+			w.r.throttle(c) // before the first call ends, because it counts them
+			cancel()
+			warn(lapsedError, "check that the database is reachable and has free connections, or raise lease")
 			return
 		}
-		if text, fix := describeLongCall(contract.ProgressOf(ctx), len(msgs), began, now); text != "" && text != told && w.r.mayWarnOfCall(now) {
-			told = text
+		if reason != notCancelled {
+			cancel()
+			return
+		}
+		text, fix := describeLongCall(contract.ProgressOf(ctx), len(msgs), began, now)
+		if text != "" && text != logged && w.r.mayWarnOfCall(now) {
+			logged = text
 			defer warn(text, fix) // last, because a log may block
 		}
 		watch.Reset(min(left, watchEvery))

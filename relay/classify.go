@@ -32,7 +32,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 			w.sent(it, results[i].BrokerID)
 			continue
 		}
-		if c.withdrawn && outbox.ClassOf(err) == outbox.ClassUnavailable {
+		if c.timing == withdrawn && outbox.ClassOf(err) == outbox.ClassUnavailable {
 			d.withdraw(c, err)
 			return // the call has no other message
 		}
@@ -65,7 +65,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 		}
 	}
 	seen := d.assignBlame(c, unavailable, results, now)
-	if !seen[health.CauseDestination] && !probe && !c.cut && !c.run {
+	if !seen[health.CauseDestination] && !probe && c.timing.hadFullTime() && !c.run {
 		d.adaptBatchSize(len(c.items), seen[health.CauseTimeout])
 	}
 	if c.flow.Class == schedule.Demoted && c.probe == nil {

@@ -52,7 +52,7 @@ func (r *Relay) cutOffWait() time.Duration {
 // isCutOff reports whether the end of the drain has cancelled a handler's call that has not succeeded.
 func (c *call) isCutOff(results []outbox.Result) bool {
 	w := c.queue.w
-	if w.r.can.handler == nil || !c.withdrawn || w.r.relay.publishing.Err() == nil {
+	if w.r.can.handler == nil || c.timing != withdrawn || w.r.relay.publishing.Err() == nil {
 		return false
 	}
 	err := results[0].Err // the messages of a batch share it
@@ -62,7 +62,7 @@ func (c *call) isCutOff(results []outbox.Result) bool {
 // endCutOff ends a call that has returned after it was cut off.
 func (c *call) endCutOff() {
 	w := c.queue.w
-	if !c.cutOff {
+	if c.state != callCutOff {
 		wait := w.r.relay.cutOffWait()
 		if time.Since(w.r.relay.cutAt()) < promptReturn {
 			wait = time.Millisecond
@@ -77,7 +77,7 @@ func (c *call) endCutOff() {
 // cutOffRows returns the final outcomes of a call's messages. A call that has outlasted its timeout spends an
 // attempt. Otherwise it would hang again after each restart.
 func (w *worker) cutOffRows(c *call, wait time.Duration) []Outcome {
-	c.cutOff = true
+	c.moveTo(callCutOff)
 	c.endTrial()
 	rows := w.rowsOf(c, stored.CallCutOff, wait)
 	if len(rows) == 1 && c.isPastTimeout() {

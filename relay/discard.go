@@ -52,7 +52,7 @@ func (d *discardWatch) watchDrainingCalls() {
 	w := d.w
 	for w.r.rules.perMessage {
 		select {
-		case <-w.done:
+		case <-w.flushing:
 			return
 		case <-time.After(discardsEvery):
 		}

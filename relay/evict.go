@@ -204,7 +204,7 @@ func (s *workerSpill) evictReturned(now time.Time) {
 	w := s.w
 	r := w.r
 	crowded := s.InMemoryLen() >= r.spillLimits.ReturnedRoom()
-	if !crowded || w.can.recaller == nil || w.ending || now.Before(s.nextEviction) {
+	if !crowded || w.can.recaller == nil || w.isEnding() || now.Before(s.nextEviction) {
 		return
 	}
 	s.nextEviction = now.Add(spill.MinPatience)

@@ -70,7 +70,7 @@ func (r *route) reviewOverdue(now time.Time) (freed int) {
 // recordOverdue records the attempt of a call once. That of a batch counts against no message.
 func (c *call) recordOverdue() {
 	w := c.queue.w
-	if c.overdue.recorded != nil || len(c.items) > 1 || w.ending {
+	if c.overdue.recorded != nil || len(c.items) > 1 || w.isEnding() {
 		return
 	}
 	it := c.items[0]

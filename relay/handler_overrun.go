@@ -27,7 +27,7 @@ type overrun struct {
 func (c *call) chargeOverrun(err error) bool {
 	w := c.queue.w
 	var unavailableStore interface{ Probe(context.Context) error } // someone else has the lock
-	if w.r.pool.Connections != 1 || !c.lapsed && !w.deadline.IsZero() || time.Since(c.began) < w.r.relay.config.Lease/3 ||
+	if w.r.pool.Connections != 1 || c.cancelledFor != leaseLapsed && !w.leaseBroken || time.Since(c.began) < w.r.relay.config.Lease/3 ||
 		errors.As(err, &unavailableStore) {
 		return false
 	}

@@ -57,7 +57,8 @@ func (c *call) checkStart() error {
 // vouchesFor reports whether the worker has read all messages of the call as pending, and still has its lease. An erasure
 // of one of them then has yet to return, because it waits for that lease. The caller holds the route's mutex.
 func (w *worker) vouchesFor(c *call, now time.Time) bool {
-	if isClosed(w.done) || c.left != nil || !now.Before(w.deadline) || w.hasDiscarded(c) {
+	hasLease := w.state < workerFlushing && !w.leaseBroken && now.Before(w.clock.leaseEnd)
+	if !hasLease || c.left != nil || w.hasDiscarded(c) {
 		return false
 	}
 	if w == c.queue.w {

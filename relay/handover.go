@@ -40,9 +40,9 @@ func (h *handover) awaitCalls(settled <-chan struct{}) {
 	late := time.After(w.r.relay.config.Lease)
 	for {
 		select {
-		case <-w.quiet:
+		case <-w.noCalls:
 			return
-		case <-w.succession.revoked:
+		case <-w.succession.replaced:
 			return
 		case <-w.r.relay.overdue: // a publisher that does not return must not hold up the stop
 			h.cutOffRunningCalls()
@@ -61,7 +61,7 @@ func (h *handover) awaitCalls(settled <-chan struct{}) {
 func (h *handover) warnOfLateHandover() {
 	w := h.w
 	w.r.mu.Lock()
-	isLate := w.r.rules.unbounded && w.r.isShardWanted() && !w.deadline.IsZero()
+	isLate := w.r.rules.unbounded && w.r.isShardWanted() && !w.leaseBroken
 	w.r.mu.Unlock()
 	if isLate {
 		w.r.log.Warn("a shard cannot be handed over until its running calls end, and all its messages wait", "shard", w.shard,
@@ -226,7 +226,7 @@ func (h *handover) mayLeaveCalls() bool {
 	switch {
 	case len(w.succession.runningCalls()) == 0 || h.hasShortCall():
 		return false
-	case !w.r.isShardWanted() || !h.canLeaveCalls() || w.deadline.IsZero():
+	case !w.r.isShardWanted() || !h.canLeaveCalls() || w.leaseBroken:
 		return false
 	case !w.ledger.empty(): // a settle takes only one outcome of a message
 		return false

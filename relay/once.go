@@ -230,16 +230,6 @@ func (r *route) outage() error {
 	return nil
 }
 
-// endsSingleRun notes how the work on a shard has ended. It returns true in a single run, which asks for no
-// shard twice.
-func (r *route) endsSingleRun(shard int, end shardEnd) bool {
-	if o := r.relay.once; o != nil {
-		o.note(routeShard{r.Name, shard}, end)
-		return true
-	}
-	return false
-}
-
 // finish saves the position, which may have passed messages of other topics, and notes when the next
 // message is due. Call it when nothing else uses the lease.
 func (w *worker) finish() error {

@@ -28,7 +28,7 @@ func runOnce(t *testing.T, store relay.Store, routes ...relay.Route) (result rel
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	began := time.Now()
-	result, err = r.RunOnce(ctx)
+	result, err = r.RunOnce(checkingInvariants(ctx, t))
 	if ctx.Err() != nil {
 		t.Errorf("the run took %v, and its deadline has passed", time.Since(began))
 	}

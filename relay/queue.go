@@ -37,7 +37,7 @@ func (w *worker) queueTo(name string) *sendQueue {
 		q = &sendQueue{w: w, to: w.r.destination(name), parked: w.spill.Account(name)}
 		q.lines = q.to.turns.NewQueue(q)
 		w.queues[name] = q
-		if w.ending {
+		if w.isEnding() {
 			q.lines.Withdraw()
 		} else {
 			q.to.add(q)
@@ -71,7 +71,7 @@ func (q *sendQueue) pushLater(it *item) {
 	time.AfterFunc(health.StrikesApart, func() {
 		q.w.r.mu.Lock()
 		defer q.w.r.mu.Unlock()
-		if !q.w.ending {
+		if !q.w.isEnding() {
 			q.w.offer(it)
 			q.w.dispatch()
 		}

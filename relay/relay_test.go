@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/broker/membroker"
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/memstore"
@@ -45,6 +46,14 @@ func numbers(t testing.TB, store *memstore.Store, n int, keys ...string) {
 	}
 }
 
+// checkingInvariants returns the context for a relay whose broken invariants fail the test. A benchmark checks none.
+func checkingInvariants(ctx context.Context, t testing.TB) context.Context {
+	if _, isBenchmark := t.(*testing.B); isBenchmark {
+		return ctx
+	}
+	return contract.WithInvariantReporter(ctx, func(err error) { t.Errorf("broken invariant: %v", err) })
+}
+
 // start runs a relay; the function that it returns stops it and returns what
 // Run did.
 func start(t testing.TB, config relay.Config) (*relay.Relay, func() error) {
@@ -56,7 +65,7 @@ func start(t testing.TB, config relay.Config) (*relay.Relay, func() error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(checkingInvariants(context.Background(), t))
 	done := make(chan error, 1)
 	go func() { done <- r.Run(ctx) }()
 	return r, func() error {

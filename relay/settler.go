@@ -79,7 +79,7 @@ func (s *settler) settleLoop() error {
 			renew = true
 		case <-w.settler.renewNow:
 			renew = true
-		case <-w.done:
+		case <-w.flushing:
 			last = true
 		}
 		if !s.survived {
@@ -114,7 +114,7 @@ func (s *settler) collect(moment *time.Timer) bool {
 		case <-moment.C:
 		case <-s.w.ledger.flushNow:
 			return true
-		case <-s.w.done:
+		case <-s.w.flushing:
 			return false
 		}
 		if s.w.ledger.isUrgent() {
@@ -132,6 +132,7 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 		return false, nil
 	}
 	e := w.ledger.take()
+	r.check(e.checkInvariants)
 	s.markLate(e.outcomes)
 	recorded, err := s.settleInParts(e.outcomes)
 	s.hasSettled = s.hasSettled || recorded > 0

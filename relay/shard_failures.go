@@ -120,14 +120,15 @@ func (f *shardFailures) list() (all []ShardFailure) {
 	return all
 }
 
-// lost counts the lease as lost, after run has returned the error.
-func (w *worker) lost(err error) {
+// reportLost counts and logs the lease as lost, after run has returned the error.
+func (w *worker) reportLost(err error) {
 	w.r.counters.leasesLost.Add(1)
 	w.r.mu.Lock()
-	shutOut := w.fencedByBroker != nil
+	isFencedByBroker := w.fencedByBroker != nil
 	w.r.mu.Unlock()
 	// A refused read changes nothing. It counts only if there were also outcomes to write.
-	if w.settler.fenced || shutOut || errors.Is(err, ErrFenced) && !w.ledger.empty() {
+	hasUnwrittenOutcomes := errors.Is(err, ErrFenced) && !w.ledger.empty()
+	if w.settler.fenced || isFencedByBroker || hasUnwrittenOutcomes {
 		w.r.counters.fenced.Add(1)
 	}
 	w.r.failing.add(w.shard, incident.LeaseLost, err)

@@ -65,7 +65,7 @@ func (r *route) idsInCalls() (ids []string) {
 	defer r.mu.Unlock()
 	for _, d := range r.destinations {
 		for _, c := range d.calls {
-			if c.queued {
+			if c.state == callQueued {
 				continue
 			}
 			for _, it := range c.items {

@@ -26,44 +26,31 @@ func (s *succession) mustRecordInherited() bool {
 	return w.r.relay.publishing.Err() == nil && s.hasInheritedResults()
 }
 
-// drainRevoked replaces a worker whose lease was revoked during a stop, a pause or a handover. The
-// successor starts no call. It only keeps the running ones alive, and records their outcomes. drainRevoked
-// returns the last worker and its error.
-func (r *route) drainRevoked(w *worker, claim Claim, err error) (*worker, error) {
-	for isRevoked(err) && r.relay.publishing.Err() == nil {
-		w.succession.awaitSteps(r.relay.publishing)
-		lease, can, refused := r.reacquire(w, claim)
-		if refused != nil {
-			break
-		}
-		next := r.newWorker(r.relay.recording, w.shard, lease, can, nil)
-		next.succession.draining = true
-		if can.parked != nil { // the messages of all running calls must fit
-			can.parked.LimitParked(largestPage, r.Concurrency)
-		}
-		next.clock.limitTo(w.clock.graceEnd)
-		if w.succession.keepsLease { // after a revocation, they may have been discarded
-			_, next.cancelled, _ = w.mayBeRepeated()
-		}
-		next.succession.inherit(w)
-		r.background.Go(next.succession.endWhenDrained)
-		w, err = next, next.run()
-		w.served = false
-		w.reportInterruption(r.relay.publishing, err)
-	}
-	return w, err
-}
-
-// reacquire takes the lease for drainRevoked. It tries again while the old lease covers calls.
-func (r *route) reacquire(w *worker, claim Claim) (Lease, leaseCapabilities, error) {
+// reacquire takes the lease for a draining successor of w. It tries again while the old lease covers calls.
+func (r *route) reacquire(w *worker, claim Claim) (grant, error) {
 	for {
 		asking, cancel := context.WithTimeout(r.relay.publishing, r.relay.config.Lease/3)
-		lease, can, err := r.relay.acquire(asking, claim, &coverage.Request{Subscriber: r.subscriber()})
+		granted, err := r.relay.acquire(asking, claim, &coverage.Request{Subscriber: r.subscriber()})
 		cancel()
 		if err == nil || errors.Is(err, ErrHeld) || r.relay.publishing.Err() != nil || !w.coversCalls() {
-			return lease, can, err
+			return granted, err
 		}
 	}
+}
+
+// newDrainingWorker returns a successor that starts no call. Its inherited calls keep their time limit.
+func (r *route) newDrainingWorker(predecessor *worker, granted grant) *worker {
+	w := r.newWorker(r.relay.recording, predecessor.shard, granted.lease, granted.can, nil)
+	w.succession.draining = true
+	if w.can.parked != nil { // the messages of all running calls must fit
+		w.can.parked.LimitParked(largestPage, r.Concurrency)
+	}
+	w.clock.limitTo(predecessor.clock.graceEnd)
+	if predecessor.end == leaseKept { // after a revocation, they may have been discarded
+		w.cancelled = predecessor.unsettled().unanswered
+	}
+	w.succession.inherit(predecessor)
+	return w
 }
 
 // endWhenDrained ends the worker once it has recorded what it has inherited, or can leave the calls behind.

@@ -107,7 +107,7 @@ func (s *succession) expectsInherited() bool {
 func (s *succession) hasReceivedInherited() bool {
 	for c := range s.inherited {
 		for _, it := range c.items {
-			if _, ok := s.deliveryOf(c, it); !ok && !c.queued {
+			if _, ok := s.deliveryOf(c, it); !ok && c.state != callQueued {
 				return false
 			}
 		}

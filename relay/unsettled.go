@@ -1,16 +1,27 @@
 package relay
 
-// mayBeRepeated returns the messages that may be published again. Call it after run.
-// acknowledged are those that the broker acknowledged and no settle recorded. unanswered
-// counts those that may have arrived although no answer came. publishing counts those that
-// are still being published.
-func (w *worker) mayBeRepeated() (acknowledged acknowledgements, unanswered, publishing int) {
+// A message may be published again if it has reached its destination, or may have, and the store does not know. Each
+// shard's last worker counts those that it leaves, and leftCalls counts its own. Their sum is UnsettledError.Messages.
+// So Run also returns that error if the relay has cancelled a call, even though it has parked the message.
+
+// unsettled has the messages of an ended worker that may be published again.
+type unsettled struct {
+	acknowledged acknowledgements // the destination has accepted them, but no settle has recorded that
+	unanswered   int              // their calls have ended without an answer
+	publishing   int              // their calls are still running
+}
+
+func (u unsettled) total() int { return len(u.acknowledged) + u.unanswered + u.publishing }
+
+// unsettled returns the messages that may be published again. Call it after run.
+func (w *worker) unsettled() unsettled {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	if w.handover.left != nil { // its calls count themselves
-		return w.ledger.allAcknowledged(), w.handover.left.unanswered, 0
+	acknowledged := w.ledger.allAcknowledged()
+	if left := w.handover.left; left != nil { // it counts the messages of its calls itself
+		return unsettled{acknowledged: acknowledged, unanswered: left.unanswered}
 	}
-	return w.ledger.allAcknowledged(), w.unanswered(), w.publishing
+	return unsettled{acknowledged: acknowledged, unanswered: w.unanswered(), publishing: w.publishing}
 }
 
 // unanswered counts the messages that may have arrived although no answer came. The caller holds the route's mutex.
@@ -22,11 +33,17 @@ func (w *worker) unanswered() int {
 	return n
 }
 
-// countUnanswered counts each message of a call as a possible duplicate, once. The caller holds the route's mutex.
+// countUnanswered calls markUnanswered for each message of a call.
 func (r *route) countUnanswered(c *call) {
 	for _, it := range c.items {
-		if it.noAnswer() {
-			r.counters.duplicatesPossible.Add(1)
-		}
+		r.markUnanswered(it)
+	}
+}
+
+// markUnanswered records that a message may have arrived although no answer came, and counts it once as a possible duplicate.
+func (r *route) markUnanswered(it *item) {
+	isFirst := it.noAnswer()
+	if isFirst {
+		r.counters.duplicatesPossible.Add(1)
 	}
 }

@@ -6,60 +6,167 @@ import (
 	"sync"
 	"time"
 
-	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
 
-// run works until ctx ends or the lease fails. Then it waits for what is being published,
-// records it, and gives the lease up. The error is the lease's.
-func (w *worker) run() error {
-	w.r.enter(w)
-	var helpers sync.WaitGroup
-	if w.trials != nil && w.trials.crashes >= trialsAfter {
-		helpers.Go(w.trialRunner.run)
+// lifecycle says how far a worker and its lease have come.
+type lifecycle struct {
+	// held ends when the relay gives the shard up: in a stop, a pause or a handover. That of a draining successor ends
+	// only with the drain.
+	held context.Context
+	// ctx ends when the worker must stop serving: with held, after an error of the store, when the broker fences the
+	// worker, when the route's topics change, or when a single run or a draining successor has nothing left to do.
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	noCalls  chan struct{} // closed when the worker is ending, and its last call has ended
+	flushing chan struct{} // closed at workerFlushing
+	ended    chan struct{} // closed at workerEnded
+
+	served bool     // a single run has found that nothing more is due. receiveLoop sets it
+	end    leaseEnd // set when run returns
+
+	// route.mu guards what follows.
+
+	state workerState
+	// leaseBroken means that a request under the lease has failed. Nothing is published or settled with it afterwards.
+	leaseBroken bool
+	// fencedByBroker is the error with which the broker has refused the lease. Outcomes can still be settled.
+	fencedByBroker error
+}
+
+func newLifecycle(held context.Context) lifecycle {
+	ctx, cancel := context.WithCancel(held)
+	return lifecycle{
+		held:     held,
+		ctx:      ctx,
+		cancel:   cancel,
+		noCalls:  make(chan struct{}),
+		flushing: make(chan struct{}),
+		ended:    make(chan struct{}),
 	}
-	var receiving, settling error
+}
+
+// workerState is a step of worker.run. Each worker goes through all of them, in this order.
+type workerState int8
+
+const (
+	// workerNew has a lease, and may inherit from its predecessor.
+	workerNew workerState = iota
+	// workerServing receives messages, has them published, and settles them.
+	workerServing
+	// workerEnding receives nothing and starts no call. It settles and renews, while it waits for its running calls.
+	workerEnding
+	// workerFlushing waits for no call any more, and settles for the last time.
+	workerFlushing
+	// workerEnded settles nothing more. The results of calls that are still running go to a successor or to leftCalls. If
+	// there is neither, they are lost, and the messages are published again.
+	workerEnded
+)
+
+// leaseEnd says how a worker's lease has ended. endLease decides it.
+type leaseEnd int8
+
+const (
+	// leaseOpen has not ended.
+	leaseOpen leaseEnd = iota
+	// leaseReleased is closed with all outcomes settled, so any relay may take the shard.
+	leaseReleased
+	// leaseCompleted is released by a single run that has sent all that was due.
+	leaseCompleted
+	// leaseKept is not closed, so that no other relay takes the shard before a successor has inherited the running calls
+	// and their results.
+	leaseKept
+	// leaseRevoked is ended by an operator's discard or erasure. The store keeps the shard for a successor.
+	leaseRevoked
+	// leaseLost is ended by an error of the store, or fenced. Of its unsettled outcomes, only acknowledgements are remembered.
+	leaseLost
+)
+
+// needsSuccessor reports whether this relay takes the lease again at once, and passes the worker's calls and results on.
+func (e leaseEnd) needsSuccessor() bool { return e == leaseKept || e == leaseRevoked }
+
+// run takes the worker through its states, and ends its lease. It returns the errors of the store and of a fencing broker.
+func (w *worker) run() error {
+	w.moveTo(workerServing)
+	var tasks sync.WaitGroup
+	if w.trials != nil && w.trials.crashes >= trialsAfter {
+		tasks.Go(w.trialRunner.run)
+	}
+	var receiveErr, settleErr error
 	received, settled := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(received)
-		receiving = w.succession.passOnError(w.read())
+		receiveErr = w.succession.noteError(w.read())
 	}()
 	go func() {
 		defer close(settled)
 		defer w.cancel()
-		settling = w.succession.passOnError(w.settler.settleLoop())
+		settleErr = w.succession.noteError(w.settler.settleLoop())
 	}()
-	helpers.Go(w.discards.run)
-	helpers.Go(w.spill.auditLoop)
+	tasks.Go(w.discards.run)
+	tasks.Go(w.spill.auditLoop)
 	<-w.ctx.Done()
-	w.r.leave(w)
+
+	w.moveTo(workerEnding)
 	<-received
-	if receiving != nil {
-		w.breakLease() // nothing is recorded with it
+	if receiveErr != nil {
+		w.breakLease()
 	}
-	if w.succession.keepsLease = w.succession.mustKeepLease(); !w.succession.keepsLease {
+	passesCallsOn := w.succession.mustPassCallsOn()
+	if !passesCallsOn {
 		w.handover.awaitCalls(settled)
 	}
-	if w.unfence != nil && isClosed(w.quiet) {
+	if w.unfence != nil && isClosed(w.noCalls) {
 		defer w.unfence()
 	}
 	w.trialRunner.abandon()
-	close(w.done)
+
+	w.moveTo(workerFlushing)
 	<-settled
-	close(w.ended)
-	helpers.Wait()
+
+	w.moveTo(workerEnded)
+	tasks.Wait()
 	w.r.mu.Lock()
-	err := errors.Join(receiving, settling, w.fencedByBroker)
-	if settling != nil && !w.settler.fenced {
+	err := errors.Join(receiveErr, settleErr, w.fencedByBroker)
+	if settleErr != nil && !w.settler.fenced { // the store may have committed that settle
 		w.succession.isUncertain = true
 	}
 	w.r.mu.Unlock()
-	if isInterrupted(err) {
-		w.succession.keepsLease = true
+	w.end, err = w.endLease(passesCallsOn, err)
+	w.freeRoom()
+	return err
+}
+
+// moveTo puts the worker into its next state, and does what that entails.
+func (w *worker) moveTo(next workerState) {
+	r := w.r
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.check(func() error { return w.checkTransition(next) })
+	w.state = next
+	switch next {
+	case workerServing:
+		r.addWorker(w)
+	case workerEnding:
+		r.removeWorker(w)
+		w.limitCalls()
+		for _, q := range w.queues { // their messages stay unsettled, for the next lease
+			q.to.remove(q)
+		}
+		w.noteIfNoCalls()
+		r.reviewSpill(time.Now())
+	case workerFlushing:
+		close(w.flushing)
+	case workerEnded:
+		close(w.ended)
 	}
-	if w.succession.keepsLease {
-		w.freeRoom()
-		return errors.Join(err, contract.ErrRevoked)
+}
+
+// endLease decides how the lease of an ended worker ends, and closes it unless it is kept. err has the worker's errors so far.
+func (w *worker) endLease(passesCallsOn bool, err error) (leaseEnd, error) {
+	if passesCallsOn || isInterrupted(err) {
+		return leaseKept, err
 	}
 	if err == nil && w.r.relay.once != nil {
 		err = w.finish()
@@ -68,64 +175,70 @@ func (w *worker) run() error {
 		err = w.settler.recallForNext()
 	}
 	if err == nil && w.succession.mustRecordInherited() {
-		w.succession.keepsLease = true
-		w.freeRoom()
-		return contract.ErrRevoked
+		return leaseKept, nil
 	}
+
 	w.closeLease(err)
-	w.freeRoom()
-	return err
+	switch {
+	case isRevoked(err):
+		return leaseRevoked, err
+	case err != nil:
+		return leaseLost, err
+	case w.served && !w.succession.draining:
+		return leaseCompleted, nil
+	}
+	return leaseReleased, nil
 }
 
-// leave removes the worker's messages from their destinations.
-func (w *worker) leave() {
-	w.ending = true
-	if w.r.rules.unbounded {
+// isEnding reports whether the worker has stopped serving. It stays true after its end.
+func (w *worker) isEnding() bool { return w.state >= workerEnding }
+
+// limitCalls decides how long the per-message calls of a worker that has begun to end may go on.
+func (w *worker) limitCalls() {
+	switch {
+	case w.r.rules.unbounded:
 		w.r.limitCallsWhilePaused(&w.clock)
-	} else if !w.r.relay.stopping() { // Config.Drain limits a stop
+	case w.r.relay.stopping(): // the drain limits them
+	default:
 		w.clock.limitTo(time.Now().Add(w.r.graceTime()))
 	}
-	for _, q := range w.queues {
-		q.to.remove(q)
-	}
-	w.checkQuiet()
 }
 
-func (w *worker) checkQuiet() {
-	if w.ending && w.publishing == 0 {
-		close(w.quiet)
+// noteIfNoCalls closes noCalls once that is due. Call it when the worker begins to end, and when one of its calls ends.
+func (w *worker) noteIfNoCalls() {
+	if w.isEnding() && w.publishing == 0 {
+		close(w.noCalls)
 	}
 }
 
-// awaitQuiet waits until the worker's calls have ended, or a stop waits no longer.
-func (w *worker) awaitQuiet() {
+// awaitNoCalls waits until the worker's calls have ended, or a stop waits no longer.
+func (w *worker) awaitNoCalls() {
 	select {
-	case <-w.quiet:
+	case <-w.noCalls:
 	case <-w.r.relay.overdue:
 	}
 }
 
-// breakLease notes that the lease must not be used any more.
+// breakLease records that a request under the lease has failed, so that it must not be used any more.
 func (w *worker) breakLease() {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	w.deadline = time.Time{}
+	w.leaseBroken = true
 }
 
-// usable reports whether the lease may be used.
+// usable reports whether the lease is not broken. It may have expired.
 func (w *worker) usable() bool {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	return !w.deadline.IsZero()
+	return !w.leaseBroken
 }
 
-// renewed notes that the lease was extended.
+// renewed records that a settle has extended the lease.
 func (w *worker) renewed() {
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	if !w.deadline.IsZero() {
-		w.deadline = w.lease.Deadline()
-		w.clock.renewed(w.deadline)
+	if !w.leaseBroken {
+		w.clock.renewed(w.lease.Deadline())
 	}
 }
 
@@ -135,7 +248,7 @@ func (w *worker) endAsFenced(err error) {
 	w.cancel()
 }
 
-// closeLease releases the lease. lost is its error, if any.
+// closeLease releases the lease. It logs a failure only if lost, the error that has ended the lease, is nil.
 func (w *worker) closeLease(lost error) {
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease)
 	defer cancel()

@@ -86,3 +86,17 @@ func SizesOf(ctx context.Context) Sizes {
 	sizes, _ := ctx.Value(sizesKey{}).(Sizes)
 	return sizes
 }
+
+type invariantReporterKey struct{}
+
+// WithInvariantReporter returns the context for a relay that checks its invariants, and calls report for each broken
+// one. report may be called concurrently and under the relay's locks, so it must not use the relay. Only tests set it.
+func WithInvariantReporter(ctx context.Context, report func(error)) context.Context {
+	return context.WithValue(ctx, invariantReporterKey{}, report)
+}
+
+// InvariantReporterOf returns nil unless ctx comes from WithInvariantReporter.
+func InvariantReporterOf(ctx context.Context) func(error) {
+	report, _ := ctx.Value(invariantReporterKey{}).(func(error))
+	return report
+}

@@ -30,7 +30,9 @@ type process struct {
 
 // start runs a relay. Of life it needs routes, refused and once.
 func (w *world) start(life lifetime) *process {
-	ctx, cancel := context.WithCancel(contract.WithSizes(context.Background(), w.plan.Sizes))
+	ctx := contract.WithSizes(context.Background(), w.plan.Sizes)
+	ctx = contract.WithInvariantReporter(ctx, func(err error) { w.ok("an invariant of the relay is broken", err) })
+	ctx, cancel := context.WithCancel(ctx)
 	p := &process{lifetime: &life, w: w, cancel: cancel, exited: make(chan struct{})}
 	w.locked(func() {
 		p.name, p.span, p.serving = fmt.Sprint("relay", len(w.relays)), span{w.now(), forever}, span{forever, forever}
