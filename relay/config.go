@@ -66,7 +66,7 @@ type Config struct {
 	// DefaultLease, 15 s.
 	Lease time.Duration
 	// MaxPollInterval is the longest pause between two polls for new messages, at most 1 s. While
-	// messages arrive, the pause is at most 25 ms. In a silence it grows, to 1/64 of the time
+	// messages arrive, the pause is at most 25 ms. While the relay is idle it grows, to 1/64 of the time
 	// since the last message. The default is 250 ms. On PostgreSQL, the default is 1 s while
 	// notifications or a healthy stream of the write-ahead log report new messages.
 	MaxPollInterval time.Duration
@@ -94,7 +94,7 @@ type Config struct {
 	Retention Retention
 }
 
-// Limits bound the messages in flight, and those that are set aside for fairness. Each route
+// Limits bound the messages in flight, and those that are spilled (parked or deferred) for fairness. Each route
 // gets an equal share, and cannot use another route's share.
 type Limits struct {
 	// InFlightMessages is the maximum number of messages in flight, over all routes. The
@@ -105,7 +105,7 @@ type Limits struct {
 	// each shard can exceed the limit by one read, which is about PageBytes. The default is
 	// DefaultInFlightBytes, 64 MiB.
 	InFlightBytes int64
-	// ParkedPending is the maximum number of messages, over all routes, that are set aside because
+	// ParkedPending is the maximum number of messages, over all routes, that are spilled because
 	// their key, tenant or destination is slow or unavailable. A route that reaches its share
 	// stops reading, which delays all its newer messages. Stats and the log show it. By default,
 	// DefaultParkedPending (100,000) messages may be parked in the store, and 100 times
@@ -214,7 +214,8 @@ func (p RetryPolicy) wait(attempt int, chance float64) time.Duration {
 	return time.Duration(d)
 }
 
-// explicitSettings names the settings that the user has chosen, where their default is more than a number.
+// explicitSettings records which settings the user has set, where the relay treats a default differently from an
+// explicit value.
 type explicitSettings struct {
 	retention, drain time.Duration // Retention.Sent and Drain, or 0
 	parkedPending    bool
@@ -398,6 +399,7 @@ func (p *RetryPolicy) setDefaults() error {
 // different speeds, and publishers that are slow to notice the end of their context.
 func leaseMargin(lease time.Duration) time.Duration { return min(lease/10, time.Second) }
 
+// orDefault sets the field to value if it is zero.
 func orDefault[T comparable](field *T, value T) {
 	var zero T
 	if *field == zero {

@@ -69,6 +69,8 @@ func (r *route) begin(ctx context.Context) {
 	}
 }
 
+// takeOver moves the position and the parked messages of the route named Continue to this route. It retries until the
+// store answers without an error, or ctx ends.
 func (r *route) takeOver(ctx context.Context, store Continuer) {
 	said, here := "", incident.Route(r.Name)
 	defer r.relay.failing.Resumed(here)
@@ -150,6 +152,7 @@ func (r *route) warnOfRepeats(ctx context.Context, store Continuer) {
 		"note", "if it was only renamed, it processes them again: see "+r.renameManual())
 }
 
+// renameManual returns the section of the documentation that explains how to rename this kind of route.
 func (r *route) renameManual() string {
 	if r.can.handler != nil {
 		return "docs/guide/handlers.md#add-rename-or-remove-a-handler"
@@ -209,7 +212,7 @@ func (p Predecessor) AddTo(all []Predecessor) []Predecessor {
 	return append(all, p)
 }
 
-// Route.Continue moves a handler's position, but its inbox records keep the old name. Without them, it would
+// Route.Continue moves a handler's position, but its inbox records keep the old name. Without them, the handler would
 // repeat what had committed just before a crash, what is replayed, and what is enqueued a second time.
 
 // publishUnhandled calls the publisher, without the messages that a handler has handled under its old name.
@@ -234,14 +237,15 @@ func (r *route) publishUnhandled(ctx context.Context, publisher outbox.Publisher
 			attempts = append(attempts, contract.AttemptOf(ctx, i))
 		}
 	}
-	var result outbox.Result // all messages of a handler's call have the same
+	var result outbox.Result // all messages of a handler's call have the same result
 	if len(rest) > 0 {
 		result = publisher.Publish(contract.WithAttempts(ctx, attempts), rest)[0]
 	}
 	return slices.Repeat([]outbox.Result{result}, len(msgs))
 }
 
-// handledUnderOldName returns nothing while a route has the old name, because that may be another handler.
+// handledUnderOldName returns the messages that the inbox has recorded under the name in Route.Continue. It returns
+// none while a route with that name exists, because that route may be another handler.
 func (r *route) handledUnderOldName(ctx context.Context, inbox contract.Inbox, msgs []outbox.Message) (map[uuid.UUID]time.Time, error) {
 	progress := contract.ProgressOf(ctx)
 	progress.SetWaiting(true)

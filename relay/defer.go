@@ -24,7 +24,7 @@ import (
 // pinned has the deferred messages that cannot be reloaded, and therefore stay in memory.
 type pinned struct {
 	items map[int64]*item // by number
-	slots int
+	slots int             // the memory that items take
 }
 
 func (s *workerSpill) pin(it *item) {
@@ -32,7 +32,7 @@ func (s *workerSpill) pin(it *item) {
 	s.pinned.slots += s.w.r.budget.Slots(it.size)
 }
 
-// unpin returns nil if the message is not pinned.
+// unpin removes and returns a pinned message. It returns nil if the message is not pinned.
 func (s *workerSpill) unpin(seq int64) *item {
 	it := s.pinned.items[seq]
 	if it != nil {
@@ -61,6 +61,7 @@ func (s *workerSpill) deferrable(it *item) bool {
 	return true
 }
 
+// reloadable reports whether reading the message again from the message table restores all that is known about it.
 func (it *item) reloadable() bool {
 	return !it.delivery.Parked && it.delivery.State == outbox.StatePending && !it.mayHaveArrived()
 }
@@ -75,7 +76,7 @@ func (it *item) anyReloadable() bool {
 	return false
 }
 
-// deferAll defers messages that have left their outlets and keys. Each key's messages are in order.
+// deferAll defers messages that have left their send queues and keys. Each key's messages are in order.
 func (s *workerSpill) deferAll(o spill.Owner, items []*item) {
 	// The list gets the order of receipt, so that a part of it has many keys.
 	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.admitted, b.admitted) })
@@ -106,7 +107,7 @@ func (s *workerSpill) deferBehind(it *item, freed *budget.Room) bool {
 }
 
 // unloadOrPin frees the memory of a message that has joined a list, and adds its room to freed. One that cannot be
-// reloaded stays, and too many of those have the list parked.
+// reloaded is pinned instead. If pinned messages take too much room, the list is marked for parking.
 func (s *workerSpill) unloadOrPin(it *item, l *spill.List, freed *budget.Room) {
 	if it.reloadable() {
 		it.unload(freed)
@@ -251,6 +252,7 @@ func (s *workerSpill) planReload(now time.Time) reload {
 	return plan
 }
 
+// listUsage describes the worker's lists of deferred messages to the spill planner.
 func (s *workerSpill) listUsage() spill.Lists {
 	w := s.w
 	r, lists := w.r, s.Deferred.Lists()
@@ -341,8 +343,7 @@ func (q *sendQueue) followerSlots(f schedule.Flow, limit int) (n int) {
 	return n
 }
 
-// readmit takes reloaded messages in. An eviction may have put others before them meanwhile. Then they
-// stay deferred.
+// readmit admits reloaded messages. They stay deferred if an eviction has put others before them in the meantime.
 func (s *workerSpill) readmit(plan reload, deliveries []Delivery, now time.Time) {
 	w := s.w
 	items, bytes := w.newItems(deliveries, now)
@@ -373,7 +374,7 @@ func (s *workerSpill) readmit(plan reload, deliveries []Delivery, now time.Time)
 	w.release(freed)
 }
 
-// restore gives a reloaded message what its list knows of it.
+// restore sets the class override and the origin of a reloaded message from its list.
 func (s *workerSpill) restore(it *item, l *spill.List, sampled bool) {
 	if it.delivery.State == outbox.StateScheduled { // the store's clock was set back
 		it.delivery.State = outbox.StatePending

@@ -9,7 +9,7 @@ import (
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
-// Messages that wait behind a burst of refusals are doubted: later ones pass them, and they can be evicted.
+// Messages that wait behind a burst of refusals are demoted: later ones pass them, and they can be evicted.
 // Everything in this file needs the route's mutex.
 
 // During an outage, the route searches the backlog for a message that may get through. It does so at once after an
@@ -22,10 +22,11 @@ import (
 // newestKept is how many of the newest messages of a line stay for probes, at most.
 const newestKept = 8
 
-// pooled is the flow of the doubted messages of tenants that are too many to have a share each.
+// pooled is the flow of the demoted messages of tenants that are too many to have a share each.
 var pooled = schedule.Flow{Class: schedule.Demoted}
 
-// slotsOfUnconfirmed counts the memory of the lines that have waited since the given time for a destination in doubt.
+// slotsOfUnconfirmed counts the slots of the lines that began to wait before the given time, for destinations whose
+// outage is unconfirmed.
 func (r *route) slotsOfUnconfirmed(since time.Time) (n int) {
 	for d := range r.spill.stuck {
 		if !d.health.Unconfirmed() {
@@ -64,8 +65,8 @@ func (d *destination) demoteWaiting(slots int) {
 	}
 }
 
-// poolDemoted merges the shortest lines of doubted messages. An eviction leaves each line some messages, so
-// many tenants would fill the room.
+// poolDemoted merges the shortest lines of demoted messages into the flow pooled. An eviction leaves each line some
+// messages, so many tenants would fill the room.
 func (d *destination) poolDemoted() {
 	for _, q := range d.queues {
 		lines := slices.DeleteFunc(q.lines.Lines(), func(l *line) bool { return !isDemoted(l) || l.Flow() == pooled })
@@ -84,7 +85,7 @@ func (d *destination) keepsPool() bool { return d.isUnavailable() || d.health.Se
 
 func isDemoted(l *line) bool { return l.Flow().Class == schedule.Demoted }
 
-// demotedCallEnded records the result of a call with doubted messages.
+// demotedCallEnded records the result of a call with demoted messages.
 func (d *destination) demotedCallEnded(c *call, refused bool) {
 	if !c.probesBacklog {
 		d.health.DemotedCallEnded(refused)

@@ -25,7 +25,7 @@ const (
 )
 
 // destination is one of the places to which a route sends messages. Each has its own calls,
-// turns and health. So a destination that is away or slow does not disturb the others.
+// turns and health. So a destination that is unavailable or slow does not disturb the others.
 type destination struct {
 	r    *route
 	name string // empty: all messages of the route go there
@@ -66,7 +66,7 @@ func (r *route) destination(name string) *destination {
 }
 
 // sweep forgets destinations without messages in flight. First it forgets those that work.
-// If there are still too many, it also forgets those that are away. A destination comes
+// If there are still too many, it also forgets those that are unavailable or slow. A destination comes
 // back with its next message.
 func (r *route) sweep() {
 	for _, alsoUnavailable := range []bool{false, true} {
@@ -86,16 +86,16 @@ func (r *route) sweep() {
 	r.sweepAt = max(r.relay.sizes.Destinations, 2*len(r.destinations))
 }
 
-// add gives the destination the messages of one more outlet.
+// add gives the destination the messages of one more send queue.
 func (d *destination) add(q *sendQueue) { d.queues = append(d.queues, q) }
 
-// remove takes the messages of an outlet away.
+// remove withdraws the messages of a send queue from the destination.
 func (d *destination) remove(q *sendQueue) {
 	q.lines.Withdraw()
 	d.queues = slices.DeleteFunc(d.queues, func(other *sendQueue) bool { return other == q })
 }
 
-// forgotten makes the workers forget the destination, too.
+// forgotten removes the workers' send queues for a destination that the route has forgotten.
 func (d *destination) forgotten() {
 	for _, q := range d.queues {
 		q.w.forget(d)
@@ -108,7 +108,7 @@ func (d *destination) inFlight() bool { return len(d.calls)+d.waiting() > 0 }
 // hasMessages reports whether messages are in flight or parked for the destination.
 func (d *destination) hasMessages() bool { return d.inFlight() || d.parked() > 0 }
 
-// isUnavailable reports whether the destination is away, or may be.
+// isUnavailable reports whether the destination is unavailable, or may be: its circuit breaker is open.
 func (d *destination) isUnavailable() bool { return d.health.State() != health.Up }
 
 // takesTrial reports whether a trial would be published soon: the destination works, as far as is known, or
@@ -127,6 +127,7 @@ func (d *destination) enqueue() {
 	d.r.addRunnable(d)
 }
 
+// mayRun reports whether the destination has a free call, and a probe or a ready message for it.
 func (d *destination) mayRun() bool {
 	switch {
 	case len(d.calls) >= d.callLimit():
@@ -153,7 +154,7 @@ func (d *destination) underused() bool {
 	return !d.isUnavailable() && d.ready() == 0 && len(d.calls) < d.callLimit()
 }
 
-// lines returns the lines of all outlets.
+// lines returns the lines of all its send queues.
 func (d *destination) lines() (lines []*line) {
 	for _, q := range d.queues {
 		lines = append(lines, q.lines.Lines()...)
@@ -161,10 +162,10 @@ func (d *destination) lines() (lines []*line) {
 	return lines
 }
 
-// waiting counts the messages that wait for the destination in all outlets.
+// waiting counts the messages that wait for the destination in all its send queues.
 func (d *destination) waiting() int { return d.ready() + d.turns.Len(schedule.Suspect) }
 
-// ready counts those of them that may be published together.
+// ready counts the waiting messages that may be published together, which are all but the suspects.
 func (d *destination) ready() (n int) {
 	for class := range schedule.Suspect {
 		n += d.turns.Len(class)
@@ -197,7 +198,7 @@ func (d *destination) callBegan(c *call, now time.Time) {
 	d.stamp(c)
 }
 
-// stamp notes in a call what the destination was like when it began.
+// stamp records in a call how many clear answers the destination has given so far.
 func (d *destination) stamp(c *call) { c.answers = d.health.Answers() }
 
 // putBack puts back the messages of a call that was not made.

@@ -20,7 +20,7 @@ func (r *route) makeRoom() {
 	r.evict(time.Now())
 }
 
-// evict sets aside what exceeds the shares of slow keys, flows and destinations.
+// evict spills what exceeds the shares of slow keys, flows and destinations.
 func (r *route) evict(now time.Time) {
 	r.reviewSpill(now)
 	before := r.spill.Evictable()
@@ -67,7 +67,7 @@ func (r *route) hasDeferred() bool {
 	return false
 }
 
-// evictKeys shortens the lines of followers.
+// evictKeys evicts the followers of keys that exceed their share of the memory.
 func (r *route) evictKeys(now time.Time) {
 	var usage spill.Keys
 	var heads []*item
@@ -116,7 +116,8 @@ func (q *sendQueue) evictFollowers(head *item, share int) {
 	}
 }
 
-// evictLines shortens the lines of flows. It returns how many it has looked at.
+// evictLines evicts the messages of flows that exceed their share of the memory. It returns how many lines it has
+// examined.
 func (r *route) evictLines(now time.Time) int {
 	var usage spill.Lines
 	var lines []*line
@@ -140,6 +141,7 @@ func (r *route) evictLines(now time.Time) int {
 	return len(lines)
 }
 
+// describeLine describes a line to the spill planner.
 func describeLine(l *line, targets targets, slots int) spill.Line {
 	return spill.Line{To: targets.of(l.Shard().to), Flow: l.Flow(), Slots: slots, Since: l.Items()[0].page.at}
 }
@@ -231,7 +233,7 @@ func (s *workerSpill) evictReturned(now time.Time) {
 	}
 }
 
-// parkReturned parks the messages of a line that were parked before, except for the first ones.
+// parkReturned parks the messages of a line that were parked before, except for the first keep of them.
 func (q *sendQueue) parkReturned(l *line, keep int, now time.Time) {
 	excess := q.remove(func(it *item) bool {
 		if !it.wasParked() || q.w.spill.losesOrderParked(it) || it == q.w.trials.running() {
@@ -251,17 +253,17 @@ func (it *item) wasParked() bool { return it.delivery.Place != PlaceNext }
 // defragmentEvery is the pause between two searches for scattered lists.
 const defragmentEvery = time.Second
 
-// stuck reports whether the destination is away, or has messages parked because it is slow.
+// stuck reports whether the destination is one of several and unavailable, or has messages parked because it is slow.
 func (d *destination) stuck() bool {
 	for _, q := range d.queues {
 		if q.parked.Count(spill.Turn) > 0 {
 			return true
 		}
 	}
-	return d.name != "" && d.isUnavailable() // if the only destination is away, there is no other to read for
+	return d.name != "" && d.isUnavailable() // if the only destination is unavailable, there is no other to read for
 }
 
-// parked counts the messages that are parked because the destination is away or slow.
+// parked counts the messages that are parked because the destination is unavailable or slow.
 func (d *destination) parked() (n int) {
 	unavailable := d.isUnavailable()
 	for _, q := range d.queues {
@@ -302,6 +304,7 @@ func (r *route) reviewSpill(now time.Time) {
 	}
 }
 
+// spillTotals counts the route's parked and deferred messages. It also forgets destinations that are no longer stuck.
 func (r *route) spillTotals() (t spill.Totals) {
 	for d := range r.spill.stuck {
 		r.noteStuck(d)
@@ -319,8 +322,8 @@ func (r *route) spillTotals() (t spill.Totals) {
 	return t
 }
 
-// noteFragments runs after each settle. If the deferred messages are scattered among sent ones, it has the
-// most scattered lists parked.
+// noteFragments counts the ranges of unsettled numbers after each settle. If the deferred messages are scattered
+// among sent ones, it marks the most scattered lists for parking.
 func (s *workerSpill) noteFragments(now time.Time) {
 	w := s.w
 	s.fragments = 0

@@ -51,6 +51,7 @@ type storeClock struct {
 	at     time.Time // when it was seen, by this machine's clock
 }
 
+// see raises the bound if a message was created after it.
 func (c *storeClock) see(created, now time.Time) {
 	if created.After(c.now(now)) {
 		c.latest, c.at = created, now
@@ -69,6 +70,7 @@ func (c *storeClock) alive(created, expires, now time.Time) {
 	}
 }
 
+// now returns the bound at the given time of this machine.
 func (c *storeClock) now(now time.Time) time.Time { return c.latest.Add(now.Sub(c.at)) }
 
 // expired reports whether the deadline has certainly passed.

@@ -98,7 +98,7 @@ type singleRun struct {
 type shardEnd int8
 
 const (
-	endOpen   shardEnd = iota // it has not, or the time ran out
+	endOpen   shardEnd = iota // the work continues, or the time ran out
 	endServed                 // nothing more was due
 	endBusy                   // another relay has the lease
 	endPaused
@@ -111,7 +111,7 @@ func (o *singleRun) expect(shards int) {
 	o.all = shards
 }
 
-// note notes the state of a shard.
+// note records the state of a shard, and closes begun once every shard has one.
 func (o *singleRun) note(at routeShard, end shardEnd) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -130,6 +130,7 @@ func (o *singleRun) cannotBegin(err error) {
 	}
 }
 
+// noteDue keeps the earliest time at which a message of any shard is due.
 func (o *singleRun) noteDue(next contract.NextDue) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -247,7 +248,7 @@ func (w *worker) finish() error {
 	return nil
 }
 
-// idle reports whether no outcome can make further messages due, in a single run.
+// idle reports whether this is a single run, and no outstanding outcome can make further messages due.
 func (w *worker) idle() bool {
 	if w.r.relay.once == nil {
 		return false
@@ -332,6 +333,7 @@ func (o *singleRun) fireLast(ctx context.Context, r *Relay) {
 	o.noteTimers(left)
 }
 
+// leftAfter returns what a pass shows about the remaining timers.
 func leftAfter(pass timers.Pass) timersLeft {
 	left := timersLeft{more: pass.More, busy: pass.Busy}
 	switch {
@@ -345,6 +347,7 @@ func leftAfter(pass timers.Pass) timersLeft {
 	return left
 }
 
+// noteTimers replaces what is known about the remaining timers. Once set, busy stays set.
 func (o *singleRun) noteTimers(left timersLeft) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -352,8 +355,8 @@ func (o *singleRun) noteTimers(left timersLeft) {
 	o.timers = left
 }
 
-// addTo completes a result. A locked timer does not set More, or a caller that repeats the run would spin
-// until the transaction ends.
+// addTo adds the remaining timers to a result. A locked timer does not set More, or a caller that repeats the run would
+// spin until the transaction ends.
 func (left timersLeft) addTo(result *Result) {
 	now, next := time.Now(), left.nextDue
 	if left.locked {

@@ -38,7 +38,8 @@ func (d *destination) trip(err error, certain bool, now time.Time) {
 	d.enqueue()
 }
 
-// recovered closes the breaker after a clear answer in the call.
+// recovered closes the breaker after a clear answer in the call. If the destination seems to refuse only some messages,
+// the waiting ones are demoted.
 func (d *destination) recovered(c *call, now time.Time) {
 	d.health.Recovered(c.flow == suspects)
 	if d.health.Selective() {
@@ -82,7 +83,7 @@ func (d *destination) expireOutage(grace time.Duration) {
 	}
 }
 
-// expireOutages ends the outages whose last messages an operator has discarded.
+// expireOutages ends the outages of the worker's destinations that have no messages left, as after a discard.
 func (w *worker) expireOutages() {
 	for _, q := range w.queues {
 		if q.to.isUnavailable() && !q.to.hasMessages() {
@@ -100,6 +101,7 @@ func (d *destination) resume() {
 	}
 }
 
+// wakeForProbe starts a timer that wakes the destination when its next probe is due.
 func (d *destination) wakeForProbe(now time.Time) { time.AfterFunc(d.health.WakeAt().Sub(now), d.wake) }
 
 // wake makes the destination runnable when a wait is over.

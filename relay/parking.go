@@ -13,16 +13,16 @@ import (
 	"github.com/postrider/postrider/relay/internal/spill"
 )
 
-// An evicted message is parked if it cannot be deferred, or if its destination is away, so that operators
+// An evicted message is parked if it cannot be deferred, or if its destination is unavailable, so that operators
 // see the error. It spends no attempt, and later messages of its key are blocked. recallParked brings it back.
 
-// reason returns why a message of this outlet is parked.
+// reason returns why a message of this send queue is parked.
 func (q *sendQueue) reason(cause spill.Cause, f schedule.Flow) spill.Reason {
 	return spill.Reason{Cause: cause, Destination: q.to.name, Flow: f}
 }
 
-// parkUnavailable parks the waiting messages of destinations that are away, if they take too much room. It
-// completes the usage.
+// parkUnavailable parks the waiting messages of unavailable destinations, if they take too much room. The caller sets
+// the fields of usage that describe the occasion, and parkUnavailable adds the destinations' counts.
 func (r *route) parkUnavailable(usage spill.Outages, now time.Time) {
 	if len(r.spill.stuck) == 0 || r.spill.Full() {
 		return
@@ -93,6 +93,7 @@ func (q *sendQueue) parkForTurn(it *item, f schedule.Flow, now time.Time) {
 	q.w.r.noteStuck(q.to)
 }
 
+// explain returns the error text that is stored with a message that is parked for this reason.
 func (q *sendQueue) explain(why spill.Reason) string {
 	name, lastError := "", ""
 	if q.to.name != "" {
@@ -168,6 +169,7 @@ func (s *workerSpill) overtakesRetried(it *item) bool {
 	return it.turn.free && s.Overtakes(s.messageOf(it, false))
 }
 
+// messageOf describes a message to the spill.Record. closes says whether it blocks its key.
 func (s *workerSpill) messageOf(it *item, closes bool) spill.Message {
 	m := spill.Message{Seq: it.delivery.Seq, Key: it.key, Closes: closes}
 	if s.keepsOrderParked(it) {
@@ -176,7 +178,7 @@ func (s *workerSpill) messageOf(it *item, closes bool) spill.Message {
 	return m
 }
 
-// noteOutcome tells the record what an outcome does to its message.
+// noteOutcome tells the spill.Record what an outcome does to its message.
 func (s *workerSpill) noteOutcome(it *item, o *Outcome, closes bool, why spill.Reason) {
 	switch {
 	case o.State == outbox.StateBlocked:
@@ -227,6 +229,7 @@ func (r *route) recallParked(now time.Time) {
 	}
 }
 
+// chooseRecalls returns the sequence numbers of the parked messages that the spill planner recalls now.
 func (s *workerSpill) chooseRecalls(now time.Time) (seqs []int64) {
 	w := s.w
 	usage := spill.Groups{Owners: w.r.owners()}
@@ -274,6 +277,7 @@ func (s *settler) recallIfServing(seqs []int64) error {
 	return w.settler.recall(seqs)
 }
 
+// recall makes parked messages due. After an error, the lease must not be used any more.
 func (s *settler) recall(seqs []int64) error {
 	w := s.w
 	ctx, cancel := context.WithTimeout(w.r.relay.recording, w.r.relay.config.Lease/3)
@@ -300,6 +304,9 @@ func (s *settler) recallForNext() error {
 	return nil
 }
 
+// dueForNext returns the sequence numbers of the parked messages that the shard's next relay should get at once. Those
+// that wait for an ongoing outage are included only if this relay has yielded, or hands the shard over while it cannot
+// send.
 func (s *workerSpill) dueForNext() (seqs []int64) {
 	r := s.w.r
 	_, paused := r.share.state()

@@ -43,7 +43,8 @@ func (d *destination) takeProbe(now time.Time) *call {
 	return nil
 }
 
-// nextProbe chooses a message that has neither expired nor been discarded. It ends those that it meets.
+// nextProbe chooses a message that has neither expired nor been discarded. It ends the expired or discarded ones that
+// it meets.
 func (d *destination) nextProbe(kind health.ProbeKind, now time.Time) location {
 	for {
 		at := d.chooseProbe(kind, now)
@@ -98,8 +99,9 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) location
 	return d.chooseNext(lines, anyItem)
 }
 
-// keptForProbes chooses up to n messages that stay in memory while the others are parked. The newest message of each
-// tenant comes first, in the order of their turns. A probe that is due gets one of any size, but without followers.
+// keptForProbes chooses up to n messages that stay in memory during an outage, while the others are parked. The newest
+// message of each tenant comes first, in the order of their turns. A probe that is due gets one of any size, but
+// without followers.
 func (d *destination) keptForProbes(n int, now time.Time) (kept []*item) {
 	lines := d.lines()
 	slices.SortStableFunc(lines, func(a, b *line) int {
@@ -127,6 +129,7 @@ func (d *destination) keptForProbes(n int, now time.Time) (kept []*item) {
 	return kept
 }
 
+// wasTried reports whether a message of the line's tenant was refused since the destination's last clear answer.
 func (d *destination) wasTried(l *line) bool { return d.health.LastTried(l.Flow().Tenant) > 0 }
 
 // untried returns a filter that leaves out the other messages of a suspect's key. Without key order, they could
@@ -166,7 +169,8 @@ func (d *destination) chooseSuspect(lines []*line) location {
 	return best
 }
 
-// chooseNext applies the rule.
+// chooseNext chooses the eligible message at the next position of the rotation, in the tenant that was tried longest
+// ago. If that position is health.Random, it chooses among all tenants. It may modify lines.
 func (d *destination) chooseNext(lines []*line, eligible filter) location {
 	next := d.nextTenants(lines, eligible)
 	if len(next) == 0 {
@@ -203,7 +207,7 @@ func (d *destination) nextTenants(lines []*line, eligible filter) (next []*line)
 	return next
 }
 
-// What follows finds the message at a position of some lines, for probes and the scout.
+// The rest of this file finds the message at a health.Position of some lines, for probes and the backlog probe.
 
 // tailLength is how many messages at the end of a line may be its newest one or a sample. Followers and reloaded
 // messages join a line behind newer ones.
@@ -213,7 +217,7 @@ const tailLength = 32
 type location struct {
 	line     *line
 	index    int
-	position health.Position // that has led to it
+	position health.Position // the position that was asked for
 }
 
 func (s location) item() *item { return s.line.Items()[s.index] }
@@ -256,6 +260,7 @@ func firstEligible(l *line, from int, eligible filter) location {
 	return location{}
 }
 
+// newestEligible returns the newest of the last tailLength eligible messages of a line.
 func newestEligible(l *line, eligible filter) (best location) {
 	seen := 0
 	for i, it := range slices.Backward(l.Items()) {
@@ -310,11 +315,14 @@ func chooseRandom(lines []*line, eligible filter) location {
 	return location{}
 }
 
+// deferredOf counts the deferred messages of the line's flow, on its shard.
 func deferredOf(l *line) int {
 	q := l.Shard()
 	return q.w.spill.Deferred.Lists()[spill.Owner{Destination: q.to.name, Flow: l.Flow()}].Len()
 }
 
+// lastSample returns the last eligible message among the final tailLength of a line that was reloaded as a random
+// sample.
 func lastSample(l *line, eligible filter) location {
 	items := l.Items()
 	for i := len(items) - 1; i >= max(len(items)-tailLength, 0); i-- {
@@ -338,8 +346,8 @@ func (s samples) count() (n int) {
 	return n
 }
 
-// sample has each shard reload its doubted messages at these positions, so that probes and the scout also
-// reach the deferred ones.
+// sample has each shard reload its demoted messages at these positions, so that probes and the backlog probe also reach
+// the deferred ones.
 func (d *destination) sample(at ...health.Position) {
 	for _, q := range d.queues {
 		w := q.w

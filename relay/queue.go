@@ -18,19 +18,20 @@ type sendQueue struct {
 	// The route's mutex guards what follows.
 
 	lines  *schedule.Queue[*sendQueue, *item]
-	bytes  int64 // size of the messages in queue
+	bytes  int64 // size of the messages in lines
 	parked *spill.Account
 }
 
-// line holds the waiting messages of one flow in an outlet.
+// line holds the waiting messages of one flow in a send queue.
 type line = schedule.Line[*sendQueue, *item]
 
 // suspects is the flow of the messages that are published one at a time, including trials.
 var suspects = schedule.Flow{Class: schedule.Suspect}
 
-// queueFor returns the outlet for the destination of a message.
+// queueFor returns the send queue for the destination of a message.
 func (w *worker) queueFor(m *outbox.Message) *sendQueue { return w.queueTo(w.r.destinationOf(m)) }
 
+// queueTo returns the send queue for the destination with this name, and creates it if necessary.
 func (w *worker) queueTo(name string) *sendQueue {
 	q := w.queues[name]
 	if q == nil {
@@ -107,8 +108,8 @@ func (q *sendQueue) take(l *line, i int) *item {
 }
 
 // pull takes up to n messages that together have at most the given number of bytes. The first is from
-// l, and may be larger. For the rest, the flows of its class take turns. A message that has expired while it
-// waited gets its outcome and is not returned. A later message that begins a run is left for the next call.
+// l, and may be larger. For the rest, the flows of its class take turns. A message that has expired or was discarded
+// while it waited is ended and not returned. A later message that begins a run is left for the next call.
 func (q *sendQueue) pull(l *line, n int, bytes int64, now time.Time) []*item {
 	class := l.Flow().Class
 	ready := q.lines.Len(class)
@@ -125,7 +126,7 @@ func (q *sendQueue) pull(l *line, n int, bytes int64, now time.Time) []*item {
 	return items
 }
 
-// pullAt takes one message. It returns none if that has expired.
+// pullAt takes one message. If it has expired or was discarded, it is ended, and none is returned.
 func (q *sendQueue) pullAt(l *line, i int, now time.Time) []*item {
 	if it := q.take(l, i); !q.w.endIfObsolete(it, now) {
 		return []*item{it}

@@ -55,6 +55,7 @@ func (s *settler) keepReceipts(keeper ReceiptKeeper, outcomes []Outcome) {
 	}
 }
 
+// receiptsOf returns the receipts of the outcomes whose messages this worker has sent.
 func (r *route) receiptsOf(outcomes []Outcome) (receipts []Receipt) {
 	labels := map[string]string{}
 	for i := range outcomes {

@@ -77,18 +77,18 @@ type Trouble struct {
 const ClassStore = "store"
 
 const (
-	// reportEvery is the minimum time between two reports that new troubles cause.
+	// reportEvery is the minimum time between two reports that new errors cause.
 	reportEvery = 2 * time.Second
 	// repeatEvery is how often a report is repeated while only its counts and times change.
 	// Repeating also restores a report that was lost in a crash of the database.
 	repeatEvery = 10 * time.Second
-	// repeatQuiet is how often a report without troubles is repeated.
+	// repeatQuiet is how often a report without errors is repeated.
 	repeatQuiet = time.Minute
 	// mostReportedError is the maximum number of bytes of an error in a report.
 	mostReportedError = 400
 )
 
-// currentTroubles returns the troubles of the route, oldest first, then the intermittent ones. Troubles with
+// currentTroubles returns the route's ongoing errors, oldest first, followed by its intermittent outages. Errors of
 // destinations are left out while this relay publishes nothing on the route, unless it has yielded.
 func (r *route) currentTroubles(now time.Time) (all []Trouble) {
 	for _, f := range r.failing.list() {
@@ -120,6 +120,7 @@ func (r *route) currentTroubles(now time.Time) (all []Trouble) {
 	return append(oldestTroubles(all), oldestTroubles(intermittent)...)
 }
 
+// oldestTroubles sorts the errors by age, and returns the oldest maxListedDestinations.
 func oldestTroubles(all []Trouble) []Trouble {
 	slices.SortFunc(all, func(a, b Trouble) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Destination, b.Destination))
@@ -127,7 +128,7 @@ func oldestTroubles(all []Trouble) []Trouble {
 	return all[:min(len(all), maxListedDestinations)]
 }
 
-// reporter writes the relay's troubles into the store. It is not safe for concurrent use.
+// reporter writes the relay's Report to the store. It is not safe for concurrent use.
 type reporter struct {
 	relay *Relay
 	store Reporter // nil: the store keeps no reports
@@ -135,17 +136,17 @@ type reporter struct {
 	said  Report    // the last report; zero if it failed
 	next  time.Time // no report is made before this time
 	fails int       // failed reports in a row
-	noted bool      // the log has a warning about them
+	noted bool      // a warning about the failed reports has been logged
 
 	backlogs  []Backlog
-	countedAt time.Time
+	countedAt time.Time // when backlogs was calculated
 }
 
 func newReporter(r *Relay) *reporter {
 	return &reporter{relay: r, store: r.can.reporter}
 }
 
-// report makes a report if anything has changed.
+// report saves a report if anything has changed, or if the last one is due to be repeated.
 func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	now := time.Now()
 	if p.store == nil || now.Before(p.next) {
@@ -177,7 +178,7 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	defer cancel()
 	err := p.store.Report(ctx, p.relay.config.Owner, report)
 	if err != nil {
-		// After one failure the whole store may be away, and the log shows that anyway.
+		// After one failure the whole store may be unavailable, and the log shows that anyway.
 		if p.fails++; p.fails > 1 && !p.noted && ctx.Err() == nil && !p.relay.backoff.Unavailable() {
 			p.relay.config.Logger.Warn("cannot save this relay's problems in the database, so status does not show them", "error", describe(err),
 				"fix", incident.CheckDatabase(p.relay.config.Command))
@@ -191,7 +192,8 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	p.said = report
 }
 
-// sameTrouble ignores the fields that change with every further error.
+// sameTrouble reports whether a and b describe the same series of errors. It ignores the fields that change with every
+// further error.
 func sameTrouble(a, b Trouble) bool {
 	sameShard := a.Shard == b.Shard || a.Shard != nil && b.Shard != nil && *a.Shard == *b.Shard
 	return sameShard && a.Route == b.Route && a.Destination == b.Destination && a.Class == b.Class && a.Alarm == b.Alarm && a.Error == b.Error && a.Since.Equal(b.Since)
@@ -248,6 +250,7 @@ func (m *trafficMeter) read(routes []*route, now time.Time) []Traffic {
 	return all
 }
 
+// woke reports whether a route whose last rate was 0 has sent a message since.
 func (m *trafficMeter) woke(routes []*route) bool {
 	for i, t := range m.last {
 		if t.Rate == 0 && routes[i].counters.sent.Load() > t.Sent {
@@ -266,7 +269,7 @@ type Backlog struct {
 	Tenants []BacklogEntry `json:"tenants,omitempty"`
 	// TenantHeader is Route.TenantHeader.
 	TenantHeader string `json:"tenant_header,omitempty"`
-	// LimitReached means that the relay cannot set more messages aside, so newer ones wait behind
+	// LimitReached means that the relay cannot spill more messages, so newer ones wait behind
 	// the backlog. See Limits.ParkedPending.
 	LimitReached bool `json:"limit_reached,omitempty"`
 }
@@ -311,6 +314,7 @@ func (w *worker) backlogOf(key string) int {
 	return w.order.length(key) + w.spill.Deferred.Lists()[spill.Owner{Key: key}].Len()
 }
 
+// countKeys adds the backlog of each key that has deferred messages, or at least minBacklog others.
 func (w *worker) countKeys(into map[string]int) {
 	for key := range w.order.keysWith(minBacklog) {
 		into[key] = w.backlogOf(key)
@@ -322,7 +326,7 @@ func (w *worker) countKeys(into map[string]int) {
 	}
 }
 
-// countTenants counts the messages of a key for the tenant of its first one.
+// countTenants adds the worker's backlog by tenant. All messages of a key count for the tenant of its first one.
 func (w *worker) countTenants(into map[string]int) {
 	count := func(heads []*item) {
 		for _, it := range heads {
@@ -355,6 +359,7 @@ func (w *worker) countTenants(into map[string]int) {
 	}
 }
 
+// largest returns up to maxBacklogEntries of the counts that reach minBacklog, the largest first.
 func largest(counts map[string]int) (top []BacklogEntry) {
 	for name, n := range counts {
 		if n >= minBacklog {
@@ -365,7 +370,7 @@ func largest(counts map[string]int) (top []BacklogEntry) {
 	return top[:min(len(top), maxBacklogEntries)]
 }
 
-// nextTimerState returns what a relay reports after a pass, unless that has failed.
+// nextTimerState returns the value of Report.Timers after a pass. timerReport overrides it if the pass has failed.
 func nextTimerState(before string, pass timers.Pass, denied bool) string {
 	switch {
 	case denied:

@@ -80,8 +80,8 @@ type CleanStats struct {
 }
 
 const (
-	// The relay looks for old messages about a hundred times during their retention time.
-	// These are the shortest and the longest pause between two looks.
+	// The relay checks for old messages about a hundred times during their retention time.
+	// These are the shortest and the longest pause between two checks.
 	cleanAtLeast, cleanAtMost = time.Second, 30 * time.Second
 	// cleanTimeout limits one call of Clean. After it, the relay asks a hanging store
 	// again.
@@ -120,7 +120,7 @@ func (j *janitor) run(ctx context.Context) {
 	every := min(max(retention/100, cleanAtLeast), cleanAtMost)
 	failures, turns := 0, routine{relay: j.relay}
 	for backoff.Pause(ctx, backoff.Jittered(every)) {
-		// With a short retention, the pause grows with the silence: by then the last message is long gone.
+		// With a short retention, the pause grows with the idle time: by then the last message is long gone.
 		quietPause := max(retention/100, j.relay.idle.Length()/10)
 		if !turns.due(min(quietPause, quietCleanAtMost)) {
 			continue
@@ -163,6 +163,7 @@ func (j *janitor) clean(stop context.Context) (Cleaned, error) {
 	return j.cleaner.Clean(ctx, keep)
 }
 
+// note counts the result of a call of Clean, and logs when cleaning begins to fail or recovers.
 func (j *janitor) note(ctx context.Context, cleaned Cleaned, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -209,14 +210,14 @@ func (r *Relay) retentionWith(cursors []*coverage.Cursor) time.Duration {
 	return keep
 }
 
-// lateMarks remembers which numbers the store knows as sent late.
+// lateMarks caches the sequence numbers that the store has marked as sent late.
 type lateMarks struct {
 	numbers coverage.Set
-	until   time.Time
+	until   time.Time // when the cache expires
 }
 
-// markLate makes the retention of messages that were sent long after their time count from now. It comes
-// before their settle. One mark covers a whole backlog.
+// markLate makes the retention of messages that were sent long after they were due count from now. Call it before their
+// outcomes are settled. One mark covers a whole backlog.
 func (s *settler) markLate(outcomes []Outcome) {
 	r := s.w.r.relay
 	keep := time.Duration(r.subscriptions.retention.Load())

@@ -20,6 +20,7 @@ import (
 // until that message goes alone. After a lost response, the key starts again with single messages.
 
 const (
+	// Lengths of a run in messages: the minimum, the limit of a key's first run, and the maximum.
 	shortestRun = 4
 	firstRun    = 250
 	longestRun  = 2000
@@ -38,6 +39,7 @@ var runPauses = []int{0, 50, 100, 500}
 // early. So a message that spoils its run is alone after a few tries. The zero value allows firstRun.
 type window int32
 
+// windowOf returns the window that allows runs of the given length, up to longestRun.
 func windowOf(messages int) window { return window((min(messages, longestRun) - firstRun) * runGrowth) }
 func (w window) size() int         { return firstRun + int(w)/runGrowth }
 func (w window) grown() window     { return min(w+1, windowOf(longestRun)) }
@@ -82,14 +84,14 @@ func (q *sendQueue) runLength(head *item, ready int, now time.Time) int {
 	return n
 }
 
-// mayJoinRun reports whether offer and pull would put the message into a batch of this outlet.
+// mayJoinRun reports whether offer and pull would put the message into a batch of this send queue.
 func (q *sendQueue) mayJoinRun(it *item, now time.Time) bool {
 	w, d := q.w, it.delivery
 	return w.suspects[d.Seq] == nil && !w.topics.lacks(d) && !w.trials.holds(d) && !w.discarded(it) && !w.expired(it, now) &&
 		!w.spill.overtakesRetried(it) && !w.succession.isInherited(d) && w.r.destinationOf(&d.Message) == q.to.name
 }
 
-// pullRun takes the run that the first message of a line begins, if it does.
+// pullRun takes the run that the first message of a line begins. It returns no messages if that begins none.
 func (q *sendQueue) pullRun(l *line, now time.Time) []*item {
 	it := l.Items()[0]
 	items := make([]*item, q.runLength(it, q.lines.Len(l.Flow().Class), now))
@@ -103,8 +105,8 @@ func (q *sendQueue) pullRun(l *line, now time.Time) []*item {
 	return items
 }
 
-// endRun ends the messages of a run before the last one with a result. That one is then the head of
-// its key. endRun returns its position.
+// endRun records the messages of a run as sent, up to but excluding the last one that has a result. That message is
+// then the head of its key, and endRun returns its index. If there are no results, the run's head is requeued.
 func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (last int) {
 	w := c.queue.w
 	last = max(len(results)-1, 0)

@@ -15,17 +15,17 @@ import (
 // divide the shards without it, also those of older versions. Package yield decides when. The
 // relays learn each other's states from their reports.
 
-// A rate limit is never a reason to yield. Ambiguous errors are one once 16 messages in a row are refused. If
+// A rate limit is never a reason to yield. Ambiguous errors are a reason once 16 messages in a row are refused. If
 // the destination has never given this relay a clear answer, two refused messages suffice, or one error that
 // raises an alarm, such as a 401 or 404. A relay that has never sent is also stuck after 16 messages have spent
 // their first attempt, or 16 destinations have failed.
 //
-// A relay that is only troubled, because one of several destinations or a shard fails, yields to nobody.
+// A relay does not yield if only a shard, or one of several destinations, fails.
 
 // readReportsEvery is how often a relay reads the reports of the others, if there are others.
 const readReportsEvery = 2 * time.Second
 
-// readReports renews l.reports when that is due. After an error nothing is known about the others.
+// readReports refreshes l.reports at most once per readReportsEvery. After an error nothing is known about the others.
 func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
 	if l.reader == nil || len(roster.Members) < 2 || time.Since(l.readAt) < readReportsEvery {
 		return
@@ -73,7 +73,8 @@ func (l *rosterWatch) peers(members []Member) map[string][]yield.Peer {
 }
 
 // state returns the relay's state on a route. r is nil if the relay has no report. A relay of an older
-// version reports no state. It counts as one that sends, unless it has troubles.
+// version reports no state. It counts as one that sends, unless it reports an error of the store or an unavailable
+// destination.
 func (r *Report) state(route string) yield.State {
 	stops := func(t Trouble) bool {
 		return t.Route == route && (t.Class == ClassStore || t.Class == outbox.ClassUnavailable.String())
@@ -89,7 +90,7 @@ func (r *Report) state(route string) yield.State {
 	return yield.Sends
 }
 
-// chooseRoutes decides which routes this relay offers to serve at its next look.
+// chooseRoutes decides which routes this relay offers to serve at its next heartbeat.
 func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
 	if l.relay.once != nil {
 		return
@@ -144,7 +145,7 @@ func (r *route) facts() yield.Facts {
 	return f
 }
 
-// outageState reports whether some destination may be away, and whether all certainly are. A rate limit is
+// outageState reports whether some destination may be unavailable, and whether all certainly are. A rate limit is
 // no outage: it would hold for another relay, too. The caller holds mu.
 func (r *route) outageState() (some, all bool) {
 	certain := 0
@@ -183,8 +184,8 @@ func (r *route) checkPassed() {
 // goroutine may call it.
 //
 // The first check that passes logs a warning if the destination does not keep the messages that it
-// acknowledges. A destination that is away gets no warning: the first Publish call logs that. But the
-// first error that somebody must mend is logged, because the first message may come much later.
+// acknowledges. An unavailable destination gets no warning: the first Publish call logs that. But the
+// first error that somebody must fix is logged, because the first message may come much later.
 func (r *route) checker() func(context.Context) error {
 	checker := r.can.checker
 	if checker == nil {

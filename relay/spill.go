@@ -10,23 +10,23 @@ import (
 // Package spill decides which messages leave the memory and when they come back. These files describe the route
 // to its planner, and carry out the moves:
 //
-//	evict.go        chooses the messages that exceed a share, and stops the reading if too much is set aside
+//	evict.go        chooses the messages that exceed a share, and stops the reading if too much is spilled
 //	defer.go        drops them without an outcome, and brings them back
 //	parking.go      writes them to the store, and brings them back
 //	parked_rows.go  compares the record with the store
 //
 // All need the route's mutex, except for the loops and what they call on the lease.
 
-// routeSpill is a route's part of that.
+// routeSpill limits and paces the eviction of messages from memory, over all shards of a route.
 type routeSpill struct {
 	spill.Capacity
 	turns        spill.Turns
-	stuck        map[*destination]struct{} // destinations that are away or slow
-	gate         budget.Gate               // as the budget has it
+	stuck        map[*destination]struct{} // destinations that are unavailable or slow
+	gate         budget.Gate               // the last value passed to the budget's SetGate
 	nextEviction time.Time
 }
 
-// workerSpill is a worker's part.
+// workerSpill tracks the messages that one worker has deferred or parked, and brings them back.
 type workerSpill struct {
 	spill.Record
 	w *worker

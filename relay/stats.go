@@ -135,7 +135,7 @@ type DestinationStats struct {
 	Alarm bool
 	// Error is the last error that indicated the outage. Passwords in URLs are removed.
 	Error string
-	// Parked is the number of messages that are set aside because of this destination. Messages
+	// Parked is the number of messages that are parked or deferred because of this destination. Messages
 	// that are blocked behind them count too. The relay counts only what it has seen since it
 	// acquired the shard.
 	Parked int
@@ -151,7 +151,7 @@ type ShardFailure struct {
 	Error string
 
 	last     time.Time // time of the last error
-	loggedAt time.Time // when the log showed it; zero: never, or only as one of many
+	loggedAt time.Time // when it was logged; zero: never, or only as one of many
 	count    int       // errors in the series
 
 	recording bool // see Trouble.Recording
@@ -203,7 +203,7 @@ func (r *route) snapshot() RouteStats {
 }
 
 // destinationStats fills in what the relay knows about the route's destinations. While this
-// relay publishes nothing on the route, it cannot know whether destinations are still away,
+// relay publishes nothing on the route, it cannot know whether destinations are still unavailable,
 // so it fills in only DestinationsKnown and Pending.
 func (r *route) destinationStats(out *RouteStats) {
 	out.DestinationsKnown = len(r.destinations)
@@ -249,7 +249,8 @@ func (r *route) destinationStats(out *RouteStats) {
 	}
 }
 
-// deferredByDestination counts the deferred messages of a hot key for the destination of its head.
+// deferredByDestination counts the deferred messages by destination. Those of a hot key count for the destination of
+// the key's head.
 func (r *route) deferredByDestination() map[string]int {
 	counts := map[string]int{}
 	for _, w := range r.workers {

@@ -22,10 +22,10 @@ type summaryLog struct {
 
 	mu     sync.Mutex
 	minute time.Time   // when the first line of this minute was written
-	lines  int         // of ownLines, in this minute
-	count  int         // since the last summary
-	total  int         // since the relay started
-	first  []any       // attributes of the first of count
+	lines  int         // lines that the caller has written in this minute
+	count  int         // messages since the last summary
+	total  int         // messages since the relay started
+	first  []any       // log attributes of the first message since the last summary
 	timer  *time.Timer // nil: count is 0
 }
 
@@ -94,7 +94,7 @@ func (f *failedLog) add(shard int, d *Delivery, o Outcome) {
 	}
 }
 
-// logFailed writes what has come since the last report. It is not for callers that hold the
+// logFailed logs the messages that have failed since its last call. It is not for callers that hold the
 // route's mutex, since a log may block.
 func (r *route) logFailed() {
 	f := &r.failed

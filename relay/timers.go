@@ -21,7 +21,7 @@ type TimerStats struct {
 }
 
 const (
-	// timersEvery is how often a relay looks for timers while none is due.
+	// timersEvery is how often a relay checks for timers while none is due.
 	timersEvery = time.Second
 	// gatherTimers is the shortest pause after a pass that was not full. So a steady stream of timers
 	// fires in batches.
@@ -31,10 +31,10 @@ const (
 	timersPerSecond = 15_000
 	// fireTimeout limits one pass. After it, the relay asks a hanging store again.
 	fireTimeout = 30 * time.Second
-	// hangsAfter is how long a pass must have had before the end of its time counts as a failure.
+	// hangsAfter is how long a pass must have run before the end of its context counts as a failure.
 	hangsAfter = 5 * time.Second
 	// lastingFailures is the number of failed passes in a row that the log reports. By then it is known
-	// whether the whole store is away.
+	// whether the whole store is unavailable.
 	lastingFailures = 3
 	// deniedEvery is how often a relay checks whether it has been granted the table of timers.
 	deniedEvery = time.Minute
@@ -44,7 +44,7 @@ const (
 	positionLeases = 3
 )
 
-// timerLoop fires due timers. once.go has its use in a single run.
+// timerLoop fires due timers. A single run calls fire from singleRun.fireFirst and fireLast.
 //
 // Every relay fires, also one whose routes are paused or served by others:
 // a timer belongs to no route, and its message waits in the store like any other.
@@ -54,9 +54,9 @@ type timerLoop struct {
 
 	// Only one goroutine at a time fires, and uses these fields.
 	failures   int       // failed passes in a row
-	warned     bool      // the log has a warning about them
+	warned     bool      // a warning about the failed passes has been logged
 	denied     bool      // the last answer was timers.ErrDenied
-	brokenSaid time.Time // when the log last showed a broken timer
+	brokenSaid time.Time // when a broken timer was last logged
 
 	mu    sync.Mutex
 	stats TimerStats
@@ -177,6 +177,7 @@ func (l *timerLoop) fire(ctx context.Context) (timers.Pass, error) {
 	return pass, err
 }
 
+// succeeded records a pass without an error, and logs if firing has become denied or possible again.
 func (l *timerLoop) succeeded(denied bool) {
 	l.mu.Lock()
 	l.stats.LastError = ""
@@ -194,6 +195,8 @@ func (l *timerLoop) succeeded(denied bool) {
 	l.denied = denied
 }
 
+// failed records a failed pass. It logs one warning once lastingFailures passes in a row have failed, unless the whole
+// store is unavailable.
 func (l *timerLoop) failed(err error) {
 	l.mu.Lock()
 	l.stats.Failures++

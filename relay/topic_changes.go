@@ -23,8 +23,8 @@ type leaseTopics struct {
 	w *worker
 
 	reads     []string // nil: the store does not tell
-	readsMore bool     // they include some that this relay lacks
-	ordered   []string // those that are not removed; see coverage.Cursor.Ordered
+	readsMore bool     // reads includes topics that this relay lacks
+	ordered   []string // the topics that are not removed; see coverage.Cursor.Ordered
 }
 
 // set stores what the store has answered to the lease's request.
@@ -41,7 +41,9 @@ func (t *leaseTopics) set(granted *coverage.Request) {
 // its keys, or has no order in which they could block one.
 func (r *route) keepsKeys() bool { return r.OnFailure == Hold || !r.keyed }
 
-// follow acts on a cursor as the store had it after the given time.
+// follow ends the worker of the cursor's shard if a new lease would have other topics. The cursor was read after
+// readAfter, so it may be outdated for a worker that began later. Shard 0's cursor also updates the route's
+// subscriptions.
 func (r *route) follow(c *coverage.Cursor, readAfter time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,9 +70,9 @@ func (t *leaseTopics) outdatedBy(c *coverage.Cursor) bool {
 	return !topics.Same(t.ordered, c.Ordered(t.w.r.relay.subscriptions.live(t.w.r.Name)))
 }
 
-// quotaOf returns the owner's number of shards. During a rollout, the relays of one subscription get those
-// of the others. That is the oldest, because its relays are about to stop, unless another includes its
-// topics. The sum stays the same, also beside older versions, which keep their shards.
+// quotaOf returns the owner's number of shards. During a rollout, the relays of one subscription get the shards of the
+// other subscriptions. The oldest subscription is chosen, because its relays are about to stop, unless another includes
+// its topics. The sum stays the same, also beside older versions, which keep their shards.
 func (r *route) quotaOf(owner string, quotas map[string]int) int {
 	r.mu.Lock()
 	subscriptions := r.subscriptions
@@ -104,7 +106,7 @@ func (r *route) quotaOf(owner string, quotas map[string]int) int {
 	}
 }
 
-// lacks reports whether this relay must not send the message.
+// lacks reports whether the message's topic is not among this relay's, so that it must not send it.
 func (t *leaseTopics) lacks(d *Delivery) bool {
 	return t.reads != nil && (t.readsMore || d.Parked) && !topics.Match(t.w.r.Topics, d.Message.Topic)
 }
@@ -246,7 +248,7 @@ func (p *passedLog) add(passed *Passed, topics []string, err error) bool {
 	return found
 }
 
-// finish ends one shard's look. The last one logs what all have found.
+// finish ends one shard's count. The last one logs what all have found.
 func (p *passedLog) finish(r *route) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -47,11 +47,11 @@ type trials struct {
 
 	// The route's mutex guards what follows.
 
-	waiting schedule.FIFO[*item] // dangerous messages whose turn it is in their key
-	blocked map[int64]bool       // numbers of dangerous messages that were blocked, and come again
+	waiting schedule.FIFO[*item] // crash candidates whose turn it is in their key
+	blocked map[int64]bool       // numbers of crash candidates that were blocked, and come again
 	current *trial               // nil: there is none
 	budget  trialBudget
-	sent    int // messages under this lease
+	sent    int // messages sent under this lease
 }
 
 // trial is the publishing of one message alone. It never changes.
@@ -65,12 +65,14 @@ func newTrials(crashes int) *trials {
 	return &trials{crashes: crashes, blocked: make(map[int64]bool), budget: newTrialBudget(crashes)}
 }
 
-// needed reports whether a process that crashed may have been publishing the message.
+// needed reports whether the message is a crash candidate: a process may have been publishing it when it crashed, and
+// there have been at least trialsAfter crashes in a row. t may be nil.
 func (t *trials) needed(d *Delivery) bool {
 	return t != nil && t.crashes >= trialsAfter && d.State == outbox.StatePending && (d.Again || t.blocked[d.Seq])
 }
 
-// takeCandidate is like needed, but returns true only once for a message that was blocked.
+// takeCandidate reports whether the message is a crash candidate, and removes it from blocked. So a message that is a
+// candidate only because it was blocked counts once. t may be nil.
 func (t *trials) takeCandidate(d *Delivery) bool {
 	needed := t.needed(d)
 	if t != nil {
@@ -79,7 +81,7 @@ func (t *trials) takeCandidate(d *Delivery) bool {
 	return needed
 }
 
-// add lets a dangerous message wait for its trial.
+// add lets a crash candidate wait for its trial.
 func (t *trials) add(it *item) { t.waiting.Push(it) }
 
 // begin starts the trial of an item.
@@ -112,7 +114,7 @@ func (t *trials) end(it *item) (over chan struct{}) {
 
 func (t *trials) noneWaits() bool { return t.waiting.Len() == 0 }
 
-// left reports whether there are dangerous messages.
+// left reports whether a crash candidate is waiting, blocked or in its trial.
 func (t *trials) left() bool {
 	return t.waiting.Len()+len(t.blocked) > 0 || t.current != nil
 }
@@ -150,12 +152,13 @@ func (t *trials) next(destinationOf func(*item) *destination) *item {
 	return nil
 }
 
-// followsCrash reports whether the process may crash by what it publishes next.
+// followsCrash reports whether the worker began after a crash, less than one lease duration ago. What it publishes next
+// may then crash the process again.
 func (w *worker) followsCrash() bool {
 	return w.trials != nil && time.Since(w.began) < w.r.relay.config.Lease
 }
 
-// survive has the store count crashes from zero again, once nothing dangerous has been in
+// survive has the store count crashes from zero again, once no crash candidate has been in
 // flight for as long as a lease lasts.
 func (s *settler) survive() {
 	now := time.Now()
@@ -171,14 +174,14 @@ func (s *settler) survive() {
 	s.survived = true
 }
 
-// hasCrashCandidates reports whether dangerous messages are in flight.
+// hasCrashCandidates reports whether a crash candidate is waiting, blocked or in its trial.
 func (tr *trialRunner) hasCrashCandidates() bool {
 	tr.w.r.mu.Lock()
 	defer tr.w.r.mu.Unlock()
 	return tr.w.trials.left()
 }
 
-// mayCrashLate reports whether a message that was received while the worker was cautious is still
+// mayCrashLate reports whether a message that was received in the worker's first lease duration is still
 // in flight, on a route whose calls can outlast a lease. It may yet crash the process again.
 func (tr *trialRunner) mayCrashLate() bool {
 	w := tr.w
@@ -204,9 +207,9 @@ const (
 
 // trialBudget limits the trials of one worker. The route's mutex guards it.
 type trialBudget struct {
-	scale int
+	scale int // multiplies the limits; it doubles with each further crash
 	spent time.Duration
-	flows map[spill.Owner]int // dangerous messages so far
+	flows map[spill.Owner]int // crash candidates so far
 }
 
 func newTrialBudget(crashes int) trialBudget {
@@ -234,7 +237,8 @@ func (b *trialBudget) amongFirst(flow spill.Owner) bool {
 // holds reports whether a follower will need a trial. t may be nil.
 func (t *trials) holds(d *Delivery) bool { return t.needed(d) && t.budget.covers(d) }
 
-// needsTrial decides about a dangerous message whose turn has come in its key. The caller holds the route's mutex.
+// needsTrial reports whether a crash candidate whose turn has come in its key gets a trial. The caller holds the
+// route's mutex.
 func (tr *trialRunner) needsTrial(it *item) bool {
 	b, d := &tr.w.trials.budget, it.delivery
 	it.leading = !it.followed && b.amongFirst(spill.Owner{Destination: tr.w.r.destinationOf(&d.Message), Flow: tr.w.r.flowOf(it)})

@@ -18,14 +18,14 @@ const (
 	asStored  classOverride = iota
 	asRetry                 // it had the class schedule.Retry before it was parked as pending
 	asDemoted               // it has the class schedule.Demoted
-	asPooled                // the same, in the flow pooled instead of its tenant's
+	asPooled                // it has the class schedule.Demoted, and is in the flow pooled instead of its tenant's
 )
 
 func (it *item) isDemoted() bool {
 	return it.classOverride == asDemoted || it.classOverride == asPooled
 }
 
-// classOverrideOf returns the standing of a message that comes back after an eviction from the flow.
+// classOverrideOf returns the class override of a message that comes back after an eviction from the flow.
 func (s *workerSpill) classOverrideOf(destination string, f schedule.Flow) classOverride {
 	switch {
 	case f == pooled && s.w.queueTo(destination).to.keepsPool():
@@ -57,11 +57,11 @@ func (r *route) flowOf(it *item) schedule.Flow {
 // openings says what the next call to a destination may carry.
 type openings struct {
 	class        [schedule.Classes]bool
-	backlogProbe bool // a doubted message that is not the oldest
+	backlogProbe bool // the call may be the backlog probe, which takes the newest or a random demoted message
 }
 
-// openings gives messages that are likely to be refused at most half of all calls, because they may hang.
-// One more call, the scout, looks for good messages among the doubted ones, as a probe does.
+// openings returns what the next call may carry. Messages that are likely to be refused get at most half of all calls,
+// because they may hang. One more call, the backlog probe, searches the demoted messages for ones that get through.
 func (d *destination) openings() openings {
 	_, backlogProbe := d.health.NextBacklogProbe()
 	risky := 0
@@ -125,7 +125,7 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 	}
 }
 
-// backlogProbeLocation returns the scout's message, among the lines of a flow.
+// backlogProbeLocation chooses the backlog probe's message among the lines of a flow.
 func (d *destination) backlogProbeLocation(f schedule.Flow, now time.Time) location {
 	var lines []*line
 	for _, q := range d.queues {
@@ -141,6 +141,8 @@ func (d *destination) backlogProbeLocation(f schedule.Flow, now time.Time) locat
 // maxTenantBytes is how much of a header's value tells tenants apart.
 const maxTenantBytes = 256
 
+// tenantOf returns the message's tenant, or "" if it has none. A header with the exact name is preferred. Among names
+// that differ only in case, the greatest value is taken, so that the map's order does not matter.
 func (r *route) tenantOf(m *outbox.Message) string {
 	if r.TenantHeader == "" {
 		return ""
