@@ -27,6 +27,9 @@ const (
 	DefaultRetryJitter      = 0.2
 )
 
+// drainMargin is what the default of Config.Drain adds to the longest call, for recording the results.
+const drainMargin = 5 * time.Second
+
 // MaxRoutes is the maximum number of routes that one Relay serves. It has to renew the leases
 // on all their shards. With more routes, run several relays and give each a subset of the
 // routes.
@@ -304,7 +307,7 @@ func (c Config) withDefaults(store storeCapabilities) (Config, error) {
 		routes[i], publishers[i] = r, can
 	}
 	c.Routes = routes
-	orDefault(&c.Drain, longest+5*time.Second)
+	orDefault(&c.Drain, longest+drainMargin)
 	if err := errors.Join(errs...); err != nil {
 		return Config{}, fmt.Errorf("relay: configuration: %w", err)
 	}

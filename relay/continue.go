@@ -72,7 +72,8 @@ func (r *route) begin(ctx context.Context) {
 // takeOver moves the position and the parked messages of the route named Continue to this route. It retries until the
 // store answers without an error, or ctx ends.
 func (r *route) takeOver(ctx context.Context, store Continuer) {
-	said, here := "", incident.Route(r.Name)
+	here := incident.Route(r.Name)
+	logged := "" // the last error that was logged
 	defer r.relay.failing.Resumed(here)
 	for ctx.Err() == nil {
 		var moved bool
@@ -99,8 +100,8 @@ func (r *route) takeOver(ctx context.Context, store Continuer) {
 			continue // the backoff makes the next try wait
 		}
 		r.relay.failing.Resumed(here)
-		if text := describe(err); text != said {
-			said = text
+		if text := describe(err); text != logged {
+			logged = text
 			r.log.Warn(r.noun()+" waits to continue from the old name's position, and sends nothing until that name is free", "continue", r.Continue, "error", text,
 				"fix", "stop the processes that use the old name; if it is paused, run "+r.relay.config.Command("resume "+cmdline.Quote(r.Continue)))
 		}

@@ -21,6 +21,9 @@ import (
 //
 // The messages of a key keep this order: parked, in memory, deferred, unread.
 
+// pinnedPageDivisor limits a worker's pinned messages to a quarter of a page, before their list is parked.
+const pinnedPageDivisor = 4
+
 // pinned has the deferred messages that cannot be reloaded, and therefore stay in memory.
 type pinned struct {
 	items map[int64]*item // by number
@@ -115,7 +118,7 @@ func (s *workerSpill) unloadOrPin(it *item, l *spill.List, freed *budget.Room) {
 	}
 	it.turn.end()
 	s.pin(it.detach())
-	if s.pinned.slots > s.w.r.page/4 {
+	if s.pinned.slots > s.w.r.page/pinnedPageDivisor {
 		l.Parking = true
 	}
 }
@@ -123,7 +126,8 @@ func (s *workerSpill) unloadOrPin(it *item, l *spill.List, freed *budget.Room) {
 // listFor returns the list that a new message must join, or nil.
 func (s *workerSpill) listFor(it *item) *spill.List {
 	w := s.w
-	d, deferred := it.delivery, &s.Deferred
+	d := it.delivery
+	deferred := &s.Deferred
 	if deferred.Len() == 0 || d.Place != PlaceNext {
 		return nil
 	}
@@ -237,7 +241,9 @@ func (s *workerSpill) planReload(now time.Time) reload {
 		if l.Owner.Key == "" && plan.lists[l].messages > 0 {
 			s.w.r.spill.turns.Use(l.Owner, usage.Owners)
 		}
-		plan.denied = plan.denied || move.Slots == 0
+		if move.Slots == 0 {
+			plan.denied = true
+		}
 	}
 	for _, row := range usage.Rows {
 		if row.Parking && row.Owner.Key != "" && !row.Closed {
@@ -255,7 +261,8 @@ func (s *workerSpill) planReload(now time.Time) reload {
 // listUsage describes the worker's lists of deferred messages to the spill planner.
 func (s *workerSpill) listUsage() spill.Lists {
 	w := s.w
-	r, lists := w.r, s.Deferred.Lists()
+	r := w.r
+	lists := s.Deferred.Lists()
 	usage := spill.Lists{
 		Rows:        make([]spill.ListUse, 0, len(lists)),
 		Owners:      r.owners(),
@@ -266,7 +273,8 @@ func (s *workerSpill) listUsage() spill.Lists {
 		Uncommitted: !w.ledger.empty(),
 		Samples:     s.wanted.count(),
 	}
-	quota, targets := r.spillLimits.Quota(usage.Owners), targets{}
+	quota := r.spillLimits.Quota(usage.Owners)
+	targets := targets{}
 	for owner, l := range lists {
 		row := spill.ListUse{List: l, Slots: l.Len() * r.budget.Slots(l.FirstSize())}
 		if owner.Key != "" {
@@ -276,7 +284,8 @@ func (s *workerSpill) listUsage() spill.Lists {
 			q := w.queueTo(owner.Destination)
 			waiting := q.lines.Line(owner.Flow).Items()
 			row.Turn = r.spill.turns.Last(owner)
-			row.To, row.InLine = targets.of(q.to), len(waiting) > 0
+			row.To = targets.of(q.to)
+			row.InLine = len(waiting) > 0
 			row.Used = r.slotsOf(quota, waiting...) + q.followerSlots(owner.Flow, quota)
 		}
 		usage.Rows = append(usage.Rows, row)
@@ -295,7 +304,8 @@ func (r *route) slotsInFlight() int {
 
 // addToReload adds the first messages of a list to the plan, as far as there is room.
 func (s *workerSpill) addToReload(plan *reload, l *spill.List, slots int) {
-	r, part := s.w.r, listReload{}
+	r := s.w.r
+	var part listReload
 	if l.Owner.Class == schedule.Demoted {
 		part.sampled = s.promoteSamples(l)
 	}
@@ -306,7 +316,8 @@ func (s *workerSpill) addToReload(plan *reload, l *spill.List, slots int) {
 		if s.pinned.items[seq] == nil {
 			// Pinned messages could otherwise keep the room from the ones that they wait for.
 			force := len(plan.seqs) == 0 && s.w.inFlight.messages == len(s.pinned.items)
-			if !r.budget.TryReserve(&plan.room, size, force) {
+			reserved := r.budget.TryReserve(&plan.room, size, force)
+			if !reserved {
 				plan.denied = true
 				break
 			}
@@ -358,7 +369,8 @@ func (s *workerSpill) readmit(plan reload, deliveries []Delivery, now time.Time)
 				if !loaded {
 					break
 				}
-				it, admitted[i] = &items[i], true
+				it = &items[i]
+				admitted[i] = true
 			}
 			s.Deferred.Pop(l)
 			s.restore(it, l, seq == part.sampled)

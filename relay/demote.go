@@ -58,7 +58,11 @@ func (d *destination) demoteWaiting(slots int) {
 		demoted[i] = len(items)
 	}
 	for i, l := range lines {
-		for _, it := range l.Shard().remove(func(*item) bool { demoted[i]--; return demoted[i] >= 0 }, l) {
+		amongFirst := func(*item) bool {
+			demoted[i]--
+			return demoted[i] >= 0
+		}
+		for _, it := range l.Shard().remove(amongFirst, l) {
 			it.classOverride = asDemoted
 			l.Shard().push(it)
 		}

@@ -22,6 +22,10 @@ const (
 	// maxKnownDestinations is the maximum number of destinations that a route remembers without
 	// messages in flight for them.
 	maxKnownDestinations = 1000
+	// One of several destinations leaves room for the others. It may run a quarter as many calls as the route
+	// has free, and each batch may take a sixteenth of the route's bytes.
+	freeCallsDivisor  = 4
+	batchBytesDivisor = 16
 )
 
 // destination is one of the places to which a route sends messages. Each has its own calls,
@@ -71,7 +75,7 @@ func (r *route) destination(name string) *destination {
 func (r *route) sweep() {
 	for _, alsoUnavailable := range []bool{false, true} {
 		for _, d := range r.destinations {
-			if d.inFlight() || d.stuck() && !alsoUnavailable {
+			if d.inFlight() || (d.stuck() && !alsoUnavailable) {
 				continue
 			}
 			r.errors.End(d.name)
@@ -146,7 +150,7 @@ func (d *destination) callLimit() int {
 	if d.name == "" {
 		return d.r.slots()
 	}
-	return min(d.r.Concurrency, max(1, d.r.freeCalls()/4))
+	return min(d.r.Concurrency, max(1, d.r.freeCalls()/freeCallsDivisor))
 }
 
 // underused reports whether the destination works, and no message waits for a call that it could get.
@@ -244,7 +248,7 @@ func (d *destination) batchLimit() (most int, bytes int64) {
 		most = min(most, d.batch)
 	}
 	if d.name != "" {
-		bytes /= 16
+		bytes /= batchBytesDivisor
 		room := r.freeMessages()/2 - publishing
 		if room < min(smallestBatch, r.spillLimits.Shared()) && len(d.calls) > 0 {
 			return 0, 0
@@ -262,7 +266,8 @@ func (d *destination) adaptBatchSize(size int, late bool) {
 	case late && size > 1:
 		d.batch = max(size/2, 1)
 	case !late && size == d.batch:
-		if d.batch *= 2; d.batch > largestBatch {
+		d.batch *= 2
+		if d.batch > largestBatch {
 			d.batch = 0
 		}
 	}

@@ -27,7 +27,8 @@ func (r *route) evict(now time.Time) {
 	if before <= 0 || now.Before(r.spill.nextEviction) {
 		return
 	}
-	patience, pause := r.spillLimits.Patience(), time.Duration(0)
+	patience := r.spillLimits.Patience()
+	pause := time.Duration(0)
 	r.parkUnavailable(spill.Outages{MemoryFull: true}, now)
 	if r.hasOlder(now.Add(-patience)) || r.hasDeferred() {
 		r.evictKeys(now)
@@ -150,7 +151,8 @@ func describeLine(l *line, targets targets, slots int) spill.Line {
 func (q *sendQueue) evictLine(l *line, share int, now time.Time) {
 	w, r := q.w, q.w.r
 	owner := spill.Owner{Destination: q.to.name, Flow: l.Flow()}
-	mayDefer, searching := w.spill.mayDefer(owner), q.to.health.Searching()
+	mayDefer := w.spill.mayDefer(owner)
+	searching := q.to.health.Searching()
 	capacity := r.spill.Capacity // a copy, to count ahead
 	var deferred, parked []*item
 	q.remove(func(it *item) bool {

@@ -116,7 +116,8 @@ func (o *singleRun) note(at routeShard, end shardEnd) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	_, known := o.shards[at]
-	if o.shards[at] = end; !known && len(o.shards) == o.all {
+	o.shards[at] = end
+	if !known && len(o.shards) == o.all {
 		close(o.begun)
 	}
 }
@@ -134,7 +135,9 @@ func (o *singleRun) cannotBegin(err error) {
 func (o *singleRun) noteDue(next contract.NextDue) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if at := time.Now().Add(max(next.In, 0)); next.Any && (o.nextDue.IsZero() || at.Before(o.nextDue)) {
+	at := time.Now().Add(max(next.In, 0))
+	isEarliest := o.nextDue.IsZero() || at.Before(o.nextDue)
+	if next.Any && isEarliest {
 		o.nextDue = at
 	}
 }
@@ -181,9 +184,13 @@ func (o *singleRun) result(r *Relay) Result {
 			out.Paused = append(out.Paused, route.Name)
 		}
 	}
-	out.More = len(o.shards) < max(o.all, 1) || !o.nextDue.IsZero() && !o.nextDue.After(time.Now())
+	shardsMissing := len(o.shards) < max(o.all, 1)
+	isDue := !o.nextDue.IsZero() && !o.nextDue.After(time.Now())
+	out.More = shardsMissing || isDue
 	for _, end := range o.shards {
-		out.More = out.More || end == endOpen || end == endBusy
+		if end == endOpen || end == endBusy {
+			out.More = true
+		}
 		if end == endBusy {
 			out.ShardsBusy++
 		}
@@ -328,7 +335,8 @@ func (o *singleRun) fireLast(ctx context.Context, r *Relay) {
 	pass, err := r.timers.fire(ctx)
 	left := leftAfter(pass)
 	if pass.Fired > 0 || err != nil { // a pass without an answer may have committed
-		left.more, left.nextDue = true, time.Now()
+		left.more = true
+		left.nextDue = time.Now()
 	}
 	o.noteTimers(left)
 }
@@ -351,19 +359,24 @@ func leftAfter(pass timers.Pass) timersLeft {
 func (o *singleRun) noteTimers(left timersLeft) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	left.busy = left.busy || o.timers.busy
+	if o.timers.busy {
+		left.busy = true
+	}
 	o.timers = left
 }
 
 // addTo adds the remaining timers to a result. A locked timer does not set More, or a caller that repeats the run would
 // spin until the transaction ends.
 func (left timersLeft) addTo(result *Result) {
-	now, next := time.Now(), left.nextDue
+	now := time.Now()
+	next := left.nextDue
 	if left.locked {
 		next = now.Add(timersEvery)
 	}
 	isDue := !next.IsZero() && !next.After(now)
-	result.More = result.More || left.more || left.busy || isDue
+	if left.more || left.busy || isDue {
+		result.More = true
+	}
 	if !next.IsZero() && (result.NextDue.IsZero() || next.Before(result.NextDue)) {
 		result.NextDue = next.Round(0)
 	}

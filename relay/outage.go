@@ -23,7 +23,9 @@ func (d *destination) trip(err error, certain bool, now time.Time) {
 		d.health.Interrupted(outbox.IsUnsent(err))
 		return
 	}
-	if d.health.Trip(health.Outage{Certain: certain, Throttled: contract.IsThrottled(err), Alarm: outbox.IsAlarm(err)}, now) {
+	outage := health.Outage{Certain: certain, Throttled: contract.IsThrottled(err), Alarm: outbox.IsAlarm(err)}
+	opened := d.health.Trip(outage, now)
+	if opened {
 		if d.name != "" && !contract.IsThrottled(err) {
 			d.r.tripped++
 		}
@@ -76,7 +78,11 @@ func (d *destination) watchOutage() {
 
 // expireOutage ends an outage that has had no message to probe with for the given time.
 func (d *destination) expireOutage(grace time.Duration) {
-	if !d.inFlight() && d.health.NoMessagesLeft(time.Now(), grace) {
+	if d.inFlight() {
+		return
+	}
+	expired := d.health.NoMessagesLeft(time.Now(), grace)
+	if expired {
 		d.logger().Info("no messages are left for the unavailable destination; the next one will show whether it has recovered")
 		d.r.errors.End(d.name)
 		d.resume()

@@ -31,7 +31,8 @@ func (r *route) parkUnavailable(usage spill.Outages, now time.Time) {
 	usage.Stuck = len(r.spill.stuck)
 	sparesUnconfirmed := usage.SparesUnconfirmed(r.spillLimits)
 	for d := range r.spill.stuck {
-		if d.name == "" || !d.isUnavailable() || d.waiting() == 0 || (sparesUnconfirmed && d.health.Unconfirmed()) {
+		mayPark := d.name != "" && d.isUnavailable() && d.waiting() != 0
+		if !mayPark || (sparesUnconfirmed && d.health.Unconfirmed()) {
 			continue
 		}
 		unavailable = append(unavailable, d)

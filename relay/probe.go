@@ -355,8 +355,12 @@ func (d *destination) sample(at ...health.Position) {
 			continue
 		}
 		wanted := &w.spill.wanted
-		wanted.newest = wanted.newest || slices.Contains(at, health.Newest)
-		wanted.random = wanted.random || slices.Contains(at, health.Random)
+		if slices.Contains(at, health.Newest) {
+			wanted.newest = true
+		}
+		if slices.Contains(at, health.Random) {
+			wanted.random = true
+		}
 		signal(w.spill.mayReload)
 	}
 }

@@ -116,10 +116,12 @@ func (q *sendQueue) pull(l *line, n int, bytes int64, now time.Time) []*item {
 	items := make([]*item, 0, min(n, ready))
 	for ; len(items) < n && l != nil; l = q.lines.Next(class) {
 		it := l.Items()[0]
-		if bytes -= it.size; len(items) > 0 && (bytes < 0 || q.runLength(it, ready, now) > 0) {
+		bytes -= it.size
+		if len(items) > 0 && (bytes < 0 || q.runLength(it, ready, now) > 0) {
 			break
 		}
-		if !q.w.endIfObsolete(q.take(l, 0), now) {
+		ended := q.w.endIfObsolete(q.take(l, 0), now)
+		if !ended {
 			items = append(items, it)
 		}
 	}
@@ -128,10 +130,12 @@ func (q *sendQueue) pull(l *line, n int, bytes int64, now time.Time) []*item {
 
 // pullAt takes one message. If it has expired or was discarded, it is ended, and none is returned.
 func (q *sendQueue) pullAt(l *line, i int, now time.Time) []*item {
-	if it := q.take(l, i); !q.w.endIfObsolete(it, now) {
-		return []*item{it}
+	it := q.take(l, i)
+	ended := q.w.endIfObsolete(it, now)
+	if ended {
+		return nil
 	}
-	return nil
+	return []*item{it}
 }
 
 // remove removes and returns the messages of the given lines that match.

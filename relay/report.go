@@ -160,31 +160,37 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 		troubles[i].Error = clean.Cut(troubles[i].Error, mostReportedError)
 	}
 	if now.Sub(p.countedAt) >= reportEvery {
-		p.backlogs, p.countedAt = backlogs(p.relay.running()), now
+		p.backlogs = backlogs(p.relay.running())
+		p.countedAt = now
 	}
 	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now), Sending: sending, Backlogs: p.backlogs}
 	report.Timers, report.TimerError = p.relay.timerReport()
-	switch age := now.Sub(p.said.At); {
+	age := now.Sub(p.said.At)
+	quiet := len(troubles) == 0 && len(sending) == 0
+	tooSoonToRepeat := age < repeatEvery || (quiet && age < repeatQuiet)
+	switch {
 	case !slices.EqualFunc(troubles, p.said.Troubles, sameTrouble), !maps.Equal(sending, p.said.Sending):
 		p.next = now.Add(reportEvery)
 	case len(troubles) == 0 && p.relay.backoff.Unavailable(): // traffic is not worth another connect
 		return
 	case !reflect.DeepEqual(report.Backlogs, p.said.Backlogs):
 	case report.Timers != p.said.Timers || report.TimerError != p.said.TimerError:
-	case slices.Equal(report.Traffic, p.said.Traffic) && (age < repeatEvery || len(troubles)+len(sending) == 0 && age < repeatQuiet):
+	case slices.Equal(report.Traffic, p.said.Traffic) && tooSoonToRepeat:
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.relay.config.Lease/3)
 	defer cancel()
 	err := p.store.Report(ctx, p.relay.config.Owner, report)
 	if err != nil {
+		p.fails++
 		// After one failure the whole store may be unavailable, and the log shows that anyway.
-		if p.fails++; p.fails > 1 && !p.noted && ctx.Err() == nil && !p.relay.backoff.Unavailable() {
+		if p.fails > 1 && !p.noted && ctx.Err() == nil && !p.relay.backoff.Unavailable() {
 			p.relay.config.Logger.Warn("cannot save this relay's problems in the database, so status does not show them", "error", describe(err),
 				"fix", incident.CheckDatabase(p.relay.config.Command))
 			p.noted = true
 		}
-		p.said, p.next = Report{}, now.Add(reportEvery)
+		p.said = Report{}
+		p.next = now.Add(reportEvery)
 		return
 	}
 	p.fails = 0
@@ -195,8 +201,10 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 // sameTrouble reports whether a and b describe the same series of errors. It ignores the fields that change with every
 // further error.
 func sameTrouble(a, b Trouble) bool {
-	sameShard := a.Shard == b.Shard || a.Shard != nil && b.Shard != nil && *a.Shard == *b.Shard
-	return sameShard && a.Route == b.Route && a.Destination == b.Destination && a.Class == b.Class && a.Alarm == b.Alarm && a.Error == b.Error && a.Since.Equal(b.Since)
+	sameShard := a.Shard == b.Shard || (a.Shard != nil && b.Shard != nil && *a.Shard == *b.Shard)
+	sameSource := sameShard && a.Route == b.Route && a.Destination == b.Destination
+	sameError := a.Class == b.Class && a.Alarm == b.Alarm && a.Error == b.Error
+	return sameSource && sameError && a.Since.Equal(b.Since)
 }
 
 // Traffic is a relay's throughput on one route.
@@ -290,7 +298,9 @@ const (
 // backlogs returns the backlogs of the routes that have one.
 func backlogs(routes []*route) (all []Backlog) {
 	for _, r := range routes {
-		if b := r.backlog(); (b.LimitReached || len(b.Keys)+len(b.Tenants) > 0) && len(all) < mostTraffic {
+		b := r.backlog()
+		hasBacklog := b.LimitReached || len(b.Keys)+len(b.Tenants) > 0
+		if hasBacklog && len(all) < mostTraffic {
 			all = append(all, b)
 		}
 	}
@@ -302,7 +312,8 @@ func (r *route) backlog() Backlog {
 	defer r.mu.Unlock()
 	keys, tenants := map[string]int{}, map[string]int{}
 	for _, w := range r.workers {
-		if w.countKeys(keys); r.TenantHeader != "" {
+		w.countKeys(keys)
+		if r.TenantHeader != "" {
 			w.countTenants(tenants)
 		}
 	}

@@ -80,9 +80,12 @@ type CleanStats struct {
 }
 
 const (
-	// The relay checks for old messages about a hundred times during their retention time.
-	// These are the shortest and the longest pause between two checks.
+	// The shortest and the longest pause between two checks for old messages.
 	cleanAtLeast, cleanAtMost = time.Second, 30 * time.Second
+	// cleansPerRetention is how often the relay checks for old messages during their retention time.
+	cleansPerRetention = 100
+	// idlePerCleanPause divides the idle time to give a quiet relay's pause between two checks.
+	idlePerCleanPause = 10
 	// cleanTimeout limits one call of Clean. After it, the relay asks a hanging store
 	// again.
 	cleanTimeout = time.Minute
@@ -104,7 +107,7 @@ type janitor struct {
 // newJanitor returns nil if the store cannot delete messages, or if all are kept for ever.
 func newJanitor(r *Relay, cleaner Cleaner) *janitor {
 	keep := r.config.Retention
-	if cleaner == nil || keep.Sent < 0 && keep.Failed < 0 {
+	if cleaner == nil || (keep.Sent < 0 && keep.Failed < 0) {
 		return nil
 	}
 	return &janitor{relay: r, cleaner: cleaner, keep: keep}
@@ -117,11 +120,12 @@ func (j *janitor) run(ctx context.Context) {
 	if retention < 0 {
 		retention = j.keep.Failed
 	}
-	every := min(max(retention/100, cleanAtLeast), cleanAtMost)
-	failures, turns := 0, routine{relay: j.relay}
+	every := min(max(retention/cleansPerRetention, cleanAtLeast), cleanAtMost)
+	failures := 0
+	turns := routine{relay: j.relay}
 	for backoff.Pause(ctx, backoff.Jittered(every)) {
 		// With a short retention, the pause grows with the idle time: by then the last message is long gone.
-		quietPause := max(retention/100, j.relay.idle.Length()/10)
+		quietPause := max(retention/cleansPerRetention, j.relay.idle.Length()/idlePerCleanPause)
 		if !turns.due(min(quietPause, quietCleanAtMost)) {
 			continue
 		}
@@ -237,7 +241,8 @@ func (s *settler) markLate(outcomes []Outcome) {
 	for i := range outcomes {
 		d := &outcomes[i].Delivery
 		switch m := &d.Message; {
-		case m.CreatedAt.After(onTime), m.NotBefore.After(onTime) && !m.NotBefore.After(storeNow):
+		case m.CreatedAt.After(onTime): // it was created recently
+		case m.NotBefore.After(onTime) && !m.NotBefore.After(storeNow): // it became due recently
 		case outcomes[i].State != outbox.StateSent, m.Replay != 0, s.late.numbers.Has(d.Seq):
 		case d.Parked:
 			late = append(late, coverage.Range{d.Seq, d.Seq})

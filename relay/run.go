@@ -29,6 +29,8 @@ const (
 	runGrowth = 4
 	// slowRun is the time of a call from which runs stop growing.
 	slowRun = time.Second
+	// runRoomDivisor limits a run to one of several destinations to a quarter of the room that calls have left.
+	runRoomDivisor = 4
 )
 
 // runPauses says how many more messages go one at a time, each time in a row that a destination
@@ -60,7 +62,8 @@ func (w window) after(length int, results []outbox.Result, took time.Duration) w
 // runLength returns the length of the run that a ready message begins. It returns 0 unless that is
 // at least the number of ready messages, since a batch of many keys is just as fast.
 func (q *sendQueue) runLength(head *item, ready int, now time.Time) int {
-	r, least := q.w.r, max(ready, shortestRun)
+	r := q.w.r
+	least := max(ready, shortestRun)
 	most := min(head.lineLength(), head.turn.window.size())
 	if most < least || q.w.runs == nil {
 		return 0
@@ -69,11 +72,12 @@ func (q *sendQueue) runLength(head *item, ready int, now time.Time) int {
 		most = min(most, r.limiter.Burst())
 	}
 	if q.to.name != "" { // leave room for the calls to other destinations
-		most = min(most, r.freeMessages()/4)
+		most = min(most, r.freeMessages()/runRoomDivisor)
 	}
 	n, bytes := 0, int64(0)
 	for it := head; n < most; it = it.turn.next {
-		if bytes += it.size; bytes > r.relay.sizes.RunBytes || !q.mayJoinRun(it, now) {
+		bytes += it.size
+		if bytes > r.relay.sizes.RunBytes || !q.mayJoinRun(it, now) {
 			break
 		}
 		n++
@@ -140,7 +144,8 @@ func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (l
 
 // refusedRuns notes that even the shortest run was refused, and returns the window of its key.
 func (d *destination) refusedRuns() window {
-	if d.runRefusals++; d.runRefusals == len(runPauses) {
+	d.runRefusals++
+	if d.runRefusals == len(runPauses) {
 		d.logger().Info("a busy key is sent one message at a time, because the destination rejects ordered batches",
 			"note", "on Redis, allow EVAL for more throughput")
 	}

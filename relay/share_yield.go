@@ -39,7 +39,8 @@ func (l *rosterWatch) readReports(ctx context.Context, roster Roster) {
 	l.readAt = time.Now()
 	l.reports = make(map[string]*Report, len(texts))
 	for owner, text := range texts {
-		if report := new(Report); json.Unmarshal(text, report) == nil {
+		report := new(Report)
+		if err := json.Unmarshal(text, report); err == nil {
 			l.reports[owner] = report
 		}
 	}
@@ -96,7 +97,8 @@ func (l *rosterWatch) chooseRoutes(members []Member, isPaused map[string]bool) {
 		return
 	}
 	peers := l.peers(members)
-	l.self.Routes, l.sending = []string{}, map[string]string{}
+	l.self.Routes = []string{}
+	l.sending = map[string]string{}
 	for _, r := range l.relay.running() {
 		if r.awaitsOldName.Load() {
 			l.sending[continuesKey(r.Continue)] = "waiting"
@@ -132,15 +134,22 @@ func (r *route) facts() yield.Facts {
 	if last := r.counters.lastError.Load(); last != nil {
 		f.Error, f.ErrorAt = last.text, last.at
 	}
-	if quiet := time.Since(f.ErrorAt); quiet > health.OutageLifetime && (len(r.workers) == 0 && !r.choice.Yielded() || quiet/2 > r.Retry.Max) {
-		r.rejected = 0 // none of those messages will be retried here
+	if sinceError := time.Since(f.ErrorAt); sinceError > health.OutageLifetime {
+		servedByOthers := len(r.workers) == 0 && !r.choice.Yielded()
+		retriesAreOver := sinceError/2 > r.Retry.Max
+		if servedByOthers || retriesAreOver {
+			r.rejected = 0 // none of the rejected messages will be retried here
+		}
 	}
 	// Among very many destinations, some are always untried or forgotten.
 	if sent == 0 && r.tripped.Many() && time.Since(f.ErrorAt) < outageTick {
 		f.Stuck = true
 	}
-	if r.rejected.Many() { // a relay that has sent before has more likely met bad messages
-		f.Troubled, f.Stuck = true, f.Stuck || sent == 0
+	if r.rejected.Many() {
+		f.Troubled = true
+		if sent == 0 { // a relay that has sent before has more likely met bad messages
+			f.Stuck = true
+		}
 	}
 	return f
 }
@@ -152,7 +161,8 @@ func (r *route) outageState() (some, all bool) {
 	for _, d := range r.destinations {
 		switch d.health.State() {
 		case health.Down:
-			some, certain = true, certain+1
+			some = true
+			certain++
 		case health.Uncertain:
 			some = true
 		}

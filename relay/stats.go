@@ -180,7 +180,8 @@ func (r *route) snapshot() RouteStats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := r.counters.stats()
-	out.Name, out.Limits = r.Name, r.limits
+	out.Name = r.Name
+	out.Limits = r.limits
 	out.ShardsHeld = len(r.workers)
 	for _, w := range r.workers {
 		w.addTo(&out)
@@ -210,8 +211,9 @@ func (r *route) destinationStats(out *RouteStats) {
 	if out.Paused || len(r.workers) == 0 {
 		return
 	}
+	onlyDestinationsTakeTurns := r.TenantHeader == "" && len(r.destinations) > 1
 	for d := range r.spill.stuck { // a backlog that flows is no reason to fail a readiness check
-		if d.name != "" && (d.isUnavailable() || r.TenantHeader == "" && len(r.destinations) > 1) {
+		if d.name != "" && (d.isUnavailable() || onlyDestinationsTakeTurns) {
 			out.ReadingStopped = r.spill.StoppedAt()
 		}
 	}
@@ -219,7 +221,8 @@ func (r *route) destinationStats(out *RouteStats) {
 	out.Alarm = slices.ContainsFunc(r.errors.List(time.Now()), func(row incident.Series) bool { return row.Alarm })
 	deferred := r.deferredByDestination()
 	for _, d := range r.destinations {
-		if !d.isUnavailable() && (d.name == "" || !d.stuck() && deferred[d.name] == 0) {
+		slow := d.name != "" && (d.stuck() || deferred[d.name] != 0)
+		if !d.isUnavailable() && !slow {
 			continue
 		}
 		s := DestinationStats{Name: describeName(d.name), Parked: d.parked() + deferred[d.name]}

@@ -88,7 +88,8 @@ type failedLog struct {
 func (f *failedLog) add(shard int, d *Delivery, o Outcome) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.count++; f.count == 1 {
+	f.count++
+	if f.count == 1 {
 		f.first, f.shard = o, shard
 		f.first.Delivery = *d
 	}
@@ -102,7 +103,11 @@ func (r *route) logFailed() {
 	count, shard, o := f.count, f.shard, f.first
 	f.count, f.first = 0, Outcome{}
 	f.mu.Unlock()
-	if count == 0 || f.summary.add(count, &o) {
+	if count == 0 {
+		return
+	}
+	summarized := f.summary.add(count, &o)
+	if summarized {
 		return
 	}
 	d := &o.Delivery

@@ -217,7 +217,8 @@ func (l *timerLoop) logBroken(broken []timers.Timer) {
 		return
 	}
 	l.brokenSaid = time.Now()
-	first, config := &broken[0], &l.relay.config
+	first := &broken[0]
+	config := &l.relay.config
 	config.Logger.Warn("some timers cannot be enqueued, and are tried again each minute; other timers are not affected",
 		"count", len(broken), "first_id", first.ID.String(), "first_topic", first.Topic, "first_error", describe(errors.New(first.Error)),
 		"fix", "schedule them again, or discard them; to see the steps, run "+config.Command("status"))

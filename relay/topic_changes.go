@@ -87,11 +87,14 @@ func (r *route) quotaOf(owner string, quotas map[string]int) int {
 			if quota, serves := quotas[relay]; serves {
 				serving = append(serving, relay)
 				shards += quota
-				subscribed = subscribed || relay == owner
+				if relay == owner {
+					subscribed = true
+				}
 			}
 		}
 		if serving != nil {
-			if kinds++; topics.Covers(s.Topics, patterns) {
+			kinds++
+			if topics.Covers(s.Topics, patterns) {
 				chosen, patterns = serving, s.Topics
 			}
 		}
@@ -199,7 +202,8 @@ func (r *route) warnOfPassed(ctx context.Context, shard int, counter PassedCount
 		if err == nil {
 			err = r.recountReturning(counting, shard, &passed)
 		}
-		if p.add(&passed, reads, err) {
+		worthLogging := p.add(&passed, reads, err)
+		if worthLogging {
 			backoff.Pause(ctx, collectPassed)
 		}
 		p.finish(r)
@@ -244,7 +248,9 @@ func (p *passedLog) add(passed *Passed, topics []string, err error) bool {
 			found = true
 		}
 	}
-	p.more = p.more || passed.More
+	if passed.More {
+		p.more = true
+	}
 	return found
 }
 
@@ -252,7 +258,8 @@ func (p *passedLog) add(passed *Passed, topics []string, err error) bool {
 func (p *passedLog) finish(r *route) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.counting--; p.counting > 0 {
+	p.counting--
+	if p.counting > 0 {
 		return
 	}
 	messages, more, err := p.messages, p.more, p.err

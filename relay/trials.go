@@ -93,7 +93,8 @@ func (t *trials) begin(it *item) *trial {
 // record notes the outcome of an item. It returns what is to be closed after the commit,
 // or nil.
 func (t *trials) record(it *item, o *Outcome) (over chan struct{}) {
-	if t.takeCandidate(&o.Delivery) && o.State == outbox.StateBlocked {
+	candidate := t.takeCandidate(&o.Delivery)
+	if candidate && o.State == outbox.StateBlocked {
 		t.blocked[o.Delivery.Seq] = true
 	}
 	if t != nil && o.State == outbox.StateSent {
@@ -240,7 +241,8 @@ func (t *trials) holds(d *Delivery) bool { return t.needed(d) && t.budget.covers
 // needsTrial reports whether a crash candidate whose turn has come in its key gets a trial. The caller holds the
 // route's mutex.
 func (tr *trialRunner) needsTrial(it *item) bool {
-	b, d := &tr.w.trials.budget, it.delivery
+	b := &tr.w.trials.budget
+	d := it.delivery
 	it.leading = !it.followed && b.amongFirst(spill.Owner{Destination: tr.w.r.destinationOf(&d.Message), Flow: tr.w.r.flowOf(it)})
 	return it.leading || b.covers(d)
 }
@@ -254,8 +256,10 @@ func (tr *trialRunner) spend(took time.Duration) {
 		if t := w.trials; t != nil {
 			t.budget.spent += took
 			for range t.waiting.Len() {
+				it := t.waiting.Pop()
 				// A released message may crash the relay during a trial. That must not fail an innocent one.
-				if it := t.waiting.Pop(); it.leading && it.delivery.Attempts+1 < r.Retry.MaxAttempts || t.budget.covers(it.delivery) {
+				hasSpareAttempt := it.delivery.Attempts+1 < r.Retry.MaxAttempts
+				if (it.leading && hasSpareAttempt) || t.budget.covers(it.delivery) {
 					t.waiting.Push(it)
 				} else {
 					w.enqueue(it)

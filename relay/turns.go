@@ -40,7 +40,8 @@ func (s *workerSpill) classOverrideOf(destination string, f schedule.Flow) class
 
 // flowOf returns the flow of a message that is no suspect.
 func (r *route) flowOf(it *item) schedule.Flow {
-	d, class := it.delivery, schedule.Live
+	d := it.delivery
+	class := schedule.Live
 	switch {
 	case it.classOverride == asPooled:
 		return pooled
@@ -71,7 +72,7 @@ func (d *destination) openings() openings {
 		}
 		if b.probesBacklog {
 			backlogProbe = false
-		} else if b.flow == suspects || b.flow.Class == schedule.Demoted && d.health.Selective() {
+		} else if b.flow == suspects || (b.flow.Class == schedule.Demoted && d.health.Selective()) {
 			risky++
 		}
 	}
@@ -103,19 +104,22 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 		if l == nil {
 			return nil
 		}
-		q, b := l.Shard(), batch{flow: l.Flow()}
+		q := l.Shard()
+		b := batch{flow: l.Flow()}
 		switch {
 		case b.flow == suspects:
 			b.items = q.pullAt(l, 0, now)
 		case b.flow.Class == schedule.Demoted && open.backlogProbe:
 			at := d.backlogProbeLocation(b.flow, now)
-			q, b.probesBacklog = at.line.Shard(), true
+			q = at.line.Shard()
+			b.probesBacklog = true
 			b.items = q.pullAt(at.line, at.index, now)
 		case d.takesBatches(b.flow.Class):
 			b.items = q.pullBatch(l, now)
 		default:
 			b.items = q.pullRun(l, now)
-			if b.run = len(b.items) > 0; !b.run {
+			b.run = len(b.items) > 0
+			if !b.run {
 				b.items = q.pull(l, most, bytes, now)
 			}
 		}
@@ -169,7 +173,10 @@ func (r *route) checkTenantHeader(deliveries []Delivery) {
 	for i := 0; r.TenantHeader != "" && r.tenantChecks < tenantSample && i < len(deliveries); i++ {
 		if m := &deliveries[i].Message; r.tenantOf(m) != "" || looksCaptured(m) {
 			r.tenantChecks = tenantSample
-		} else if r.tenantChecks++; r.tenantChecks == tenantSample {
+			return
+		}
+		r.tenantChecks++
+		if r.tenantChecks == tenantSample {
 			r.log.Warn("no message so far has the tenant header, so all count as one tenant", "tenant_header", r.TenantHeader, "messages", tenantSample,
 				"fix", "check the spelling of tenant_header")
 		}
