@@ -36,23 +36,12 @@ type Usage interface {
 // Plan decides which messages move. It changes nothing.
 func Plan(u Usage, l Limits, now time.Time) []Move { return u.plan(l, now) }
 
-// Move is one decision of Plan.
+// Move is one decision of Plan. The type of the Usage says whether messages leave the memory or come back. After a
+// move of Keys or Lines, package relay decides for each evicted message whether it is deferred or parked.
 type Move struct {
-	Kind  Kind
-	Row   int // of the Usage
-	Slots int // that stay after Defer and Park, or come back with Reload and Recall
+	Row   int // index of the row in the Usage
+	Slots int // how many stay in memory after an eviction, or come back with a reload or a recall
 }
-
-// Kind is the direction of a Move.
-type Kind int8
-
-// The kinds of moves.
-const (
-	Defer  Kind = iota // messages leave the memory. Those that cannot be reloaded are parked
-	Park               // they get a row in the store
-	Reload             // deferred messages come back
-	Recall             // parked messages come back
-)
 
 // Limits are the settings of a route.
 type Limits struct {

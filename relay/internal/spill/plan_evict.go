@@ -15,7 +15,8 @@ const (
 	crowdDepth = 4
 )
 
-// Keys is the Usage of a route whose memory is full. Its moves defer followers.
+// Keys is the Usage of the keys of a route whose memory is full. A move evicts the followers of a key that exceed
+// Move.Slots.
 type Keys struct {
 	Rows     []Key // the keys with at least MinEvicted messages
 	Total    int   // all keys in memory
@@ -41,7 +42,7 @@ func (u Keys) plan(l Limits, now time.Time) (moves []Move) {
 	share := schedule.FairShare(demands, l.Shared())
 	for _, i := range rows {
 		if Exceeds(u.Rows[i].Slots, share) {
-			moves = append(moves, Move{Defer, i, share})
+			moves = append(moves, Move{i, share})
 		}
 	}
 	return moves
@@ -84,7 +85,8 @@ type Line struct {
 	Since time.Time // when the first was read
 }
 
-// Lines is the Usage of a route whose memory is full. Its moves defer messages with their followers.
+// Lines is the Usage of the lines of a route whose memory is full. A move evicts the messages of a line that exceed
+// Move.Slots, with their followers.
 type Lines []Line
 
 func (u Lines) plan(l Limits, now time.Time) []Move {
@@ -92,7 +94,7 @@ func (u Lines) plan(l Limits, now time.Time) []Move {
 	if u.crowded(rows, l, now) {
 		return u.planFlows(rows, l)
 	}
-	return u.divide(rows, l.Shared(), Defer)
+	return u.divide(rows, l.Shared())
 }
 
 // slow returns the rows that may be evicted, and have waited since before the given time.
@@ -106,7 +108,7 @@ func (u Lines) slow(l Limits, before time.Time) (rows []int) {
 }
 
 // divide gives each of the rows a fair share of the room.
-func (u Lines) divide(rows []int, room int, kind Kind) (moves []Move) {
+func (u Lines) divide(rows []int, room int) (moves []Move) {
 	demands := make([]int, len(rows))
 	for n, i := range rows {
 		demands[n] = u[i].Slots
@@ -114,7 +116,7 @@ func (u Lines) divide(rows []int, room int, kind Kind) (moves []Move) {
 	share := schedule.FairShare(demands, room)
 	for _, i := range rows {
 		if Exceeds(u[i].Slots, share) {
-			moves = append(moves, Move{kind, i, share})
+			moves = append(moves, Move{i, share})
 		}
 	}
 	return moves
@@ -150,21 +152,21 @@ func (u Lines) planFlows(rows []int, l Limits) (moves []Move) {
 		keep := min(u[i].Slots, share-kept[o])
 		kept[o] += keep
 		if keep < u[i].Slots && totals[o] > withTolerance(share) {
-			moves = append(moves, Move{Defer, i, keep})
+			moves = append(moves, Move{i, keep})
 		}
 	}
 	return moves
 }
 
-// ReturnedLines is the Usage of one shard, whose Slots count only messages that were parked before. A lease hands
-// out only so many of them, so the retries of other flows would wait behind them in the store, even if the
-// memory has room. Its moves park them again.
+// ReturnedLines is the Usage of one shard's lines, whose Slots count only messages that were parked before. A lease
+// hands out only a limited number of such messages, so the retries of other flows would wait behind them in the
+// store, even if the memory has room. A move parks a line's returned messages again, except for the first Move.Slots.
 type ReturnedLines []Line
 
 func (u ReturnedLines) plan(l Limits, now time.Time) []Move {
 	lines := Lines(u)
 	rows := slices.DeleteFunc(lines.slow(l, now.Add(-slowAfter)), func(i int) bool { return u[i].To.Unavailable })
-	return lines.divide(rows, l.ReturnedRoom(), Park)
+	return lines.divide(rows, l.ReturnedRoom())
 }
 
 const (
@@ -174,8 +176,9 @@ const (
 	outagePart = 4
 )
 
-// Outages is the Usage of the unavailable destinations of a route with several. Their messages are parked, so
-// that operators see the error. Its one move applies to each of them.
+// Outages is the Usage of the unavailable destinations of a route with several destinations. It has at most one move,
+// whose Row is unused: each of these destinations keeps up to Move.Slots waiting messages for probes, and the rest is
+// parked, so that operators see the error.
 type Outages struct {
 	Stuck      int   // destinations that are unavailable or slow
 	Waiting    int   // messages in memory
@@ -199,13 +202,13 @@ func (u Outages) plan(l Limits, _ time.Time) []Move {
 	fillsMemory := u.Waiting > l.Slots/outagePart || u.Bytes > l.Bytes/outagePart
 	fillsWindow := u.Longest > keptForProbes && u.fillsWindow(l)
 	if u.Waiting > 0 && (u.MemoryFull || fillsMemory || fillsWindow) {
-		return []Move{{Kind: Park, Slots: min(l.Slots/outagePart/u.Stuck, keptForProbes)}}
+		return []Move{{Slots: min(l.Slots/outagePart/u.Stuck, keptForProbes)}}
 	}
 	return nil
 }
 
-// Scattered is the Usage of one shard after a settle. If its deferred messages lie among sent ones, its moves
-// park the most scattered lists.
+// Scattered is the Usage of one shard after a settle, if its deferred messages lie among sent ones. A move selects
+// one of the most scattered lists to be parked as a whole. Move.Slots is unused.
 type Scattered struct {
 	Lists     []*List
 	Fragments int // ranges of unsettled numbers
@@ -227,7 +230,7 @@ func (u Scattered) plan(Limits, time.Time) (moves []Move) {
 		}
 		halfOfAverage := 2*list.Ranges()*len(u.Lists) >= u.Fragments
 		if halfOfAverage {
-			moves = append(moves, Move{Kind: Park, Row: i})
+			moves = append(moves, Move{Row: i})
 			parkable -= cost
 		}
 	}

@@ -26,7 +26,7 @@ func copiesOf[T any](n int, row T) []T { return slices.Repeat([]T{row}, n) }
 // deferEach returns the moves that leave each of the first rows so many slots.
 func deferEach(rows, slots int) (moves []Move) {
 	for i := range rows {
-		moves = append(moves, Move{Defer, i, slots})
+		moves = append(moves, Move{i, slots})
 	}
 	return moves
 }
@@ -40,12 +40,12 @@ func TestHotKeysKeepAFairShare(t *testing.T) {
 		{
 			"a small key leaves its rest to a large one",
 			amongMany(keyRow(idle, 10, slow), keyRow(idle, 400, slow)),
-			[]Move{{Defer, 1, 90}},
+			[]Move{{1, 90}},
 		},
 		{
 			"a fast key takes nothing from the share",
 			amongMany(keyRow(sole, 300, 0), keyRow(sole, 300, slow)),
-			[]Move{{Defer, 1, 100}},
+			[]Move{{1, 100}},
 		},
 		{"keys with a sixteenth of the memory stay while calls are busy", amongMany(copiesOf(10, keyRow(sole, 50, slow))...), nil},
 		{"larger ones go", amongMany(copiesOf(10, keyRow(sole, 51, slow))...), deferEach(10, 10)},

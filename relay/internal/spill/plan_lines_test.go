@@ -48,7 +48,7 @@ func TestSlowLinesKeepAFairShare(t *testing.T) {
 		{
 			"small lines leave their rest, and fast ones take nothing",
 			Lines{lineRow(sibling, live, 300, 0), lineRow(sibling, live, 10, slow), lineRow(sibling, live, 300, slow)},
-			[]Move{{Defer, 2, 90}},
+			[]Move{{2, 90}},
 		},
 	})
 }
@@ -70,7 +70,7 @@ func TestCrowdOfLinesHasOneShareForEachFlow(t *testing.T) {
 		return append(lines, tenantLines(30, sole, 3, slow)...)
 	}
 	checkPlans(t, withTenants(limits), []planCase{
-		{"the oldest lines keep it", crowd(verySlow, 4, 4, 4, 4), []Move{{Defer, 1, 2}, {Defer, 0, 0}}},
+		{"the oldest lines keep it", crowd(verySlow, 4, 4, 4, 4), []Move{{1, 2}, {0, 0}}},
 		{"a small excess stays", crowd(verySlow, 3, 4, 4, 4), nil},
 		{"lines that move have a share each", crowd(crowdPatience, 4, 4, 4, 4), deferEach(4, 2)},
 		{"few lines have a share each", crowd(verySlow, 6, 6, 6), deferEach(3, 3)},
@@ -80,7 +80,7 @@ func TestCrowdOfLinesHasOneShareForEachFlow(t *testing.T) {
 
 func TestSlowReturnedLinesAreParkedAgain(t *testing.T) {
 	checkPlans(t, limits, []planCase{
-		{"after a second", ReturnedLines{lineRow(sibling, live, 16, time.Second+1)}, []Move{{Park, 0, 10}}},
+		{"after a second", ReturnedLines{lineRow(sibling, live, 16, time.Second+1)}, []Move{{0, 10}}},
 		{"not before", ReturnedLines{lineRow(sibling, live, 16, time.Second)}, nil},
 		{"not for a small excess", ReturnedLines{lineRow(sibling, live, 15, time.Minute)}, nil},
 		{"not without competitors", ReturnedLines{lineRow(sole, live, 16, time.Minute)}, nil},

@@ -6,7 +6,7 @@ import (
 )
 
 func TestUnavailableDestinationsAreParkedWhenTheyTakeTooMuch(t *testing.T) {
-	keepTen := []Move{{Kind: Park, Slots: 10}}
+	keepTen := []Move{{Slots: 10}}
 	checkPlans(t, limits, []planCase{
 		{"nothing waits", Outages{MemoryFull: true}, nil},
 		{"the memory is full", Outages{Stuck: 1, Waiting: 1, MemoryFull: true}, keepTen},
@@ -16,7 +16,7 @@ func TestUnavailableDestinationsAreParkedWhenTheyTakeTooMuch(t *testing.T) {
 		{"many returned messages", Outages{Stuck: 1, Waiting: 11, Longest: 11, Returned: 11}, keepTen},
 		{"few returned messages", Outages{Stuck: 1, Waiting: 11, Longest: 11, Returned: 10}, nil},
 		{"only those for probes", Outages{Stuck: 2, Waiting: 20, Longest: 10, Returned: 20}, nil},
-		{"many destinations keep less", Outages{Stuck: 50, Waiting: 201}, []Move{{Kind: Park, Slots: 4}}},
+		{"many destinations keep less", Outages{Stuck: 50, Waiting: 201}, []Move{{Slots: 4}}},
 	})
 }
 
@@ -30,10 +30,10 @@ func TestMostScatteredListsAreParked(t *testing.T) {
 	}
 	checkPlans(t, limits, []planCase{
 		{"no lists", usage(12, 100), nil},
-		{"half of the average ranges", usage(12, 100, compact, scattered), []Move{{Kind: Park, Row: 1}}},
+		{"half of the average ranges", usage(12, 100, compact, scattered), []Move{{Row: 1}}},
 		{"fewer ranges", usage(13, 100, compact, scattered), nil},
-		{"as many as may be parked", usage(6, 3, scattered, scattered), []Move{{Kind: Park, Row: 0}}},
-		{"a key needs no capacity", usage(6, 0, scattered, ofKey), []Move{{Kind: Park, Row: 1}}},
+		{"as many as may be parked", usage(6, 3, scattered, scattered), []Move{{Row: 0}}},
+		{"a key needs no capacity", usage(6, 0, scattered, ofKey), []Move{{Row: 1}}},
 		{"never suspects", usage(3, 100, ofSuspects), nil},
 	})
 }

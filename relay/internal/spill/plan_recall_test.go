@@ -4,7 +4,7 @@ import "testing"
 
 func TestGroupIsRecalledOnceItHasUsedHalfOfItsQuota(t *testing.T) {
 	one := func(owners int, row GroupUse) Groups { return Groups{Rows: []GroupUse{row}, Owners: owners} }
-	recall := func(slots int) []Move { return []Move{{Recall, 0, slots}} }
+	recall := func(slots int) []Move { return []Move{{0, slots}} }
 	inherited := Reason{Cause: Turn, Flow: AnyFlow}
 	checkPlans(t, limits, []planCase{
 		{"no groups", Groups{}, nil},
@@ -15,7 +15,7 @@ func TestGroupIsRecalledOnceItHasUsedHalfOfItsQuota(t *testing.T) {
 		{
 			"groups divide the room for returned messages",
 			Groups{Rows: copiesOf(2, GroupUse{Reason: forTurn, To: sole}), Owners: 2},
-			[]Move{{Recall, 0, 5}, {Recall, 1, 5}},
+			[]Move{{0, 5}, {1, 5}},
 		},
 		{"idle calls get four times that room", one(1, GroupUse{Reason: forTurn, To: idle}), recall(40)},
 		{"idle calls get at most twice the share", one(25, GroupUse{Reason: forTurn, To: idle}), recall(8)},

@@ -2,7 +2,7 @@ package spill
 
 import "testing"
 
-func reloads(slots int) []Move { return []Move{{Reload, 0, slots}} }
+func reloads(slots int) []Move { return []Move{{0, slots}} }
 
 // withRows completes a usage in which each owner has a quota of 10.
 func withRows(u Lists, rows ...ListUse) Lists {
@@ -39,7 +39,7 @@ func TestIdleCallsGetTheSpareMemory(t *testing.T) {
 		{
 			"a short list leaves the rest to the next",
 			withRows(Lists{Spare: 50}, row(10, 20), row(10, 99), row(10, 99)),
-			[]Move{{Reload, 0, 50}, {Reload, 1, 30}, {Reload, 2, 0}},
+			[]Move{{0, 50}, {1, 30}, {2, 0}},
 		},
 	})
 }
@@ -72,8 +72,8 @@ func TestTooManyRangesLeaveOnlyReloadsThatAddNone(t *testing.T) {
 	parking := row(9)
 	parking.Parking = true
 	checkPlans(t, limits, []planCase{
-		{"below the limit", withRows(Lists{Fragments: 9999}, row(5), row(3)), []Move{{Reload, 0, 10}, {Reload, 1, 10}}},
-		{"at the limit", withRows(Lists{Fragments: 10_000}, row(5), row(3), row(7), parking), []Move{{Reload, 1, 10}, {Reload, 3, 10}}},
+		{"below the limit", withRows(Lists{Fragments: 9999}, row(5), row(3)), []Move{{0, 10}, {1, 10}}},
+		{"at the limit", withRows(Lists{Fragments: 10_000}, row(5), row(3), row(7), parking), []Move{{1, 10}, {3, 10}}},
 	})
 }
 
@@ -91,14 +91,14 @@ func TestFlowsTakeTurnsIfTheyOutnumberTheSharedSlots(t *testing.T) {
 	unavailable := ListUse{To: down, Used: 2, InLine: true}
 	// With four rows, the shard has two turns among 400 owners.
 	checkPlans(t, limits, []planCase{
-		{"as many have a quota each", Lists{Owners: 100, Rows: rows(empty, holdsOne)}, []Move{{Reload, 0, 2}, {Reload, 1, 1}}},
-		{"one message a turn", Lists{Owners: 400, Rows: rows(empty, empty, empty, empty)}, []Move{{Reload, 0, 1}, {Reload, 1, 1}}},
-		{"a message in memory takes a turn", Lists{Owners: 400, Rows: rows(holdsOne, empty, empty, empty)}, []Move{{Reload, 1, 1}}},
-		{"not in an outage", Lists{Owners: 400, Rows: rows(unavailable, empty, empty, empty)}, []Move{{Reload, 1, 1}, {Reload, 2, 1}}},
-		{"a flow without a demand takes none", Lists{Owners: 400, Rows: rows(ListUse{To: down}, empty)}, []Move{{Reload, 1, 1}}},
+		{"as many have a quota each", Lists{Owners: 100, Rows: rows(empty, holdsOne)}, []Move{{0, 2}, {1, 1}}},
+		{"one message a turn", Lists{Owners: 400, Rows: rows(empty, empty, empty, empty)}, []Move{{0, 1}, {1, 1}}},
+		{"a message in memory takes a turn", Lists{Owners: 400, Rows: rows(holdsOne, empty, empty, empty)}, []Move{{1, 1}}},
+		{"not in an outage", Lists{Owners: 400, Rows: rows(unavailable, empty, empty, empty)}, []Move{{1, 1}, {2, 1}}},
+		{"a flow without a demand takes none", Lists{Owners: 400, Rows: rows(ListUse{To: down}, empty)}, []Move{{1, 1}}},
 		{"each shard has a turn", Lists{Owners: 9999, Rows: rows(empty, empty)}, reloads(1)},
-		{"idle calls need none", Lists{Owners: 9999, Rows: rows(holdsOne, ListUse{To: &Target{Underused: true}})}, []Move{{Reload, 1, 2}}},
-		{"keys keep their quota", Lists{Owners: 9999, Rows: rows(ListUse{Used: 1}, empty)}, []Move{{Reload, 0, 1}, {Reload, 1, 1}}},
+		{"idle calls need none", Lists{Owners: 9999, Rows: rows(holdsOne, ListUse{To: &Target{Underused: true}})}, []Move{{1, 2}}},
+		{"keys keep their quota", Lists{Owners: 9999, Rows: rows(ListUse{Used: 1}, empty)}, []Move{{0, 1}, {1, 1}}},
 	})
 }
 
@@ -110,5 +110,5 @@ func TestFlowThatWasServedLongestAgoIsNext(t *testing.T) {
 		b.Prepend(o, refs("", 1, 2))
 		usage.Rows = append(usage.Rows, ListUse{List: b.Lists()[o], To: sole, Turn: turn})
 	}
-	checkPlans(t, limits, []planCase{{"one turn", usage, []Move{{Reload, 1, 1}}}})
+	checkPlans(t, limits, []planCase{{"one turn", usage, []Move{{1, 1}}}})
 }

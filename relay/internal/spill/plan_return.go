@@ -9,8 +9,8 @@ import (
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
-// Lists is the Usage of one shard's deferred messages. Its moves reload them, the most urgent first. A move
-// without slots stands for a list that waits for spare memory.
+// Lists is the Usage of one shard's deferred messages. A move reloads Move.Slots from the front of a list, and the
+// most urgent move comes first. A move without slots means that the list waits for spare memory.
 type Lists struct {
 	Rows        []ListUse
 	Owners      int  // of the whole route; see Record.Owners
@@ -60,7 +60,7 @@ func (u Lists) plan(l Limits, _ time.Time) (moves []Move) {
 			slots = max(slots, u.Samples)
 		}
 		if slots > 0 || wantsSpare {
-			moves = append(moves, Move{Reload, i, slots})
+			moves = append(moves, Move{i, slots})
 			spare -= min(slots, row.Slots)
 		}
 	}
@@ -144,7 +144,7 @@ func (t *Turns) Use(o Owner, owners int) {
 	}
 }
 
-// Groups is the Usage of one shard's parked messages. Its moves recall them.
+// Groups is the Usage of one shard's parked messages. A move recalls up to Move.Slots messages of a group.
 type Groups struct {
 	Rows   []GroupUse
 	Owners int // of the whole route; see Record.Owners
@@ -178,7 +178,7 @@ func (u Groups) plan(l Limits, _ time.Time) (moves []Move) {
 		}
 		used += row.Expected
 		if used <= quota/2 {
-			moves = append(moves, Move{Recall, i, quota - used})
+			moves = append(moves, Move{i, quota - used})
 		}
 	}
 	return moves
