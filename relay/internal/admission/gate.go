@@ -20,8 +20,8 @@ const reserveDivisor = 4
 // with the fewest running calls. The last places are kept for handlers that have none, so that hung and
 // slow handlers cannot starve the others.
 type Gate struct {
-	places int // 0: unlimited
-	lease  time.Duration
+	places int           // 0: unlimited
+	lease  time.Duration // the unit of the gate's times
 
 	mu       sync.Mutex // also guards the gate's handlers and tickets
 	handlers []*Handler
@@ -30,7 +30,7 @@ type Gate struct {
 	throttle throttle
 }
 
-// NewGate returns a gate with so many places, or without a limit for 0. Its times are multiples of the lease.
+// NewGate returns a gate with the given number of places, or without a limit for 0. Its times are multiples of the lease.
 func NewGate(places int, lease time.Duration) *Gate {
 	return &Gate{places: places, lease: lease}
 }
@@ -44,7 +44,7 @@ type Handler struct {
 	running   int       // tickets that have a place
 	lastEnded time.Time // of a call that had its connection
 	lastLong  time.Time // when a long call was last seen
-	throttled bool
+	throttled bool      // the limit of the gate's throttle applies to it
 }
 
 // Add registers a handler that makes at most concurrency calls at once.
@@ -91,7 +91,7 @@ func (g *Gate) remove(h *Handler) int {
 	return len(g.handlers)
 }
 
-// Ticket stands for one call, from its wait for a place until its handler has returned.
+// Ticket represents one call, from its wait for a place until its handler has returned.
 type Ticket struct {
 	Progress contract.Progress
 
@@ -100,11 +100,12 @@ type Ticket struct {
 	began     time.Time     // when the call was last seen waiting
 	admitted  chan struct{} // nil: it did not have to queue
 	hasPlace  bool
-	abandoned bool
+	abandoned bool // see Abandon
 	cancelled bool // the deadline is that of a cancellation, and not of a timeout
 }
 
-// Enter waits for a place. It returns nil if ctx ends first. The ticket's Progress says that it is waiting.
+// Enter waits for a place. It returns nil if ctx ends first. The returned ticket's Progress is still marked as
+// waiting, because the call has no connection yet.
 func (h *Handler) Enter(ctx context.Context) *Ticket {
 	now := time.Now()
 	t := &Ticket{handler: h, arrived: now, began: now}
@@ -188,14 +189,14 @@ func (t *Ticket) Abandon() {
 	g.admitQueued(time.Now())
 }
 
-// The following methods need the gate's mutex.
-
+// admit gives the ticket a place. The caller holds mu.
 func (g *Gate) admit(t *Ticket, now time.Time) {
 	t.hasPlace, t.began = true, now
 	t.handler.running++
 	g.running++
 }
 
+// admitQueued gives places to queued tickets until none of them may take one. The caller holds mu.
 func (g *Gate) admitQueued(now time.Time) {
 	for {
 		next := g.nextInQueue()
@@ -209,7 +210,7 @@ func (g *Gate) admitQueued(now time.Time) {
 	}
 }
 
-// nextInQueue returns the position of the ticket that gets the next place, or -1.
+// nextInQueue returns the position of the ticket that gets the next place, or -1. The caller holds mu.
 func (g *Gate) nextInQueue() int {
 	best := -1
 	for i, t := range g.queue {
@@ -221,6 +222,7 @@ func (g *Gate) nextInQueue() int {
 	return best
 }
 
+// hasPlaceFor reports whether the throttle and the reserve allow the handler one more call. The caller holds mu.
 func (g *Gate) hasPlaceFor(h *Handler) bool {
 	if h.throttled && g.throttledCalls() >= g.throttle.limit {
 		return false
@@ -235,7 +237,7 @@ func (g *Gate) hasPlaceFor(h *Handler) bool {
 	return free > g.reserve()
 }
 
-// reserve returns the number of places that are kept for handlers without a running call.
+// reserve returns the number of places that are kept for handlers without a running call. The caller holds mu.
 func (g *Gate) reserve() int {
 	idle := 0
 	for _, h := range g.handlers {

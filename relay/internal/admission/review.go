@@ -77,7 +77,7 @@ func (h *Handler) Review() (r Report) {
 	return r
 }
 
-// stall judges a call that has its connection.
+// stall returns whether a call that has its connection is Overdue, Hung or NotStalled.
 func (t *Ticket) stall(now time.Time) Stall {
 	deadline, hasDeadline := t.Progress.Deadline()
 	switch {

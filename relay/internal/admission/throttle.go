@@ -9,6 +9,7 @@ import "time"
 
 // Times in leases.
 const (
+	// A limit rises by one after firstRaiseAfter. Each further lapse doubles that time, up to longestRaiseAfter.
 	firstRaiseAfter   = 4
 	longestRaiseAfter = 64
 	// releaseAfter is how long a handler must have had only brief calls to be free of the limit. So a
@@ -19,8 +20,8 @@ const (
 // throttle is the limit for the calls of all throttled handlers of a gate. The zero value is no limit.
 type throttle struct {
 	limit      int
-	lowered    time.Time
-	changed    time.Time
+	lowered    time.Time     // when a lapse last set the limit
+	changed    time.Time     // when the limit was last set or raised
 	raiseAfter time.Duration // doubles with each lapse while there is a limit
 }
 
@@ -29,8 +30,9 @@ func (g *Gate) isLong(t *Ticket, now time.Time) bool {
 	return t.hasPlace && now.Sub(t.began) >= g.lease/3
 }
 
-// Lapsed notes that the call is being cancelled because its lease was not renewed. If that lowers the limit,
-// it returns the new one, and otherwise 0.
+// Lapsed records that the call is being cancelled because its lease was not renewed. If the call is long, and the
+// first to report this lapse, all handlers with long calls are throttled, and Lapsed returns their limit. Otherwise
+// it returns 0.
 func (t *Ticket) Lapsed() (limit int) {
 	g, now := t.handler.gate, time.Now()
 	g.mu.Lock()
@@ -58,9 +60,8 @@ func (t *Ticket) Lapsed() (limit int) {
 	return limit
 }
 
-// The following methods need the gate's mutex.
-
-// throttledCalls leaves out abandoned calls, which may never end.
+// throttledCalls counts the running calls of throttled handlers, except for abandoned calls, which may never end. The
+// caller holds mu.
 func (g *Gate) throttledCalls() (n int) {
 	for _, h := range g.handlers {
 		for t := range h.tickets {
@@ -72,7 +73,8 @@ func (g *Gate) throttledCalls() (n int) {
 	return n
 }
 
-// noteEnd frees a handler whose calls have become brief.
+// noteEnd records the end of a call, and stops throttling its handler if that has had only brief calls for
+// releaseAfter. The caller holds mu.
 func (g *Gate) noteEnd(t *Ticket, now time.Time) {
 	h := t.handler
 	if g.isLong(t, now) {
@@ -82,7 +84,8 @@ func (g *Gate) noteEnd(t *Ticket, now time.Time) {
 	}
 }
 
-// raise lets one more call run when it is time, and removes a limit that no longer limits.
+// raise increases the throttle's limit by one when that is due, and removes a limit that exceeds the demand. The
+// caller holds mu.
 func (g *Gate) raise(now time.Time) {
 	if g.throttle.limit == 0 || now.Sub(g.throttle.changed) < g.throttle.raiseAfter {
 		return
@@ -98,7 +101,7 @@ func (g *Gate) raise(now time.Time) {
 	g.admitQueued(now)
 }
 
-// throttledDemand returns how many calls the throttled handlers could run without the limit.
+// throttledDemand returns how many calls the throttled handlers could run without the limit. The caller holds mu.
 func (g *Gate) throttledDemand() (n int) {
 	for _, h := range g.handlers {
 		if h.throttled {

@@ -25,7 +25,7 @@ type Budget struct {
 	maxMessages int
 	maxBytes    int64
 	pageBytes   int64  // the most that is reserved for one page
-	stalled     func() // may be nil
+	stalled     func() // called while a reader finds no room; may be nil
 
 	mu        sync.Mutex
 	messages  int   // in flight or reserved
@@ -70,7 +70,7 @@ func (b *Budget) MaxMessages() int { return b.maxMessages }
 // MaxBytes returns how many bytes may be in flight.
 func (b *Budget) MaxBytes() int64 { return b.maxBytes }
 
-// Slots returns how many slots so many bytes take, at least one. A slot is MaxBytes / MaxMessages.
+// Slots returns how many slots the given bytes take, at least one. A slot is MaxBytes / MaxMessages.
 func (b *Budget) Slots(bytes int64) int {
 	slots := float64(bytes) * float64(b.maxMessages) / float64(b.maxBytes)
 	return max(int(math.Ceil(slots)), 1)
@@ -99,13 +99,13 @@ func (b *Budget) Reserve(ctx context.Context, want int, size int64) Room {
 		freed := b.freed
 		b.waiting++
 		now := time.Now()
-		tell := b.stalled != nil && now.Sub(b.stalledAt) >= stallTick/2
-		if tell {
+		reportStall := b.stalled != nil && now.Sub(b.stalledAt) >= stallTick/2
+		if reportStall {
 			b.stalledAt = now
 		}
 		b.mu.Unlock()
 
-		if tell {
+		if reportStall {
 			b.stalled()
 		}
 		b.wait(ctx, freed)
@@ -150,7 +150,7 @@ func (b *Budget) TryReserve(room *Room, size int64, force bool) bool {
 	return true
 }
 
-// Received replaces a reservation by what has really come in.
+// Received replaces a reservation by the messages and bytes that were actually read.
 func (b *Budget) Received(reserved Room, messages int, bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -188,7 +188,8 @@ func (b *Budget) SetGate(gate Gate) {
 	b.wake()
 }
 
-// AwaitRelease waits like Reserve, but only once. There may still be no room when it returns.
+// AwaitRelease blocks until room is freed, the gate is set or ctx ends, and for at most stallTick if the budget has a
+// stalled function. It reserves nothing, and there may still be no room when it returns.
 func (b *Budget) AwaitRelease(ctx context.Context) {
 	b.mu.Lock()
 	freed := b.freed
@@ -197,7 +198,8 @@ func (b *Budget) AwaitRelease(ctx context.Context) {
 	b.wait(ctx, freed)
 }
 
-// wait returns when room becomes free, when ctx ends, or after stallTick. The caller has raised waiting.
+// wait blocks until freed is closed or ctx ends, and for at most stallTick if b.stalled is set. The caller has
+// incremented b.waiting and does not hold mu; wait decrements it.
 func (b *Budget) wait(ctx context.Context, freed <-chan struct{}) {
 	var tick <-chan time.Time
 	if b.stalled != nil {
@@ -215,7 +217,7 @@ func (b *Budget) wait(ctx context.Context, freed <-chan struct{}) {
 	b.waiting--
 }
 
-// wake makes waiting callers look again. The caller holds mu.
+// wake makes waiting callers check for room again. The caller holds mu.
 func (b *Budget) wake() {
 	if b.waiting > 0 {
 		close(b.freed)

@@ -7,6 +7,7 @@ import (
 )
 
 const (
+	// The wait between timed probes doubles from probeInitial to probeMax.
 	probeInitial = 100 * time.Millisecond
 	probeMax     = 10 * time.Second
 	// restartWait is the longest wait after which a destination without a connection may just be restarting. A bad
@@ -17,11 +18,11 @@ const (
 	probeOverdue = 3 * probeMax
 )
 
-// ProbeKind says why a probe may begin now. The rotation chooses its message. One probe of each kind may run
+// ProbeKind is the reason why a probe may begin now. The rotation chooses its message. One probe of each kind may run
 // at a time.
 type ProbeKind int8
 
-// All kinds but the last begin without a wait, and only while the breaker is Unconfirmed.
+// All kinds but ProbeTimed begin without a wait, and only while the outage is Unconfirmed.
 const (
 	ProbeTenant ProbeKind = iota // a tenant that was not refused has messages
 	ProbeFresh                   // a message has just arrived
@@ -38,7 +39,7 @@ var maxTokens = [ProbeTimed]int{ProbeTenant: 4, ProbeFresh: 4, ProbeCheck: 16}
 type Probe struct {
 	Choice
 	kind   ProbeKind
-	outage uint64
+	outage uint64 // Destination.outages when it began
 	began  time.Time
 }
 
@@ -57,18 +58,18 @@ type Failure struct {
 
 // breaker is a circuit breaker. The zero value is closed.
 type breaker struct {
-	Outage     // by the latest answer
+	Outage     // according to the latest answer
 	open       bool
-	wasCertain bool // at some time in this outage
-	reached    bool // a probe has reached the destination
-	tokens     [ProbeTimed]int
+	wasCertain bool            // at some time in this outage
+	reached    bool            // a probe has reached the destination
+	tokens     [ProbeTimed]int // probes without a wait that may still fail; see maxTokens
 	running    [ProbeKinds]bool
-	timed      int           // probes that have failed
-	timedAt    time.Time     // when the last one began
-	patience   time.Duration // with it; see probeOverdue
-	wait       time.Duration // before the next one
-	probeAt    time.Time
-	freshAfter time.Time
+	timed      int           // timed probes that have failed and moved the rotation
+	timedAt    time.Time     // when the last timed probe began
+	patience   time.Duration // how long a timed probe may run before it is overdue; see probeOverdue
+	wait       time.Duration // between timed probes, without jitter
+	probeAt    time.Time     // when the next timed probe is due
+	freshAfter time.Time     // messages that arrive after this time allow a ProbeFresh
 }
 
 // Unconfirmed reports whether the breaker is open only because of errors that messages can cause.
@@ -151,7 +152,7 @@ func (d *Destination) ProbeBegan(kind ProbeKind, c Choice, now time.Time) *Probe
 	return &Probe{c, kind, d.outages, now}
 }
 
-// IsCurrent reports whether p probes the present outage. p may be nil.
+// IsCurrent reports whether p probes the current outage. p may be nil.
 func (d *Destination) IsCurrent(p *Probe) bool { return p != nil && p.outage == d.outages }
 
 // isReplaced reports whether another timed probe has begun because p was overdue.
@@ -197,7 +198,7 @@ func (d *Destination) ProbeFailed(p *Probe, f Failure, now time.Time) {
 	}
 }
 
-// rotate lets the next probe be another one than p.
+// rotate advances the rotation after p has failed, so that the next probe tries another message.
 func (d *Destination) rotate(p *Probe) {
 	if p.kind == ProbeTimed {
 		d.breaker.timed++
@@ -212,8 +213,8 @@ func (d *Destination) rotate(p *Probe) {
 	}
 }
 
-// refill allows more probes without a wait, after a timed one has failed. An outage that the destination has
-// confirmed is more likely real, and gets few.
+// refill allows more probes without a wait, after a timed one has failed. An outage that was certain at some time is
+// more likely real, so it gets only a ProbeFresh, after every second timed probe.
 func (b *breaker) refill() {
 	for kind := range ProbeTimed {
 		rationed := kind == ProbeFresh && b.timed%2 == 0

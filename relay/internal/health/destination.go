@@ -1,5 +1,5 @@
 // Package health decides whether a destination can be sent to, and whether an error is the fault of a
-// message or of its destination. Events go in, and a verdict and a wake-up time come out. It reads no
+// message or of its destination. Events go in, and a state and a wake-up time come out. It reads no
 // clock, starts no goroutine and has no lock.
 package health
 
@@ -9,10 +9,10 @@ import "time"
 // suspectWaitMax with its jitter, so a parked suspect comes back in time.
 const OutageLifetime = 40 * time.Second
 
-// State says whether a destination can be sent to.
+// State is whether a destination can be sent to.
 type State int8
 
-// With any verdict but Up, the circuit breaker is open.
+// The states of a destination. In each but Up, the circuit breaker is open.
 const (
 	Up        State = iota // it works, as far as is known
 	Throttled              // it limits the rate, which would hold for another relay, too
@@ -26,16 +26,16 @@ type Destination struct {
 	evidence     evidence
 	rotation     rotation
 	backlogProbe backlogProbe
-	outages      uint64 // how many have ended
-	answers      uint64
-	acceptedAt   time.Time
-	idleSince    time.Time // zero: it has messages
-	selectivity  int       // see Selective
-	sawBurst     bool      // a doubted message was refused since the breaker closed
-	unreached    bool
+	outages      uint64    // how many have ended; identifies the current one
+	answers      uint64    // see Answers
+	acceptedAt   time.Time // when a message last got through
+	idleSince    time.Time // since when there is no message to probe with; zero: there is one
+	selectivity  int       // how many calls with demoted messages must succeed to end Selective
+	sawBurst     bool      // a demoted message was refused since the breaker closed
+	unreached    bool      // the last call that a stop has ended had sent nothing
 }
 
-// State returns the present verdict.
+// State returns the destination's current state.
 func (d *Destination) State() State {
 	b := &d.breaker
 	// With few keys, downAfter is never reached. A wrong secret shows from the first message on.
@@ -78,8 +78,9 @@ func (d *Destination) Refused(s *Suspect, f Refusal) Decision {
 	return d.evidence.refused(s, f)
 }
 
-// Recovered closes the breaker after a clear answer. wasSuspect says that the destination has refused that
-// message before. If not, the refused messages may have been the cause, and the result is Selective.
+// Recovered closes the breaker after a clear answer. wasSuspect means that the destination has refused the answered
+// message before. If it has not, and the outage was unconfirmed, the refused messages may have been the cause, so the
+// destination becomes Selective. Otherwise it stops being Selective.
 func (d *Destination) Recovered(wasSuspect bool) {
 	if d.Unconfirmed() && !wasSuspect {
 		d.selectivity = max(d.selectivity, 1)
@@ -92,8 +93,8 @@ func (d *Destination) Recovered(wasSuspect bool) {
 // HasMessages records that messages are left which can show whether an outage is over.
 func (d *Destination) HasMessages() { d.idleSince = time.Time{} }
 
-// NoMessagesLeft records that there is nothing to probe with. Once that has lasted for grace, the verdict
-// expires. If the outage goes on, the next message opens the breaker again.
+// NoMessagesLeft records that there is nothing to probe with. Once that has lasted for grace, the outage expires and
+// the breaker closes. If the destination is still unavailable, the next message opens it again.
 func (d *Destination) NoMessagesLeft(now time.Time, grace time.Duration) (expired bool) {
 	if d.idleSince.IsZero() {
 		d.idleSince = now
@@ -106,46 +107,48 @@ func (d *Destination) NoMessagesLeft(now time.Time, grace time.Duration) (expire
 	return true
 }
 
+// close ends the outage. Probes that are still running are no longer current.
 func (d *Destination) close() {
 	d.breaker, d.rotation, d.backlogProbe = breaker{}, rotation{}, backlogProbe{}
 	d.sawBurst = false
 	d.outages++
 }
 
-// Interrupted records that a stop has ended a call. unsent says that it had sent nothing.
+// Interrupted records that a stop has ended a call. unsent means that the call had sent nothing.
 func (d *Destination) Interrupted(unsent bool) { d.unreached = unsent }
 
 // NeverReached reports whether the relay stopped before its first attempt to connect had ended.
 func (d *Destination) NeverReached() bool { return d.unreached && d.answers == 0 }
 
-// Rejections counts the messages of a route that have spent their first attempt since one got through.
+// Rejections counts failures across a route that may have a common cause: messages that have spent their first
+// attempt since one got through, or outages of the route's named destinations.
 type Rejections int
 
-// Many reports whether the relay is a more likely cause than the messages.
+// Many reports whether the relay is a more likely cause than the messages or destinations.
 func (r Rejections) Many() bool { return r >= downAfter }
 
 const (
-	// selectiveLifetime is how long one accepted message shows that refusals are no outage.
+	// selectiveLifetime is how long after an accepted message the refusal of a demoted one is no sign of an outage.
 	selectiveLifetime = time.Minute
-	// maxSelectivity is how many doubted messages in a row must get through to end the doubt.
+	// maxSelectivity is the most calls with demoted messages that must succeed in a row to end Selective.
 	maxSelectivity = 4
 )
 
 // backlogProbe is the call that goes on probing after the breaker has closed, while the other calls work through the
-// doubted messages from the oldest on. It stays at a position as long as messages get through there.
+// demoted messages from the oldest on. It stays at a position as long as messages get through there.
 type backlogProbe struct {
-	atRandom bool
-	refused  bool // it waits for a result from the oldest messages
+	atRandom bool // its position is Random, and not Newest
+	refused  bool // it was refused, and pauses until a call with the oldest demoted messages ends
 }
 
-// Selective reports whether the destination seems to refuse a burst of messages and accept others. The
-// messages that waited when this showed are doubted: they get only some of the calls, and their refusals
-// do not open the breaker.
+// Selective reports whether the destination seems to refuse a burst of messages and accept others. The messages that
+// were waiting when it became selective are demoted: they get only some of the calls, and their refusals do not open
+// the breaker.
 func (d *Destination) Selective() bool { return d.selectivity > 0 }
 
-// DemotedCallEnded records the result of a call with the oldest doubted messages. After a real outage, the
-// first one ends the doubt. If one was refused, each later refusal brings the doubt back, because the backlog
-// may have several bursts.
+// DemotedCallEnded records the result of a call with the oldest demoted messages. After a real outage, the first such
+// call succeeds, which ends Selective. Once one was refused, each later refusal makes the destination selective
+// again, because the backlog may have several bursts.
 func (d *Destination) DemotedCallEnded(refused bool) {
 	d.backlogProbe.refused = false
 	switch {
@@ -157,10 +160,10 @@ func (d *Destination) DemotedCallEnded(refused bool) {
 	}
 }
 
-// expectsRefusals reports whether the refusal of a doubted message is no sign of an outage.
+// expectsRefusals reports whether the refusal of a demoted message is no sign of an outage.
 func (d *Destination) expectsRefusals() bool { return d.Selective() || d.sawBurst }
 
-// NextBacklogProbe returns where the scout takes its next message, and whether it may.
+// NextBacklogProbe returns where the backlog probe takes its next message, and whether it may begin now.
 func (d *Destination) NextBacklogProbe() (at Position, ready bool) {
 	at = Newest
 	if d.backlogProbe.atRandom {
@@ -169,7 +172,8 @@ func (d *Destination) NextBacklogProbe() (at Position, ready bool) {
 	return at, d.Selective() && !d.backlogProbe.refused
 }
 
-// BacklogProbeEnded records the result of the scout.
+// BacklogProbeEnded records the result of the backlog probe. After a refusal, the probe switches between Newest and
+// Random, and pauses until the next DemotedCallEnded.
 func (d *Destination) BacklogProbeEnded(refused bool) {
 	if refused {
 		d.backlogProbe = backlogProbe{atRandom: !d.backlogProbe.atRandom, refused: true}

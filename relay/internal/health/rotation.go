@@ -11,7 +11,7 @@ const (
 	randomEvery, retryEvery = 3, 3
 )
 
-// Position says where in a backlog a probe is taken.
+// Position is where in a backlog a probe is taken.
 type Position int8
 
 // The positions.
@@ -28,28 +28,30 @@ func (p Position) otherEnd() Position {
 	return Newest
 }
 
-// Choice says where a probe was taken.
+// Choice describes where a probe's message was taken from.
 type Choice struct {
 	Tenant  string
 	At      Position
-	Suspect bool // it was refused before
+	Suspect bool // the message was refused before
 }
 
 // rotation remembers the tenants that were refused since the destination's last clear answer.
 type rotation struct {
 	tenants map[string]tenantTurn
-	events  uint64
-	steps   int      // of the positions
+	events  uint64   // counts refusals and probes, to order the tenants
+	steps   int      // counts the moves to a next position; every third position is Random
 	first   Position // for the next tenant without a probe
 	retry   Position // for the next suspect
 }
 
+// tenantTurn is a tenant's place in the rotation.
 type tenantTurn struct {
-	last   uint64 // its latest refusal or probe, by rotation.events
-	probed bool
-	next   Position
+	last   uint64   // its latest refusal or probe, by rotation.events
+	probed bool     // a probe at one end of its backlog has failed
+	next   Position // the end for its next probe, if probed
 }
 
+// put stores a tenant's turn, and makes it the most recently tried tenant.
 func (r *rotation) put(tenant string, t tenantTurn) {
 	if r.tenants == nil || len(r.tenants) >= maxTenants {
 		r.tenants = map[string]tenantTurn{}
@@ -59,11 +61,13 @@ func (r *rotation) put(tenant string, t tenantTurn) {
 	r.tenants[tenant] = t
 }
 
+// refused sends a tenant to the back of the rotation, and keeps its position.
 func (r *rotation) refused(tenant string) { r.put(tenant, r.tenants[tenant]) }
 
+// atRandom reports whether the next probe takes a random key.
 func (r *rotation) atRandom() bool { return r.steps%randomEvery == 1 }
 
-// advance records that the probe at a position has failed. Another one may have moved the rotation meanwhile.
+// advance records that the probe at a position has failed. Another probe may have moved the rotation meanwhile.
 func (r *rotation) advance(c Choice) {
 	if r.atRandom() == (c.At == Random) {
 		r.steps++

@@ -16,23 +16,23 @@ func selective() *fixture {
 
 // A story begins with a selective destination. Each word is one event:
 //
-//	o+ o-  the oldest demoted messages get through, or are refused
-//	s+ s-  the same for the scout
-//	new, suspect  the breaker opens in doubt, and such a message closes it
-//	certain       the breaker opens for certain, and a new message closes it
+//	o+ o-         the oldest demoted messages get through, or are refused
+//	s+ s-         the backlog probe gets through, or is refused
+//	new, suspect  an unconfirmed outage opens the breaker, and such a message closes it
+//	certain       a certain outage opens the breaker, and a new message closes it
 //
-// The result says what the scout does after each event, or that the doubt is over.
+// The result has the backlog probe's next step after each event, or "over" if the destination is not selective.
 func TestSelectiveDestinationAndItsBacklogProbe(t *testing.T) {
 	for _, c := range []struct{ name, story, want string }{
-		{"the oldest end the doubt", "o+", "over"},
+		{"a success of the oldest ends selectivity", "o+", "over"},
 		{"each refusal takes one more success", "o- o+ o+", "newest newest over"},
 		{"four successes always suffice", "o- o- o- o- o- o+ o+ o+ o+", strings.Repeat("newest ", 8) + "over"},
-		{"a late refusal does not renew the doubt", "o+ o-", "over over"},
+		{"a late refusal does not renew selectivity", "o+ o-", "over over"},
 		{"a late success is not saved up", "o+ o+ o+ new", "over over over newest"},
-		{"the scout stays while it succeeds", "s+ s- o- s+ s+", "newest waits random random random"},
-		{"the scout changes sides after a refusal", "s- o- s- o-", "waits random waits newest"},
-		{"the scout begins anew after an outage", "s- new", "waits newest"},
-		{"the distrust outlasts an outage", "o- new o+ o+", "newest newest newest over"},
+		{"the backlog probe stays while it succeeds", "s+ s- o- s+ s+", "newest waits random random random"},
+		{"the backlog probe changes sides after a refusal", "s- o- s- o-", "waits random waits newest"},
+		{"the backlog probe begins anew after an outage", "s- new", "waits newest"},
+		{"selectivity outlasts an outage", "o- new o+ o+", "newest newest newest over"},
 		{"a suspect shows that the outage was real", "suspect", "over"},
 		{"so does a certain error", "certain", "over"},
 	} {
@@ -79,7 +79,7 @@ func TestDemotedMessagesDoNotOpenTheBreaker(t *testing.T) {
 		{"demoted before it was parked", selective(), 0, []bool{true, false}, false},
 		{"not demoted", selective(), 0, []bool{false}, true},
 		{"nothing got through for long", selective(), selectiveLifetime, []bool{true}, true},
-		{"the doubt is over", working(), 0, []bool{true}, true},
+		{"no longer selective", working(), 0, []bool{true}, true},
 	} {
 		c.f.Accepted(nil, 1, c.f.now)
 		var s Suspect

@@ -13,21 +13,23 @@ type episode struct {
 	backAt  time.Time // when a success ended the last one, or zero
 }
 
-func (i episode) repeats() bool { return i.outages > 1 }
+// repeats reports whether the episode has had more than one outage.
+func (e episode) repeats() bool { return e.outages > 1 }
 
-func (i episode) justRecovered(now time.Time) bool { return now.Sub(i.backAt) <= seriesEnds }
+// justRecovered reports whether the last outage ended so recently that a new one would join the episode.
+func (e episode) justRecovered(now time.Time) bool { return now.Sub(e.backAt) <= seriesEnds }
 
 // joinEpisode records a new outage, and reports whether the log still shows the destination as
-// unavailable. An alarm after other errors begins a new incident. The caller holds mu.
+// unavailable. An alarm after other errors begins a new episode. The caller holds mu.
 func (l *OutageLog) joinEpisode(destination string, s Series, now time.Time) (logged bool) {
-	i := l.episodes[destination]
-	if !i.justRecovered(now) || s.Alarm && !i.Alarm {
-		i = episode{Series: Series{Label: s.Label, UnavailableSince: now, Alarm: s.Alarm}}
+	e := l.episodes[destination]
+	if !e.justRecovered(now) || s.Alarm && !e.Alarm {
+		e = episode{Series: Series{Label: s.Label, UnavailableSince: now, Alarm: s.Alarm}}
 	}
-	logged = i.repeats()
-	i.outages++
-	i.Err, i.Last, i.backAt = s.Err, now, time.Time{}
-	l.episodes[destination] = i
+	logged = e.repeats()
+	e.outages++
+	e.Err, e.Last, e.backAt = s.Err, now, time.Time{}
+	l.episodes[destination] = e
 	return logged
 }
 
@@ -35,31 +37,32 @@ func (l *OutageLog) joinEpisode(destination string, s Series, now time.Time) (lo
 func (l *OutageLog) Intermittent(now time.Time) (all []Series) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for name, i := range l.episodes {
+	for name, e := range l.episodes {
 		current := l.errors.Of(name)
-		if i.repeats() && !current.lasting(now) && (i.justRecovered(now) || current.Unavailable()) {
-			all = append(all, i.Series)
+		if e.repeats() && !current.lasting(now) && (e.justRecovered(now) || current.Unavailable()) {
+			all = append(all, e.Series)
 		}
 	}
 	return all
 }
 
-// reviewEpisodes logs the incidents that go on, and ends the others. The caller holds mu.
+// reviewEpisodes logs the episodes with repeated outages that continue or have just ended, and forgets all episodes
+// that have ended. The caller holds mu.
 func (l *OutageLog) reviewEpisodes(now time.Time) {
 	var ongoing, over []Series
-	for name, i := range l.episodes {
+	for name, e := range l.episodes {
 		switch current := l.errors.Of(name); {
-		case !i.justRecovered(now) && !current.Unavailable():
+		case !e.justRecovered(now) && !current.Unavailable():
 			delete(l.episodes, name)
-			if i.repeats() && !i.backAt.IsZero() {
-				i.Last = i.backAt
-				over = append(over, i.Series)
+			if e.repeats() && !e.backAt.IsZero() {
+				e.Last = e.backAt
+				over = append(over, e.Series)
 			}
-		case i.repeats() && !current.lasting(now) && l.publishes():
+		case e.repeats() && !current.lasting(now) && l.publishes():
 			if current.Unavailable() {
-				i.Err, i.Last, i.Count = current.Err, now, i.Count+current.Count
+				e.Err, e.Last, e.Count = current.Err, now, e.Count+current.Count
 			}
-			ongoing = append(ongoing, i.Series)
+			ongoing = append(ongoing, e.Series)
 		}
 	}
 	l.write(slog.LevelWarn, l.subject+" has been unavailable repeatedly, messages are kept and retried automatically", ongoing, errorAndFixOf)

@@ -11,25 +11,25 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// seriesEnds is how long after its last error a series is over, unless the destination is away.
+// seriesEnds is how long after its last error a series is over, unless the destination is unavailable.
 const seriesEnds = time.Minute
 
 // Series is a series of errors from one destination.
 type Series struct {
 	Label            string // the destination's name for people
-	Err              error  // the last one. If the destination is away: the last one that says so
+	Err              error  // the last error. During an outage or an alarm: the last one of the class unavailable
 	Since, Last      time.Time
 	Count            int
-	UnavailableSince time.Time // zero: the destination is there
+	UnavailableSince time.Time // zero: the destination is available
 	Alarm            bool      // an operator must act
 
 	name      string // the destination
-	throttled bool   // it went away with the answer "too many requests"
+	throttled bool   // the outage began with the answer "too many requests"
 	denied    error  // the last 401 or 403 for which a key waits
 	deniedAt  time.Time
 }
 
-// Unavailable reports whether the destination is away.
+// Unavailable reports whether the destination is in an outage.
 func (s Series) Unavailable() bool { return !s.UnavailableSince.IsZero() }
 
 // lasting reports whether the current outage is too long to be reported as one of several short ones.
@@ -45,7 +45,7 @@ func (s Series) Denied(now time.Time) error {
 	return s.denied
 }
 
-// onlyThrottled reports whether the destination has been away only briefly, because of its rate limit.
+// onlyThrottled reports whether the destination has been unavailable only briefly, because of its rate limit.
 func (s Series) onlyThrottled(now time.Time) bool {
 	return s.throttled && now.Sub(s.UnavailableSince) < RemindEvery
 }
@@ -64,7 +64,7 @@ func NewDestinationErrors(unnamed string) *DestinationErrors {
 	return &DestinationErrors{unnamed: unnamed, byName: make(map[string]Series)}
 }
 
-// Add notes an error.
+// Add records an error of a destination. It begins a new series if the previous error is older than seriesEnds.
 func (e *DestinationErrors) Add(name string, err error, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -96,7 +96,7 @@ func mayBeAboutMessage(err error) bool {
 	return !outbox.IsUnsent(err) && (outbox.IsAmbiguous(err) || outbox.IsTimeout(err))
 }
 
-// NoteDenied notes that a key waits because of an error that Add has noted.
+// NoteDenied records a 401 or 403 for which a key waits. It does not count the error, which Add does.
 func (e *DestinationErrors) NoteDenied(name string, err error, now time.Time) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -105,7 +105,7 @@ func (e *DestinationErrors) NoteDenied(name string, err error, now time.Time) {
 	e.byName[name] = s
 }
 
-// begin notes that a destination has gone away because of an error.
+// begin records that a destination has become unavailable because of an error, and returns its series.
 func (e *DestinationErrors) begin(name string, err error, now time.Time) Series {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -117,7 +117,7 @@ func (e *DestinationErrors) begin(name string, err error, now time.Time) Series 
 	return s
 }
 
-// End forgets the errors of a destination that is back, or that the route has forgotten, and returns them.
+// End forgets the errors of a destination that has recovered, or that the route has forgotten, and returns them.
 func (e *DestinationErrors) End(name string) Series {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -133,7 +133,7 @@ func (e *DestinationErrors) Of(name string) Series {
 	return e.byName[name]
 }
 
-// List returns the destinations that are away, or have had errors lately, in no order.
+// List returns the destinations that are unavailable, or have had errors lately, in no order.
 func (e *DestinationErrors) List(now time.Time) []Series {
 	e.mu.Lock()
 	defer e.mu.Unlock()

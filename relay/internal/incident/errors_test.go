@@ -16,22 +16,22 @@ var (
 
 func TestASeriesShowsTheErrorThatMatters(t *testing.T) {
 	for name, c := range map[string]struct {
-		away        bool
+		unavailable bool
 		first, then error
 		pause       time.Duration
 		want        error
 		count       int
 		alarm       bool
 	}{
-		"the last one":                         {first: errDown, then: errMessage, want: errMessage, count: 2},
-		"the cause of an outage":               {away: true, first: errDown, then: errMessage, want: errDown, count: 2},
-		"the cause of an alarm":                {first: errLogin, then: errMessage, want: errLogin, count: 2, alarm: true},
-		"an alarm ends with its series":        {first: errLogin, pause: 2 * seriesEnds, then: errMessage, want: errMessage, count: 1},
-		"unless the destination is still away": {away: true, first: errLogin, pause: 2 * seriesEnds, then: errMessage, want: errLogin, count: 1, alarm: true},
+		"the last one":                                {first: errDown, then: errMessage, want: errMessage, count: 2},
+		"the cause of an outage":                      {unavailable: true, first: errDown, then: errMessage, want: errDown, count: 2},
+		"the cause of an alarm":                       {first: errLogin, then: errMessage, want: errLogin, count: 2, alarm: true},
+		"an alarm ends with its series":               {first: errLogin, pause: 2 * seriesEnds, then: errMessage, want: errMessage, count: 1},
+		"unless the destination is still unavailable": {unavailable: true, first: errLogin, pause: 2 * seriesEnds, then: errMessage, want: errLogin, count: 1, alarm: true},
 	} {
 		e, now := NewDestinationErrors("amqp://shop:secret@rabbit"), time.Now()
 		e.Add("", c.first, now)
-		if c.away {
+		if c.unavailable {
 			e.begin("", c.first, now)
 		}
 		e.Add("", c.then, now.Add(c.pause))

@@ -14,8 +14,8 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// OutageLog writes to the log when destinations of a route go away and when they are back.
-// While they are away it repeats this every minute. It also logs errors that affect only some messages.
+// OutageLog logs when destinations of a route become unavailable and when they recover. During an outage, it logs a
+// reminder every minute. It also logs errors that affect only some messages.
 type OutageLog struct {
 	log       *slog.Logger
 	subject   string
@@ -23,11 +23,11 @@ type OutageLog struct {
 	publishes func() bool
 
 	mu          sync.Mutex
-	gone, back  []Series  // not logged yet
-	gatherUntil time.Time // new entries wait until then
-	remindAt    time.Time // when to repeat; zero: no destination is away
-	quietUntil  time.Time // a rate limit is not logged again until then
-	episodes    map[string]episode
+	gone, back  []Series           // outages that have begun or ended, and are not logged yet
+	gatherUntil time.Time          // new entries are not logged before this time
+	remindAt    time.Time          // when the next reminder is due; zero: none is planned
+	quietUntil  time.Time          // a rate limit is not logged again before this time
+	episodes    map[string]episode // by destination
 	rejections  rejections
 	timer       *time.Timer
 	closed      bool
@@ -39,7 +39,7 @@ func NewOutageLog(log *slog.Logger, subject string, errors *DestinationErrors, p
 	return &OutageLog{log: log, subject: subject, errors: errors, publishes: publishes, episodes: map[string]episode{}}
 }
 
-// Begin notes that a destination has gone away because of an error.
+// Begin records that a destination has become unavailable because of an error.
 func (l *OutageLog) Begin(destination string, err error, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,7 +63,8 @@ func (l *OutageLog) Begin(destination string, err error, now time.Time) {
 	l.writeNews(now)
 }
 
-// End notes that a destination is back. After repeated outages, the log says so only once that has lasted.
+// End records that a destination has recovered. After repeated outages, the recovery is logged only once it has
+// lasted. The end of a brief rate limit is not logged.
 func (l *OutageLog) End(destination string, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -71,10 +72,10 @@ func (l *OutageLog) End(destination string, now time.Time) {
 	if s.onlyThrottled(now) {
 		return
 	}
-	if i, ok := l.episodes[destination]; ok {
-		i.Count, i.backAt = i.Count+s.Count, now
-		l.episodes[destination] = i
-		if i.repeats() {
+	if e, ok := l.episodes[destination]; ok {
+		e.Count, e.backAt = e.Count+s.Count, now
+		l.episodes[destination] = e
+		if e.repeats() {
 			return
 		}
 	}
@@ -143,8 +144,8 @@ func (l *OutageLog) setTimer(now time.Time) {
 	})
 }
 
-// remind logs which destinations are still away. It logs nothing while this relay publishes
-// nothing on the route, because then it cannot know.
+// remind logs which destinations are still unavailable, and plans the next reminder. It logs no outage while this
+// relay publishes nothing on the route, because then it cannot know. The caller holds mu.
 func (l *OutageLog) remind(now time.Time) {
 	l.remindAt = time.Time{}
 	l.reviewEpisodes(now)
@@ -193,14 +194,17 @@ func (l *OutageLog) write(level slog.Level, text string, all []Series, explain f
 	l.log.Log(context.Background(), level, text, attrs...)
 }
 
+// errorOf returns the log attributes of an error, without advice.
 func errorOf(err error, alarm bool) []any {
 	return []any{"alarm", alarm, "error", clean.ErrorText(err)}
 }
 
+// rateLimitOf returns the log attributes of a "too many requests" error, with advice.
 func rateLimitOf(err error, alarm bool) []any {
 	return append(errorOf(err, alarm), "fix", fixRateLimit)
 }
 
+// errorAndFixOf returns the log attributes of an error, with the advice for an alarm or for an ordinary outage.
 func errorAndFixOf(err error, alarm bool) []any {
 	fix := fixOutage
 	if alarm {
@@ -220,10 +224,10 @@ type rejection struct {
 // limit, so that others cannot hide them. The mutex of the OutageLog guards it.
 type rejections struct {
 	unlogged             []rejection
-	nextAlarm, nextPlain time.Time
+	nextAlarm, nextPlain time.Time // when the next error of each kind may be logged
 }
 
-// admit reports whether the error gets a line.
+// admit reports whether the error gets a line. If so, no other error of its kind gets one for RemindEvery.
 func (r *rejections) admit(err error, now time.Time) bool {
 	next := &r.nextPlain
 	if outbox.IsAlarm(err) {
@@ -238,7 +242,7 @@ func (r *rejections) admit(err error, now time.Time) bool {
 
 func (r *rejections) add(example rejection) { r.unlogged = append(r.unlogged, example) }
 
-// outageEnded admits the next alarm at once, because the log has just said that all is well.
+// outageEnded admits the next alarm at once, because the recovery that is being logged suggests that all is well.
 func (r *rejections) outageEnded() { r.nextAlarm = time.Time{} }
 
 func (r *rejections) write(log *slog.Logger) {

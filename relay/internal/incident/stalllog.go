@@ -9,7 +9,7 @@ import (
 	"github.com/postrider/postrider/internal/text/clean"
 )
 
-// Place is what stands still. The zero value is the whole store.
+// Place identifies what is stalled: a shard or a route. The zero value is the whole store.
 type Place struct {
 	route string
 	shard int // negative: the whole route
@@ -24,35 +24,34 @@ func Route(route string) Place { return Place{route, -1} }
 // key returns the value under which a StallLog counts p. A whole route counts as its first shard.
 func (p Place) key() Place { return Place{p.route, max(p.shard, 0)} }
 
-// StallOptions says how a StallLog writes.
+// StallOptions configures a StallLog.
 type StallOptions struct {
 	Level   slog.Level    // of all lines but the last, which has the level info
 	Over    string        // the text of the last line
 	Collect time.Duration // how long the first line waits for more shards
-	Brief   bool          // log nothing if the trouble is over before the first line
+	Brief   bool          // log nothing if the incident is over before the first line
 
 	Command func(words string) string // relay.Config.Command
 
 	// Unreachable and Fenced report whether an error means that there is no connection to the
-	// database, or that another relay has the lease. They may be nil if Stops gets no errors.
+	// database, or that another relay has the lease. They may be nil if Stalled gets no errors.
 	Unreachable, Fenced func(error) bool
 }
 
-// StallLog logs shards that stand still for one reason. It writes one line when the
-// trouble begins, one every minute while it lasts, and one when it is over. Each line
-// covers all such shards.
+// StallLog logs shards that are stalled for one reason. It writes one line when the incident begins, one every minute
+// while it lasts, and one when it is over. Each line covers all stalled shards.
 type StallLog struct {
 	log     *slog.Logger
 	options StallOptions
 
 	mu          sync.Mutex
-	shards      map[Place]bool // true: the shard stands still; false: it did earlier in this trouble
-	stalled     int            // number of shards that stand still
+	shards      map[Place]bool // true: the shard is stalled; false: it was, earlier in this incident
+	stalled     int            // number of shards that are stalled
 	logged      int            // number of shards in the last line; 0: there was no line
-	since       time.Time      // when the trouble began
-	ended       time.Time      // when the last shard continued
-	unreachable bool           // a line has said that the database cannot be reached
-	partly      bool           // a shard has moved out of this trouble, but stands still
+	since       time.Time      // when the incident began
+	ended       time.Time      // when the last shard resumed
+	unreachable bool           // it was logged that the database cannot be reached
+	partly      bool           // Exclude has removed a stalled shard from this incident
 	text        string         // text of the next line; empty: nothing is new
 	last        Place          // the shard that the next line names
 	err         error          // the error that the next line shows
@@ -61,12 +60,12 @@ type StallLog struct {
 	closed      bool
 }
 
-// NewStallLog returns a StallLog in which no shard stands still.
+// NewStallLog returns a StallLog in which no shard is stalled.
 func NewStallLog(log *slog.Logger, options StallOptions) *StallLog {
 	return &StallLog{log: log, options: options}
 }
 
-// Stalled notes that the shard stands still. text is what the log says. err is the reason and may be nil.
+// Stalled records that a place is stalled. text is the log message. err is the reason, and may be nil.
 func (l *StallLog) Stalled(at Place, text string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -97,7 +96,7 @@ func (l *StallLog) Stalled(at Place, text string, err error) {
 	}
 }
 
-// replaces reports whether the text is greater news than that of the next line.
+// replaces reports whether text takes precedence over the text of the next line. The caller holds mu.
 func (l *StallLog) replaces(text string) bool {
 	switch l.text {
 	case "", NoLease:
@@ -108,7 +107,7 @@ func (l *StallLog) replaces(text string) bool {
 	return text != NoLease
 }
 
-// Resumed notes that the shard does not stand still.
+// Resumed records that a place is not stalled. The incident is over when no place is.
 func (l *StallLog) Resumed(at Place) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -126,8 +125,8 @@ func (l *StallLog) Resumed(at Place) {
 	}
 }
 
-// Exclude notes that the shard stands still for a reason that has a line of its own. So the end of
-// this trouble does not mean that all shards work.
+// Exclude removes a place from the incident, because it is stalled for a reason that is logged separately. If it was
+// part of the incident, StallOptions.Over is not logged, because not all shards work.
 func (l *StallLog) Exclude(at Place) {
 	l.mu.Lock()
 	l.partly = l.partly || l.shards[at.key()]
@@ -135,7 +134,8 @@ func (l *StallLog) Exclude(at Place) {
 	l.Resumed(at)
 }
 
-// scheduleAt plans the next line for the given time, unless one is planned earlier.
+// scheduleAt plans the next line for the given time, unless one is planned earlier or the log is closed. The caller
+// holds mu.
 func (l *StallLog) scheduleAt(at time.Time) {
 	plannedEarlier := l.timer != nil && !at.Before(l.due)
 	if l.closed || plannedEarlier {
@@ -162,7 +162,7 @@ func (l *StallLog) stopTimer() {
 	}
 }
 
-// writeNews writes a line about the present state.
+// writeNews logs the current state, and then ends the incident or plans a reminder. The caller holds mu.
 func (l *StallLog) writeNews() {
 	if l.text == "" {
 		l.text = NoLease
@@ -206,8 +206,8 @@ func (l *StallLog) writeNews() {
 	l.scheduleAt(time.Now().Add(RemindEvery))
 }
 
-// end forgets the trouble. If the log has a line about its beginning, end writes one about
-// its end.
+// end forgets the incident. If its beginning was logged, end logs the recovery, unless Exclude has made that line
+// untrue. The caller holds mu.
 func (l *StallLog) end() {
 	if l.logged > 0 && (l.unreachable || !l.partly) {
 		text := l.options.Over
@@ -220,15 +220,16 @@ func (l *StallLog) end() {
 	l.shards, l.stalled, l.logged, l.unreachable, l.partly, l.text = nil, 0, 0, false, false, ""
 }
 
-// Close writes what is new, including leases lost since the last line. After it, StallLog
-// writes nothing.
+// Close logs an incident that has no line yet, or a lease that was lost or not released since the last line. A Brief
+// log omits both. Close also stops the timer for good, so afterwards only Resumed and Exclude can write a line, about
+// the end of a logged incident.
 func (l *StallLog) Close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.closed = true
 	aboutLease := l.text == LeaseLost || l.text == LeaseNotGivenUp
-	untold := l.text != "" && l.logged == 0
-	if !l.options.Brief && (aboutLease || untold) {
+	neverLogged := l.text != "" && l.logged == 0
+	if !l.options.Brief && (aboutLease || neverLogged) {
 		l.writeNews()
 	}
 	l.stopTimer()

@@ -1,6 +1,6 @@
 package incident
 
-// Texts for StallLog.Stalled. It knows which of them is the greater news.
+// Texts for StallLog.Stalled. If several apply, StallLog.replaces decides which is logged.
 const (
 	LeaseLost       = "lease lost, so the shard pauses until a relay takes it again; no message is lost, but some may be sent twice"
 	NoLease         = "cannot get the lease, so the shard's messages wait; retrying automatically"

@@ -7,7 +7,7 @@ import (
 
 const (
 	// A refusal lowers the rate to paceFactor of what the destination has accepted in a second.
-	// That counts as at least paceGuess, because little is known after a quiet time.
+	// The accepted calls count as at least paceGuess, because little is known after an idle period.
 	paceFactor = 0.75
 	paceGuess  = 16
 	// slowestPace is the lowest rate. Below it, the backoff of the breaker spaces the calls.
@@ -25,13 +25,13 @@ const (
 // zero value sets no limit. It does no I/O and has no lock.
 type Pace struct {
 	lowered  time.Time // when the rate was last lowered
-	round    int       // how often it was lowered
-	base     float64   // the rate at that time
-	progress float64   // seconds of accepted calls since then
+	round    int       // how often the rate was lowered
+	base     float64   // the rate to which it was last lowered
+	progress float64   // seconds of accepted calls since the rate was last lowered
 	next     time.Time // when the next call may begin
 
 	second        time.Time // when the current second began
-	count, before float64   // accepted calls in that second, and in the one before
+	count, before float64   // accepted calls in the current second, and in the previous one
 }
 
 // rate returns the calls per second that are allowed now.
@@ -63,7 +63,8 @@ func (p *Pace) Accepted(now time.Time) {
 	p.progress += 1 / p.rate(now)
 }
 
-// Refused lowers the rate. Calls that ran at the same time lower it only once.
+// Refused lowers the rate after the answer "too many requests". round is what Began has returned for the call, so
+// that calls which ran at the same time lower the rate only once.
 func (p *Pace) Refused(round int, now time.Time) {
 	if round != p.round {
 		return
@@ -75,7 +76,7 @@ func (p *Pace) Refused(round int, now time.Time) {
 	p.round++
 }
 
-// tick begins a new second if it is time.
+// tick advances the one-second window in which accepted calls are counted.
 func (p *Pace) tick(now time.Time) {
 	switch age := now.Sub(p.second); {
 	case age >= 2*time.Second:

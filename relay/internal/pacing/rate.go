@@ -22,7 +22,7 @@ const (
 // RateLimit limits the messages per second of one route in one relay. It is safe for concurrent use,
 // but only one caller at a time may be in Wait.
 type RateLimit struct {
-	perRelay, perShard float64
+	perRelay, perShard float64 // messages per second; +Inf: no limit
 	bucket             *rate.Limiter
 
 	// A reservation keeps the rate at which it was made, so Wait makes a new one when the rate changes.
@@ -45,7 +45,7 @@ func NewRateLimit(perRelay, total float64, shards int) *RateLimit {
 	return l
 }
 
-// forShards returns the limit of a relay that holds so many shards.
+// forShards returns the limit of a relay that holds the given number of shards.
 func (l *RateLimit) forShards(held int) (limit rate.Limit, burst int) {
 	perSecond := min(l.perRelay, l.perShard*float64(max(held, 1)))
 	burst = int(min(perSecond/burstsPerSecond, math.MaxInt32))
@@ -72,7 +72,8 @@ func (l *RateLimit) SetShards(held int) {
 // Burst returns the maximum number of messages in a call.
 func (l *RateLimit) Burst() int { return l.bucket.Burst() }
 
-// Wait waits until n messages may be sent. It returns false if ctx ends, or if n has come to exceed the burst.
+// Wait blocks until n messages may be sent. It returns false if ctx ends, or if n exceeds the burst, which SetShards
+// may lower during the wait.
 func (l *RateLimit) Wait(ctx context.Context, n int) bool {
 	for ctx.Err() == nil {
 		reservation := l.bucket.ReserveN(time.Now(), n)
@@ -102,14 +103,14 @@ type Credit struct {
 	until    time.Time
 }
 
-// Add gives back messages that were not sent.
+// Add credits messages that have waited for the rate limit but were not sent, and restarts the credit's lifetime.
 func (c *Credit) Add(messages int, now time.Time) {
 	left := c.Take(c.messages, now)
 	c.messages = left + messages
 	c.until = now.Add(creditLifetime)
 }
 
-// Take returns how many of the messages need not wait.
+// Take uses up credit for at most the given number of messages, and returns how many of them need not wait.
 func (c *Credit) Take(messages int, now time.Time) int {
 	if now.After(c.until) {
 		return 0

@@ -16,9 +16,9 @@ const (
 	MaxStorePause = 4 * time.Second
 	// maxDoublings is enough to reach MaxStorePause, and keeps the shift from overflowing.
 	maxDoublings = 10
-	// mostAsking is the maximum number of routes and shards that ask the store at the same
-	// time. With thousands of them, the requests for new leases would delay the renewing of
-	// leases. With only a few, the store could not take them in batches.
+	// mostAsking is the maximum number of routes and shards that call the store at the same time. With thousands of
+	// them, the requests for new leases would delay the renewal of leases. With only a few, the store could not batch
+	// them.
 	mostAsking = 256
 )
 
@@ -28,11 +28,11 @@ func StorePause(failures int) time.Duration {
 	return backoff.Jittered(min(firstStorePause<<doublings, MaxStorePause))
 }
 
-// StoreBackoff protects a store that is away from too many requests. While the store fails,
-// only one caller at a time asks it, and the wait between requests grows. This holds for
-// any number of routes and shards. It is safe for concurrent use.
+// StoreBackoff protects an unavailable store from too many requests. While the store fails, only one caller at a time
+// calls it, and the wait between requests grows. This holds for any number of routes and shards. It is safe for
+// concurrent use.
 type StoreBackoff struct {
-	answer error
+	answer error         // an error that counts as a success, because the store has answered
 	turn   chan struct{} // of capacity one; holds a value while a caller asks a failing store
 	asking chan struct{} // of capacity mostAsking; holds a value for each caller that asks the store
 
@@ -68,7 +68,7 @@ func (b *StoreBackoff) Do(ctx context.Context, ask func() error) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		// The caller before this one may have found that the store works again.
+		// The previous holder of the turn may have found that the store works again.
 		if wait := b.pauseLeft(); wait > 0 {
 			waited := backoff.Pause(ctx, wait)
 			if !waited {
@@ -91,7 +91,7 @@ func (b *StoreBackoff) pauseLeft() time.Duration {
 	return time.Until(b.until)
 }
 
-// note records how a request has ended.
+// note records the result of a request. A success ends the backoff, and a failure may lengthen it.
 func (b *StoreBackoff) note(ctx context.Context, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -110,8 +110,9 @@ func (b *StoreBackoff) note(ctx context.Context, err error) {
 	}
 }
 
-// Answered notes that the store has answered a request outside Do. That clears a failure which no caller
-// retries: a relay whose share is empty or paused makes no further request through Do.
+// Answered records that the store has answered a request outside Do. It ends the backoff if no caller is in Do and
+// the last pause has been over for MaxStorePause. Otherwise a failure could be reported forever, because a relay
+// whose share is empty or paused makes no further request through Do.
 func (b *StoreBackoff) Answered() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -127,7 +128,7 @@ func (b *StoreBackoff) Unavailable() bool {
 	return b.failures > 0
 }
 
-// Failures returns how many requests have failed in all.
+// Failures returns the total number of failed requests.
 func (b *StoreBackoff) Failures() uint64 {
 	b.mu.Lock()
 	defer b.mu.Unlock()

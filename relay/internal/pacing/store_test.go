@@ -37,19 +37,19 @@ func TestAFailingStoreGetsFewRequestsFromManyCallers(t *testing.T) {
 	})
 }
 
-func TestWhichErrorsMeanThatTheStoreIsAway(t *testing.T) {
+func TestWhichErrorsMeanThatTheStoreIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewStoreBackoff(errHeld)
 		for i, step := range []struct {
-			err       error
-			cancelled bool
-			away      bool
-			failures  uint64
+			err         error
+			cancelled   bool
+			unavailable bool
+			failures    uint64
 		}{
 			{err: errDown, cancelled: true},
-			{err: errDown, away: true, failures: 1},
+			{err: errDown, unavailable: true, failures: 1},
 			{err: errHeld, failures: 1},
-			{err: errDown, away: true, failures: 2},
+			{err: errDown, unavailable: true, failures: 2},
 			{failures: 2},
 		} {
 			ctx, cancel := context.WithCancel(t.Context())
@@ -60,7 +60,7 @@ func TestWhichErrorsMeanThatTheStoreIsAway(t *testing.T) {
 				return step.err
 			})
 			cancel()
-			if err != step.err || b.Unavailable() != step.away || b.Failures() != step.failures {
+			if err != step.err || b.Unavailable() != step.unavailable || b.Failures() != step.failures {
 				t.Errorf("step %d, %+v: error %v, away %v, %d failures", i, step, err, b.Unavailable(), b.Failures())
 			}
 		}

@@ -12,7 +12,7 @@ func (q *FIFO[T]) Len() int { return len(q.values) - q.head }
 // Push appends a value.
 func (q *FIFO[T]) Push(v T) { q.values = append(q.values, v) }
 
-// Pop removes the first value.
+// Pop removes and returns the first value. The queue must not be empty.
 func (q *FIFO[T]) Pop() T {
 	v := q.values[q.head]
 	clear(q.values[q.head : q.head+1])

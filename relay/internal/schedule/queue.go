@@ -21,7 +21,7 @@ type Line[S, T any] struct {
 	queue           *Queue[S, T]
 	flow            *flowState
 	items           FIFO[T]
-	inFlow, inQueue *list.Element
+	inFlow, inQueue *list.Element // its elements in flowState.lines and Queue.order
 }
 
 // NewQueue returns a Queue whose messages take turns in t.
@@ -45,7 +45,8 @@ func (q *Queue[S, T]) Push(f Flow, v T) { q.grow(f).items.Push(v) }
 // PushFront puts a message at the front of its flow.
 func (q *Queue[S, T]) PushFront(f Flow, v T) { q.grow(f).items.PushFront(v) }
 
-// grow returns the line for one more message.
+// grow counts one more message of a flow, and returns the flow's line, which it creates if necessary. The caller adds
+// the message to the line.
 func (q *Queue[S, T]) grow(f Flow) *Line[S, T] {
 	if q.last == nil || q.last.flow.Flow != f {
 		if q.last = q.lines[f]; q.last == nil {
@@ -129,6 +130,7 @@ func (l *Line[S, T]) Remove(match func(T) bool) (removed []T) {
 	return removed
 }
 
+// shrunk updates the counts after messages were removed from the line, and ends the line if it is empty.
 func (l *Line[S, T]) shrunk(by int) {
 	q := l.queue
 	q.count[l.flow.Class] -= by

@@ -9,9 +9,9 @@ const replayCost = 9
 // owns a Queue. The zero value is empty.
 type Turns[S, T any] struct {
 	flows      map[Flow]*flowState
-	order      list.List // of *flowState with waiting messages; the first was served longest ago
-	waiting    [Classes]int
-	replayDebt int
+	order      list.List    // of *flowState with waiting messages; the first was served longest ago
+	waiting    [Classes]int // messages, by class
+	replayDebt int          // how many other messages go before the next replayed one
 }
 
 // flowState exists while a flow has waiting messages or running calls.
@@ -19,7 +19,7 @@ type flowState struct {
 	Flow
 	lines   list.List     // of *Line, one for each shard
 	turn    *list.Element // in Turns.order
-	running int
+	running int           // calls
 }
 
 // Len returns the number of waiting messages of a class.
@@ -46,6 +46,7 @@ func (t *Turns[S, T]) Next(allowed func(*Line[S, T]) bool) *Line[S, T] {
 	return best
 }
 
+// firstOf returns the first allowed line of a list, or nil.
 func firstOf[S, T any](lines *list.List, allowed func(*Line[S, T]) bool) *Line[S, T] {
 	for e := lines.Front(); e != nil; e = e.Next() {
 		if l := e.Value.(*Line[S, T]); allowed(l) {
@@ -55,7 +56,7 @@ func firstOf[S, T any](lines *list.List, allowed func(*Line[S, T]) bool) *Line[S
 	return nil
 }
 
-// CallBegan records a call with so many messages.
+// CallBegan records the start of a call with the given number of messages.
 func (t *Turns[S, T]) CallBegan(f Flow, messages int) {
 	t.state(f).running++
 	switch {
@@ -75,6 +76,7 @@ func (t *Turns[S, T]) CallEnded(f Flow) {
 	t.forgetIdle(s)
 }
 
+// state returns the state of a flow, and creates it if necessary.
 func (t *Turns[S, T]) state(f Flow) *flowState {
 	s := t.flows[f]
 	if s == nil {
@@ -87,13 +89,14 @@ func (t *Turns[S, T]) state(f Flow) *flowState {
 	return s
 }
 
+// forgetIdle drops a flow that has neither waiting messages nor running calls.
 func (t *Turns[S, T]) forgetIdle(s *flowState) {
 	if s.running == 0 && s.lines.Len() == 0 {
 		delete(t.flows, s.Flow)
 	}
 }
 
-// join lets a line take turns.
+// join adds a line to a flow, so that it takes turns and its messages count as waiting.
 func (t *Turns[S, T]) join(l *Line[S, T], f Flow) {
 	s := t.state(f)
 	if s.lines.Len() == 0 {
@@ -103,7 +106,7 @@ func (t *Turns[S, T]) join(l *Line[S, T], f Flow) {
 	t.waiting[f.Class] += l.items.Len()
 }
 
-// leave undoes join.
+// leave removes a line from its flow, so that it gets no more turns and its messages no longer count as waiting.
 func (t *Turns[S, T]) leave(l *Line[S, T]) {
 	s := l.flow
 	t.waiting[s.Class] -= l.items.Len()

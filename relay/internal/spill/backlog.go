@@ -38,12 +38,13 @@ type Backlog struct {
 	keyLists int
 }
 
+// keyState has the ID of the list with a key's deferred messages, and the number of their runs.
 type keyState struct{ list, runs uint32 }
 
 // List is the part of a Backlog that belongs to one Owner. It ends with its last message.
 type List struct {
 	Owner Owner
-	// Parking is for the caller: the messages are to be parked instead.
+	// Parking is set by package relay: the list's messages are to be parked instead of staying deferred.
 	Parking bool
 
 	id       uint32
@@ -51,7 +52,7 @@ type List struct {
 	messages int
 }
 
-// run stands for messages of one key with consecutive numbers and similar sizes.
+// run represents messages of one key with consecutive numbers and similar sizes.
 type run struct {
 	first       int64
 	key         uint64 // 0: none
@@ -60,6 +61,7 @@ type run struct {
 
 var keySeed = maphash.MakeSeed()
 
+// hashOf returns the hash under which a key is stored. It is 0 only for the empty key.
 func hashOf(key string) uint64 {
 	if key == "" {
 		return 0
@@ -82,9 +84,10 @@ func (b *Backlog) Lists() map[Owner]*List { return b.lists }
 // ListOf returns the list with the messages of a key, or nil.
 func (b *Backlog) ListOf(key string) *List { return b.byID[b.keys[hashOf(key)].list] }
 
-// Append adds a message to the end of a list. That must be ListOf its key, if there is one.
+// Append adds a message to the end of a list. If its key has deferred messages, l must be ListOf that key.
 func (b *Backlog) Append(l *List, m Ref) { b.add(l, &l.runs, m) }
 
+// add counts a message for l, and appends it to the runs in to. It extends the last run if it can.
 func (b *Backlog) add(l *List, to *schedule.FIFO[run], m Ref) {
 	l.messages++
 	b.messages++
@@ -104,6 +107,7 @@ func (b *Backlog) add(l *List, to *schedule.FIFO[run], m Ref) {
 	}
 }
 
+// continuesWith reports whether next can be merged into the end of r.
 func (r *run) continuesWith(next run) bool {
 	const maxCount, sizeTolerance = 1 << 10, 1 << 10
 	consecutive := r.first+int64(r.count) == next.first
@@ -140,6 +144,7 @@ func (b *Backlog) Prepend(o Owner, messages []Ref) {
 	l.runs.PushFront(front.All()...)
 }
 
+// open returns the list of an owner, and creates it if necessary.
 func (b *Backlog) open(o Owner) *List {
 	if b.lists == nil {
 		b.lists, b.byID, b.keys = map[Owner]*List{}, map[uint32]*List{}, map[uint64]keyState{}
@@ -158,6 +163,7 @@ func (b *Backlog) open(o Owner) *List {
 	return b.lists[o]
 }
 
+// closeEmpty removes the list if it is empty, and frees the maps if the whole backlog is.
 func (b *Backlog) closeEmpty(l *List) {
 	if l.messages == 0 {
 		delete(b.lists, l.Owner)
@@ -183,7 +189,8 @@ func (b *Backlog) PromoteNewest(l *List, entries int) {
 	b.promote(l, at, runs[at].count-1)
 }
 
-// PromoteRandom does the same for a message anywhere in the list.
+// PromoteRandom moves a message from a random run of a list to its front. If earlier messages of its key are
+// deferred, the first of those moves instead.
 func (b *Backlog) PromoteRandom(l *List) {
 	runs := l.runs.All()
 	at := rand.IntN(len(runs))

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// deferredPerSlot limits Backlog.Entries, unless the limit of parked messages is explicit. They then take about
+	// deferredPerSlot limits Backlog.Entries, unless the limit of parked messages is explicit. The entries then take about
 	// as much memory as the default room for messages.
 	deferredPerSlot = 100
 	// Each settle writes the ranges of unsettled numbers. From ParkFragments ranges on, it is cheaper to
@@ -19,9 +19,9 @@ const (
 	resumeBelow = 0.9
 )
 
-// Totals counts what the leases of a route have set aside.
+// Totals counts what the leases of a route have spilled.
 type Totals struct {
-	Parked int
+	Parked int // messages that are parked because their destination is unavailable or slow
 	// Binding counts the parked messages of destinations with a message in flight. Only reading can bring a
 	// message for the others, so they must not stop it.
 	Binding   int
@@ -30,15 +30,15 @@ type Totals struct {
 	Fragments int // ranges of unsettled numbers, on the shard with the most
 }
 
-// Capacity says how many more messages a route may set aside, because they cost memory and writes, too. At the
-// limit, the route stops reading.
+// Capacity tracks how many more messages a route may spill, because spilled messages cost memory and writes, too. At
+// the limit, the route stops reading.
 type Capacity struct {
 	evictable, parkable int
 	full                bool
 	stoppedAt           time.Time
 }
 
-// Review updates the capacity.
+// Review recomputes the capacity from a route's totals, and decides whether the route must stop reading.
 func (c *Capacity) Review(t Totals, l Limits, now time.Time) {
 	maxEntries := max(deferredPerSlot*min(l.Slots, math.MaxInt32/deferredPerSlot), l.Parked)
 	c.parkable = l.Parked - t.Parked
@@ -81,7 +81,7 @@ func (c *Capacity) Use(s State, messages int) {
 	}
 }
 
-// SettlePause returns how long a settle must wait after one that has written so many ranges.
+// SettlePause returns how long a settle must wait after one that has written the given number of ranges.
 func (l Limits) SettlePause(fragments int) time.Duration {
 	return time.Duration(max(fragments-l.Fragments, 0)) * fragmentPause
 }

@@ -1,4 +1,4 @@
-// Package spill knows which messages a relay has set aside, and decides which to set aside or bring back.
+// Package spill knows which messages a relay has spilled from memory, and decides which to spill or bring back.
 //
 // A hot key, a busy tenant, a burst of refused messages or a slow destination would in the end take all
 // the memory for messages in flight. The route would stop reading, and the others would get nothing. So each
@@ -7,7 +7,7 @@
 //   - Most messages are deferred. They stay unsettled in their lease, which writes nothing.
 //   - The others are parked in the store.
 //
-// A Record has the messages of one lease, and Capacity limits those of a route. Plan makes the decisions.
+// A Record has the messages of one lease, and Capacity limits the spilled messages of a route. Plan makes the decisions.
 // Memory is measured in slots: a message takes one, and a large one takes several.
 //
 // The package does no I/O, reads no clock, starts no goroutine and has no lock.

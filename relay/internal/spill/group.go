@@ -9,7 +9,8 @@ import (
 const (
 	// MaxRecall is the number of messages that one request to the store recalls at most.
 	MaxRecall = 1000
-	// maxSeen limits the search for them. Each begins at a random place.
+	// maxSeen is how many waiting messages of a group one Recall visits at most. Each search begins at a random
+	// place.
 	maxSeen = 2 * MaxRecall
 	// recallTimeout is how long a recalled message counts as being on its way. An operator may have discarded it.
 	recallTimeout = time.Second
@@ -23,10 +24,10 @@ type Group struct {
 	counts     [states]int
 	waiting    map[int64]struct{} // for a recall
 	asked      int                // recalled messages that are expected soon
-	recalledAt time.Time
+	recalledAt time.Time          // when a message was last recalled
 }
 
-// group returns the group for one more entry.
+// group returns the group of a reason, and creates it if necessary. The caller must add an entry to a new group.
 func (r *Record) group(why Reason) *Group {
 	r.init()
 	g := r.groups[why]
@@ -55,7 +56,7 @@ func (g *Group) Expected(now time.Time) int {
 // Recallable yields the groups with messages that wait for a recall.
 func (r *Record) Recallable() iter.Seq[*Group] { return maps.Keys(r.recallable) }
 
-// RecallableLen counts them.
+// RecallableLen returns the number of groups with messages that wait for a recall.
 func (r *Record) RecallableLen() int { return len(r.recallable) }
 
 // Waits reports whether messages wait for a recall for this reason.
@@ -101,6 +102,7 @@ func (r *Record) recallRetried(seqs []int64, k *parkedKey, limit int, isUnavaila
 	return seqs
 }
 
+// recall marks a message as Recalled and as expected soon, and appends its number to seqs.
 func (r *Record) recall(seqs []int64, seq int64, now time.Time) []int64 {
 	e := r.entries[seq]
 	r.set(seq, e, Recalled)

@@ -51,20 +51,21 @@ type Limits struct {
 	Calls   int   // concurrent calls to a destination
 	Tenants bool  // tenants take turns
 
-	Fragments              int  // see ParkFragments
+	Fragments              int  // ranges of unsettled numbers from which deferred messages are parked
 	Parked                 int  // messages that may be parked
-	ParkedIncludesDeferred bool // the operator has chosen that limit
+	ParkedIncludesDeferred bool // the operator has set Parked, so deferred messages count towards it
 }
 
-// Shared returns the slots that slow keys divide among themselves. Slow flows get as many. With the
-// tolerance of exceeds, both take three eighths of the memory. Readers reserve up to half, and leave an eighth
-// for reloads.
+// Shared returns the slots that slow keys divide among themselves. Slow flows get as many. With the tolerance of
+// Exceeds, both together take three eighths of the memory. Readers reserve up to half, and leave an eighth for
+// reloads.
 func (l Limits) Shared() int { return max(l.Slots/8, 1) }
 
 // Spare returns how many more slots messages can take before a shard may have to stop reading.
 func (l Limits) Spare(used int) int { return 3*l.Shared() - used }
 
-// StopsReaders is like a negative Spare, but also holds in a memory of fewer than eight slots.
+// StopsReaders reports whether the used slots exceed three eighths of the memory, so that a shard may have to stop
+// reading. In a memory of fewer than eight slots, any used slot does.
 func (l Limits) StopsReaders(used int) bool { return used > l.Slots/8*3 }
 
 // Quota returns the slots of each key or flow that has evicted messages on a shard.
@@ -73,14 +74,14 @@ func (l Limits) Quota(owners int) int { return max(l.Shared()/max(owners, 1), mi
 // MaxLines returns how many lines can each have a share that is worth an eviction.
 func (l Limits) MaxLines() int { return l.Shared() / MinEvicted }
 
-// MaxLists returns for how many keys and flows a lease may defer messages. Each reload looks at all of them.
+// MaxLists returns for how many keys and flows a lease may defer messages. Each reload visits all lists.
 func (l Limits) MaxLists() int { return min(max(l.Slots, 32), 2000) }
 
 // ReturnedRoom returns how many parked messages the slow flows of a shard may have in memory. It stays well below
 // what a lease hands out of each kind; see contract.ParkedLimiter.
 func (l Limits) ReturnedRoom() int { return max(l.Page/8, l.Calls/2, minQuota) }
 
-// returnedQuota returns the part of it for one of so many groups.
+// returnedQuota returns each group's part of ReturnedRoom.
 func (l Limits) returnedQuota(groups int) int { return max(l.ReturnedRoom()/max(groups, 1), minQuota) }
 
 // Patience returns how long a message may wait in memory before its key or flow counts as slow.
@@ -91,8 +92,10 @@ func (l Limits) Patience() time.Duration {
 	return l.basePatience()
 }
 
+// crowdPatience returns how long a message may wait in memory before a backlog of many small owners counts as slow.
 func (l Limits) crowdPatience() time.Duration { return crowdFactor * l.basePatience() }
 
+// basePatience scales slowAfter down for a memory of fewer than defaultSlots, but not below MinPatience.
 func (l Limits) basePatience() time.Duration {
 	return max(MinPatience, slowAfter/defaultSlots*time.Duration(min(l.Slots, defaultSlots)))
 }
@@ -100,6 +103,7 @@ func (l Limits) basePatience() time.Duration {
 // Exceeds reports whether an owner has clearly more than its share. The tolerance saves small evictions.
 func Exceeds(slots, share int) bool { return slots >= MinEvicted && slots > withTolerance(share) }
 
+// withTolerance returns the most slots that an owner with this share may have without an eviction.
 func withTolerance(share int) int { return share + share/2 }
 
 // Target describes the destination of some messages.
@@ -110,7 +114,7 @@ type Target struct {
 	Selective   bool // it refuses a burst of messages, and accepts others
 	Underused   bool // it works, and no message waits for a call that it could get
 	InFlight    bool // it has messages in memory
-	Waiting     int  // those of them that wait for a call
+	Waiting     int  // messages in memory that wait for a call
 }
 
 // competes reports whether unread messages could pass those that wait for the destination.

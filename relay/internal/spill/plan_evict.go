@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// A slow key is evicted even while all calls are busy if it has one of so many parts of the memory. The
-	// second number holds where other destinations or tenants compete for it.
+	// A slow key is evicted even while all calls are busy if it has more than 1/hotPart of the memory, or more than
+	// 1/competingHotPart where other destinations or tenants compete for the memory.
 	hotPart, competingHotPart = 16, 128
 	// crowdDepth is the average number of slots per key from which followers, and not keys, fill the memory.
 	crowdDepth = 4
@@ -27,7 +27,7 @@ type Keys struct {
 type Key struct {
 	To    *Target
 	Slots int
-	Since time.Time // when the first was read
+	Since time.Time // when the first message was read
 }
 
 func (u Keys) plan(l Limits, now time.Time) (moves []Move) {
@@ -107,7 +107,7 @@ func (u Lines) slow(l Limits, before time.Time) (rows []int) {
 	return rows
 }
 
-// divide gives each of the rows a fair share of the room.
+// divide gives each of the rows a fair share of the room, and returns a move for each that clearly exceeds it.
 func (u Lines) divide(rows []int, room int) (moves []Move) {
 	demands := make([]int, len(rows))
 	for n, i := range rows {
@@ -181,21 +181,22 @@ const (
 // parked, so that operators see the error.
 type Outages struct {
 	Stuck      int   // destinations that are unavailable or slow
-	Waiting    int   // messages in memory
-	Longest    int   // those of the destination with the most
-	Bytes      int64 // their size
+	Waiting    int   // messages that wait for a call to an unavailable destination
+	Longest    int   // the most waiting messages of one unavailable destination
+	Bytes      int64 // the size of the waiting messages
 	Returned   int   // parked messages in memory, on one shard and for any destination
-	MemoryFull bool
-	// SearchFailed means that destinations in doubt keep too much memory after an eviction.
+	MemoryFull bool  // there is no room to read more messages
+	// SearchFailed means that destinations with an unconfirmed outage keep too much memory after an eviction.
 	SearchFailed bool
 }
 
-// SparesUnconfirmed reports whether the destinations are left out whose messages may be the cause of their outage. Their
-// backlog is deferred instead, which lets probes choose from all of it. It is parked only if it would still keep
-// other destinations from the memory, or from their parked messages.
+// SparesUnconfirmed reports whether destinations with an unconfirmed outage are exempt from parking. Their messages
+// may be the cause of the outage, so their backlog is deferred instead, which lets probes choose from all of it. It
+// is parked only if it would still keep other destinations from the memory, or from their parked messages.
 func (u Outages) SparesUnconfirmed(l Limits) bool { return !u.SearchFailed && !u.fillsWindow(l) }
 
-// fillsWindow is about the parked messages that a lease hands out.
+// fillsWindow reports whether returned messages take so much of the limited number that a lease hands out that the
+// parked messages of other destinations may have to wait.
 func (u Outages) fillsWindow(l Limits) bool { return u.Returned > l.Page/8 }
 
 func (u Outages) plan(l Limits, _ time.Time) []Move {
@@ -212,10 +213,10 @@ func (u Outages) plan(l Limits, _ time.Time) []Move {
 type Scattered struct {
 	Lists     []*List
 	Fragments int // ranges of unsettled numbers
-	Parkable  int // messages
+	Parkable  int // how many more messages this shard may park
 }
 
-// IsScattered reports whether so many ranges of unsettled numbers may be worth a Scattered plan.
+// IsScattered reports whether this number of ranges of unsettled numbers may be worth a Scattered plan.
 func (l Limits) IsScattered(fragments int) bool { return fragments >= l.Fragments }
 
 func (u Scattered) plan(Limits, time.Time) (moves []Move) {
@@ -241,17 +242,17 @@ func (u Scattered) plan(Limits, time.Time) (moves []Move) {
 type Arrival struct {
 	Origin    Origin
 	WasParked bool // it comes from the parked messages, and was not just scheduled
-	MayProbe  bool // it is doubted and was reloaded, perhaps for a probe
+	MayProbe  bool // it is demoted and not from the parked messages, so a probe may want it
 
 	FlowParked   bool // messages of its flow wait for a recall
-	FlowDeferred bool
-	// ReturnedAt reports whether the message so many places before the end of the line was parked before.
+	FlowDeferred bool // its flow has deferred messages
+	// ReturnedAt reports whether the message back places before the line's last one was parked before.
 	ReturnedAt func(back int) bool
 	Groups     int // on the shard, that wait for a recall
 }
 
-// Parks reports whether the message joins the parked ones of its flow instead. Unlike Plan, it runs for
-// single messages.
+// Parks reports whether the message is parked with the others of its flow instead of joining the line. Unlike Plan,
+// it runs for single messages.
 func (a Arrival) Parks(l Limits) bool {
 	switch {
 	case a.WasParked:
@@ -273,7 +274,8 @@ const (
 	MaxWait, maxWaitForRecall = time.Minute, 10 * time.Minute
 )
 
-// Wait returns how long a message stays in the store by itself, if so many others are parked with it.
+// Wait returns how long a parked message stays in the store if nobody recalls it. others is the number of messages
+// that are parked for its destination.
 func Wait(others int, recallable bool) time.Duration {
 	limit := MaxWait
 	if recallable {

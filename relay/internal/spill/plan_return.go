@@ -16,20 +16,20 @@ type Lists struct {
 	Owners      int  // of the whole route; see Record.Owners
 	Spare       int  // see Limits.Spare
 	Fragments   int  // ranges of unsettled numbers
-	MayPark     bool // the route has the capacity
+	MayPark     bool // the route has the capacity to park messages
 	Pinned      bool // deferred messages that cannot be reloaded stay in memory
 	Uncommitted bool // outcomes wait for a settle
-	Samples     int  // messages that probes want of each list of doubted ones
+	Samples     int  // messages that probes want of each list of demoted ones
 }
 
 // ListUse describes a List, and what its owner has in memory.
 type ListUse struct {
 	*List
 	To     *Target // nil for a key
-	Slots  int     // of the whole list, about
+	Slots  int     // an estimate for the whole list
 	Used   int     // slots in memory, up to about the quota
 	Turn   uint64  // see Turns.Last
-	InLine bool    // some of them wait for a call
+	InLine bool    // messages of its flow wait for a call
 	Closed bool    // parked messages close the key
 }
 
@@ -67,8 +67,8 @@ func (u Lists) plan(l Limits, _ time.Time) (moves []Move) {
 	return moves
 }
 
-// reloadable returns all rows, unless the unsettled numbers have too many ranges. Then it leaves out those
-// whose reload could add more.
+// reloadable returns the rows that may be reloaded. These are all, unless the unsettled numbers have too many ranges.
+// Then they are only the oldest list and those to be parked, because other reloads could add ranges.
 func (u Lists) reloadable(l Limits) (rows []int) {
 	oldest := 0
 	for i, row := range u.Rows {
@@ -130,8 +130,8 @@ type Turns struct {
 // Last returns a lower number for a flow that was reloaded longer ago.
 func (t *Turns) Last(o Owner) uint64 { return t.last[o] }
 
-// Use records a reload. It forgets flows whose last one is further back than two rounds of so many owners,
-// because they go first anyway.
+// Use records a reload of a flow. owners is the number of keys and flows with evicted messages. Use forgets flows
+// that were last reloaded more than two rounds of all owners ago, because they go first anyway.
 func (t *Turns) Use(o Owner, owners int) {
 	if t.last == nil {
 		t.last = map[Owner]uint64{}

@@ -7,7 +7,7 @@ import (
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
-// Cause says what a parked message waits for.
+// Cause is what a parked message waits for.
 type Cause int8
 
 // The causes.
@@ -19,13 +19,13 @@ const (
 	causes
 )
 
-// recallable reports whether the relay decides when such a message comes back.
+// recallable reports whether the relay decides when a message with this cause comes back.
 func (c Cause) recallable() bool { return c == Turn || c == Outage }
 
-// AnyFlow stands for messages of several flows, or of an unknown one.
+// AnyFlow represents messages of several flows, or of an unknown one.
 var AnyFlow = schedule.Flow{Class: schedule.Classes}
 
-// Reason says why a message is parked, and for whom.
+// Reason describes why a message is parked, and for whom.
 type Reason struct {
 	Cause       Cause
 	Destination string
@@ -46,8 +46,9 @@ func (r Reason) Explain(name, lastError string) string {
 	return stored.WaitsInBacklog
 }
 
-// Parse reverses Explain, except for the flow. If the text has changed the destination's name, the messages
-// are recalled for a destination that does not exist, and then join the right one.
+// Parse returns the Reason in a stored text from Explain. The text has no flow, so the result has AnyFlow. If the
+// text shows an altered name of the destination, the messages are recalled for a destination that does not exist, and
+// then join the right one.
 func Parse(text string) (r Reason, ok bool) {
 	if strings.HasPrefix(text, stored.WaitsForTurn) {
 		return Reason{Cause: Turn, Flow: AnyFlow}, true

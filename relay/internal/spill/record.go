@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// State says where a message waits that is set aside. A message without one is unread, has been in memory
+// State is where a spilled message waits. A message without a state is unread, has been in memory
 // since it was read, waits in the store for a time of its own, or is done.
 //
 //	         ┌─ Backlog.Pop ── Deferred
@@ -41,7 +41,7 @@ const (
 func (s State) pending() bool  { return s == Parked || s == Recalled }
 func (s State) inMemory() bool { return s == Returned || s == Discarded }
 
-// Origin says why a message has come into memory.
+// Origin is the reason why a message has come into memory.
 type Origin int8
 
 // The origins.
@@ -49,10 +49,10 @@ const (
 	Due        Origin = iota // it is new, its time has come, or it was reloaded for its turn
 	OnRequest                // it was recalled
 	ForParking               // it was reloaded only to be parked
-	AsSample                 // it was reloaded at random, and stands for the deferred messages of its flow
+	AsSample                 // it was reloaded at random, and represents the deferred messages of its flow
 )
 
-// Record has the messages of one lease that are set aside. Events go in, and all counts come out. The zero
+// Record has the spilled messages of one lease. Events go in, and all counts come out. The zero
 // value is empty.
 //
 // Its invariants:
@@ -74,6 +74,7 @@ type Record struct {
 	audit      uint32              // the number of the latest audit
 }
 
+// entry is what a Record knows about a message that has a row among the store's parked messages.
 type entry struct {
 	group   *Group
 	key     *parkedKey // nil: it neither closes a key nor has a position
@@ -133,7 +134,7 @@ func (r *Record) init() {
 // Park records that a message is parked as pending.
 func (r *Record) Park(m Message, why Reason) { r.add(m, Parked, why) }
 
-// Block records that a message is blocked. Without a cause of its own, it has that of its key.
+// Block records that a message is blocked. Without a cause of its own, it takes the reason for which its key is closed.
 func (r *Record) Block(m Message, why Reason) {
 	k := r.keys[m.Key]
 	if why.Cause == NoCause && k != nil {
@@ -142,6 +143,7 @@ func (r *Record) Block(m Message, why Reason) {
 	r.add(m, Blocked, why)
 }
 
+// add replaces the entry of a message. A message without a cause gets none.
 func (r *Record) add(m Message, state State, why Reason) {
 	r.End(m.Seq)
 	if why.Cause == NoCause {
@@ -170,7 +172,7 @@ func (r *Record) Return(seq int64) (why Reason, origin Origin) {
 	return why, origin
 }
 
-// Discard records that an operator has discarded a message, if that is in memory.
+// Discard records that an operator has discarded a message, if the message is in memory.
 func (r *Record) Discard(seq int64, lastError string) {
 	e := r.entries[seq]
 	if e.state.inMemory() {
@@ -179,7 +181,7 @@ func (r *Record) Discard(seq int64, lastError string) {
 	}
 }
 
-// End records that a message is not set aside any more.
+// End records that a message is no longer spilled.
 func (r *Record) End(seq int64) {
 	e, ok := r.entries[seq]
 	if !ok {
@@ -193,7 +195,7 @@ func (r *Record) End(seq int64) {
 	}
 }
 
-// set moves an entry into a state. That of a new entry is None.
+// set moves an entry into a state. The previous state of a new entry is None.
 func (r *Record) set(seq int64, e entry, state State) {
 	if e.state != None {
 		r.count(seq, e, -1)
@@ -203,7 +205,7 @@ func (r *Record) set(seq int64, e entry, state State) {
 	r.count(seq, e, +1)
 }
 
-// count adds an entry to all counts and indexes, or removes it.
+// count adds an entry to all counts and indexes if delta is +1, and removes it if delta is -1.
 func (r *Record) count(seq int64, e entry, delta int) {
 	g := e.group
 	g.counts[e.state] += delta
@@ -242,7 +244,7 @@ func (r *Record) Discarded(seq int64) (lastError string, discarded bool) {
 // InMemory returns the numbers of the parked messages that are in memory.
 func (r *Record) InMemory() []int64 { return slices.Collect(maps.Keys(r.inMemory)) }
 
-// InMemoryLen counts them.
+// InMemoryLen returns the number of parked messages that are in memory.
 func (r *Record) InMemoryLen() int { return len(r.inMemory) }
 
 // Owners counts the keys and flows that have evicted messages.
@@ -258,12 +260,14 @@ type parkedKey struct {
 	retried []position
 }
 
+// position orders the retried messages of a key.
 type position struct{ arrival, seq int64 }
 
 func (p position) compare(other position) int {
 	return cmp.Or(cmp.Compare(p.arrival, other.arrival), cmp.Compare(p.seq, other.seq))
 }
 
+// joinKey links a new entry to its key, if the message closes the key or has a position among its retried messages.
 func (r *Record) joinKey(e *entry, m Message) {
 	isOrdered := m.Closes || m.Arrival != 0
 	if m.Key == "" || !isOrdered {
@@ -286,6 +290,7 @@ func (r *Record) joinKey(e *entry, m Message) {
 	k.retried = slices.Insert(k.retried, at, p)
 }
 
+// leaveKey unlinks an ended entry from its key, and forgets the key with its last entry.
 func (r *Record) leaveKey(e entry, seq int64) {
 	k := e.key
 	if k == nil {

@@ -123,7 +123,7 @@ func (m *model) recall(why Reason) {
 	if !m.record.Waits(why) {
 		return
 	}
-	for _, seq := range m.record.Recall(nil, m.record.groups[why], 1, noneAway, now) {
+	for _, seq := range m.record.Recall(nil, m.record.groups[why], 1, noneUnavailable, now) {
 		row := m.rows[seq]
 		check(m.t, "the recalled message has waited", row.isWaiting(), true)
 		check(m.t, "it passes parked ones", m.count(func(other *modelRow) bool {

@@ -38,11 +38,11 @@ func TestRecallFillsOneRequestAtMost(t *testing.T) {
 	var r Record
 	parkRange(&r, 1, 5, forTurn)
 	parkRange(&r, 6, 6+MaxRecall, forOutage)
-	seqs := r.Recall(nil, r.groups[forTurn], 2, noneAway, now)
+	seqs := r.Recall(nil, r.groups[forTurn], 2, noneUnavailable, now)
 	check(t, "as many as wanted", len(seqs), 2)
-	seqs = r.Recall(seqs, r.groups[forTurn], 9, noneAway, now)
+	seqs = r.Recall(seqs, r.groups[forTurn], 9, noneUnavailable, now)
 	checkSlice(t, "the rest", slices.Sorted(slices.Values(seqs)), []int64{1, 2, 3, 4, 5})
-	seqs = r.Recall(seqs, r.groups[forOutage], MaxRecall, noneAway, now)
+	seqs = r.Recall(seqs, r.groups[forOutage], MaxRecall, noneUnavailable, now)
 	check(t, "a full request", len(seqs), MaxRecall)
 }
 
@@ -50,13 +50,13 @@ func TestRecalledMessageIsExpectedForASecond(t *testing.T) {
 	var r Record
 	parkRange(&r, 1, 9, forTurn)
 	g := r.groups[forTurn]
-	seqs := r.Recall(nil, g, 3, noneAway, now)
+	seqs := r.Recall(nil, g, 3, noneUnavailable, now)
 	r.Return(seqs[0])
 	check(t, "after one has returned", g.Expected(now.Add(time.Second)), 2)
 
 	later := now.Add(time.Second + 1)
 	check(t, "after a second", g.Expected(later), 0)
-	r.Recall(nil, g, 1, noneAway, later)
+	r.Recall(nil, g, 1, noneUnavailable, later)
 	check(t, "after another recall", g.Expected(later), 1)
 	r.Return(seqs[1])
 	r.Return(seqs[2])
@@ -70,8 +70,8 @@ func TestRetriedMessagesAreRecalledInTheirOrder(t *testing.T) {
 	}
 	r.Park(retried(6, 25), forOutage)
 	g := r.groups[forTurn]
-	checkSlice(t, "first", r.Recall(nil, g, 2, noneAway, now), []int64{5, 3})
-	checkSlice(t, "second", r.Recall(nil, g, 9, noneAway, now), []int64{4, 6, 2, 1})
+	checkSlice(t, "first", r.Recall(nil, g, 2, noneUnavailable, now), []int64{5, 3})
+	checkSlice(t, "second", r.Recall(nil, g, 9, noneUnavailable, now), []int64{4, 6, 2, 1})
 }
 
 func TestRetriedMessagesStayParkedBehindARefusedOne(t *testing.T) {
@@ -80,9 +80,9 @@ func TestRetriedMessagesStayParkedBehindARefusedOne(t *testing.T) {
 	r.Park(retried(2, 20), forRefusal)
 	r.Park(retried(3, 30), forTurn)
 	g := r.groups[forTurn]
-	checkSlice(t, "before its end", r.Recall(nil, g, 9, noneAway, now), []int64{1})
+	checkSlice(t, "before its end", r.Recall(nil, g, 9, noneUnavailable, now), []int64{1})
 	r.End(2)
-	checkSlice(t, "after its end", r.Recall(nil, g, 9, noneAway, now), []int64{3})
+	checkSlice(t, "after its end", r.Recall(nil, g, 9, noneUnavailable, now), []int64{3})
 }
 
 func TestAuditEndsMessagesWhoseRowsAreGone(t *testing.T) {
@@ -121,7 +121,7 @@ func TestEmptyRecordTakesAMessageThatAnEarlierLeaseHasParked(t *testing.T) {
 	checkSlice(t, "in memory", r.InMemory(), []int64{1})
 }
 
-func noneAway(string) bool { return false }
+func noneUnavailable(string) bool { return false }
 
 func TestRetriedMessagesStayParkedBehindAnUnavailableDestination(t *testing.T) {
 	var r Record
@@ -129,5 +129,5 @@ func TestRetriedMessagesStayParkedBehindAnUnavailableDestination(t *testing.T) {
 	r.Park(retried(2, 20), forTurn)
 	g := r.groups[forTurn]
 	checkSlice(t, "in the outage", r.Recall(nil, g, 9, func(name string) bool { return name == "down" }, now), nil)
-	checkSlice(t, "after it", r.Recall(nil, g, 9, noneAway, now), []int64{1, 2})
+	checkSlice(t, "after it", r.Recall(nil, g, 9, noneUnavailable, now), []int64{1, 2})
 }
