@@ -76,7 +76,8 @@ func Join(pool any, places int, lease time.Duration, concurrency int) (h *Handle
 	return h, func() {
 		shared.Lock()
 		defer shared.Unlock()
-		if g.remove(h) == 0 {
+		left := g.remove(h)
+		if left == 0 {
 			delete(shared.gates, pool)
 		}
 	}
@@ -110,7 +111,8 @@ func (h *Handler) Enter(ctx context.Context) *Ticket {
 	now := time.Now()
 	t := &Ticket{handler: h, arrived: now, began: now}
 	t.Progress.SetWaiting(true)
-	if h.gate.arrive(t) {
+	hasPlace := h.gate.arrive(t)
+	if hasPlace {
 		return t
 	}
 	select {
@@ -139,7 +141,8 @@ func (g *Gate) arrive(t *Ticket) bool {
 
 // Leave ends the ticket. Call it once.
 func (t *Ticket) Leave() {
-	h, g, now := t.handler, t.handler.gate, time.Now()
+	h, g := t.handler, t.handler.gate
+	now := time.Now()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	delete(h.tickets, t)
@@ -158,7 +161,8 @@ func (t *Ticket) Leave() {
 
 // Cancel notes that the handler should return now, unless its timeout has already passed.
 func (t *Ticket) Cancel() {
-	g, now := t.handler.gate, time.Now()
+	g := t.handler.gate
+	now := time.Now()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if deadline, ok := t.Progress.Deadline(); !ok || deadline.After(now) {
@@ -191,7 +195,8 @@ func (t *Ticket) Abandon() {
 
 // admit gives the ticket a place. The caller holds mu.
 func (g *Gate) admit(t *Ticket, now time.Time) {
-	t.hasPlace, t.began = true, now
+	t.hasPlace = true
+	t.began = now
 	t.handler.running++
 	g.running++
 }

@@ -40,19 +40,23 @@ type Report struct {
 // Review returns the state of the handler's calls. Call it several times per lease, because it also
 // raises a lowered limit.
 func (h *Handler) Review() (r Report) {
-	g, now := h.gate, time.Now()
+	g := h.gate
+	now := time.Now()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.raise(now)
 	if h.throttled {
 		r.Limit = g.throttle.limit
 	}
-	working, blockedSlots, cause := 0, 0, Starved
+	working, blockedSlots := 0, 0
+	cause := Starved
 	for t := range h.tickets {
 		if t.Progress.Waiting() {
 			t.began = now
 			r.LongestWait = max(r.LongestWait, now.Sub(t.arrived))
-			r.Queued = r.Queued || !t.hasPlace
+			if !t.hasPlace {
+				r.Queued = true
+			}
 			continue
 		}
 		if g.isLong(t, now) {

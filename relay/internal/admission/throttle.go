@@ -17,6 +17,9 @@ const (
 	releaseAfter = 2
 )
 
+// renewalsPerLease is how often a relay renews a lease within its duration.
+const renewalsPerLease = 3
+
 // throttle is the limit for the calls of all throttled handlers of a gate. The zero value is no limit.
 type throttle struct {
 	limit      int
@@ -25,16 +28,17 @@ type throttle struct {
 	raiseAfter time.Duration // doubles with each lapse while there is a limit
 }
 
-// isLong reports whether a call has lasted long enough to delay a renewal, which is due three times per lease.
+// isLong reports whether a call has lasted long enough to delay the renewal of a lease.
 func (g *Gate) isLong(t *Ticket, now time.Time) bool {
-	return t.hasPlace && now.Sub(t.began) >= g.lease/3
+	return t.hasPlace && now.Sub(t.began) >= g.lease/renewalsPerLease
 }
 
 // Lapsed records that the call is being cancelled because its lease was not renewed. If the call is long, and the
 // first to report this lapse, all handlers with long calls are throttled, and Lapsed returns their limit. Otherwise
 // it returns 0.
 func (t *Ticket) Lapsed() (limit int) {
-	g, now := t.handler.gate, time.Now()
+	g := t.handler.gate
+	now := time.Now()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	isSameLapse := now.Sub(g.throttle.lowered) < g.lease/2
@@ -46,7 +50,8 @@ func (t *Ticket) Lapsed() (limit int) {
 		for other := range h.tickets {
 			if g.isLong(other, now) && !other.Progress.Waiting() {
 				long++
-				h.throttled, h.lastLong = true, now
+				h.throttled = true
+				h.lastLong = now
 			}
 		}
 	}

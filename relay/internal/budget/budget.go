@@ -18,6 +18,8 @@ const (
 	usefulPart = 8
 	// sparePart is the part of the budget, 1/8, that Gate.Spare keeps from readers.
 	sparePart = 8
+	// initialSize is the assumed size of a message in bytes, until a reader has seen some.
+	initialSize = 4 << 10
 )
 
 // Budget is the room of one route. It is safe for concurrent use, and takes no lock but its own.
@@ -78,7 +80,7 @@ func (b *Budget) Slots(bytes int64) int {
 
 // InitialSize returns the size of a message that a reader assumes until it has seen some. It fits into a page, because
 // a reader of larger messages may have to wait until nothing is in flight.
-func (b *Budget) InitialSize() int64 { return min(4<<10, b.pageBytes) }
+func (b *Budget) InitialSize() int64 { return min(initialSize, b.pageBytes) }
 
 // Reserve waits until there is room for up to want messages of about the given size, and
 // reserves it. It waits for a useful amount of room, not for a single message. It returns

@@ -86,13 +86,24 @@ func (d *Destination) Searching() bool {
 func (d *Destination) Trip(o Outage, now time.Time) (opened bool) {
 	b := &d.breaker
 	if b.open {
-		b.Alarm = b.Alarm || o.Alarm
+		if o.Alarm {
+			b.Alarm = true
+		}
 		if o.Certain {
-			b.Certain, b.Throttled, b.wasCertain = true, o.Throttled, true
+			b.Certain, b.wasCertain = true, true
+			b.Throttled = o.Throttled
 		}
 		return false
 	}
-	*b = breaker{Outage: o, open: true, wasCertain: o.Certain, tokens: maxTokens, patience: probeOverdue, wait: probeInitial, freshAfter: now}
+	*b = breaker{
+		Outage:     o,
+		open:       true,
+		wasCertain: o.Certain,
+		tokens:     maxTokens,
+		patience:   probeOverdue,
+		wait:       probeInitial,
+		freshAfter: now,
+	}
 	d.HasMessages()
 	d.Postpone(now)
 	return true
@@ -149,7 +160,7 @@ func (d *Destination) ProbeBegan(kind ProbeKind, c Choice, now time.Time) *Probe
 		b.timedAt = now
 	}
 	b.running[kind] = true
-	return &Probe{c, kind, d.outages, now}
+	return &Probe{Choice: c, kind: kind, outage: d.outages, began: now}
 }
 
 // IsCurrent reports whether p probes the current outage. p may be nil.

@@ -73,7 +73,10 @@ func (d *Destination) Refused(s *Suspect, f Refusal) Decision {
 	if !f.Unsent {
 		d.rotation.refused(f.Tenant)
 	}
-	s.demoted = s.demoted || f.Demoted
+	if f.Demoted {
+		s.demoted = true
+	}
+	// A demoted message's refusal is excused only while the destination is known to accept other messages.
 	f.Demoted = s.demoted && d.expectsRefusals() && f.At.Sub(d.acceptedAt) < selectiveLifetime
 	return d.evidence.refused(s, f)
 }

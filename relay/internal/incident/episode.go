@@ -23,12 +23,14 @@ func (e episode) justRecovered(now time.Time) bool { return now.Sub(e.backAt) <=
 // unavailable. An alarm after other errors begins a new episode. The caller holds mu.
 func (l *OutageLog) joinEpisode(destination string, s Series, now time.Time) (logged bool) {
 	e := l.episodes[destination]
-	if !e.justRecovered(now) || s.Alarm && !e.Alarm {
+	newAlarm := s.Alarm && !e.Alarm
+	if !e.justRecovered(now) || newAlarm {
 		e = episode{Series: Series{Label: s.Label, UnavailableSince: now, Alarm: s.Alarm}}
 	}
 	logged = e.repeats()
 	e.outages++
-	e.Err, e.Last, e.backAt = s.Err, now, time.Time{}
+	e.Err, e.Last = s.Err, now
+	e.backAt = time.Time{}
 	l.episodes[destination] = e
 	return logged
 }
@@ -39,7 +41,8 @@ func (l *OutageLog) Intermittent(now time.Time) (all []Series) {
 	defer l.mu.Unlock()
 	for name, e := range l.episodes {
 		current := l.errors.Of(name)
-		if e.repeats() && !current.lasting(now) && (e.justRecovered(now) || current.Unavailable()) {
+		ongoing := e.justRecovered(now) || current.Unavailable()
+		if ongoing && e.repeats() && !current.lasting(now) {
 			all = append(all, e.Series)
 		}
 	}
@@ -51,7 +54,8 @@ func (l *OutageLog) Intermittent(now time.Time) (all []Series) {
 func (l *OutageLog) reviewEpisodes(now time.Time) {
 	var ongoing, over []Series
 	for name, e := range l.episodes {
-		switch current := l.errors.Of(name); {
+		current := l.errors.Of(name)
+		switch {
 		case !e.justRecovered(now) && !current.Unavailable():
 			delete(l.episodes, name)
 			if e.repeats() && !e.backAt.IsZero() {
@@ -60,11 +64,13 @@ func (l *OutageLog) reviewEpisodes(now time.Time) {
 			}
 		case e.repeats() && !current.lasting(now) && l.publishes():
 			if current.Unavailable() {
-				e.Err, e.Last, e.Count = current.Err, now, e.Count+current.Count
+				e.Err, e.Last = current.Err, now
+				e.Count += current.Count
 			}
 			ongoing = append(ongoing, e.Series)
 		}
 	}
-	l.write(slog.LevelWarn, l.subject+" has been unavailable repeatedly, messages are kept and retried automatically", ongoing, errorAndFixOf)
+	l.write(slog.LevelWarn, l.subject+" has been unavailable repeatedly, messages are kept and retried automatically",
+		ongoing, errorAndFixOf)
 	l.write(slog.LevelInfo, l.subject+" available again", over, nil)
 }

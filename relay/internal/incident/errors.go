@@ -71,8 +71,11 @@ func (e *DestinationErrors) Add(name string, err error, now time.Time) {
 	s := e.byName[name]
 	if s.Count == 0 || now.Sub(s.Last) > seriesEnds {
 		s.Label = clean.ErrorText(errors.New(cmp.Or(name, e.unnamed))) // without a password
-		s.Since, s.Count = now, 0
-		s.Alarm = s.Alarm && s.Unavailable()
+		s.Since = now
+		s.Count = 0
+		if !s.Unavailable() {
+			s.Alarm = false
+		}
 	}
 
 	unavailable := outbox.ClassOf(err) == outbox.ClassUnavailable
@@ -110,8 +113,12 @@ func (e *DestinationErrors) begin(name string, err error, now time.Time) Series 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.byName[name]
-	s.name, s.UnavailableSince, s.Err = name, now, err
-	s.Alarm = s.Alarm || outbox.IsAlarm(err)
+	s.name = name
+	s.UnavailableSince = now
+	s.Err = err
+	if outbox.IsAlarm(err) {
+		s.Alarm = true
+	}
 	s.throttled = contract.IsThrottled(err)
 	e.byName[name] = s
 	return s

@@ -46,7 +46,8 @@ func (l *OutageLog) Begin(destination string, err error, now time.Time) {
 	s := l.errors.begin(destination, err, now)
 	switch {
 	case !s.throttled:
-		if l.joinEpisode(destination, s, now) {
+		alreadyLogged := l.joinEpisode(destination, s, now)
+		if alreadyLogged {
 			break
 		}
 		// A recovery that is not logged yet is over. Its line would come last, and be untrue.
@@ -73,7 +74,8 @@ func (l *OutageLog) End(destination string, now time.Time) {
 		return
 	}
 	if e, ok := l.episodes[destination]; ok {
-		e.Count, e.backAt = e.Count+s.Count, now
+		e.Count += s.Count
+		e.backAt = now
 		l.episodes[destination] = e
 		if e.repeats() {
 			return
@@ -89,7 +91,8 @@ func (l *OutageLog) End(destination string, now time.Time) {
 func (l *OutageLog) Rejected(destination string, id uuid.UUID, err error, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.rejections.admit(err, now) {
+	admitted := l.rejections.admit(err, now)
+	if admitted {
 		l.rejections.add(rejection{destination: l.errors.Of(destination).Label, id: id, err: err})
 		l.writeNews(now)
 	}
@@ -107,7 +110,8 @@ func (l *OutageLog) Close() {
 // writeNews logs what is due, and sets a timer for the rest. The caller holds mu.
 func (l *OutageLog) writeNews(now time.Time) {
 	if l.hasNews() && !now.Before(l.gatherUntil) {
-		l.write(slog.LevelWarn, l.subject+" unavailable, messages are kept and retried automatically", l.gone, errorAndFixOf)
+		l.write(slog.LevelWarn, l.subject+" unavailable, messages are kept and retried automatically",
+			l.gone, errorAndFixOf)
 		l.write(slog.LevelInfo, l.subject+" available again", l.back, nil)
 		l.rejections.write(l.log)
 		if len(l.gone) > 0 || len(l.back) > 0 {
@@ -158,13 +162,15 @@ func (l *OutageLog) remind(now time.Time) {
 			continue
 		}
 		l.remindAt = now.Add(RemindEvery)
-		if !s.onlyThrottled(now) && (s.lasting(now) || !l.episodes[s.name].repeats()) {
+		loggedAsEpisode := !s.lasting(now) && l.episodes[s.name].repeats()
+		if !s.onlyThrottled(now) && !loggedAsEpisode {
 			s.Last = now
 			unavailable = append(unavailable, s)
 		}
 	}
 	if l.publishes() {
-		l.write(slog.LevelWarn, l.subject+" still unavailable, messages are kept and retried automatically", unavailable, errorAndFixOf)
+		l.write(slog.LevelWarn, l.subject+" still unavailable, messages are kept and retried automatically",
+			unavailable, errorAndFixOf)
 	}
 }
 
@@ -255,7 +261,8 @@ func (r *rejections) write(log *slog.Logger) {
 			log.Warn("some messages cannot be sent; they are kept and retried, and later messages of their keys wait",
 				append(attrs, errorAndFixOf(example.err, true)...)...)
 		} else {
-			log.Info("some messages were not accepted, and are retried automatically", append(attrs, errorOf(example.err, false)...)...)
+			log.Info("some messages were not accepted, and are retried automatically",
+				append(attrs, errorOf(example.err, false)...)...)
 		}
 	}
 	r.unlogged = nil

@@ -71,7 +71,8 @@ func (l *StallLog) Stalled(at Place, text string, err error) {
 	defer l.mu.Unlock()
 	now := time.Now()
 	if len(l.shards) == 0 {
-		l.shards, l.since = make(map[Place]bool), now
+		l.shards = make(map[Place]bool)
+		l.since = now
 	}
 	if !l.shards[at.key()] {
 		l.shards[at.key()] = true
@@ -81,7 +82,8 @@ func (l *StallLog) Stalled(at Place, text string, err error) {
 	if unreachable {
 		at, text = Place{}, databaseUnreachable
 	} else if at == (Place{}) && l.unreachable { // the database answers again, but the relay still cannot begin
-		l.unreachable, l.text = false, ""
+		l.unreachable = false
+		l.text = ""
 		l.scheduleAt(now.Add(l.options.Collect))
 	}
 	if l.replaces(text) {
@@ -129,7 +131,9 @@ func (l *StallLog) Resumed(at Place) {
 // part of the incident, StallOptions.Over is not logged, because not all shards work.
 func (l *StallLog) Exclude(at Place) {
 	l.mu.Lock()
-	l.partly = l.partly || l.shards[at.key()]
+	if l.shards[at.key()] {
+		l.partly = true
+	}
 	l.mu.Unlock()
 	l.Resumed(at)
 }
@@ -198,7 +202,8 @@ func (l *StallLog) writeNews() {
 		attrs = append(attrs, "fix", fix)
 	}
 	l.log.Log(context.Background(), l.options.Level, l.text, attrs...)
-	l.logged, l.text = count, ""
+	l.logged = count
+	l.text = ""
 	if l.stalled == 0 {
 		l.end()
 		return
@@ -217,7 +222,10 @@ func (l *StallLog) end() {
 		l.log.Info(text, "shards", len(l.shards), "down", l.ended.Sub(l.since).Round(time.Millisecond))
 	}
 	l.stopTimer()
-	l.shards, l.stalled, l.logged, l.unreachable, l.partly, l.text = nil, 0, 0, false, false, ""
+	l.shards = nil
+	l.stalled, l.logged = 0, 0
+	l.unreachable, l.partly = false, false
+	l.text = ""
 }
 
 // Close logs an incident that has no line yet, or a lease that was lost or not released since the last line. A Brief

@@ -72,7 +72,8 @@ func (p *Pace) Refused(round int, now time.Time) {
 	p.tick(now)
 	accepted := max(p.count, p.before, paceGuess)
 	p.base = max(paceFactor*min(p.rate(now), accepted), slowestPace)
-	p.lowered, p.progress = now, 0
+	p.lowered = now
+	p.progress = 0
 	p.round++
 }
 
@@ -80,8 +81,10 @@ func (p *Pace) Refused(round int, now time.Time) {
 func (p *Pace) tick(now time.Time) {
 	switch age := now.Sub(p.second); {
 	case age >= 2*time.Second:
-		p.second, p.count, p.before = now, 0, 0
+		p.second = now
+		p.before, p.count = 0, 0
 	case age >= time.Second:
-		p.second, p.count, p.before = p.second.Add(time.Second), 0, p.count
+		p.second = p.second.Add(time.Second)
+		p.before, p.count = p.count, 0
 	}
 }

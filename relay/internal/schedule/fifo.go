@@ -1,5 +1,12 @@
 package schedule
 
+const (
+	// compactFrom is the number of popped places from which it is worth moving the remaining values to the front.
+	compactFrom = 64
+	// headroomPart makes PushFront leave room for 1/8 of the values, so that it does not copy them all each time.
+	headroomPart = 8
+)
+
 // FIFO is a first-in, first-out queue. Values can also be put back at the front.
 type FIFO[T any] struct {
 	values []T
@@ -19,7 +26,7 @@ func (q *FIFO[T]) Pop() T {
 	q.head++
 	if q.head == len(q.values) {
 		q.values, q.head = q.values[:0], 0
-	} else if q.head >= 64 && q.head*2 >= len(q.values) {
+	} else if q.head >= compactFrom && q.head*2 >= len(q.values) {
 		n := copy(q.values, q.values[q.head:])
 		clear(q.values[n:])
 		q.values, q.head = q.values[:n], 0
@@ -31,7 +38,7 @@ func (q *FIFO[T]) Pop() T {
 func (q *FIFO[T]) PushFront(values ...T) {
 	if q.head < len(values) {
 		rest := q.All()
-		q.head = len(values) + len(rest)/8
+		q.head = len(values) + len(rest)/headroomPart
 		q.values = append(make([]T, q.head, q.head+len(rest)), rest...)
 	}
 	q.head -= len(values)

@@ -49,12 +49,15 @@ func (q *Queue[S, T]) PushFront(f Flow, v T) { q.grow(f).items.PushFront(v) }
 // the message to the line.
 func (q *Queue[S, T]) grow(f Flow) *Line[S, T] {
 	if q.last == nil || q.last.flow.Flow != f {
-		if q.last = q.lines[f]; q.last == nil {
-			l := &Line[S, T]{queue: q, items: q.spare}
-			q.turns.join(l, f)
-			l.inQueue = q.order[f.Class].PushBack(l)
-			q.lines[f], q.last, q.spare = l, l, FIFO[T]{}
-		}
+		q.last = q.lines[f]
+	}
+	if q.last == nil {
+		l := &Line[S, T]{queue: q, items: q.spare}
+		q.spare = FIFO[T]{}
+		q.turns.join(l, f)
+		l.inQueue = q.order[f.Class].PushBack(l)
+		q.lines[f] = l
+		q.last = l
 	}
 	q.count[f.Class]++
 	q.turns.waiting[f.Class]++
@@ -117,13 +120,14 @@ func (l *Line[S, T]) Take(i int) T {
 
 // Remove removes and returns the messages that match. match must not change the Queue.
 func (l *Line[S, T]) Remove(match func(T) bool) (removed []T) {
-	l.items.Truncate(len(slices.DeleteFunc(l.Items(), func(v T) bool {
+	kept := slices.DeleteFunc(l.Items(), func(v T) bool {
 		matches := match(v)
 		if matches {
 			removed = append(removed, v)
 		}
 		return matches
-	})))
+	})
+	l.items.Truncate(len(kept))
 	if len(removed) > 0 {
 		l.shrunk(len(removed))
 	}
@@ -134,11 +138,13 @@ func (l *Line[S, T]) Remove(match func(T) bool) (removed []T) {
 func (l *Line[S, T]) shrunk(by int) {
 	q := l.queue
 	q.count[l.flow.Class] -= by
-	if q.turns.waiting[l.flow.Class] -= by; l.items.Len() > 0 {
+	q.turns.waiting[l.flow.Class] -= by
+	if l.items.Len() > 0 {
 		return
 	}
 	q.turns.leave(l)
 	q.order[l.flow.Class].Remove(l.inQueue)
 	delete(q.lines, l.flow.Flow)
-	q.last, q.spare, l.items = nil, l.items, FIFO[T]{}
+	q.last = nil
+	q.spare, l.items = l.items, FIFO[T]{}
 }

@@ -30,8 +30,12 @@ func (t *Turns[S, T]) Len(c Class) int { return t.waiting[c] }
 // the shards of a flow, take turns.
 func (t *Turns[S, T]) Next(allowed func(*Line[S, T]) bool) *Line[S, T] {
 	var best, replay *Line[S, T]
-	for e := t.order.Front(); e != nil && (best == nil || best.flow.running > 0); e = e.Next() {
-		switch f := e.Value.(*flowState); {
+	for e := t.order.Front(); e != nil; e = e.Next() {
+		if best != nil && best.flow.running <= 0 {
+			break // no flow has fewer running calls
+		}
+		f := e.Value.(*flowState)
+		switch {
 		case f.Class == Replay && t.replayDebt > 0:
 			replay = firstOf(&f.lines, allowed)
 		case best == nil || f.running < best.flow.running:
@@ -102,7 +106,8 @@ func (t *Turns[S, T]) join(l *Line[S, T], f Flow) {
 	if s.lines.Len() == 0 {
 		s.turn = t.order.PushBack(s)
 	}
-	l.flow, l.inFlow = s, s.lines.PushBack(l)
+	l.flow = s
+	l.inFlow = s.lines.PushBack(l)
 	t.waiting[f.Class] += l.items.Len()
 }
 
@@ -110,7 +115,8 @@ func (t *Turns[S, T]) join(l *Line[S, T], f Flow) {
 func (t *Turns[S, T]) leave(l *Line[S, T]) {
 	s := l.flow
 	t.waiting[s.Class] -= l.items.Len()
-	if s.lines.Remove(l.inFlow); s.lines.Len() == 0 {
+	s.lines.Remove(l.inFlow)
+	if s.lines.Len() == 0 {
 		t.order.Remove(s.turn)
 		t.forgetIdle(s)
 	}

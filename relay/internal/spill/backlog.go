@@ -131,14 +131,16 @@ func (b *Backlog) Prepend(o Owner, messages []Ref) {
 		b.add(l, &front, m)
 	}
 	for other := range others {
-		other.runs.Truncate(len(slices.DeleteFunc(other.runs.All(), func(r run) bool {
+		kept := slices.DeleteFunc(other.runs.All(), func(r run) bool {
 			moves := b.keys[r.key].list == l.id
 			if moves {
 				front.Push(r)
-				l.messages, other.messages = l.messages+int(r.count), other.messages-int(r.count)
+				l.messages += int(r.count)
+				other.messages -= int(r.count)
 			}
 			return moves
-		})))
+		})
+		other.runs.Truncate(len(kept))
 		b.closeEmpty(other)
 	}
 	l.runs.PushFront(front.All()...)
@@ -180,7 +182,8 @@ func (b *Backlog) closeEmpty(l *List) {
 // PromoteNewest moves the message with the highest number among the first entries of a list to its front.
 // If earlier messages of its key are deferred, the first of those moves instead.
 func (b *Backlog) PromoteNewest(l *List, entries int) {
-	runs, at := l.runs.All(), 0
+	runs := l.runs.All()
+	at := 0
 	for i, r := range runs[:min(entries, len(runs))] {
 		if r.first > runs[at].first {
 			at = i
@@ -229,7 +232,8 @@ func (b *Backlog) Pop(l *List) {
 	l.messages--
 	b.messages--
 	if r := &l.runs.All()[0]; r.count > 1 {
-		r.first, r.count = r.first+1, r.count-1
+		r.first++
+		r.count--
 		return
 	}
 	key := l.runs.Pop().key

@@ -66,7 +66,9 @@ func (r *Record) Waits(why Reason) bool {
 }
 
 // Recall chooses up to n waiting messages of a group, and appends their numbers to seqs.
-func (r *Record) Recall(seqs []int64, g *Group, n int, isUnavailable func(destination string) bool, now time.Time) []int64 {
+func (r *Record) Recall(
+	seqs []int64, g *Group, n int, isUnavailable func(destination string) bool, now time.Time,
+) []int64 {
 	limit := min(len(seqs)+n, MaxRecall)
 	visited := map[*parkedKey]bool{}
 	seen := 0
@@ -89,7 +91,9 @@ func (r *Record) Recall(seqs []int64, g *Group, n int, isUnavailable func(destin
 
 // recallRetried recalls the retried messages of a key in their order, up to one that waits for a time or for
 // its destination. Those behind it would only be parked again.
-func (r *Record) recallRetried(seqs []int64, k *parkedKey, limit int, isUnavailable func(string) bool, now time.Time) []int64 {
+func (r *Record) recallRetried(
+	seqs []int64, k *parkedKey, limit int, isUnavailable func(string) bool, now time.Time,
+) []int64 {
 	for _, p := range k.retried {
 		e := r.entries[p.seq]
 		if len(seqs) >= limit || !e.group.Cause.recallable() || isUnavailable(e.group.Destination) {

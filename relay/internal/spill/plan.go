@@ -26,6 +26,13 @@ const (
 	MinEvicted = 3
 	// minQuota keeps a second message ready while the first is being published.
 	minQuota = 2
+	// Slow keys divide 1/sharedPart of the memory, and so do slow flows. With the tolerance of Exceeds, both
+	// together take toleratedParts of these parts.
+	sharedPart, toleratedParts = 8, 3
+	// returnedPart is the part of a page, 1/8, that the returned messages of slow or unavailable flows may take.
+	returnedPart = 8
+	// fewestLists and mostLists bound Limits.MaxLists.
+	fewestLists, mostLists = 32, 2000
 )
 
 // Usage describes a part of a route's messages, as a table with one row for each key, line, list or group.
@@ -59,14 +66,14 @@ type Limits struct {
 // Shared returns the slots that slow keys divide among themselves. Slow flows get as many. With the tolerance of
 // Exceeds, both together take three eighths of the memory. Readers reserve up to half, and leave an eighth for
 // reloads.
-func (l Limits) Shared() int { return max(l.Slots/8, 1) }
+func (l Limits) Shared() int { return max(l.Slots/sharedPart, 1) }
 
 // Spare returns how many more slots messages can take before a shard may have to stop reading.
-func (l Limits) Spare(used int) int { return 3*l.Shared() - used }
+func (l Limits) Spare(used int) int { return toleratedParts*l.Shared() - used }
 
 // StopsReaders reports whether the used slots exceed three eighths of the memory, so that a shard may have to stop
 // reading. In a memory of fewer than eight slots, any used slot does.
-func (l Limits) StopsReaders(used int) bool { return used > l.Slots/8*3 }
+func (l Limits) StopsReaders(used int) bool { return used > l.Slots/sharedPart*toleratedParts }
 
 // Quota returns the slots of each key or flow that has evicted messages on a shard.
 func (l Limits) Quota(owners int) int { return max(l.Shared()/max(owners, 1), minQuota) }
@@ -75,11 +82,11 @@ func (l Limits) Quota(owners int) int { return max(l.Shared()/max(owners, 1), mi
 func (l Limits) MaxLines() int { return l.Shared() / MinEvicted }
 
 // MaxLists returns for how many keys and flows a lease may defer messages. Each reload visits all lists.
-func (l Limits) MaxLists() int { return min(max(l.Slots, 32), 2000) }
+func (l Limits) MaxLists() int { return min(max(l.Slots, fewestLists), mostLists) }
 
 // ReturnedRoom returns how many parked messages the slow flows of a shard may have in memory. It stays well below
 // what a lease hands out of each kind; see contract.ParkedLimiter.
-func (l Limits) ReturnedRoom() int { return max(l.Page/8, l.Calls/2, minQuota) }
+func (l Limits) ReturnedRoom() int { return max(l.Page/returnedPart, l.Calls/2, minQuota) }
 
 // returnedQuota returns each group's part of ReturnedRoom.
 func (l Limits) returnedQuota(groups int) int { return max(l.ReturnedRoom()/max(groups, 1), minQuota) }

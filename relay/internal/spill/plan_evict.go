@@ -36,7 +36,8 @@ func (u Keys) plan(l Limits, now time.Time) (moves []Move) {
 	for i, k := range u.Rows {
 		readingHelps := k.To.Siblings || !k.To.Unavailable || k.To.Searching
 		if readingHelps && (crowded || k.isHot(l, now)) {
-			rows, demands = append(rows, i), append(demands, k.Slots)
+			rows = append(rows, i)
+			demands = append(demands, k.Slots)
 		}
 	}
 	share := schedule.FairShare(demands, l.Shared())
@@ -67,7 +68,8 @@ func (u Keys) crowded(l Limits, now time.Time) bool {
 	if u.Deferred > l.Calls {
 		return true
 	}
-	slots, slow := 0, false
+	slots := 0
+	slow := false
 	for _, k := range u.Rows {
 		slots += k.Slots
 		if !k.To.Unavailable && now.Sub(k.Since) > l.crowdPatience() {
@@ -197,7 +199,7 @@ func (u Outages) SparesUnconfirmed(l Limits) bool { return !u.SearchFailed && !u
 
 // fillsWindow reports whether returned messages take so much of the limited number that a lease hands out that the
 // parked messages of other destinations may have to wait.
-func (u Outages) fillsWindow(l Limits) bool { return u.Returned > l.Page/8 }
+func (u Outages) fillsWindow(l Limits) bool { return u.Returned > l.Page/returnedPart }
 
 func (u Outages) plan(l Limits, _ time.Time) []Move {
 	fillsMemory := u.Waiting > l.Slots/outagePart || u.Bytes > l.Bytes/outagePart

@@ -34,7 +34,8 @@ type ListUse struct {
 }
 
 func (u Lists) plan(l Limits, _ time.Time) (moves []Move) {
-	quota, spare := l.Quota(u.Owners), u.Spare
+	quota := l.Quota(u.Owners)
+	spare := u.Spare
 	rows := u.reloadable(l)
 	crowded := u.Owners > l.Shared()
 	turns := 0
@@ -76,8 +77,9 @@ func (u Lists) reloadable(l Limits) (rows []int) {
 			oldest = i
 		}
 	}
+	mayAddRanges := u.Fragments < maxFragmentsFactor*l.Fragments
 	for i, row := range u.Rows {
-		if u.Fragments < maxFragmentsFactor*l.Fragments || i == oldest || row.Parking {
+		if mayAddRanges || i == oldest || row.Parking {
 			rows = append(rows, i)
 		}
 	}
@@ -99,13 +101,14 @@ func (u Lists) freeTurns(l Limits) int {
 // demand returns how many slots an owner needs, once it has used up half of its quota. wantsSpare means that
 // it has a use for spare memory, too.
 func (u Lists) demand(row ListUse, quota int) (slots int, wantsSpare bool) {
-	used, parking := row.Used, row.Parking && u.MayPark
+	used := row.Used
+	parking := row.Parking && u.MayPark
 	switch {
 	case row.Closed && u.Uncommitted:
 		return 0, false
 	case row.Closed: // its messages are blocked at once
 		used = 0
-	case row.To == nil:
+	case row.To == nil: // an open key gets its quota, and no spare memory
 	case row.To.Unavailable && row.To.InFlight && !row.InLine && !parking: // other flows supply the probes
 		return 0, false
 	default:

@@ -200,7 +200,8 @@ func (r *Record) set(seq int64, e entry, state State) {
 	if e.state != None {
 		r.count(seq, e, -1)
 	}
-	e.state, e.audit = state, r.audit
+	e.state = state
+	e.audit = r.audit
 	r.entries[seq] = e
 	r.count(seq, e, +1)
 }
