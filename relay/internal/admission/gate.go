@@ -30,7 +30,8 @@ type Gate struct {
 	throttle throttle
 }
 
-// NewGate returns a gate with the given number of places, or without a limit for 0. Its times are multiples of the lease.
+// NewGate returns a gate with the given number of places, or without a limit for 0. Its times are multiples of the
+// lease.
 func NewGate(places int, lease time.Duration) *Gate {
 	return &Gate{places: places, lease: lease}
 }

@@ -7,8 +7,8 @@
 //   - Most messages are deferred. They stay unsettled in their lease, which writes nothing.
 //   - The others are parked in the store.
 //
-// A Record has the messages of one lease, and Capacity limits the spilled messages of a route. Plan makes the decisions.
-// Memory is measured in slots: a message takes one, and a large one takes several.
+// A Record has the messages of one lease, and Capacity limits the spilled messages of a route. Plan makes the
+// decisions. Memory is measured in slots: a message takes one, and a large one takes several.
 //
 // The package does no I/O, reads no clock, starts no goroutine and has no lock.
 package spill
