@@ -12,6 +12,13 @@ import (
 	"github.com/postrider/postrider/relay/internal/pacing"
 )
 
+const (
+	// refreshPauseFactor keeps slow refreshes during a rollout from taking more than a tenth of the time.
+	refreshPauseFactor = 10
+	// refreshFailuresToWarn is the number of failed refreshes in a row at which the relay logs a warning.
+	refreshFailuresToWarn = 5
+)
+
 // subscriptionWatch tells the store which topics this relay takes, also on shards that it does not hold.
 // It ends the subscriptions of relays that are gone. Package coverage has the rules.
 type subscriptionWatch struct {
@@ -23,17 +30,17 @@ type subscriptionWatch struct {
 	retention atomic.Int64 // of sent messages, with the other routes' settings
 
 	members atomic.Pointer[[]Member] // of the roster; nil: it cannot be read
-	listed  chan struct{}            // closed after the first look at the roster
+	listed  chan struct{}            // closed after the first heartbeat
 
-	kept atomic.Pointer[map[string]bool] // this relay's routes that existed at the first look; nil before it
+	kept atomic.Pointer[map[string]bool] // this relay's routes that existed at the first refresh; nil before it
 
-	subscribed atomic.Bool            // a look has succeeded, so no other relay skips this one's topics
-	lastError  atomic.Pointer[string] // of a look; nil: none has failed
+	subscribed atomic.Bool            // a refresh has succeeded, so no other relay skips this one's topics
+	lastError  atomic.Pointer[string] // of a refresh; nil: none has failed
 
 	// Only run uses these fields.
-	steadySince time.Time // since when all looks have succeeded; zero: none has
-	lastAnswer  time.Time // when the store last answered a request of a look
-	configured  bool
+	steadySince time.Time // since when the store has answered without a long gap; zero: it never has
+	lastAnswer  time.Time // when the store last answered a request of a refresh
+	configured  bool      // see renewalRules.isConfigured
 	removed     removedLog
 }
 
@@ -100,32 +107,34 @@ func (s *subscriptionWatch) live(route string) coverage.Live {
 	return live
 }
 
-// run looks once in each lease until ctx ends, and more often during a rollout.
+// run refreshes the subscriptions once in each lease until ctx ends, and more often during a rollout.
 func (s *subscriptionWatch) run(ctx context.Context) {
-	r, join := s.relay, sync.OnceFunc(func() { close(s.joined) })
+	r := s.relay
+	join := sync.OnceFunc(func() { close(s.joined) })
 	defer join()
 	if r.tables == nil {
 		return
 	}
-	lease, failures := r.config.Lease, 0
+	lease := r.config.Lease
 	defer time.AfterFunc(lease/3, join).Stop()
+	failures := 0
 	for ctx.Err() == nil {
-		began, pause := time.Now(), min(heartbeatEvery, lease/3)
+		began := time.Now()
+		pause := min(heartbeatEvery, lease/3)
 		if !r.backoff.Unavailable() {
 			switch calm, err := s.refresh(ctx); {
 			case err != nil:
-				s.lastError.Store(new(describe(err)))
-				if failures++; failures == 5 && ctx.Err() == nil && !r.backoff.Unavailable() {
-					r.config.Logger.Warn("cannot record this relay's topics in the database, so a change of topics may not take effect; retrying automatically", "error", describe(err),
-						"fix", incident.CheckDatabase(r.config.Command))
-				}
+				failures++
+				s.noteFailure(ctx, err, failures)
 				pause = min(pacing.StorePause(failures), lease)
 			case calm:
-				failures, pause = 0, lease
+				failures = 0
+				pause = lease
 			default:
-				failures, pause = 0, min(max(pause, 10*time.Since(began)), lease)
+				failures = 0
+				pause = min(max(pause, refreshPauseFactor*time.Since(began)), lease)
 			}
-			if failures == 0 || failures > 1 {
+			if failures != 1 { // the first failure gets one more try before the relay sends without a subscription
 				join()
 			}
 		}
@@ -134,5 +143,15 @@ func (s *subscriptionWatch) run(ctx context.Context) {
 		case <-s.wake:
 		case <-ctx.Done():
 		}
+	}
+}
+
+// noteFailure records the error of a refresh. It warns once for each series of failures that no outage of the store explains.
+func (s *subscriptionWatch) noteFailure(ctx context.Context, err error, inARow int) {
+	r := s.relay
+	s.lastError.Store(new(describe(err)))
+	if inARow == refreshFailuresToWarn && ctx.Err() == nil && !r.backoff.Unavailable() {
+		r.config.Logger.Warn("cannot record this relay's topics in the database, so a change of topics may not take effect; retrying automatically", "error", describe(err),
+			"fix", incident.CheckDatabase(r.config.Command))
 	}
 }

@@ -12,74 +12,180 @@ import (
 // cursorsPerUpdate is how many cursors one transaction changes.
 const cursorsPerUpdate = 100
 
-// refresh brings the subscriptions up to date. calm means that no rollout is under way. With many shards it
-// may take long, so it gives up only when no request has succeeded for a lease.
+// refresh brings this relay's subscriptions on all cursors up to date. calm means that no rollout is under way. With many
+// shards it may take long, so it gives up only when no request has succeeded for a lease.
+//
+// The subscriptions guard against skipped messages: a lease reads the topics of all of them, so no relay passes over a
+// message that only another relay of the route takes.
 func (s *subscriptionWatch) refresh(ctx context.Context) (calm bool, err error) {
-	r, began := s.relay, time.Now()
-	reading, cancel := context.WithTimeout(ctx, r.config.Lease)
-	defer cancel()
-	cursors, err := coverage.ReadCursors(reading, r.tables, coverage.AllShards, nil)
+	began := time.Now()
+	cursors, err := s.readCursors(ctx)
 	if err != nil {
 		return false, err
 	}
-	s.retention.Store(int64(r.retentionWith(cursors)))
-	if time.Since(s.lastAnswer) > 2*r.config.Lease {
+	s.retention.Store(int64(s.relay.retentionWith(cursors)))
+	routes := s.routesOf(cursors)
+	s.noteKept(cursors, routes)
+	s.warnOfRemoved(cursors, routes)
+
+	pass := refreshPass{rules: s.renewalRules(), routes: routes, renewed: map[routeShard]*coverage.Cursor{}}
+	for shard, names := range pass.preview(cursors) {
+		for some := range slices.Chunk(names, cursorsPerUpdate) {
+			err = cmp.Or(s.update(ctx, shard, some, pass.renew), err)
+		}
+	}
+	if err != nil {
+		return false, err
+	}
+
+	s.subscribed.Store(true)
+	if pass.rules.isSteady {
+		s.configured = true
+	}
+	pass.endOutdatedLeases(began)
+	return pass.isCalm(s.shards * len(s.relay.config.Routes)), nil
+}
+
+// readCursors reads the cursors of all routes, and notes that the store has answered.
+func (s *subscriptionWatch) readCursors(ctx context.Context) ([]*coverage.Cursor, error) {
+	lease := s.relay.config.Lease
+	ctx, cancel := context.WithTimeout(ctx, lease)
+	defer cancel()
+	cursors, err := coverage.ReadCursors(ctx, s.relay.tables, coverage.AllShards, nil)
+	if err != nil {
+		return nil, err
+	}
+	if time.Since(s.lastAnswer) > 2*lease { // the relay has just started, or the store was unavailable
 		s.steadySince = time.Now()
 	}
 	s.lastAnswer = time.Now()
-	settledIn := time.Since(s.steadySince) >= r.config.Lease
-	routes := s.routesOf(cursors)
-	own := map[routeShard]*coverage.Cursor{}
-	stale := map[int][]string{}
-	s.noteKept(cursors, routes)
-	s.warnOfRemoved(cursors, routes)
-	renew := func(c *coverage.Cursor, tail int64) {
-		route := routes[c.Route]
-		c.Subscribe(route.subscriber(), tail)
-		if !s.subscribed.Load() {
-			c.Announce(route.subscriber())
-		}
-		// After an outage of the store, the other relays get time to renew theirs.
-		if settledIn || r.once != nil {
-			c.Expire(tail)
-		}
-		// A lease that is about to be taken stores the settings and the topics by itself.
-		if c.Held = c.Held || !settledIn; settledIn && !s.configured && c.Route == route.Name {
-			c.Configure(route.subscriber())
-		}
-		own[routeShard{c.Route, c.Shard}] = c
+	return cursors, nil
+}
+
+// renewalRules returns the rules for a refresh that has just read the cursors.
+func (s *subscriptionWatch) renewalRules() renewalRules {
+	return renewalRules{
+		isFirst:      !s.subscribed.Load(),
+		isSteady:     time.Since(s.steadySince) >= s.relay.config.Lease,
+		isSingleRun:  s.relay.once != nil,
+		isConfigured: s.configured,
 	}
+}
+
+// renewalRules decide what a refresh does to one cursor. They do no I/O. TestRulesOfARenewal has an example of each.
+type renewalRules struct {
+	isFirst      bool // no refresh of this relay has succeeded yet
+	isSteady     bool // the store has answered this relay's refreshes for a lease, without a long gap
+	isSingleRun  bool
+	isConfigured bool // a steady refresh has stored this relay's settings
+}
+
+// renewer is a route that renews its subscription on a cursor.
+type renewer struct {
+	coverage.Subscriber
+	hasOwnName bool // false: the cursor has the name of the route that it waits to continue
+}
+
+// apply changes a cursor in memory. tail is the highest number of its shard.
+func (rules renewalRules) apply(c *coverage.Cursor, by renewer, tail int64) {
+	c.Subscribe(by.Subscriber, tail)
+	if rules.isFirst {
+		// The relay that has started last has the latest topics, even if a rollback has brought them back.
+		c.Announce(by.Subscriber)
+	}
+	if rules.isSteady || rules.isSingleRun {
+		// After an outage of the store, the other relays get a lease's time to renew their subscriptions before they
+		// expire. A single run does not live that long.
+		c.Expire(tail)
+	}
+	if !rules.isSteady {
+		// A relay that has just started is about to take leases, which store its topics and settings. So it treats the
+		// cursor as held, and leaves both to them.
+		c.Held = true
+		return
+	}
+	if !rules.isConfigured && by.hasOwnName {
+		c.Configure(by.Subscriber)
+	}
+}
+
+// preview applies the rules to a cursor that was read without a lock, and reports whether the stored one needs a write.
+func (rules renewalRules) preview(c *coverage.Cursor, by renewer) (needsWrite bool) {
+	wasInRollout := isInRollout(c)
+	rules.apply(c, by, c.Pos)
+	hasChanged := c.Encode()
+	switch {
+	case c.Outdated() && !c.Held: // no lease is there to store the new topics
+		return true
+	case !hasChanged:
+		return false
+	case wasInRollout || isInRollout(c): // until it is written, other relays may skip this one's messages
+		return true
+	}
+	return rules.isSteady // before that, the relay's leases store the change
+}
+
+// isInRollout reports whether the relays of the cursor's route differ in their topics.
+func isInRollout(c *coverage.Cursor) bool { return len(c.Subscriptions()) > 1 }
+
+// refreshPass is the state of one refresh.
+type refreshPass struct {
+	rules   renewalRules
+	routes  map[string]*route               // this relay's, by their names in the store
+	renewed map[routeShard]*coverage.Cursor // their cursors: as written, or else as previewed
+}
+
+func (p *refreshPass) renewerOf(c *coverage.Cursor) renewer {
+	r := p.routes[c.Route]
+	return renewer{Subscriber: r.subscriber(), hasOwnName: c.Route == r.Name}
+}
+
+// preview returns, by shard, the routes of this relay whose cursors need a write. Usually there are none, so a refresh
+// locks no row.
+func (p *refreshPass) preview(cursors []*coverage.Cursor) (stale map[int][]string) {
+	stale = map[int][]string{}
 	for _, c := range cursors {
-		if routes[c.Route] == nil || c.Unserved {
+		if p.routes[c.Route] == nil || c.Unserved {
 			continue
 		}
-		subscriptions := len(c.Subscriptions()) > 1
-		renew(c, c.Pos)
-		if c.Encode() && (settledIn || subscriptions || len(c.Subscriptions()) > 1) || c.Outdated() && !c.Held {
+		needsWrite := p.rules.preview(c, p.renewerOf(c))
+		p.renewed[routeShard{c.Route, c.Shard}] = c
+		if needsWrite {
 			stale[c.Shard] = append(stale[c.Shard], c.Route)
 		}
 	}
-	for shard, names := range stale {
-		for some := range slices.Chunk(names, cursorsPerUpdate) {
-			err = cmp.Or(s.update(ctx, shard, some, renew), err)
-		}
-	}
-	if err != nil {
-		return false, err
-	}
-	s.subscribed.Store(true)
-	s.configured = s.configured || settledIn
-	calm = settledIn || len(own) >= s.shards*len(r.config.Routes) // other relays may be creating cursors
-	for at, c := range own {
-		calm = calm && len(c.Subscriptions()) == 1
-		if route := routes[at.route]; route.Name == at.route {
-			route.follow(c, began)
-		}
-	}
-	return calm, nil
+	return stale
 }
 
-// noteKept stores which of the relay's routes are not new, unless an earlier look has done so.
+// renew applies the rules to a cursor that is locked for a write.
+func (p *refreshPass) renew(c *coverage.Cursor, tail int64) {
+	p.rules.apply(c, p.renewerOf(c), tail)
+	p.renewed[routeShard{c.Route, c.Shard}] = c
+}
+
+// endOutdatedLeases has those leases taken again whose topics have changed. The cursors were read after the given time.
+func (p *refreshPass) endOutdatedLeases(readAfter time.Time) {
+	for at, c := range p.renewed {
+		if r := p.routes[at.route]; r.Name == at.route {
+			r.follow(c, readAfter)
+		}
+	}
+}
+
+// isCalm reports whether the next refresh may wait for a whole lease. The relay's routes have so many cursors in the end.
+func (p *refreshPass) isCalm(cursors int) bool {
+	if !p.rules.isSteady && len(p.renewed) < cursors { // other relays may be creating the missing ones
+		return false
+	}
+	for _, c := range p.renewed {
+		if len(c.Subscriptions()) != 1 {
+			return false
+		}
+	}
+	return true
+}
+
+// noteKept stores which of the relay's routes are not new, unless an earlier refresh has done so.
 func (s *subscriptionWatch) noteKept(cursors []*coverage.Cursor, own map[string]*route) {
 	if s.kept.Load() != nil {
 		return
@@ -111,12 +217,14 @@ func (s *subscriptionWatch) update(ctx context.Context, shard int, routes []stri
 // routesOf returns the relay's routes by the name that they have in the store. One that waits to continue
 // another route has that route's name.
 func (s *subscriptionWatch) routesOf(cursors []*coverage.Cursor) map[string]*route {
-	begun, routes := map[string]bool{}, map[string]*route{}
+	begun := map[string]bool{}
 	for _, c := range cursors {
 		begun[c.Route] = true
 	}
+	routes := map[string]*route{}
 	for _, r := range s.relay.running() {
-		if routes[r.Name] = r; r.Continue != "" && !begun[r.Name] {
+		routes[r.Name] = r
+		if r.Continue != "" && !begun[r.Name] {
 			routes[r.Continue] = r
 		}
 	}

@@ -31,25 +31,25 @@ func TestEvidence(t *testing.T) {
 		{"the destination freezes halfway", "< th 15s < t", "again down"},
 		{"three strikes, then one", "? + 1s ? + 1s ? + 2s ? + 1s ?", "again 1s 2s attempt attempt"},
 		{"time-outs count the same", "th + 15s th + 15s th + 15s th", "again 1s 2s attempt"},
-		{"each strike needs a new witness", "? + 1s ? 1s ? 1s ? 1s ? 1s ? 1s ? 1s ?", "again 1s 2s 4s 8s 16s 30s 30s"},
+		{"each strike needs a new success", "? + 1s ? 1s ? 1s ? 1s ? 1s ? 1s ? 1s ?", "again 1s 2s 4s 8s 16s 30s 30s"},
 		{"an outage after an attempt", "? + 1s ? + 1s ? + 1s ? 1s ? 1h ?", "again 1s 2s attempt 1s 2s"},
 		{"strikes are spaced", "? + ? + ? + ? + ?", "again 1s 2s 4s 8s"},
 		{"a neighbour may be the cause", "?c + 1s ?c + 1s ?c + 1s ?c", "again 1s 2s 4s"},
 		{"a flaky destination needs more", "f ?" + strings.Repeat(" + 1s ?", 10), "again 1s 2s 4s 8s 16s attempt 1s 2s 4s attempt"},
-		{"flukes are forgotten", "f 1h ? + 1s ? + 1s ? + 1s ?", "again 1s 2s attempt"},
+		{"flakiness is forgotten", "f 1h ? + 1s ? + 1s ? + 1s ?", "again 1s 2s attempt"},
 		{"unavailable spends nothing", "! + 1s ! + 1m ! + 1s ! + 1s !", "down down down+1s down+2s down+4s"},
 		{"not prepared spends nothing", "u + 1s u + 1s u + 1s u 1s u", "1s 2s 4s 8s 16s"},
-		{"a call from before the refusal is no witness", "? = 1s ?", "again down"},
+		{"a call from before the refusal allows no strike", "? = 1s ?", "again down"},
 		{"a message that was parked is parked again at once", "?b ?b !", "again 1s down+1s"},
-		{"a refused message that gets through is a fluke", "? p ?" + strings.Repeat(" + 1s ?", 3), "again again 1s 2s 4s"},
+		{"a refused message that gets through shows flakiness", "? p ?" + strings.Repeat(" + 1s ?", 3), "again again 1s 2s 4s"},
 		{"not after the destination was unavailable", "! p ?" + strings.Repeat(" + 1s ?", 3), "down again 1s 2s attempt"},
-		{"another fluke is remembered anew", "f 40m f 40m ?" + strings.Repeat(" + 1s ?", 3), "again 1s 2s 4s"},
+		{"flakiness is remembered anew", "f 40m f 40m ?" + strings.Repeat(" + 1s ?", 3), "again 1s 2s 4s"},
 		{"denied spends nothing at first", "?x" + strings.Repeat(" + 1s ?x", 3), "again 1s 2s 4s"},
 		{"denied for a day", "?x + 24h ?x + 1s ?x + 1s ?x", "again 1s 2s attempt"},
 		{"inherited: one strike, once", "i + ? 1s ? 1s ?", "later attempt 1s"},
 		{"inherited: the strike is spaced", "i + ? ? 1s ?", "later later attempt"},
-		{"inherited: it waits for a witness", "i ?b 1s ?b + 1s ?", "later later attempt"},
-		{"inherited: no witness is left", "i ? 1s ?", "later down"},
+		{"inherited: it waits for a success", "i ?b 1s ?b + 1s ?", "later later attempt"},
+		{"inherited: no other message is left", "i ? 1s ?", "later down"},
 		{"inherited: denied gets no strike", "i + ?x 1s ?x", "again down"},
 	} {
 		var e evidence
@@ -78,7 +78,7 @@ func TestEvidence(t *testing.T) {
 				e.accepted(&Suspect{ambiguous: true}, calls, now)
 			default:
 				has := func(letter string) bool { return strings.Contains(word[1:], letter) }
-				got = append(got, describeRuling(e.refused(&s, Refusal{
+				got = append(got, describeDecision(e.refused(&s, Refusal{
 					Cause: map[byte]Cause{'?': CauseAmbiguous, 't': CauseTimeout, '!': CauseDestination, 'u': CauseUnprepared}[word[0]],
 					At:    now, Calls: calls, Alone: !has("c"), OthersAnswered: has("h"), OthersWaiting: has("b"), Down: has("d"), Denied: has("x"),
 				})))
@@ -90,7 +90,7 @@ func TestEvidence(t *testing.T) {
 	}
 }
 
-func describeRuling(r Decision) string {
+func describeDecision(r Decision) string {
 	switch {
 	case r.Step == StepAttempt:
 		return "attempt"
