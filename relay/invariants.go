@@ -153,24 +153,29 @@ func checkLine(key string, head *item) error {
 	return nil
 }
 
-// checkInvariants checks what a settle takes from the ledger: a store accepts only one outcome of a message at a time,
-// and only an outcome frees room.
+// checkInvariants checks that a settle frees no room for the messages that stay in flight.
 func (e *entries) checkInvariants() error {
-	seen := map[identity]bool{}
-	mayFreeRoom := 0
+	final := 0
 	for i := range e.outcomes {
-		o := &e.outcomes[i]
-		message := identityOf(&o.Delivery)
+		if !e.outcomes[i].Kept {
+			final++
+		}
+	}
+	if e.ended > final {
+		return fmt.Errorf("a settle frees the room of %d messages, but ends %d", e.ended, final)
+	}
+	return nil
+}
+
+// checkOneOutcomeEach checks the outcomes of one Settle, because a store accepts only one for each message at a time.
+func checkOneOutcomeEach(outcomes []Outcome) error {
+	seen := map[identity]bool{}
+	for i := range outcomes {
+		message := identityOf(&outcomes[i].Delivery)
 		if seen[message] {
 			return fmt.Errorf("a settle has two outcomes of message %d", message.seq)
 		}
 		seen[message] = true
-		if !o.Kept {
-			mayFreeRoom++
-		}
-	}
-	if e.ended > mayFreeRoom {
-		return fmt.Errorf("a settle frees the room of %d messages, but ends %d", e.ended, mayFreeRoom)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package relay
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -66,5 +67,18 @@ func TestLedgerListIsReused(t *testing.T) {
 	l.add(&Outcome{Delivery: numbered(2)}, 1)
 	if &l.outcomes[0] != &e.outcomes[0] {
 		t.Error("it has made a new list")
+	}
+}
+
+func TestSettleEndsBeforeASecondOutcomeOfAMessage(t *testing.T) {
+	refunded := Outcome{Delivery: Delivery{Seq: 1, Parked: true}, State: outbox.StatePending, RetryAfter: time.Millisecond, Kept: true}
+	failed := Outcome{Delivery: Delivery{Seq: 1, Parked: true}, State: outbox.StateFailed}
+	other := Outcome{Delivery: Delivery{Seq: 2}, State: outbox.StateSent}
+	outcomes := []Outcome{refunded, other, failed}
+	if n := settleLength(outcomes, rowsPerSettle); n != 2 {
+		t.Errorf("the first settle takes %d outcomes, want 2", n)
+	}
+	if n := settleLength(outcomes[2:], rowsPerSettle); n != 1 {
+		t.Errorf("the second settle takes %d outcomes, want 1", n)
 	}
 }

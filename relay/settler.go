@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
@@ -164,7 +165,8 @@ func (s *settler) settleInParts(outcomes []Outcome) (recorded int, err error) {
 	w := s.w
 	for {
 		part := outcomes[recorded:]
-		part = part[:settleLength(part, w.settler.rowsPerSettle())]
+		part = part[:settleLength(part, s.rowsPerSettle())]
+		w.r.check(func() error { return checkOneOutcomeEach(part) })
 		// It is tried after the deadline, too. If nobody has taken the shard, that saves
 		// repetitions. If somebody has, the store refuses it, and it is counted.
 		left := time.Until(w.lease.Deadline())
@@ -193,14 +195,21 @@ func (s *settler) rowsPerSettle() int {
 	return w.r.relay.sizes.SettleRows
 }
 
-// settleLength is how many of the outcomes one call records.
+// settleLength returns how many of the outcomes one Settle records. At most maxRows of them write a row, and no two are
+// of the same message: PostgreSQL would apply only one of them.
 func settleLength(outcomes []Outcome, maxRows int) int {
 	rows := 0
+	var kept []int64 // only an interim outcome can be followed by another
 	for i := range outcomes {
-		if o := &outcomes[i]; o.Delivery.Parked || o.Parks() {
-			if rows++; rows > maxRows {
-				return i
-			}
+		o := &outcomes[i]
+		if o.Delivery.Parked || o.Parks() {
+			rows++
+		}
+		if rows > maxRows || slices.Contains(kept, o.Delivery.Seq) {
+			return i
+		}
+		if o.Kept {
+			kept = append(kept, o.Delivery.Seq)
 		}
 	}
 	return len(outcomes)
