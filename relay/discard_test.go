@@ -161,3 +161,22 @@ func TestCallThatOutlastsItsLeaseIsLogged(t *testing.T) {
 		}
 	})
 }
+
+// The discard revokes the lease, so the next one records the failure.
+func TestFailureDuringADiscardCountsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := memstore.New(memstore.Options{Shards: 1})
+		numbers(t, store, 2, "k")
+		r, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{picky(membroker.New(), func(context.Context, int) error {
+			time.Sleep(5 * time.Second)
+			return outbox.Permanent(errTest)
+		})}})
+		defer stop()
+		time.Sleep(time.Second)
+		discardSeq(t, store, 2)
+		time.Sleep(time.Minute)
+		if got, failed := parkedAs(store), r.Stats().Routes[0].Failed; got != "1 failed, 2 discarded" || failed != 1 {
+			t.Errorf("parked: %s; counted as failed: %d", got, failed)
+		}
+	})
+}
