@@ -38,7 +38,7 @@ func (d *destination) assignBlame(c *call, unavailable []int, results []outbox.R
 	for _, i := range unavailable {
 		it, err := c.items[i], results[i].Err
 		sent, key := !outbox.IsUnsent(err), it.delivery.Message.Key
-		if c.timedOut(err) && sent && it.noAnswer() {
+		if c.timedOut(err) && sent && it.markUnanswered() {
 			d.r.counters.duplicatesPossible.Add(1)
 		}
 		if f.Cause = c.causeOf(err); f.Cause == health.CauseUnprepared && keys[key] {

@@ -64,7 +64,7 @@ func (c *call) endCutOff() {
 	w := c.queue.w
 	if c.state != callCutOff {
 		wait := w.r.relay.cutOffWait()
-		if time.Since(w.r.relay.cutAt()) < promptReturn {
+		if time.Since(w.r.relay.cutOffAt()) < promptReturn {
 			wait = time.Millisecond
 		}
 		w.ledger.addAll(w.cutOffRows(c, wait))

@@ -44,7 +44,7 @@ func (h *handover) awaitCalls(settled <-chan struct{}) {
 			return
 		case <-w.succession.replaced:
 			return
-		case <-w.r.relay.overdue: // a publisher that does not return must not hold up the stop
+		case <-w.r.relay.stopsWaiting: // a publisher that does not return must not hold up the stop
 			h.cutOffRunningCalls()
 			return
 		case <-late:
@@ -131,7 +131,7 @@ func (h *handover) renewDuringParking() {
 	}
 }
 
-// awaitCommit reports whether the calls are left behind. If not, they stay with the worker, whose lease has failed.
+// awaitNextCommit reports whether the calls are left behind. If not, they stay with the worker, whose lease has failed.
 func (l *leftCalls) awaitCommit(settled <-chan struct{}) bool {
 	select {
 	case <-l.committed:

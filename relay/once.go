@@ -273,8 +273,8 @@ func (w *worker) idle() bool {
 	return true
 }
 
-// awaitCommit waits until outcomes are committed, or until parked messages may have become due.
-func (s *settler) awaitCommit() {
+// awaitNextCommit waits until outcomes are committed, or until parked messages may have become due.
+func (s *settler) awaitNextCommit() {
 	timer := time.NewTimer(spill.MinWait / 4)
 	defer timer.Stop()
 	select {

@@ -130,13 +130,13 @@ func oldestTroubles(all []Trouble) []Trouble {
 
 // reporter writes the relay's Report to the store. It is not safe for concurrent use.
 type reporter struct {
-	relay *Relay
-	store Reporter // nil: the store keeps no reports
-	meter trafficMeter
-	said  Report    // the last report; zero if it failed
-	next  time.Time // no report is made before this time
-	fails int       // failed reports in a row
-	noted bool      // a warning about the failed reports has been logged
+	relay  *Relay
+	store  Reporter // nil: the store keeps no reports
+	meter  trafficMeter
+	warned Report    // the last report; zero if it failed
+	next   time.Time // no report is made before this time
+	fails  int       // failed reports in a row
+	noted  bool      // a warning about the failed reports has been logged
 
 	backlogs  []Backlog
 	countedAt time.Time // when backlogs was calculated
@@ -165,17 +165,17 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 	}
 	report := Report{At: now, Troubles: troubles, Traffic: p.meter.read(p.relay.running(), now), Sending: sending, Backlogs: p.backlogs}
 	report.Timers, report.TimerError = p.relay.timerReport()
-	age := now.Sub(p.said.At)
+	age := now.Sub(p.warned.At)
 	quiet := len(troubles) == 0 && len(sending) == 0
 	tooSoonToRepeat := age < repeatEvery || (quiet && age < repeatQuiet)
 	switch {
-	case !slices.EqualFunc(troubles, p.said.Troubles, sameTrouble), !maps.Equal(sending, p.said.Sending):
+	case !slices.EqualFunc(troubles, p.warned.Troubles, sameTrouble), !maps.Equal(sending, p.warned.Sending):
 		p.next = now.Add(reportEvery)
 	case len(troubles) == 0 && p.relay.backoff.Unavailable(): // traffic is not worth another connect
 		return
-	case !reflect.DeepEqual(report.Backlogs, p.said.Backlogs):
-	case report.Timers != p.said.Timers || report.TimerError != p.said.TimerError:
-	case slices.Equal(report.Traffic, p.said.Traffic) && tooSoonToRepeat:
+	case !reflect.DeepEqual(report.Backlogs, p.warned.Backlogs):
+	case report.Timers != p.warned.Timers || report.TimerError != p.warned.TimerError:
+	case slices.Equal(report.Traffic, p.warned.Traffic) && tooSoonToRepeat:
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.relay.config.Lease/3)
@@ -189,13 +189,13 @@ func (p *reporter) report(ctx context.Context, sending map[string]string) {
 				"fix", incident.CheckDatabase(p.relay.config.Command))
 			p.noted = true
 		}
-		p.said = Report{}
+		p.warned = Report{}
 		p.next = now.Add(reportEvery)
 		return
 	}
 	p.fails = 0
 	p.noted = false
-	p.said = report
+	p.warned = report
 }
 
 // sameTrouble reports whether a and b describe the same series of errors. It ignores the fields that change with every

@@ -8,8 +8,8 @@ import (
 
 func (r *Relay) stopping() bool { return r.run.Err() != nil }
 
-// cutAt returns when a stop that has begun cancels the running calls.
-func (r *Relay) cutAt() time.Time { return r.stoppedAt().Add(r.drain - recordingTime(r.drain)) }
+// cutOffAt returns when a stop that has begun cancels the running calls.
+func (r *Relay) cutOffAt() time.Time { return r.stoppedAt().Add(r.drain - recordingTime(r.drain)) }
 
 // watchStop limits the duration of a stop. It ends running Publish calls early enough to
 // leave time for recording their results.
@@ -24,8 +24,8 @@ func (r *Relay) watchStop(ctx context.Context, finished <-chan struct{}, cutPubl
 		wait time.Duration
 		then func()
 	}{
-		{time.Until(r.cutAt()), func() { r.endDrain(cutPublishing) }},
-		{rest / 5, func() { close(r.overdue) }},
+		{time.Until(r.cutOffAt()), func() { r.cutOffCalls(cutPublishing) }},
+		{rest / 5, func() { close(r.stopsWaiting) }},
 		{rest - rest/5, cutRecording},
 	} {
 		timer := time.NewTimer(step.wait)
@@ -42,8 +42,8 @@ func (r *Relay) watchStop(ctx context.Context, finished <-chan struct{}, cutPubl
 // recordingTime returns the end of a drain that is reserved for recording outcomes.
 func recordingTime(drain time.Duration) time.Duration { return min(drain/2, 5*time.Second) }
 
-// endDrain cancels the running calls, and logs the messages of handlers and webhooks.
-func (r *Relay) endDrain(cancel func()) {
+// cutOffCalls cancels the running calls, and logs the messages of handlers and webhooks.
+func (r *Relay) cutOffCalls(cancel func()) {
 	ids := map[*route][]string{}
 	for _, route := range r.running() {
 		ids[route] = route.idsInCalls()

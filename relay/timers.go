@@ -53,10 +53,10 @@ type timerLoop struct {
 	firer timers.Firer // set when the run begins; nil: the store keeps no timers
 
 	// Only one goroutine at a time fires, and uses these fields.
-	failures   int       // failed passes in a row
-	warned     bool      // a warning about the failed passes has been logged
-	denied     bool      // the last answer was timers.ErrDenied
-	brokenSaid time.Time // when a broken timer was last logged
+	failures     int       // failed passes in a row
+	warned       bool      // a warning about the failed passes has been logged
+	denied       bool      // the last answer was timers.ErrDenied
+	brokenLogged time.Time // when a broken timer was last logged
 
 	mu    sync.Mutex
 	stats TimerStats
@@ -213,10 +213,10 @@ func (l *timerLoop) failed(err error) {
 }
 
 func (l *timerLoop) logBroken(broken []timers.Timer) {
-	if len(broken) == 0 || time.Since(l.brokenSaid) < brokenEvery {
+	if len(broken) == 0 || time.Since(l.brokenLogged) < brokenEvery {
 		return
 	}
-	l.brokenSaid = time.Now()
+	l.brokenLogged = time.Now()
 	first := &broken[0]
 	config := &l.relay.config
 	config.Logger.Warn("some timers cannot be enqueued, and are tried again each minute; other timers are not affected",

@@ -42,7 +42,7 @@ func (r *route) countUnanswered(c *call) {
 
 // markUnanswered records that a message may have arrived although no answer came, and counts it once as a possible duplicate.
 func (r *route) markUnanswered(it *item) {
-	isFirst := it.noAnswer()
+	isFirst := it.markUnanswered()
 	if isFirst {
 		r.counters.duplicatesPossible.Add(1)
 	}

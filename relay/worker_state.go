@@ -215,7 +215,7 @@ func (w *worker) noteIfNoCalls() {
 func (w *worker) awaitNoCalls() {
 	select {
 	case <-w.noCalls:
-	case <-w.r.relay.overdue:
+	case <-w.r.relay.stopsWaiting:
 	}
 }
 
