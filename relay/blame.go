@@ -10,7 +10,10 @@ import (
 	"github.com/postrider/postrider/relay/internal/spill"
 )
 
-// causeOf says what an error of outbox.ClassUnavailable means.
+// A refusal is an error of outbox.ClassUnavailable. It spends no attempt, unless package health finds that the message is
+// at fault. That is possible only for an ambiguous error or a timeout, and only while other messages are accepted.
+
+// causeOf says what a refusal means. A timeout of a call that the relay has shortened is never the message's fault.
 func (c *call) causeOf(err error) health.Cause {
 	switch {
 	case outbox.IsAmbiguous(err) && outbox.IsUnsent(err):
@@ -23,75 +26,117 @@ func (c *call) causeOf(err error) health.Cause {
 	return health.CauseDestination
 }
 
+// timedOut reports whether no answer came in time, by the call's context or by the publisher's own timeout.
 func (c *call) timedOut(err error) bool { return c.timing.contextEnded() || outbox.IsTimeout(err) }
 
-// assignBlame deals with the messages of a call whose errors have outbox.ClassUnavailable.
+// assignBlame decides about the messages of a call whose errors have outbox.ClassUnavailable, and opens the breaker if
+// the destination is at fault. unavailable has their positions in the call. It returns the causes that the errors had.
 func (d *destination) assignBlame(c *call, unavailable []int, results []outbox.Result, now time.Time) (seen health.Causes) {
 	if len(unavailable) == 0 {
 		return seen
 	}
-	q, w := c.queue, c.queue.w
-	f := health.Refusal{At: now, Calls: d.r.calls.begun, Alone: len(c.items) == 1, OthersAnswered: d.health.Answers() != c.answers, OthersWaiting: d.hasOtherMessages(c), Down: d.isUnavailable()}
-	var again []*item
-	var down error
-	keys := map[string]bool{} // a key repeats in a call if the route keeps no order
+	w := c.queue.w
+	ofCall := health.Refusal{
+		At:             now,
+		Calls:          d.r.calls.begun,
+		Alone:          len(c.items) == 1,
+		OthersAnswered: d.health.Answers() != c.answers,
+		OthersWaiting:  d.hasOtherMessages(c),
+		Down:           d.isUnavailable(),
+	}
+	var again []*item                // these return to the front of their flows
+	var outage error                 // the last error that is blamed on the destination
+	refusedKeys := map[string]bool{} // a key repeats in a call if the route keeps no order
 	for _, i := range unavailable {
 		it, err := c.items[i], results[i].Err
-		sent, key := !outbox.IsUnsent(err), it.delivery.Message.Key
-		if c.timedOut(err) && sent && it.markUnanswered() {
-			d.r.counters.duplicatesPossible.Add(1)
+		if c.timedOut(err) && !outbox.IsUnsent(err) {
+			d.r.markUnanswered(it)
 		}
-		if f.Cause = c.causeOf(err); f.Cause == health.CauseUnprepared && keys[key] {
+		cause := c.causeOf(err)
+		key := it.delivery.Message.Key
+		if cause == health.CauseUnprepared && refusedKeys[key] {
 			again = append(again, it) // it has the error of the message before it
 			continue
 		}
-		keys[key], seen[f.Cause] = key != "", true
-		f.Tenant, f.Unsent = d.r.tenantOf(&it.delivery.Message), !sent
-		f.Demoted = it.isDemoted()
-		f.Denied = contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
+		refusedKeys[key] = key != ""
+		seen[cause] = true
+
+		f := d.describeRefusal(ofCall, it, cause, err)
 		if f.Denied {
 			d.r.errors.NoteDenied(d.name, err, now)
 		}
-		r := d.weighRefusal(w, it, f)
-		if r.Down {
-			down = err
-		} else if r.Step == health.StepPark || r.Step == health.StepAttempt {
+		decision := d.weighRefusal(w, it, f)
+		if decision.Down {
+			outage = err
+		} else if decision.Step == health.StepPark || decision.Step == health.StepAttempt {
 			d.logRejection(it, err, now)
 		}
-		switch {
-		case r.Step == health.StepAttempt:
+		switch decision.Step {
+		case health.StepAttempt:
 			w.retry(it, outbox.Retryable(err))
-		case r.Step == health.StepPark:
-			w.parkSuspect(it, q, err, r.Wait)
-		case r.Step == health.StepLater:
-			q.pushLater(it)
-		case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseTimeout && sent && (f.Alone || !f.Down):
-			q.pushSingle(it)
-		case c.probe != nil && (sent || c.flow == suspects):
-			q.pushSingle(it)
-		case c.probe != nil: // the destination has not seen it
-			q.push(it)
-		default:
-			again = append(again, it)
+		case health.StepPark:
+			w.parkSuspect(it, c.queue, err, decision.Wait)
+		case health.StepLater:
+			c.queue.pushLater(it)
+		case health.StepAgain:
+			switch {
+			case c.mustResendAlone(f):
+				c.queue.pushSingle(it)
+			case c.probe != nil: // the destination has not seen it, and other messages get the next probes
+				c.queue.push(it)
+			default:
+				again = append(again, it)
+			}
 		}
 	}
-	q.requeue(again)
-	if down != nil && (c.probe == nil || d.health.IsCurrent(c.probe) || seen[health.CauseDestination]) {
-		d.trip(down, seen[health.CauseDestination], now)
+	c.queue.requeue(again)
+
+	// A probe of an earlier outage opens the breaker again only if the destination itself says that it is unavailable.
+	isCertain := seen[health.CauseDestination]
+	isStaleProbe := c.probe != nil && !d.health.IsCurrent(c.probe)
+	if outage != nil && (isCertain || !isStaleProbe) {
+		d.trip(outage, isCertain, now)
 	}
 	return seen
 }
 
-// weighRefusal asks the evidence about a refusal. An error that a whole call has makes no suspect. One that
-// came before the message was sent never counts against it.
+// describeRefusal adds what concerns one message to what holds for all messages of its call.
+func (d *destination) describeRefusal(f health.Refusal, it *item, cause health.Cause, err error) health.Refusal {
+	f.Cause = cause
+	f.Tenant = d.r.tenantOf(&it.delivery.Message)
+	f.Unsent = outbox.IsUnsent(err)
+	f.Demoted = it.isDemoted()
+	// A user who has set MaxAttempts, even to its default, wants a 401 or 403 to count at once.
+	f.Denied = contract.IsDenied(err) && !d.r.relay.explicit.maxAttempts[d.r.Name]
+	return f
+}
+
+// mustResendAlone reports whether a refused message of the call gets a call of its own next, which can show its fault.
+func (c *call) mustResendAlone(f health.Refusal) bool {
+	switch {
+	case f.Cause == health.CauseAmbiguous:
+		return true
+	case f.Cause == health.CauseTimeout && !f.Unsent && (f.Alone || !f.Down): // a batch that times out in an outage stays together
+		return true
+	case c.probe != nil:
+		return !f.Unsent || c.flow == suspects
+	}
+	return false
+}
+
+// weighRefusal returns the decision about a refusal. If it says something about this very message, the message becomes a
+// suspect, and the destination's evidence decides.
 func (d *destination) weighRefusal(w *worker, it *item, f health.Refusal) health.Decision {
 	s := w.suspects[it.delivery.Seq]
-	switch {
-	case f.Cause == health.CauseAmbiguous, f.Cause == health.CauseUnprepared, f.Alone && !f.Unsent:
-	case s.WasParked(), f.Alone && (f.Cause == health.CauseDestination || !f.OthersAnswered): // an operator may want to discard it
+	isAboutMessage := f.Cause == health.CauseAmbiguous || f.Cause == health.CauseUnprepared || (f.Alone && !f.Unsent)
+	if !isAboutMessage {
+		// The whole call has failed, or the message was not sent. That never counts against it.
+		isOutage := f.Cause == health.CauseDestination || !f.OthersAnswered
+		mayBeParked := s.WasParked() || (f.Alone && isOutage) // so that an operator can discard it
+		if !mayBeParked {
+			return health.Decision{Step: health.StepAgain, Down: isOutage}
+		}
 		f.Cause = health.CauseDestination
-	default:
-		return health.Decision{Down: f.Cause == health.CauseDestination || !f.OthersAnswered}
 	}
 	if s == nil {
 		s = w.newSuspect(it.delivery)
@@ -102,7 +147,9 @@ func (d *destination) weighRefusal(w *worker, it *item, f health.Refusal) health
 
 // newSuspect returns the record for a message that this lease has not seen refused.
 func (w *worker) newSuspect(d *Delivery) *health.Suspect {
-	if !d.Parked || !d.Again && d.Place != PlaceKept || d.Place == PlaceNext || d.Retried {
+	// A message may have been refused before if it was parked, and not just scheduled. An operator's retry starts afresh.
+	wasParked := d.Parked && d.Place != PlaceNext && (d.Again || d.Place == PlaceKept)
+	if !wasParked || d.Retried {
 		return &health.Suspect{}
 	}
 	due := d.Message.CreatedAt
@@ -132,7 +179,8 @@ func (w *worker) parkSuspect(it *item, q *sendQueue, err error, wait time.Durati
 // forgetSuspect forgets the refusals of a message that will not come again.
 func (w *worker) forgetSuspect(o *Outcome) {
 	d := &o.Delivery
-	if w.suspects[d.Seq] == nil || o.State == outbox.StatePending || o.State == outbox.StateRetrying || o.State == outbox.StateBlocked {
+	comesAgain := o.State == outbox.StatePending || o.State == outbox.StateRetrying || o.State == outbox.StateBlocked
+	if comesAgain || w.suspects[d.Seq] == nil {
 		return
 	}
 	delete(w.suspects, d.Seq)

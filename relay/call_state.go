@@ -59,7 +59,7 @@ const (
 	callQueued callState = "queued"
 	// callRunning is a call that is in Publish, or about to be. Calls that are no handler's begin in this state.
 	callRunning callState = "running"
-	// callCutOff is a handler's call, or one that was left behind, that the end of the drain has overtaken. Its messages
+	// callCutOff is a handler's call, or one that was left behind, that a stop has cut off. Its messages
 	// have their outcomes already, so its result is ignored.
 	callCutOff callState = "cut off"
 	// callEnded is a call that no longer takes a slot. A handler that the relay has abandoned may still be running.
@@ -73,7 +73,7 @@ var callTransitions = map[callState][]callState{
 		callEnded,   // putBack: they may not
 	},
 	callRunning: {
-		callCutOff, // cutOffRows: the drain has ended, and the call has not succeeded
+		callCutOff, // cutOffRows: a stop has cut it off, and it has not succeeded
 		callEnded,  // endCall: Publish has returned or is abandoned. putBack: it was not called
 	},
 	callCutOff: {
@@ -98,9 +98,9 @@ const (
 	returnedInShortTime
 	// ranOutOfTime means that Route.PublishTimeout has passed. The message or the destination may be at fault.
 	ranOutOfTime
-	// cutShort means that the lease's end or the drain's end has ended a call to a broker. No message is at fault.
+	// cutShort means that the lease's end or the cut-off of a stop has ended a call to a broker. No message is at fault.
 	cutShort
-	// withdrawn means that the relay has cancelled a per-message call, for a cancelReason or at the drain's end. Neither
+	// withdrawn means that the relay has cancelled a per-message call, for a cancelReason or in a stop. Neither
 	// the message nor the destination is at fault.
 	withdrawn
 )
@@ -111,7 +111,7 @@ func (t callTiming) contextEnded() bool { return t == ranOutOfTime || t == cutSh
 // hadFullTime reports whether the relay gave the call all of Route.PublishTimeout.
 func (t callTiming) hadFullTime() bool { return t == returnedInTime || t == ranOutOfTime }
 
-// cancelReason says why the relay cancels a per-message call. The end of the drain needs none: it ends
+// cancelReason says why the relay cancels a per-message call. The cut-off of a stop needs none: it ends
 // Relay.publishing, from which the contexts of all calls derive.
 type cancelReason int8
 

@@ -111,7 +111,7 @@ func (c *call) newContext(msgs []outbox.Message, left time.Duration) (ctx contex
 }
 
 // newBoundedContext is for a call to a broker, which must end within the present lease. Only its deadline and the
-// drain's end cancel it.
+// cut-off of a stop end it: no pause, handover or discard does.
 func (c *call) newBoundedContext(left time.Duration) (ctx context.Context, end func()) {
 	r := c.queue.w.r
 	ctx, cancel := context.WithTimeout(r.relay.publishing, left)

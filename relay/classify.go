@@ -12,14 +12,15 @@ import (
 
 // Everything in this file needs the route's mutex.
 
-// classify decides what each result means for its message, and for the destination.
+// classify decides what each result means for its message, and for the destination. The error's class decides, even if
+// the call was cancelled or is overdue. A context's own error has outbox.ClassUnavailable.
 func (d *destination) classify(c *call, results []outbox.Result, now time.Time) {
 	r, q, w := d.r, c.queue, c.queue.w
 	if err := r.batchError(c, results); err != nil {
 		d.split(c, err)
 		return
 	}
-	probe := d.health.IsCurrent(c.probe)
+	isProbe := d.health.IsCurrent(c.probe) // of the present outage
 	var unavailable []int
 	first := 0
 	if c.run {
@@ -65,16 +66,21 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 		}
 	}
 	seen := d.assignBlame(c, unavailable, results, now)
-	if !seen[health.CauseDestination] && !probe && c.timing.hadFullTime() && !c.run {
+
+	// What follows concerns the destination.
+	hasRefusals := len(unavailable) > 0
+	if !seen[health.CauseDestination] && !isProbe && c.timing.hadFullTime() && !c.run {
 		d.adaptBatchSize(len(c.items), seen[health.CauseTimeout])
 	}
 	if c.flow.Class == schedule.Demoted && c.probe == nil {
-		d.demotedCallEnded(c, len(unavailable) > 0)
+		d.demotedCallEnded(c, hasRefusals)
 	}
+	// Any clear answer ends an outage that the destination has not confirmed. Only a probe ends the others.
+	disprovesOutage := d.health.Unconfirmed() && d.health.Answers() != c.answers
 	switch {
-	case len(unavailable) == 0 && (probe || d.health.Unconfirmed() && d.health.Answers() != c.answers):
+	case !hasRefusals && (isProbe || disprovesOutage):
 		d.recovered(c, now)
-	case probe:
+	case isProbe:
 		d.health.ProbeFailed(c.probe, health.Failure{Causes: seen, Unsent: outbox.IsUnsent(results[0].Err)}, now)
 		d.wakeForProbe(now)
 		d.sample(health.Newest, health.Random)

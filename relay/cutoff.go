@@ -7,16 +7,12 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// The end of a drain cuts the running calls off. A handler may ignore that, and run until its process exits. So its
-// messages are parked until a lease after the drain.
+// At its cut-off, a stop cancels the running calls; see stop.go. A handler may ignore that, and run until its process
+// exits. So its messages are parked until a lease after Config.Drain has passed, unless it returns promptly.
 
-const (
-	// promptReturn is the time within which a handler that honours its cancellation returns. One that ignores it is
-	// abandoned after a second, and its call then ends although it is still running.
-	promptReturn = 500 * time.Millisecond
-	// idsPerLine keeps a line of the log short enough for log collectors.
-	idsPerLine = 100
-)
+// promptReturn is the time within which a handler that honours its cancellation returns. One that ignores it is
+// abandoned after a second, and its call then ends although it is still running.
+const promptReturn = 500 * time.Millisecond
 
 // cutOffRunningCalls parks the messages of a handler's calls that have not returned.
 func (h *handover) cutOffRunningCalls() {
@@ -31,7 +27,7 @@ func (h *handover) cutOffRunningCalls() {
 	}
 }
 
-// cutOffRunningCalls does the same for left calls.
+// cutOffRunningCalls gives the left calls that have not returned their last results, which keep their messages parked.
 func (l *leftCalls) cutOffRunningCalls() {
 	r := l.w.r
 	r.mu.Lock()
@@ -49,7 +45,7 @@ func (r *Relay) cutOffWait() time.Duration {
 
 // The following methods need the route's mutex.
 
-// isCutOff reports whether the end of the drain has cancelled a handler's call that has not succeeded.
+// isCutOff reports whether the cut-off of a stop has cancelled a handler's call, which has returned outbox.ClassUnavailable.
 func (c *call) isCutOff(results []outbox.Result) bool {
 	w := c.queue.w
 	if w.r.can.handler == nil || c.timing != withdrawn || w.r.relay.publishing.Err() == nil {
@@ -87,7 +83,8 @@ func (w *worker) cutOffRows(c *call, wait time.Duration) []Outcome {
 	return rows
 }
 
-// isPastTimeout is false for a batch, whose timeout counts against no message.
+// isPastTimeout reports whether a handler's call with one message has outlasted its timeout. A batch's timeout counts
+// against no message.
 func (c *call) isPastTimeout() bool {
 	_, timedOut := c.reserved.late(time.Now())
 	return timedOut && len(c.items) == 1

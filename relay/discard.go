@@ -10,7 +10,7 @@ import (
 )
 
 // An operator can discard a parked message after the store has handed it out. The message may then
-// wait in flight for long: for a probe, a place, a rate, or an earlier message of its key. Receive
+// wait in flight for long: for a probe, a free call, a rate limit, or an earlier message of its key. Receive
 // does not hand out a message that is in flight, so the worker asks. Discarding a message that is not
 // parked revokes the lease instead; see succession.go.
 
@@ -33,7 +33,8 @@ func (d *discardWatch) run() {
 		case <-w.ctx.Done():
 		}
 		w.r.mu.Lock()
-		inherited, parked := w.succession.inheritedSeqs(), w.spill.InMemory()
+		inherited := w.succession.inheritedSeqs()
+		parked := w.spill.InMemory()
 		w.r.mu.Unlock()
 		if w.ctx.Err() != nil {
 			if w.usable() { // a stop must not report discarded messages as unsettled
@@ -85,7 +86,7 @@ func (d *discardWatch) find(ctx context.Context, seqs []int64) {
 	}
 }
 
-// drop ends the discarded messages that wait in an outlet. The others end when it is their turn.
+// drop ends the discarded messages that wait in a send queue. The others end when it is their turn.
 func (d *discardWatch) drop(found map[int64]string) {
 	w := d.w
 	w.r.mu.Lock()
@@ -109,7 +110,7 @@ func (w *worker) discarded(it *item) bool {
 	return discarded
 }
 
-// hasDiscarded reports whether that holds for a message of the call.
+// hasDiscarded reports whether the worker knows that an operator has discarded a parked message of the call.
 func (w *worker) hasDiscarded(c *call) bool { return slices.ContainsFunc(c.items, w.discarded) }
 
 // dropIfDiscarded parks a discarded message again, and returns false for any other. The store decides what

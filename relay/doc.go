@@ -40,3 +40,75 @@
 //   - Optional for a Store: [Sharer], [Cleaner], [Continuer], [Reporter] and [ReceiptKeeper].
 //   - Optional for a Lease: [Recaller], [DeathCounter] and [PassedCounter].
 package relay
+
+// The rest of this file is for maintainers. flow.go follows a message through the package. This is what happens around it.
+//
+// # Who owns what
+//
+//	Relay          one run, and its stop                           relay.go, stop.go
+//	 └ route       destinations, the memory budget, the lock       route.go
+//	    ├ shardRunner  the leases on one shard, one after another  shard.go
+//	    │   └ worker   one lease: receives, orders and settles     worker.go, worker_state.go
+//	    └ destination  one queue or URL: its turns and its health  destination.go, blame.go
+//	        └ call     one Publish, with messages of one worker    call_state.go
+//
+// # A lease
+//
+// A shardRunner takes a lease, runs a worker on it, and decides what follows. shardTransitions has the details.
+//
+//	waiting → acquiring → serving → waiting, backing off, acquiring again, or draining
+//
+// The worker goes through the states in worker.run:
+//
+//	new → serving → ending (waits for its calls) → flushing (last settle) → ended
+//
+// worker.endLease then decides how the lease ends:
+//
+//	released   in a stop, a pause or a handover     any relay may take the shard
+//	completed  a single run has sent what was due   the run does not take it again
+//	revoked    by a discard or an erasure           a successor inherits calls and results (succession.go)
+//	kept       for calls or results that go on      a successor inherits them
+//	lost       to an error or another relay         outcomes are forgotten, except for acknowledgements
+//
+// A successor in a shard that the relay gives up is draining: it starts no call, and only records what it has inherited.
+//
+// # A call
+//
+// callTransitions lists the changes of a call's state:
+//
+//	queued (only a handler's) → running → cut off (only in a stop) → ended
+//
+// A call to a broker has a batch, and its deadline is within the lease. Its worker always waits for it. A per-message call,
+// to a handler or a webhook, goes on for as long as a lease covers it: its worker's, a successor's, or, once it is left
+// behind in a handover, a lease on its own rows (handover.go). call.reasonToCancel decides when it must end:
+//
+//	event                   a running per-message call
+//	handover or resume      is left behind when it is 2 s old, and the shard is released
+//	stop                    is cancelled at the cut-off (stop.go), and left behind before if another relay wants the shard
+//	pause                   is cancelled after graceTime. The shard is released when the call has ended or is abandoned
+//	discard of its message  is cancelled, unless the message was parked, the call has a timeout, and its own worker covers it
+//	discard of another      goes on, under a successor if the lease is revoked
+//	error of the store      goes on under a successor, but is cancelled shortly before its last lease ends
+//	Route.PublishTimeout    has its context ended. If it does not return, its attempt is recorded (handler_overdue.go)
+//
+// A cancelled call still keeps its key waiting until it returns, or until call.await abandons it.
+//
+// route.endCall then decides about the messages. A success is recorded as sent, even after a discard. A permanent or retryable
+// error spends an attempt, even after a cancellation. Only outbox.ClassUnavailable depends on the circumstances:
+//
+//	the relay cancelled a per-message call  parked, usually without an attempt (withdraw, cutoff.go)
+//	ambiguous, or a timeout                 an attempt only after strikes, which need other successes (blame.go)
+//	otherwise                               the destination is unavailable, and no attempt is spent
+//
+// An error of a handler's batch counts against no message: the batch is split (handler_batch.go). unsettled.go says which
+// messages make Run return an UnsettledError, and invariants.go what the tests check of all this.
+//
+// # Locks
+//
+// route.mu guards what messages wait for: their keys, send queues and destinations, and the running calls. A function that
+// needs it says "The caller holds route.mu". Small types without I/O, such as keyOrder, item and callClock, rely on their
+// owner's lock. Nobody waits for a store, a broker or a channel while holding route.mu.
+//
+// ledger, failedLog, shardFailures, share, pacing.RateLimit, and the types of the packages budget, incident, yield and
+// admission have a mutex of their own. It may be taken while holding route.mu, never the other way round.
+// incident.OutageLog takes that of share while it holds its own, and shardFailures takes that of incident.StallLog.

@@ -12,7 +12,7 @@ import (
 // still succeed. Two rules keep such calls from stopping the route:
 //
 //   - The attempt is recorded while the call runs, so it counts if the process ends first. The call's own
-//     outcome replaces that record.
+//     result replaces that record, and is classified as usual. So a late timeout may spend no attempt after all.
 //   - Once all slots have been overdue for a lease, their calls are abandoned, and new calls take the slots.
 
 // overduePerSlot bounds the running calls of a handler, abandoned ones included, in multiples of Route.Concurrency.
@@ -26,7 +26,8 @@ type overdueState struct {
 	replaced bool          // another call may have its slot
 }
 
-// reviewOverdue applies both rules. It returns how many slots it has freed.
+// reviewOverdue records the attempts of calls that have outlasted their timeout. If all slots have been overdue for a lease,
+// it gives them to new calls. It returns how many slots it has freed.
 func (r *route) reviewOverdue(now time.Time) (freed int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,7 +68,8 @@ func (r *route) reviewOverdue(now time.Time) (freed int) {
 
 // The following methods need the route's mutex.
 
-// recordOverdue records the attempt of a call once. That of a batch counts against no message.
+// recordOverdue records the attempt of a call that has outlasted its timeout, once. The message counts as retrying, even in
+// its last attempt, and its followers are parked. A batch's timeout counts against no message.
 func (c *call) recordOverdue() {
 	w := c.queue.w
 	if c.overdue.recorded != nil || len(c.items) > 1 || w.isEnding() {

@@ -22,13 +22,17 @@ type overrun struct {
 	attempt int
 }
 
-// chargeOverrun spends an attempt and returns true if the cancelled call is an overrun. The caller holds
-// the route's mutex.
+// chargeOverrun spends an attempt and returns true if the withdrawn call is an overrun.
 func (c *call) chargeOverrun(err error) bool {
 	w := c.queue.w
-	var unavailableStore interface{ Probe(context.Context) error } // someone else has the lock
-	if w.r.pool.Connections != 1 || c.cancelledFor != leaseLapsed && !w.leaseBroken || time.Since(c.began) < w.r.relay.config.Lease/3 ||
-		errors.As(err, &unavailableStore) {
+	blocksRenewals := w.r.pool.Connections == 1
+	leaseHasFailed := c.cancelledFor == leaseLapsed || w.leaseBroken
+	spansRenewal := time.Since(c.began) >= w.r.relay.config.Lease/3
+	if !blocksRenewals || !leaseHasFailed || !spansRenewal {
+		return false
+	}
+	var unavailableStore interface{ Probe(context.Context) error }
+	if errors.As(err, &unavailableStore) { // someone else has the lock
 		return false
 	}
 	it := c.items[0]

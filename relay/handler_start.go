@@ -8,11 +8,11 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// In a backlog, the oldest message is always about to expire, so a route could refuse every call. After a few refusals
+// In a backlog, the oldest message is always about to expire, so a route could deny every start. After a few denials
 // in a row, it therefore lets handlers start late, until one is on time again or the series has paused.
 const (
-	maxRefusalsInARow = 3
-	expirySeriesGap   = time.Minute
+	maxDenialsInARow = 3
+	expirySeriesGap  = time.Minute
 )
 
 // expiredCalls is a series of calls in whose wait a message has expired.
@@ -21,8 +21,8 @@ type expiredCalls struct {
 	last  time.Time
 }
 
-// add extends the series, and reports whether the call must be refused.
-func (e *expiredCalls) add(c *call, now time.Time) (refuse bool) {
+// add extends the series, and reports whether the start must be denied.
+func (e *expiredCalls) add(c *call, now time.Time) (deny bool) {
 	if c.began.Sub(e.last) > expirySeriesGap {
 		e.count = 0
 	}
@@ -30,28 +30,36 @@ func (e *expiredCalls) add(c *call, now time.Time) (refuse bool) {
 		e.count++
 		e.last = now
 	}
-	return e.count <= maxRefusalsInARow
+	return e.count <= maxDenialsInARow
 }
 
-// checkStart implements contract.CheckStart. A refusal is final, whatever a middleware makes of the error.
+// checkStart implements contract.CheckStart: it decides whether a handler that has waited may still start. A denial is
+// final, whatever a middleware makes of the error.
 func (c *call) checkStart() error {
-	w := c.queue.w
-	r := w.r
+	r := c.queue.w.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := time.Now()
-	switch {
-	case c.startDenied || !c.holder().vouchesFor(c, now):
-	case now.Sub(c.began) < contract.PromptStart: // the check of waitToStart stands
-		return nil
-	case !c.hasExpired(now):
-		r.expiredCalls = expiredCalls{}
-		return nil
-	case !r.expiredCalls.add(c, now):
+	if !c.startDenied && c.mayStart(time.Now()) {
 		return nil
 	}
 	c.startDenied = true
 	return outbox.Unsent(outbox.Unavailable(contract.ErrUnstarted))
+}
+
+// mayStart reports whether the call's messages are still to be handled. It updates the route's series of expired calls.
+func (c *call) mayStart(now time.Time) bool {
+	r := c.queue.w.r
+	switch {
+	case !c.holder().vouchesFor(c, now):
+		return false
+	case now.Sub(c.began) < contract.PromptStart: // the check of waitToStart stands
+		return true
+	case !c.hasExpired(now):
+		r.expiredCalls = expiredCalls{}
+		return true
+	}
+	deny := r.expiredCalls.add(c, now)
+	return !deny
 }
 
 // vouchesFor reports whether the worker has read all messages of the call as pending, and still has its lease. An erasure

@@ -15,6 +15,8 @@ import (
 // A worker that gives its shard up starts no call, and waits for the short ones. If the shard is wanted, it then
 // leaves the others behind: it parks their messages with a marker, due one lease later, and releases the shard.
 // leftcalls.go continues from there.
+//
+// A paused route's shard is not wanted, so its worker keeps it until the calls have ended, or the route is resumed.
 
 // handoverTick is how often an ending worker looks at its calls.
 const handoverTick = 100 * time.Millisecond
@@ -58,6 +60,7 @@ func (h *handover) awaitCalls(settled <-chan struct{}) {
 	}
 }
 
+// warnOfLateHandover logs that a wanted shard has waited for its calls for a whole lease.
 func (h *handover) warnOfLateHandover() {
 	w := h.w
 	w.r.mu.Lock()
@@ -187,7 +190,7 @@ func (h *handover) undoParking() error {
 	return nil
 }
 
-// noteDraining acts on a look at the roster during a stop.
+// noteDraining notes from a heartbeat during a stop whether another relay can take the route's shards.
 func (r *route) noteDraining(members []Member) {
 	othersServe := slices.ContainsFunc(members, func(m Member) bool {
 		return slices.Contains(m.Routes, r.Name) || r.relay.hasReported(m.Owner, continuesKey(r.Name))
@@ -236,6 +239,7 @@ func (h *handover) mayLeaveCalls() bool {
 	return w.succession.hasReceivedInherited()
 }
 
+// hasShortCall reports whether a running call is so young that the worker still waits for it.
 func (h *handover) hasShortCall() bool {
 	isShort := func(c *call) bool { return time.Since(c.began) < h.w.r.relay.shortCall() }
 	return slices.ContainsFunc(h.w.succession.runningCalls(), isShort)

@@ -96,7 +96,7 @@ func (c *call) checkInvariants() error {
 	case c.state == callQueued && r.can.handler == nil:
 		return errors.New("it is queued, but is no handler's")
 	case c.state == callCutOff && r.relay.publishing.Err() == nil:
-		return errors.New("it is cut off before the drain's end")
+		return errors.New("it is cut off before the cut-off of a stop")
 	case c.state == callQueued && c.left != nil:
 		return errors.New("it was left behind before it began")
 	case c.left != nil && !r.rules.perMessage:

@@ -61,7 +61,7 @@ func newKeyOrder(hold bool, closedKeys map[string]int) keyOrder {
 	return o
 }
 
-// enter comes first for each item.
+// enter initializes the item's turn from its place in the store. Call it before any other method gets the item.
 func (o *keyOrder) enter(it *item) {
 	place := it.delivery.Place
 	it.turn = turn{counted: it.key != "" && place == PlaceKept, free: place == PlaceNone}
@@ -166,7 +166,8 @@ func (o *keyOrder) reopen(it *item) {
 		return
 	}
 	c.again.remove(it.delivery.Seq)
-	if c.parked--; c.parked <= 0 {
+	c.parked--
+	if c.parked <= 0 {
 		delete(o.closed, it.key)
 	}
 }
@@ -257,7 +258,7 @@ func (it *item) runningLength() int {
 }
 
 // returning contains the messages of a key that this worker has already had in flight and that
-// will come again. One of them was refused. The others were behind it, and the store handed
+// will come again. One of them was not sent. The others were behind it, and the store handed
 // them out before it learned of that. No message of the key that arrived later may pass
 // them. The message that arrived first is at the front.
 type returning []waiting
@@ -266,7 +267,7 @@ type returning []waiting
 type waiting struct {
 	seq, arrival int64
 	// waited means that the message came again and had to wait, after the last time that
-	// any message was refused or an earlier one was blocked. Outcomes commit in order. So if it
+	// any message ended unsent or an earlier one was blocked. Outcomes commit in order. So if it
 	// comes once more, the store has no earlier message of the key left.
 	waited bool
 }
@@ -287,7 +288,7 @@ func (l *returning) mustWait(d *Delivery) bool {
 	return true
 }
 
-// addUnsent puts a refused message into the list. The others wait for it.
+// addUnsent puts a message that was not sent into the list. The others wait for it.
 func (l *returning) addUnsent(d *Delivery) {
 	l.remove(d.Seq)
 	for i := range *l {
@@ -310,10 +311,12 @@ func (l *returning) remove(seq int64) {
 	}
 }
 
+// index returns the position of a message in the list, or -1.
 func (l returning) index(seq int64) int {
 	return slices.IndexFunc(l, func(w waiting) bool { return w.seq == seq })
 }
 
+// insert adds a message at the position of its arrival.
 func (l *returning) insert(w waiting) {
 	i, _ := slices.BinarySearchFunc(*l, w, func(a, b waiting) int { return cmp.Compare(a.arrival, b.arrival) })
 	for later := i; later < len(*l); later++ { // the store may hand them out before it has this one back

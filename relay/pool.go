@@ -17,8 +17,8 @@ type handlerPool struct {
 	reserve   func(context.Context) (release func(), err error) // shared with other relays of the process; may be nil
 	routes    []string                                          // of this relay that use the pool
 
-	fixedSlots bool       // see contract.Inbox
-	extraCalls func() int // likewise; may be nil
+	fixedSlots bool       // see contract.Inbox.FixedSlots
+	extraCalls func() int // see contract.Inbox.ExtraCalls; may be nil
 }
 
 // reservation is what a handler's call holds until the handler returns. The zero value is none.
@@ -30,7 +30,8 @@ type reservation struct {
 // sharePools gives the routes whose handlers use the same pool one gate, also with other relays of the
 // process. This relay's routes whose pool is unknown share another. Call leave when the routes have ended.
 func sharePools(routes []*route, lease time.Duration) (leave func()) {
-	users, unknownPool := map[any][]string{}, any(new(int))
+	users := map[any][]string{}
+	unknownPool := any(new(int))
 	var leaves []func()
 	for _, r := range routes {
 		inbox, isHandler := r.can.inbox()
@@ -45,7 +46,8 @@ func sharePools(routes []*route, lease time.Duration) (leave func()) {
 			p.HandlerPool = inbox.Pool()
 		}
 		handler, leave := admission.Join(cmp.Or(p.ID, unknownPool), p.Handlers, lease, r.Concurrency)
-		p.admission, leaves = handler, append(leaves, leave)
+		p.admission = handler
+		leaves = append(leaves, leave)
 		users[p.ID] = append(users[p.ID], r.Name)
 	}
 	for _, r := range routes {
@@ -100,7 +102,7 @@ func (res reservation) cancelled() {
 	}
 }
 
-// late is admission.Ticket.Late.
+// late returns for how long the handler should have returned, and whether that is because of its timeout.
 func (res reservation) late(now time.Time) (by time.Duration, timedOut bool) {
 	if res.ticket == nil {
 		return 0, false
@@ -116,6 +118,7 @@ func (res reservation) abandoned() {
 	}
 }
 
+// end frees the connection and the place at the gate.
 func (res reservation) end() {
 	if res.release != nil {
 		res.release()

@@ -129,7 +129,7 @@ func (s *settler) collect(moment *time.Timer) bool {
 // there are none.
 func (s *settler) settle(renew bool) (settled bool, err error) {
 	w, r := s.w, s.w.r
-	if !w.usable() || w.ledger.empty() && !renew {
+	if !w.usable() || (w.ledger.empty() && !renew) {
 		return false, nil
 	}
 	e := w.ledger.take()

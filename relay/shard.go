@@ -48,7 +48,7 @@ var shardTransitions = map[shardState][]shardState{
 	},
 	shardDraining: {
 		shardDraining,   // the successor needs a successor, too
-		shardWaiting,    // leaseReleased, or there is no new lease, or the drain has ended
+		shardWaiting,    // leaseReleased, or there is no new lease, or a stop has reached its cut-off
 		shardBackingOff, // leaseLost
 	},
 	shardBackingOff: {

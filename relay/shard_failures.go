@@ -45,7 +45,7 @@ func newHeldLog(log *slog.Logger, command func(string) string) *incident.StallLo
 	})
 }
 
-// shardFailures knows the shards of a route that stand still because of the store, for Stats,
+// shardFailures knows the shards of a route that are stalled because of the store, for Stats,
 // for the report in the store and for the log. It is safe for concurrent use. Its mutex may
 // be taken while holding the route's.
 type shardFailures struct {
@@ -63,7 +63,7 @@ func (f *shardFailures) add(shard int, text string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
-	said := f.counters.noteError(err, now)
+	description := f.counters.noteError(err, now)
 	failure, ok := f.byShard[shard]
 	if !ok {
 		failure = ShardFailure{Shard: shard, Since: now}
@@ -74,12 +74,12 @@ func (f *shardFailures) add(shard int, text string, err error) {
 		f.relay.failing.Stalled(at, text, err)
 	} else {
 		f.relay.failing.Exclude(at)
-		if failure.Error != said || now.Sub(failure.loggedAt) >= incident.RemindEvery {
-			f.log.Warn(text, "shard", shard, "error", said, "fix", "to see the steps, run "+f.relay.config.Command("status"))
+		if failure.Error != description || now.Sub(failure.loggedAt) >= incident.RemindEvery {
+			f.log.Warn(text, "shard", shard, "error", description, "fix", "to see the steps, run "+f.relay.config.Command("status"))
 			failure.loggedAt = now
 		}
 	}
-	failure.Error, failure.last = said, now
+	failure.Error, failure.last = description, now
 	_, failure.recording = errors.AsType[recordingError](err)
 	failure.count++
 	if f.byShard == nil {

@@ -6,6 +6,20 @@ import (
 	"time"
 )
 
+// A stop has these steps. It ends as soon as all workers and left calls have ended, which is usually in the first.
+//
+//	when                      what ends             effect
+//	at once                   Relay.run             workers start no call, and wait for the running ones
+//	the cut-off (cutOffAt)    Relay.publishing      running calls are cancelled
+//	a fifth of the rest later Relay.stopsWaiting    nobody waits for calls any more, and their messages are parked
+//	after Config.Drain        Relay.recording       requests to the store are cancelled
+//
+// With the default lease and a handler, Config.Drain is 12.5 s. These steps then come at 0, 7.5, 8.5 and 12.5 s.
+
+// idsPerLine keeps a line of the log short enough for log collectors.
+const idsPerLine = 100
+
+// stopping reports whether a stop has begun.
 func (r *Relay) stopping() bool { return r.run.Err() != nil }
 
 // cutOffAt returns when a stop that has begun cancels the running calls.
@@ -39,7 +53,7 @@ func (r *Relay) watchStop(ctx context.Context, finished <-chan struct{}, cutPubl
 	}
 }
 
-// recordingTime returns the end of a drain that is reserved for recording outcomes.
+// recordingTime returns how much of a drain is left after the cut-off, for recording outcomes.
 func recordingTime(drain time.Duration) time.Duration { return min(drain/2, 5*time.Second) }
 
 // cutOffCalls cancels the running calls, and logs the messages of handlers and webhooks.
@@ -57,6 +71,7 @@ func (r *Relay) cutOffCalls(cancel func()) {
 	}
 }
 
+// idsInCalls returns the ids of the messages in running per-message calls.
 func (r *route) idsInCalls() (ids []string) {
 	if !r.rules.perMessage {
 		return nil

@@ -8,6 +8,9 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
+// A lease can settle only what it has received. So a successor applies an inherited result, or waits for an inherited
+// call, when the store hands it the message again.
+
 // continueInherited corrects a delivery whose call the worker has inherited. Its attempt is not over, even if it is
 // recorded, and a message does not expire during its call.
 func (s *succession) continueInherited(d *Delivery) {
@@ -42,12 +45,12 @@ func (s *succession) applyInherited(it *item) bool {
 		w.follow(it)
 		return true
 	}
-	o, refused := s.failures[attemptOf(d)]
-	if refused {
+	o, hasFailed := s.failures[attemptOf(d)]
+	if hasFailed {
 		delete(s.failures, attemptOf(d))
 		w.recordUnsent(it, o)
 	}
-	return refused || s.draining
+	return hasFailed || s.draining
 }
 
 // isInherited reports whether an earlier lease has passed on a call or a result for the message.
@@ -60,8 +63,8 @@ func (s *succession) isInherited(d *Delivery) bool {
 			return true
 		}
 	}
-	_, refused := s.failures[attemptOf(d)]
-	return refused || s.w.ledger.hasAcknowledged(d)
+	_, hasFailed := s.failures[attemptOf(d)]
+	return hasFailed || s.w.ledger.hasAcknowledged(d)
 }
 
 // hasInheritedCall reports whether an inherited call has the same message or key.
@@ -79,9 +82,9 @@ func (s *succession) hasInheritedResults() bool {
 	if !s.isSuccessor {
 		return false
 	}
-	// A refusal is never applied if an operator has changed its message, or if it was committed after all.
-	hasRecentRefusal := len(s.failures) > 0 && s.expectsInherited()
-	return hasRecentRefusal || len(s.w.ledger.acknowledgedSeqs()) > 0
+	// A failure is never applied if an operator has changed its message, or if it was committed after all.
+	hasRecentFailure := len(s.failures) > 0 && s.expectsInherited()
+	return hasRecentFailure || len(s.w.ledger.acknowledgedSeqs()) > 0
 }
 
 // noteRead records how far the lease has read.

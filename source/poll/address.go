@@ -27,8 +27,8 @@ func (s *Store) SetupWarning() string {
 	if _, resettable := s.cfg.Pool.(contract.ResettablePool); configured && resettable {
 		return ""
 	}
-	return fmt.Sprintf("after a failover the relay may stay connected to the former primary: "+
-		"give its pool (%T) the methods Config and Reset of *pgxpool.Pool", s.cfg.Pool)
+	return contract.FormatSetupWarning("after a failover the relay may stay connected to the former primary",
+		fmt.Sprintf("give its pool (%T) the methods Config and Reset of *pgxpool.Pool", s.cfg.Pool))
 }
 
 // followAddress makes the pool follow an address that has moved. A proxy or DNS may lead new
