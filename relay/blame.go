@@ -31,6 +31,7 @@ func (c *call) timedOut(err error) bool { return c.timing.contextEnded() || outb
 
 // assignBlame decides about the messages of a call whose errors have outbox.ClassUnavailable, and opens the breaker if
 // the destination is at fault. unavailable has their positions in the call. It returns the causes that the errors had.
+// Requires route.mu.
 func (d *destination) assignBlame(c *call, unavailable []int, results []outbox.Result, now time.Time) (seen health.Causes) {
 	if len(unavailable) == 0 {
 		return seen
@@ -100,7 +101,7 @@ func (d *destination) assignBlame(c *call, unavailable []int, results []outbox.R
 	return seen
 }
 
-// describeRefusal adds what concerns one message to what holds for all messages of its call.
+// describeRefusal adds what concerns one message to what holds for all messages of its call. Requires route.mu.
 func (d *destination) describeRefusal(f health.Refusal, it *item, cause health.Cause, err error) health.Refusal {
 	f.Cause = cause
 	f.Tenant = d.r.tenantOf(&it.delivery.Message)
@@ -125,7 +126,7 @@ func (c *call) mustResendAlone(f health.Refusal) bool {
 }
 
 // weighRefusal returns the decision about a refusal. If it says something about this very message, the message becomes a
-// suspect, and the destination's evidence decides.
+// suspect, and the destination's evidence decides. Requires route.mu.
 func (d *destination) weighRefusal(w *worker, it *item, f health.Refusal) health.Decision {
 	s := w.suspects[it.delivery.Seq]
 	isAboutMessage := f.Cause == health.CauseAmbiguous || f.Cause == health.CauseUnprepared || (f.Alone && !f.Unsent)
@@ -159,7 +160,7 @@ func (w *worker) newSuspect(d *Delivery) *health.Suspect {
 	return health.Inherit(due, d.Again && w.r.relay.once != nil)
 }
 
-// hasOtherMessages reports whether messages that are no suspects wait, or are in another call than c.
+// hasOtherMessages reports whether messages that are no suspects wait, or are in another call than c. Requires route.mu.
 func (d *destination) hasOtherMessages(c *call) bool {
 	for _, b := range d.calls {
 		if b != c && b.flow != suspects {
@@ -170,13 +171,13 @@ func (d *destination) hasOtherMessages(c *call) bool {
 }
 
 // parkSuspect parks a message as pending. An operator can now discard or retry it. The more suspects
-// there are, the longer each one waits.
+// there are, the longer each one waits. Requires route.mu.
 func (w *worker) parkSuspect(it *item, q *sendQueue, err error, wait time.Duration) {
 	wait = max(wait, spill.Wait(len(w.suspects), false))
 	w.parkFor(it, q.reason(spill.Refusal, spill.AnyFlow), describe(err), backoff.Jittered(wait))
 }
 
-// forgetSuspect forgets the refusals of a message that will not come again.
+// forgetSuspect forgets the refusals of a message that will not come again. Requires route.mu.
 func (w *worker) forgetSuspect(o *Outcome) {
 	d := &o.Delivery
 	comesAgain := o.State == outbox.StatePending || o.State == outbox.StateRetrying || o.State == outbox.StateBlocked

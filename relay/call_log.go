@@ -12,7 +12,7 @@ import (
 // longCall is the time after which a call that is still running is logged.
 const longCall = time.Minute
 
-// callWarnings counts a route's warnings about running calls. The route's mutex guards it.
+// callWarnings counts a route's warnings about running calls. route.mu guards it.
 type callWarnings struct {
 	since time.Time
 	count int

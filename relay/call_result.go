@@ -38,7 +38,7 @@ func (r *route) endCall(c *call, results []outbox.Result) {
 	w.dispatch()
 }
 
-// callEnded notes that the messages of the call are no longer being published.
+// callEnded notes that the messages of the call are no longer being published. Requires route.mu.
 func (r *route) callEnded(c *call) {
 	if c.left != nil {
 		c.left.end(c, c.queue.w.ledger.take().outcomes) // the settler has ended, so these are the call's
@@ -64,7 +64,7 @@ func (r *route) putBack(c *call) {
 
 // withdraw ends the message of a call that the relay has cancelled, and that has returned outbox.ClassUnavailable. This
 // says nothing about the message or the destination. So the message is usually parked as pending, where an operator can
-// see and discard it, and spends no attempt.
+// see and discard it, and spends no attempt. Requires route.mu.
 func (d *destination) withdraw(c *call, err error) {
 	w := c.queue.w
 	it := c.items[0]

@@ -6,7 +6,7 @@ import (
 )
 
 // takeCall returns the next call, or nil if nothing may be published now. The destinations
-// take turns.
+// take turns. Requires route.mu.
 func (r *route) takeCall(now time.Time) *call {
 	if !r.mayBeginCall() {
 		return nil
@@ -21,7 +21,7 @@ func (r *route) takeCall(now time.Time) *call {
 	return nil
 }
 
-// newCall begins a call with messages that were taken out of a send queue.
+// newCall begins a call with messages that were taken out of a send queue. Requires route.mu.
 func (r *route) newCall(q *sendQueue, b batch, now time.Time) *call {
 	c := &call{batch: b, queue: q, state: callRunning, began: now, credit: r.rateCredit.Take(len(b.items), now)}
 	if r.pool.admission != nil {
@@ -79,7 +79,7 @@ func (r *route) waitToStart(c *call) bool {
 	return true
 }
 
-// hasExpired reports whether a message of the call has expired.
+// hasExpired reports whether a message of the call has expired. Requires route.mu.
 func (c *call) hasExpired(now time.Time) bool {
 	w := c.queue.w
 	return slices.ContainsFunc(c.items, func(it *item) bool { return w.expired(it, now) })
@@ -99,5 +99,5 @@ func (r *route) waitForRate(c *call) bool {
 	return allowed
 }
 
-// addRunnable gives a destination its turn when the others have had theirs.
+// addRunnable gives a destination its turn when the others have had theirs. Requires route.mu.
 func (r *route) addRunnable(d *destination) { r.runnable.Push(d) }

@@ -81,7 +81,7 @@ var callTransitions = map[callState][]callState{
 	},
 }
 
-// moveTo changes the state of the call.
+// moveTo changes the state of the call. Requires route.mu.
 func (c *call) moveTo(next callState) {
 	c.queue.w.r.check(func() error { return checkTransition("call", callTransitions, c.state, next) })
 	c.state = next
@@ -125,7 +125,7 @@ const (
 	messageGone
 )
 
-// reasonToCancel decides whether a per-message call must be cancelled now.
+// reasonToCancel decides whether a per-message call must be cancelled now. Requires route.mu.
 func (c *call) reasonToCancel(now time.Time) cancelReason {
 	w := c.queue.w
 	clock := c.clock()

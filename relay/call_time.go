@@ -56,7 +56,7 @@ func (r *route) graceTime() time.Duration {
 }
 
 // limitCallsWhilePaused gives the clock's calls graceTime from when it first sees the route paused. Once the route is not
-// paused, it removes any limit. A stop does not extend a limit.
+// paused, it removes any limit. A stop does not extend a limit. Requires route.mu.
 func (r *route) limitCallsWhilePaused(clock *callClock) {
 	_, paused := r.share.state()
 	switch {
@@ -201,7 +201,7 @@ func (c *call) watch(ctx context.Context, msgs []outbox.Message, cancel func(), 
 	return watch
 }
 
-// clock returns the clock of the lease that covers the call. The caller holds the route's mutex.
+// clock returns the clock of the lease that covers the call. Requires route.mu.
 func (c *call) clock() *callClock {
 	if c.left != nil {
 		return &c.left.clock

@@ -10,10 +10,8 @@ import (
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
-// Everything in this file needs the route's mutex.
-
 // classify decides what each result means for its message, and for the destination. The error's class decides, even if
-// the call was cancelled or is overdue. A context's own error has outbox.ClassUnavailable.
+// the call was cancelled or is overdue. A context's own error has outbox.ClassUnavailable. Requires route.mu.
 func (d *destination) classify(c *call, results []outbox.Result, now time.Time) {
 	r, q, w := d.r, c.queue, c.queue.w
 	if err := r.batchError(c, results); err != nil {
@@ -88,7 +86,7 @@ func (d *destination) classify(c *call, results []outbox.Result, now time.Time) 
 }
 
 // logRejection logs an error that no other line reports: outages, failed messages and the errors of
-// handlers have their own.
+// handlers have their own. Requires route.mu.
 func (d *destination) logRejection(it *item, err error, now time.Time) {
 	retryable := outbox.ClassOf(err) != outbox.ClassUnavailable
 	lastAttempt := it.delivery.Attempts+1 >= d.r.Retry.MaxAttempts
@@ -98,7 +96,7 @@ func (d *destination) logRejection(it *item, err error, now time.Time) {
 	d.r.outages.Rejected(d.name, it.delivery.Message.ID, err, now)
 }
 
-// accepted notes that a message of the call got through.
+// accepted notes that a message of the call got through. Requires route.mu.
 func (d *destination) accepted(c *call, it *item, now time.Time) {
 	s := c.queue.w.suspects[it.delivery.Seq]
 	d.r.rejected = 0

@@ -43,9 +43,8 @@ func (r *Relay) cutOffWait() time.Duration {
 	return max(time.Until(r.stoppedAt().Add(r.drain)), 0) + r.config.Lease
 }
 
-// The following methods need the route's mutex.
-
 // isCutOff reports whether the cut-off of a stop has cancelled a handler's call, which has returned outbox.ClassUnavailable.
+// Requires route.mu.
 func (c *call) isCutOff(results []outbox.Result) bool {
 	w := c.queue.w
 	if w.r.can.handler == nil || c.timing != withdrawn || w.r.relay.publishing.Err() == nil {
@@ -55,7 +54,7 @@ func (c *call) isCutOff(results []outbox.Result) bool {
 	return err != nil && !outbox.IsUnsent(err) && outbox.ClassOf(err) == outbox.ClassUnavailable && !w.hasDiscarded(c)
 }
 
-// endCutOff ends a call that has returned after it was cut off.
+// endCutOff ends a call that has returned after it was cut off. Requires route.mu.
 func (c *call) endCutOff() {
 	w := c.queue.w
 	if c.state != callCutOff {
@@ -71,7 +70,7 @@ func (c *call) endCutOff() {
 }
 
 // cutOffRows returns the final outcomes of a call's messages. A call that has outlasted its timeout spends an
-// attempt. Otherwise it would hang again after each restart.
+// attempt. Otherwise it would hang again after each restart. Requires route.mu.
 func (w *worker) cutOffRows(c *call, wait time.Duration) []Outcome {
 	c.moveTo(callCutOff)
 	c.endTrial()

@@ -30,12 +30,13 @@ type pinned struct {
 	slots int             // the memory that items take
 }
 
+// pin keeps a deferred message in memory. Requires route.mu.
 func (s *workerSpill) pin(it *item) {
 	s.pinned.items[it.delivery.Seq] = it
 	s.pinned.slots += s.w.r.budget.Slots(it.size)
 }
 
-// unpin removes and returns a pinned message. It returns nil if the message is not pinned.
+// unpin removes and returns a pinned message. It returns nil if the message is not pinned. Requires route.mu.
 func (s *workerSpill) unpin(seq int64) *item {
 	it := s.pinned.items[seq]
 	if it != nil {
@@ -45,7 +46,7 @@ func (s *workerSpill) unpin(seq int64) *item {
 	return it
 }
 
-// mayDefer reports whether the worker can have a list for the owner.
+// mayDefer reports whether the worker can have a list for the owner. Requires route.mu.
 func (s *workerSpill) mayDefer(o spill.Owner) bool {
 	if s.w.can.reloader == nil {
 		return false
@@ -54,7 +55,7 @@ func (s *workerSpill) mayDefer(o spill.Owner) bool {
 	return lists[o] != nil || o == spill.Owner{Flow: pooled} || len(lists) < s.w.r.spillLimits.MaxLists()
 }
 
-// deferrable reports whether a message and its followers can be reloaded without loss of information.
+// deferrable reports whether a message and its followers can be reloaded without loss of information. Requires route.mu.
 func (s *workerSpill) deferrable(it *item) bool {
 	for ; it != nil; it = it.turn.next {
 		if !it.reloadable() {
@@ -79,7 +80,7 @@ func (it *item) anyReloadable() bool {
 	return false
 }
 
-// deferAll defers messages that have left their send queues and keys. Each key's messages are in order.
+// deferAll defers messages that have left their send queues and keys. Each key's messages are in order. Requires route.mu.
 func (s *workerSpill) deferAll(o spill.Owner, items []*item) {
 	// The list gets the order of receipt, so that a part of it has many keys.
 	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.admitted, b.admitted) })
@@ -98,7 +99,7 @@ func (s *workerSpill) deferAll(o spill.Owner, items []*item) {
 }
 
 // deferBehind defers a new message if its key or flow has deferred ones, and adds its room to freed. It returns
-// false otherwise.
+// false otherwise. Requires route.mu.
 func (s *workerSpill) deferBehind(it *item, freed *budget.Room) bool {
 	l := s.listFor(it)
 	if l == nil {
@@ -110,7 +111,7 @@ func (s *workerSpill) deferBehind(it *item, freed *budget.Room) bool {
 }
 
 // unloadOrPin frees the memory of a message that has joined a list, and adds its room to freed. One that cannot be
-// reloaded is pinned instead. If pinned messages take too much room, the list is marked for parking.
+// reloaded is pinned instead. If pinned messages take too much room, the list is marked for parking. Requires route.mu.
 func (s *workerSpill) unloadOrPin(it *item, l *spill.List, freed *budget.Room) {
 	if it.reloadable() {
 		it.unload(freed)
@@ -123,7 +124,7 @@ func (s *workerSpill) unloadOrPin(it *item, l *spill.List, freed *budget.Room) {
 	}
 }
 
-// listFor returns the list that a new message must join, or nil.
+// listFor returns the list that a new message must join, or nil. Requires route.mu.
 func (s *workerSpill) listFor(it *item) *spill.List {
 	w := s.w
 	d := it.delivery
@@ -155,7 +156,7 @@ func (it *item) unload(freed *budget.Room) {
 	it.ended()
 }
 
-// release gives the room of unloaded messages back.
+// release gives the room of unloaded messages back. Requires route.mu.
 func (w *worker) release(freed budget.Room) {
 	if freed.Messages > 0 {
 		w.r.reviewSpill(time.Now()) // a reader must not take the room that reloads need
@@ -231,7 +232,7 @@ func (s *workerSpill) load(seqs []int64) (all []Delivery, err error) {
 	return all, nil
 }
 
-// planReload chooses up to a page of messages, and reserves their room.
+// planReload chooses up to a page of messages, and reserves their room. Requires route.mu.
 func (s *workerSpill) planReload(now time.Time) reload {
 	plan := reload{lists: map[*spill.List]listReload{}}
 	usage := s.listUsage()
@@ -258,7 +259,7 @@ func (s *workerSpill) planReload(now time.Time) reload {
 	return plan
 }
 
-// listUsage describes the worker's lists of deferred messages to the spill planner.
+// listUsage describes the worker's lists of deferred messages to the spill planner. Requires route.mu.
 func (s *workerSpill) listUsage() spill.Lists {
 	w := s.w
 	r := w.r
@@ -293,6 +294,7 @@ func (s *workerSpill) listUsage() spill.Lists {
 	return usage
 }
 
+// slotsInFlight returns the memory that the route's messages take, in slots. Requires route.mu.
 func (r *route) slotsInFlight() int {
 	messages, bytes := 0, int64(0)
 	for _, w := range r.workers {
@@ -302,7 +304,7 @@ func (r *route) slotsInFlight() int {
 	return max(messages, r.budget.Slots(bytes))
 }
 
-// addToReload adds the first messages of a list to the plan, as far as there is room.
+// addToReload adds the first messages of a list to the plan, as far as there is room. Requires route.mu.
 func (s *workerSpill) addToReload(plan *reload, l *spill.List, slots int) {
 	r := s.w.r
 	var part listReload
@@ -330,7 +332,7 @@ func (s *workerSpill) addToReload(plan *reload, l *spill.List, slots int) {
 }
 
 // promoteSamples moves the messages that probes want to the front of a list. It returns the number of the
-// random one, or 0.
+// random one, or 0. Requires route.mu.
 func (s *workerSpill) promoteSamples(l *spill.List) (random int64) {
 	if s.wanted.random {
 		s.Deferred.PromoteRandom(l)
@@ -343,6 +345,7 @@ func (s *workerSpill) promoteSamples(l *spill.List) (random int64) {
 }
 
 // followerSlots counts, up to about limit, the slots of the messages that wait for a flow's running calls.
+// Requires route.mu.
 func (q *sendQueue) followerSlots(f schedule.Flow, limit int) (n int) {
 	for _, c := range q.to.calls {
 		if c.queue == q && c.flow == f {
@@ -355,6 +358,7 @@ func (q *sendQueue) followerSlots(f schedule.Flow, limit int) (n int) {
 }
 
 // readmit admits reloaded messages. They stay deferred if an eviction has put others before them in the meantime.
+// Requires route.mu.
 func (s *workerSpill) readmit(plan reload, deliveries []Delivery, now time.Time) {
 	w := s.w
 	items, bytes := w.newItems(deliveries, now)
@@ -386,7 +390,7 @@ func (s *workerSpill) readmit(plan reload, deliveries []Delivery, now time.Time)
 	w.release(freed)
 }
 
-// restore sets the class override and the origin of a reloaded message from its list.
+// restore sets the class override and the origin of a reloaded message from its list. Requires route.mu.
 func (s *workerSpill) restore(it *item, l *spill.List, sampled bool) {
 	if it.delivery.State == outbox.StateScheduled { // the store's clock was set back
 		it.delivery.State = outbox.StatePending

@@ -10,7 +10,6 @@ import (
 )
 
 // Messages that wait behind a burst of refusals are demoted: later ones pass them, and they can be evicted.
-// Everything in this file needs the route's mutex.
 
 // During an outage, the route searches the backlog for a message that may get through. It does so at once after an
 // ambiguous error. Otherwise it begins when the wait between probes has reached its maximum, after about 13 s,
@@ -26,7 +25,7 @@ const newestKept = 8
 var pooled = schedule.Flow{Class: schedule.Demoted}
 
 // slotsOfUnconfirmed counts the slots of the lines that began to wait before the given time, for destinations whose
-// outage is unconfirmed.
+// outage is unconfirmed. Requires route.mu.
 func (r *route) slotsOfUnconfirmed(since time.Time) (n int) {
 	for d := range r.spill.stuck {
 		if !d.health.Unconfirmed() {
@@ -42,7 +41,7 @@ func (r *route) slotsOfUnconfirmed(since time.Time) (n int) {
 }
 
 // demoteWaiting moves the waiting messages into the class schedule.Demoted. The newest are spared, up to about
-// the given number of slots.
+// the given number of slots. Requires route.mu.
 func (d *destination) demoteWaiting(slots int) {
 	lines := slices.DeleteFunc(d.lines(), func(l *line) bool { return isDemoted(l) || l.Flow() == suspects })
 	slices.SortStableFunc(lines, func(a, b *line) int {
@@ -70,7 +69,7 @@ func (d *destination) demoteWaiting(slots int) {
 }
 
 // poolDemoted merges the shortest lines of demoted messages into the flow pooled. An eviction leaves each line some
-// messages, so many tenants would fill the room.
+// messages, so many tenants would fill the room. Requires route.mu.
 func (d *destination) poolDemoted() {
 	for _, q := range d.queues {
 		lines := slices.DeleteFunc(q.lines.Lines(), func(l *line) bool { return !isDemoted(l) || l.Flow() == pooled })
@@ -84,12 +83,12 @@ func (d *destination) poolDemoted() {
 }
 
 // keepsPool reports whether an evicted message returns into the pool. After a real outage, tenants take
-// turns again.
+// turns again. Requires route.mu.
 func (d *destination) keepsPool() bool { return d.isUnavailable() || d.health.Selective() }
 
 func isDemoted(l *line) bool { return l.Flow().Class == schedule.Demoted }
 
-// demotedCallEnded records the result of a call with demoted messages.
+// demotedCallEnded records the result of a call with demoted messages. Requires route.mu.
 func (d *destination) demotedCallEnded(c *call, refused bool) {
 	if !c.probesBacklog {
 		d.health.DemotedCallEnded(refused)

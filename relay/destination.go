@@ -34,7 +34,7 @@ type destination struct {
 	r    *route
 	name string // empty: all messages of the route go there
 
-	// The route's mutex guards what follows.
+	// route.mu guards what follows.
 
 	queues []*sendQueue // one for each worker that has, or had, messages for it
 	queued bool         // it is in the route's runnable queue
@@ -56,7 +56,7 @@ type destination struct {
 	revokedAt time.Time // when a revoked lease last dropped its messages for it
 }
 
-// destination returns the destination with this name, and creates it if necessary.
+// destination returns the destination with this name, and creates it if necessary. Requires route.mu.
 func (r *route) destination(name string) *destination {
 	d := r.destinations[name]
 	if d == nil {
@@ -71,7 +71,7 @@ func (r *route) destination(name string) *destination {
 
 // sweep forgets destinations without messages in flight. First it forgets those that work.
 // If there are still too many, it also forgets those that are unavailable or slow. A destination comes
-// back with its next message.
+// back with its next message. Requires route.mu.
 func (r *route) sweep() {
 	for _, alsoUnavailable := range []bool{false, true} {
 		for _, d := range r.destinations {
@@ -90,39 +90,39 @@ func (r *route) sweep() {
 	r.sweepAt = max(r.relay.sizes.Destinations, 2*len(r.destinations))
 }
 
-// add gives the destination the messages of one more send queue.
+// add gives the destination the messages of one more send queue. Requires route.mu.
 func (d *destination) add(q *sendQueue) { d.queues = append(d.queues, q) }
 
-// remove withdraws the messages of a send queue from the destination.
+// remove withdraws the messages of a send queue from the destination. Requires route.mu.
 func (d *destination) remove(q *sendQueue) {
 	q.lines.Withdraw()
 	d.queues = slices.DeleteFunc(d.queues, func(other *sendQueue) bool { return other == q })
 }
 
-// forgotten removes the workers' send queues for a destination that the route has forgotten.
+// forgotten removes the workers' send queues for a destination that the route has forgotten. Requires route.mu.
 func (d *destination) forgotten() {
 	for _, q := range d.queues {
 		q.w.forget(d)
 	}
 }
 
-// inFlight reports whether messages for this destination are in flight.
+// inFlight reports whether messages for this destination are in flight. Requires route.mu.
 func (d *destination) inFlight() bool { return len(d.calls)+d.waiting() > 0 }
 
-// hasMessages reports whether messages are in flight or parked for the destination.
+// hasMessages reports whether messages are in flight or parked for the destination. Requires route.mu.
 func (d *destination) hasMessages() bool { return d.inFlight() || d.parked() > 0 }
 
-// isUnavailable reports whether the destination is unavailable, or may be: its circuit breaker is open.
+// isUnavailable reports whether the destination is unavailable, or may be: its circuit breaker is open. Requires route.mu.
 func (d *destination) isUnavailable() bool { return d.health.State() != health.Up }
 
 // takesTrial reports whether a trial would be published soon: the destination works, as far as is known, or
-// needs a message for a probe.
+// needs a message for a probe. Requires route.mu.
 func (d *destination) takesTrial(now time.Time) bool {
 	return !d.isUnavailable() || !d.inFlight() || d.health.WakeAt().Sub(now) < trialTick
 }
 
 // enqueue puts the destination into the route's runnable queue if it has something to
-// publish.
+// publish. Requires route.mu.
 func (d *destination) enqueue() {
 	if d.queued || !d.mayRun() {
 		return
@@ -131,7 +131,7 @@ func (d *destination) enqueue() {
 	d.r.addRunnable(d)
 }
 
-// mayRun reports whether the destination has a free call, and a probe or a ready message for it.
+// mayRun reports whether the destination has a free call, and a probe or a ready message for it. Requires route.mu.
 func (d *destination) mayRun() bool {
 	switch {
 	case len(d.calls) >= d.callLimit():
@@ -145,7 +145,7 @@ func (d *destination) mayRun() bool {
 
 // callLimit returns how many calls may run at the same time. If the route has several
 // destinations, the limit falls as more calls are running. So destinations that hang leave
-// calls for the others.
+// calls for the others. Requires route.mu.
 func (d *destination) callLimit() int {
 	if d.name == "" {
 		return d.r.slots()
@@ -153,12 +153,12 @@ func (d *destination) callLimit() int {
 	return min(d.r.Concurrency, max(1, d.r.freeCalls()/freeCallsDivisor))
 }
 
-// underused reports whether the destination works, and no message waits for a call that it could get.
+// underused reports whether the destination works, and no message waits for a call that it could get. Requires route.mu.
 func (d *destination) underused() bool {
 	return !d.isUnavailable() && d.ready() == 0 && len(d.calls) < d.callLimit()
 }
 
-// lines returns the lines of all its send queues.
+// lines returns the lines of all its send queues. Requires route.mu.
 func (d *destination) lines() (lines []*line) {
 	for _, q := range d.queues {
 		lines = append(lines, q.lines.Lines()...)
@@ -166,10 +166,10 @@ func (d *destination) lines() (lines []*line) {
 	return lines
 }
 
-// waiting counts the messages that wait for the destination in all its send queues.
+// waiting counts the messages that wait for the destination in all its send queues. Requires route.mu.
 func (d *destination) waiting() int { return d.ready() + d.turns.Len(schedule.Suspect) }
 
-// ready counts the waiting messages that may be published together, which are all but the suspects.
+// ready counts the waiting messages that may be published together, which are all but the suspects. Requires route.mu.
 func (d *destination) ready() (n int) {
 	for class := range schedule.Suspect {
 		n += d.turns.Len(class)
@@ -178,7 +178,7 @@ func (d *destination) ready() (n int) {
 }
 
 // take returns the next call, or nil if nothing may be published now. The route calls it when
-// it has taken the destination out of its queue.
+// it has taken the destination out of its queue. Requires route.mu.
 func (d *destination) take(now time.Time) *call {
 	d.queued = false
 	if len(d.calls) >= d.callLimit() {
@@ -194,7 +194,7 @@ func (d *destination) take(now time.Time) *call {
 	return d.takeTurn(most, bytes, now)
 }
 
-// callBegan notes that messages are being published.
+// callBegan notes that messages are being published. Requires route.mu.
 func (d *destination) callBegan(c *call, now time.Time) {
 	d.calls = append(d.calls, c)
 	d.turns.CallBegan(c.flow, len(c.items))
@@ -202,15 +202,16 @@ func (d *destination) callBegan(c *call, now time.Time) {
 	d.stamp(c)
 }
 
-// stamp records in a call how many clear answers the destination has given so far.
+// stamp records in a call how many clear answers the destination has given so far. Requires route.mu.
 func (d *destination) stamp(c *call) { c.answers = d.health.Answers() }
 
-// putBack puts back the messages of a call that was not made.
+// putBack puts back the messages of a call that was not made. Requires route.mu.
 func (d *destination) putBack(c *call) {
 	c.queue.putBack(&c.batch)
 	d.health.ProbeCancelled(c.probe)
 }
 
+// callEnded frees the call's slot, and gives the destination its next turn. Requires route.mu.
 func (d *destination) callEnded(c *call) {
 	d.calls = slices.DeleteFunc(d.calls, func(other *call) bool { return other == c })
 	d.turns.CallEnded(c.flow)
@@ -227,7 +228,7 @@ func (d *destination) logger() *slog.Logger {
 // batchLimit returns the maximum number of messages and bytes for the next call. The ready
 // messages are divided evenly among the calls that may still begin. If the route has
 // several destinations, a call takes only a part of the room that the others have left. But
-// the first call of a destination always gets something.
+// the first call of a destination always gets something. Requires route.mu.
 func (d *destination) batchLimit() (most int, bytes int64) {
 	r := d.r
 	most, bytes = largestBatch, r.budget.MaxBytes()
@@ -260,7 +261,7 @@ func (d *destination) batchLimit() (most int, bytes int64) {
 
 // adaptBatchSize halves the size of calls after a call with several messages ran out of time. When
 // calls of that size succeed, it doubles the size again. Otherwise a destination that is
-// slow for each message would let whole calls time out again and again.
+// slow for each message would let whole calls time out again and again. Requires route.mu.
 func (d *destination) adaptBatchSize(size int, late bool) {
 	switch {
 	case late && size > 1:
@@ -274,7 +275,7 @@ func (d *destination) adaptBatchSize(size int, late bool) {
 }
 
 // paced reports whether the next call must wait for the destination's pace. The destination then
-// gets its next turn in time.
+// gets its next turn in time. Requires route.mu.
 func (d *destination) paced(now time.Time) bool {
 	wait := d.pace.Wait(now)
 	if wait > 0 && !d.wakeAt.After(now) {
@@ -285,7 +286,7 @@ func (d *destination) paced(now time.Time) bool {
 }
 
 // adaptPace tells the pace how a call with one message has ended. A probe that is refused lowers
-// nothing: it belongs to the refusal that has opened the breaker.
+// nothing: it belongs to the refusal that has opened the breaker. Requires route.mu.
 func (d *destination) adaptPace(c *call, results []outbox.Result, now time.Time) {
 	if !d.r.rules.perMessage {
 		return

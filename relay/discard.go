@@ -104,17 +104,18 @@ func (d *discardWatch) drop(found map[int64]string) {
 	w.dispatch()
 }
 
-// discarded reports whether an operator has discarded the message. The caller holds the route's mutex.
+// discarded reports whether an operator has discarded the message. Requires route.mu.
 func (w *worker) discarded(it *item) bool {
 	_, discarded := w.spill.Discarded(it.delivery.Seq)
 	return discarded
 }
 
 // hasDiscarded reports whether the worker knows that an operator has discarded a parked message of the call.
+// Requires route.mu.
 func (w *worker) hasDiscarded(c *call) bool { return slices.ContainsFunc(c.items, w.discarded) }
 
 // dropIfDiscarded parks a discarded message again, and returns false for any other. The store decides what
-// follows: the message stays discarded, or comes back at once if it was retried in the meantime.
+// follows: the message stays discarded, or comes back at once if it was retried in the meantime. Requires route.mu.
 func (w *worker) dropIfDiscarded(it *item) bool {
 	lastError, discarded := w.spill.Discarded(it.delivery.Seq)
 	if discarded {

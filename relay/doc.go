@@ -105,9 +105,9 @@ package relay
 //
 // # Locks
 //
-// route.mu guards what messages wait for: their keys, send queues and destinations, and the running calls. A function that
-// needs it says "The caller holds route.mu". Small types without I/O, such as keyOrder, item and callClock, rely on their
-// owner's lock. Nobody waits for a store, a broker or a channel while holding route.mu.
+// route.mu guards what messages wait for: their keys, send queues and destinations, and the running calls. Nobody waits
+// for a store, a broker or a channel while holding it. If a method says "Requires route.mu", its caller holds it. Other
+// methods take it themselves, or need no lock. Small types such as keyOrder, trials and item say it once, at their fields.
 //
 // ledger, failedLog, shardFailures, share, pacing.RateLimit, and the types of the packages budget, incident, yield and
 // admission have a mutex of their own. It may be taken while holding route.mu, never the other way round.

@@ -20,7 +20,7 @@ func (r *route) makeRoom() {
 	r.evict(time.Now())
 }
 
-// evict spills what exceeds the shares of slow keys, flows and destinations.
+// evict spills what exceeds the shares of slow keys, flows and destinations. Requires route.mu.
 func (r *route) evict(now time.Time) {
 	r.reviewSpill(now)
 	before := r.spill.Evictable()
@@ -48,7 +48,7 @@ func (r *route) evict(now time.Time) {
 	}
 }
 
-// hasOlder reports whether a message in flight was received before the given time.
+// hasOlder reports whether a message in flight was received before the given time. Requires route.mu.
 func (r *route) hasOlder(than time.Time) bool {
 	for _, w := range r.workers {
 		oldest := w.inFlight.oldest()
@@ -59,6 +59,7 @@ func (r *route) hasOlder(than time.Time) bool {
 	return false
 }
 
+// hasDeferred reports whether any worker has deferred messages. Requires route.mu.
 func (r *route) hasDeferred() bool {
 	for _, w := range r.workers {
 		if w.spill.Deferred.Len() > 0 {
@@ -68,7 +69,7 @@ func (r *route) hasDeferred() bool {
 	return false
 }
 
-// evictKeys evicts the followers of keys that exceed their share of the memory.
+// evictKeys evicts the followers of keys that exceed their share of the memory. Requires route.mu.
 func (r *route) evictKeys(now time.Time) {
 	var usage spill.Keys
 	var heads []*item
@@ -94,6 +95,7 @@ func (r *route) evictKeys(now time.Time) {
 }
 
 // evictFollowers defers the followers beyond a key's share. If it cannot, they are parked once the head is sent.
+// Requires route.mu.
 func (q *sendQueue) evictFollowers(head *item, share int) {
 	w, r := q.w, q.w.r
 	minKept := max(head.runningLength(), head.lineLength()-r.spill.Evictable())
@@ -118,7 +120,7 @@ func (q *sendQueue) evictFollowers(head *item, share int) {
 }
 
 // evictLines evicts the messages of flows that exceed their share of the memory. It returns how many lines it has
-// examined.
+// examined. Requires route.mu.
 func (r *route) evictLines(now time.Time) int {
 	var usage spill.Lines
 	var lines []*line
@@ -142,12 +144,12 @@ func (r *route) evictLines(now time.Time) int {
 	return len(lines)
 }
 
-// describeLine describes a line to the spill planner.
+// describeLine describes a line to the spill planner. Requires route.mu.
 func describeLine(l *line, targets targets, slots int) spill.Line {
 	return spill.Line{To: targets.of(l.Shard().to), Flow: l.Flow(), Slots: slots, Since: l.Items()[0].page.at}
 }
 
-// evictLine evicts the messages beyond a flow's share, with their followers.
+// evictLine evicts the messages beyond a flow's share, with their followers. Requires route.mu.
 func (q *sendQueue) evictLine(l *line, share int, now time.Time) {
 	w, r := q.w, q.w.r
 	owner := spill.Owner{Destination: q.to.name, Flow: l.Flow()}
@@ -184,6 +186,7 @@ func (q *sendQueue) evictLine(l *line, share int, now time.Time) {
 }
 
 // evictedState returns the state that an eviction gives a waiting message, or spill.None if it must stay.
+// Requires route.mu.
 func (q *sendQueue) evictedState(it *item, mayDefer bool, capacity *spill.Capacity) spill.State {
 	w := q.w
 	defers := mayDefer && w.spill.deferrable(it)
@@ -203,7 +206,7 @@ func (q *sendQueue) evictedState(it *item, mayDefer bool, capacity *spill.Capaci
 	return spill.Parked
 }
 
-// evictReturned shortens slow lines of messages that were parked before. It runs after each settle.
+// evictReturned shortens slow lines of messages that were parked before. It runs after each settle. Requires route.mu.
 func (s *workerSpill) evictReturned(now time.Time) {
 	w := s.w
 	r := w.r
@@ -235,7 +238,7 @@ func (s *workerSpill) evictReturned(now time.Time) {
 	}
 }
 
-// parkReturned parks the messages of a line that were parked before, except for the first keep of them.
+// parkReturned parks the messages of a line that were parked before, except for the first keep of them. Requires route.mu.
 func (q *sendQueue) parkReturned(l *line, keep int, now time.Time) {
 	excess := q.remove(func(it *item) bool {
 		if !it.wasParked() || q.w.spill.losesOrderParked(it) || it == q.w.trials.running() {
@@ -256,6 +259,7 @@ func (it *item) wasParked() bool { return it.delivery.Place != PlaceNext }
 const defragmentEvery = time.Second
 
 // stuck reports whether the destination is one of several and unavailable, or has messages parked because it is slow.
+// Requires route.mu.
 func (d *destination) stuck() bool {
 	for _, q := range d.queues {
 		if q.parked.Count(spill.Turn) > 0 {
@@ -265,7 +269,7 @@ func (d *destination) stuck() bool {
 	return d.name != "" && d.isUnavailable() // if the only destination is unavailable, there is no other to read for
 }
 
-// parked counts the messages that are parked because the destination is unavailable or slow.
+// parked counts the messages that are parked because the destination is unavailable or slow. Requires route.mu.
 func (d *destination) parked() (n int) {
 	unavailable := d.isUnavailable()
 	for _, q := range d.queues {
@@ -277,7 +281,7 @@ func (d *destination) parked() (n int) {
 	return n
 }
 
-// noteStuck updates the route's list of stuck destinations.
+// noteStuck updates the route's list of stuck destinations. Requires route.mu.
 func (r *route) noteStuck(d *destination) {
 	if d.stuck() {
 		r.spill.stuck[d] = struct{}{}
@@ -286,7 +290,7 @@ func (r *route) noteStuck(d *destination) {
 	}
 }
 
-// reviewSpill works out how many more messages may be evicted, and whether the route may read on.
+// reviewSpill works out how many more messages may be evicted, and whether the route may read on. Requires route.mu.
 func (r *route) reviewSpill(now time.Time) {
 	totals := r.spillTotals()
 	wasStopped := !r.spill.StoppedAt().IsZero()
@@ -307,6 +311,7 @@ func (r *route) reviewSpill(now time.Time) {
 }
 
 // spillTotals counts the route's parked and deferred messages. It also forgets destinations that are no longer stuck.
+// Requires route.mu.
 func (r *route) spillTotals() (t spill.Totals) {
 	for d := range r.spill.stuck {
 		r.noteStuck(d)
@@ -325,7 +330,7 @@ func (r *route) spillTotals() (t spill.Totals) {
 }
 
 // noteFragments counts the ranges of unsettled numbers after each settle. If the deferred messages are scattered
-// among sent ones, it marks the most scattered lists for parking.
+// among sent ones, it marks the most scattered lists for parking. Requires route.mu.
 func (s *workerSpill) noteFragments(now time.Time) {
 	w := s.w
 	s.fragments = 0
@@ -346,7 +351,7 @@ func (s *workerSpill) noteFragments(now time.Time) {
 	}
 }
 
-// settlePause returns how long the next settle must wait. The caller does not hold the route's mutex.
+// settlePause returns how long the next settle must wait.
 func (s *settler) settlePause() time.Duration {
 	w := s.w
 	w.r.mu.Lock()

@@ -11,7 +11,7 @@ import (
 // unblocks its key.
 
 // endIfObsolete ends a message that was discarded, or whose Expires has passed. It returns false for any
-// other message.
+// other message. Requires route.mu.
 func (w *worker) endIfObsolete(it *item, now time.Time) bool {
 	if w.dropIfDiscarded(it) {
 		return true
@@ -23,10 +23,12 @@ func (w *worker) endIfObsolete(it *item, now time.Time) bool {
 	return true
 }
 
+// endExpired records a message as expired. Requires route.mu.
 func (w *worker) endExpired(it *item) {
 	w.recordUnsent(it, Outcome{State: outbox.StateExpired, Attempts: it.delivery.Attempts})
 }
 
+// expired reports whether the message's Expires has passed by the store's clock. Requires route.mu.
 func (w *worker) expired(it *item, now time.Time) bool {
 	at := it.delivery.Message.Expires
 	switch {

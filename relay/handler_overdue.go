@@ -20,7 +20,7 @@ const overduePerSlot = 4
 
 var errOverdue = outbox.Retryable(errors.New("the handler has not returned after its timeout"))
 
-// overdueState is what the route has done about an overdue call. The route's mutex guards it.
+// overdueState is what the route has done about an overdue call. route.mu guards it.
 type overdueState struct {
 	recorded chan struct{} // closed once the attempt is committed; nil: it was not recorded
 	replaced bool          // another call may have its slot
@@ -66,10 +66,8 @@ func (r *route) reviewOverdue(now time.Time) (freed int) {
 	return freed
 }
 
-// The following methods need the route's mutex.
-
 // recordOverdue records the attempt of a call that has outlasted its timeout, once. The message counts as retrying, even in
-// its last attempt, and its followers are parked. A batch's timeout counts against no message.
+// its last attempt, and its followers are parked. A batch's timeout counts against no message. Requires route.mu.
 func (c *call) recordOverdue() {
 	w := c.queue.w
 	if c.overdue.recorded != nil || len(c.items) > 1 || w.isEnding() {
@@ -83,7 +81,7 @@ func (c *call) recordOverdue() {
 }
 
 // awaitOverdueRecord waits until the attempt of a call is committed, because one settle takes only one outcome
-// of a message. It releases the mutex meanwhile.
+// of a message. Requires route.mu, and releases it meanwhile.
 func (c *call) awaitOverdueRecord() {
 	w := c.queue.w
 	recorded := c.overdue.recorded

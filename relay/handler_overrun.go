@@ -22,7 +22,7 @@ type overrun struct {
 	attempt int
 }
 
-// chargeOverrun spends an attempt and returns true if the withdrawn call is an overrun.
+// chargeOverrun spends an attempt and returns true if the withdrawn call is an overrun. Requires route.mu.
 func (c *call) chargeOverrun(err error) bool {
 	w := c.queue.w
 	blocksRenewals := w.r.pool.Connections == 1
@@ -41,8 +41,7 @@ func (c *call) chargeOverrun(err error) bool {
 	return true
 }
 
-// hasOverrun reports whether an earlier lease could not commit the message's overrun. The caller holds
-// the route's mutex.
+// hasOverrun reports whether an earlier lease could not commit the message's overrun. Requires route.mu.
 func (w *worker) hasOverrun(d *Delivery) bool {
 	return len(w.r.overruns) > 0 && w.r.overruns[w.nextAttempt(d)]
 }

@@ -47,6 +47,7 @@ func (c *call) checkStart() error {
 }
 
 // mayStart reports whether the call's messages are still to be handled. It updates the route's series of expired calls.
+// Requires route.mu.
 func (c *call) mayStart(now time.Time) bool {
 	r := c.queue.w.r
 	switch {
@@ -63,7 +64,7 @@ func (c *call) mayStart(now time.Time) bool {
 }
 
 // vouchesFor reports whether the worker has read all messages of the call as pending, and still has its lease. An erasure
-// of one of them then has yet to return, because it waits for that lease. The caller holds the route's mutex.
+// of one of them then has yet to return, because it waits for that lease. Requires route.mu.
 func (w *worker) vouchesFor(c *call, now time.Time) bool {
 	hasLease := w.state < workerFlushing && !w.leaseBroken && now.Before(w.clock.leaseEnd)
 	if !hasLease || c.left != nil || w.hasDiscarded(c) {

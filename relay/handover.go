@@ -24,7 +24,7 @@ const handoverTick = 100 * time.Millisecond
 // shortCall is the longest time for which a running call keeps the other keys of its shard waiting.
 func (r *Relay) shortCall() time.Duration { return min(2*time.Second, r.config.Lease/4) }
 
-// handover is what an ending worker does about its running calls. The route's mutex guards it.
+// handover is what an ending worker does about its running calls. route.mu guards it.
 type handover struct {
 	w *worker
 
@@ -212,9 +212,8 @@ func (r *Relay) hasReported(owner, key string) bool {
 	return report != nil && report.Sending[key] != ""
 }
 
-// The following methods need the route's mutex.
-
 // isShardWanted reports whether a released shard gets a next holder. Only a holder can settle a sent message.
+// Requires route.mu.
 func (r *route) isShardWanted() bool {
 	if r.relay.stopping() {
 		return r.othersServe
@@ -223,7 +222,7 @@ func (r *route) isShardWanted() bool {
 	return !paused
 }
 
-// mayLeaveCalls reports whether the worker should leave its calls behind now.
+// mayLeaveCalls reports whether the worker should leave its calls behind now. Requires route.mu.
 func (h *handover) mayLeaveCalls() bool {
 	w := h.w
 	switch {
@@ -239,7 +238,7 @@ func (h *handover) mayLeaveCalls() bool {
 	return w.succession.hasReceivedInherited()
 }
 
-// hasShortCall reports whether a running call is so young that the worker still waits for it.
+// hasShortCall reports whether a running call is so young that the worker still waits for it. Requires route.mu.
 func (h *handover) hasShortCall() bool {
 	isShort := func(c *call) bool { return time.Since(c.began) < h.w.r.relay.shortCall() }
 	return slices.ContainsFunc(h.w.succession.runningCalls(), isShort)
@@ -253,6 +252,7 @@ func (h *handover) canLeaveCalls() bool {
 
 // rowsOf returns the outcomes that park the messages of a running call. The items stay as they are, so the call's
 // result is classified as usual. The messages behind them stay unsettled, and the next holder blocks them.
+// Requires route.mu.
 func (w *worker) rowsOf(c *call, text string, wait time.Duration) (rows []Outcome) {
 	for _, it := range c.items {
 		d, isKnown := w.succession.deliveryOf(c, it)
@@ -269,6 +269,7 @@ func (w *worker) rowsOf(c *call, text string, wait time.Duration) (rows []Outcom
 }
 
 // endTrial ends the call's crash trial, which would write its row again. It reports whether there was one.
+// Requires route.mu.
 func (c *call) endTrial() bool {
 	w := c.queue.w
 	over := w.trials.end(c.items[0])
@@ -278,7 +279,7 @@ func (c *call) endTrial() bool {
 	return over != nil
 }
 
-// awaitHandover waits until it is decided whether the call is left behind. It releases the mutex meanwhile.
+// awaitHandover waits until it is decided whether the call is left behind. Requires route.mu, and releases it meanwhile.
 func (r *route) awaitHandover(c *call) {
 	for c.left != nil && !isClosed(c.left.decided) {
 		decided := c.left.decided

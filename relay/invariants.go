@@ -29,7 +29,7 @@ func checkTransition[State ~string](subject string, table map[State][]State, fro
 	return nil
 }
 
-// checkTransition returns an error unless next directly follows the worker's state.
+// checkTransition returns an error unless next directly follows the worker's state. Requires route.mu.
 func (w *worker) checkTransition(next workerState) error {
 	if next != w.state+1 {
 		return fmt.Errorf("a worker goes from state %d to %d", w.state, next)
@@ -37,12 +37,13 @@ func (w *worker) checkTransition(next workerState) error {
 	return nil
 }
 
-// checkInvariants checks what must hold of a worker and its route after each settle.
+// checkInvariants checks what must hold of a worker and its route after each settle. Requires route.mu.
 func (w *worker) checkInvariants() error {
 	return errors.Join(w.order.checkInvariants(), w.r.checkCalls(), w.checkCalls(), w.r.budget.CheckInvariants())
 }
 
 // checkCalls checks each call of the route, that no message is in two of them, and that the route counts them correctly.
+// Requires route.mu.
 func (r *route) checkCalls() error {
 	counted := callCounts{begun: r.calls.begun}
 	inCall := map[*item]bool{}
@@ -66,7 +67,7 @@ func (r *route) checkCalls() error {
 	return nil
 }
 
-// checkCalls checks that the worker counts the messages of its own and its inherited calls correctly.
+// checkCalls checks that the worker counts the messages of its own and its inherited calls correctly. Requires route.mu.
 func (w *worker) checkCalls() error {
 	messages := 0
 	for _, d := range w.r.destinations {
@@ -83,7 +84,7 @@ func (w *worker) checkCalls() error {
 	return nil
 }
 
-// checkInvariants checks a call that its destination counts as running.
+// checkInvariants checks a call that its destination counts as running. Requires route.mu.
 func (c *call) checkInvariants() error {
 	r := c.queue.w.r
 	switch {
@@ -133,7 +134,7 @@ func (o *keyOrder) checkInvariants() error {
 	return nil
 }
 
-// checkLine checks the head of a key, and its followers.
+// checkLine checks the head of a key, and its followers. Requires route.mu.
 func checkLine(key string, head *item) error {
 	if head.key != key || !head.turn.head {
 		return errors.New("its first message is not its head")

@@ -17,7 +17,7 @@ import (
 type keyOrder struct {
 	hold bool // a failed message keeps its key closed
 
-	// The route's mutex guards what follows.
+	// route.mu guards what follows.
 
 	heads  map[string]*item      // by key
 	free   map[string]*item      // heads among the messages without a place in their key's order

@@ -8,8 +8,7 @@ import (
 	"github.com/postrider/postrider/relay/internal/health"
 )
 
-// This file connects the health of a destination with timers, the log and the waiting messages. The
-// caller holds the route's mutex, except for the functions that timers run.
+// This file connects the health of a destination with timers, the log and the waiting messages.
 
 // outageTick is how often a destination with an open breaker is checked for messages.
 const outageTick = 5 * time.Second
@@ -17,7 +16,7 @@ const outageTick = 5 * time.Second
 // rereadTime is how long the successor of a revoked lease may take to receive the messages that are left.
 const rereadTime = 2 * time.Second
 
-// trip opens the breaker. Without certain, the cause may be one of the messages.
+// trip opens the breaker. Without certain, the cause may be one of the messages. Requires route.mu.
 func (d *destination) trip(err error, certain bool, now time.Time) {
 	if d.r.relay.publishing.Err() != nil {
 		d.health.Interrupted(outbox.IsUnsent(err))
@@ -41,7 +40,7 @@ func (d *destination) trip(err error, certain bool, now time.Time) {
 }
 
 // recovered closes the breaker after a clear answer in the call. If the destination seems to refuse only some messages,
-// the waiting ones are demoted.
+// the waiting ones are demoted. Requires route.mu.
 func (d *destination) recovered(c *call, now time.Time) {
 	d.health.Recovered(c.flow == suspects)
 	if d.health.Selective() {
@@ -76,7 +75,7 @@ func (d *destination) watchOutage() {
 	time.AfterFunc(outageTick, d.watchOutage)
 }
 
-// expireOutage ends an outage that has had no message to probe with for the given time.
+// expireOutage ends an outage that has had no message to probe with for the given time. Requires route.mu.
 func (d *destination) expireOutage(grace time.Duration) {
 	if d.inFlight() {
 		return
@@ -90,6 +89,7 @@ func (d *destination) expireOutage(grace time.Duration) {
 }
 
 // expireOutages ends the outages of the worker's destinations that have no messages left, as after a discard.
+// Requires route.mu.
 func (w *worker) expireOutages() {
 	for _, q := range w.queues {
 		if q.to.isUnavailable() && !q.to.hasMessages() {
@@ -98,7 +98,7 @@ func (w *worker) expireOutages() {
 	}
 }
 
-// resume publishes what has waited for the breaker.
+// resume publishes what has waited for the breaker. Requires route.mu.
 func (d *destination) resume() {
 	d.r.noteStuck(d)
 	d.enqueue()
@@ -107,7 +107,7 @@ func (d *destination) resume() {
 	}
 }
 
-// wakeForProbe starts a timer that wakes the destination when its next probe is due.
+// wakeForProbe starts a timer that wakes the destination when its next probe is due. Requires route.mu.
 func (d *destination) wakeForProbe(now time.Time) { time.AfterFunc(d.health.WakeAt().Sub(now), d.wake) }
 
 // wake makes the destination runnable when a wait is over.

@@ -22,7 +22,7 @@ func (q *sendQueue) reason(cause spill.Cause, f schedule.Flow) spill.Reason {
 }
 
 // parkUnavailable parks the waiting messages of unavailable destinations, if they take too much room. The caller sets
-// the fields of usage that describe the occasion, and parkUnavailable adds the destinations' counts.
+// the fields of usage that describe the occasion, and parkUnavailable adds the destinations' counts. Requires route.mu.
 func (r *route) parkUnavailable(usage spill.Outages, now time.Time) {
 	if len(r.spill.stuck) == 0 || r.spill.Full() {
 		return
@@ -49,7 +49,7 @@ func (r *route) parkUnavailable(usage spill.Outages, now time.Time) {
 	}
 }
 
-// parkWaiting parks the destination's waiting messages, except for at most keep.
+// parkWaiting parks the destination's waiting messages, except for at most keep. Requires route.mu.
 func (d *destination) parkWaiting(keep int, now time.Time) {
 	kept := d.keptForProbes(keep, now)
 	for _, q := range d.queues {
@@ -66,7 +66,7 @@ func (d *destination) parkWaiting(keep int, now time.Time) {
 	}
 }
 
-// parksOnArrival reports whether a message joins the parked ones of its flow.
+// parksOnArrival reports whether a message joins the parked ones of its flow. Requires route.mu.
 func (q *sendQueue) parksOnArrival(it *item, f schedule.Flow) bool {
 	w := q.w
 	nothingParked := it.origin != spill.ForParking && q.parked.Count(spill.Turn) == 0
@@ -87,14 +87,14 @@ func (q *sendQueue) parksOnArrival(it *item, f schedule.Flow) bool {
 	}.Parks(w.r.spillLimits)
 }
 
-// parkForTurn parks a message until its flow has room.
+// parkForTurn parks a message until its flow has room. Requires route.mu.
 func (q *sendQueue) parkForTurn(it *item, f schedule.Flow, now time.Time) {
 	why := q.reason(spill.Turn, f)
 	q.park(it, why, q.explain(why), now)
 	q.w.r.noteStuck(q.to)
 }
 
-// explain returns the error text that is stored with a message that is parked for this reason.
+// explain returns the error text that is stored with a message that is parked for this reason. Requires route.mu.
 func (q *sendQueue) explain(why spill.Reason) string {
 	name, lastError := "", ""
 	if q.to.name != "" {
@@ -110,7 +110,7 @@ func (q *sendQueue) explain(why spill.Reason) string {
 }
 
 // parkOverflow blocks the next message of a hot key and its followers. Nothing is in their way, so the
-// store hands them out again at once, a page at a time.
+// store hands them out again at once, a page at a time. Requires route.mu.
 func (s *workerSpill) parkOverflow(next *item) {
 	w := s.w
 	var why spill.Reason
@@ -122,7 +122,7 @@ func (s *workerSpill) parkOverflow(next *item) {
 	w.r.noteStuck(q.to)
 }
 
-// park parks a message and its followers until they are recalled.
+// park parks a message and its followers until they are recalled. Requires route.mu.
 func (q *sendQueue) park(it *item, why spill.Reason, text string, now time.Time) {
 	w := q.w
 	w.r.spill.Use(spill.Parked, it.lineLength())
@@ -137,13 +137,13 @@ func (q *sendQueue) park(it *item, why spill.Reason, text string, now time.Time)
 	}
 }
 
-// parkFor gives a message the outcome that parks it as pending.
+// parkFor gives a message the outcome that parks it as pending. Requires route.mu.
 func (w *worker) parkFor(it *item, why spill.Reason, text string, wait time.Duration) {
 	w.r.counters.pending.Add(1)
 	w.recordUnsentFor(it, Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: text}, why)
 }
 
-// parkDuration returns how long a message that is parked now stays in the store if nobody recalls it.
+// parkDuration returns how long a message that is parked now stays in the store if nobody recalls it. Requires route.mu.
 func (q *sendQueue) parkDuration(now time.Time) time.Duration {
 	wait := spill.Wait(q.to.parked(), q.w.can.recaller != nil)
 	return backoff.Jittered(max(wait, q.to.health.WakeAt().Sub(now)))
@@ -155,22 +155,23 @@ func (it *item) isRetried() bool {
 }
 
 // keepsOrderParked reports whether the worker's record keeps the message's order while it is parked. That holds
-// for retried messages, if the worker can recall them and notices their discard.
+// for retried messages, if the worker can recall them and notices their discard. Requires route.mu.
 func (s *workerSpill) keepsOrderParked(it *item) bool {
 	return it.isRetried() && s.w.can.recaller != nil && s.w.can.lister != nil
 }
 
 // losesOrderParked reports whether later retried messages of its key could pass the message while it is parked.
+// Requires route.mu.
 func (s *workerSpill) losesOrderParked(it *item) bool {
 	return it.isRetried() && !s.keepsOrderParked(it)
 }
 
-// overtakesRetried reports whether a retried message must be parked behind an earlier one of its key.
+// overtakesRetried reports whether a retried message must be parked behind an earlier one of its key. Requires route.mu.
 func (s *workerSpill) overtakesRetried(it *item) bool {
 	return it.turn.free && s.Overtakes(s.messageOf(it, false))
 }
 
-// messageOf describes a message to the spill.Record. closes says whether it blocks its key.
+// messageOf describes a message to the spill.Record. closes says whether it blocks its key. Requires route.mu.
 func (s *workerSpill) messageOf(it *item, closes bool) spill.Message {
 	m := spill.Message{Seq: it.delivery.Seq, Key: it.key, Closes: closes}
 	if s.keepsOrderParked(it) {
@@ -179,7 +180,7 @@ func (s *workerSpill) messageOf(it *item, closes bool) spill.Message {
 	return m
 }
 
-// noteOutcome tells the spill.Record what an outcome does to its message.
+// noteOutcome tells the spill.Record what an outcome does to its message. Requires route.mu.
 func (s *workerSpill) noteOutcome(it *item, o *Outcome, closes bool, why spill.Reason) {
 	switch {
 	case o.State == outbox.StateBlocked:
@@ -191,7 +192,7 @@ func (s *workerSpill) noteOutcome(it *item, o *Outcome, closes bool, why spill.R
 	}
 }
 
-// noteReturned notes that a parked message is in flight again. It gets the class that it had.
+// noteReturned notes that a parked message is in flight again. It gets the class that it had. Requires route.mu.
 func (s *workerSpill) noteReturned(it *item) {
 	if it.delivery.State != outbox.StatePending {
 		return // its outcome follows at once
@@ -217,7 +218,7 @@ type Recaller interface {
 }
 
 // recallParked recalls parked messages of flows that have room. It runs after each settle. A flow that has less to
-// do always has an outcome to settle.
+// do always has an outcome to settle. Requires route.mu.
 func (r *route) recallParked(now time.Time) {
 	for _, w := range r.workers {
 		if w.spill.RecallableLen() == 0 || w.can.recaller == nil || len(w.settler.recalled) > 0 {
@@ -225,12 +226,12 @@ func (r *route) recallParked(now time.Time) {
 		}
 		seqs := w.spill.chooseRecalls(now)
 		if len(seqs) > 0 {
-			w.settler.recalled <- seqs // has room: only callers that hold the route's mutex send to it
+			w.settler.recalled <- seqs // has room: only callers that hold route.mu send to it
 		}
 	}
 }
 
-// chooseRecalls returns the sequence numbers of the parked messages that the spill planner recalls now.
+// chooseRecalls returns the sequence numbers of the parked messages that the spill planner recalls now. Requires route.mu.
 func (s *workerSpill) chooseRecalls(now time.Time) (seqs []int64) {
 	w := s.w
 	usage := spill.Groups{Owners: w.r.owners()}
@@ -256,12 +257,13 @@ func (s *workerSpill) chooseRecalls(now time.Time) (seqs []int64) {
 	return seqs
 }
 
+// isUnavailable reports whether the named destination is known, and its breaker is open. Requires route.mu.
 func (r *route) isUnavailable(destination string) bool {
 	d := r.destinations[destination]
 	return d != nil && d.isUnavailable()
 }
 
-// waitingOf counts the waiting messages of a flow, which may be spill.AnyFlow.
+// waitingOf counts the waiting messages of a flow, which may be spill.AnyFlow. Requires route.mu.
 func (q *sendQueue) waitingOf(f schedule.Flow) int {
 	if f == spill.AnyFlow {
 		return q.lines.Len(schedule.Live) + q.lines.Len(schedule.Retry) + q.lines.Len(schedule.Demoted)

@@ -14,10 +14,8 @@ import (
 // This file chooses the messages that probe a destination whose circuit breaker is open. The breaker decides only
 // when. One rule decides which: the next position of the rotation, in the tenant that was tried longest ago. Only
 // the first message of a key waits in a line, so a probe overtakes nothing.
-//
-// Everything in this file needs the route's mutex.
 
-// takeProbe returns the next probe, or nil if it is not time for one.
+// takeProbe returns the next probe, or nil if it is not time for one. Requires route.mu.
 func (d *destination) takeProbe(now time.Time) *call {
 	for kind := range health.ProbeKinds {
 		if !d.health.Wants(kind, now) {
@@ -44,7 +42,7 @@ func (d *destination) takeProbe(now time.Time) *call {
 }
 
 // nextProbe chooses a message that has neither expired nor been discarded. It ends the expired or discarded ones that
-// it meets.
+// it meets. Requires route.mu.
 func (d *destination) nextProbe(kind health.ProbeKind, now time.Time) location {
 	for {
 		at := d.chooseProbe(kind, now)
@@ -62,7 +60,7 @@ func (d *destination) nextProbe(kind health.ProbeKind, now time.Time) location {
 	}
 }
 
-// chooseProbe returns the message for a probe of this kind, if there is one.
+// chooseProbe returns the message for a probe of this kind, if there is one. Requires route.mu.
 func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) location {
 	var lines, suspectLines []*line
 	for _, l := range d.lines() {
@@ -101,7 +99,7 @@ func (d *destination) chooseProbe(kind health.ProbeKind, now time.Time) location
 
 // keptForProbes chooses up to n messages that stay in memory during an outage, while the others are parked. The newest
 // message of each tenant comes first, in the order of their turns. A probe that is due gets one of any size, but
-// without followers.
+// without followers. Requires route.mu.
 func (d *destination) keptForProbes(n int, now time.Time) (kept []*item) {
 	lines := d.lines()
 	slices.SortStableFunc(lines, func(a, b *line) int {
@@ -130,6 +128,7 @@ func (d *destination) keptForProbes(n int, now time.Time) (kept []*item) {
 }
 
 // wasTried reports whether a message of the line's tenant was refused since the destination's last clear answer.
+// Requires route.mu.
 func (d *destination) wasTried(l *line) bool { return d.health.LastTried(l.Flow().Tenant) > 0 }
 
 // untried returns a filter that leaves out the other messages of a suspect's key. Without key order, they could
@@ -148,7 +147,7 @@ func (d *destination) untried(suspectLines []*line) filter {
 	return func(it *item) bool { return !refusedKeys[it.delivery.Message.Key] }
 }
 
-// chooseSuspect chooses the suspect that has waited longest, or the newest of the next tenant.
+// chooseSuspect chooses the suspect that has waited longest, or the newest of the next tenant. Requires route.mu.
 func (d *destination) chooseSuspect(lines []*line) location {
 	if d.health.SuspectPosition() == health.Oldest {
 		return location{line: lines[rand.IntN(len(lines))], position: health.Oldest}
@@ -170,7 +169,7 @@ func (d *destination) chooseSuspect(lines []*line) location {
 }
 
 // chooseNext chooses the eligible message at the next position of the rotation, in the tenant that was tried longest
-// ago. If that position is health.Random, it chooses among all tenants. It may modify lines.
+// ago. If that position is health.Random, it chooses among all tenants. It may modify lines. Requires route.mu.
 func (d *destination) chooseNext(lines []*line, eligible filter) location {
 	next := d.nextTenants(lines, eligible)
 	if len(next) == 0 {
@@ -183,7 +182,7 @@ func (d *destination) chooseNext(lines []*line, eligible filter) location {
 	return choose(next, at, eligible)
 }
 
-// chooseFresh chooses the newest message of the next tenant, among those that have just arrived.
+// chooseFresh chooses the newest message of the next tenant, among those that have just arrived. Requires route.mu.
 func (d *destination) chooseFresh(lines []*line, untried filter) location {
 	fresh := func(it *item) bool { return d.health.IsFresh(it.page.at) && untried(it) }
 	lines = slices.DeleteFunc(lines, isDemoted)
@@ -191,7 +190,7 @@ func (d *destination) chooseFresh(lines []*line, untried filter) location {
 }
 
 // nextTenants returns the lines with an eligible message whose tenants were tried longest ago. These are the lines
-// of one tenant, or of all that were not tried.
+// of one tenant, or of all that were not tried. Requires route.mu.
 func (d *destination) nextTenants(lines []*line, eligible filter) (next []*line) {
 	earliest := uint64(math.MaxUint64)
 	for _, l := range lines {
@@ -227,7 +226,7 @@ type filter func(*item) bool
 
 func anyItem(*item) bool { return true }
 
-// choose returns the eligible message at a position. Each line must have an eligible one.
+// choose returns the eligible message at a position. Each line must have an eligible one. Requires route.mu.
 func choose(lines []*line, at health.Position, eligible filter) (best location) {
 	switch at {
 	case health.Random:
@@ -292,7 +291,7 @@ func compareAge(a, b *item) int {
 }
 
 // chooseRandom gives each waiting message the same chance, including the deferred ones of the lines' flows. A
-// sample stands in for those.
+// sample stands in for those. Requires route.mu.
 func chooseRandom(lines []*line, eligible filter) location {
 	total := 0
 	for _, l := range lines {
@@ -315,14 +314,14 @@ func chooseRandom(lines []*line, eligible filter) location {
 	return location{}
 }
 
-// deferredOf counts the deferred messages of the line's flow, on its shard.
+// deferredOf counts the deferred messages of the line's flow, on its shard. Requires route.mu.
 func deferredOf(l *line) int {
 	q := l.Shard()
 	return q.w.spill.Deferred.Lists()[spill.Owner{Destination: q.to.name, Flow: l.Flow()}].Len()
 }
 
 // lastSample returns the last eligible message among the final tailLength of a line that was reloaded as a random
-// sample.
+// sample. Requires route.mu.
 func lastSample(l *line, eligible filter) location {
 	items := l.Items()
 	for i := len(items) - 1; i >= max(len(items)-tailLength, 0); i-- {
@@ -347,7 +346,7 @@ func (s samples) count() (n int) {
 }
 
 // sample has each shard reload its demoted messages at these positions, so that probes and the backlog probe also reach
-// the deferred ones.
+// the deferred ones. Requires route.mu.
 func (d *destination) sample(at ...health.Position) {
 	for _, q := range d.queues {
 		w := q.w

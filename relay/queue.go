@@ -15,7 +15,7 @@ type sendQueue struct {
 	w  *worker
 	to *destination
 
-	// The route's mutex guards what follows.
+	// route.mu guards what follows.
 
 	lines  *schedule.Queue[*sendQueue, *item]
 	bytes  int64 // size of the messages in lines
@@ -28,10 +28,10 @@ type line = schedule.Line[*sendQueue, *item]
 // suspects is the flow of the messages that are published one at a time, including trials.
 var suspects = schedule.Flow{Class: schedule.Suspect}
 
-// queueFor returns the send queue for the destination of a message.
+// queueFor returns the send queue for the destination of a message. Requires route.mu.
 func (w *worker) queueFor(m *outbox.Message) *sendQueue { return w.queueTo(w.r.destinationOf(m)) }
 
-// queueTo returns the send queue for the destination with this name, and creates it if necessary.
+// queueTo returns the send queue for the destination with this name, and creates it if necessary. Requires route.mu.
 func (w *worker) queueTo(name string) *sendQueue {
 	q := w.queues[name]
 	if q == nil {
@@ -55,12 +55,13 @@ func (r *route) destinationOf(m *outbox.Message) string {
 	return r.can.resolver.Destination(m)
 }
 
-// push puts a message at the end of its flow.
+// push puts a message at the end of its flow. Requires route.mu.
 func (q *sendQueue) push(it *item) { q.pushTo(q.w.r.flowOf(it), it) }
 
-// pushSingle queues a message that is to be published alone.
+// pushSingle queues a message that is to be published alone. Requires route.mu.
 func (q *sendQueue) pushSingle(it *item) { q.pushTo(suspects, it) }
 
+// pushTo puts a message at the end of the given flow. Requires route.mu.
 func (q *sendQueue) pushTo(f schedule.Flow, it *item) {
 	q.lines.Push(f, it)
 	q.bytes += it.size
@@ -79,20 +80,21 @@ func (q *sendQueue) pushLater(it *item) {
 	})
 }
 
-// requeue puts messages back at the front of their flows.
+// requeue puts messages back at the front of their flows. Requires route.mu.
 func (q *sendQueue) requeue(items []*item) {
 	for _, it := range slices.Backward(items) {
 		q.requeueTo(q.w.r.flowOf(it), it)
 	}
 }
 
+// requeueTo puts a message back at the front of the given flow. Requires route.mu.
 func (q *sendQueue) requeueTo(f schedule.Flow, it *item) {
 	q.lines.PushFront(f, it)
 	q.bytes += it.size
 	q.to.enqueue()
 }
 
-// putBack puts back the messages of a call that was not made.
+// putBack puts back the messages of a call that was not made. Requires route.mu.
 func (q *sendQueue) putBack(b *batch) {
 	if b.flow == suspects {
 		q.requeueTo(suspects, b.items[0])
@@ -101,6 +103,7 @@ func (q *sendQueue) putBack(b *batch) {
 	}
 }
 
+// take removes and returns the message at an index of a line. Requires route.mu.
 func (q *sendQueue) take(l *line, i int) *item {
 	it := l.Take(i)
 	q.bytes -= it.size
@@ -110,6 +113,7 @@ func (q *sendQueue) take(l *line, i int) *item {
 // pull takes up to n messages that together have at most the given number of bytes. The first is from
 // l, and may be larger. For the rest, the flows of its class take turns. A message that has expired or was discarded
 // while it waited is ended and not returned. A later message that begins a run is left for the next call.
+// Requires route.mu.
 func (q *sendQueue) pull(l *line, n int, bytes int64, now time.Time) []*item {
 	class := l.Flow().Class
 	ready := q.lines.Len(class)
@@ -128,7 +132,7 @@ func (q *sendQueue) pull(l *line, n int, bytes int64, now time.Time) []*item {
 	return items
 }
 
-// pullAt takes one message. If it has expired or was discarded, it is ended, and none is returned.
+// pullAt takes one message. If it has expired or was discarded, it is ended, and none is returned. Requires route.mu.
 func (q *sendQueue) pullAt(l *line, i int, now time.Time) []*item {
 	it := q.take(l, i)
 	ended := q.w.endIfObsolete(it, now)
@@ -138,7 +142,7 @@ func (q *sendQueue) pullAt(l *line, i int, now time.Time) []*item {
 	return []*item{it}
 }
 
-// remove removes and returns the messages of the given lines that match.
+// remove removes and returns the messages of the given lines that match. Requires route.mu.
 func (q *sendQueue) remove(match func(*item) bool, lines ...*line) (removed []*item) {
 	for _, l := range lines {
 		removed = append(removed, l.Remove(match)...)
@@ -149,7 +153,7 @@ func (q *sendQueue) remove(match func(*item) bool, lines ...*line) (removed []*i
 	return removed
 }
 
-// unanswered counts the messages that may have arrived although no answer came.
+// unanswered counts the messages that may have arrived although no answer came. Requires route.mu.
 func (q *sendQueue) unanswered() int {
 	n := 0
 	for _, l := range q.lines.Lines() {

@@ -320,12 +320,12 @@ func (r *route) backlog() Backlog {
 	return Backlog{Route: r.Name, Keys: largest(keys), Tenants: largest(tenants), TenantHeader: r.TenantHeader, LimitReached: !r.spill.StoppedAt().IsZero() && len(r.workers) > 0}
 }
 
-// backlogOf counts the messages of a key, except those that are deferred with their flow.
+// backlogOf counts the messages of a key, except those that are deferred with their flow. Requires route.mu.
 func (w *worker) backlogOf(key string) int {
 	return w.order.length(key) + w.spill.Deferred.Lists()[spill.Owner{Key: key}].Len()
 }
 
-// countKeys adds the backlog of each key that has deferred messages, or at least minBacklog others.
+// countKeys adds the backlog of each key that has deferred messages, or at least minBacklog others. Requires route.mu.
 func (w *worker) countKeys(into map[string]int) {
 	for key := range w.order.keysWith(minBacklog) {
 		into[key] = w.backlogOf(key)
@@ -338,6 +338,7 @@ func (w *worker) countKeys(into map[string]int) {
 }
 
 // countTenants adds the worker's backlog by tenant. All messages of a key count for the tenant of its first one.
+// Requires route.mu.
 func (w *worker) countTenants(into map[string]int) {
 	count := func(heads []*item) {
 		for _, it := range heads {

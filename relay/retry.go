@@ -7,7 +7,7 @@ import (
 	"github.com/postrider/postrider/outbox"
 )
 
-// retry spends an attempt on a message.
+// retry spends an attempt on a message. Requires route.mu.
 func (w *worker) retry(it *item, err error) {
 	attempts := it.delivery.Attempts + 1
 	if attempts >= w.r.Retry.MaxAttempts {
@@ -20,7 +20,7 @@ func (w *worker) retry(it *item, err error) {
 	})
 }
 
-// fail ends a message as failed.
+// fail ends a message as failed. Requires route.mu.
 func (w *worker) fail(it *item, err error) {
 	d := it.delivery
 	o := Outcome{State: outbox.StateFailed, Attempts: d.Attempts + 1, Error: describe(err), Class: outbox.ClassOf(err).String()}
@@ -31,7 +31,7 @@ func (w *worker) fail(it *item, err error) {
 // A snoozed message is stored as a retry with an unchanged number of attempts. So relays of all versions
 // keep its time and its place in its key, and operators can retry or discard it.
 
-// snooze parks a message whose error comes from outbox.Snooze.
+// snooze parks a message whose error comes from outbox.Snooze. Requires route.mu.
 func (w *worker) snooze(it *item, err error) {
 	d := it.delivery
 	if d.Attempts == 0 && w.r.can.reopener != nil {
@@ -44,7 +44,7 @@ func (w *worker) snooze(it *item, err error) {
 }
 
 // retriedByOperator corrects Delivery.Retried, which stores set for any retry without attempts. Call
-// it once for each delivery.
+// it once for each delivery. Requires route.mu.
 func (w *worker) retriedByOperator(d *Delivery) bool {
 	_, snoozed := w.snoozed[d.Seq]
 	delete(w.snoozed, d.Seq)

@@ -9,8 +9,6 @@ import (
 // A run is the head of a key with some of its followers, in one call of an outbox.Pipeliner. The
 // followers stay in their key's line until they are acknowledged. So a run that ends early leaves
 // the key as if its messages had been sent one at a time.
-//
-// Everything in this file needs the route's mutex.
 
 // A run begins when its key has shortestRun waiting messages, and at least as many as its shard has waiting
 // keys. With a rate limit, it has at most a tenth of a second's messages. It ends before a message that has
@@ -60,7 +58,7 @@ func (w window) after(length int, results []outbox.Result, took time.Duration) w
 }
 
 // runLength returns the length of the run that a ready message begins. It returns 0 unless that is
-// at least the number of ready messages, since a batch of many keys is just as fast.
+// at least the number of ready messages, since a batch of many keys is just as fast. Requires route.mu.
 func (q *sendQueue) runLength(head *item, ready int, now time.Time) int {
 	r := q.w.r
 	least := max(ready, shortestRun)
@@ -88,7 +86,7 @@ func (q *sendQueue) runLength(head *item, ready int, now time.Time) int {
 	return n
 }
 
-// mayJoinRun reports whether offer and pull would put the message into a batch of this send queue.
+// mayJoinRun reports whether offer and pull would put the message into a batch of this send queue. Requires route.mu.
 func (q *sendQueue) mayJoinRun(it *item, now time.Time) bool {
 	w, d := q.w, it.delivery
 	return w.suspects[d.Seq] == nil && !w.topics.lacks(d) && !w.trials.holds(d) && !w.discarded(it) && !w.expired(it, now) &&
@@ -96,6 +94,7 @@ func (q *sendQueue) mayJoinRun(it *item, now time.Time) bool {
 }
 
 // pullRun takes the run that the first message of a line begins. It returns no messages if that begins none.
+// Requires route.mu.
 func (q *sendQueue) pullRun(l *line, now time.Time) []*item {
 	it := l.Items()[0]
 	items := make([]*item, q.runLength(it, q.lines.Len(l.Flow().Class), now))
@@ -111,6 +110,7 @@ func (q *sendQueue) pullRun(l *line, now time.Time) []*item {
 
 // endRun records the messages of a run as sent, up to but excluding the last one that has a result. That message is
 // then the head of its key, and endRun returns its index. If there are no results, the run's head is requeued.
+// Requires route.mu.
 func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (last int) {
 	w := c.queue.w
 	last = max(len(results)-1, 0)
@@ -142,7 +142,7 @@ func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (l
 	return last
 }
 
-// refusedRuns notes that even the shortest run was refused, and returns the window of its key.
+// refusedRuns notes that even the shortest run was refused, and returns the window of its key. Requires route.mu.
 func (d *destination) refusedRuns() window {
 	d.runRefusals++
 	if d.runRefusals == len(runPauses) {

@@ -155,7 +155,7 @@ func (r *route) facts() yield.Facts {
 }
 
 // outageState reports whether some destination may be unavailable, and whether all certainly are. A rate limit is
-// no outage: it would hold for another relay, too. The caller holds mu.
+// no outage: it would hold for another relay, too. Requires route.mu.
 func (r *route) outageState() (some, all bool) {
 	certain := 0
 	for _, d := range r.destinations {
@@ -171,7 +171,7 @@ func (r *route) outageState() (some, all bool) {
 }
 
 // destinationsWithEvidence counts the destinations that have shown something about this relay, or
-// are about to. Parked messages may be waiting behind another destination's. The caller holds mu.
+// are about to. Parked messages may be waiting behind another destination's. Requires route.mu.
 func (r *route) destinationsWithEvidence() (n int) {
 	for _, d := range r.destinations {
 		if d.health.Answers() > 0 || d.isUnavailable() || d.inFlight() {

@@ -14,8 +14,6 @@ import (
 //	defer.go        drops them without an outcome, and brings them back
 //	parking.go      writes them to the store, and brings them back
 //	parked_rows.go  compares the record with the store
-//
-// All need the route's mutex, except for the loops and what they call on the lease.
 
 // routeSpill limits and paces the eviction of messages from memory, over all shards of a route.
 type routeSpill struct {
@@ -34,7 +32,7 @@ type workerSpill struct {
 	mayReload chan struct{} // of capacity one: there may be room for deferred messages
 	mayAudit  chan struct{} // of capacity one: parked messages may disappear unnoticed
 
-	// The route's mutex guards the Record and what follows.
+	// route.mu guards the Record and what follows.
 
 	pinned      pinned
 	overflowing map[string]struct{} // hot keys whose followers are to be parked
@@ -71,7 +69,7 @@ func (r *route) plan(u spill.Usage, now time.Time) []spill.Move {
 	return spill.Plan(u, r.spillLimits, now)
 }
 
-// owners counts the keys and flows that have evicted messages, once for each shard.
+// owners counts the keys and flows that have evicted messages, once for each shard. Requires route.mu.
 func (r *route) owners() (n int) {
 	for _, w := range r.workers {
 		n += w.spill.Owners()
@@ -79,7 +77,7 @@ func (r *route) owners() (n int) {
 	return n
 }
 
-// slotsOf counts the slots of some heads and their followers, up to about limit.
+// slotsOf counts the slots of some heads and their followers, up to about limit. Requires route.mu.
 func (r *route) slotsOf(limit int, heads ...*item) (n int) {
 	for _, head := range heads {
 		for it := head; it != nil && n < limit; it = it.turn.next {

@@ -205,7 +205,7 @@ func (r *route) snapshot() RouteStats {
 
 // destinationStats fills in what the relay knows about the route's destinations. While this
 // relay publishes nothing on the route, it cannot know whether destinations are still unavailable,
-// so it fills in only DestinationsKnown and Pending.
+// so it fills in only DestinationsKnown and Pending. Requires route.mu.
 func (r *route) destinationStats(out *RouteStats) {
 	out.DestinationsKnown = len(r.destinations)
 	if out.Paused || len(r.workers) == 0 {
@@ -253,7 +253,7 @@ func (r *route) destinationStats(out *RouteStats) {
 }
 
 // deferredByDestination counts the deferred messages by destination. Those of a hot key count for the destination of
-// the key's head.
+// the key's head. Requires route.mu.
 func (r *route) deferredByDestination() map[string]int {
 	counts := map[string]int{}
 	for _, w := range r.workers {

@@ -81,10 +81,8 @@ func (s *succession) isSearching() bool {
 	return s.hasInheritedResults() || !s.hasReceivedInherited()
 }
 
-// The following methods need the route's mutex.
-
 // rereadPatience returns how long a draining worker waits without progress. Only a message that is certainly unsettled
-// in the message table must come again, however slow the store is.
+// in the message table must come again, however slow the store is. Requires route.mu.
 func (s *succession) rereadPatience() time.Duration {
 	if s.isUncertain {
 		return rereadTime
@@ -99,12 +97,13 @@ func (s *succession) rereadPatience() time.Duration {
 
 // skips reports whether a draining worker has no use for a message. It must not even block it, because it may have
 // skipped an earlier one of the key. The store limits the parked messages that come with an outcome, but not the others.
+// Requires route.mu.
 func (s *succession) skips(d *Delivery) bool {
 	return s.draining && (d.State == outbox.StatePending || !d.Parked) && !s.isInherited(d)
 }
 
 // readPast drops a skipped message, and adds its room to freed. A parked one is returned to the store, which hands out
-// only a limited number of those at a time.
+// only a limited number of those at a time. Requires route.mu.
 func (s *succession) readPast(it *item, freed *budget.Room) {
 	if it.delivery.Parked {
 		s.w.ledger.addAll([]Outcome{{Delivery: *it.delivery, State: outbox.StatePending}})

@@ -12,7 +12,7 @@ import (
 // call, when the store hands it the message again.
 
 // continueInherited corrects a delivery whose call the worker has inherited. Its attempt is not over, even if it is
-// recorded, and a message does not expire during its call.
+// recorded, and a message does not expire during its call. Requires route.mu.
 func (s *succession) continueInherited(d *Delivery) {
 	for c, inherited := range s.inherited {
 		i := slices.Index(inherited.seqs, d.Seq)
@@ -29,7 +29,7 @@ func (s *succession) continueInherited(d *Delivery) {
 }
 
 // applyInherited returns true if the message must not be published now. Either it has got its inherited
-// outcome, or it waits for an inherited call with the same message or key, or the worker is draining.
+// outcome, or it waits for an inherited call with the same message or key, or the worker is draining. Requires route.mu.
 func (s *succession) applyInherited(it *item) bool {
 	w := s.w
 	d := it.delivery
@@ -53,7 +53,7 @@ func (s *succession) applyInherited(it *item) bool {
 	return hasFailed || s.draining
 }
 
-// isInherited reports whether an earlier lease has passed on a call or a result for the message.
+// isInherited reports whether an earlier lease has passed on a call or a result for the message. Requires route.mu.
 func (s *succession) isInherited(d *Delivery) bool {
 	if !s.isSuccessor {
 		return false
@@ -67,7 +67,7 @@ func (s *succession) isInherited(d *Delivery) bool {
 	return hasFailed || s.w.ledger.hasAcknowledged(d)
 }
 
-// hasInheritedCall reports whether an inherited call has the same message or key.
+// hasInheritedCall reports whether an inherited call has the same message or key. Requires route.mu.
 func (s *succession) hasInheritedCall(it *item) bool {
 	for _, running := range s.inherited {
 		if running.delays(it) {
@@ -77,7 +77,7 @@ func (s *succession) hasInheritedCall(it *item) bool {
 	return false
 }
 
-// hasInheritedResults reports whether results of calls wait for this lease to receive their messages.
+// hasInheritedResults reports whether results of calls wait for this lease to receive their messages. Requires route.mu.
 func (s *succession) hasInheritedResults() bool {
 	if !s.isSuccessor {
 		return false
@@ -87,7 +87,7 @@ func (s *succession) hasInheritedResults() bool {
 	return hasRecentFailure || len(s.w.ledger.acknowledgedSeqs()) > 0
 }
 
-// noteRead records how far the lease has read.
+// noteRead records how far the lease has read. Requires route.mu.
 func (s *succession) noteRead(d *Delivery, now time.Time) {
 	isProgress := d.Seq <= s.rereadTo
 	if d.Parked { // these come in any order, and may never end
@@ -100,13 +100,13 @@ func (s *succession) noteRead(d *Delivery, now time.Time) {
 	}
 }
 
-// expectsInherited reports whether the messages of inherited results may still come.
+// expectsInherited reports whether the messages of inherited results may still come. Requires route.mu.
 func (s *succession) expectsInherited() bool {
 	hasBacklog := s.w.inFlight.messages > 0 || s.w.r.budget.HasWaiting()
 	return (hasBacklog && !s.isUncertain) || time.Since(s.lastProgress) <= s.w.r.relay.config.Lease
 }
 
-// hasReceivedInherited reports whether the lease can park the messages of all inherited calls.
+// hasReceivedInherited reports whether the lease can park the messages of all inherited calls. Requires route.mu.
 func (s *succession) hasReceivedInherited() bool {
 	for c := range s.inherited {
 		for _, it := range c.items {
@@ -118,7 +118,7 @@ func (s *succession) hasReceivedInherited() bool {
 	return true
 }
 
-// deliveryOf returns a message of a running call as this lease knows it, if it does.
+// deliveryOf returns a message of a running call as this lease knows it, if it does. Requires route.mu.
 func (s *succession) deliveryOf(c *call, it *item) (Delivery, bool) {
 	d := *it.delivery
 	if s.w == c.queue.w {
@@ -141,6 +141,7 @@ func (s *succession) deliveryOf(c *call, it *item) (Delivery, bool) {
 }
 
 // waitingDelivery finds a message among those that wait for inherited calls, and their followers. It may return nil.
+// Requires route.mu.
 func (s *succession) waitingDelivery(message identity) *Delivery {
 	for _, head := range s.waiting {
 		for it := head; it != nil; it = it.turn.next {

@@ -95,8 +95,8 @@ func (f *failedLog) add(shard int, d *Delivery, o Outcome) {
 	}
 }
 
-// logFailed logs the messages that have failed since its last call. It is not for callers that hold the
-// route's mutex, since a log may block.
+// logFailed logs the messages that have failed since its last call. The caller must not hold route.mu,
+// because a log may block.
 func (r *route) logFailed() {
 	f := &r.failed
 	f.mu.Lock()

@@ -120,7 +120,7 @@ func (t *leaseTopics) isDropped(d *Delivery) bool {
 }
 
 // parkForOthers leaves a message to a relay that takes its topic. It keeps its place in its key,
-// unless its topic is removed.
+// unless its topic is removed. Requires route.mu.
 func (w *worker) parkForOthers(it *item) {
 	wait := coverage.GraceLeases * w.r.relay.config.Lease // a new lease makes it due earlier
 	o := Outcome{State: outbox.StatePending, Attempts: it.delivery.Attempts, RetryAfter: wait, Error: coverage.WaitsError}
@@ -134,7 +134,7 @@ func (w *worker) parkForOthers(it *item) {
 	w.follow(it)
 }
 
-// failDroppedTopic fails a message without blocking its key, whatever on_failure says.
+// failDroppedTopic fails a message without blocking its key, whatever on_failure says. Requires route.mu.
 func (w *worker) failDroppedTopic(it *item) {
 	d := it.delivery
 	d.State = outbox.StateFailed

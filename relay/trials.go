@@ -45,7 +45,7 @@ type DeathCounter interface {
 type trials struct {
 	crashes int // in a row
 
-	// The route's mutex guards what follows.
+	// route.mu guards what follows.
 
 	waiting schedule.FIFO[*item] // crash candidates whose turn it is in their key
 	blocked map[int64]bool       // numbers of crash candidates that were blocked, and come again
@@ -206,7 +206,7 @@ const (
 	maxTrialDoublings = 5
 )
 
-// trialBudget limits the trials of one worker. The route's mutex guards it.
+// trialBudget limits the trials of one worker. route.mu guards it.
 type trialBudget struct {
 	scale int // multiplies the limits; it doubles with each further crash
 	spent time.Duration
@@ -238,8 +238,7 @@ func (b *trialBudget) amongFirst(flow spill.Owner) bool {
 // holds reports whether a follower will need a trial. t may be nil.
 func (t *trials) holds(d *Delivery) bool { return t.needed(d) && t.budget.covers(d) }
 
-// needsTrial reports whether a crash candidate whose turn has come in its key gets a trial. The caller holds the
-// route's mutex.
+// needsTrial reports whether a crash candidate whose turn has come in its key gets a trial. Requires route.mu.
 func (tr *trialRunner) needsTrial(it *item) bool {
 	b := &tr.w.trials.budget
 	d := it.delivery

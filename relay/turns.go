@@ -8,8 +8,7 @@ import (
 	"github.com/postrider/postrider/relay/internal/schedule"
 )
 
-// This file chooses the messages of the next call to a destination that works. Everything in it needs
-// the route's mutex.
+// This file chooses the messages of the next call to a destination that works.
 
 // classOverride is what the relay knows of a message's class beyond what the store does.
 type classOverride int8
@@ -26,6 +25,7 @@ func (it *item) isDemoted() bool {
 }
 
 // classOverrideOf returns the class override of a message that comes back after an eviction from the flow.
+// Requires route.mu.
 func (s *workerSpill) classOverrideOf(destination string, f schedule.Flow) classOverride {
 	switch {
 	case f == pooled && s.w.queueTo(destination).to.keepsPool():
@@ -38,7 +38,7 @@ func (s *workerSpill) classOverrideOf(destination string, f schedule.Flow) class
 	return asStored
 }
 
-// flowOf returns the flow of a message that is no suspect.
+// flowOf returns the flow of a message that is no suspect. Requires route.mu.
 func (r *route) flowOf(it *item) schedule.Flow {
 	d := it.delivery
 	class := schedule.Live
@@ -63,6 +63,7 @@ type openings struct {
 
 // openings returns what the next call may carry. Messages that are likely to be refused get at most half of all calls,
 // because they may hang. One more call, the backlog probe, searches the demoted messages for ones that get through.
+// Requires route.mu.
 func (d *destination) openings() openings {
 	_, backlogProbe := d.health.NextBacklogProbe()
 	risky := 0
@@ -83,7 +84,7 @@ func (d *destination) openings() openings {
 	}}
 }
 
-// hasReady reports whether a waiting message may get the next call.
+// hasReady reports whether a waiting message may get the next call. Requires route.mu.
 func (d *destination) hasReady() bool {
 	if d.turns.Len(schedule.Live) > 0 {
 		return true
@@ -96,7 +97,7 @@ func (d *destination) hasReady() bool {
 	return false
 }
 
-// takeTurn returns the next call, or nil. most and bytes limit a batch.
+// takeTurn returns the next call, or nil. most and bytes limit a batch. Requires route.mu.
 func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 	open := d.openings()
 	for {
@@ -129,7 +130,7 @@ func (d *destination) takeTurn(most int, bytes int64, now time.Time) *call {
 	}
 }
 
-// backlogProbeLocation chooses the backlog probe's message among the lines of a flow.
+// backlogProbeLocation chooses the backlog probe's message among the lines of a flow. Requires route.mu.
 func (d *destination) backlogProbeLocation(f schedule.Flow, now time.Time) location {
 	var lines []*line
 	for _, q := range d.queues {
@@ -168,7 +169,7 @@ func (r *route) tenantOf(m *outbox.Message) string {
 // tenantSample is how many messages a route checks for the tenant header after its start.
 const tenantSample = 100
 
-// checkTenantHeader warns once if the first messages all lack the header. The caller holds mu.
+// checkTenantHeader warns once if the first messages all lack the header. Requires route.mu.
 func (r *route) checkTenantHeader(deliveries []Delivery) {
 	for i := 0; r.TenantHeader != "" && r.tenantChecks < tenantSample && i < len(deliveries); i++ {
 		if m := &deliveries[i].Message; r.tenantOf(m) != "" || looksCaptured(m) {

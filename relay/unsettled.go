@@ -24,7 +24,7 @@ func (w *worker) unsettled() unsettled {
 	return unsettled{acknowledged: acknowledged, unanswered: w.unanswered(), publishing: w.publishing}
 }
 
-// unanswered counts the messages that may have arrived although no answer came. The caller holds the route's mutex.
+// unanswered counts the messages that may have arrived although no answer came. Requires route.mu.
 func (w *worker) unanswered() int {
 	n := w.cancelled
 	for _, q := range w.queues {
@@ -33,7 +33,7 @@ func (w *worker) unanswered() int {
 	return n
 }
 
-// countUnanswered calls markUnanswered for each message of a call.
+// countUnanswered calls markUnanswered for each message of a call. Requires route.mu.
 func (r *route) countUnanswered(c *call) {
 	for _, it := range c.items {
 		r.markUnanswered(it)
@@ -41,6 +41,7 @@ func (r *route) countUnanswered(c *call) {
 }
 
 // markUnanswered records that a message may have arrived although no answer came, and counts it once as a possible duplicate.
+// Requires route.mu.
 func (r *route) markUnanswered(it *item) {
 	isFirst := it.markUnanswered()
 	if isFirst {

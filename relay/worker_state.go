@@ -190,10 +190,10 @@ func (w *worker) endLease(passesCallsOn bool, err error) (leaseEnd, error) {
 	return leaseReleased, nil
 }
 
-// isEnding reports whether the worker has stopped serving. It stays true after its end.
+// isEnding reports whether the worker has stopped serving. It stays true after its end. Requires route.mu.
 func (w *worker) isEnding() bool { return w.state >= workerEnding }
 
-// limitCalls decides how long the per-message calls of a worker that has begun to end may go on.
+// limitCalls decides how long the per-message calls of a worker that has begun to end may go on. Requires route.mu.
 func (w *worker) limitCalls() {
 	switch {
 	case w.r.rules.unbounded:
@@ -205,6 +205,7 @@ func (w *worker) limitCalls() {
 }
 
 // noteIfNoCalls closes noCalls once that is due. Call it when the worker begins to end, and when one of its calls ends.
+// Requires route.mu.
 func (w *worker) noteIfNoCalls() {
 	if w.isEnding() && w.publishing == 0 {
 		close(w.noCalls)
@@ -242,7 +243,7 @@ func (w *worker) renewed() {
 	}
 }
 
-// endAsFenced notes that the broker refuses everything under this lease, and ends the worker.
+// endAsFenced notes that the broker refuses everything under this lease, and ends the worker. Requires route.mu.
 func (w *worker) endAsFenced(err error) {
 	w.fencedByBroker = err
 	w.cancel()
