@@ -39,6 +39,12 @@ func descriptionOf(f admin.Finding) phrase.Description {
 	return d
 }
 
+// FirstSentence shortens a text for a summary. The result has no full stop.
+func FirstSentence(text string) string {
+	first, _, _ := strings.Cut(text, ". ")
+	return strings.TrimSuffix(first, ".")
+}
+
 // Advice returns the steps of a finding's Next. If they lack its Mend, that follows their first sentences.
 func Advice(f admin.Finding) []phrase.Step {
 	steps, ok := phrase.StepsOf(f.Next)

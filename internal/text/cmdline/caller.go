@@ -43,7 +43,8 @@ func CallerFrom(environ []string) Caller {
 var mention = regexp.MustCompile("(^|['`]|[:.] |\\b(?:and|use|with) )postrider " +
 	"(--help|adopt|backfill|discard|doctor|erase|health|keys|list|migrate|relay|replay|retry|route|send|show|status|tail|verify|webhook)\\b")
 
-// Reword gives the caller's prefix to the commands that a sentence mentions.
+// Reword gives the caller's prefix to the commands that a sentence mentions. It is for errors that arrive only as
+// text, such as those of the public packages and of released migrations. Other advice is built with the prefix.
 func (c Caller) Reword(text string) string {
 	if c.Program == "" {
 		return text

@@ -147,8 +147,7 @@ func (r *Report) Summary() string {
 			}
 			names = append(names, label)
 			if len(names) == 1 {
-				firstSentence, _, _ := strings.Cut(f.Text, ". ")
-				text += "; " + label + ": " + strings.TrimSuffix(firstSentence, ".")
+				text += "; " + label + ": " + adminview.FirstSentence(f.Text)
 			}
 		}
 	}
