@@ -70,11 +70,11 @@ type shardRunner struct {
 	held    context.Context    // ends when the relay gives the shard up
 	release context.CancelFunc // ends held
 
-	last        *worker   // the latest worker that has ended
+	last        *worker   // the worker that is running, or has just ended; nil in shardWaiting
 	lastErr     error     // what its run has returned
-	predecessor *worker   // last, while it waits for a successor; otherwise nil
-	unsettled   unsettled // what last has left. The next lease takes its acknowledgements
-	reported    int       // unsettled.total when last ended
+	predecessor *worker   // an ended worker that waits for a successor, or nil
+	unsettled   unsettled // what the latest worker has left. The next lease takes its acknowledgements
+	reported    int       // the total of unsettled at that worker's end. It stays if another relay takes the shard
 	failures    int       // leases in a row that were lost without having settled anything
 }
 
@@ -112,6 +112,10 @@ func (s *shardRunner) step(state shardState) (next shardState) {
 
 // awaitShare waits until the relay may ask the store for the shard.
 func (s *shardRunner) awaitShare() shardState {
+	// The wait may be long, and an ended worker still has its messages in memory.
+	s.last = nil
+	s.granted = grant{}
+
 	outsideShare := func() {
 		s.r.failing.notOurs(s.shard)
 		if _, paused := s.r.share.state(); paused {
