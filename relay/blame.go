@@ -10,8 +10,9 @@ import (
 	"github.com/postrider/postrider/relay/internal/spill"
 )
 
-// A refusal is an error of outbox.ClassUnavailable. It spends no attempt, unless package health finds that the message is
-// at fault. That is possible only for an ambiguous error or a timeout, and only while other messages are accepted.
+// A refusal is an error of outbox.ClassUnavailable in a call that was not withdrawn or cut off. It spends no attempt, unless
+// package health finds that the message is at fault. That is possible only for an ambiguous error or a timeout, and only
+// while other messages are accepted.
 
 // causeOf says what a refusal means. A timeout of a call that the relay has shortened is never the message's fault.
 func (c *call) causeOf(err error) health.Cause {
@@ -92,7 +93,7 @@ func (d *destination) assignBlame(c *call, unavailable []int, results []outbox.R
 	}
 	c.queue.requeue(again)
 
-	// A probe of an earlier outage opens the breaker again only if the destination itself says that it is unavailable.
+	// A probe of an earlier outage opens the breaker again only if no message can be the cause.
 	isCertain := seen[health.CauseDestination]
 	isStaleProbe := c.probe != nil && !d.health.IsCurrent(c.probe)
 	if outage != nil && (isCertain || !isStaleProbe) {

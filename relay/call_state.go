@@ -88,7 +88,7 @@ func (c *call) moveTo(next callState) {
 }
 
 // callTiming says how a call has fared with its context. It decides whom an error of outbox.ClassUnavailable is blamed
-// on. A success or an error of another class counts as usual, even after a cancellation.
+// on. A success or an error of another class counts as usual after a cancellation, unless the call is callCutOff.
 type callTiming int8
 
 const (

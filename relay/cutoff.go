@@ -10,8 +10,8 @@ import (
 // At its cut-off, a stop cancels the running calls; see stop.go. A handler may ignore that, and run until its process
 // exits. So its messages are parked until a lease after Config.Drain has passed, unless it returns promptly.
 
-// promptReturn is the time within which a handler that honours its cancellation returns. One that ignores it is
-// abandoned after a second, and its call then ends although it is still running.
+// promptReturn is the time within which a handler that honours its cancellation returns. The inbox's publisher
+// returns after a second without one that ignores it, so a later return does not show that the handler has ended.
 const promptReturn = 500 * time.Millisecond
 
 // cutOffRunningCalls parks the messages of a handler's calls that have not returned.
@@ -83,7 +83,7 @@ func (w *worker) cutOffRows(c *call, wait time.Duration) []Outcome {
 }
 
 // isPastTimeout reports whether a handler's call with one message has outlasted its timeout. A batch's timeout counts
-// against no message.
+// against no message. Requires route.mu.
 func (c *call) isPastTimeout() bool {
 	_, timedOut := c.reserved.late(time.Now())
 	return timedOut && len(c.items) == 1

@@ -64,12 +64,13 @@ package relay
 //
 // worker.endLease then decides how the lease ends:
 //
-//	released   in a stop, a pause or a handover     any relay may take the shard
-//	completed  a single run has sent what was due   the run does not take it again
-//	revoked    by a discard or an erasure           a successor inherits calls and results (succession.go)
-//	kept       for calls or results that go on      a successor inherits them
-//	lost       to an error or another relay         outcomes are forgotten, except for acknowledgements
+//	released   in a stop, a pause or a handover    any relay may take the shard
+//	completed  a single run has sent what was due  the run does not take it again
+//	revoked    by a discard or an erasure          a successor inherits calls and results (succession.go)
+//	kept       for calls or results that go on     a successor inherits them
+//	lost       to an error or another relay        outcomes are forgotten, except for acknowledgements
 //
+// If the store fails while per-message calls are running, the lease is kept for them, but still counts in LeasesLost.
 // A successor in a shard that the relay gives up is draining: it starts no call, and only records what it has inherited.
 //
 // # A call
@@ -78,25 +79,27 @@ package relay
 //
 //	queued (only a handler's) → running → cut off (only in a stop) → ended
 //
-// A call to a broker has a batch, and its deadline is within the lease. Its worker always waits for it. A per-message call,
-// to a handler or a webhook, goes on for as long as a lease covers it: its worker's, a successor's, or, once it is left
-// behind in a handover, a lease on its own rows (handover.go). call.reasonToCancel decides when it must end:
+// A call to a broker has a batch, and its deadline is within the lease. Its worker waits for it, until a stop waits no
+// longer. A per-message call, to a handler or a webhook, goes on for as long as a lease covers it: its worker's, a
+// successor's, or, once it is left behind, a lease on its own rows. call.reasonToCancel decides when it must end:
 //
 //	event                   a running per-message call
-//	handover or resume      is left behind when it is 2 s old, and the shard is released
+//	handover or resume      is left behind once all calls are 2 s old, if handover.canLeaveCalls. The shard is released
 //	stop                    is cancelled at the cut-off (stop.go), and left behind before if another relay wants the shard
-//	pause                   is cancelled after graceTime. The shard is released when the call has ended or is abandoned
-//	discard of its message  is cancelled, unless the message was parked, the call has a timeout, and its own worker covers it
+//	pause                   is cancelled after route.graceTime, by default half a lease. The shard is released at its end
+//	discard of its message  is cancelled. Exception: a call with a timeout whose message was parked before, as on a retry,
+//	                        runs on for as long as its own worker covers it
 //	discard of another      goes on, under a successor if the lease is revoked
 //	error of the store      goes on under a successor, but is cancelled shortly before its last lease ends
 //	Route.PublishTimeout    has its context ended. If it does not return, its attempt is recorded (handler_overdue.go)
 //
 // A cancelled call still keeps its key waiting until it returns, or until call.await abandons it.
 //
-// route.endCall then decides about the messages. A success is recorded as sent, even after a discard. A permanent or retryable
-// error spends an attempt, even after a cancellation. Only outbox.ClassUnavailable depends on the circumstances:
+// route.endCall then decides about the messages, unless a stop has already given up on the call. A success is recorded as
+// sent, even after a discard. A permanent or retryable error spends an attempt, even after a cancellation. Only
+// outbox.ClassUnavailable, which includes a context's own error, depends on the circumstances:
 //
-//	the relay cancelled a per-message call  parked, usually without an attempt (withdraw, cutoff.go)
+//	the relay cancelled a per-message call  parked, usually without an attempt (destination.withdraw, cutoff.go)
 //	ambiguous, or a timeout                 an attempt only after strikes, which need other successes (blame.go)
 //	otherwise                               the destination is unavailable, and no attempt is spent
 //

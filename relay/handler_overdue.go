@@ -12,8 +12,10 @@ import (
 // still succeed. Two rules keep such calls from stopping the route:
 //
 //   - The attempt is recorded while the call runs, so it counts if the process ends first. The call's own
-//     result replaces that record, and is classified as usual. So a late timeout may spend no attempt after all.
-//   - Once all slots have been overdue for a lease, their calls are abandoned, and new calls take the slots.
+//     result replaces that record, and is classified as usual. So a late timeout may spend no attempt after all. The
+//     attempt stands if the call is withdrawn or cut off instead.
+//   - Once all slots have been overdue for a lease, new calls take the slots. The old calls still hold their keys.
+//     A call is overdue if it has not returned after its timeout, or after a cancellation.
 
 // overduePerSlot bounds the running calls of a handler, abandoned ones included, in multiples of Route.Concurrency.
 const overduePerSlot = 4

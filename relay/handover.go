@@ -134,7 +134,7 @@ func (h *handover) renewDuringParking() {
 	}
 }
 
-// awaitNextCommit reports whether the calls are left behind. If not, they stay with the worker, whose lease has failed.
+// awaitCommit reports whether the calls are left behind. If not, they stay with the worker, whose lease has failed.
 func (l *leftCalls) awaitCommit(settled <-chan struct{}) bool {
 	select {
 	case <-l.committed:

@@ -132,7 +132,7 @@ func (d *destination) keptForProbes(n int, now time.Time) (kept []*item) {
 func (d *destination) wasTried(l *line) bool { return d.health.LastTried(l.Flow().Tenant) > 0 }
 
 // untried returns a filter that leaves out the other messages of a suspect's key. Without key order, they could
-// use up all probes.
+// use up all probes. Requires route.mu.
 func (d *destination) untried(suspectLines []*line) filter {
 	if d.r.keyed {
 		return anyItem

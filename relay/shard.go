@@ -90,7 +90,7 @@ func (r *route) runShard(ctx context.Context, shard int) int {
 		state = next
 	}
 	s.forgetAcknowledged()
-	s.abandonPredecessor()
+	s.endPredecessor()
 	return s.reported
 }
 
@@ -137,7 +137,7 @@ func (s *shardRunner) acquire() shardState {
 		r.failing.heldByOther(s.shard)
 		s.forgetAcknowledged()
 		r.share.heldByOther(s.shard, r.nextTry())
-		s.abandonPredecessor()
+		s.endPredecessor()
 		s.skipInSingleRun(endBusy)
 		return shardWaiting
 	}
@@ -261,9 +261,9 @@ func (s *shardRunner) forgetAcknowledged() {
 	s.unsettled.acknowledged = nil
 }
 
-// abandonPredecessor is for a worker that gets no successor after all. It counts its running calls as possible
+// endPredecessor is for a worker that gets no successor after all. It counts its running calls as possible
 // duplicates, waits for them, and then closes its lease.
-func (s *shardRunner) abandonPredecessor() {
+func (s *shardRunner) endPredecessor() {
 	w := s.predecessor
 	if w == nil {
 		return

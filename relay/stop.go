@@ -11,7 +11,7 @@ import (
 //	when                      what ends             effect
 //	at once                   Relay.run             workers start no call, and wait for the running ones
 //	the cut-off (cutOffAt)    Relay.publishing      running calls are cancelled
-//	a fifth of the rest later Relay.stopsWaiting    nobody waits for calls any more, and their messages are parked
+//	a fifth of the rest later Relay.stopsWaiting    nobody waits for calls any more. A handler's messages are parked (cutoff.go)
 //	after Config.Drain        Relay.recording       requests to the store are cancelled
 //
 // With the default lease and a handler, Config.Drain is 12.5 s. These steps then come at 0, 7.5, 8.5 and 12.5 s.

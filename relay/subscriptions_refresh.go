@@ -99,8 +99,8 @@ func (rules renewalRules) apply(c *coverage.Cursor, by renewer, tail int64) {
 		c.Expire(tail)
 	}
 	if !rules.isSteady {
-		// A relay that has just started is about to take leases, which store its topics and settings. So it treats the
-		// cursor as held, and leaves both to them.
+		// After its start or an outage of the store, the relay is about to take leases, which store its topics and
+		// settings. So it treats the cursor as held, and leaves both to them.
 		c.Held = true
 		return
 	}

@@ -2,12 +2,13 @@ package relay
 
 // A message may be published again if it has reached its destination, or may have, and the store does not know. Each
 // shard's last worker counts those that it leaves, and leftCalls counts its own. Their sum is UnsettledError.Messages.
-// So Run also returns that error if the relay has cancelled a call, even though it has parked the message.
+// So Run also returns that error if the relay has cancelled a call, even though it has parked the message, and if the
+// last lease was lost long before the stop. A message that the relay knows to be discarded does not count.
 
 // unsettled has the messages of an ended worker that may be published again.
 type unsettled struct {
 	acknowledged acknowledgements // the destination has accepted them, but no settle has recorded that
-	unanswered   int              // their calls have ended without an answer
+	unanswered   int              // their calls have ended without an answer: worker.cancelled, and those in send queues
 	publishing   int              // their calls are still running
 }
 

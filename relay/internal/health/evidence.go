@@ -45,7 +45,7 @@ const (
 type Cause int8
 
 const (
-	CauseDestination Cause = iota // the destination says that it is unavailable
+	CauseDestination Cause = iota // the error cannot be the message's fault, as when the destination says that it is unavailable
 	CauseAmbiguous                // an answer that can mean the message or the destination
 	CauseTimeout                  // no answer in time, which can mean the message or the destination
 	CauseUnprepared               // the message could not be prepared, so the destination did not see it
@@ -255,7 +255,7 @@ func (e *evidence) addStrike(s *Suspect, now time.Time) (spendsAttempt bool) {
 // blamesDestination reports whether the refusal opens the destination's circuit breaker.
 func (e *evidence) blamesDestination(s *Suspect, f finding) bool {
 	switch {
-	case f.Cause == CauseDestination: // it says so itself
+	case f.Cause == CauseDestination: // the message cannot be the cause
 		return true
 	case f.Cause == CauseUnprepared: // it has not seen the message
 		return false
