@@ -44,6 +44,8 @@ func newLifecycle(held context.Context) lifecycle {
 		noCalls:  make(chan struct{}),
 		flushing: make(chan struct{}),
 		ended:    make(chan struct{}),
+		end:      leaseOpen,
+		state:    workerNew,
 	}
 }
 
