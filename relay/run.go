@@ -134,9 +134,7 @@ func (d *destination) endRun(c *call, results []outbox.Result, now time.Time) (l
 	d.runRefusals = 0
 	if err := results[last].Err; err != nil && c.timedOut(err) && !outbox.IsUnsent(err) {
 		for _, it := range c.items[last+1:] {
-			if it.markUnanswered() {
-				d.r.counters.duplicatesPossible.Add(1)
-			}
+			d.r.markUnanswered(it)
 		}
 	}
 	return last

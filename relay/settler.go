@@ -65,7 +65,7 @@ func (e recordingError) Unwrap() error { return e.error }
 // when no more will come and all are committed, or with the first error.
 func (s *settler) settleLoop() error {
 	w := s.w
-	renewal := time.NewTimer(w.settler.untilRenewal())
+	renewal := time.NewTimer(s.untilRenewal())
 	defer renewal.Stop()
 	moment := time.NewTimer(0)
 	defer moment.Stop()
@@ -75,10 +75,10 @@ func (s *settler) settleLoop() error {
 		select {
 		case <-w.ledger.wake:
 			last = !s.collect(moment)
-		case recalled = <-w.settler.recalled:
+		case recalled = <-s.recalled:
 		case <-renewal.C:
 			renew = true
-		case <-w.settler.renewNow:
+		case <-s.renewNow:
 			renew = true
 		case <-w.flushing:
 			last = true
@@ -94,7 +94,7 @@ func (s *settler) settleLoop() error {
 			return err
 		}
 		if settled {
-			renewal.Reset(w.settler.untilRenewal())
+			renewal.Reset(s.untilRenewal())
 		}
 	}
 }
@@ -152,7 +152,7 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 		close(c)
 	}
 	s.keepReceipts(cmp.Or(w.can.receipts, r.relay.can.receipts), e.outcomes)
-	w.settler.forgetOverruns(e.outcomes)
+	s.forgetOverruns(e.outcomes)
 	w.ledger.restore(e)
 	w.settled(&e)
 	return true, nil
