@@ -277,7 +277,7 @@ func (s *settler) recallIfServing(seqs []int64) error {
 	if len(seqs) == 0 || !w.usable() || w.ctx.Err() != nil {
 		return nil
 	}
-	return w.settler.recall(seqs)
+	return s.recall(seqs)
 }
 
 // recall makes parked messages due. After an error, the lease must not be used any more.

@@ -153,8 +153,8 @@ func (s *settler) settle(renew bool) (settled bool, err error) {
 	}
 	s.keepReceipts(cmp.Or(w.can.receipts, r.relay.can.receipts), e.outcomes)
 	s.forgetOverruns(e.outcomes)
-	w.ledger.restore(e)
 	w.settled(&e)
+	w.ledger.restore(e)
 	return true, nil
 }
 

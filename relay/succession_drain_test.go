@@ -2,6 +2,7 @@ package relay_test
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -131,6 +132,29 @@ func TestSearchKeepsNoScheduledMessagesInMemory(t *testing.T) {
 		}
 		if err := <-stopped; err != nil || most > limit {
 			t.Errorf("%d messages were in flight, and the stop returns %v", most, err)
+		}
+	})
+}
+
+// The new lease gets the parked messages one at a time, for longer than a lease, so each settle leaves its memory empty.
+func TestInheritedSuccessWaitsBehindParkedMessages(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		dueIn := func(wait time.Duration) func(*outbox.Message) {
+			return func(m *outbox.Message) { m.NotBefore = time.Now().Add(wait) }
+		}
+		const backlog = 80
+		d.slowKeys(3*time.Second, nil)
+		d.sendWith(dueIn(time.Second), slices.Repeat([]string{"slow-backlog"}, backlog)...)
+		d.sendWith(dueIn(2*time.Second), "slow-last")
+		w := d.startWorker()
+		time.Sleep(2500 * time.Millisecond)
+		d.send("slow-last")
+		time.Sleep(100 * time.Millisecond)
+		w.lagging.Store(true)
+		discardSeq(d.T, d.store, backlog+2)
+		time.Sleep(2 * time.Minute)
+		if stats := w.relay.Stats().Routes[0]; stats.DuplicatesPossible != 0 || stats.Sent != backlog+1 {
+			d.Errorf("%d messages were sent, and %d successes were forgotten", stats.Sent, stats.DuplicatesPossible)
 		}
 	})
 }

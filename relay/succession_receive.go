@@ -100,10 +100,21 @@ func (s *succession) noteRead(d *Delivery, now time.Time) {
 	}
 }
 
+// noteBacklog records whether the reading may have waited for a settle: for room, or because the store hands out only
+// a limited number of parked messages. Such a settle can leave the memory empty, although more messages are due.
+// Requires route.mu.
+func (s *succession) noteBacklog(settled []Outcome, lackedRoom bool, now time.Time) {
+	wasParked := func(o Outcome) bool { return o.Delivery.Parked }
+	if s.isSuccessor && (lackedRoom || slices.ContainsFunc(settled, wasParked)) {
+		s.lastBacklog = now
+	}
+}
+
 // expectsInherited reports whether the messages of inherited results may still come. Requires route.mu.
 func (s *succession) expectsInherited() bool {
-	hasBacklog := s.w.inFlight.messages > 0 || s.w.r.budget.HasWaiting()
-	return (hasBacklog && !s.isUncertain) || time.Since(s.lastProgress) <= s.w.r.relay.config.Lease
+	lease := s.w.r.relay.config.Lease
+	hasBacklog := s.w.inFlight.messages > 0 || time.Since(s.lastBacklog) <= lease
+	return (hasBacklog && !s.isUncertain) || time.Since(s.lastProgress) <= lease
 }
 
 // hasReceivedInherited reports whether the lease can park the messages of all inherited calls. Requires route.mu.
