@@ -80,6 +80,7 @@ func (l *lease) watchPage(page []relay.Delivery, most int) {
 		}
 		l.noteReread(m)
 		m.on[l.route].readAt, m.on[l.route].wasParked, m.shard = w.now(), d.Parked, l.shard
+		m.on[l.route].reloaded = false
 		w.note("Oversize", m.size() > cmp.Or(w.plan.Limits.InFlightBytes, relay.DefaultInFlightBytes))
 		if d.Parked && d.Place == relay.PlaceNext {
 			l.lastScheduled[m.key] = w.now()
@@ -108,6 +109,7 @@ func (l *lease) watchReload(page []relay.Delivery) {
 	for _, d := range page {
 		if m := w.byID[d.Message.ID]; m != nil {
 			bytes += m.size()
+			m.on[l.route].reloaded = true
 			w.note("Pinned", m.key != "" && l.lastScheduled[m.key] > m.on[l.route].readAt)
 		}
 	}

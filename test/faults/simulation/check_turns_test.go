@@ -106,11 +106,12 @@ func (t *timeline) keysTakeTurns(w wait) bool {
 }
 
 // tenantsTakeTurns reports whether the memory has room for two messages of each waiting tenant. Parked
-// messages come back only within their shard's part of it.
+// and deferred messages come back only within their shard's part of it.
 //
 // Guarantee 5: "So with a low limits.in_flight_messages".
 func (t *timeline) tenantsTakeTurns(w wait) bool {
-	if w.call.wasParked && t.plan.window()/t.plan.Shards <= keySlots {
+	wasEvicted := w.call.wasParked || w.call.reloaded
+	if wasEvicted && t.plan.window()/t.plan.Shards <= keySlots {
 		return false
 	}
 	tenants := map[string]bool{}

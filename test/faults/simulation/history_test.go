@@ -60,6 +60,7 @@ type delivery struct {
 	first     *attempt      // the first that arrived, apart from replays
 	readAt    time.Duration // when a lease last handed it out
 	wasParked bool          // then
+	reloaded  bool          // since then, it was deferred and has come back
 }
 
 // attempt is one message in one call to a receiver.
@@ -76,6 +77,7 @@ type attempt struct {
 	arrival   int           // counts the arrivals of the run from 1; 0: it has not arrived
 	readAt    time.Duration // of the delivery, when the attempt began
 	wasParked bool          // likewise
+	reloaded  bool          // likewise
 	leftAt    time.Duration // when its relay left the call behind; 0: it did not
 	recorded  bool          // its relay has given the store a result for it
 }

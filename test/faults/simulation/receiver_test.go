@@ -78,7 +78,7 @@ func (p *publisher) begin(ctx context.Context, msgs []outbox.Message, run bool) 
 		}
 		d := &m.on[p.index]
 		r := request{attempt: &attempt{span: span{began, forever}, by: p.p.lifetime, replay: sent.Replay, readAt: d.readAt}, message: m}
-		r.wasParked = d.wasParked
+		r.wasParked, r.reloaded = d.wasParked, d.reloaded
 		r.told = contract.AttemptOf(ctx, i)
 		r.waited, _ = ctx.Value(waitedKey{}).(time.Duration)
 		r.planned, r.blameless = p.decide(m)
