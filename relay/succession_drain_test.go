@@ -158,3 +158,24 @@ func TestInheritedSuccessWaitsBehindParkedMessages(t *testing.T) {
 		}
 	})
 }
+
+// The call fails before the worker has noticed its discard, so the message of that failure never comes again.
+func TestStopIgnoresAnOldInheritedFailure(t *testing.T) {
+	withDeployment(t, 1, func(d *deployment) {
+		d.slowKeys(1200*time.Millisecond, outbox.Retryable(errTest))
+		d.send("slow")
+		w := d.startWorker()
+		time.Sleep(time.Second)
+		discardSeq(d.T, d.store, 1)
+		time.Sleep(time.Minute)
+		for i := range 100 {
+			due := time.Now().Add(time.Duration(i+1) * time.Second / 2)
+			d.sendWith(func(m *outbox.Message) { m.NotBefore = due }, "scheduled")
+		}
+		time.Sleep(10*time.Second + time.Second/4)
+		began := time.Now()
+		if err := w.stop(); err != nil || time.Since(began) > time.Second {
+			d.Errorf("the stop returns %v after %v", err, time.Since(began))
+		}
+	})
+}

@@ -112,9 +112,15 @@ func (s *succession) noteBacklog(settled []Outcome, lackedRoom bool, now time.Ti
 
 // expectsInherited reports whether the messages of inherited results may still come. Requires route.mu.
 func (s *succession) expectsInherited() bool {
-	lease := s.w.r.relay.config.Lease
-	hasBacklog := s.w.inFlight.messages > 0 || time.Since(s.lastBacklog) <= lease
-	return (hasBacklog && !s.isUncertain) || time.Since(s.lastProgress) <= lease
+	hasBacklog := s.w.inFlight.messages > 0 || s.w.r.budget.HasWaiting()
+	return (hasBacklog && !s.isUncertain) || time.Since(s.lastProgress) <= s.w.r.relay.config.Lease
+}
+
+// keepsAcknowledged reports whether inherited successes must still be remembered. A forgotten one is published again,
+// so a backlog of the last lease counts, too. Requires route.mu.
+func (s *succession) keepsAcknowledged() bool {
+	hadBacklog := time.Since(s.lastBacklog) <= s.w.r.relay.config.Lease
+	return (hadBacklog && !s.isUncertain) || s.expectsInherited()
 }
 
 // hasReceivedInherited reports whether the lease can park the messages of all inherited calls. Requires route.mu.
