@@ -145,7 +145,8 @@ type lifetime struct {
 	cuts       []time.Duration // the faults that are single lost connections
 	acquired   []time.Duration // when it took leases
 	losses     []lostLease
-	revokedAt  time.Duration // when it last learned that an operator had revoked one; 0: never
+	staleReads []time.Duration // when it got a message as pending that had expired by the time it could look at it
+	revokedAt  time.Duration   // when it last learned that an operator had revoked one; 0: never
 	exitErr    error
 	leasesLeft int             // that it had not released when it exited
 	backlogs   []relay.Backlog // of its last report
