@@ -2,11 +2,12 @@ package node
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/postrider/postrider/internal/testkit/pgtest"
@@ -33,9 +34,11 @@ func installedProject(t *testing.T) string {
 	t.Helper()
 	dir := emptyProject(t)
 	shell(t, dir, `npm install "$PACKED"; cp "$TESTS"/*.{js,ts,cts,prisma} .; mkdir migrations`, "PACKED="+npm.Packed(t), "TESTS="+absolute(t, client+"/test"))
-	for _, example := range slices.Concat(codeBlocks(t, "node.md", "[jt]s"), codeBlocks(t, "node-recipes.md", "js")) {
-		if err := os.WriteFile(filepath.Join(dir, strings.Fields(example)[1]), []byte(example), 0o600); err != nil {
-			t.Fatal(err)
+	for _, page := range []string{"node.md", "node-orms.md", "node-recipes.md", "node-testing.md"} {
+		for _, example := range codeBlocks(t, page, "[jt]s") {
+			if err := os.WriteFile(filepath.Join(dir, strings.Fields(example)[1]), []byte(example), 0o600); err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 	return dir
@@ -75,4 +78,43 @@ func TestTheGuideForNode(t *testing.T) {
 	if code := app.Terminate(); code != 0 {
 		t.Errorf("exit code %d after SIGTERM", code)
 	}
+}
+
+// An application with its own server and signal listener serves the worker's probes, and lets a running call finish.
+func TestTheServerOfTheGuideForNode(t *testing.T) {
+	db := emptyDatabase(t)
+	probes := "127.0.0.1:" + freePort(t)
+	app := webApp{dir: installedProject(t), db: db, env: []string{"DATABASE_URL=" + db.Config().ConnString(), binaryOnPath()}}
+	shell(t, app.dir, `POSTRIDER_DB="$DATABASE_URL" postrider migrate up`, app.env...)
+	shell(t, app.dir, `sed -i "s/127.0.0.1:9090/$PROBES/; s/listen(3000,/listen(process.env.PORT,/" server.mjs`, "PROBES="+probes)
+	app.exec(t, `CREATE TABLE invoices (order_id text, cents int); CREATE TABLE sales (cents int)`)
+
+	server := app.start(t, "exec node server.mjs")
+	server.expect(t, "/", "200 ok")
+	for _, path := range []string{"/readyz", "/metrics"} {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+probes+path, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		programs.Eventually(t, path+" responds with 200", nil, func() error {
+			response, err := http.DefaultClient.Do(request)
+			if err != nil {
+				return err
+			}
+			defer response.Body.Close()
+			return programs.Unless(response.StatusCode == http.StatusOK, "the status is %d", response.StatusCode)
+		})
+	}
+
+	unlock := app.lock(t, "invoices")
+	app.exec(t, `SELECT postrider.enqueue_message('orders', jsonb_build_object('id', 'running', 'cents', 1), key => 'running')`)
+	app.await(t, `SELECT FROM pg_locks WHERE relation = 'invoices'::regclass AND NOT granted
+		AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`)
+	server.End(syscall.SIGTERM)
+	programs.Eventually(t, "the server closes", nil, func() error { return programs.Unless(!server.listens(), "it still listens") })
+	unlock()
+	if code := server.Code(); code != 0 {
+		t.Errorf("exit code %d after SIGTERM", code)
+	}
+	app.await(t, `SELECT FROM invoices WHERE order_id = 'running'`)
 }
