@@ -55,8 +55,8 @@ func (c *collector) check(t *testing.T, system string) {
 }
 
 func TestDocsNameTheVersion(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/operate/monitor.md")
+	text, err := os.ReadFile("../../../docs/operate/traces.md")
 	if must(t, err); !strings.Contains(string(text), conventions) {
-		t.Errorf("docs/operate/monitor.md does not name version %s", conventions)
+		t.Errorf("docs/operate/traces.md does not name version %s", conventions)
 	}
 }
