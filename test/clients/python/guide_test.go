@@ -13,10 +13,13 @@ import (
 	"github.com/postrider/postrider/test/internal/pypi"
 )
 
-// section returns a part of the guide or the recipes, without its heading.
+// section returns a part of the pages for Python, without its heading.
 func section(t *testing.T, heading string) string {
 	t.Helper()
-	pages := string(must(os.ReadFile("../../../docs/guide/python.md"))) + string(must(os.ReadFile("../../../docs/guide/python-recipes.md")))
+	var pages string
+	for _, page := range []string{"python.md", "python-recipes.md", "python-testing.md"} {
+		pages += string(must(os.ReadFile("../../../docs/guide/" + page)))
+	}
 	_, text, found := strings.Cut(pages, "\n## "+heading+"\n")
 	if !found {
 		t.Fatalf("the guide has no section %q", heading)
