@@ -13,7 +13,17 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// The manual's script measures the sizes that the manual's table states.
+// binlogScript prints how many bytes the binlog grows for a message of 2,000 bytes, from its insert to its deletion.
+const binlogScript = `
+position() { mariadb -N -e 'SHOW MASTER STATUS' | cut -f2; }
+postrider migrate up > /dev/null
+before=$(position)
+mariadb scratch -e "INSERT INTO postrider_outbox (topic, payload) SELECT 'orders', REPEAT('1', 2000) FROM seq_1_to_1000"
+postrider relay --to stdout: --once --retention-sent 0s > /dev/null
+echo "$(( ($(position) - before) / 1000 )) bytes a message"
+`
+
+// A message takes as much of the binlog as the manual states.
 func TestTheDocumentedSizeOfTheBinlog(t *testing.T) {
 	t.Parallel()
 	server := mysqltest.Server(t, mysqltest.MariaDB, "--log-bin=binlog", "--binlog-format=ROW")
@@ -21,15 +31,15 @@ func TestTheDocumentedSizeOfTheBinlog(t *testing.T) {
 		s := open(t, server.Database(t))
 		page, err := os.ReadFile("../../../docs/operate/mysql.md")
 		s.must(err)
-		found := regexp.MustCompile("(?s)\\| `" + image + "` \\| (\\S+) kB .*?```sh\n(.*?)```").FindStringSubmatch(string(page))
+		found := regexp.MustCompile(`(\S+)\s+kB\s+with\s+.binlog_row_image=` + image).FindStringSubmatch(string(page))
 		if found == nil {
-			t.Fatalf("the manual has no size and script for %s", image)
+			t.Fatalf("the manual has no size for %s", image)
 		}
 		host, port, err := net.SplitHostPort(s.root.Addr)
 		s.must(err)
 		script := `postrider() { "$0" "$@"; }` + "\n" +
 			fmt.Sprintf(`mariadb() { command mariadb --no-defaults -h %s -P %s -u %s "$@"; }`, host, port, s.root.User) + "\n" +
-			strings.NewReplacer("mysql://root@127.0.0.1/scratch", "$POSTRIDER_DB", "scratch", s.root.DBName).Replace(found[2])
+			strings.Replace(binlogScript, "scratch", s.root.DBName, 1)
 
 		s.exec("SET GLOBAL binlog_row_image = " + image)
 		env := append(s.environment(), "MYSQL_PWD="+s.root.Passwd, "PATH="+os.Getenv("PATH"))
