@@ -28,7 +28,7 @@ func TestGoCompiles(t *testing.T) {
 	vet := []string{"go", "vet", "./testdata/snippets", "./testdata/operate"}
 	for _, b := range blocksIn(t, "go") {
 		switch {
-		case namedFile.MatchString(b.text) && repository+b.page == goPage: // TestTheGoPageRuns builds these files together
+		case namedFile.MatchString(b.text) && (repository+b.page == goPage || repository+b.page == goRecipesPage): // TestTheGoPageRuns builds these files together
 		case strings.HasPrefix(b.text, "package "):
 			dir, err := os.MkdirTemp(".", "_page_") // ./... passes it over
 			if err != nil {

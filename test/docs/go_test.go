@@ -14,12 +14,15 @@ import (
 	"github.com/postrider/postrider/test/internal/redisserver"
 )
 
-const goPage = "../../docs/guide/go.md"
+const (
+	goPage        = "../../docs/guide/go.md"
+	goRecipesPage = "../../docs/guide/go-recipes.md"
+)
 
 // namedFile matches a block that is one file of the Go page's program.
 var namedFile = regexp.MustCompile(`^// (\w+\.go)\npackage main\n`)
 
-// The Go page is followed from its first program to its test.
+// The Go page's first program runs, then with readiness and metrics, and then with the broker and the test of the recipes.
 func TestTheGoPageRuns(t *testing.T) {
 	dir, err := os.MkdirTemp(".", "_page_")
 	if err != nil {
@@ -49,23 +52,41 @@ func TestTheGoPageRuns(t *testing.T) {
 	awaitInvoices(1)
 	first.Stop()
 
-	saveIn(t, dir, "main.go", regexp.MustCompile(`check\(postrider\.Work\(.*`).ReplaceAllString(sources[0], "check(serve(ctx, pool))"))
-	for _, source := range sources {
-		if name := namedFile.FindStringSubmatch(source); name != nil {
-			saveIn(t, dir, name[1], source)
+	// follow adds a page's files, and ends main with the call that the page names.
+	follow := func(page string) {
+		t.Helper()
+		call := regexp.MustCompile("`(check\\(serve[^`]+)`").FindStringSubmatch(textOf(t, page))
+		if call == nil {
+			t.Fatalf("%s does not say how main ends", page)
+		}
+		saveIn(t, dir, "main.go", regexp.MustCompile(`check\(postrider\.Work\(.*`).ReplaceAllLiteralString(sources[0], call[1]))
+		for _, source := range blocksOf(t, page, "go") {
+			if name := namedFile.FindStringSubmatch(source); name != nil {
+				saveIn(t, dir, name[1], source)
+			}
 		}
 	}
+
+	follow(goPage)
 	service := start()
 	address := service.Said("listening on ")
 	awaitInvoices(2)
+	awaitPage(t, address+"/readyz")
+	awaitPage(t, address+"/metrics", `postrider_outcomes_total{route="billing",state="sent"} 1`, "postrider_store_up 1")
+	service.Stop()
+
+	follow(goRecipesPage)
+	service = start()
+	address = service.Said("listening on ")
+	awaitInvoices(3)
 	if order := service.Said("indexing order "); order != "4711" {
 		t.Errorf("the consumer got order %q", order)
 	}
 	awaitPage(t, address+"/readyz")
-	awaitPage(t, address+"/metrics", `postrider_outcomes_total{route="redis",state="sent"} 2`, "postrider_store_up 1")
+	awaitPage(t, address+"/metrics", `postrider_outcomes_total{route="redis",state="sent"} 3`, "postrider_store_up 1")
 	service.Stop()
 
-	runIn(t, dir, []string{"TEST_DATABASE_URL=" + pgtest.Database(t)}, "go", "test", "-count=1", "-vet=off", "-ldflags=-s", "main.go", "serve.go", "main_test.go")
+	runIn(t, dir, []string{"TEST_DATABASE_URL=" + pgtest.Database(t)}, "go", "test", "-count=1", "-vet=off", "-ldflags=-s", "main.go", "serve.go", "broker.go", "main_test.go")
 }
 
 // After the page's `go get`, an empty module has all packages of the first program.

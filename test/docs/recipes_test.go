@@ -112,7 +112,7 @@ func TestGoGetIsEnough(t *testing.T) {
 		t.Fatal(err)
 	}
 	runIn(t, root, []string{"GOWORK=off"}, "go", "mod", "graph") // puts each go.mod into the module cache
-	whole := blocksOf(t, "../../docs/guide/enqueue.md", "go")[0]
+	whole := blocksOf(t, goRecipesPage, "go", "Raw messages")[0]
 	imports, _, _ := strings.Cut(whole, "\n)\n")
 	seen := 0
 	for _, page := range pages(t) {

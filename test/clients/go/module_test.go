@@ -22,14 +22,14 @@ func TestAPoolDoesNotCompile(t *testing.T) {
 	}
 }
 
-// installCommands returns a page's block of commands that installs the client from a clone.
-func installCommands(t *testing.T, page string) string {
+// installCommands returns a page's block of commands that begins with start.
+func installCommands(t *testing.T, page, start string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../../" + page)
 	must(t, err)
-	block := regexp.MustCompile("(?s)```sh\n(export GOPRIVATE.*?)```").FindSubmatch(text)
+	block := regexp.MustCompile("(?s)```sh\n(" + regexp.QuoteMeta(start) + ".*?)```").FindSubmatch(text)
 	if block == nil {
-		t.Fatalf("%s has no commands for a clone", page)
+		t.Fatalf("%s has no commands that begin with %q", page, start)
 	}
 	return string(block[1])
 }
@@ -38,7 +38,7 @@ func installCommands(t *testing.T, page string) string {
 // go.mod, which would raise both. Go takes the tagged release, not the commit after it.
 func TestInstallFromGitRaisesNothing(t *testing.T) {
 	testsize.Slow(t)
-	commands := installCommands(t, "docs/guide/install.md")
+	commands := installCommands(t, "docs/guide/install.md", "export GOPRIVATE") + installCommands(t, "docs/guide/go-sql.md", "go get")
 	repository, service := t.TempDir(), t.TempDir()
 	env := append(os.Environ(), "GOWORK=off", "GOTOOLCHAIN=local", "GOPROXY=off", "GOPRIVATE=", "GONOPROXY=", "GOENV=off",
 		"GOSUMDB=off", "GOMODCACHE="+t.TempDir(), "GOFLAGS=-modcacherw "+os.Getenv("GOFLAGS"),

@@ -25,21 +25,22 @@ import (
 	"github.com/postrider/postrider/test/internal/pypi"
 )
 
-// These tests run the commands of docs/guide/install.md.
+// These tests run the commands of docs/guide/install.md and docs/guide/packaging.md.
 
 const (
 	root       = "../../.."
 	ownVersion = runtime.GOOS + "/" + runtime.GOARCH + ")" // ends the output of postrider version
 )
 
-// guideBlock returns the first block in a language under a heading of the install guide.
+// guideBlock returns the first block in a language under a heading of one of the two pages.
 func guideBlock(t *testing.T, heading, language string) string {
 	t.Helper()
-	_, text, _ := strings.Cut(string(must(os.ReadFile(root+"/docs/guide/install.md"))), "# "+heading+"\n")
+	pages := string(must(os.ReadFile(root+"/docs/guide/install.md"))) + string(must(os.ReadFile(root+"/docs/guide/packaging.md")))
+	_, text, _ := strings.Cut(pages, "# "+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n##")
 	block := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(text)
 	if block == nil {
-		t.Fatalf("the install guide has no %s under %q", language, heading)
+		t.Fatalf("the pages have no %s under %q", language, heading)
 	}
 	return block[1]
 }

@@ -37,6 +37,7 @@ var (
 	bill             func(context.Context, pgx.Tx, postrider.Received[Order]) error
 	refund           func(context.Context, pgx.Tx, postrider.Received[Refund]) error
 	sendConfirmation func(context.Context, Order) error
+	renderPDF        func(context.Context, Order) error
 )
 
 func enqueueLater(ctx context.Context, tx pgx.Tx, order Order) error {
@@ -70,6 +71,15 @@ func mail(ctx context.Context, m postrider.Received[Order]) error {
 func count(ctx context.Context, tx pgx.Tx, ms []postrider.Received[Order]) error {
 	_, err := tx.Exec(ctx, `UPDATE stats SET orders = orders + $1`, len(ms))
 	return err
+}
+
+func workSlowly(ctx context.Context, pool *pgxpool.Pool) error {
+	render := func(ctx context.Context, m postrider.Received[Order]) error {
+		return renderPDF(ctx, m.Data) // returns an error once ctx is cancelled
+	}
+	return postrider.Work(ctx, pool, postrider.Options{Drain: 65 * time.Second},
+		Orders.HandleWithoutTx("pdf", render, postrider.HandlerOptions{Timeout: time.Minute}),
+	)
 }
 
 func testWithAClock(t *testing.T, pool *pgxpool.Pool, handlers []postrider.Handler) {
