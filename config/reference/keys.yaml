@@ -274,4 +274,4 @@ limits:
     description: Size of the database connection pool.
   - key: limits.server_connections
     default: '`0`'
-    description: A whole fleet's [connection budget](../operate/scale.md#the-connection-budget) per server. `0` means up to half of `max_connections`.
+    description: A whole fleet's [connection budget](../operate/fleet.md#the-connection-budget) per server. `0` means up to half of `max_connections`.
