@@ -14,7 +14,7 @@
 //
 // Create the tables with [Migrate], declare a topic with [NewTopic], write messages with
 // [Topic.Enqueue], and run handlers with [Work]. docs/guide/go.md has a complete program, and
-// docs/guide/concepts.md has a glossary.
+// docs/reference/glossary.md is the glossary.
 //
 // # Other packages
 //

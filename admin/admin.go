@@ -12,7 +12,7 @@
 //
 // Every action is recorded in the audit table, in the same transaction.
 //
-// docs/guide/concepts.md has the glossary. A [Place] is what the manual calls a message
+// docs/reference/glossary.md is the glossary. A [Place] is what the manual calls a message
 // reference, and a field named Mend holds a suggested fix.
 //
 // # For authors of stores

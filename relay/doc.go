@@ -25,7 +25,7 @@
 //
 // # Terms
 //
-// docs/guide/concepts.md has the glossary. This package also uses these terms:
+// docs/reference/glossary.md is the glossary. This package also uses these terms:
 //
 //   - To settle a message is to record its outcome in the store.
 //   - A message closes its key if later messages with that key must wait for it.

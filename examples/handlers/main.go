@@ -1,5 +1,5 @@
 // Command handlers is a whole service without a broker: an HTTP API, the outbox, the relay and
-// three handlers, on one PostgreSQL database. docs/guide/go.md runs it.
+// three handlers, on one PostgreSQL database.
 package main
 
 import (
