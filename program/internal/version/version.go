@@ -16,7 +16,7 @@ var Linked struct{ Version, Commit, Date string }
 const module = "github.com/postrider/postrider"
 
 // source is the version of this source tree. Builds without a tag report it.
-const source = "v0.7.0"
+const source = "v0.8.0"
 
 // tagOf returns a module version, unless the go command made it up: https://go.dev/ref/mod#pseudo-versions.
 func tagOf(version string) string {
