@@ -8,7 +8,7 @@ import (
 
 func TestTheContractsPage(t *testing.T) {
 	m := vectors.Order()
-	header, err := encode(&m)
+	header, err := encode(&m, "orders")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@
 //	content-type        Message.ContentType
 //	(header names)      the headers, one each
 //	postrider-headers   all headers as one JSON object, if they do not fit
-//	Nats-Msg-Id         Message.ID; for a replay, followed by the number of the replay
+//	Nats-Msg-Id         Message.ID, the number of the replay if it is one, and a hash of the subject
 //
 // Empty fields have no header. A NATS header is one line. So a field with a line break, or with
 // a space at its beginning or end, is encoded in base64, and its header's name ends in -base64.
@@ -59,9 +59,9 @@
 // are lost.
 //
 // If it is unknown whether a message arrived, the relay sends it again. The stream drops the
-// duplicate if the first one arrived within the duplicate window (2 minutes by default). Make the
-// window as long as a relay may need to recover. In any case, the inbox makes the effect happen
-// once.
+// duplicate if the first one arrived on the same subject within the duplicate window (2 minutes by
+// default). Make the window as long as a relay may need to recover. In any case, the inbox makes
+// the effect happen once.
 //
 // # Order
 //

@@ -1,6 +1,8 @@
 package natsbroker
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"net/textproto"
 	"strings"
@@ -60,7 +62,7 @@ var carrier = wire.Carrier{
 	},
 }
 
-func encode(m *outbox.Message) (nats.Header, error) {
+func encode(m *outbox.Message, subject string) (nats.Header, error) {
 	values, err := carrier.Encode(nil, m)
 	if err != nil {
 		return nil, err
@@ -70,9 +72,17 @@ func encode(m *outbox.Message) (nats.Header, error) {
 		texts[i] = v.Value
 		header[v.Name] = texts[i : i+1 : i+1]
 	}
-	texts[len(values)] = wire.DeduplicationID(m)
+	texts[len(values)] = deduplicationID(m, subject)
 	header[jetstream.MsgIDHeader] = texts[len(values):]
 	return header, nil
+}
+
+// deduplicationID returns the value of Nats-Msg-Id. JetStream deduplicates per stream, and two
+// routes may send a message to two subjects of one stream. So the value depends on the subject.
+// A hash keeps it short, because the server holds it in memory for the duplicate window.
+func deduplicationID(m *outbox.Message, subject string) string {
+	hash := sha256.Sum256([]byte(subject))
+	return wire.DeduplicationID(m) + "/" + hex.EncodeToString(hash[:8])
 }
 
 // foreignIDs is the namespace for the ids of messages that other programs published. It must

@@ -125,8 +125,8 @@ func checkName(kind, name string) error {
 
 // Publish implements outbox.Publisher. It sends messages without waiting for the
 // acknowledgements of earlier ones. Each message has its own result. BrokerID is the stream and
-// the sequence number there, such as ORDERS/17. If the stream already has the message, the
-// message counts as sent.
+// the sequence number there, such as ORDERS/17. If the stream already has the message on this
+// subject, the message counts as sent.
 //
 // Publish returns when ctx ends. Messages that were sent by then may still arrive later, so do
 // not change the payloads afterwards.

@@ -42,7 +42,7 @@ func (p *Publisher) item(m *outbox.Message) (item, error) {
 	if err != nil {
 		return item{}, err
 	}
-	header, err := encode(m)
+	header, err := encode(m, subject)
 	if err != nil {
 		return item{}, fmt.Errorf("subject %q: %w", subject, err)
 	}

@@ -2,6 +2,7 @@ package nats_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,7 +34,7 @@ func TestHeaders(t *testing.T) {
 	want := map[string][]string{
 		"postrider-id": {m.ID.String()}, "postrider-topic": {m.Topic}, "postrider-key": {m.Key}, "EventType": {m.Type}, "content-type": {m.ContentType},
 		"traceparent": {m.Headers["traceparent"]}, "tracestate": {"x=y"}, "baggage": {"a=1"},
-		"Nats-Msg-Id": {m.ID.String()}, "Nats-Expected-Stream": {stream},
+		"Nats-Msg-Id": {fmt.Sprintf("%s/%.8x", m.ID, sha256.Sum256([]byte(got.Subject)))}, "Nats-Expected-Stream": {stream},
 	}
 	if !maps.EqualFunc(want, map[string][]string(got.Header), slices.Equal) {
 		t.Errorf("headers %v, want %v", got.Header, want)
@@ -56,6 +57,35 @@ func TestDeduplication(t *testing.T) {
 	brokertest.Publish(t, p, msgs...)
 	if n := len(r.messages(stream)); n != 20 {
 		t.Errorf("%d messages, want each twice", n)
+	}
+}
+
+// JetStream deduplicates per stream. Yet each of its subjects gets each message and each replay, once.
+func TestSubjectsOfOneStream(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	stream, msgs := r.stream(nil), brokertest.Orders(t, 5)
+	long := stream + "." + strings.Repeat("é", 1900)
+	subjects := []string{stream, stream + ".mail", stream + ".Mail", stream + ".{type}", long + "a", long + "b"}
+	for round, replay := range []int64{0, 1, 11} {
+		for i := range msgs {
+			msgs[i].Replay = replay
+		}
+		for _, subject := range subjects {
+			brokertest.Publish(t, r.to(subject), msgs...)
+			brokertest.Publish(t, r.to(subject), msgs...) // as the next relay does after a crash
+		}
+		copies := map[[2]string]int{}
+		for _, m := range r.messages(stream) {
+			copies[[2]string{m.Subject, m.Header.Get("postrider-id")}]++
+		}
+		for _, subject := range subjects {
+			for _, m := range msgs {
+				if n := copies[[2]string{strings.Replace(subject, "{type}", m.Type, 1), m.ID.String()}]; n != round+1 {
+					t.Fatalf("replay %d: subject %.60s has message %s %d times, want %d", replay, subject, m.ID, n, round+1)
+				}
+			}
+		}
 	}
 }
 
