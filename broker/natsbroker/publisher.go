@@ -185,67 +185,94 @@ var _ outbox.Checker = (*Publisher)(nil)
 
 // Check implements outbox.Checker. It checks that a stream's subjects match the configured subject,
 // or that the configured stream exists. It warns if the stream drops messages because no consumer
-// matches them. For that warning the user must be allowed to publish to $JS.API.STREAM.INFO.S and
-// $JS.API.CONSUMER.LIST.S, where S is the stream.
+// matches them. If the subject has a placeholder and no stream is configured, it warns of each such
+// stream that the subject may reach. For that warning the user must be allowed to publish to
+// $JS.API.STREAM.INFO.S and $JS.API.CONSUMER.LIST.S, where S is the stream.
 func (p *Publisher) Check(ctx context.Context) (outbox.Checked, error) {
 	found := outbox.Checked{Partly: p.subject.Derived()}
 	js, err := p.link.get(ctx)
 	if err != nil {
 		return found, err
 	}
-	name := p.cfg.Stream
-	if !p.subject.Derived() {
-		subject := p.subject.String()
-		err = p.ask(ctx, "$JS.API.STREAM.NAMES", func(ctx context.Context) (err error) {
-			name, err = js.StreamNameBySubject(ctx, subject)
-			return err
-		})
-		switch {
-		case errors.Is(err, jetstream.ErrStreamNotFound):
-			return found, classify(fmt.Errorf("%s: no stream captures this subject: %w", errorPrefix(subject), err), false)
-		case err != nil:
+	subject, names := p.subject.String(), []string{p.cfg.Stream}
+	if !found.Partly || p.cfg.Stream == "" {
+		if names, err = p.reachableStreams(ctx, js); err != nil {
 			return unknown(found, fmt.Errorf("which stream captures subject %q: %w", subject, err))
-		case p.cfg.Stream != "" && name != p.cfg.Stream:
-			return found, outbox.Refused(fmt.Errorf("%s: it is captured by stream %q, not %q", errorPrefix(subject), name, p.cfg.Stream))
 		}
 	}
-	if name == "" {
-		return found, nil
+	switch {
+	case !found.Partly && len(names) == 0:
+		return found, classify(fmt.Errorf("%s: no stream captures this subject: %w", errorPrefix(subject), jetstream.ErrStreamNotFound), false)
+	case p.cfg.Stream != "" && names[0] != p.cfg.Stream:
+		return found, outbox.Refused(fmt.Errorf("%s: it is captured by stream %q, not %q", errorPrefix(subject), names[0], p.cfg.Stream))
 	}
+	for _, name := range names {
+		kept, err := p.keepsMessages(ctx, js, name)
+		if err != nil {
+			return unknown(found, err)
+		}
+		if !kept {
+			found.Warnings = append(found.Warnings, outbox.Warning{
+				Problem: fmt.Sprintf("messages are dropped until a consumer subscribes to them: stream %q has none, and its retention is interest", name),
+				Mend:    "nats consumer add " + name,
+			})
+		}
+	}
+	return found, nil
+}
+
+// reachableStreams returns the names of the streams that may capture the subject. A placeholder
+// may stand for several parts, so only the parts before it narrow the search.
+func (p *Publisher) reachableStreams(ctx context.Context, js jetstream.JetStream) ([]string, error) {
+	filter := p.subject.String()
+	if p.subject.Derived() {
+		fixed, _, _ := strings.Cut(filter, "{")
+		filter = fixed[:strings.LastIndex(fixed, ".")+1] + ">"
+	}
+	var names []string
+	err := p.ask(ctx, "$JS.API.STREAM.NAMES", func(ctx context.Context) error {
+		list := js.StreamNames(ctx, jetstream.WithStreamListSubject(filter))
+		for name := range list.Name() {
+			names = append(names, name)
+		}
+		return list.Err()
+	})
+	if err != nil {
+		return nil, err
+	}
+	return names, nil
+}
+
+// keepsMessages reports whether the stream keeps what is published to the subject. Its error
+// continues the words "cannot tell".
+func (p *Publisher) keepsMessages(ctx context.Context, js jetstream.JetStream, name string) (bool, error) {
 	var stream jetstream.Stream
-	err = p.ask(ctx, "$JS.API.STREAM.INFO."+name, func(ctx context.Context) (err error) {
+	err := p.ask(ctx, "$JS.API.STREAM.INFO."+name, func(ctx context.Context) (err error) {
 		stream, err = js.Stream(ctx, name)
 		return err
 	})
 	if err != nil {
-		return unknown(found, fmt.Errorf("whether stream %q keeps messages: %w", name, err))
+		return false, fmt.Errorf("whether stream %q keeps messages: %w", name, err)
 	}
 	info := stream.CachedInfo()
 	if info.Config.Retention != jetstream.InterestPolicy {
-		return found, nil
+		return true, nil
 	}
-	kept := info.State.Consumers > 0
-	if kept && !found.Partly {
-		subject := p.subject.String()
-		err = p.ask(ctx, "$JS.API.CONSUMER.LIST."+name, func(ctx context.Context) error {
-			list := stream.ListConsumers(ctx)
-			kept = false
-			for c := range list.Info() {
-				kept = kept || takes(&c.Config, subject)
-			}
-			return list.Err()
-		})
-		if err != nil {
-			return unknown(found, fmt.Errorf("whether a consumer of stream %q receives subject %q: %w", name, subject, err))
+	if info.State.Consumers == 0 || p.subject.Derived() {
+		return info.State.Consumers > 0, nil
+	}
+	subject, kept := p.subject.String(), false
+	err = p.ask(ctx, "$JS.API.CONSUMER.LIST."+name, func(ctx context.Context) error {
+		list := stream.ListConsumers(ctx)
+		for c := range list.Info() {
+			kept = kept || takes(&c.Config, subject)
 		}
+		return list.Err()
+	})
+	if err != nil {
+		return false, fmt.Errorf("whether a consumer of stream %q receives subject %q: %w", name, subject, err)
 	}
-	if !kept {
-		found.Warnings = []outbox.Warning{{
-			Problem: fmt.Sprintf("messages are dropped until a consumer subscribes to them: stream %q has none, and its retention is interest", name),
-			Mend:    "nats consumer add " + name,
-		}}
-	}
-	return found, nil
+	return kept, nil
 }
 
 // takes reports whether the consumer receives messages that are published to the subject.

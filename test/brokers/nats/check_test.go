@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,6 +54,30 @@ func TestCheckWarnsOfAStreamWithoutConsumers(t *testing.T) {
 	brokertest.Publish(t, fixed, brokertest.Orders(t, 1)...)
 	if n := len(r.messages(stream)); n != 1 {
 		t.Errorf("%d messages are kept", n)
+	}
+}
+
+// A subject with a placeholder may reach several streams, although the URL names none.
+func TestCheckFindsTheStreamsOfAPlaceholder(t *testing.T) {
+	t.Parallel()
+	r := ownRig(t, natsserver.Options{})
+	for name, subject := range map[string]string{"EU": "shop.eu.>", "US": "shop.us.*", "READ": "shop.read.>", "OTHER": "other"} {
+		r.create(jetstream.StreamConfig{Name: name, Subjects: []string{subject}, Retention: jetstream.InterestPolicy})
+	}
+	r.create(jetstream.StreamConfig{Name: "KEEPS", Subjects: []string{"shop.keeps.>"}})
+	if _, err := r.js.CreateConsumer(t.Context(), "READ", jetstream.ConsumerConfig{Durable: "group"}); err != nil {
+		t.Fatal(err)
+	}
+	for subject, want := range map[string]string{
+		"{topic}": "EU OTHER US", "shop.{topic}": "EU US", "shop.eu.v1-{type}.{key}": "EU", "shop.keeps.{topic}": "", "none.{topic}": "",
+	} {
+		var streams []string
+		for _, w := range brokertest.Check(t, r.to(subject)).Warnings {
+			streams = append(streams, strings.TrimPrefix(w.Mend, "nats consumer add "))
+		}
+		if slices.Sort(streams); strings.Join(streams, " ") != want {
+			t.Errorf("%s: warnings of %q, want %q", subject, streams, want)
+		}
 	}
 }
 
