@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -31,14 +30,16 @@ type ConsumerConfig struct {
 	// Then the body is SNS's JSON envelope that contains the payload and the attributes. A message
 	// with another body cannot be decoded.
 	//
-	// The Consumer does not detect envelopes automatically, since anybody who can choose a payload
-	// could forge one. If a message has its own attribute postrider-id, it was delivered raw, and
-	// the Consumer uses it as it is. So you can switch raw delivery on while messages wait.
+	// Without this option, a message in an envelope fails, and the handler is not called. The
+	// Consumer does not open envelopes unasked, since anybody who can choose a payload could forge
+	// one. If a message has its own attribute postrider-id, it was delivered raw, and the Consumer
+	// uses it as it is. So you can switch raw delivery on while messages wait.
 	Envelope bool
 	// EventBridge means that an EventBridge rule sends its events to the queue, unchanged. The
 	// Consumer extracts the message from each event; see package eventbridgebroker. If another
 	// program sent the event, its id is the message's id, and its detail the payload. A message
-	// with the attribute postrider-id is used as it is.
+	// with the attribute postrider-id is used as it is. Without this option, an event from
+	// eventbridgebroker fails, and the handler is not called.
 	EventBridge bool
 	// Handlers is the maximum number of messages that are handled concurrently. The consumer
 	// receives no more than that. The default is 20.
@@ -87,9 +88,8 @@ const (
 
 // Consumer receives messages from an SQS queue. It implements inbox.Consumer.
 type Consumer struct {
-	cfg              ConsumerConfig
-	queue            queueRef
-	warnedOfEnvelope atomic.Bool // the warning about envelopes was logged
+	cfg   ConsumerConfig
+	queue queueRef
 }
 
 var _ inbox.Consumer = (*Consumer)(nil)

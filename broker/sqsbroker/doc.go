@@ -66,13 +66,13 @@
 // # Queues subscribed to an SNS topic
 //
 // With raw message delivery, a message from snsbroker looks like a message that was sent to the
-// queue itself. Without raw message delivery, set ConsumerConfig.Envelope. Otherwise handlers
-// receive SNS's envelope as the payload, and the Consumer logs one warning.
+// queue itself. Without raw message delivery, set ConsumerConfig.Envelope. Otherwise each message
+// fails without a call of the handler, and is redelivered with the usual backoff.
 //
 // # Queues that are targets of EventBridge
 //
-// Set ConsumerConfig.EventBridge. Otherwise handlers receive the whole event as the payload, and
-// the Consumer logs one warning.
+// Set ConsumerConfig.EventBridge. Otherwise an event from eventbridgebroker fails in the same way.
+// The event of another program is then handled, with the whole event as the payload.
 //
 // # Endpoint and credentials
 //

@@ -90,7 +90,10 @@ func (l Lambda) handleRecord(ctx context.Context, log consume.Log, decoder *Cons
 		return false
 	}
 	in := asReceived(record)
-	decoder.warnOfEnvelope(log, in)
+	if err := decoder.checkEnvelopes(in); err != nil {
+		logUnopened(log, in, err)
+		return false
+	}
 	m, err := decoder.decode(in)
 	if err != nil {
 		log.Error("message cannot be decoded; it is redelivered", "sqs_id", record.MessageId, "error", err,

@@ -85,6 +85,56 @@ func TestLambdaDecodesLikeAConsumer(t *testing.T) {
 	}
 }
 
+// A handler never gets an envelope in place of its message. It does get a payload that looks like one.
+func TestLambdaReturnsUnopenedEnvelopes(t *testing.T) {
+	ours := map[string]any{awsmsg.AttrID: text(testID.String())}
+	event := func(detail string) string {
+		return `{"id":"` + snsID + `","source":"shop","detail-type":"paid","detail":` + detail + `}`
+	}
+	envelope := enveloped(t, "inner", ours, nil)
+	ourEvent := event(`{"metadata":{"postrider_id":"` + testID.String() + `"},"data":` + envelope + `}`)
+	theirEvent := event(`{"postrider_id":"` + testID.String() + `"}`)
+	confirmation := enveloped(t, "confirm", nil, func(object map[string]any) { object["Type"] = "SubscriptionConfirmation" })
+	const setEnvelope, setEventBridge = "set Envelope: true", "set EventBridge: true"
+	for name, c := range map[string]struct {
+		Lambda
+		body            string
+		raw             bool // the record has the attribute postrider-id
+		payload, logged string
+	}{
+		"our message through SNS":       {body: envelope, logged: setEnvelope},
+		"their message through SNS":     {body: enveloped(t, "inner", nil, nil), logged: setEnvelope},
+		"a confirmation":                {body: confirmation, logged: "SubscriptionConfirmation"},
+		"our event":                     {body: ourEvent, logged: setEventBridge},
+		"only the envelope is opened":   {Lambda: Lambda{Envelope: true}, body: enveloped(t, ourEvent, nil, nil), logged: setEventBridge},
+		"only the event is opened":      {Lambda: Lambda{EventBridge: true}, body: enveloped(t, ourEvent, nil, nil), logged: setEnvelope},
+		"both are opened":               {Lambda: Lambda{Envelope: true, EventBridge: true}, body: enveloped(t, ourEvent, nil, nil), payload: envelope},
+		"a payload like an envelope":    {body: envelope, raw: true, payload: envelope},
+		"a payload like an event":       {body: ourEvent, raw: true, payload: ourEvent},
+		"that payload through SNS":      {Lambda: Lambda{Envelope: true}, body: enveloped(t, ourEvent, ours, nil), payload: ourEvent},
+		"their event":                   {body: theirEvent, payload: theirEvent},
+		"their payload with a Type":     {body: `{"Type":"OrderConfirmation"}`, payload: `{"Type":"OrderConfirmation"}`},
+		"their payload with a TopicArn": {body: `{"TopicArn":"a","Message":"b"}`, payload: `{"TopicArn":"a","Message":"b"}`},
+	} {
+		in := lambdaEvent("q", "record")
+		if in.Records[0].Body = c.body; c.raw {
+			in.Records[0].MessageAttributes = map[string]events.SQSMessageAttribute{awsmsg.AttrID: {DataType: "String", StringValue: new(testID.String())}}
+		}
+		var payload string
+		var logged strings.Builder
+		c.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		c.Handler = func(_ context.Context, m outbox.Message) error {
+			payload = string(m.Payload)
+			return nil
+		}
+		answer, err := c.Handle(t.Context(), in)
+		returned := len(answer.BatchItemFailures) > 0
+		if err != nil || payload != c.payload || returned != (c.payload == "") || !strings.Contains(logged.String(), c.logged) {
+			t.Errorf("%s: %v, returned %t, handled %.40q, logged %s", name, err, returned, payload, &logged)
+		}
+	}
+}
+
 func TestLambdaRefuses(t *testing.T) {
 	if _, err := (Lambda{}).Handle(t.Context(), lambdaEvent("q", "a")); err == nil {
 		t.Error("no error without a Handler")

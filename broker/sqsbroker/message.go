@@ -101,6 +101,8 @@ type envelope struct {
 // https://docs.aws.amazon.com/sns/latest/dg/sns-sqs-as-subscriber.html
 const notification = "Notification"
 
+var errNoEnvelope = errors.New("body: it is not the envelope of SNS")
+
 // openEnvelope decodes an envelope. It does not check the signature: the queue's policy decides
 // who may write to the queue.
 func openEnvelope(body string) (envelope, error) {
@@ -110,13 +112,13 @@ func openEnvelope(body string) (envelope, error) {
 		MessageAttributes         map[string]struct{ Type, Value string }
 	}
 	if err := json.Unmarshal([]byte(body), &in); err != nil {
-		return envelope{}, fmt.Errorf("body: it is not the envelope of SNS: %w", err)
+		return envelope{}, fmt.Errorf("%w: %w", errNoEnvelope, err)
 	}
 	switch {
-	case in.Type != notification && strings.HasSuffix(in.Type, "Confirmation"):
+	case in.TopicArn != "" && strings.HasSuffix(in.Type, "Confirmation"):
 		return envelope{}, fmt.Errorf("body: it is SNS's %s for topic %s, not a message", in.Type, in.TopicArn)
 	case in.Type != notification || in.MessageId == "" || in.TopicArn == "" || in.Message == nil:
-		return envelope{}, fmt.Errorf("body: it is not the envelope of SNS: it lacks Type %q, MessageId, TopicArn or Message", notification)
+		return envelope{}, fmt.Errorf("%w: it lacks Type %q, MessageId, TopicArn or Message", errNoEnvelope, notification)
 	}
 	e := envelope{id: in.MessageId, message: *in.Message, attrs: make(map[string]awsmsg.Attribute, len(in.MessageAttributes))}
 	for name, a := range in.MessageAttributes {
@@ -133,22 +135,33 @@ func openEnvelope(body string) (envelope, error) {
 	return e, nil
 }
 
-// warnOfEnvelope logs one warning if handlers receive envelopes that ConsumerConfig.Envelope or
-// ConsumerConfig.EventBridge would open.
-func (c *Consumer) warnOfEnvelope(log consume.Log, in *types.Message) {
-	if _, raw := in.MessageAttributes[awsmsg.AttrID]; raw || c.warnedOfEnvelope.Load() {
-		return
+// checkEnvelopes returns an error if decode would leave the message in an envelope of SNS or an event
+// of EventBridge. A handler would find none of its fields there, and might still report success.
+// Dead letters need no such check: they are listed and moved as they are.
+func (c *Consumer) checkEnvelopes(in *types.Message) error {
+	if _, raw := in.MessageAttributes[awsmsg.AttrID]; raw {
+		return nil
 	}
-	switch body := aws.ToString(in.Body); {
-	case !c.cfg.Envelope && strings.Contains(body, `"TopicArn"`):
-		if _, err := openEnvelope(body); err == nil && !c.warnedOfEnvelope.Swap(true) {
-			log.Warn("the payload is the envelope of Amazon SNS, so the handler gets that instead of the message",
-				"fix", "enable raw message delivery for the queue's subscription, or set ConsumerConfig.Envelope")
-		}
-	case !c.cfg.EventBridge && strings.Contains(body, `"postrider_id"`):
-		if _, err := awsmsg.DecodeEvent(body); err == nil && !c.warnedOfEnvelope.Swap(true) {
-			log.Warn("the payload is an event of Amazon EventBridge, with the message in it, so an inbox cannot recognize copies",
-				"fix", "set ConsumerConfig.EventBridge")
-		}
+	body := aws.ToString(in.Body)
+	switch e, err := openEnvelope(body); {
+	case errors.Is(err, errNoEnvelope):
+	case err != nil:
+		return err
+	case !c.cfg.Envelope:
+		return errors.New("the body is an envelope of SNS, because the subscription has no raw message delivery: " +
+			"set Envelope: true in sqsbroker.ConsumerConfig or sqsbroker.Lambda")
+	case e.attrs[awsmsg.AttrID].Value != "":
+		return nil
+	default:
+		body = e.message
 	}
+	if !c.cfg.EventBridge && awsmsg.IsOurEvent(body) {
+		return errors.New("the body is an event of EventBridge: set EventBridge: true in sqsbroker.ConsumerConfig or sqsbroker.Lambda")
+	}
+	return nil
+}
+
+func logUnopened(log consume.Log, in *types.Message, err error) {
+	log.Error("message is in an envelope that the consumer does not open; it is redelivered", "sqs_id", aws.ToString(in.MessageId), "error", err,
+		"fix", "fix the cause that the error names, and redrive any dead letters")
 }

@@ -228,7 +228,10 @@ func (h *heldMessage) group() string {
 // delay.
 func (s *session) handleOne(h *heldMessage) (delay time.Duration, ok bool) {
 	count, _ := strconv.Atoi(h.message.Attributes[string(types.MessageSystemAttributeNameApproximateReceiveCount)])
-	s.warnOfEnvelope(s.log, &h.message)
+	if err := s.checkEnvelopes(&h.message); err != nil {
+		logUnopened(s.log, &h.message, err)
+		return s.retryDelay(count, false), false // the message is not at fault
+	}
 	m, err := s.decode(&h.message)
 	if err != nil {
 		s.log.ErrorContext(s.work, "message cannot be decoded; left to the dead-letter queue",

@@ -66,12 +66,7 @@ func DecodeEvent(body string) (outbox.Message, error) {
 	if e.ID == uuid.Nil || e.Source == "" || e.Detail == nil {
 		return outbox.Message{}, errors.New("body: it is not an event of EventBridge: it lacks id, source or detail")
 	}
-	var marked struct {
-		Metadata struct {
-			ID any `json:"postrider_id"`
-		} `json:"metadata"`
-	}
-	if json.Unmarshal(e.Detail, &marked) != nil || marked.Metadata.ID == nil {
+	if !IsOurEvent(body) {
 		return outbox.Message{ID: e.ID, Topic: e.Source, Type: e.Type, ContentType: outbox.DefaultContentType, Payload: e.Detail}, nil
 	}
 	var d detail
@@ -83,4 +78,16 @@ func DecodeEvent(body string) (outbox.Message, error) {
 		payload = d.Data
 	}
 	return outbox.Message{ID: meta.ID, Topic: meta.Topic, Key: meta.Key, Type: meta.Type, ContentType: meta.ContentType, Headers: meta.Headers, Payload: payload}, nil
+}
+
+// IsOurEvent reports whether body is an event whose detail comes from EncodeDetail.
+func IsOurEvent(body string) bool {
+	var e struct {
+		Detail struct {
+			Metadata struct {
+				ID any `json:"postrider_id"`
+			} `json:"metadata"`
+		} `json:"detail"`
+	}
+	return json.Unmarshal([]byte(body), &e) == nil && e.Detail.Metadata.ID != nil
 }

@@ -118,10 +118,10 @@ func rulesMatchThePayload(t *testing.T) {
 		t.Errorf("the JSON is %v, and the messages are %+v", have, got)
 	}
 
-	var log brokertest.Log
-	r.All(r.publisher(r.bus, ""), msgs[1:2])
-	if r.drain(sqsbroker.ConsumerConfig{Logger: log.Logger()}); !log.Has("set ConsumerConfig.EventBridge") {
-		t.Errorf("a consumer that does not open events logs: %s", log.String())
+	r.All(r.publisher(r.bus, ""), msgs[2:3])
+	r.Refuses(sqsbroker.ConsumerConfig{Queue: r.bus}, "set EventBridge: true")
+	if got := r.drain(sqsbroker.ConsumerConfig{EventBridge: true}); !reflect.DeepEqual(got, msgs[2:3]) {
+		t.Errorf("once the consumer opens events, it gets %+v", got)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -28,6 +29,7 @@ import (
 	"github.com/postrider/postrider/internal/awsmsg"
 	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/test/internal/brokertest"
 )
 
 // Rig is an emulator and a proxy in front of it. The test's end closes both. See Endpoint for
@@ -125,6 +127,22 @@ func (r *Rig) Consumer(cfg sqsbroker.ConsumerConfig) *sqsbroker.Consumer {
 		r.T.Fatal(err)
 	}
 	return c
+}
+
+// Refuses runs a consumer until it logs the text. Its handler must not be called.
+func (r *Rig) Refuses(cfg sqsbroker.ConsumerConfig, text string) {
+	r.T.Helper()
+	var log brokertest.Log
+	var called atomic.Bool
+	cfg.Logger = log.Logger()
+	stop := brokertest.Consume(r.T, r.Consumer(cfg), func(context.Context, outbox.Message) error {
+		called.Store(true)
+		return nil
+	})
+	brokertest.Until(r.T, "the log says "+text, func() bool { return called.Load() || log.Has(text) })
+	if stop(); called.Load() {
+		r.T.Fatalf("the handler was called, and the log says: %s", log.String())
+	}
 }
 
 // URL finds the queue without the proxy.
