@@ -71,7 +71,9 @@ type Reshardable[Store any] interface {
 
 // Vacuumer is an optional interface of an erasure.Store whose file keeps deleted data. "postrider erase" asks for it.
 type Vacuumer interface {
-	// Vacuum rewrites the file without that data.
+	// Renumbered returns the tables whose rowids a rewrite of the file would change.
+	Renumbered(ctx context.Context) ([]string, error)
+	// Vacuum rewrites the file without that data. It fails if there is such a table.
 	Vacuum(ctx context.Context) error
 }
 

@@ -3,6 +3,7 @@ package sqlitestore
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -50,9 +51,32 @@ type eraser struct {
 	db *sql.DB
 }
 
+// renumberedSQL finds the tables that have neither a primary key nor an index. SQLite's manual lets
+// VACUUM renumber all tables without an INTEGER PRIMARY KEY. But the version that we embed copies
+// indexes as they are, so it keeps the rowids of a table with any index. A test of erase checks that.
+const renumberedSQL = `SELECT json_group_array(name) FROM sqlite_schema AS t
+	WHERE type = 'table' AND rootpage > 0 AND name NOT GLOB 'sqlite_*'
+		AND NOT EXISTS (SELECT 1 FROM pragma_index_list(t.name))
+		AND NOT EXISTS (SELECT 1 FROM pragma_table_info(t.name) WHERE pk)`
+
+// Renumbered implements contract.Vacuumer.
+func (e eraser) Renumbered(ctx context.Context) (tables []string, err error) {
+	var list []byte
+	if err := e.db.QueryRowContext(ctx, renumberedSQL).Scan(&list); err != nil {
+		return nil, fmt.Errorf("list the tables without an index: %w", err)
+	}
+	err = json.Unmarshal(list, &tables)
+	return tables, err
+}
+
 // Vacuum writes the file anew and empties its write-ahead log. Until then, both keep old versions of
 // rows. The pragma secure_delete would miss those that other connections have left.
 func (e eraser) Vacuum(ctx context.Context) error {
+	if tables, err := e.Renumbered(ctx); err != nil {
+		return err
+	} else if len(tables) > 0 { // created during the erasure
+		return fmt.Errorf("VACUUM would change the rowids of table %q", tables[0])
+	}
 	if _, err := e.db.ExecContext(ctx, "VACUUM"); err != nil {
 		return fmt.Errorf("vacuum the file: %w", err)
 	}

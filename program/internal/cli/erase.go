@@ -97,8 +97,7 @@ func (e *eraseCommand) Run(p *process, ctx context.Context) error {
 			return errors.New("this database cannot erase messages")
 		}
 		store := can.Eraser()
-		_, isFile := store.(contract.Vacuumer)
-		result := eraseResult{DryRun: e.DryRun, KeysRemain: !e.KeysToo, Vacuum: isFile && !e.NoVacuum}
+		result := eraseResult{DryRun: e.DryRun, KeysRemain: !e.KeysToo}
 		plan, err := e.plan(ctx, o, store, &result)
 		if err != nil {
 			return explainDeniedErasure(err)
@@ -161,8 +160,31 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	}
 	result.count(plan)
 	result.NotFound = plan.Missing()
-	result.NotReached, err = e.notReached(ctx, store, o.config)
+	if result.NotReached, err = notReached(ctx, store, o.config); err != nil {
+		return nil, err
+	}
+	if file, ok := store.(contract.Vacuumer); ok {
+		err = e.planVacuum(ctx, file, result)
+	}
 	return plan, err
+}
+
+// planVacuum decides whether the file is vacuumed. Other tables must keep their rowids, because the
+// application or a full-text index may refer to them.
+func (e *eraseCommand) planVacuum(ctx context.Context, file contract.Vacuumer, result *eraseResult) error {
+	tables, err := file.Renumbered(ctx)
+	switch {
+	case err != nil:
+		return err
+	case len(tables) > 0:
+		result.NotReached = append(result.NotReached, "the free space of the file, because VACUUM would change the rowids of these tables: "+
+			phrase.List(tables)+". Create an index on any column of each, and run this command again")
+	case e.NoVacuum:
+		result.NotReached = append(result.NotReached, "the free space of the file, until you run this command without --no-vacuum")
+	default:
+		result.Vacuum = true
+	}
+	return nil
 }
 
 func explainDeniedErasure(err error) error {
@@ -237,12 +259,10 @@ func largePlaces(c *config.Config) (places []config.LargePayloads) {
 }
 
 // notReached lists where copies can remain.
-func (e *eraseCommand) notReached(ctx context.Context, store erasure.Store, c *config.Config) ([]string, error) {
+func notReached(ctx context.Context, store erasure.Store, c *config.Config) ([]string, error) {
 	all := []string{"brokers, their dead letters, and consumers", "backups, and the logs of relays"}
 	if kind, _ := databases.Find(c.Database.Kind); kind.Remains != nil {
 		all = append(all, kind.Remains...)
-	} else if e.NoVacuum {
-		all = append(all, "the free space of the file, until you run VACUUM")
 	}
 	if len(largePlaces(c)) == 0 {
 		all = append(all, "objects in S3, if there are any: this configuration has no route with large_payloads")
