@@ -32,12 +32,12 @@ func parseLines(in io.Reader, defaults draft, now time.Time, add func(outbox.Mes
 		return err
 	}
 	for {
-		if err := window.skipSpace(); err != nil || window.text == "" {
+		if err := window.skipSpace(); err != nil || len(window.text) == 0 {
 			return err
 		}
 		m, size, err := parseLine(window.text, defaults, now)
 		if errors.Is(err, io.ErrUnexpectedEOF) && !window.complete {
-			if err := window.grow(); err != nil {
+			if err := window.growToValueEnd(); err != nil {
 				return err
 			}
 			continue
@@ -53,10 +53,10 @@ func parseLines(in io.Reader, defaults draft, now time.Time, add func(outbox.Mes
 }
 
 // parseLine reads the message at the start of text, and returns how many bytes it has there.
-func parseLine(text string, d draft, now time.Time) (m outbox.Message, size int, err error) {
+func parseLine(text []byte, d draft, now time.Time) (m outbox.Message, size int, err error) {
 	const example = `write one object on each line, such as {"topic":"orders","payload":{"total":12}}`
 	var line json.RawMessage
-	switch err := json.NewDecoder(strings.NewReader(text)).Decode(&line); {
+	switch err := json.NewDecoder(bytes.NewReader(text)).Decode(&line); {
 	case err != nil:
 		return m, 0, fmt.Errorf("it is not JSON (%w): %s", err, example)
 	case line[0] == '[':
@@ -227,10 +227,13 @@ func readInput(p *process, file string, limit int64, read func(io.Reader) error)
 // minWindow is the least number of bytes that a textWindow reads at once.
 const minWindow = 64 << 10
 
+// maxLine is the maximum size of one message in the input. The largest payload fits also in base64.
+const maxLine = outbox.MaxLargePayload * 3 / 2
+
 // textWindow holds the part of a text that has been read, but not parsed yet.
 type textWindow struct {
 	in       io.Reader
-	text     string
+	text     []byte
 	complete bool // the input has ended
 	lfs, crs int  // line ends before text
 }
@@ -240,7 +243,7 @@ func newTextWindow(in io.Reader) (*textWindow, error) {
 	buffered := bufio.NewReader(in)
 	start, err := buffered.Peek(2)
 	if errors.Is(err, io.EOF) {
-		return &textWindow{text: string(start), complete: true}, nil
+		return &textWindow{text: start, complete: true}, nil
 	} else if err != nil {
 		return nil, fmt.Errorf("cannot be read: %w", err)
 	}
@@ -250,35 +253,50 @@ func newTextWindow(in io.Reader) (*textWindow, error) {
 	return &textWindow{in: transform.NewReader(buffered, unicode.BOMOverride(transform.Nop))}, nil
 }
 
-// grow at least doubles the text, so a long line is parsed only a few times.
+// grow at least doubles the text, up to maxLine, so a long line is scanned only a few times.
 func (w *textWindow) grow() error {
-	more := max(minWindow, len(w.text))
-	var text strings.Builder
-	text.Grow(len(w.text) + more)
-	text.WriteString(w.text)
-	_, err := io.CopyN(&text, w.in, int64(more))
-	if w.text, w.complete = text.String(), errors.Is(err, io.EOF); err != nil && !w.complete {
+	text := make([]byte, min(len(w.text)+max(minWindow, len(w.text)), maxLine))
+	kept := copy(text, w.text)
+	n, err := io.ReadFull(w.in, text[kept:])
+	w.text, w.complete = text[:kept+n], errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	if err != nil && !w.complete {
 		return fmt.Errorf("cannot be read: %w", err)
 	}
 	return nil
 }
 
+// growToValueEnd reads on until the JSON value at the start of the text ends, or is invalid.
+func (w *textWindow) growToValueEnd() error {
+	for len(w.text) < maxLine {
+		if err := w.grow(); err != nil || w.complete {
+			return err
+		}
+		// Unlike a Decoder, Unmarshal does not copy an incomplete value.
+		bad, failed := errors.AsType[*json.SyntaxError](json.Unmarshal(w.text, new(json.RawMessage)))
+		if !failed || bad.Offset < int64(len(w.text)) {
+			return nil
+		}
+	}
+	return fmt.Errorf("has an error in line %d: it has more than %s, and a payload may have at most %s: store it elsewhere and send a reference",
+		w.line(), display.MiB(maxLine), display.MiB(outbox.MaxLargePayload))
+}
+
 func (w *textWindow) advance(n int) {
-	w.lfs += strings.Count(w.text[:n], "\n")
-	w.crs += strings.Count(w.text[:n], "\r")
+	w.lfs += bytes.Count(w.text[:n], []byte("\n"))
+	w.crs += bytes.Count(w.text[:n], []byte("\r"))
 	w.text = w.text[n:]
 }
 
 // skipSpace advances to the next visible character. The text is empty if there is none.
 func (w *textWindow) skipSpace() error {
 	for {
-		if !w.complete && !utf8.FullRuneInString(w.text) {
+		if !w.complete && !utf8.FullRune(w.text) {
 			if err := w.grow(); err != nil {
 				return err
 			}
 		}
-		_, size := utf8.DecodeRuneInString(w.text)
-		if size == 0 || clean.Trim(w.text[:size]) != "" {
+		_, size := utf8.DecodeRune(w.text)
+		if size == 0 || clean.Trim(string(w.text[:size])) != "" {
 			return nil
 		}
 		w.advance(size)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/program/internal/advice"
@@ -279,5 +281,41 @@ func TestSendRefusesInputAboveTheLimit(t *testing.T) {
 		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "has more than") {
 			t.Errorf("%q: %v", input, err)
 		}
+	}
+}
+
+// endless repeats a text, and counts the bytes that were read.
+type endless struct {
+	text string
+	read int
+}
+
+func (e *endless) Read(p []byte) (int, error) {
+	for i := range p {
+		p[i] = e.text[(e.read+i)%len(e.text)]
+	}
+	e.read += len(p)
+	return len(p), nil
+}
+
+func TestSendStopsReadingAHugeLine(t *testing.T) {
+	testsize.Slow(t)
+	const first = `{"topic":"a","payload":1}` + "\n"
+	rest := &endless{text: "x"}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := (&sendCommand{Lines: "-"}).messages(&process{Stdin: io.MultiReader(strings.NewReader(first+`{"topic":"a","payload_text":"`), rest)})
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; !strings.Contains(fmt.Sprint(err), "line 2: it has more than") || rest.read > 100<<20 || allocated > 400<<20 {
+		t.Errorf("read %d MiB, allocated %d MiB: %v", rest.read>>20, allocated>>20, err)
+	}
+}
+
+func TestSendTakesTheLargestPayloadInALine(t *testing.T) {
+	testsize.Soak(t)
+	line := `{"topic":"a","content_type":"image/png","payload_base64":"` + base64.StdEncoding.EncodeToString(make([]byte, outbox.MaxLargePayload)) + `"}` + "\n"
+	msgs, err := (&sendCommand{Lines: "-"}).messages(&process{Stdin: strings.NewReader(line + line)})
+	if err != nil || len(msgs.full) != 1 || msgs.lastBytes != outbox.MaxLargePayload {
+		t.Error(err)
 	}
 }
