@@ -194,7 +194,7 @@ func TestTheMigrationForWakingNeedsNoDomain(t *testing.T) {
 	exec(t, pool, pgwake.DisableSQL("postrider")+`; UPDATE postrider.meta SET value = '16' WHERE name = 'version';
 		DROP SEQUENCE postrider.wake_budget; DROP FUNCTION postrider.idle_state, postrider.inbox_claim;
 		CREATE ROLE deploy LOGIN; GRANT ALL ON SCHEMA postrider TO deploy; GRANT ALL ON ALL TABLES IN SCHEMA postrider TO deploy;
-		ALTER TABLE postrider.meta OWNER TO deploy`)
+		ALTER TABLE postrider.meta OWNER TO deploy; ALTER FUNCTION postrider.capture_watch OWNER TO deploy`)
 	conn := mustAnswer[*pgx.Conn](t)(pgx.Connect(t.Context(), server.URL("postgres")))
 	defer conn.Close(context.Background()) //nolint:errcheck
 	exec(t, conn, `SET SESSION AUTHORIZATION deploy`)

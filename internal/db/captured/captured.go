@@ -25,7 +25,7 @@ type Table struct {
 	// Key and Columns are the fields of the payload: the names that the columns had at the last call of capture.
 	Key     []string
 	Columns []string
-	// Fault has a Why if changes make no messages, or if writes fail.
+	// Fault has a Why if changes make no messages or have made none, or if writes fail.
 	Fault adopted.Fault
 	// Gap says how the partitions have changed since the last call of capture. It continues a sentence
 	// that begins with the table. The rows that came or went with them got no message.
@@ -40,8 +40,17 @@ type Table struct {
 	primaryKey   []string // the table's present one
 	tableColumns []string // all its present columns
 	replaced     bool     // another table has the captured name
-	restored     bool     // without Postrider's tables
-	attached     []uint32 // the oids of its partitions' row triggers at the last call of capture; nil if unknown
+	restored     bool     // the table or a partition, without Postrider's tables
+	attached     attached
+}
+
+// attached describes the partitions at the last call of capture. It is empty if there were none.
+type attached struct {
+	Triggers []uint32 `json:"triggers"` // the oids of their row triggers; nil before migration 0015
+	// Names has the schema and the name of each partition, by its trigger's oid. It is nil before migration 0018.
+	Names map[uint32][2]string `json:"names"`
+	// WrittenBy is the transaction that has written Triggers into this database.
+	WrittenBy int64 `json:"written_by"`
 }
 
 // field is a field of the payload.
@@ -97,7 +106,9 @@ const (
 
 	unrecordedSQL = `name NOT IN (SELECT m.name FROM %s.meta AS m)`
 
-	attachedSQL = `(SELECT m.value FROM %s.meta AS m WHERE m.name = 'partitions_' || listed.name)`
+	attachedSQL = `(SELECT jsonb_build_object('triggers', m.value::jsonb, 'written_by', m.xmin::text::bigint,
+			'names', (SELECT n.value::jsonb FROM %[1]s.meta AS n WHERE n.name = 'partition_names_' || listed.name))::text
+		FROM %[1]s.meta AS m WHERE m.name = 'partitions_' || listed.name)`
 
 	// lostSQL finds the captures of which only the copy of the record is left.
 	lostSQL = ` UNION ALL SELECT name, '', 0, '', value, NULL, false, false, NULL FROM %[1]s.meta

@@ -15,10 +15,11 @@ import (
 // These queries read only the catalog, and resolve no name, which would need USAGE on its schema.
 // factsSQL runs the others for each capture t. $2 is their number, for the planner's estimate.
 const (
-	factsSQL = `WITH t AS (SELECT * FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS (source oid, name text, home text, captured_as text, partitions int, version int, attached oid[]))
+	factsSQL = `WITH t AS (SELECT * FROM ROWS FROM (jsonb_to_recordset($1::text::jsonb) AS (source oid, name text, home text, captured_as text, partitions int, version int,
+			triggers oid[], names jsonb, written_by bigint))
 			WITH ORDINALITY LIMIT $2)
 		SELECT (` + namedSQL + `), (parse_ident(captured_as))[1], ARRAY(` + primaryKeySQL + `), ARRAY(` + columnsSQL + `),
-			coalesce((` + tableFaultSQL + `), ''), (` + gapSQL + `)
+			coalesce((` + tableFaultSQL + `), ''), (` + gapSQL + `), coalesce((` + attachedAgainSQL + `), '')
 		FROM t ORDER BY ordinality`
 
 	// namedSQL finds the table that now has the captured name.
@@ -56,25 +57,31 @@ const (
 				FROM member WHERE on_truncate <> 'A'
 		) AS fault (step, why) ORDER BY step, length(why), why LIMIT 1`
 
-	// gapSQL compares the partitions with those that capture has given a trigger for TRUNCATE, and
-	// their row triggers with those that it has recorded. After a full restore or pg_upgrade, all triggers have
-	// other oids. But those of the partitions were then created in one statement with that of the table.
-	gapSQL = treeSQL + `,
-		row_trigger AS (SELECT g.oid, tgrelid, d.xmin AS created_by FROM tree
-			JOIN pg_catalog.pg_trigger AS g ON tgrelid = relation AND tgname = t.name::name
+	// gapSQL compares the partitions with those that capture has given a trigger for TRUNCATE.
+	gapSQL = treeSQL + `
+		SELECT CASE WHEN count(on_truncate) < t.partitions THEN 'has lost a partition since it was captured'
+			WHEN count(on_truncate) < count(*) THEN 'has the new partition ' || min(oid::regclass::text) FILTER (WHERE on_truncate IS NULL) ELSE '' END
+		FROM member WHERE oid <> t.source AND relispartition AND relkind = 'r'`
+
+	// attachedAgainSQL finds a partition that capture knew, and that was attached after its last call. It has a
+	// row trigger that is not recorded. capture knew it if it has the trigger for TRUNCATE, or the name of a
+	// recorded partition that is gone. The oids of the triggers also differ in two harmless cases:
+	//
+	//   - A full restore or pg_upgrade has created them in one statement with that of the table.
+	//   - A data-only restore or a subscription has written the record after the partition was attached; see restoredSQL.
+	attachedAgainSQL = treeSQL + `,
+		row_trigger AS (SELECT g.oid, tgrelid, on_truncate, jsonb_build_array(nspname, relname) AS name, d.xmin::text::bigint AS created_by FROM member AS c
+			JOIN pg_catalog.pg_namespace AS n ON n.oid = relnamespace
+			JOIN pg_catalog.pg_trigger AS g ON tgrelid = c.oid AND tgname = t.name::name
 			JOIN pg_catalog.pg_depend AS d ON classid = 'pg_catalog.pg_trigger'::regclass AND objid = g.oid
 				AND refclassid = 'pg_catalog.pg_proc'::regclass AND refobjid = tgfoid
-			WHERE t.attached IS NOT NULL),
-		attached_again AS (SELECT min(tgrelid::regclass::text) AS name FROM row_trigger
-			WHERE oid NOT IN (SELECT unnest(t.attached)) AND NOT created_by = (SELECT created_by FROM row_trigger WHERE tgrelid = t.source LIMIT 1))
-		SELECT CASE WHEN count(on_truncate) < t.partitions THEN 'has lost a partition since it was captured'
-			WHEN count(on_truncate) < count(*) THEN 'has the new partition ' || min(oid::regclass::text) FILTER (WHERE on_truncate IS NULL)
-			ELSE coalesce('has the partition ' || (SELECT name FROM attached_again) || '` + attachedAgain + `', '') END
-		FROM member WHERE oid <> t.source AND relispartition AND relkind = 'r'`
+			WHERE t.triggers IS NOT NULL),
+		gone AS (SELECT value AS name FROM jsonb_each(t.names) WHERE key::oid NOT IN (SELECT oid FROM row_trigger))
+		SELECT min(tgrelid::regclass::text) FROM row_trigger
+		WHERE oid NOT IN (SELECT unnest(t.triggers)) AND (on_truncate IS NOT NULL OR name IN (TABLE gone))
+			AND created_by <> (SELECT created_by FROM row_trigger WHERE tgrelid = t.source LIMIT 1)
+			AND (t.written_by - created_by) & (2^32 - 1)::bigint NOT BETWEEN 1 AND 2^26`
 )
-
-// attachedAgain ends a Gap that names a partition.
-const attachedAgain = ", which was restored or attached after the last call of capture"
 
 // facts are a row of factsSQL.
 type facts struct {
@@ -84,6 +91,8 @@ type facts struct {
 	Columns    []string
 	Fault      string
 	Gap        string
+	// AttachedAgain is a partition that was restored, or detached and attached.
+	AttachedAgain string
 }
 
 // MissesOnlyReplicaWrites reports whether ordinary writes make messages in spite of the table's fault.
@@ -98,7 +107,7 @@ func check(ctx context.Context, db adopted.Querier, all []*Table) error {
 	for _, t := range all {
 		captures = append(captures, map[string]any{
 			"source": t.OID, "name": t.Name, "home": t.home, "captured_as": t.record.Table, "partitions": t.record.Partitions, "version": t.record.Version,
-			"attached": t.attached,
+			"triggers": t.attached.Triggers, "names": t.attached.Names, "written_by": t.attached.WrittenBy,
 		})
 		triggers = append(triggers, t.trigger())
 	}
@@ -160,6 +169,10 @@ func (t *Table) judge(is facts, obstacle string) {
 	if f.Why == "" && t.restored {
 		f.Why = "was restored without Postrider's tables, which sends no messages"
 	}
+	if f.Why == "" && is.AttachedAgain != "" {
+		f.Why = "has the partition " + is.AttachedAgain + ", which was restored or attached again without messages"
+	}
+	t.restored = t.restored || is.AttachedAgain != ""
 	if f.Why != "" {
 		return
 	}

@@ -61,9 +61,6 @@ func (t *Table) RepairNotes() (notes []string) {
 	if t.restored {
 		notes = append(notes, "Rows that the restore has removed get no deleted message: empty each copy of the table before the backfill.")
 	}
-	if strings.HasSuffix(t.Gap, attachedAgain) {
-		notes = append(notes, "If the partition has lost rows that way, they get no deleted message: empty each copy of the table before the backfill.")
-	}
 	if len(t.primaryKey) == 0 {
 		notes = append(notes, "Add a primary key first. If it is another one, "+strands)
 	} else if !slices.Equal(t.primaryKey, key) {

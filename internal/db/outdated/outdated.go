@@ -57,23 +57,27 @@ const (
 	calls = "0016_calls"
 	// wake is the one that lets producers wake a sleeping relay, and makes a worker's claim cheaper.
 	wake = "0017_wake"
+	// records is the one that records the names of the partitions of captured tables.
+	records = "0018_records"
 )
 
 // optional names the migrations of PostgreSQL and MySQL that concern only a feature. Everything else works
 // without them, so a released package that migrates for itself can use a newer binary.
-var optional = []string{"0012_timers", "0013_capture", triggers, partitions, calls, wake, "0003_timers"}
+var optional = []string{"0012_timers", "0013_capture", triggers, partitions, calls, wake, records, "0003_timers"}
 
 // Consequence says what it means that these optional migrations are missing.
 func Consequence(missing []string) string {
 	const earlyKey = "a key does not wait for a call that is discarded during a deploy"
 	switch {
-	case slices.Equal(missing, []string{wake}):
+	case slices.Equal(missing, []string{records}):
+		return "status can take a restored partition of a captured table for a new one"
+	case slices.Equal(missing, []string{wake, records}):
 		return "the first message after a silence waits for a poll"
-	case slices.Equal(missing, []string{calls, wake}):
+	case slices.Equal(missing, []string{calls, wake, records}):
 		return earlyKey
-	case slices.Equal(missing, []string{partitions, calls, wake}):
+	case slices.Equal(missing, []string{partitions, calls, wake, records}):
 		return "status does not notice a restored partition of a captured table, and " + earlyKey
-	case slices.Equal(missing, []string{triggers, partitions, calls, wake}):
+	case slices.Equal(missing, []string{triggers, partitions, calls, wake, records}):
 		return "captured and adopted tables keep their older triggers"
 	}
 	return "timers and capture are unavailable"

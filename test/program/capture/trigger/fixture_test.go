@@ -46,6 +46,8 @@ func TestCapture(t *testing.T) {
 			run("restore", testRestore)
 			run("restore one table", testRestoreOneTable)
 			run("replaced partition", testReplacedPartition)
+			run("partitions in status", testPartitionsInStatus)
+			run("partitions of a loaded database", testPartitionsOfALoadedDatabase)
 			run("sequence", testSequence)
 			run("reports", testReports)
 			run("repair", testRepair)
