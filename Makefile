@@ -79,7 +79,7 @@ unit: tools ## Some tests with the race detector; make unit PACKAGES=./relay/...
 	@export POSTRIDER_TEST_SIZE=$${POSTRIDER_TEST_SIZE:-short}; $(RACED_TEST) -timeout 30m $(PACKAGES)
 
 .PHONY: check
-check: format vet lint tidy alone workflows lint-clients ## Formatters, linters and type checkers, for all languages
+check: format vet lint tidy alone workflows lint-clients links ## Formatters, linters and type checkers for all languages, and the manual's links
 
 .PHONY: format
 format: # that gofmt has nothing to change
@@ -102,6 +102,10 @@ lint: # what staticcheck knows
 .PHONY: lint-clients
 lint-clients: tools # ESLint, Prettier and tsc for Node.js; Ruff and mypy for Python
 	@source scripts/go-env.sh; $$go_test ./test/clients/lint | $(REPORT)
+
+.PHONY: links
+links: # that links and printed paths lead to their pages and headings, and that the index has every page
+	@source scripts/go-env.sh; $$go_test ./test/docs -run '^Test(Links|Paths|Index)' | $(REPORT)
 
 .PHONY: workflows
 workflows: # what actionlint knows about .github/workflows

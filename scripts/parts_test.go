@@ -54,3 +54,16 @@ func TestEveryPackageWithTestsIsInAPart(t *testing.T) {
 		}
 	}
 }
+
+// The tests build released commits, and by default GitHub checks out only the last one.
+func TestWorkflowsFetchTheHistoryForTheParts(t *testing.T) {
+	for _, file := range []string{"ci.yml", "nightly.yml"} {
+		// Each job begins with a checkout.
+		for _, job := range strings.Split(readFile(t, "../.github/workflows/"+file), "uses: actions/checkout")[1:] {
+			runsParts := strings.Contains(job, "run: .ci/run") || strings.Contains(job, "run: make soak")
+			if runsParts && !strings.Contains(job, "fetch-depth: 0") {
+				t.Errorf("a job of %s lacks fetch-depth: 0:\n%s", file, job)
+			}
+		}
+	}
+}

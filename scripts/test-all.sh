@@ -1,8 +1,8 @@
 #!/bin/bash
 # Runs the named parts of scripts/parts.sh, or all of them: scripts/test-all.sh [PART...]
 #
-# It goes on after a failure. The last lines give each part's time, CPU time and result, every failure, and
-# "N passed, N failed, N skipped".
+# It stops if the part check fails, and goes on after any other failure. The last lines give each part's time, CPU time
+# and result, every failure, and "N passed, N failed, N skipped".
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 source scripts/parts.sh
@@ -38,7 +38,12 @@ code=0
 cpu=0
 summary=()
 logs=()
+stopped=false
 for part in "$@"; do
+	if $stopped; then
+		summary+=("$(summary_line "$part" 0 0 'not run, because check failed')")
+		continue
+	fi
 	echo "== $part"
 	began=$SECONDS
 	cpu_before=$cpu
@@ -47,6 +52,10 @@ for part in "$@"; do
 	if ! run_part "$part" 2>&1 | tee "$log"; then
 		result=FAILED
 		code=1
+		# What check finds is quick to fix, and the other parts would have to run again afterwards.
+		if [ "$part" = check ]; then
+			stopped=true
+		fi
 		# A part can fail outside its tests. The last line must not look as if nothing had failed.
 		if ! grep -q '^FAILED: ' "$log"; then
 			echo "FAILED: the part $part; see $log" | tee -a "$log"
