@@ -20,32 +20,50 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// A released worker has stopped and left two calls behind, of which one has committed. Their messages are
-// parked for a century, so they return only if this version recognizes the marker. With the released grants,
-// each message has one effect, in its key's order. testdata/make/27ac0fd6.go describes them.
+// A worker of 0.6.0 has stopped and left two calls behind, of which one has committed. Their messages are
+// parked for a century, so they return only if this version recognizes the marker.
+// testdata/make/27ac0fd6.go describes them.
 func TestReleasedLeftCalls(t *testing.T) {
-	sampleSince(t, sixth, func(t *testing.T, version, kind string) {
-		db := released(t, version, kind)
-		as := func(string) string { return db }
-		if kind != "sqlite" {
-			as = releasedRoles(t, version, db)
-		}
-		succeed(t, as("owner"), "migrate", "up")
-		_, handle := openWriter(t, db)
-		const effectsSQL = `SELECT job, n, earlier FROM job_effects`
-		expectColumn(t, handle, effectsSQL, "committed 1 0")
-
-		serveJobs(t, openStore(t, as("relay")), kind, handle)
-		programs.Eventually(t, "the jobs are handled", nil, func() error {
-			var sent admin.Page
-			if err := json.Unmarshal([]byte(succeed(t, as("viewer"), strings.Fields("list --json --route jobs --state sent")...)), &sent); err != nil {
-				t.Fatal(err)
-			}
-			return programs.Unless(len(sent.Messages) == 6, "%d of 6 are sent", len(sent.Messages))
+	only(t, sixth, func(t *testing.T, version, kind string) {
+		finishJobs(t, version, kind, []string{"committed 1 0"}, []string{
+			"committed 1 0", "committed 2 1", "committed 3 2", "unfinished 1 0", "unfinished 2 1", "unfinished 3 2",
 		})
-		expectColumn(t, handle, effectsSQL,
-			"committed 1 0", "committed 2 1", "committed 3 2", "unfinished 1 0", "unfinished 2 1", "unfinished 3 2")
 	}, allDialects...)
+}
+
+// A released worker has crashed while its left calls held leases on their rows. No call that has committed takes
+// effect again, and the discarded one does not start. testdata/make/4ca8aa51.go describes them.
+func TestReleasedLeasedCalls(t *testing.T) {
+	sampleSince(t, seventh, func(t *testing.T, version, kind string) {
+		finishJobs(t, version, kind, []string{"committed 1 0", "unrecorded 1 0"}, []string{
+			"committed 1 0", "committed 2 1", "committed 3 2", "discarded 2 0", "discarded 3 1",
+			"unfinished 1 0", "unfinished 2 1", "unfinished 3 2", "unrecorded 1 0", "unrecorded 2 1", "unrecorded 3 2",
+		})
+	}, allDialects...)
+}
+
+// finishJobs handles the stored messages of the route jobs with the released grants. An effect has its key, its
+// payload, and the number of its key's earlier effects.
+func finishJobs(t *testing.T, version, kind string, effectsBefore, effectsAfter []string) {
+	db := released(t, version, kind)
+	as := func(string) string { return db }
+	if kind != "sqlite" {
+		as = releasedRoles(t, version, db)
+	}
+	succeed(t, as("owner"), "migrate", "up")
+	_, handle := openWriter(t, db)
+	const effectsSQL = `SELECT job, n, earlier FROM job_effects`
+	expectColumn(t, handle, effectsSQL, effectsBefore...)
+
+	serveJobs(t, openStore(t, as("relay")), kind, handle)
+	programs.Eventually(t, "the jobs are handled", nil, func() error {
+		var sent admin.Page
+		if err := json.Unmarshal([]byte(succeed(t, as("viewer"), strings.Fields("list --json --route jobs --state sent")...)), &sent); err != nil {
+			t.Fatal(err)
+		}
+		return programs.Unless(len(sent.Messages) == len(effectsAfter), "%d of %d are sent", len(sent.Messages), len(effectsAfter))
+	})
+	expectColumn(t, handle, effectsSQL, effectsAfter...)
 }
 
 // serveJobs runs the handler of the route jobs until the test ends. It records each effect with the number of

@@ -21,7 +21,7 @@ import (
 func TestRollingUpgradeAndRollbackWithAParkedBacklog(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	release := previousBinary(t, latest)
+	release := programs.Released(t, latest)
 	f := newBacklogFixture(t, release)
 	relay := f.Start(f.flags)
 	f.followers = f.parkBacklog()

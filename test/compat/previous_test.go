@@ -1,8 +1,8 @@
 package compat
 
 import (
-	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/postrider/postrider/internal/testkit/mysqltest"
@@ -22,7 +22,7 @@ func eachPrevious(t *testing.T, sample string, test func(d *deployment.Deploymen
 	}
 	for _, version := range previous {
 		t.Run(version, func(t *testing.T) {
-			binary := previousBinary(t, version)
+			binary := programs.Released(t, version)
 			sampleDeployments(t, []string{sample}, func(d *deployment.Deployment) { test(d, version, binary) })
 		})
 	}
@@ -53,12 +53,15 @@ func sampleDeployments(t *testing.T, dialects []string, test func(*deployment.De
 	}
 }
 
-// previousBinary returns a release's binary. Building it takes minutes, so below the full size this version
-// stands in for it.
-func previousBinary(t *testing.T, version string) string {
-	isBuilt := version == latest && os.Getenv(programs.EnvPrevious) != ""
-	if !isBuilt && !testsize.Full() {
-		return programs.Postrider
+// If another binary stood in for the release, the rolling tests would pass and prove nothing.
+func TestPreviousBinaryIsTheLatestRelease(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	if programs.LatestRelease != latest {
+		t.Errorf("programs.LatestRelease is %s, want %s", programs.LatestRelease, latest)
 	}
-	return programs.Released(t, version)
+	_, stdout, stderr := programs.Run(t, programs.Environment(t), programs.Released(t, latest), "version")
+	if !strings.HasPrefix(stdout, "postrider v0.7.0 ") {
+		t.Errorf("its version is %s%s", stdout, stderr)
+	}
 }

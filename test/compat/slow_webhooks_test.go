@@ -29,7 +29,7 @@ func TestSlowWebhooksKeepTheirOrderInARollback(t *testing.T) {
 	t.Parallel()
 	for _, version := range since(fifth, "postgres") {
 		t.Run(version, func(t *testing.T) {
-			previous := previousBinary(t, version)
+			previous := programs.Released(t, version)
 			deployment.Each(t, func(d *deployment.Deployment) {
 				if repeats := deployDuringSlowWebhooks(d, previous); repeats > len(slowKeys) {
 					d.T.Errorf("%d repeats of %d slow requests", repeats, len(slowKeys))

@@ -44,13 +44,13 @@ func scheduleOverdueTimer(t *testing.T, db string) {
 	}
 }
 
-// If the binary fires timers, like this version when it stands in for the release, no relay runs at first.
+// If the binary fires timers, no relay runs at first.
 func TestOverdueTimersAreReportedWhileOnlyAReleasedRelayRuns(t *testing.T) {
 	eachPrevious(t, "postgres", func(d *deployment.Deployment, version, binary string) {
 		d.Run(0, "migrate up --shards 2")
 		config := d.Config("shop: orders")
 		cause := "no relay has run yet"
-		if binary != programs.Postrider && !isSince(version, fifth) {
+		if !isSince(version, fifth) {
 			cause = "No running relay or worker fires timers"
 			d.Binary = binary
 			d.Start(config)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/testkit/testsize"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -71,8 +72,11 @@ func TestReleasedCaptureIsUpgraded(t *testing.T) {
 				expectColumn(t, admin, payloadsSQL+`topic = 'products' AND key = '39'`,
 					`{"id":39,"name":"before"} {"id":39,"name":"during"} {"id":39,"name":"after"}`)
 
-				// The released program works on the result.
-				previous := previousBinary(t, version)
+				// A released program works on the result. Only the full size builds the one that made the trigger.
+				previous := programs.Released(t, latest)
+				if testsize.Full() {
+					previous = programs.Released(t, version)
+				}
 				column(t, application, `UPDATE products SET title = 'later' WHERE id = 39`)
 				for command, says := range map[string]string{"status": "is captured to topic products", "backfill products --dry-run": "resumes after 15 rows"} {
 					code, stdout, stderr := programs.Run(t, programs.Environment(t, "POSTRIDER_DB="+as("writer")), previous, strings.Fields(command)...)

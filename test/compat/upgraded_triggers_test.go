@@ -12,11 +12,11 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
-// 0.6.0 has upgraded the triggers of suppliers and shipments, and has made those of products and invoices.
+// A release has upgraded the triggers of suppliers and shipments, and has made those of products and invoices.
 // With the released grants, all four send messages before and after the migration, and status accepts them.
 // testdata/make/27ac0fd6.go describes the upgraded tables.
 func TestTriggersThatAReleaseHasUpgradedOrMade(t *testing.T) {
-	sampleSince(t, sixth, func(t *testing.T, version, kind string) {
+	eachSince(t, sixth, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		as, handle := releasedRoles(t, version, db), connect(t, db)
 		repairRestoredCapture(t, db, as)

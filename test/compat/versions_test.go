@@ -9,24 +9,33 @@ import (
 )
 
 // The released versions. Each has a folder in testdata.
-const first, second, third, fourth, fifth, sixth = "3ffaded", "d9bedd8", "bc988bd0", "986af91a", "a1081b10", "27ac0fd6"
+const (
+	first   = "3ffaded"
+	second  = "d9bedd8"
+	third   = "bc988bd0"
+	fourth  = "986af91a"
+	fifth   = "a1081b10"
+	sixth   = "27ac0fd6"
+	seventh = "4ca8aa51"
+)
 
 // beforeTimers is the last version without timers and capture.
 const beforeTimers = fourth
 
 var (
-	versions = []string{first, second, third, fourth, fifth, sixth}
+	versions = []string{first, second, third, fourth, fifth, sixth, seventh}
 	latest   = versions[len(versions)-1]
 )
 
 // schemaVersions has the last migration of each released version, for the databases that it supports.
 var schemaVersions = map[string]map[string]int{
-	first:  {"postgres": 1, "sqlite": 1},
-	second: {"postgres": 5, "sqlite": 4},
-	third:  {"postgres": 10, "sqlite": 7, "mysql": 1},
-	fourth: {"postgres": 11, "sqlite": 8, "mysql": 2},
-	fifth:  {"postgres": 13, "sqlite": 9, "mysql": 3},
-	sixth:  {"postgres": 14, "sqlite": 9, "mysql": 3},
+	first:   {"postgres": 1, "sqlite": 1},
+	second:  {"postgres": 5, "sqlite": 4},
+	third:   {"postgres": 10, "sqlite": 7, "mysql": 1},
+	fourth:  {"postgres": 11, "sqlite": 8, "mysql": 2},
+	fifth:   {"postgres": 13, "sqlite": 9, "mysql": 3},
+	sixth:   {"postgres": 14, "sqlite": 9, "mysql": 3},
+	seventh: {"postgres": 17, "sqlite": 9, "mysql": 3},
 }
 
 var allDialects = []string{"postgres", "sqlite", "mysql"}

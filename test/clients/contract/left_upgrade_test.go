@@ -14,6 +14,9 @@ import (
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
+// beforeRowLeases is 0.6.0, the last release whose tables lack the migration for calls that are left behind.
+const beforeRowLeases = "27ac0fd6"
+
 // releasedTables returns the database that a release has written, with its routes. One of them is mail.
 func releasedTables(t *testing.T, release string) *database {
 	url := pgtest.Database(t)
@@ -26,7 +29,7 @@ func releasedTables(t *testing.T, release string) *database {
 
 func TestLeftCallsBeforeAndDuringMigrateUp(t *testing.T) {
 	runVariants(t, chooseOnPostgres(t), func(t *testing.T, v variant) {
-		db := v.use(releasedTables(t, programs.LatestRelease))
+		db := v.use(releasedTables(t, beforeRowLeases))
 		d := patientWorker(handler{Name: "exports", Concurrency: 8})
 		old := v.start(db, d)
 		before := startCall(db, old, "exports", "before", waitFor("before"), insert)
@@ -60,7 +63,7 @@ func TestLongCallsInUpgradesAndRollbacks(t *testing.T) {
 	testsize.Soak(t)
 	t.Parallel()
 	runVariants(t, []variant{{node, inTransaction}, {node, call}}, func(t *testing.T, v variant) {
-		for _, release := range []string{"a1081b10", programs.LatestRelease} {
+		for _, release := range []string{"a1081b10", beforeRowLeases, programs.LatestRelease} {
 			released := programs.Released(t, release)
 			t.Run(release+"/upgrade", func(t *testing.T) { testMixedReleases(t, v, release, released, binary()) })
 			t.Run(release+"/rollback", func(t *testing.T) { testMixedReleases(t, v, release, binary(), released) })

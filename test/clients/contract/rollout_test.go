@@ -49,7 +49,7 @@ func TestRolloutUnderLongCalls(t *testing.T) {
 func TestRolloutAmongReleasedWorkersLosesNothing(t *testing.T) {
 	testsize.Soak(t)
 	each(t, withoutTransaction.except("it has no child to replace", golang), func(t *testing.T, v variant) {
-		for _, release := range []string{"a1081b10", programs.LatestRelease} {
+		for _, release := range []string{"a1081b10", beforeRowLeases, programs.LatestRelease} {
 			t.Run(release, func(t *testing.T) {
 				t.Parallel()
 				r := newRollout(t, v, programs.Released(t, release), binary())

@@ -172,10 +172,10 @@ func insertAsReleased(ctx context.Context, tx pgx.Tx, m message) error {
 	return err
 }
 
-// packagePaths returns the paths of the packages for Node.js and Python, today's and those of the latest release.
+// packagePaths returns the paths of the packages for Node.js and Python, today's and those of 0.6.0, which knew no reshard.
 func (s *shop) packagePaths() []path {
 	python, script := pyclient.Python(s.t), s.onlyFile("testdata/producer.py")
-	released := "../../compat/testdata/" + programs.LatestRelease
+	released := "../../compat/testdata/27ac0fd6"
 	return []path{
 		s.nodePath("Node.js", npm.Packed(s.t)),
 		s.nodePath("released Node.js", s.onlyFile(released+"/postrider-*.tgz")),
@@ -231,7 +231,7 @@ func (s *shop) scriptPath(name, interpreter, script string, env ...string) path 
 	}}
 }
 
-// releasedBinaryPath enqueues with the command send of the latest release, which may take minutes to build.
+// releasedBinaryPath enqueues with the command send of the latest release.
 func (s *shop) releasedBinaryPath() path {
 	binary, env, db := programs.Released(s.t, programs.LatestRelease), programs.Environment(s.t), s.urlOfPath("released binary")
 	return s.pgxPath("released binary", anyKeys, "orders", func(ctx context.Context, _ pgx.Tx, m message) error {

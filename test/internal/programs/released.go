@@ -2,6 +2,8 @@ package programs
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -10,26 +12,37 @@ import (
 )
 
 // LatestRelease is the commit of the latest release.
-const LatestRelease = "27ac0fd6"
+const LatestRelease = "4ca8aa51"
 
 // EnvPrevious can give the absolute path of a built binary of the latest release.
 const EnvPrevious = "POSTRIDER_TEST_PREVIOUS"
 
-// Released returns the path of a release's postrider. It builds that from the repository's history, which
-// a shallow clone lacks. The first build takes minutes.
+var errNoHistory = errors.New("this checkout lacks the history: use a full clone, or run git fetch --unshallow")
+
+// buildScript builds the commit $1 into the folder $2. It inherits the tests' GOFLAGS, so it compiles only the packages
+// that differ from today's.
+const buildScript = `set -o pipefail; mkdir -p "$2/src" &&
+	git -C "$(git rev-parse --show-toplevel)" archive "$1" | tar -x -C "$2/src" &&
+	go build -C "$2/src" -buildvcs=false -ldflags=-s -o ../postrider ./cmd/postrider && rm -r "$2/src"`
+
+// Released returns the path of a release's postrider. The first call on a machine builds it from the repository's
+// history, while other processes wait. If it is not built yet and the checkout lacks the commit, the test is skipped.
 func Released(t testing.TB, commit string) string {
 	t.Helper()
 	if path := os.Getenv(EnvPrevious); path != "" && commit == LatestRelease {
 		return path
 	}
-	const script = `set -o pipefail; mkdir -p "$2/src" &&
-		git -C "$(git rev-parse --show-toplevel)" archive "$1" | tar -x -C "$2/src" &&
-		go build -C "$2/src" -buildvcs=false -o ../postrider ./cmd/postrider && rm -r "$2/src"`
 	dir, err := installer.Cached(t.Context(), "released-"+commit, func(ctx context.Context, dir string) error {
-		return installer.Run(ctx, "", "bash", "-c", script, "build", commit, dir)
+		if err := installer.Run(ctx, "", "git", "cat-file", "-e", commit+"^{commit}"); err != nil {
+			return fmt.Errorf("%w (%q)", errNoHistory, err)
+		}
+		return installer.Run(ctx, "", "bash", "-c", buildScript, "build", commit, dir)
 	})
+	if errors.Is(err, errNoHistory) {
+		t.Skipf("cannot build the release %s, because %v", commit, err)
+	}
 	if err != nil {
-		t.Fatalf("build %s (in a shallow clone, run git fetch --unshallow): %v", commit, err)
+		t.Fatalf("build the release %s: %v", commit, err)
 	}
 	return filepath.Join(dir, "postrider")
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -133,22 +131,12 @@ func adoptAll(t *testing.T, binary string, fixtures []fixture) (outcomes []outco
 	return outcomes
 }
 
-// buildRelease needs the commit in the Git history.
-func buildRelease(t *testing.T, commit string) string {
-	dir := t.TempDir()
-	cmd := exec.CommandContext(t.Context(), "sh", "-euc", `git -C ../../.. archive "$0" | tar -x -C "$1"; cd "$1"; go build -buildvcs=false -ldflags=-s ./cmd/postrider`, commit, dir)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", commit, err, out)
-	}
-	return filepath.Join(dir, "postrider")
-}
-
 // At full size, the released binaries adopt every table too, and each difference is logged.
 func TestMappingsAreStable(t *testing.T) {
 	t.Parallel()
 	fixtures, releases := everyPart, []string(nil)
 	if testsize.Full() {
-		fixtures, releases = allFixtures(t), []string{"d9bedd8", "bc988bd0", "986af91a", "a1081b10", "27ac0fd6"}
+		fixtures, releases = allFixtures(t), []string{"d9bedd8", "bc988bd0", "986af91a", "a1081b10", "27ac0fd6", "4ca8aa51"}
 	}
 	current := adoptAll(t, programs.Postrider, fixtures)
 	for i, f := range everyPart {
@@ -158,7 +146,7 @@ func TestMappingsAreStable(t *testing.T) {
 	}
 	for _, commit := range releases {
 		t.Run(commit, func(t *testing.T) {
-			for i, old := range adoptAll(t, buildRelease(t, commit), fixtures) {
+			for i, old := range adoptAll(t, programs.Released(t, commit), fixtures) {
 				compareOutcomes(t, fixtures[i].name, old, current[i])
 			}
 			t.Logf("compared %d cases", len(fixtures))

@@ -1,7 +1,7 @@
 // Command make fills an outbox with messages in every state. README.md in the folder
 // above says how to run it with a released version.
 //
-//	make POSTRIDER DATABASE
+//	make POSTRIDER DATABASE [MODE]
 package main
 
 import (
@@ -89,9 +89,16 @@ var (
 	}
 )
 
+// modes has what later versions can do instead of run.
+var modes = map[string]func(ctx context.Context, program, at string) error{}
+
 func main() {
 	log.SetFlags(0)
-	if err := run(context.Background(), os.Args[1], os.Args[2]); err != nil {
+	mode := run
+	if len(os.Args) > 3 {
+		mode = modes[os.Args[3]]
+	}
+	if err := mode(context.Background(), os.Args[1], os.Args[2]); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -104,13 +111,7 @@ func run(ctx context.Context, program, at string) error {
 	if _, err := w.postrider("migrate", "up", "--shards", "2"); err != nil {
 		return err
 	}
-	path, isSQLite := strings.CutPrefix(at, "sqlite:")
-	end, err := func() (func() error, error) {
-		if isSQLite {
-			return w.openSQLite(ctx, path)
-		}
-		return openServer(w, ctx)
-	}()
+	end, err := w.open(ctx)
 	if err != nil {
 		return err
 	}
@@ -219,7 +220,7 @@ func run(ctx context.Context, program, at string) error {
 	if err := afterRelays(ctx, w); err != nil {
 		return err
 	}
-	if !isSQLite {
+	if !strings.HasPrefix(at, "sqlite:") {
 		// The open transaction must not have ended yet.
 		dump := dumpCommand(w.at)
 		dump.Stdout, dump.Stderr = os.Stdout, os.Stderr
@@ -293,6 +294,13 @@ func (w *world) await(route string, want map[string]int) error {
 		time.Sleep(200 * time.Millisecond)
 	}
 	return fmt.Errorf("route %s has %v, want %v", route, has, want)
+}
+
+func (w *world) open(ctx context.Context) (end func() error, err error) {
+	if path, ok := strings.CutPrefix(w.at, "sqlite:"); ok {
+		return w.openSQLite(ctx, path)
+	}
+	return openServer(w, ctx)
 }
 
 func (w *world) openPostgres(ctx context.Context) (end func() error, err error) {
