@@ -26,6 +26,7 @@ func Admin[Tx any](t *testing.T, factory Factory[Tx]) {
 		{"backlog", adminBacklogTests[Tx]()},
 		{"states", since(v05, adminStateTests[Tx]())},
 		{"act", adminActTests[Tx]()},
+		{"discarded unrouted", since(v08, adminUnroutedTests[Tx]())},
 		{"routes", adminRouteTests[Tx]()},
 	} {
 		t.Run(group.name, func(t *testing.T) { runStoreTests(t, factory, group.tests) })

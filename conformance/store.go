@@ -158,6 +158,7 @@ var (
 	v04 = release{0, 4}
 	v05 = release{0, 5}
 	v07 = release{0, 7}
+	v08 = release{0, 8}
 )
 
 func (v release) String() string { return fmt.Sprintf("%d.%d.0", v[0], v[1]) }

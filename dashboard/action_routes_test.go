@@ -135,10 +135,10 @@ func TestActionPageSaysWhatDoesMatch(t *testing.T) {
 	})
 }
 
-func TestDiscardPagePromisesNoRetryOfUnroutedMessages(t *testing.T) {
+func TestDiscardPageSaysHowToRestoreUnroutedMessages(t *testing.T) {
 	withTwoRoutes(t, func(f twoRoutes) {
 		body := ask(f.d, "GET "+f.prepare("/actions?state=unrouted action=discard")).Body.String()
-		if !strings.Contains(body, "A retry cannot restore unrouted messages.") || strings.Contains(body, "retry the discarded") {
+		if !strings.Contains(body, "replay those that it lists as skipped") || strings.Contains(body, "retry the discarded") {
 			f.Errorf("the page is %s", body)
 		}
 	})

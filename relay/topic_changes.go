@@ -25,6 +25,8 @@ type leaseTopics struct {
 	reads     []string // nil: the store does not tell
 	readsMore bool     // reads includes topics that this relay lacks
 	ordered   []string // the topics that are not removed; see coverage.Cursor.Ordered
+
+	discarded map[string]coverage.Set // see coverage.Request
 }
 
 // set stores what the store has answered to the lease's request.
@@ -32,6 +34,7 @@ func (t *leaseTopics) set(granted *coverage.Request) {
 	t.reads = granted.Reads
 	t.readsMore = !topics.Covers(t.w.r.Topics, granted.Reads)
 	t.ordered = granted.Ordered
+	t.discarded = granted.Discarded
 	if t.readsMore {
 		signal(t.w.r.relay.subscriptions.wake)
 	}
@@ -112,6 +115,14 @@ func (r *route) quotaOf(owner string, quotas map[string]int) int {
 // lacks reports whether the message's topic is not among this relay's, so that it must not send it.
 func (t *leaseTopics) lacks(d *Delivery) bool {
 	return t.reads != nil && (t.readsMore || d.Parked) && !topics.Match(t.w.r.Topics, d.Message.Topic)
+}
+
+// markDiscarded changes the state of a message that an operator discarded before the route gained its topic.
+// A parked one has been retried or replayed since.
+func (t *leaseTopics) markDiscarded(d *Delivery) {
+	if !d.Parked && t.discarded[d.Message.Topic].Has(d.Seq) {
+		d.State = outbox.StateDiscarded
+	}
 }
 
 // isDropped reports whether no relay of the route takes the message's topic any more.

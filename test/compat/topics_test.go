@@ -66,6 +66,15 @@ func TestReleasedChangeOfTopics(t *testing.T) {
 	}, allDialects...)
 }
 
+func TestReleasedDiscardHoldsForANewRoute(t *testing.T) {
+	sampleSince(t, fourth, func(t *testing.T, version, kind string) {
+		db := released(t, version, kind)
+		succeed(t, db, "migrate", "up")
+		catchUp(t, db, admin.RouteStatus{Name: "later", Topics: []string{"junk", "typo"}})
+		checkStates(t, db, "--route later", "junk discarded", "typo sent")
+	}, allDialects...)
+}
+
 // checkStates checks the key and state of each message that list finds, in sorted order.
 func checkStates(t *testing.T, db, filter string, want ...string) {
 	t.Helper()

@@ -23,12 +23,17 @@ type Cursor struct {
 	To           string
 	Held         bool
 	Unserved     bool // adopt has created it, with all topics as a placeholder
+	New          bool // this transaction has created it
 	Now          int64
 	Stored       string // the record as JSON, or empty
 
 	record     record
 	open       Set  // the numbers that the route has yet to read or settle
 	overridden bool // an older relay has changed the topics
+
+	// These describe the route as it was stored.
+	took        []string
+	onlyPrinted bool
 }
 
 // record is the column coverage of a cursor. PostgreSQL's view "messages" reads it, too.
@@ -43,6 +48,8 @@ type record struct {
 	StartNow spans `json:"start_now,omitempty"` // left out on purpose
 	Owed     spans `json:"owed,omitempty"`      // to subscriptions that have ended
 	Late     spans `json:"late,omitempty"`      // not sent before At; they have no topics
+
+	Discarded map[string]Set `json:"discarded,omitempty"` // by topic; see discarded.go
 
 	Subscriptions []*Subscription `json:"subscriptions,omitempty"`
 	Retention     time.Duration   `json:"retention_ns,omitempty"` // see Subscriber
@@ -77,6 +84,9 @@ func (c *Cursor) Decode() error {
 	// A repair can reopen numbers.
 	r.Topics, r.TopicsFrom, r.Current = c.Topics, c.TopicsFrom, r.Current.Union(c.open)
 	r.Read, r.Unknown, r.StartNow = r.Read.without(c.open), r.Unknown.without(c.open), r.StartNow.without(c.open)
+	if !c.Unserved && (!c.New || c.Stored != "") {
+		c.took, c.onlyPrinted = topics.Union(c.Topics, c.Wanted()), r.Debug
+	}
 	return nil
 }
 

@@ -92,7 +92,7 @@ func Replay(ctx context.Context, w Writer, shard int, route string, selected Sel
 	return again, first, err
 }
 
-// Discard gives up those of the messages that are unrouted, and returns their numbers.
+// Discard gives up those of the messages that are unrouted, and returns their numbers. See discarded.go.
 func Discard(ctx context.Context, w Writer, shard int, selected Selection) (changed []int64, err error) {
 	if len(selected) == 0 {
 		return nil, nil

@@ -42,11 +42,8 @@ func ReadShard(ctx context.Context, r Reader, shard int) (s *Shard, err error) {
 	if s.Cursors, err = ReadCursors(ctx, r, shard, nil); err != nil {
 		return nil, err
 	}
-	if s.ShardRow, err = r.Shard(ctx, shard); err == nil && s.Stored != "" {
-		err = json.Unmarshal([]byte(s.Stored), &s.record)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read the coverage of shard %d: %w", shard, err)
+	if err := s.readRecord(ctx, r); err != nil {
+		return nil, err
 	}
 	s.handled = slices.Clone(s.record.Removed)
 	s.sends = len(s.handled) > 0 || slices.ContainsFunc(s.Cursors, func(c *Cursor) bool { return !c.record.Debug })
@@ -61,6 +58,16 @@ func ReadShard(ctx context.Context, r Reader, shard int) (s *Shard, err error) {
 		s.handled = append(s.handled, s.record.RemovedDebug...)
 	}
 	return s, nil
+}
+
+func (s *Shard) readRecord(ctx context.Context, r Reader) (err error) {
+	if s.ShardRow, err = r.Shard(ctx, s.Number); err == nil && s.Stored != "" {
+		err = json.Unmarshal([]byte(s.Stored), &s.record)
+	}
+	if err != nil {
+		return fmt.Errorf("read the coverage of shard %d: %w", s.Number, err)
+	}
+	return nil
 }
 
 // count adds a route whose outcomes count.

@@ -57,10 +57,11 @@ func (c *Cursor) Takes(topic string) bool {
 }
 
 // States returns the states on the route. It lists its present topics, and messages that it has read or owes.
+// A message that it has yet to discard is listed on no route, as before the route gained the topic.
 func (c *Cursor) States(topic string) States {
 	r := &c.record
 	if c.Takes(topic) {
-		return States{{c.open, Pending}, {c.read().of(topic), Sent}, {r.Unknown.of(topic), Unknown}, {r.StartNow.of(topic), Unlisted}, {Between(0, End), Skipped}}
+		return States{{c.ToDiscard(topic), Unlisted}, {c.open, Pending}, {c.read().of(topic), Sent}, {r.Unknown.of(topic), Unknown}, {r.StartNow.of(topic), Unlisted}, {Between(0, End), Skipped}}
 	}
 	return States{{c.read().of(topic), Sent}, {r.Owed.of(topic).Minus(c.handled().of(topic)), Skipped}}
 }
@@ -97,7 +98,7 @@ func (c *Cursor) Plain() Set {
 	if !topics.Covers(c.Topics, c.Wanted()) {
 		return nil
 	}
-	return c.record.Current.Minus(c.Former())
+	return c.record.Current.Minus(c.Former()).Minus(c.anyToDiscard())
 }
 
 // Unrouted returns the numbers at which a message that the route has Skipped needs an operator.

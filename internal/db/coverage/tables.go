@@ -125,10 +125,13 @@ func Update(ctx context.Context, t Tables, shard int, routes []string, change fu
 			return err
 		}
 		row, err := w.Shard(ctx, shard)
+		discards := &Discards{Writer: w}
 		for i := 0; i < len(cursors) && err == nil; i++ {
 			change(cursors[i], row.Tail)
 			cursors[i].prune(row.Floor)
-			err = cursors[i].save(ctx, w)
+			if err = cursors[i].inheritDiscards(ctx, discards); err == nil {
+				err = cursors[i].save(ctx, w)
+			}
 		}
 		return err
 	})

@@ -95,7 +95,7 @@ func TestTopicsChangeAtOnceOnlyWithoutALease(t *testing.T) {
 	f.columns("shop").Held = true
 	f.heartbeat("shop", subscriberOf("bills"))
 	c := f.cursor("shop")
-	f.want("held", f.writes, "[LockCursors Outdate SaveCursor]")
+	f.want("held", f.writes, "[LockCursors LockShard Outdate SaveCursor]")
 	f.want("topics", []any{c.Topics, c.Outdated(), c.Takes("bills"), c.Takes("offers"), len(c.ListedTopics(Range{1, 4}))}, "[[orders] true true false 2]")
 	f.want("plain", c.Plain(), "")
 	f.want("deletable", f.shard().Deletable("bills", 0), "2 5-")

@@ -32,9 +32,7 @@ func Counts(c admin.Counts) (lines []string) {
 			lines = append(lines, what+": "+phrase.Number(n))
 		}
 	}
-	unrouted := min(c.Routes[""], c.States[admin.NoRoute]) // only a discard counts messages without a route
-	add("unsent, and will not be sent", c.Unsent-unrouted)
-	add("unsent, but a route that gets their topic can still send them until retention deletes them", unrouted)
+	add("unsent, and will not be sent", c.Unsent)
 	add("not yet due", c.NotDue)
 	add("not yet due, scheduled for the original time", c.Rescheduled)
 	add("not yet due, but sent now", c.Early)
@@ -84,9 +82,9 @@ func Effects(action admin.Action, c admin.Counts) (sentences []string) {
 	case admin.Discard:
 		add(all > unrouted, "Discarded messages are not sent, unless they are already in flight. Later messages of their keys continue.")
 		add(all > unrouted, "To undo this, retry the discarded messages before retention deletes them. That does not restore the order of their keys.")
-		add(unrouted > 0, "A retry cannot restore unrouted messages. "+
-			"To send them after all, add their topic to a route and replay that route's skipped messages before retention deletes them.")
-		add(unrouted > 0, "Until then, a route that gets their topic before it has read that far still sends them.")
+		add(unrouted > 0, "Unrouted messages are not sent by a route that gets their topic later.")
+		add(unrouted > 0, "To undo this before retention deletes them, add their topic to a route. "+
+			"Then replay those that it lists as skipped, and retry those that it lists as discarded.")
 	case admin.Replay:
 		again := c.States[outbox.StateSent] + c.States[admin.Unknown]
 		add(again > 0, "Sent messages are sent again, in no particular order. A consumer's inbox ignores those that it still remembers.")

@@ -78,7 +78,8 @@ func (a *actTable) end(r admin.Result, failed bool) error {
 	if r.Action == admin.Retry && a.neverRouted > 0 {
 		lines = append(lines,
 			phrase.Count(a.neverRouted, "message")+phrase.Choose(a.neverRouted, " was", " were")+" never routed. To send such messages, add their topic to a route NAME, start its relay, and run:",
-			"    "+a.command("replay --route NAME --state skipped --topic TOPIC"))
+			"    "+a.command("replay --route NAME --state skipped --topic TOPIC"),
+			"    "+a.command("retry --route NAME --state discarded --topic TOPIC"))
 	}
 	return printLines(a.w, lines...)
 }

@@ -146,7 +146,7 @@ func TestADiscardIsUndoneAsItsPromptSays(t *testing.T) {
 		relayOnce := func() string {
 			return must(t, "", "relay", "--once", "--db", db, "--route", "r", "--to", "stdout:", "--change-route", "--http", "off")
 		}
-		const undo = "add their topic to a route and replay that route's skipped messages"
+		const undo = "replay those that it lists as skipped"
 		if out := o.atTerminal("discard --state unrouted --topic lost", "y", nil); !strings.Contains(out, undo) || strings.Contains(out, "retry the discarded") {
 			t.Errorf("the prompt is\n%s", out)
 		}

@@ -13,7 +13,7 @@ func TestRetrySaysHowToSendDiscardedUnroutedMessages(t *testing.T) {
 	o.run(0, "discard --state unrouted --topic typo --yes", "changed 2 messages")
 	for _, flag := range []string{"--dry-run", "--yes"} {
 		o.run(1, "retry --state discarded --topic typo "+flag, "retry: all matching messages are skipped",
-			"2 messages were never routed", "replay --route NAME --state skipped --topic TOPIC")
+			"2 messages were never routed", "replay --route NAME --state skipped --topic TOPIC", "retry --route NAME --state discarded --topic TOPIC")
 	}
 	o.fill(nil, relay.Claim{Route: "mail", Topics: []string{"t.*", "typo"}})
 	o.run(0, "replay --route mail --state skipped --topic typo --yes", "changed 2 messages")

@@ -142,7 +142,7 @@ func (t tally) correct(r *admin.RouteStatus) {
 		own = max(int64(math.Round(float64(t.own)/float64(t.looked)*float64(t.unread))), 1)
 		r.PendingEstimated += own
 	}
-	if r.Pending += own - t.unread; r.Pending == 0 {
+	if r.Pending = max(r.Pending+own-t.unread, 0); r.Pending == 0 {
 		r.OldestPending = time.Time{} // the store has taken a message of another topic for it
 	}
 }

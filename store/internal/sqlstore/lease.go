@@ -225,7 +225,7 @@ func (l *lease) take(ctx context.Context, tx *transaction) error {
 	l.backlog.Remove(math.MinInt64, 0)
 	l.backlog.Remove(c.pos+1, math.MaxInt64)
 	l.pos, l.readBefore, l.lastNumber = c.pos, c.pos, last
-	covered, err := l.chooseTopics(ctx, tx)
+	covered, err := l.chooseTopics(ctx, tx, !c.exists)
 	if err != nil {
 		return err
 	}

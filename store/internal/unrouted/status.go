@@ -41,6 +41,9 @@ func AddStatus(ctx context.Context, r coverage.Reader, o admin.StatusOptions, s 
 			if err := describe(ctx, r, s.Route(c.Route), c); err != nil {
 				return err
 			}
+			if err := subtractDiscarded(ctx, r, s.Route(c.Route), shard, c, o.CountUpTo); err != nil {
+				return err
+			}
 			if err := scheduled.count(ctx, r, shard, c, o.CountUpTo); err != nil {
 				return err
 			}
@@ -96,6 +99,18 @@ func count(ctx context.Context, r coverage.Reader, o admin.StatusOptions, shard 
 		}
 		byTopic[g.Topic] = u
 	})
+}
+
+// subtractDiscarded corrects Pending of a route, which may be nil. The store counts all unread messages of its topics.
+func subtractDiscarded(ctx context.Context, r coverage.Reader, route *admin.RouteStatus, shard *coverage.Shard, c *coverage.Cursor, limit int) error {
+	if route == nil {
+		return nil
+	}
+	n, err := shard.CountToDiscard(ctx, r, c, limit)
+	if route.Pending -= n; n > 0 && route.Pending == 0 {
+		route.OldestPending = time.Time{}
+	}
+	return err
 }
 
 // rollout describes a route with several subscriptions, unless its running relays agree and take all.

@@ -237,6 +237,6 @@ func (m *message) mayHaveExpired(by time.Duration) bool {
 // mayBeDropped reports whether the message may have expired or been discarded.
 //
 // Guarantee 1: "your own choices: a discard".
-func (m *message) mayBeDropped(route int, by time.Duration) bool {
-	return m.mayHaveExpired(by) || m.on[route].did(admin.Discard, span{0, by})
+func (c *checker) mayBeDropped(route int, m *message, by time.Duration) bool {
+	return m.mayHaveExpired(by) || m.on[route].did(admin.Discard, span{0, by}) || c.mayInheritDiscard(route, m)
 }

@@ -142,7 +142,23 @@ func (c *checker) fates(sent, unsent []admin.Item) {
 // discarded reports whether an operator has discarded the message on some route. For an unrouted message,
 // that holds on all.
 func (m *message) discarded() bool {
-	return slices.ContainsFunc(m.on, func(d delivery) bool { return d.did(admin.Discard, always) })
+	return m.unroutedDiscard != nil || slices.ContainsFunc(m.on, func(d delivery) bool { return d.did(admin.Discard, always) })
+}
+
+// mustInheritDiscard reports whether the message was discarded as unrouted before any relay of the route took its topic.
+func (c *checker) mustInheritDiscard(index int, m *message) bool {
+	return m.unroutedDiscard != nil && !c.anyRelay(index, span{0, m.unroutedDiscard.to}, func(r route) bool { return r.takes(m.topic) })
+}
+
+// mayInheritDiscard reports whether the route may have gained the message's topic after such a discard.
+//
+// Guarantee 1: "your own choices: a discard".
+func (c *checker) mayInheritDiscard(index int, m *message) bool {
+	if m.unroutedDiscard == nil {
+		return false
+	}
+	r := c.past.routes[index]
+	return c.topicChanged(index, m.topic) || r.recreated || r.began >= m.unroutedDiscard.from
 }
 
 // passedOver checks a message that the route has not sent, and will not send by itself.

@@ -54,7 +54,7 @@ func (c *checker) state(route int, m *message, s admin.Standing) {
 	case outbox.StateExpired:
 		possible = m.mayHaveExpired(now)
 	case outbox.StateDiscarded:
-		possible = d.did(admin.Discard, always) || m.mayBeErased(now)
+		possible = d.did(admin.Discard, always) || m.mayBeErased(now) || c.mayInheritDiscard(route, m)
 	case outbox.StateScheduled:
 		possible = m.notBefore > 0 || d.did(admin.Replay, always)
 	}
@@ -94,7 +94,7 @@ func (c *checker) replayed(route int, m *message) {
 //
 // Guarantee 1: "messages that fail or expire".
 func (c *checker) mayBeGivenUp(route int, m *message) bool {
-	return m.mayBeDropped(route, c.seen.to) || c.plan.Retention.Failed > 0 && c.mayHaveFailed(route, m, c.seen.to)
+	return c.mayBeDropped(route, m, c.seen.to) || c.plan.Retention.Failed > 0 && c.mayHaveFailed(route, m, c.seen.to)
 }
 
 // absent checks a message that the route does not list.

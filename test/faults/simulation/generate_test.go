@@ -294,6 +294,7 @@ func eventKinds(r *rand.Rand, p *plan) []eventKind {
 	return append(kinds, deploys, deploys, deploys,
 		eventKind{2, func() event { return pause{Route: anyRoute(), For: length()} }},
 		eventKind{3, func() event { return runOnce{} }},
+		eventKind{3, func() event { return discardUnrouted{Key: pick(r, "", "k0", "k1")} }},
 		eventKind{1, func() event { return shutdown{For: length(), Runs: r.IntN(3)} }},
 		eventKind{2, func() event {
 			return misconfigured{Answer: pick(r, unreachable, forbidden), For: rarely(r, 2, length())}

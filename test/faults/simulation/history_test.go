@@ -40,6 +40,7 @@ type message struct {
 	tx                 *transaction
 	index              int        // in its transaction
 	erased             *span      // when an erasure ran
+	unroutedDiscard    *span      // when an operator discarded it as unrouted
 	on                 []delivery // by route
 }
 

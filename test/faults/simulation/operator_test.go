@@ -34,6 +34,25 @@ func (a actOnLoads) run(w *world) {
 	w.act(0, a.Action, a.Action.Takes(), func(m *message) bool { return slices.Contains(a.Loads, m.load) })
 }
 
+// discardUnrouted discards the unrouted messages of a key.
+type discardUnrouted struct{ Key string }
+
+func (d discardUnrouted) run(w *world) {
+	filter := admin.Filter{Key: &d.Key, States: []outbox.State{admin.NoRoute}}
+	w.operating.do(func() {
+		from := w.now()
+		_, err := w.admin.Act(w.ctx, admin.Request{Action: admin.Discard, Filter: filter, Each: func(t admin.Touched) {
+			if t.Changed {
+				w.locked(func() {
+					w.byID[t.ID].unroutedDiscard = &span{from, w.now()}
+					w.logf("operator: discard the unrouted %s", w.byID[t.ID])
+				})
+			}
+		}})
+		w.operated("discard", err)
+	})
+}
+
 // act applies an action to chosen messages.
 func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen func(*message) bool) {
 	filter := admin.Filter{Route: w.config()[route].Settings.Name}
@@ -61,6 +80,9 @@ func (w *world) act(route int, kind admin.Action, states []outbox.State, chosen 
 					done := &action{span{from, w.now()}, kind, t.State, t.Holds}
 					if t.State == outbox.StatePending && t.ChangedAt.IsZero() {
 						awaited = append(awaited, done)
+					}
+					if kind == admin.Discard && t.State == admin.NoRoute {
+						m.unroutedDiscard = &done.span
 					}
 					m.on[route].actions = append(m.on[route].actions, done)
 					w.logf("operator: %s %s on %s, which was %s", kind, m, t.Route, t.State)

@@ -33,6 +33,8 @@ func movePlan(heir route) plan {
 	}}
 }
 
+var laterRoute = route{Settings: relay.Route{Name: "later", Topics: []string{newTopic}}, Off: true}
+
 var topicPlans = []directed{
 	{name: "removed-topic-blocks-keys", plan: plan{Routes: twoTopics(relay.Route{}, receiver{}), Steps: []step{
 		{Do: sharedKeys(30*time.Second, bothTopics...)},
@@ -64,6 +66,19 @@ var topicPlans = []directed{
 		{Do: sharedKeys(30*time.Second, "a", newTopic)},
 		{time.Second, deploy{Change: "Topics", Overlap: 10 * time.Second}},
 		{13 * time.Second, restart{Down: 10 * time.Second}},
+	}}},
+	{name: "new-route-meets-a-discard", plan: plan{Relays: 2, Shards: 2, Routes: append(twoTopics(relay.Route{}, receiver{}), laterRoute), Steps: []step{
+		{Do: sharedKeys(10*time.Second, "a", newTopic)},
+		{6 * time.Second, discardUnrouted{Key: "k1"}},
+		{8 * time.Second, deploy{Route: 1, Change: "Name", Overlap: time.Second}},
+		{8 * time.Second, interrupt{Statement: "Settle", By: cut}},
+	}}},
+	{name: "added-topic-meets-a-discard", plan: plan{Relays: 2, Shards: 2, Routes: plain, Steps: []step{
+		{time.Second, pause{For: 20 * time.Second}},
+		{5 * time.Second, sharedKeys(5*time.Second, "a", newTopic)},
+		{11 * time.Second, discardUnrouted{Key: "k1"}},
+		{12 * time.Second, deploy{Change: "Topics", Overlap: 6 * time.Second}},
+		{22 * time.Second, kill{}},
 	}}},
 	{name: "topic-moves", plan: movePlan(route{Settings: relay.Route{Name: "heir", Topics: []string{"c"}}})},
 	{name: "topic-moves-to-a-new-route", plan: movePlan(route{Settings: relay.Route{Name: "heir", Topics: []string{"c"}, Start: relay.StartNow}, Off: true})},

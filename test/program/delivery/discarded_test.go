@@ -1,0 +1,45 @@
+package delivery
+
+import (
+	"testing"
+
+	"github.com/postrider/postrider/internal/testkit/pgtest"
+	"github.com/postrider/postrider/internal/testkit/testsize"
+	"github.com/postrider/postrider/test/internal/deployment"
+)
+
+// discardSome leaves n messages of each topic. Those of sms with one of the ten keys are discarded.
+func discardSome(d *deployment.Deployment) (discarded int) {
+	d.Run(0, once+d.Config("notify: mail"))
+	d.Enqueue(n, plain, "mail", "sms")
+	d.Run(0, "discard --state unrouted --topic sms --key 3 --yes", "unsent, and will not be sent")
+	return n / 10
+}
+
+// expectDiscardHolds adds the topic to the route notify, which is behind, and to a new route.
+func expectDiscardHolds(d *deployment.Deployment, discarded int) {
+	wide := once + d.Config("notify: mail, sms", "texts: sms")
+	d.Run(0, wide)
+	expect(d, "sent by the route that gained the topic", d.Arrived("notify"), 2*n-discarded)
+	expect(d, "sent by the new route", d.Arrived("texts"), n-discarded)
+	expect(d, "discarded on the new route", d.Count("--route texts --state discarded"), discarded)
+	d.Run(0, "status --check")
+
+	d.Run(0, "retry --route texts --state discarded --topic sms --yes")
+	d.Run(0, wide)
+	expect(d, "sent after a retry", d.Arrived("texts"), n)
+}
+
+func TestLaterRoutesDoNotSendDiscardedMessages(t *testing.T) {
+	each(t, func(d *deployment.Deployment) { expectDiscardHolds(d, discardSome(d)) })
+}
+
+func TestADiscardOfUnroutedMessagesOutlastsAReshard(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	d := deployment.New(t, pgtest.Database(t))
+	d.Run(0, "migrate up --shards 2")
+	discarded := discardSome(d)
+	d.Run(0, "reshard --shards 8 --yes")
+	expectDiscardHolds(d, discarded)
+}
