@@ -185,7 +185,6 @@ func (a *Admin) Act(ctx context.Context, r Request) (Result, error) {
 	}
 	asked := r.Filter.recorded()
 	asked.CauseText = ""
-	r.Filter.forAction = true
 	if err := r.Filter.Validate(); err != nil {
 		return result, err
 	}

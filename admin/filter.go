@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -69,9 +68,8 @@ type Filter struct {
 	Route string `json:"route,omitempty"`
 	// States are the states to select. A message may have a different state on each route.
 	States []outbox.State `json:"states,omitempty"`
-	// Topic is a topic, or a pattern like those of routes. If it has no wildcard, `\*` matches a literal
-	// asterisk and `\xHH` a byte, in lower-case hexadecimal. Act selects only that one topic. List, Newest
-	// and Groups also read the text as a pattern, so `App\Events\*` finds `App\Events\Paid` too.
+	// Topic is a topic, or a pattern like those of routes. If it has no asterisk, `\xHH` matches a byte, in
+	// lower-case hexadecimal. So `\x2a` matches a literal asterisk.
 	Topic string `json:"topic,omitempty"`
 	// Topics selects messages that match one of several topics or patterns. Do not combine it with Topic.
 	Topics []string `json:"topics,omitempty"`
@@ -108,16 +106,7 @@ type Filter struct {
 	// also counts as skipped.
 	Dropped Fate `json:"dropped,omitempty"`
 
-	onRoutes  bool // NoRoute selects messages on their routes, as if Route were set
-	forAction bool // a topic with escapes selects only that one topic
-}
-
-// topicMatcher returns a function that applies these values of Topic or Topics.
-func (f *Filter) topicMatcher(selectors []string) (func(topic string) bool, error) {
-	if f.forAction {
-		return topics.Selector(selectors)
-	}
-	return topics.WideSelector(selectors)
+	onRoutes bool // NoRoute selects messages on their routes, as if Route were set
 }
 
 // Validate returns an error if no message can match the filter.

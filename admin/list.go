@@ -170,7 +170,7 @@ func (a *Admin) scan(ctx context.Context, s Scan) (Window, error) {
 	}
 	w.Items = slices.DeleteFunc(w.Items, func(m Item) bool { return !f.fits(&m) })
 	if len(f.Topics) > 0 {
-		matches, err := f.topicMatcher(f.Topics)
+		matches, err := topics.Selector(f.Topics)
 		if err != nil {
 			return Window{}, err
 		}

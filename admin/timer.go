@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -119,7 +120,7 @@ func (f *Filter) timerMatcher() (func(*timers.Timer) bool, error) {
 	takesTopic := func(string) bool { return true }
 	if len(selectors) > 0 {
 		var err error
-		if takesTopic, err = f.topicMatcher(selectors); err != nil {
+		if takesTopic, err = topics.Selector(selectors); err != nil {
 			return nil, err
 		}
 	}

@@ -120,15 +120,10 @@ func (a action) List() string {
 // MatchedNone reports whether the count has found no message at all, not even one that it skips.
 func (a action) MatchedNone() bool { return a.State == ready && a.Matched == 0 && len(a.Skipped) == 0 }
 
-// ExplainEscapes says why the count may lack messages that a list with the same filter has.
-func (a action) ExplainEscapes() []string {
-	return adminview.ExplainEscapes(a.Filter, !a.MatchedNone())
-}
-
 // OtherMatches finds the states and routes in which the rest of the action's filter matches.
 func (v *view) OtherMatches(a action) figure[[]adminview.Match] {
 	return load(v, "other matches "+a.ID, func(ctx context.Context, _ func([]adminview.Match)) ([]adminview.Match, error) {
-		return adminview.OtherMatchesOfAction(ctx, v.d.admin, a.Filter)
+		return adminview.OtherMatches(ctx, v.d.admin, a.Filter)
 	})
 }
 
@@ -276,7 +271,7 @@ func (d *Dashboard) act(ctx context.Context, a *action, r admin.Request) {
 		a.Error += ". To continue, start a new action."
 	case r.DryRun:
 		a.State, a.found, a.readyAt = ready, result.Found, time.Now()
-		a.failedOn, a.Warnings = result.FailedOn, slices.Concat(a.Warnings, a.FailedElsewhere(), a.ExplainEscapes())
+		a.failedOn, a.Warnings = result.FailedOn, slices.Concat(a.Warnings, a.FailedElsewhere())
 	default:
 		a.State = done
 	}

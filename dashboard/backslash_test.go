@@ -2,7 +2,6 @@ package dashboard
 
 import (
 	"net/url"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,7 +10,7 @@ import (
 	"github.com/postrider/postrider/store/memstore"
 )
 
-func TestListsTakeABackslashBeforeAStarAsAPatternButActionsDoNot(t *testing.T) {
+func TestListsAndActionsTakeABackslashBeforeAStarAsAPattern(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := storeWith(t, `App\Events\*`, outbox.Message{Topic: `App\Events\Paid`})
 		time.Sleep(time.Second)
@@ -20,12 +19,6 @@ func TestListsTakeABackslashBeforeAStarAsAPatternButActionsDoNot(t *testing.T) {
 		topic := "topic=" + url.QueryEscape(`App\Events\*`)
 		shows(t, d, "GET /messages?"+topic, `App\Events\Paid`)
 		shows(t, d, "GET /api/v1/messages?"+topic, `App\\Events\\Paid`)
-		shows(t, d, `POST /api/v1/actions {"action":"discard","filter":{"states":["pending"],"topic":"App\\Events\\*"}}`, `"matched":0`, `App\\Events\\**`)
-
-		page := "GET /" + strings.TrimPrefix(ask(d, "POST /actions?state=pending&"+topic+" action=discard").Header().Get("Location"), "./")
-		shows(t, d, page, "There is nothing to discard", `App\Events\**`)
-		if strings.Contains(ask(d, page).Body.String(), "other-matches") {
-			t.Error("the page suggests an action that would also match nothing")
-		}
+		shows(t, d, `POST /api/v1/actions {"action":"discard","filter":{"states":["pending"],"topic":"App\\Events\\*"}}`, `"matched":1`)
 	})
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/contract/full"
 	"github.com/postrider/postrider/internal/db/timers"
-	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -64,11 +63,6 @@ func FindTimers(ctx context.Context, store admin.Store, layout admin.Layout, f a
 func (t *Timers) Count() int { return len(t.counted) }
 
 func (t *Timers) list(ctx context.Context, f admin.Filter, each func(timers.Name, uuid.UUID)) error {
-	// List selects both meanings of a topic with escapes. An erasure takes only the one that it takes for messages.
-	patterns := topics.Patterns(f.Topics)
-	if f.Topic != "" {
-		patterns = topics.Patterns([]string{f.Topic})
-	}
 	q := admin.Query{Filter: f, Limit: admin.MaxLimit}
 	for {
 		page, err := admin.New(t.store).List(ctx, q)
@@ -76,9 +70,7 @@ func (t *Timers) list(ctx context.Context, f admin.Filter, each func(timers.Name
 			return nil
 		}
 		for _, m := range page.Messages {
-			if patterns == nil || topics.Match(patterns, m.Topic) {
-				each(timers.Name{Key: m.Key, Topic: m.Topic, Type: m.Type}, m.ID)
-			}
+			each(timers.Name{Key: m.Key, Topic: m.Topic, Type: m.Type}, m.ID)
 		}
 		if err != nil || page.Next == nil {
 			return err

@@ -1,15 +1,12 @@
 package adminview
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/postrider/postrider/admin"
-	"github.com/postrider/postrider/internal/text/cmdline"
 	"github.com/postrider/postrider/internal/text/phrase"
-	"github.com/postrider/postrider/internal/text/topics"
 	"github.com/postrider/postrider/outbox"
 )
 
@@ -127,26 +124,4 @@ func FailedElsewhere(c admin.Counts) (sentences []string) {
 // that would still send them, and the operator has not chosen their states.
 func NeedsConsent(f *admin.Filter, c admin.Counts) bool {
 	return len(c.FailedElsewhere) > 0 && len(f.States) == 0
-}
-
-// ExplainEscapes returns a sentence for each topic with escapes, for which an action may select less than a
-// list. It returns none if that topic is the only one, and the action has found messages.
-func ExplainEscapes(f admin.Filter, found bool) (sentences []string) {
-	selectors := Topics(&f)
-	if found && len(selectors) == 1 {
-		return nil
-	}
-	for _, selector := range selectors {
-		topic, escaped := topics.Unescape(selector)
-		if !escaped {
-			continue
-		}
-		sentence := fmt.Sprintf("In an action, %s selects only the topic %s. If the backslashes are part of the name, write %s.",
-			cmdline.Quote(selector), cmdline.Quote(topic), cmdline.Quote(topics.WithLiteralBackslashes(selector)))
-		if strings.Contains(selector, "*") {
-			sentence += " Two stars match any text, including dots."
-		}
-		sentences = append(sentences, sentence)
-	}
-	return sentences
 }

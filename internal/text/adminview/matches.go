@@ -88,15 +88,6 @@ func OtherMatches(ctx context.Context, a *admin.Admin, f admin.Filter) ([]Match,
 	return all[:min(len(all), mostMatches)], err
 }
 
-// OtherMatchesOfAction is OtherMatches for an action. It finds none for a topic with escapes, for which the
-// search would count messages that the action does not select.
-func OtherMatchesOfAction(ctx context.Context, a *admin.Admin, f admin.Filter) ([]Match, error) {
-	if ExplainEscapes(f, false) != nil {
-		return nil, nil
-	}
-	return OtherMatches(ctx, a, f)
-}
-
 func matchesInAnyState(ctx context.Context, a *admin.Admin, f admin.Filter) (all []Match, err error) {
 	// Unrouted messages need an operator, so they come before those that are done.
 	states := slices.Insert(slices.Clone(admin.States), slices.Index(admin.States, outbox.StateExpired), admin.NoRoute)

@@ -9,11 +9,10 @@ import (
 	"unicode/utf8"
 )
 
-// A selector is the topic of a filter. It is a pattern, or one topic with escapes: `\*` stands for a
-// star, and `\xHH` for a byte. A selector with a wildcard has no escapes. Topics may contain
-// backslashes, so a selector with escapes, such as `App\Events\*`, can also be meant as a pattern.
+// A selector is the topic of a filter. With a star it is a pattern, as in a route's topics. Without one it is one
+// topic, in which `\xHH` stands for a byte: `\x2a` for a star.
 var (
-	escapes    = regexp.MustCompile(`\\\*|\\x[0-9a-f]{2}`)
+	escapes    = regexp.MustCompile(`\\x[0-9a-f]{2}`)
 	byteEscape = regexp.MustCompile(`^\\x[0-9a-f]{2}`)
 )
 
@@ -24,9 +23,7 @@ func Escape(topic string) string {
 		r, size := utf8.DecodeRuneInString(topic)
 		invalid := r == utf8.RuneError && size == 1
 		switch {
-		case r == '*':
-			b.WriteString(`\*`)
-		case invalid || !unicode.IsPrint(r) || byteEscape.MatchString(topic):
+		case r == '*' || invalid || !unicode.IsPrint(r) || byteEscape.MatchString(topic):
 			for _, c := range []byte(topic[:size]) {
 				fmt.Fprintf(&b, `\x%02x`, c)
 			}
@@ -40,14 +37,10 @@ func Escape(topic string) string {
 
 // Unescape returns the one topic that a selector with escapes stands for. ok is false for a pattern.
 func Unescape(selector string) (topic string, ok bool) {
-	hasWildcard := strings.Count(selector, "*") > strings.Count(selector, `\*`)
-	if hasWildcard || !escapes.MatchString(selector) {
+	if strings.Contains(selector, "*") || !escapes.MatchString(selector) {
 		return "", false
 	}
 	topic = escapes.ReplaceAllStringFunc(selector, func(escape string) string {
-		if escape == `\*` {
-			return "*"
-		}
 		c, _ := strconv.ParseUint(escape[2:], 16, 8) // the expression allows only two digits
 		return string([]byte{byte(c)})
 	})
@@ -57,44 +50,24 @@ func Unescape(selector string) (topic string, ok bool) {
 	return topic, true
 }
 
-// Patterns returns a pattern for each selector, for a command that knows only patterns. None stands for a
-// literal star, so a selector with `\*` is taken for a pattern as it is.
-func Patterns(selectors []string) (patterns []string) {
+// Patterns returns a pattern for each selector, for a command that knows only patterns. It returns an error for a
+// topic that contains a star, because every pattern for it matches other topics too.
+func Patterns(selectors []string) (patterns []string, err error) {
 	for _, s := range selectors {
 		topic, escaped := Unescape(s)
-		if escaped && !strings.Contains(topic, "*") {
-			patterns = append(patterns, topic)
-		} else {
+		switch {
+		case !escaped:
 			patterns = append(patterns, s)
+		case strings.Contains(topic, "*"):
+			return nil, fmt.Errorf("this command cannot select the topic %q by its name, because it contains a star", topic)
+		default:
+			patterns = append(patterns, topic)
 		}
 	}
-	return patterns
+	return patterns, nil
 }
 
-// WithLiteralBackslashes rewrites a selector with escapes so that its backslashes stand for themselves. Each
-// star becomes `**`, which also matches dots.
-func WithLiteralBackslashes(selector string) string {
-	if strings.Contains(selector, "*") {
-		return EscapeCommas(strings.ReplaceAll(selector, "*", "**"))
-	}
-	return Escape(selector)
-}
-
-// WideSelector is like Matcher, for a command that only reads. A selector with escapes selects both its one
-// topic, and what it matches as a pattern.
-func WideSelector(selectors []string) (func(topic string) bool, error) {
-	exact, err := Selector(selectors)
-	if err != nil {
-		return nil, err
-	}
-	match, err := Matcher(selectors)
-	if err != nil {
-		return nil, err
-	}
-	return func(topic string) bool { return exact(topic) || match(topic) }, nil
-}
-
-// Selector is like Matcher, for a command that changes messages. A selector with escapes selects only its one topic.
+// Selector is like Matcher, for selectors.
 func Selector(selectors []string) (func(topic string) bool, error) {
 	exact := map[string]bool{}
 	var patterns []string

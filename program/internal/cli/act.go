@@ -196,11 +196,6 @@ func (a *actFlags) carryOut(ctx context.Context, o *office, request admin.Reques
 	if printing := out.end(result, err != nil); err == nil {
 		err = printing
 	}
-	if err == nil {
-		for _, sentence := range adminview.ExplainEscapes(request.Filter, listed > 0) {
-			fmt.Fprintln(o.p.Stderr, "note: "+display.Safe(sentence))
-		}
-	}
 	if err == nil && !o.json {
 		err = printLines(o.p.Stdout, a.notes(ctx, o, &request, result, listed)...)
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -24,7 +23,7 @@ func (o idleOutbox) selects(line string, keys ...string) {
 	}
 }
 
-func TestABackslashBeforeAStarHasTwoMeanings(t *testing.T) {
+func TestABackslashBeforeAStarIsAPatternForEveryCommand(t *testing.T) {
 	onAllDatabases(t, func(t *testing.T, db string) {
 		o := newIdleOutbox(t, db, 1)
 		o.fill([]outbox.Message{
@@ -37,12 +36,19 @@ func TestABackslashBeforeAStarHasTwoMeanings(t *testing.T) {
 		o.scheduleOn(`App\Events\Due`, "due", "", time.Hour)
 		const topic = ` --topic App\Events\*`
 
-		o.selects("list"+topic, "paid", "shipped", "star")
-		o.selects("list --state timer"+topic, "due", "star")
-		o.run(0, "tail --since 1d --limit 1 --key star"+topic, `App\Events*`)
+		o.selects("list"+topic, "paid", "shipped")
+		o.selects("list --state timer"+topic, "due")
 		o.run(0, "verify --consumer c --grace 0 --inbox "+db+topic, "Compared 2")
-		o.selects("replay --dry-run"+topic, "star")
-		o.selects("discard --dry-run --state timer"+topic, "star")
+		o.selects("replay --dry-run"+topic, "paid", "shipped")
+		o.selects("discard --dry-run --state timer"+topic, "due")
+
+		const star = ` --topic App\Events\x2a`
+		o.selects("list"+star, "star")
+		o.run(0, "tail --since 1d --limit 1"+star, `App\Events*`)
+		o.selects("replay --dry-run"+star, "star")
+		o.selects("discard --dry-run --state timer"+star, "star")
+		o.run(2, "erase --yes"+star, "contains a star", "by ID or key")
+		o.run(2, "verify --consumer c --inbox "+db+star, "contains a star")
 
 		o.run(0, "erase --yes --keys-too"+topic)
 		o.selects("list", "", "", "old", "star")
@@ -50,29 +56,14 @@ func TestABackslashBeforeAStarHasTwoMeanings(t *testing.T) {
 	})
 }
 
-func TestAnActionExplainsEscapesThatMatchNothing(t *testing.T) {
+func TestListsAndActionsReadAnEscapeAlike(t *testing.T) {
 	o := sqliteOutbox(t)
-	o.fill([]outbox.Message{
-		{Topic: `App\Events\Paid`, Key: "paid", Type: "failed"},
-		{Topic: `App\xdebug`, Key: "debug", Type: "failed"},
-		{Topic: "App", Key: "plain", Type: "failed"},
-	}, routeOfClasses)
-	for _, c := range []struct{ topic, advice, key string }{
-		{`App\Events\*`, `App\Events\**`, "paid"},
-		{`App\xdebug`, `App\x5cxdebug`, "debug"},
-	} {
-		advice := "write '" + c.advice + "'"
-		o.run(0, "list --group --topic "+c.topic, "failed")
-		o.selects("list --topic "+c.topic, c.key)
-		o.run(1, "discard --yes --json --topic "+c.topic, advice)
-		o.run(0, "discard --dry-run --topic App,"+c.topic, "would change 1 message", advice)
-		o.selects("discard --dry-run --topic "+c.advice, c.key)
-
-		_, stdout, _ := postrider("", "retry", "--db", o.db, "--topic", c.topic)
-		if strings.Contains(stdout, "postrider retry") {
-			t.Errorf("it suggests a command that would also match nothing:\n%s", stdout)
-		}
+	o.fill([]outbox.Message{{Topic: `App\xdebug`, Key: "debug", Type: "failed"}}, routeOfClasses)
+	for _, command := range []string{"list", "discard --dry-run"} {
+		o.selects(command+` --topic App\x5cxdebug`, "debug")
 	}
+	o.selects(`list --topic App\xdebug`)
+	o.run(1, `discard --dry-run --topic App\xdebug`, "no messages match")
 }
 
 func TestTailTakesABackslashBeforeAStarAsAPattern(t *testing.T) {

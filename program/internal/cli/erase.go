@@ -128,7 +128,10 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	if err != nil {
 		return nil, err
 	}
-	patterns := topics.Patterns(adminview.Topics(&f))
+	patterns, err := topics.Patterns(adminview.Topics(&f))
+	if err != nil {
+		return nil, advice.Usage(err, "select its messages by ID or key")
+	}
 	if result.timers, err = erasure.FindTimers(ctx, o.store, layout, f); err != nil {
 		return nil, err
 	}

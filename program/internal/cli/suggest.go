@@ -71,7 +71,7 @@ var usualStates = map[admin.Action]string{
 
 // explainNoMatch returns the lines that follow an action that has found no message.
 func (a *actFlags) explainNoMatch(ctx context.Context, o *office, r *admin.Request) []string {
-	lines := o.otherMatches(ctx, adminview.OtherMatchesOfAction, r.Filter, func(m adminview.Match) []string {
+	lines := o.otherMatches(ctx, adminview.OtherMatches, r.Filter, func(m adminview.Match) []string {
 		if m.Allows(r.Action) {
 			return a.command(r, a.on(m.Route, m.State))
 		}

@@ -112,7 +112,7 @@ func headMatcher(selectors []string, f admin.Filter) (func(tail.Head) bool, erro
 	if len(selectors) == 0 {
 		selectors = []string{"**"}
 	}
-	takes, err := topics.WideSelector(selectors)
+	takes, err := topics.Selector(selectors)
 	return func(h tail.Head) bool {
 		return takes(h.Topic) && (f.Key == nil || *f.Key == h.Key) && strings.HasPrefix(h.Key, f.KeyPrefix) &&
 			(f.Type == "" || f.Type == h.Type) && !h.CreatedAt.Before(f.Since)

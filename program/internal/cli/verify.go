@@ -128,7 +128,10 @@ func (v *verifyCommand) complete(ctx context.Context, o *office, c *verify.Check
 	if c.Filter, err = parseFilter(v.text(), layout.Now); err != nil {
 		return err
 	}
-	selected := topics.Patterns(adminview.Topics(&c.Filter))
+	selected, err := topics.Patterns(adminview.Topics(&c.Filter))
+	if err != nil {
+		return advice.Usage(err, "select its messages with a pattern, or by key")
+	}
 	for i := range selected {
 		selected[i] = strings.TrimSpace(selected[i])
 	}
