@@ -42,6 +42,7 @@ A discarded message that is not yet due is scheduled again. Messages past their 
 Examples:
 
   postrider retry 019ad3f2-7c1e-7e5c-9d7b-2f6a4c1e8b90 --note 'queue created'
+  postrider retry --state failed --yes
   postrider retry --route orders --since 2h --dry-run
   postrider retry --route orders --state discarded --key 4711`
 }
@@ -123,6 +124,7 @@ func (a *actFlags) act(p *process, ctx context.Context, request admin.Request) e
 			return err
 		}
 		request.DryRun, request.By, request.Note = a.DryRun, a.who(), a.Note
+		request.Wide = len(request.Filter.States) > 0
 		mayHitOtherRoutes := request.Action == admin.Discard && a.Route == "" && len(layout.Routes) > 1
 		if !a.DryRun && !a.Yes && (len(a.Messages) == 0 || mayHitOtherRoutes) {
 			if request.Among, err = a.mayAct(ctx, o, request); err != nil {

@@ -192,3 +192,12 @@ func TestRetryRemovesAnExpiryOnlyAsItsHelpSays(t *testing.T) {
 	}
 	o.check(lease.Close(t.Context()))
 }
+
+func TestAStateAloneIsAFilter(t *testing.T) {
+	o := sqliteOutbox(t)
+	o.fill([]outbox.Message{{Topic: "t.a", Key: "a", Type: "failed"}, {Topic: "t.b", Key: "b", Type: "failed"}, {Topic: "t.c", Type: "sent"}, {Topic: "lost"}}, routeR)
+	o.run(2, "retry --state failed", "this would retry 2 messages")
+	o.run(0, "retry --state failed --yes", "changed 2 messages")
+	o.run(0, "replay --state sent --dry-run", "would change 1 message")
+	o.run(0, "discard --state unrouted --yes", "changed 1 message")
+}

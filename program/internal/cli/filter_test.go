@@ -80,7 +80,7 @@ func TestCommandsSelectAlike(t *testing.T) {
 		o.run(0, "erase --dry-run "+filter, "would erase "+n)
 		o.run(0, "verify --consumer c --grace 0 --inbox "+o.db+" "+filter, "Compared "+n)
 	}
-	o.run(2, "retry --state failed", "--state alone is not enough")
+	o.run(2, "retry --yes", "no message ID or filter", "--state")
 	o.run(2, "replay --route r --topic , --yes", "--topic: it is empty")
 	o.run(2, "replay --route r --state , --yes", "--state: it is empty")
 	o.run(2, "replay --route r --until 0001-01-01 --yes", "--until")

@@ -71,7 +71,7 @@ func AdminError(c *config.Config, err error) error {
 	case errors.Is(err, admin.ErrNoRoute):
 		return advice.Usage(err, c.Command("route list    # shows the routes"))
 	case errors.Is(err, admin.ErrTooWide):
-		return advice.Usage(err, "give ids, or choose messages with --route, --topic, --key, --type, --error, --cause, --since or --until; --state alone is not enough")
+		return advice.Usage(err, "give ids, or choose messages with --state, --route, --topic, --key, --type, --error, --cause, --since or --until")
 	case errors.Is(err, admin.ErrWrongState):
 		return advice.Usage(err, "")
 	case errors.Is(err, admin.ErrNotFound):

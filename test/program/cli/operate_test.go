@@ -267,7 +267,7 @@ func TestOperatorsMistakes(t *testing.T) {
 			{1, "show 1/1", []string{"no such message"}},
 			{1, "show 019ad3f2-7c1e-7e5c-9d7b-2f6a4c1e8b90", []string{"no such message"}},
 			{2, "retry", []string{"every message of every route"}},
-			{2, "retry --state failed", []string{"every message of every route"}},
+			{2, "retry --yes", []string{"every message of every route"}},
 			{2, "retry --topic x --state sent", []string{"retry does not work on sent messages"}},
 			{2, "retry --topic x --state sent --yes", []string{"retry does not work on sent messages"}},
 			{2, "retry --route nothing --yes", []string{"no such route"}},
