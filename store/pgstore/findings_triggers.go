@@ -101,6 +101,9 @@ func adoptedFindings(ctx context.Context, tx pgx.Tx, t *adopted.Table) (found []
 	case slotLeft:
 		found = append(found, words.SlotLeft(t.Slot, Literal(t.Slot)))
 	}
+	if t.RepeatsIDs() && fault.Why == "" && (t.Stage == adopted.Overlap || t.Stage == adopted.Switched) {
+		found = append(found, words.RepeatsIDs(t.AgainCommand()))
+	}
 	if fault.Renamed {
 		found = append(found, words.Renamed(watchSQL(t, "table", Literal(t.Source))))
 	}

@@ -51,18 +51,15 @@ func finishAdopted(t *testing.T, db string, as func(role string) string) {
 	}
 }
 
-// Since bc988bd0 the trigger refuses a row that an UPDATE makes pending again, and a restored
-// database keeps its message ids, also when the table is adopted again.
-func TestReleasedAdoptionKeepsItsIDs(t *testing.T) {
+// Since bc988bd0 the trigger refuses a row that an UPDATE makes pending again. Adopting the table again
+// keeps that row's record, and the messages.
+func TestReleasedAdoptionRefusesARenewedRow(t *testing.T) {
 	sampleSince(t, third, func(t *testing.T, version, kind string) {
 		db := released(t, version, kind)
 		handle := connect(t, db)
 		const messagesSQL = `SELECT (postrider.adopted_invoices_0586f3_read(r))::text FROM invoices AS r`
 		before := column(t, handle, messagesSQL)
 		succeed(t, db, "migrate", "up")
-		if out := doctorSays(t, db); !strings.Contains(out, "adopted_invoices_0586f3_claim") {
-			t.Errorf("doctor does not warn that the database may be a copy:\n%s", out)
-		}
 		column(t, handle, `UPDATE invoices SET status = 'pending' WHERE id = 1`)
 		column(t, handle, `UPDATE invoices SET status = 'sent' WHERE id = 1`)
 		if got := column(t, handle, `SELECT reason FROM postrider.adopted_invoices_0586f3_refused`); len(got) != 2 {

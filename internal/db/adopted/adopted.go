@@ -20,7 +20,10 @@ const Prefix = "adopted_"
 const IDHeader = "outbox-id"
 
 // Version is that of the functions which `postrider adopt` creates. The first ones had version 0.
-const Version = 1
+const Version = 2
+
+// RandomIDs is the first Version that gives a message a random id if its row has no UUID.
+const RandomIDs = 2
 
 // Stage says how far an adoption is.
 type Stage string
@@ -40,6 +43,8 @@ type Table struct {
 	// Source is the table's present name in SQL. It is empty if somebody has dropped the table.
 	Source string `json:"-"`
 	OID    uint32 `json:"-"`
+	// Salted means that the id column does not have the type uuid.
+	Salted bool   `json:"-"`
 	bare   string // Source without schema and quotes
 
 	Route string `json:"route"`
@@ -71,6 +76,9 @@ type Table struct {
 	Options json.RawMessage `json:"options,omitempty"`
 	// Repaired means that a move takes only the rows that the trigger has missed.
 	Repaired bool `json:"repaired,omitempty"`
+	// TriggerStayed means that the repair replaces functions under a trigger that has seen each row. A stored
+	// message then belongs to the row with its id, even if the new functions read other values.
+	TriggerStayed bool `json:"trigger_stayed,omitempty"`
 }
 
 // Object returns the name in SQL of one of the adoption's functions, tables or types.
@@ -116,7 +124,8 @@ type Querier interface {
 
 // sourceSQL finds the table by the argument of its function. That also works after the table was
 // renamed or restored.
-const sourceSQL = `SELECT coalesce(min(c.oid), 0), coalesce(min(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname)), ''), coalesce(min(c.relname::text), '')
+const sourceSQL = `SELECT coalesce(min(c.oid), 0), coalesce(min(c.relnamespace::regnamespace::text || '.' || quote_ident(c.relname)), ''), coalesce(min(c.relname::text), ''),
+		to_regproc($2) IS NOT NULL
 	FROM pg_catalog.pg_proc AS p JOIN pg_catalog.pg_class AS c ON c.reltype = p.proargtypes[0] WHERE p.oid = to_regproc($1)`
 
 // All returns the adopted tables of Postrider's schema.
@@ -130,7 +139,7 @@ func All(ctx context.Context, db Querier, schema string) ([]*Table, error) {
 		return t, json.Unmarshal([]byte(record), t)
 	})
 	for i := 0; err == nil && i < len(all); i++ {
-		err = db.QueryRow(ctx, sourceSQL, all[i].Object("read")).Scan(&all[i].OID, &all[i].Source, &all[i].bare)
+		err = db.QueryRow(ctx, sourceSQL, all[i].Object("read"), all[i].Object("salt")).Scan(&all[i].OID, &all[i].Source, &all[i].bare, &all[i].Salted)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read which tables are adopted: %w", err)
@@ -154,29 +163,8 @@ func Find(all []*Table, route string) *Table {
 	return nil
 }
 
-// SharedIDs tells whether another database may make the same message ids as this one. An inbox or a
-// broker would then drop messages of one of them. That is so if the ids are hashes, and the database
-// is not at the place for which their salt was made: a restore, a failover and a copy look the same.
-func (t *Table) SharedIDs(ctx context.Context, db Querier) (shared bool, err error) {
-	var hashed bool
-	if err := db.QueryRow(ctx, `SELECT pg_catalog.to_regproc($1) IS NOT NULL`, t.Object("salt")).Scan(&hashed); err != nil || !hashed {
-		return false, err
-	}
-	query := `SELECT (` + t.Object("here") + `()).place <> ` + t.Object("place") + `()`
-	if t.Version == 0 {
-		query = `SELECT NOT starts_with(` + t.Object("salt") + `(), concat_ws('/', (pg_control_system()).system_identifier, current_database(), ''))`
-	}
-	err = db.QueryRow(ctx, query).Scan(&shared)
-	return shared, err
-}
-
-// ClaimSQL returns the statement that ends the doubt of SharedIDs. Version 0 has none.
-func (t *Table) ClaimSQL(newIDs bool) phrase.Step {
-	if newIDs {
-		return phrase.SQL("SELECT "+cmdline.SQL(t.Object("claim"))+"(new_ids => true)", "if the original is still in use, or a restore has lost sent rows: gives new messages different ids")
-	}
-	return phrase.SQL("SELECT "+cmdline.SQL(t.Object("claim"))+"(new_ids => false)", "if this database has replaced the original and has all its rows: keeps the ids")
-}
+// RepeatsIDs reports whether the trigger gives two rows with the same id the same message id, although it is no UUID.
+func (t *Table) RepeatsIDs() bool { return t.Salted && t.Version < RandomIDs }
 
 // connectorHint is a comment for a command that recreates the functions. They show a column mapping,
 // but not the options of a connector.
@@ -189,5 +177,5 @@ func (t *Table) connectorHint() string {
 
 // AgainCommand returns the command that replaces the functions of an older version.
 func (t *Table) AgainCommand() phrase.Step {
-	return phrase.Run(t.Command("--again"), t.connectorHint())
+	return phrase.Run(t.Command("--again --yes"), t.connectorHint())
 }

@@ -199,7 +199,7 @@ func (t *Table) RepairCommand(f Fault) phrase.Step {
 	named := &Table{Source: f.Name}
 	switch {
 	case f.Virtual: // the trigger has missed no row
-		return phrase.Run(t.Command("--again --yes"), t.connectorHint())
+		return t.AgainCommand()
 	case !f.Rebuild || t.Options != nil:
 		return phrase.Run(named.Command("--repair --yes"))
 	case t.Source == "": // nothing is left by which the repair could check its guesses

@@ -108,6 +108,7 @@ func adoptedExamples() []Example {
 		on("outbox-13", "a column was swapped", table.Swapped("table public.outbox has a trigger that reads payload_old instead of the column that is now named payload", phrase.Run("adopt --table public.outbox --repair --yes"))),
 		on("outbox-14", "a column was renamed", table.ColumnsRenamed([]string{"body"},
 			`UPDATE "postrider"."meta" SET value = value::jsonb || jsonb_build_object('columns', ARRAY['id', 'body']) WHERE name = 'adopted_outbox'`)),
+		on("outbox-15", "its trigger repeats ids", table.RepeatsIDs(phrase.Run("adopt --table public.outbox --again --yes"))),
 		found("adopted table: it has no record", table.Unrecorded()),
 		on("outbox-11", "rows were rejected", table.Rejected(rejected, 3, false, "the key is longer than 1024 bytes")),
 	}

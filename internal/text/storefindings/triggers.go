@@ -44,9 +44,16 @@ func (Adopted) EmptyValues(fault string, repair phrase.Step) admin.Finding {
 // Swapped reports a mapped column whose name has passed to another column. The arguments are those of Broken.
 func (a Adopted) Swapped(fault string, repair phrase.Step) admin.Finding {
 	return bad(KindAdopted, fault, "New rows are sent with the values of the renamed column, which the application may no longer write.",
-		phrase.Run(repair.Words, repair.Text, "only if consumers may see the column that now has the name: sends it. Pending rows can be sent twice"),
+		phrase.Run(repair.Words, repair.Text, "only if consumers may see the column that now has the name: sends it"),
 		a.command("--again --yes", "instead, if the renamed column is the right one: keeps it"),
 		phrase.Say("Messages that are already enqueued keep their values. To resend an affected row, insert a copy of it with a new id."))
+}
+
+// RepeatsIDs reports a trigger of an earlier release, which derives a message's id from its row's id alone.
+func (a Adopted) RepeatsIDs(again phrase.Step) admin.Finding {
+	return describe(KindAdopted, "table "+a.Table+" has an older trigger, which can repeat message ids",
+		"After a restore, or in a copy of the database, new rows can get the ids of messages that were already sent. Consumers and brokers then drop them as duplicates.",
+		phrase.Run(again.Words, again.Text, "as the table's owner: upgrades the trigger without downtime. Enqueued messages keep their ids"))
 }
 
 // WrongRoute reports that another route sends the rows, while the table's own route has no relay.

@@ -172,14 +172,21 @@ func (a *Adopter) notifyRelays(ctx context.Context, tx pgx.Tx, p *Plan) (err err
 	return err
 }
 
+// enabledSQL tells whether the trigger $1 fires for each row of the table $2 and of its partitions.
+const enabledSQL = `SELECT coalesce(bool_or(tgrelid = $2) AND bool_and(tgenabled = 'A'), false) FROM pg_trigger WHERE tgname = $1::text`
+
 // PlanRepair plans to make the table of the adopted name enqueue again. It creates the functions
 // again only if it must, so the messages of a table that an older version has adopted stay as they
 // are. missed is the number of rows that Move then has to enqueue.
 func (a *Adopter) PlanRepair(ctx context.Context, t *Table, o Options, m MoveOptions) (p *Plan, missed int64, err error) {
 	old := t.Adopted
 	var fault adopted.Fault
+	var enabled bool
 	if err := a.inTx(ctx, func(tx pgx.Tx) (err error) {
 		if fault, err = old.Check(ctx, tx); err != nil {
+			return err
+		}
+		if err := tx.QueryRow(ctx, enabledSQL, old.Trigger(), t.oid).Scan(&enabled); err != nil {
 			return err
 		}
 		return a.checkTable(ctx, tx, t)
@@ -194,6 +201,7 @@ func (a *Adopter) PlanRepair(ctx context.Context, t *Table, o Options, m MoveOpt
 			return nil, 0, err
 		}
 	}
+	p.TriggerStayed = fault.Rebuild && enabled
 	// In the overlap the old relay sends the missed rows, and the switch waits for that.
 	if p.Stage, p.Repaired = old.Stage, old.Stage == adopted.Switched; p.Repaired {
 		p.Stage = adopted.Moving
@@ -214,13 +222,14 @@ func (a *Adopter) PlanRepair(ctx context.Context, t *Table, o Options, m MoveOpt
 
 // Repair creates the trigger again. If the plan's stage is Moving, Move has to follow.
 func (a *Adopter) Repair(ctx context.Context, p *Plan) error {
-	old := p.table.Adopted
 	return a.step(ctx, p.table, func(tx pgx.Tx) error {
 		if err := a.run(ctx, tx, "repair", p); err != nil {
 			return err
 		}
-		if p.sql.Salted && old.OID != p.table.oid { // a new table may use the ids of the old one's rows again
-			if _, err := tx.Exec(ctx, "SELECT "+p.Object("claim")+"(true)"); err != nil {
+		// A new table may use the ids of the old one's rows again. Their messages must not mark a missed row
+		// before Move has collected it. Without the function, relays wait.
+		if replaced := p.table.Adopted.OID != p.table.oid && !p.TriggerStayed; replaced && p.Repaired && p.Salted && p.CanMark {
+			if err := a.run(ctx, tx, "hold marks", p); err != nil {
 				return err
 			}
 		}
@@ -230,21 +239,22 @@ func (a *Adopter) Repair(ctx context.Context, p *Plan) error {
 
 // missedRows leaves out of e the rows that have a message or were refused.
 func (a *Adopter) missedRows(ctx context.Context, tx pgx.Tx, e earlierRows) (earlierRows, error) {
-	var salted bool
-	if err := tx.QueryRow(ctx, `SELECT to_regproc($1) IS NOT NULL`, e.Object("salt")).Scan(&salted); err != nil {
+	same, err := sameRowSQL(ctx, tx, e.Table)
+	if err != nil {
 		return e, err
 	}
-	same := "%[1]s.id"
-	if salted { // the salt may be new. The headers have the row's id
-		same = "sha256(convert_to(%[1]s.headers::text, 'UTF8') || %[1]s.payload)"
+	if e.Salted && !e.TriggerStayed { // another row may have taken the id meanwhile
+		const content = "(%[1]s.topic, %[1]s.key, %[1]s.type, %[1]s.payload, %[2]s)"
+		read := "(" + e.Object("read") + "(r.*))"
+		same += " AND " + fmt.Sprintf(content, "m", headersSQL("m")) + " IS NOT DISTINCT FROM " + fmt.Sprintf(content, read, headersSQL(read))
 	}
-	stored := []string{"SELECT " + fmt.Sprintf(same, "s") + " FROM " + a.Schema.Table("parked") + " AS s"}
+	const columns = "SELECT id, topic, key, type, payload, headers FROM "
+	stored := []string{columns + a.Schema.Table("parked")}
 	for shard := range a.Shards {
-		stored = append(stored, "SELECT "+fmt.Sprintf(same, "s")+a.Schema.LogSQL(" FROM {log} AS s", shard))
+		stored = append(stored, a.Schema.LogSQL(columns+"{log}", shard))
 	}
-	e.later += fmt.Sprintf(` UNION ALL SELECT id FROM %s UNION ALL
-		SELECT m.id FROM (SELECT %s(r.*) FROM %s AS r WHERE %s <> 'sent' OFFSET 0) AS x (m), LATERAL (SELECT (x.m).*) AS m WHERE %s IN (%s)`,
-		e.Object("refused"), e.Object("read"), e.Source, e.state(), fmt.Sprintf(same, "m"), strings.Join(stored, " UNION ALL "))
+	e.stored = "SELECT FROM (" + strings.Join(stored, " UNION ALL ") + ") AS m WHERE " + same
+	e.later += " UNION ALL SELECT id FROM " + e.Object("refused")
 	record := *e.Table
 	if record.HasStatus = record.RelayMarks; record.HasStatus { // otherwise sent rows stay pending
 		e.unsent = cmp.Or(e.unsent, "false")

@@ -27,7 +27,6 @@ type layoutSQL struct {
 	Parses    []string // the types of the columns that the function json has to read
 	Mark      []string // the statements of the function mark
 	IDColumn  string
-	Salted    bool // the function salt is needed
 }
 
 // fromColumns plans the layout that --map and the names of the columns describe.
@@ -98,15 +97,14 @@ func (p *Plan) fromColumns(ctx context.Context, tx pgx.Tx, o Options) error {
 func (p *Plan) setID(c *column) {
 	p.id, p.sql.IDColumn, p.sql.ID = c, c.quoted(), c.sql()
 	if !c.is("uuid") {
-		p.sql.ID, p.sql.Salted = p.messageID(p.Object("salt")+"()", c.sql()+"::text"), true
+		p.sql.ID, p.Salted = p.messageID(p.Object("salt")+"()", c.sql()+"::text"), true
 	}
 }
 
-// messageID returns the id of the message for a row's id, which is given as text. It is a hash, in
-// the form of a UUID of version 8, unless the text is a UUID. The salt makes sure that row 1 of two
-// databases does not get the same id, because an inbox would drop one of the two messages.
+// messageID returns the id that the function read gives a row, whose own id is given as text. It is
+// a hash, unless the text is a UUID. ids.go explains both.
 func (p *Plan) messageID(salt, text string) string {
-	hash := fmt.Sprintf("overlay(overlay(left(encode(sha256(convert_to(%s || %s, 'UTF8')), 'hex'), 32) PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid", salt, text)
+	hash := hashSQL(salt, text)
 	if !p.id.is(textTypes...) {
 		return hash
 	}

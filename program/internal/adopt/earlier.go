@@ -19,7 +19,8 @@ type earlierRows struct {
 	*adopted.Table
 	home   string // the table's schema
 	unsent string // the operator's condition for rows that are not sent; may be empty
-	later  string // a query for the message ids of the rows that the trigger has seen
+	later  string // a query for the ids, as the function read returns them, of rows that the trigger has seen
+	stored string // a query that finds a stored message of the row r; may be empty
 	failed bool   // unsent also selects failed rows
 }
 
@@ -82,6 +83,9 @@ func (e earlierRows) condition() string {
 
 // where returns FROM and WHERE for the earlier rows r that meet a condition.
 func (e earlierRows) where(condition string) string {
+	if e.stored != "" {
+		condition += " AND NOT EXISTS (" + e.stored + ")"
+	}
 	return fmt.Sprintf("FROM %s AS r WHERE %s AND NOT EXISTS (SELECT FROM (%s) AS later (id) WHERE later.id = (%s(r.*)).id)", e.Source, condition, e.later, e.Object("read"))
 }
 

@@ -99,10 +99,13 @@ func (a *Adopter) collect(ctx context.Context, tx pgx.Tx, t *Table, o MoveOption
 		return err
 	}
 	c, err := a.newCollection(ctx, tx, t, t.Adopted, o)
-	if err == nil {
-		_, err = tx.Exec(ctx, c.statement)
+	if err != nil {
+		return err
 	}
-	return err
+	if _, err := tx.Exec(ctx, c.statement); err != nil {
+		return err
+	}
+	return a.run(ctx, tx, "release marks", t.at(adopted.Moving))
 }
 
 // collection is the earlier rows of a table at the stage Moving.

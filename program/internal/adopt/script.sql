@@ -1,5 +1,5 @@
 {{define "functions"}}
-{{- if .SQL.Salted}}{{template "ids" .}}{{end}}
+{{- if .Salted}}{{template "ids" .}}{{end}}
 DO $body$
 BEGIN
 	IF to_regtype({{literal (.Object "message")}}) IS NULL THEN
@@ -89,13 +89,13 @@ BEGIN
 	END IF;
 	m.problem := {{template "problem" .}};
 	IF m.problem IS NULL THEN
-{{- if .SQL.Salted}}
-		IF ({{.Object "here"}}()).at IS NULL THEN -- a dump of this database must have its salt
-			INSERT INTO {{.Object "ids"}} SELECT n, now(), salt, place, name, database, relation FROM {{.Object "here"}}();
+{{- if .Salted}}
+		IF strpos(lower(m.headers::text), m.id::text) = 0 THEN -- the headers have the row's id, so this is its hash
+			m.id := left(gen_random_uuid()::text, -12) || right(m.id::text, 12); -- a row's id can come again, as after a restore
 		END IF;
 {{- end}}
 		IF m.state = 'other' THEN
-			INSERT INTO {{.Object "moved"}} VALUES ({{if .SQL.Salted}}m.headers ->> '{{.IDHeader}}'{{else}}m.id{{end}}, coalesce(m.status, '')) ON CONFLICT DO NOTHING;
+			INSERT INTO {{.Object "moved"}} VALUES ({{if .Salted}}m.headers ->> '{{.IDHeader}}'{{else}}m.id{{end}}, coalesce(m.status, '')) ON CONFLICT DO NOTHING;
 		END IF;
 		m.id := {{.S}}.enqueue(m.topic, m.payload, m.key, m.type, m.headers, m.content_type, m.not_before, NULL, m.id);
 	ELSE
@@ -169,6 +169,9 @@ BEGIN
 {{- end}}
 END
 $body$;
+{{- if not .Salted}}
+DROP FUNCTION IF EXISTS {{.Object "salt"}}; -- the table may replace one whose ids were no UUIDs
+{{- end}}
 {{end}}
 
 {{define "problem" -}}
@@ -206,9 +209,6 @@ BEGIN
 		IF missed AND earlier ->> 'stage' = 'switched' THEN
 			RAISE '% has pending rows, but its trigger is missing or disabled: postrider status prints the repair', source;
 		END IF;
-{{- if .SQL.Salted}}
-		PERFORM {{.Object "claim"}}(true); -- a new table uses the ids of the old one's rows again
-{{- end}}
 	END IF;
 	FOR name IN SELECT tgname FROM pg_trigger WHERE tgrelid = source AND tgfoid = {{literal (.Object "trigger")}}::regproc LOOP
 		EXECUTE format('DROP TRIGGER %I ON %s', name, source);
@@ -232,7 +232,8 @@ BEGIN
 	FOR n IN 0 .. (SELECT value::int - 1 FROM {{.S}}.meta WHERE name = 'shards') LOOP
 		log := {{literal .S}} || '.log_' || n;
 		EXECUTE format('LOCK TABLE %s IN SHARE MODE', log);
-		tail := coalesce(pg_sequence_last_value((log || '_seq')::regclass), 0);
+		-- After RESTART WITH, a sequence has no last value, and the column has the next one.
+		EXECUTE 'SELECT coalesce(pg_sequence_last_value(tableoid), last_value - 1) FROM ' || log || '_seq' INTO tail;
 		INSERT INTO {{.S}}.cursor (route, shard, pos, started, topics_from, topics, token, owner, lease_until, seen)
 		VALUES ('{{.Route}}', n, tail, tail, tail, '{**}', gen_random_uuid(), '', '-infinity', pg_snapshot_xmax(pg_current_snapshot()));
 	END LOOP;
@@ -312,6 +313,20 @@ UPDATE {{.S}}.meta SET value = {{literal .Record}}::jsonb WHERE name = '{{.Name}
 {{template "columns" .}}
 {{- end}}
 {{template "audit" .}}
+{{end}}
+
+{{define "hold marks"}}
+ALTER FUNCTION {{.Object "mark"}} RENAME TO {{.Name}}_held;
+{{end}}
+
+{{define "release marks"}}
+DO $body$
+BEGIN
+	IF to_regproc({{literal (.Object "held")}}) IS NOT NULL THEN
+		ALTER FUNCTION {{.Object "held"}} RENAME TO {{.Name}}_mark;
+	END IF;
+END
+$body$;
 {{end}}
 
 {{define "trigger function"}}
@@ -421,58 +436,24 @@ DROP FUNCTION IF EXISTS {{.Object "trigger"}} CASCADE;
 {{end}}
 
 {{define "ids"}}
--- The id of a message is a hash of a salt and the row's id. The last row of this table has the
--- salt, the place for which it was made, and the database in which it was last used.
-CREATE TABLE IF NOT EXISTS {{.Object "ids"}} (n bigint, at timestamptz, salt text, place text, name text, database oid, relation oid);
-CREATE OR REPLACE FUNCTION {{.Object "place"}}() RETURNS text LANGUAGE sql STABLE
-RETURN concat_ws('/', (pg_control_system()).system_identifier, (pg_control_checkpoint()).timeline_id, (SELECT oid FROM pg_database WHERE datname = current_database()));
-
--- The row of ids that holds in this database. If it is not saved yet, it has no time.
--- CREATE DATABASE with TEMPLATE keeps the oids of tables, and a restored dump does not. Only the
--- first gets a new salt, and only under a new name: under the old one it replaces the original.
-CREATE OR REPLACE FUNCTION {{.Object "here"}}() RETURNS {{.Object "ids"}} LANGUAGE plpgsql STABLE AS $body$
-DECLARE
-	h {{.Object "ids"}};
-	this_table oid := {{literal (.Object "ids")}}::regclass;
-	this_database oid;
-BEGIN
-	SELECT * INTO h FROM {{.Object "ids"}} ORDER BY n DESC LIMIT 1;
-	IF h.name = current_database() AND h.relation = this_table THEN
-		RETURN h;
-	END IF;
-	this_database := (SELECT oid FROM pg_database WHERE datname = current_database());
-	IF h.salt IS NULL OR h.relation = this_table AND h.database <> this_database THEN
-		h.place := {{.Object "place"}}();
-		h.salt := h.place || '/{{.Name}}/';
-	END IF;
-	RETURN ROW(coalesce(h.n, 0) + 1, NULL::timestamptz, h.salt, h.place, current_database()::text, this_database, this_table);
-END
-$body$;
-
--- The operator says what a database at another place is: a copy that needs new ids, or the original.
-CREATE OR REPLACE FUNCTION {{.Object "claim"}}(new_ids boolean) RETURNS void LANGUAGE sql BEGIN ATOMIC
-	INSERT INTO {{.Object "ids"}} SELECT n + 1, now(), CASE WHEN new_ids THEN gen_random_uuid() || '/' ELSE salt END, {{.Object "place"}}(), name, d.oid, relation
-	FROM {{.Object "here"}}(), pg_database AS d WHERE datname = current_database();
-END;
-
+-- The id of a message ends with a hash of a salt and the row's id. Earlier versions changed the salt.
+-- This table keeps theirs, so that their messages still mark their rows. The first had only a function.
 DO $body$
-DECLARE
-	old text;
 BEGIN
-	IF EXISTS (SELECT FROM {{.Object "ids"}}) THEN
-		RETURN;
-	END IF;
-	PERFORM {{.Object "claim"}}(false);
-	-- An older version had one salt for ever. It stays the last one in the database for which it was made.
-	IF to_regproc({{literal (.Object "salt")}}) IS NOT NULL THEN
-		old := {{.Object "salt"}}();
-		INSERT INTO {{.Object "ids"}}
-		SELECT CASE WHEN starts_with(old, concat_ws('/', (pg_control_system()).system_identifier, name, '')) THEN n + 1 ELSE 0 END, at, old, place, name, database, relation
-		FROM {{.Object "ids"}};
+	IF to_regclass({{literal (.Object "ids")}}) IS NULL THEN
+		CREATE TABLE {{.Object "ids"}} (n bigint, salt text);
+		IF to_regproc({{literal (.Object "salt")}}) IS NOT NULL THEN
+			INSERT INTO {{.Object "ids"}} VALUES (1, {{.Object "salt"}}());
+		END IF;
 	END IF;
 END
 $body$;
-CREATE OR REPLACE FUNCTION {{.Object "salt"}}() RETURNS text LANGUAGE sql STABLE RETURN ({{.Object "here"}}()).salt;
+CREATE OR REPLACE FUNCTION {{.Object "salt"}}() RETURNS text LANGUAGE plpgsql STABLE AS $body$
+BEGIN -- PL/pgSQL keeps the plan for later transactions
+	RETURN coalesce((SELECT salt FROM {{.Object "ids"}} ORDER BY n DESC LIMIT 1), '{{.Name}}/');
+END
+$body$;
+DROP FUNCTION IF EXISTS {{.Object "claim"}}, {{.Object "here"}}, {{.Object "place"}};
 GRANT SELECT ON {{.Object "ids"}} TO PUBLIC;
-GRANT EXECUTE ON FUNCTION {{.Object "salt"}}, {{.Object "here"}}, {{.Object "place"}} TO PUBLIC;
+GRANT EXECUTE ON FUNCTION {{.Object "salt"}} TO PUBLIC;
 {{end}}

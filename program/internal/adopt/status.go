@@ -147,10 +147,11 @@ func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string) err
 	if noIdentity {
 		return p.cannotMark("the table is in a publication and has no replica identity", "add a primary key first")
 	}
-	// The route may also send other messages. Only those of this table have the matching id.
+	// The route may also send other messages. Only those of this table have the matching tag.
 	id, ours := "m.id", ""
 	if !p.id.is("uuid") {
-		id, ours = "m.row_id::"+p.id.Type, " AND m.id IN (SELECT "+p.messageID("salt", "m.row_id")+" FROM "+p.Object("ids")+")"
+		id = "m.row_id::" + p.id.Type
+		ours = fmt.Sprintf(" AND %s IN (SELECT %s FROM unnest(ARRAY(%s)) AS salt)", tagSQL("m.id"), tagSQL(p.messageID("salt", "m.row_id")), saltsSQL(&p.Table))
 	}
 	// Any other status is one that the application has written, and it stays.
 	open := fmt.Sprintf("(%[1]s IN ('pending', 'failed') OR %[1]s = 'other' AND EXISTS (SELECT FROM %[2]s AS o\n\t\t\t\tWHERE o.id = %[4]s::text AND o.status = coalesce(%[3]s, '')))",

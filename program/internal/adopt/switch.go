@@ -25,8 +25,8 @@ const (
 	// firstUnsentSQL is continued in Switch. It returns the position below the first message whose row
 	// does not say that it was sent, and how many messages follow. A deleted row says nothing.
 	firstUnsentSQL = `SELECT pos, (SELECT count(*) FROM {log} WHERE seq > pos) FROM (
-		SELECT coalesce(min(l.seq) - 1, $2) AS pos FROM {log} AS l
-		WHERE l.seq > (SELECT pos FROM {s}.cursor WHERE route = $1 AND shard = {shard}) AND l.seq <= $2 AND NOT EXISTS (`
+		SELECT coalesce(min(m.seq) - 1, $2) AS pos FROM {log} AS m
+		WHERE m.seq > (SELECT pos FROM {s}.cursor WHERE route = $1 AND shard = {shard}) AND m.seq <= $2 AND NOT EXISTS (`
 
 	startSQL = `UPDATE {s}.cursor SET pos = greatest(pos, $2), seen = pg_snapshot_xmax(pg_current_snapshot()), token = gen_random_uuid() WHERE route = $1 AND shard = {shard}`
 )
@@ -40,15 +40,18 @@ func (a *Adopter) Switch(ctx context.Context, t *Table, unsent string, dry bool)
 	if err != nil {
 		return 0, "", err
 	}
-	read := t.Adopted.Object("read")
-	sentRow := fmt.Sprintf("SELECT FROM %s AS r WHERE (%s(r.*)).id = l.id AND (%[2]s(r.*)).state = 'sent')) AS first", t.Name, read)
 	err = a.step(ctx, t, func(tx pgx.Tx) error {
 		if err := a.checkReady(ctx, tx, t.Adopted); err != nil {
 			return err
 		}
-		if left, err = a.checkEarlier(ctx, tx, t, unsent, dry); err != nil {
+		sameRow, err := sameRowSQL(ctx, tx, t.Adopted)
+		if err != nil {
 			return err
 		}
+		if left, err = a.checkEarlier(ctx, tx, t, sameRow, unsent, dry); err != nil {
+			return err
+		}
+		sentRow := fmt.Sprintf("SELECT FROM %s AS r WHERE %s AND (%s(r.*)).state = 'sent')) AS first", t.Name, sameRow, t.Adopted.Object("read"))
 		waiting = 0
 		for shard, tail := range tails {
 			var pos, n int64
@@ -110,18 +113,19 @@ func (a *Adopter) checkReady(ctx context.Context, tx pgx.Tx, t *adopted.Table) e
 }
 
 // checkEarlier checks that the old relay has sent all rows from before the trigger.
-func (a *Adopter) checkEarlier(ctx context.Context, tx pgx.Tx, t *Table, unsent string, dry bool) (left string, err error) {
+func (a *Adopter) checkEarlier(ctx context.Context, tx pgx.Tx, t *Table, sameRow, unsent string, dry bool) (left string, err error) {
 	if t.Adopted.Slot != "" && unsent == "" {
 		return "", checkSlot(ctx, tx, t.Adopted, dry)
 	}
-	later := []string{"SELECT id FROM " + t.Adopted.Object("refused")}
-	for shard := range a.Shards {
-		later = append(later, a.Schema.LogSQL("SELECT id FROM {log} WHERE seq > (SELECT started FROM {s}.cursor WHERE shard = {shard} AND route = "+literal(t.Adopted.Route)+")", shard))
-	}
-	rows, err := t.earlierRows(ctx, tx, t.Adopted, unsent, strings.Join(later, " UNION ALL "))
+	rows, err := t.earlierRows(ctx, tx, t.Adopted, unsent, "SELECT id FROM "+t.Adopted.Object("refused"))
 	if err != nil {
 		return "", err
 	}
+	var logs []string
+	for shard := range a.Shards {
+		logs = append(logs, a.Schema.LogSQL("SELECT id, headers FROM {log} WHERE seq > (SELECT started FROM {s}.cursor WHERE shard = {shard} AND route = "+literal(t.Adopted.Route)+")", shard))
+	}
+	rows.stored = "SELECT FROM (" + strings.Join(logs, " UNION ALL ") + ") AS m WHERE " + sameRow
 	n, err := rows.count(ctx, tx)
 	if err != nil {
 		return "", err

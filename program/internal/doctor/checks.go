@@ -84,7 +84,7 @@ var checks = []check{
 	{"topics", relays, checkTopics},
 	{"payloads", relays, checkPayloads},
 	{"adopted", relays | postgres, checkAdopted},
-	{"adopted", relays | postgres, checkAdoptedIDs},
+	{"adopted", relays | postgres, checkAdoptedVersion},
 	{"adopted", relays | postgres, checkAdoptedGuesses},
 	{"captured", relays | postgres, checkCaptured},
 	{"inboxes", destinations, checkInboxes},

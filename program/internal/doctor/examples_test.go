@@ -164,8 +164,6 @@ func adoptedExamples() []example {
 	return []example{
 		adopts(func(*adoptedTable) {}),
 		adopts(func(t *adoptedTable) { t.attached.is = []string{"public.outbox_2026_11"} }),
-		adopts(func(t *adoptedTable) { t.sharedIDs.is = true }),
-		adopts(func(t *adoptedTable) { t.sharedIDs.is, t.Version = true, 0 }),
 		adopts(func(t *adoptedTable) { t.Version = 0 }),
 		adopts(func(t *adoptedTable) {
 			t.guesses.is = []adopt.Guess{{Part: "sent_at", Column: "completed_at",

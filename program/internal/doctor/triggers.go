@@ -17,10 +17,9 @@ import (
 // adoptedTable is an adopted table, and the partitions that had unsent rows when they were attached.
 type adoptedTable struct {
 	*adopted.Table
-	attached  answer[[]string]
-	sharedIDs answer[bool]
-	fault     answer[adopted.Fault]
-	guesses   answer[[]adopt.Guess]
+	attached answer[[]string]
+	fault    answer[adopted.Fault]
+	guesses  answer[[]adopt.Guess]
 }
 
 func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables []adoptedTable, err error) {
@@ -30,7 +29,7 @@ func askAdopted(ctx context.Context, db adopted.Querier, schema string) (tables 
 	for _, t := range all {
 		if t.Source != "" {
 			rows, _ := db.Query(ctx, "SELECT "+t.Object("attached")+"()")
-			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string])), answered(t.SharedIDs(ctx, db)), answered(t.Check(ctx, db)),
+			tables = append(tables, adoptedTable{t, answered(pgx.CollectRows(rows, pgx.RowTo[string])), answered(t.Check(ctx, db)),
 				answered(adopt.UnconfirmedGuesses(ctx, db, t))})
 		}
 	}
@@ -74,25 +73,12 @@ func checkAdopted(f *facts) (found []Finding) {
 	return found
 }
 
-// checkAdoptedIDs reports tables whose message ids another database may also make, and tables that
-// have the trigger of an older version.
-func checkAdoptedIDs(f *facts) (found []Finding) {
+// checkAdoptedVersion reports tables that have the first trigger.
+func checkAdoptedVersion(f *facts) (found []Finding) {
 	for _, t := range f.adopted.is {
-		again := display.WithFlags(f.Config, t.AgainCommand())
-		shared := "this database was restored, promoted or copied, and " + t.Source + " generates the same message ids as in the original. " +
-			"If both databases are in use, or a restore has lost sent rows, consumers or brokers drop new messages as duplicates"
-		switch {
-		case t.sharedIDs.err != nil:
-			found = append(found, cannotTell(t.sharedIDs.err)...)
-		case t.sharedIDs.is && t.Version == 0:
-			found = append(found, warning(shared+".",
-				phrase.Say("If this database has replaced the original and has all its rows, the shared ids do no harm, and you can wait."),
-				phrase.Say("If the original is still in use, or a restore has lost sent rows, upgrade the trigger. New messages then get different ids:"), again)...)
-		case t.sharedIDs.is:
-			found = append(found, warning(shared+".", t.ClaimSQL(true), t.ClaimSQL(false))...)
-		case t.Version == 0:
+		if t.Version == 0 {
 			found = append(found, warning("the trigger on "+t.Source+" is from an older version. It changes the result of lastval() in your application, and can break a data-only restore.",
-				phrase.Say("Upgrade the trigger, which needs no downtime:"), again)...)
+				phrase.Say("Upgrade the trigger, which needs no downtime:"), display.WithFlags(f.Config, t.AgainCommand()))...)
 		}
 	}
 	return found

@@ -95,6 +95,11 @@ func adoptedIncidents() []incident {
 			fixes: map[string]fix{"adopt --table --again --yes": {}},
 		},
 		{
+			name: "adopted, trigger that repeats ids", open: onPostgres, problem: adopted,
+			stage: afterMove(`UPDATE postrider.meta SET value = value::jsonb || '{"version": 1}' WHERE name ~ '^adopted'`),
+			fixes: map[string]fix{"adopt --table --again --yes": {}},
+		},
+		{
 			name: "adopted, dropped table", open: onPostgres, problem: adopted,
 			stage: afterMove(`DROP TABLE outbox CASCADE`),
 			fixes: map[string]fix{"DROP FUNCTION IF": {}},

@@ -291,10 +291,6 @@ func (p *DB) warnOfAdopted(ctx context.Context, logger *slog.Logger) {
 		if fault, _ := t.Check(ctx, p.db()); fault.Why != "" { // a single run ends before the relay's own check
 			logger.Error("rows of the adopted table are not sent, or are sent incomplete", "route", t.Route, "problem", fault.String(), "fix", "to see the repair, run "+p.config.Command("status"))
 		}
-		if shared, _ := t.SharedIDs(ctx, p.db()); shared { // doctor reports an error
-			logger.Warn("this database was restored, promoted or copied, and an adopted table makes the same message ids as in the original; if both are in use, consumers drop messages as duplicates", "table", t.Source,
-				"fix", "to see the next step, run "+p.config.Command("doctor"))
-		}
 		if i := slices.IndexFunc(routes, func(r config.Route) bool { return r.Name != t.Route && slices.Contains(r.Topics, "**") }); i >= 0 {
 			logger.Warn("route also sends the rows of a table that was adopted for another route", "route", routes[i].Name, "table", t.Source,
 				"fix", "if that is not intended, use --route "+t.Route+", or give each route its own topics in a configuration file")
