@@ -59,7 +59,7 @@ func TestReleasedAdoptionIsAdoptedAgain(t *testing.T) {
 // then sends and marks the rows of both triggers, as in a rolling deploy or after a rollback.
 func TestReleasedRelayBesideAnUpgradedTrigger(t *testing.T) {
 	t.Parallel()
-	previous := programs.Released(t, "4ca8aa51")
+	previous := programs.Released(t, seventh)
 	for name, flags := range map[string]string{"marked": "", "deleted": " --delete-sent"} {
 		t.Run(name, func(t *testing.T) {
 			db := pgtest.Database(t)
