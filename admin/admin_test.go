@@ -126,6 +126,9 @@ func TestFindingsOfTroubles(t *testing.T) {
 		"bad away: the destination has been unavailable for 1s (action needed). " + idle + "Relay one keeps probing, and 2 probes have failed. Error: refused by ": {away("one", "", time.Second, true)},
 		"bad away: 4 destinations are unavailable, d for 2m. " + idle + "Relay one keeps probing, and 2 probes have failed. Error: refused by d": {
 			away("one", "a", 3*time.Second, false), away("one", "b", 3*time.Second, false), away("one", "c", 3*time.Second, false), away("one", "d", 2*time.Minute, false)},
+		"bad away: at least 90 destinations are unavailable, d for 2m. " + idle + "Relay two keeps probing, and 2 probes have failed. Error: refused by d": {
+			{Relay: "one", Destination: "a", Class: "unavailable", Since: at, Total: 90},
+			away("two", "b", 3*time.Second, false), away("two", "c", 3*time.Second, false), away("two", "d", 2*time.Minute, false)},
 		"note stopped: a database error has stalled shards 1, 2 for 9s. " + idle + "Relay one cannot send the messages in that part of the outbox. Error: denied": {
 			{Relay: "one", Class: "store", Shard: &first, Since: at.Add(-time.Second)}, {Relay: "one", Class: "store", Shard: &second, Since: at.Add(-9 * time.Second), Error: "denied"}},
 		"": {{Class: "retryable", Since: at.Add(-time.Hour)}}, // such messages have a Finding

@@ -27,7 +27,7 @@ func (r routeCheck) unavailable() (all []Finding) {
 	if len(away) > mostAway {
 		first := away[0]
 		first.Alarm = slices.ContainsFunc(away, func(t Trouble) bool { return t.Alarm })
-		title := phrase.Count(len(away), "destination") + " are unavailable, " + first.Destination + " for " + r.age(first.Since)
+		title := r.countAway(away) + " are unavailable, " + first.Destination + " for " + r.age(first.Since)
 		return []Finding{r.outage(title, first)}
 	}
 	for _, t := range away {
@@ -42,6 +42,16 @@ func (r routeCheck) unavailable() (all []Finding) {
 		all = append(all, r.outage(what+state+r.age(t.Since), t))
 	}
 	return all
+}
+
+// countAway includes the destinations that relays have only counted. Those of two relays may be the same.
+func (r routeCheck) countAway(away []Trouble) string {
+	total := slices.MaxFunc(away, func(a, b Trouble) int { return a.Total - b.Total }).Total
+	count := phrase.Count(max(len(away), total), "destination")
+	if total > 0 && slices.ContainsFunc(r.Troubles, func(t Trouble) bool { return t.Relay != away[0].Relay }) {
+		return "at least " + count
+	}
+	return count
 }
 
 // withIntermittent replaces outages by the incidents that they belong to, once messages are late. While the backlog
@@ -146,6 +156,7 @@ func merge(all []Trouble, t Trouble) []Trouble {
 		}
 		known.Alarm = known.Alarm || t.Alarm
 		known.Count += t.Count
+		known.Total = max(known.Total, t.Total)
 		return all
 	}
 	return append(all, t)

@@ -36,6 +36,9 @@ type Trouble struct {
 	LastAt time.Time `json:"last_at"`
 	// Count is the number of errors in the series.
 	Count int `json:"count"`
+	// Total is 0 unless the relay has too many such destinations to report each. Then it is the number
+	// of those whose errors have this Class.
+	Total int `json:"total,omitempty"`
 }
 
 // Stops reports whether these errors make messages wait.

@@ -383,6 +383,7 @@ components:
         since: {type: string, format: date-time}
         last_at: {type: string, format: date-time}
         count: {type: integer, format: int64}
+        total: {type: integer, format: int64, description: "The relay's number of destinations with this class of errors, if it does not report each"}
     Backlog:
       type: object
       required: [route]

@@ -71,6 +71,9 @@ type Trouble struct {
 	Last  time.Time `json:"last_at"`
 	// Count is the number of errors in the series.
 	Count int `json:"count"`
+	// Total is 0 unless the report leaves out some of the route's destinations. Then it is the number
+	// of those whose errors have this Class.
+	Total int `json:"total,omitempty"`
 }
 
 // ClassStore is the Class of a Trouble that comes from the store.
@@ -88,8 +91,8 @@ const (
 	mostReportedError = 400
 )
 
-// currentTroubles returns the route's ongoing errors, oldest first, followed by its intermittent outages. Errors of
-// destinations are left out while this relay publishes nothing on the route, unless it has yielded.
+// currentTroubles returns the route's ongoing errors: those of its shards, of its destinations, and its intermittent
+// outages. Errors of destinations are left out while this relay publishes nothing on the route, unless it has yielded.
 func (r *route) currentTroubles(now time.Time) (all []Trouble) {
 	for _, f := range r.failing.list() {
 		all = append(all, Trouble{
@@ -102,6 +105,7 @@ func (r *route) currentTroubles(now time.Time) (all []Trouble) {
 		}
 		return all
 	}
+	var failing []Trouble
 	for _, row := range r.errors.List(now) {
 		t := Trouble{Route: r.Name, Destination: row.Label, Class: outbox.ClassOf(row.Err).String(), Alarm: row.Alarm, Error: describe(row.Err), Since: row.Since, Last: row.Last, Count: row.Count}
 		if row.Unavailable() {
@@ -109,7 +113,7 @@ func (r *route) currentTroubles(now time.Time) (all []Trouble) {
 		} else if denied := row.Denied(now); denied != nil && !row.Alarm {
 			t.Alarm, t.Error = true, describe(denied)
 		}
-		all = append(all, t)
+		failing = append(failing, t)
 	}
 	var intermittent []Trouble
 	for _, row := range r.outages.Intermittent(now) {
@@ -117,15 +121,36 @@ func (r *route) currentTroubles(now time.Time) (all []Trouble) {
 			Route: r.Name, Destination: row.Label, Class: stored.ClassIntermittent, Error: describe(row.Err), Since: row.UnavailableSince, Last: row.Last, Count: row.Count,
 		})
 	}
-	return append(oldestTroubles(all), oldestTroubles(intermittent)...)
+	return slices.Concat(all, worstTroubles(failing), worstTroubles(intermittent))
 }
 
-// oldestTroubles sorts the errors by age, and returns the oldest maxListedDestinations.
-func oldestTroubles(all []Trouble) []Trouble {
+// worstTroubles returns at most maxListedDestinations of the errors: outages first, then alarms, then the oldest.
+func worstTroubles(all []Trouble) []Trouble {
 	slices.SortFunc(all, func(a, b Trouble) int {
-		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Destination, b.Destination))
+		return cmp.Or(cmp.Compare(b.severity(), a.severity()), a.Since.Compare(b.Since), cmp.Compare(a.Destination, b.Destination))
 	})
-	return all[:min(len(all), maxListedDestinations)]
+	if len(all) <= maxListedDestinations {
+		return all
+	}
+	byClass := map[string]int{}
+	for _, t := range all {
+		byClass[t.Class]++
+	}
+	listed := all[:maxListedDestinations]
+	for i := range listed {
+		listed[i].Total = byClass[listed[i].Class]
+	}
+	return listed
+}
+
+func (t *Trouble) severity() (rank int) {
+	if t.Class == outbox.ClassUnavailable.String() {
+		rank += 2
+	}
+	if t.Alarm {
+		rank++
+	}
+	return rank
 }
 
 // reporter writes the relay's Report to the store. It is not safe for concurrent use.
@@ -204,7 +229,7 @@ func sameTrouble(a, b Trouble) bool {
 	sameShard := a.Shard == b.Shard || (a.Shard != nil && b.Shard != nil && *a.Shard == *b.Shard)
 	sameSource := sameShard && a.Route == b.Route && a.Destination == b.Destination
 	sameError := a.Class == b.Class && a.Alarm == b.Alarm && a.Error == b.Error
-	return sameSource && sameError && a.Since.Equal(b.Since)
+	return sameSource && sameError && a.Since.Equal(b.Since) && a.Total == b.Total
 }
 
 // Traffic is a relay's throughput on one route.

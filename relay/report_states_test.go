@@ -2,6 +2,7 @@ package relay_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -170,6 +171,30 @@ func TestTroubleOfTheStoreSaysWhetherRecordingFailed(t *testing.T) {
 			time.Sleep(20 * time.Second)
 			if got := reportedStatus(t, store).Troubles; len(got) != 1 || got[0].Recording != recording {
 				t.Errorf("recording fails: %t, but the troubles are %+v", recording, got)
+			}
+		})
+	}
+}
+
+// byTopic gives each topic a destination of its own.
+type byTopic struct{ outbox.Publisher }
+
+func (byTopic) Destination(m *outbox.Message) string { return m.Topic }
+
+func TestStatusCountsAllUnavailableDestinations(t *testing.T) {
+	for _, destinations := range []int{4, 20, 21, 150} {
+		synctest.Test(t, func(t *testing.T) {
+			store, route := memstore.New(memstore.Options{}), unavailableRoute()
+			route.Topics, route.Publisher = []string{"**"}, byTopic{route.Publisher}
+			for i := range destinations {
+				enqueue(t, store, outbox.Message{Topic: fmt.Sprint("topic", i)})
+			}
+			_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{route}})
+			defer stop()
+			time.Sleep(2 * time.Minute)
+			s := admin.Status{At: time.Now(), Routes: []admin.RouteStatus{reportedStatus(t, store)}}
+			if got := s.Findings(0); len(got) == 0 || !strings.HasPrefix(got[0].Title, fmt.Sprint(destinations, " destinations are unavailable")) {
+				t.Errorf("with %d destinations: %+v", destinations, got)
 			}
 		})
 	}
