@@ -128,14 +128,19 @@ func (r routeCheck) stalledShards() []Finding {
 		numbers = append(numbers, strconv.Itoa(shard))
 	}
 	first := slices.MinFunc(troubles, olderTrouble)
-	f := Finding{Kind: KindStopped, Bad: r.tooOld(first.Since), Since: first.Since, Error: first.Error}
+	advice := "Fix the error in the database."
+	if full := slices.IndexFunc(troubles, func(t Trouble) bool { return t.Alarm }); full >= 0 {
+		first.Alarm, first.Error = true, troubles[full].Error
+		advice = "Free space on the database's disk, or enlarge it. Do not delete messages by hand."
+	}
+	f := Finding{Kind: KindStopped, Bad: first.Alarm || r.tooOld(first.Since), Since: first.Since, Error: first.Error}
 	f.Title = "a database error has stalled " + phrase.Choose(len(numbers), "shard ", "shards ") + phrase.List(numbers) + " for " + r.age(first.Since)
 	effect := " cannot send the messages in that part of the outbox."
 	if first.Recording {
 		effect = " cannot record which messages it has sent, so some may be sent again."
 	}
 	f.describe(r.waiting(), keptUnlessExpired, phrase.About(first.Relay, phrase.Capital(r.sender())+" "+first.Relay+effect))
-	f.advise(phrase.Say("Fix the error in the database. Delivery then resumes automatically, without a restart."),
+	f.advise(phrase.Say(advice+" Delivery then resumes automatically, without a restart."),
 		phrase.Run("doctor", "as the "+r.sender()+"'s database user: checks privileges, tables and the server"))
 	return []Finding{f}
 }

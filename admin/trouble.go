@@ -26,7 +26,7 @@ type Trouble struct {
 	//   - "intermittent": the destination has had several outages, at most a minute apart.
 	//   - "store": the database rejects the relay's requests.
 	Class string `json:"class"`
-	// Alarm means that an operator must act. Waiting does not help.
+	// Alarm means that an operator must act. Waiting does not help. For a shard, the database has no space left.
 	Alarm bool `json:"alarm"`
 	// Error is the text of the last error.
 	Error string `json:"error"`

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/postrider/postrider/internal/contract"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
@@ -81,6 +82,7 @@ func (f *shardFailures) add(shard int, text string, err error) {
 	}
 	failure.Error, failure.last = description, now
 	_, failure.recording = errors.AsType[recordingError](err)
+	failure.diskFull = errors.Is(err, contract.ErrDiskFull)
 	failure.count++
 	if f.byShard == nil {
 		f.byShard = make(map[int]ShardFailure)

@@ -91,6 +91,9 @@ type TopicHistoryReader interface {
 // messages that it may have in memory. No other relay can take the shard before the lease's deadline.
 var ErrRevoked = errors.New("an operator revoked it")
 
+// ErrDiskFull accompanies a store's error if the database server has said that it has no space left.
+var ErrDiskFull = errors.New("the database has no space left")
+
 // RevocationReader is an optional interface of an admin.Store. With it, a discard waits for the relays
 // whose leases it has revoked.
 type RevocationReader interface {

@@ -36,7 +36,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 		return err
 	}
 	if err := l.markAdopted(ctx, "", outcomes); err != nil {
-		return err
+		return markDiskFull(err)
 	}
 	l.mu.Lock()
 	l.gaps.stopGrowing()
@@ -72,7 +72,7 @@ func (l *lease) Settle(ctx context.Context, outcomes []relay.Outcome) error {
 		l.parkedVersion++
 	}
 	if err != nil {
-		return err
+		return markDiskFull(err)
 	}
 	l.deadline = l.cursor.Deadline()
 	l.bounds.latest = bound{progress.Pos, xid, time.Now()}

@@ -210,7 +210,18 @@ func (s *Store) opened(ctx context.Context) (int, *watch, error) {
 func (s *Store) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
 	s.pace.silence.SetLimit(contract.MaxPollInterval(ctx))
 	lease, err := s.acquire(ctx, claim)
-	return lease, markUnreachable(err)
+	return lease, markUnreachable(markDiskFull(err))
+}
+
+// diskFull is PostgreSQL's code for a write that finds no space.
+const diskFull = "53100"
+
+// markDiskFull adds contract.ErrDiskFull to that error. err may be nil.
+func markDiskFull(err error) error {
+	if answer, ok := errors.AsType[*pgconn.PgError](err); ok && answer.Code == diskFull {
+		return fmt.Errorf("%w: %w", contract.ErrDiskFull, err)
+	}
+	return err
 }
 
 // markUnreachable wraps the error of a failed connect in a relay.UnreachableError. A server

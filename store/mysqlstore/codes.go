@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/postrider/postrider/internal/contract"
 )
 
 // Numbers of the server's errors. They are the same on MySQL and MariaDB, unless a comment names one.
@@ -35,6 +37,17 @@ const (
 // readOnlyCodes refuse a write because of read_only, transaction_read_only, innodb_read_only, or
 // MySQL's ALTER DATABASE … READ ONLY.
 var readOnlyCodes = []uint16{1290, 1792, 1836, 3989}
+
+// diskFullCodes are ER_DISK_FULL, and ER_RECORD_FILE_FULL, with which InnoDB reports a full disk.
+var diskFullCodes = []uint16{1021, 1114}
+
+// markDiskFull adds contract.ErrDiskFull to those errors, once. err may be nil.
+func markDiskFull(err error) error {
+	if hasCode(err, diskFullCodes...) && !errors.Is(err, contract.ErrDiskFull) {
+		return fmt.Errorf("%w: %w", contract.ErrDiskFull, err)
+	}
+	return err
+}
 
 // hasCode reports whether err is an error of the server with one of the numbers.
 func hasCode(err error, codes ...uint16) bool {

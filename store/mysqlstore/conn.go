@@ -150,7 +150,7 @@ func (c *conn) noted(err error, began time.Time) error {
 	if frozen || errors.Is(err, mysql.ErrInvalidConn) || hasCode(err, readOnlyCodes...) {
 		c.endGeneration()
 	}
-	return err
+	return markDiskFull(err)
 }
 
 func (c *conn) endGeneration() { c.connector.generation.CompareAndSwap(c.generation, c.generation+1) }

@@ -113,5 +113,5 @@ func (e *engine) Write(ctx context.Context, origin int64, _ bool, fn func(contex
 	if origin != sqlstore.AnyOrigin {
 		ctx = context.WithValue(ctx, originKey{}, origin)
 	}
-	return sqltx.InTx(ctx, e.db, func(tx *sql.Tx) error { return fn(ctx, tx) })
+	return markDiskFull(sqltx.InTx(ctx, e.db, func(tx *sql.Tx) error { return fn(ctx, tx) }))
 }
