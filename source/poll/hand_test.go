@@ -57,6 +57,7 @@ type outboxRig struct {
 	limits    relay.Limits
 	log       journal
 	ids       []uuid.UUID // of what was enqueued
+	store     *poll.Store // of the last relay
 }
 
 func newOutboxRig(t *testing.T, pool *pgxpool.Pool, schema string, shards int, routes ...string) *outboxRig {
@@ -82,6 +83,7 @@ func (o *outboxRig) startRelay(edit ...func(*relay.Route)) (*relay.Relay, func()
 	if err != nil {
 		o.t.Fatal(err)
 	}
+	o.store = store
 	settings := relay.Config{Store: store, Owner: "relay", Lease: o.lease, Limits: o.limits, Logger: slog.New(slog.NewTextHandler(&o.log, nil))}
 	for name, sink := range o.routes {
 		route := relay.Route{Name: name, Topics: []string{"**"}, Publisher: sink}
