@@ -78,7 +78,8 @@ func (f *shardFixture) columns(route string) *Cursor {
 // acquire takes a route's lease and gives it up. A new route begins at the first message.
 func (f *shardFixture) acquire(route string, s Subscriber) {
 	f.t.Helper()
-	if f.columns(route) == nil {
+	isNew := f.columns(route) == nil
+	if isNew {
 		f.cursors = append(f.cursors, &Cursor{Route: route, Topics: s.Topics})
 		if s.Debug {
 			f.columns(route).To = Stdout
@@ -86,9 +87,13 @@ func (f *shardFixture) acquire(route string, s Subscriber) {
 	}
 	stored := f.columns(route)
 	c := *stored
-	c.Now = f.row.Now
+	c.Now, c.New = f.row.Now, isNew
 	_, err := c.Acquire(&Request{Subscriber: s}, s.Topics)
 	f.must(err)
+	writes := f.writes // the tests look only at those of Update and of operators
+	_, err = c.InheritDiscards(f.t.Context(), nil, &Discards{Writer: f})
+	f.must(err)
+	f.writes = writes
 	stored.Stored, stored.Topics, stored.TopicsFrom = c.Stored, c.Topics, c.TopicsFrom
 }
 
