@@ -137,18 +137,28 @@ func (s *split) move(ctx context.Context, parent int, upTo int64) error {
 	return nil
 }
 
-// moveRest runs while the gate is closed, so all messages are committed. The children continue their parents' numbers.
+// moveRest runs while the gate is closed, so all messages are committed.
 func (s *split) moveRest(ctx context.Context) error {
-	var parents, children []string
 	for parent := range s.from {
 		if err := s.move(ctx, parent, math.MaxInt64); err != nil {
 			return err
 		}
-		for _, child := range s.children(parent) {
-			parents = append(parents, s.schema.LogSequence(parent))
-			children = append(children, s.schema.LogSequence(child))
-		}
 	}
-	const continueSQL = `SELECT setval(child::regclass, pg_sequence_last_value(parent::regclass)) FROM unnest($1::text[], $2::text[]) AS pair (parent, child)`
-	return s.exec(ctx, continueSQL, parents, children)
+	return nil
+}
+
+// continueNumbers gives each child's sequence the tail of its parent.
+func (s *split) continueNumbers(ctx context.Context) error {
+	tails, err := Tails(ctx, s.tx, s.schema, shardsUpTo(s.from))
+	if err != nil {
+		return err
+	}
+	var sequences []string
+	var values []int64
+	for child := s.from; child < s.Shards; child++ {
+		sequences = append(sequences, s.schema.LogSequence(child))
+		values = append(values, tails[child%s.from])
+	}
+	const continueSQL = `SELECT setval(child::regclass, tail) FROM unnest($1::text[], $2::bigint[]) AS pair (child, tail) WHERE tail > 0`
+	return s.exec(ctx, continueSQL, sequences, values)
 }

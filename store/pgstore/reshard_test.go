@@ -149,3 +149,32 @@ func TestReshardCopiesOwnersPrivilegesAndOptions(t *testing.T) {
 		t.Errorf("the view's options: %s", got)
 	}
 }
+
+// A sequence has no last value between RESTART and its next number.
+func TestReshardContinuesTheNumbersOfEachKindOfSequence(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		messages int
+		change   string
+		next     string
+	}{
+		"unused":                {0, `SELECT`, "1"},
+		"used":                  {40, `SELECT`, "41"},
+		"restarted":             {40, `ALTER SEQUENCE postrider.log_0_seq RESTART WITH 5000`, "5000"},
+		"restarted while empty": {0, `ALTER SEQUENCE postrider.log_0_seq RESTART WITH 2`, "2"},
+		"set, and not called":   {40, `SELECT setval('postrider.log_0_seq', 41, false)`, "41"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			pool := migrated(t, pgstore.Options{Shards: 1})
+			enqueueKeys(t, pool, "", c.messages)
+			exec(t, pool, c.change)
+			splitTo(t, pool, "", 4)
+			for shard := range 4 {
+				if next := textOf(t, pool, `SELECT nextval($1::text::regclass)::text`, pgstore.Schema("").LogSequence(shard)); next != c.next {
+					t.Errorf("shard %d continues with %s, want %s", shard, next, c.next)
+				}
+			}
+		})
+	}
+}
