@@ -114,7 +114,7 @@ func TestAnUntriedMessageIsParkedWithoutACopy(t *testing.T) {
 	w.wantAtMost(0, `SELECT count(*) - count(payload) FROM postrider.parked`)
 }
 
-// After a reshard, most numbers of a backlog are missing. Each pass would look for all of them again.
+// After many rollbacks, most numbers of a backlog are missing. Each pass would look for all of them again.
 func TestAForeignTransactionKeepsNoGapsOfABacklogAlive(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)

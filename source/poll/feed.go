@@ -314,7 +314,7 @@ func (l *lease) takeStreamed(ctx context.Context) error {
 		clear(b.rows[len(rows):])
 		if len(rows) > 0 {
 			l.seenXid = max(l.seenXid, b.xidLimit)
-			l.handOut(rows)
+			l.handOut(rows, nil)
 		}
 		if planted.Is(planted.ConfirmedEarly) {
 			l.inFlight = inflight.Numbers{}

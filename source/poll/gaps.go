@@ -151,6 +151,15 @@ func (g *gaps) remove(n int64) bool {
 	return false
 }
 
+// removeHoles deletes numbers that will never have a row.
+func (g *gaps) removeHoles(holes []numset.Range) {
+	for _, group := range g.groups {
+		for _, hole := range holes {
+			group.numbers.Remove(hole.First, hole.Last)
+		}
+	}
+}
+
 // someLookDead reports whether some numbers look dead: a statement with this snapshot did not
 // find them. They are dead if that statement could see every row.
 func (g *gaps) someLookDead(s *snapshot, tail int64) bool {

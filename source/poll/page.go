@@ -13,6 +13,9 @@ import (
 
 // After a page that is not full, the position moves to the tail, and the numbers without a row become gaps. So
 // the next read does not step over the rows of a large open transaction again.
+//
+// A number without a row is a hole instead if it is at most Cursor.Final. A hole is dead at once, so only a
+// proven read may pass it.
 
 // readPage reads the next rows of the message table, with at most so many messages of the route
 // (most). The same statement looks for the missing numbers, if there are few. The caller has read
@@ -39,7 +42,9 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 		last = pgstore.FarNumber - 1 // somebody has chosen any greater number by hand
 	}
 	began := l.StoreTime()
-	got, err := l.readChecked(ctx, numbers, numset.Range{First: pos + 1, Last: last}, limit, inline && l.reader.needProof)
+	needProof := inline && l.reader.needProof
+	hasHoles := pos < l.cursor.Final
+	got, err := l.readChecked(ctx, numbers, numset.Range{First: pos + 1, Last: last}, limit, needProof || hasHoles)
 	if err != nil {
 		return err
 	}
@@ -51,7 +56,7 @@ func (l *lease) readPage(ctx context.Context, most int) error {
 	defer l.mu.Unlock()
 	l.raiseSeenXid(got)
 	if inline {
-		l.handOutFound(late)
+		l.handOutFound(late, nil)
 		if got.stopped && len(fresh) == 0 {
 			return nil // the statement did not look for all missing numbers
 		}
@@ -91,12 +96,13 @@ func (l *lease) raiseSeenXid(got readResult) {
 	}
 }
 
-// handOutFound hands out rows whose numbers were missing.
-func (l *lease) handOutFound(late []relay.Delivery) {
+// handOutFound hands out rows whose numbers were missing, and gives up the missing numbers that are holes.
+func (l *lease) handOutFound(late []relay.Delivery, holes []numset.Range) {
 	for i := range late {
 		l.gaps.remove(late[i].Seq)
 	}
-	l.handOut(late)
+	l.gaps.removeHoles(holes)
+	l.handOut(late, holes)
 }
 
 // afterProbe records that a statement has looked for every missing number.
@@ -134,8 +140,10 @@ func (l *lease) advance(p page) {
 		l.queue.Complete(p.began)
 	}
 	l.pos = end
+	holes := missing.UpTo(l.cursor.Final)
+	missing.Remove(1, l.cursor.Final)
 	l.gaps.add(missing, p.snapshot)
-	l.handOut(p.rows)
+	l.handOut(p.rows, holes.Ranges())
 }
 
 // cachingMatch returns a match function that remembers the last topic and its result. Only one
@@ -151,11 +159,13 @@ func cachingMatch(match func(topic string) bool) func(topic string) bool {
 	}
 }
 
-// handOut queues the rows whose topics the route takes, and skips the others.
-func (l *lease) handOut(rows []relay.Delivery) {
+// handOut queues the rows whose topics the route takes, and skips the others. It also skips the holes
+// around them.
+func (l *lease) handOut(rows []relay.Delivery, holes []numset.Range) {
 	n := 0
 	for i := 0; i < len(rows); {
 		first := rows[i].Seq
+		holes = l.skipHolesBelow(first, holes)
 		next := first // the end of a run of consecutive numbers
 		for ; i < len(rows) && rows[i].Seq == next && l.match(rows[i].Message.Topic); i++ {
 			if n != i {
@@ -172,8 +182,18 @@ func (l *lease) handOut(rows []relay.Delivery) {
 			i++
 		}
 	}
+	l.skipHolesBelow(maxNumber, holes)
 	if n > 0 {
 		clear(rows[n:])
 		l.queue.Add(rows[:n])
 	}
+}
+
+// skipHolesBelow lets the messages in flight span the holes below a number. It returns the other holes.
+func (l *lease) skipHolesBelow(seq int64, holes []numset.Range) []numset.Range {
+	for len(holes) > 0 && holes[0].First < seq {
+		l.inFlight.SkipHole(holes[0])
+		holes = holes[1:]
+	}
+	return holes
 }

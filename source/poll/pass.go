@@ -62,6 +62,7 @@ func (l *lease) stepPass(ctx context.Context) error {
 		remaining = rangesAbove(p.remaining, got.rows[len(got.rows)-1].Seq)
 	}
 	p.remaining = remaining
+	holes := holesAmong(numbers, in, got, l.cursor.Final)
 	l.parkedNext = len(remaining) > 0 // a long pass must not delay retries
 	// Some rows committed after the first statement. Such a row may follow another one that
 	// also committed since then, and whose number the pass has already looked for. So it
@@ -76,8 +77,23 @@ func (l *lease) stepPass(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.raiseSeenXid(got)
-	l.handOutFound(rows)
+	l.handOutFound(rows, holes.Ranges())
 	return nil
+}
+
+// holesAmong returns the numbers up to final that a proven read has looked for, and not found.
+func holesAmong(numbers []int64, in numset.Range, got readResult, final int64) (holes numset.Set) {
+	if got.stopped || got.moreRows {
+		final = min(final, got.rows[len(got.rows)-1].Seq)
+	}
+	holes.Add(in.First, min(in.Last, final))
+	for _, n := range numbers {
+		holes.Add(n, min(n, final))
+	}
+	for i := range got.rows {
+		holes.Remove(got.rows[i].Seq, got.rows[i].Seq)
+	}
+	return holes
 }
 
 // rangesAbove returns the part of the ranges above n.
@@ -122,8 +138,8 @@ func (l *lease) endPass() {
 
 const (
 	checkWritersEvery = time.Second
-	// checkWritersOfManyGaps keeps the missing numbers of a backlog few. Each pass looks for all of them, and after a
-	// reshard most numbers are missing.
+	// checkWritersOfManyGaps keeps the missing numbers of a backlog few. Each pass looks for all of them, and a
+	// producer with an earlier number of shards leaves most numbers missing.
 	checkWritersOfManyGaps = 100 * time.Millisecond
 )
 

@@ -66,6 +66,8 @@ type Cursor struct {
 	Gaps map[int64]numset.Set
 	// Tail is the highest number that the shard's sequence had issued when the lease was acquired.
 	Tail int64
+	// Final is a number up to which no row can still appear. It is 0 unless the outbox was resharded.
+	Final int64
 	// Log is the OID of the message table when the lease was acquired.
 	Log uint32
 	// Origin identifies the server and the sequence when the lease was acquired. With a different

@@ -18,7 +18,7 @@ const (
 	markSQL = `INSERT INTO {s}.mark (route, shard, token) SELECT key, {shard}, (value ->> 2)::uuid FROM jsonb_each($1::jsonb)
 		ON CONFLICT (route, shard) DO UPDATE SET token = excluded.token, outdated = false`
 	loadGapsSQL   = `SELECT route, id, numbers::text FROM {s}.gap AS c WHERE ` + namedSQL
-	withParkedSQL = `SELECT ARRAY(SELECT route FROM jsonb_object_keys($1::jsonb) AS c (route) WHERE ` + anyParkedSQL + `), ` + TailColumn + ` FROM {seq}`
+	withParkedSQL = `SELECT ARRAY(SELECT route FROM jsonb_object_keys($1::jsonb) AS c (route) WHERE ` + anyParkedSQL + `), ` + TailColumn + `, ` + finalRecordColumn + ` FROM {seq}`
 
 	// anyParkedSQL has ORDER BY so that it uses the index, whatever the planner expects.
 	anyParkedSQL  = `((SELECT seq FROM {s}.parked WHERE route = c.route AND shard = {shard} ORDER BY seq DESC LIMIT 1) IS NOT NULL)`
@@ -35,7 +35,7 @@ const (
 var errNeedsRepair = errors.New("a route's position needs a repair")
 
 // loadState marks the leases and reads their state. The transaction has locked the cursors' rows.
-// It takes one round trip, unless messages are parked or something is wrong.
+// It takes one round trip, unless messages are parked, the outbox was resharded, or something is wrong.
 func (t taker) loadState(ctx context.Context, tx pgx.Tx, cursors map[string]*Cursor) error {
 	leases, anyRead := map[string][]any{}, false
 	for route, c := range cursors {
@@ -54,7 +54,8 @@ func (t taker) loadState(ctx context.Context, tx pgx.Tx, cursors map[string]*Cur
 	queue(loadGapsSQL).Query(func(rows pgx.Rows) error { return scanGaps(rows, cursors) })
 	var parked, sound []string
 	var tail, log int64
-	queue(withParkedSQL).QueryRow(func(row pgx.Row) error { return row.Scan(&parked, &tail) })
+	var finalRecord string
+	queue(withParkedSQL).QueryRow(func(row pgx.Row) error { return row.Scan(&parked, &tail, &finalRecord) })
 	if anyRead {
 		queue(`SELECT ARRAY(` + noneReusedSQL(namedSQL) + `)`).QueryRow(func(row pgx.Row) error { return row.Scan(&sound) })
 	}
@@ -71,8 +72,12 @@ func (t taker) loadState(ctx context.Context, tx pgx.Tx, cursors map[string]*Cur
 		}
 		log = int64(id)
 	}
+	final, err := t.readFinal(ctx, tx, finalRecord, tail)
+	if err != nil {
+		return err
+	}
 	for route, c := range cursors {
-		c.Tail, c.Log, c.AnyParked = tail, uint32(log), slices.Contains(parked, route)
+		c.Tail, c.Final, c.Log, c.AnyParked = tail, final, uint32(log), slices.Contains(parked, route)
 		if tail < c.Pos || anyRead && !slices.Contains(sound, route) {
 			err = t.checkNumbers(ctx, tx, c)
 		}

@@ -210,6 +210,9 @@ func (s *split) closeGate(ctx context.Context) error {
 	if err := s.recordCount(ctx); err != nil {
 		return err
 	}
+	if err := s.recordFinal(ctx); err != nil {
+		return err
+	}
 	view, err := s.viewSQL(ctx)
 	if err != nil {
 		return err

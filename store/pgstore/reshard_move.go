@@ -14,7 +14,7 @@ import (
 )
 
 // This file divides the messages and their state. A message keeps its number, and each child gets a copy of its
-// parent's cursors. The numbers of the other shards' messages then look like rollbacks.
+// parent's cursors. The numbers of the other shards' messages then have no row; see reshard_final.go.
 
 // movePage is how many messages one statement examines.
 const movePage = 10_000

@@ -19,9 +19,9 @@ const (
 // Numbers is the set of unsettled messages that a lease has read from the message table.
 //
 // Each settle rewrites the whole set, and interleaved topics would split it into one range per message.
-// So the saved set is padded: numbers of other topics stay in it until the message before them is
-// settled. The next lease reads and skips them again. Padding is decided when a number is read, so a
-// number that was saved as done never becomes unsettled again.
+// So would the holes that a reshard leaves. The saved set is therefore padded: these numbers stay in it
+// until the message before them is settled. The next lease reads and skips them again. Padding is decided
+// when a number is read, so a number that was saved as done never becomes unsettled again.
 //
 // The zero value is an empty set.
 type Numbers struct {
@@ -47,6 +47,16 @@ func (s *Numbers) Skip(seq int64) {
 	}
 	s.padding[seq/64] |= bit(seq)
 	s.padded.Add(seq, seq)
+}
+
+// SkipHole records that the lease has passed numbers that will never have a row.
+func (s *Numbers) SkipHole(hole numset.Range) {
+	if hole.Last-s.highest > maxPadding {
+		return // the range ends here in any case
+	}
+	for seq := hole.First; seq <= hole.Last; seq++ {
+		s.Skip(seq)
+	}
 }
 
 // Has reports whether seq is an unsettled message of the route.

@@ -14,7 +14,8 @@
 // the rows up to that watermark. Then it takes the gate exclusively, moves the remaining rows, gives
 // the child the parent's tail and cursor, and commits the new count. It may crash at any point.
 //
-// One route reads each shard as docs/design/storage.md describes.
+// One route reads each shard as docs/design/storage.md describes. It does not wait for a missing
+// number up to the last watermark, which the split records as final.
 //
 // # What is checked
 //

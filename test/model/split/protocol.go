@@ -23,6 +23,7 @@ const (
 	sequenceFromOne    mistake = "the child's sequence starts at 1"
 	cursorFromZero     mistake = "the child's cursor starts at 0"
 	noUnsettled        mistake = "the child's cursor lacks the unsettled numbers"
+	tailIsFinal        mistake = "the tail behind the gate counts as final"
 )
 
 // step leads to another state.
@@ -165,6 +166,10 @@ func (a actor) split() {
 			if a.mistake != noLastMove {
 				a.move(s, s.tails[parent])
 			}
+			s.final = s.watermark
+			if a.mistake == tailIsFinal {
+				s.final = s.tails[parent]
+			}
 			s.watermark = 0 // no longer used, and would multiply the states
 		}
 	case settingSequence:
@@ -214,7 +219,7 @@ func (s *state) endMoves(shard uint8) {
 // crash undoes the split's transaction. The trigger stays.
 func (s *state) crash(then phase) {
 	s.endMoves(parent)
-	s.phase, s.watermark, s.batchTail = then, 0, 0
+	s.phase, s.watermark, s.batchTail, s.final = then, 0, 0, 0
 	s.tails[child], s.cursors[child] = 0, cursor{}
 }
 
@@ -231,12 +236,13 @@ func (a actor) relay(shard uint8) {
 		if !unsettled {
 			continue
 		}
-		dead := true
+		dead, hole := true, number <= int(a.from.final)
 		for i, m := range a.from.messages {
 			if m.shard != shard || int(m.number) != number {
 				continue
 			}
 			dead = false
+			hole = hole && m.stage != committed
 			if m.stage == committed && !busy[m.key] {
 				busy[m.key] = true
 				s := a.does("sends a message")
@@ -249,6 +255,8 @@ func (a actor) relay(shard uint8) {
 		}
 		if dead {
 			a.does("drops a dead gap").cursors[shard].unsettled[number] = false
+		} else if hole {
+			a.does("passes a final number without a row").cursors[shard].unsettled[number] = false
 		}
 	}
 }

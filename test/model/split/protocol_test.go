@@ -32,6 +32,7 @@ func TestEachRuleOfTheSplitIsNeeded(t *testing.T) {
 		sequenceFromOne:    reused,
 		cursorFromZero:     repeated,
 		noUnsettled:        lost,
+		tailIsFinal:        lost,
 	} {
 		t.Run(string(planted), func(t *testing.T) {
 			_, broken, way := instance{messages: [2]int{staying: 1, moving: 2}, mistake: planted}.explore()

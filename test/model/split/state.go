@@ -60,6 +60,7 @@ type state struct {
 	cursors              [2]cursor
 	phase                phase
 	watermark, batchTail uint8
+	final                uint8 // no row can still appear up to this number, in either shard
 }
 
 func (s *state) splitting() bool  { return s.phase >= catchingUp && s.phase <= committing }
