@@ -3,6 +3,8 @@ package phrase
 import (
 	"slices"
 	"strings"
+
+	"github.com/postrider/postrider/internal/text/cmdline"
 )
 
 // Step is one thing to do about a problem. Say, Run, Paste and SQL make one. The zero value is no step.
@@ -38,7 +40,9 @@ func Paste(line string, comments ...string) Step {
 }
 
 // SQL returns a step that runs a statement. It ends with a semicolon, so that several can be pasted together.
+// Unprintable characters in its names and strings are escaped.
 func SQL(statement string, comments ...string) Step {
+	statement = cmdline.SQL(statement)
 	return Step{Command: strings.TrimSuffix(statement, ";") + ";", Text: join(comments, SQLComment), IsSQL: true}
 }
 

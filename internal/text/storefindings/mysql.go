@@ -30,8 +30,8 @@ const lockersSQL = `SELECT trx_mysql_thread_id, trx_started FROM information_sch
 // https://docs.aws.amazon.com/AmazonRDS/latest/AuroraUserGuide/mysql-stored-proc-ending.html
 func KillSteps(connection int64) []phrase.Step {
 	return []phrase.Step{
-		sqlStep(killSQL(connection), "as an administrator: ends the connection, and its uncommitted changes are lost"),
-		sqlStep(fmt.Sprintf("CALL mysql.rds_kill(%d)", connection), "the same on Amazon RDS and Aurora"),
+		phrase.SQL(killSQL(connection), "as an administrator: ends the connection, and its uncommitted changes are lost"),
+		phrase.SQL(fmt.Sprintf("CALL mysql.rds_kill(%d)", connection), "the same on Amazon RDS and Aurora"),
 	}
 }
 
@@ -48,7 +48,7 @@ func MySQLLock(route, what string, holder Connection) admin.Finding {
 	if holder.ID == 0 {
 		f = withText(f, phrase.Fact("This database user lacks the privileges to see which session holds the lock."), phrase.Fact(lockEffect))
 		return withSteps(f, phrase.Say("Ask an administrator to find the session, and to let it finish or end it."),
-			sqlStep(lockersSQL, "as an administrator: lists the transactions that hold locks, the oldest first"))
+			phrase.SQL(lockersSQL, "as an administrator: lists the transactions that hold locks, the oldest first"))
 	}
 	f.Mend = killSQL(holder.ID)
 	f = withText(f, phrase.Figure("The lock is held by "+holder.String()+"."), phrase.Fact(lockEffect))
@@ -81,14 +81,14 @@ func Snapshot(holder Connection, since time.Time) admin.Finding {
 func ProbableSnapshot() admin.Finding {
 	return describe(KindSnapshot, "a long transaction, such as a backup, probably keeps MySQL from purging deleted rows", snapshotEffect,
 		phrase.Say("Ask an administrator to find the transaction. This database user lacks the PROCESS privilege to see it."),
-		sqlStep("SELECT p.id, p.user, trx_started "+SnapshotHoldersSQL, "as an administrator: shows the oldest transaction"))
+		phrase.SQL("SELECT p.id, p.user, trx_started "+SnapshotHoldersSQL, "as an administrator: shows the oldest transaction"))
 }
 
 // MySQLReadOnlyDatabase reports the database option READ ONLY.
 func MySQLReadOnlyDatabase() admin.Finding {
 	return bad(KindReadOnly, "the database is read-only", "It has the option READ ONLY. "+readOnlyEffect,
 		phrase.Say("If the database has moved, give the relays and this command the new server's URL."),
-		sqlStep("ALTER DATABASE READ ONLY = 0", "only if it has not moved: run it in that database to allow writes again"))
+		phrase.SQL("ALTER DATABASE READ ONLY = 0", "only if it has not moved: run it in that database to allow writes again"))
 }
 
 // MySQLReadOnlyServer reports the server's variable read_only.

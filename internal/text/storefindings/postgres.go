@@ -74,7 +74,7 @@ func PostgresLock(route, what string, holder Transaction, since time.Time) admin
 
 // PostgresInboxHolder reports a consumer's transaction that has held an inbox record for long.
 func PostgresInboxHolder(holder Transaction) admin.Finding {
-	f := describe(admin.KindInbox, inboxTitle, "The message is locked by "+holder.Session+". "+inboxEffect, phrase.Say(inboxStep), sqlStep(holder.EndSQL(), endComment))
+	f := describe(admin.KindInbox, inboxTitle, "The message is locked by "+holder.Session+". "+inboxEffect, phrase.Say(inboxStep), phrase.SQL(holder.EndSQL(), endComment))
 	f.Since = holder.Began
 	return orStandby(f, holder, "a consumer's message")
 }
@@ -106,7 +106,7 @@ func RowSecurity(role, quotedRole string, tables []string) admin.Finding {
 	f := bad(KindHidden, fmt.Sprintf("row level security hides rows of %s from role %s", strings.Join(tables, ", "), role), hiddenEffect)
 	disable := "ALTER TABLE " + strings.Join(tables, " DISABLE ROW LEVEL SECURITY; ALTER TABLE ") + " DISABLE ROW LEVEL SECURITY"
 	f = fixedBy(f, disable, "as the tables' owner: every role that can read these tables then sees all their rows")
-	return withSteps(f, sqlStep("ALTER ROLE "+quotedRole+" BYPASSRLS", "instead, if you have a superuser: this role then sees all rows of every table that it can read"))
+	return withSteps(f, phrase.SQL("ALTER ROLE "+quotedRole+" BYPASSRLS", "instead, if you have a superuser: this role then sees all rows of every table that it can read"))
 }
 
 // dropSlot adds the step that drops a replication slot. name is an SQL literal.

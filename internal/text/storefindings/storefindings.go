@@ -44,15 +44,10 @@ func withSteps(f admin.Finding, steps ...phrase.Step) admin.Finding {
 	return f
 }
 
-// sqlStep returns the step that runs a statement.
-func sqlStep(statement, comment string) phrase.Step {
-	return phrase.SQL(cmdline.SQL(statement), comment)
-}
-
 // fixedBy makes a statement the finding's Mend, and its last step so far.
 func fixedBy(f admin.Finding, statement, comment string) admin.Finding {
 	f.Mend = cmdline.SQL(statement)
-	return withSteps(f, sqlStep(statement, comment))
+	return withSteps(f, phrase.SQL(statement, comment))
 }
 
 // PostgreSQL and MySQL share these texts.

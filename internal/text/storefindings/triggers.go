@@ -136,7 +136,7 @@ func (a Adopted) Rejected(rejected string, count int64, atLeast bool, reason str
 	effect := phrase.Fact("Postrider rejects rows that are not valid messages, and does not retry them.")
 	f.Text = phrase.Describe(phrase.Description{Title: f.Title, Sentences: []phrase.Sentence{effect}, ErrorLabel: "One reason", Error: reason})
 	return withSteps(f,
-		sqlStep("SELECT * FROM "+rejected, "shows the rows and the reasons"),
+		phrase.SQL("SELECT * FROM "+rejected, "shows the rows and the reasons"),
 		phrase.Say("Insert corrected rows with new ids into "+a.Table+". Then delete the rejected ones from "+rejected+"."))
 }
 
