@@ -200,16 +200,18 @@ func hadShards(ctx context.Context, db database.Database, shards int) bool {
 
 // inEachShard is inOffice for a command that looks for messages in each shard.
 func inEachShard(p *process, ctx context.Context, flags *adminFlags, write bool, run func(context.Context, *office) error) error {
-	return inOffice(p, ctx, flags, write, unlessResharded(run))
+	return inOffice(p, ctx, flags, write, func(ctx context.Context, o *office) error {
+		return o.unlessResharded(ctx, func() error { return run(ctx, o) })
+	})
 }
 
-// unlessResharded makes a command fail if a reshard has moved the messages that it was looking for.
-func unlessResharded(run func(context.Context, *office) error) func(context.Context, *office) error {
-	return func(ctx context.Context, o *office) error {
-		before := shardCounts(ctx, o.store)
-		if err := run(ctx, o); err != nil || len(before) == 0 || len(shardCounts(ctx, o.store)) <= len(before) {
-			return err
-		}
-		return &advice.Failure{Code: advice.ExitFinding, Err: errors.New("the outbox was resharded meanwhile, so this command may have missed messages"), Next: "run it again"}
+// unlessResharded fails if a reshard has moved the messages that work was looking for. Whatever work has returned
+// then says nothing about them.
+func (o *office) unlessResharded(ctx context.Context, work func() error) error {
+	before := shardCounts(ctx, o.store)
+	err := work()
+	if len(before) == 0 || len(shardCounts(ctx, o.store)) <= len(before) {
+		return err
 	}
+	return &advice.Failure{Code: advice.ExitFinding, Err: errors.New("the outbox was resharded meanwhile, so this command may have missed messages"), Next: "run it again"}
 }

@@ -3,11 +3,13 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/postrider/postrider/internal/db/reshard"
 	"github.com/postrider/postrider/internal/testkit/pgtest"
 )
 
@@ -68,5 +70,25 @@ func TestAnActionFailsIfAReshardHasOvertakenIt(t *testing.T) {
 	})
 	if err == nil || !strings.Contains(err.Error(), "may have missed messages") {
 		t.Error(err)
+	}
+}
+
+func TestAReshardExplainsWhatTheOvertakenCommandHasReturned(t *testing.T) {
+	db := pgtest.Database(t)
+	must(t, "", "migrate", "up", "--db", db)
+	p := &process{Stdout: io.Discard, Stderr: io.Discard}
+	err := inEachShard(p, t.Context(), &adminFlags{commonFlags: commonFlags{DB: &db}}, true, func(context.Context, *office) error {
+		must(t, "", "reshard", "--shards", "8", "--yes", "--db", db)
+		return errors.New("no message matches")
+	})
+	if err == nil || !strings.Contains(err.Error(), "may have missed messages") {
+		t.Error(err)
+	}
+}
+
+func TestReshardPrintsAPublicationsNameAsSQLThatIsSafeForATerminal(t *testing.T) {
+	result := reshardResult{Plan: reshard.Plan{Publications: []string{"ALTER PUBLICATION \"a\x1b[2J\nb\" ADD TABLE postrider.log_1"}}}
+	if got, want := result.publicationLines()[1], `    ALTER PUBLICATION U&"a\001B[2J\000Ab" ADD TABLE postrider.log_1;`; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

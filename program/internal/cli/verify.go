@@ -111,7 +111,11 @@ func (v *verifyCommand) Run(p *process, ctx context.Context) error {
 		defer inbox.Close()
 		line := p.progress()
 		c.Inbox, c.Progress = inbox, line.show
-		run, err := verify.Compare(ctx, c)
+		var run *verify.Run
+		err = o.unlessResharded(ctx, func() (err error) { // or the report would count moved messages as deleted
+			run, err = verify.Compare(ctx, c)
+			return err
+		})
 		if line.clear(); err != nil {
 			return err
 		}

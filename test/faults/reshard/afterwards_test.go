@@ -226,3 +226,24 @@ func checkCleanup(s *shop) {
 	s.awaitNone("the sent messages are deleted", `SELECT FROM `+s.storedSQL()+` AS m`)
 	relay.Stop()
 }
+
+// The reshard moves most of the missing messages after verify has found them, and before it reads them again.
+func TestVerifyReportsNothingAcrossASplit(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.write(s.functionPath(), "shared")
+	s.finish(s.startRelay("--source poll"))
+	lock, err := s.pool.Begin(t.Context())
+	s.must(err)
+	defer lock.Rollback(t.Context())
+	_, err = lock.Exec(t.Context(), `LOCK postrider.inbox`)
+	s.must(err)
+	verify := s.startToEnd(operator, "verify --check --route archive --consumer billing --grace 1ms --inbox-timeout 5m --inbox "+s.url(superuser))
+	s.awaitSome("verify waits for the inbox", `SELECT FROM pg_locks WHERE relation = 'postrider.inbox'::regclass AND NOT granted`)
+	s.run(owner, "reshard --shards 16 --yes")
+	s.must(lock.Rollback(t.Context()))
+	s.expectEnd(verify, 1, "resharded meanwhile")
+	if output := verify.Output.String(); strings.Contains(output, "billing") {
+		t.Errorf("verify has printed a report:\n%s", output)
+	}
+}
