@@ -56,7 +56,7 @@ func (p Pgx) Insert(ctx context.Context, tx pgx.Tx, msgs []outbox.Message) error
 		batch.Queue(known.inserts[stored.Shard(m.Key, len(known.inserts))], args...)
 	}
 	if time.Since(known.readAt) > layoutValidFor {
-		batch.Queue(reshard.CountsSQL, p.Schema.Name()).QueryRow(func(row pgx.Row) error { return known.scan(row, p.Schema) })
+		batch.Queue(reshard.LayoutSQL, p.Schema.Name()).QueryRow(func(row pgx.Row) error { return known.scan(row, p.Schema) })
 	}
 	err = tx.SendBatch(ctx, &batch).Close()
 	if code := sqlState(err); code == undefinedObject || code == undefinedTable {
@@ -134,15 +134,17 @@ type layout struct {
 	readAt  time.Time
 }
 
-// scan reads the result of reshard.CountsSQL.
+// scan reads the result of reshard.LayoutSQL.
 func (l *layout) scan(row pgx.Row, schema Schema) error {
 	var counts []int
-	if err := row.Scan(&counts); err != nil {
+	var present int
+	if err := row.Scan(&counts, &present); err != nil {
 		return fmt.Errorf("read the number of shards: %w", err)
 	}
 	if len(counts) == 0 {
 		return fmt.Errorf("%w (schema %s)", ErrNoSchema, schema.Name())
 	}
+	counts = reshard.UpTo(counts, present)
 	shards := slices.Max(counts)
 	keyType := reshard.FirstType(shards)
 	if len(counts) > 1 {
@@ -167,7 +169,7 @@ func (p Pgx) layout(ctx context.Context, tx pgx.Tx) (*layout, error) {
 		}
 	}
 	known := &layout{}
-	if err := known.scan(tx.QueryRow(ctx, reshard.CountsSQL, p.Schema.Name()), p.Schema); err != nil {
+	if err := known.scan(tx.QueryRow(ctx, reshard.LayoutSQL, p.Schema.Name()), p.Schema); err != nil {
 		return nil, err
 	}
 	cache[p.cacheKey()] = known

@@ -32,6 +32,7 @@ var finders = []finder{
 	findOutdatedTriggers,
 	findUnrecordedAdoptions,
 	findAfterSplit,
+	findLeftovers,
 }
 
 // readOnlySQL ignores a setting of this role or session, because relays may have another role.

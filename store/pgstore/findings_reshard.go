@@ -52,7 +52,7 @@ func findUnservedShards(ctx context.Context, tx pgx.Tx, schema Schema, s *admin.
 
 // findAfterSplit finds the problems that only a resharded outbox can have.
 func findAfterSplit(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOptions, s *admin.Status) error {
-	parents, err := formerParents(ctx, tx, schema)
+	parents, err := formerParents(ctx, tx, schema, s.Shards)
 	if err != nil || parents == 0 {
 		return err
 	}

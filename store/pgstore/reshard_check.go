@@ -77,7 +77,7 @@ func (s *split) check(ctx context.Context) (plan reshard.Plan, err error) {
 	if s.Shards == s.from {
 		return plan, nil
 	}
-	for _, check := range []func(context.Context) error{s.checkCount, s.checkVersion, s.checkObjects, s.checkFunctions, s.checkNumbers, s.checkAdoptions, s.checkSlots} {
+	for _, check := range []func(context.Context) error{s.checkCount, s.checkVersion, s.checkLeftovers, s.checkObjects, s.checkFunctions, s.checkNumbers, s.checkAdoptions, s.checkSlots} {
 		if err := check(ctx); err != nil {
 			return plan, err
 		}
@@ -128,6 +128,14 @@ func (s *split) checkVersion(ctx context.Context) error {
 		return &reshard.Refusal{Why: "the outbox tables lack migrations", Next: phrase.Run("migrate status", "shows what is missing, and why")}
 	}
 	return nil
+}
+
+func (s *split) checkLeftovers(ctx context.Context) error {
+	l, err := readLeftovers(ctx, s.tx, s.schema)
+	if l.exist() {
+		return &reshard.Refusal{Why: "a restore has left shards of an earlier reshard behind", Next: phrase.Run("status", "shows the repair")}
+	}
+	return err
 }
 
 func (s *split) checkObjects(ctx context.Context) error {

@@ -16,6 +16,10 @@ import (
 // parent gets a trigger that forwards a message whose key belongs to a child.
 
 const (
+	// enqueueAgainSQL enqueues NEW, a row of a message table.
+	enqueueAgainSQL = `{s}.enqueue(NEW.topic::text, NEW.payload::bytea, NEW.key::text, NEW.type::text, NEW.headers::json, ` +
+		`NEW.content_type::text, NEW.not_before::timestamptz, NEW.expires::timestamptz, NEW.id)`
+
 	// forwardFunctionSQL does not depend on the number of shards, so it forwards nothing before the split commits.
 	//
 	// Reading the sequence is the gate. It takes a lock until the transaction ends, and waits while a split has that lock.
@@ -28,8 +32,7 @@ DECLARE
 	gate bigint := pg_sequence_last_value({gate}::regclass);
 BEGIN
 	IF NEW.key <> '' AND {s}.shard_of(NEW.key::text) <> TG_ARGV[0]::integer THEN
-		PERFORM {s}.enqueue(NEW.topic::text, NEW.payload::bytea, NEW.key::text, NEW.type::text, NEW.headers::json, NEW.content_type::text,
-			NEW.not_before::timestamptz, NEW.expires::timestamptz, NEW.id);
+		PERFORM ` + enqueueAgainSQL + `;
 		RETURN NULL;
 	END IF;
 	RETURN NEW;
@@ -79,8 +82,9 @@ func forwarding(ctx context.Context, db rowQuerier, schema Schema) (shards []int
 }
 
 // formerParents returns how many shards need the trigger: those that existed before the last split.
-func formerParents(ctx context.Context, db rowQuerier, schema Schema) (int, error) {
+func formerParents(ctx context.Context, db rowQuerier, schema Schema, shards int) (int, error) {
 	counts, err := reshard.Counts(ctx, db, schema.Name())
+	counts = reshard.UpTo(counts, shards)
 	if len(counts) < 2 {
 		return 0, err
 	}
@@ -168,7 +172,12 @@ func (s *split) undoPreparation(ctx context.Context) {
 	defer cancel()
 	undo := func(step func(needed int) error) error {
 		return s.change(ctx, func() error {
-			needed, err := formerParents(ctx, s.tx, s.schema)
+			present, err := readVersion(ctx, s.tx, s.schema)
+			if err != nil {
+				return err
+			}
+			s.Shards = present.Shards
+			needed, err := formerParents(ctx, s.tx, s.schema, s.Shards)
 			if err != nil {
 				return err
 			}
@@ -187,14 +196,11 @@ func (s *split) undoPreparation(ctx context.Context) {
 		}
 	}
 	_ = undo(func(needed int) error {
-		present, err := readVersion(ctx, s.tx, s.schema)
-		if err == nil && needed == 0 {
-			err = s.exec(ctx, s.schema.sql(`DROP FUNCTION {s}.forward_message()`))
+		if needed == 0 {
+			if err := s.exec(ctx, s.schema.sql(`DROP FUNCTION {s}.forward_message()`)); err != nil {
+				return err
+			}
 		}
-		if err != nil {
-			return err
-		}
-		s.Shards = present.Shards
 		return s.allow(ctx, "")
 	})
 }

@@ -66,6 +66,7 @@ IF owner_role IS NOT NULL THEN
 		RAISE duplicate_table USING MESSAGE = concat('table ', schema_id, '.meta is not the outbox''s', name_advice);
 	END IF;
 	version := coalesce(meta ->> 'version', '0');
+	shards := coalesce((meta ->> 'shards')::int, shards); -- a restore can leave the type of a later reshard behind
 	-- This fails if the snapshot is older than another migration.
 	steps := steps || ('SELECT FROM ' || schema_id || '.meta FOR UPDATE');
 ELSIF shards IS NOT NULL THEN

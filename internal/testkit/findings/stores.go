@@ -54,6 +54,7 @@ func postgresExamples() []Example {
 		found("PostgreSQL: shards are being added", storefindings.Resharding()),
 		found("PostgreSQL: nobody serves the new shards", storefindings.UnservedShards("returns", []int{1, 4, 5, 6, 7}, true)),
 		found("PostgreSQL: a message table does not forward", storefindings.NotForwarding(tables, Script)),
+		found("PostgreSQL: a restore has left shards behind", storefindings.LeftoverShards([]int{4, 5, 6, 7}, []string{"split_into_8_shards"}, Script)),
 		found("PostgreSQL: the database is read-only", storefindings.PostgresReadOnly()),
 		found("PostgreSQL: a role lacks a privilege", storefindings.MissingGrant("shop_relay", `"shop_relay"`, tables)),
 		found("PostgreSQL: row level security applies to a role", storefindings.RowSecurity("shop_relay", `"shop_relay"`, tables)),

@@ -46,3 +46,21 @@ func NotForwarding(tables []string, statement string) admin.Finding {
 		"A Go producer that uses an earlier number of shards can write a message to the wrong shard, so that its key loses its order.")
 	return fixedBy(f, statement, "as the tables' owner: restores the trigger")
 }
+
+// LeftoverShards reports the message tables and types that a restore has left behind. shards ascend. statement
+// recovers their messages, and drops them.
+func LeftoverShards(shards []int, types []string, statement string) admin.Finding {
+	var objects []string
+	if len(shards) > 0 {
+		objects = append(objects, phrase.Choose(len(shards), "the table of shard ", "the tables of shards ")+ranges(shards))
+	}
+	for _, name := range types {
+		objects = append(objects, "the type "+name)
+	}
+	f := bad(admin.KindLog, "a restore has left "+phrase.List(objects)+" behind",
+		"The dump had fewer shards. A Go producer that still uses the higher number writes messages that no relay reads. "+
+			"The repair enqueues those from after the restore again, behind newer messages of their keys. "+
+			"It deletes the older ones, which the restore has either brought back or undone.",
+		phrase.Say("Set Shards of each pgstore.DirectSQL to the number that migrate status shows, because another number fails after the repair."))
+	return fixedBy(f, statement, "as the tables' owner: recovers the messages, and drops what is left over")
+}
