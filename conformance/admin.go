@@ -28,6 +28,7 @@ func Admin[Tx any](t *testing.T, factory Factory[Tx]) {
 		{"act", adminActTests[Tx]()},
 		{"discarded unrouted", since(v08, adminUnroutedTests[Tx]())},
 		{"routes", adminRouteTests[Tx]()},
+		{"copies", since(v07, adminCopyTests[Tx]())},
 	} {
 		t.Run(group.name, func(t *testing.T) { runStoreTests(t, factory, group.tests) })
 	}
