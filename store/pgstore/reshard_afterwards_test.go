@@ -166,9 +166,7 @@ func TestMigratorsTakeTheNumberOfShardsFromMeta(t *testing.T) {
 	t.Parallel()
 	eachMigrator(t, func(t *testing.T, migrate func(pgstore.DB, pgstore.Options) error) {
 		pool := migrated(t, pgstore.Options{Shards: 2})
-		exec(t, pool, `CREATE DOMAIN postrider.split_into_4_shards AS text; DELETE FROM postrider.meta WHERE name = 'version';
-			INSERT INTO postrider.meta VALUES ('version', 16); DROP SEQUENCE postrider.wake_budget CASCADE;
-			DROP FUNCTION postrider.inbox_claim, postrider.idle_state`)
+		exec(t, pool, `CREATE DOMAIN postrider.split_into_4_shards AS text; UPDATE postrider.meta SET value = '17' WHERE name = 'version'`)
 		wantError(t, migrate(pool, pgstore.Options{Shards: 2}), "")
 		if status := mustAnswer[pgstore.Status](t)(pgstore.ReadStatus(t.Context(), pool, "")); status.Shards != 2 {
 			t.Errorf("%+v", status)

@@ -66,9 +66,10 @@ func TestEachCopyOfAReshardKeepsAllFields(t *testing.T) {
 			splitTo(t, pool, "", 4)
 			enqueueDirectly(t, pool, 1, msgs)
 		}},
-		"passed on by a running call of enqueue": {4, func(t *testing.T, pool *pgxpool.Pool) {
+		"passed on by a running call of enqueue": {12, func(t *testing.T, pool *pgxpool.Pool) {
+			splitTo(t, pool, "", 3) // with a power of two, enqueue would not call the new shard_of
 			var old string
-			o := splitOptions(4)
+			o := splitOptions(12)
 			o.Progress = func(int64) {
 				old = textOf(t, pool, `SELECT replace(pg_get_functiondef('postrider.enqueue'::regproc), 'FUNCTION postrider.enqueue', 'FUNCTION public.running')`)
 			}
