@@ -316,7 +316,7 @@ func TestCleaningStaysInOneHistory(t *testing.T) {
 		w.exec(`SELECT postrider.enqueue('t', '') FROM generate_series(1, 150)`)
 		_, err := w.receive(w.acquire(), 150, maxWait)
 		must(t, err)
-		w.exec(`INSERT INTO postrider.retention (shard, low, done) VALUES (0, 0, 150)`)
+		w.exec(`INSERT INTO postrider.retention (shard, low, done) VALUES (0, 0, 150) ON CONFLICT (shard) DO UPDATE SET done = 150`)
 	}
 	cleaner := pgstore.NewCleaner(&failingOver{f, 1}, "", 1)
 	for range 2 {
