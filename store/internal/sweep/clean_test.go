@@ -58,3 +58,25 @@ func TestLinesLeaveOutWhatIsKeptForEver(t *testing.T) {
 		t.Errorf("got %v and %v, want %v", got, err, want)
 	}
 }
+
+func TestYoungParkedMessagesCostFewPagesOfTheMessageTables(t *testing.T) {
+	logPages, parkedLeft := 0, 1000
+	tables := Tables{
+		Shards:   1,
+		CleanLog: func(context.Context, int, relay.Retention) (int64, bool, error) { logPages++; return 0, false, nil },
+		CleanParked: func(context.Context, relay.Retention) (int64, bool, error) {
+			parkedLeft--
+			return 0, parkedLeft > 0, nil
+		},
+	}
+	for more := true; more; {
+		cleaned, err := Clean(t.Context(), tables, relay.Retention{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		more = cleaned.More
+	}
+	if parkedLeft != 0 || logPages != 10 {
+		t.Errorf("%d pages of parked messages are left after %d of the message table", parkedLeft, logPages)
+	}
+}

@@ -20,7 +20,11 @@ type Tables struct {
 	CleanParked func(ctx context.Context, keep relay.Retention) (deleted int64, more bool, err error)
 }
 
-// Clean cleans one page of each shard's message table, and one page of parked messages. It stops at
+// mostParkedPages is how many pages of parked messages one call looks through for something to delete. Such a
+// page costs far less than those of the message tables, which each call repeats.
+const mostParkedPages = 100
+
+// Clean deletes from one page of each shard's message table, and from one page of parked messages. It stops at
 // the first error, and returns what was deleted until then. See relay.Cleaner.
 func Clean(ctx context.Context, t Tables, keep relay.Retention) (relay.Cleaned, error) {
 	var total relay.Cleaned
@@ -35,6 +39,9 @@ func Clean(ctx context.Context, t Tables, keep relay.Retention) (relay.Cleaned, 
 		}
 	}
 	deleted, more, err := t.CleanParked(ctx, keep)
+	for page := 1; page < mostParkedPages && err == nil && more && deleted == 0; page++ {
+		deleted, more, err = t.CleanParked(ctx, keep)
+	}
 	if err != nil {
 		return total, fmt.Errorf("delete old parked messages: %w", err)
 	}
