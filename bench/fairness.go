@@ -17,7 +17,8 @@ type fairContender struct {
 }
 
 func (b *bench) runsCase(c fairContender, n neighbour) bool {
-	if c.program == "" && n.kind != busyTenants && n.kind != refused {
+	forRiver := n.kind == refused || (n.kind == busyTenants && !n.waiting)
+	if c.program == "" && !forRiver {
 		return false
 	}
 	if len(b.cases) > 0 {
@@ -29,7 +30,8 @@ func (b *bench) runsCase(c fairContender, n neighbour) bool {
 var fairNote = fmt.Sprintf("Quiet messages go to a webhook that gets %d requests at a time. One run each, compared with the last row without a neighbour. "+
 	"Times are from the commit to the answer. With unsent quiet messages, they are lower bounds. "+
 	"The measured period counts from the neighbour's commit. Cases denied-in-outage (403) and refused-tenant (%d a second, 502) begin while the receiver "+
-	"refuses connections, and count from its recovery. A round is the neighbour's keys or tenants ÷ requests at a time × the time of an answer. "+
+	"refuses connections, and count from its recovery. Cases waiting-tenant and resharded-tenant (from 4 to 16 shards) count from the relay's start. "+
+	"A round is the neighbour's keys or tenants ÷ requests at a time × the time of an answer. "+
 	"Log bytes are all write-ahead or redo log since then, for each accepted message. "+
 	"The route has a tenant header only beside tenants. River has one queue, %[1]d workers, and no keys or replays. "+
 	"Behind the snapshot, messages of 2 KB have passed on a topic without a route.", webhookCalls, refusedRate)

@@ -56,6 +56,8 @@ type neighbour struct {
 	owners   int           // hot keys or busy tenants, whose messages alternate
 	outage   time.Duration // how long the receiver refuses connections, from before the neighbour's commit
 	grace    time.Duration // from its commit, or the end of the outage, until the measurement
+	waiting  bool          // its messages are committed before the relay starts, and the measurement begins at that start
+	reshard  int           // the number of shards to which its waiting messages are divided; 0: they are not
 	long     bool          // peers run it only if --cases names it
 }
 
@@ -77,6 +79,8 @@ func (o options) neighbours() []neighbour {
 		{fairSetup: usual, name: "tenant", kind: busyTenants, messages: o.n / 4, owners: 1, grace: brief},
 		{fairSetup: usual, name: "deep-key", kind: hotKeys, messages: o.n * 5 / 2, owners: 1, grace: lengthy, long: true},
 		{fairSetup: usual, name: "deep-tenant", kind: busyTenants, messages: o.n * 5 / 2, owners: 1, grace: lengthy, long: true},
+		{fairSetup: usual, name: "waiting-tenant", kind: busyTenants, messages: o.n * 3 / 2, owners: 1, waiting: true, long: true},
+		{fairSetup: usual, name: "resharded-tenant", kind: busyTenants, messages: o.n * 3 / 2, owners: 1, waiting: true, reshard: 16, long: true},
 		{fairSetup: usual, name: "replay", kind: replayed, messages: o.n / 2},
 		{fairSetup: usual, name: "refused", kind: refused, messages: o.n / 40},
 		{fairSetup: usual, name: "denied-in-outage", kind: denied, messages: 60, outage: brief, grace: lengthy, long: true},

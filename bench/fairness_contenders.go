@@ -216,6 +216,16 @@ func (r *fairRun) startRelay(ctx context.Context, url string) error {
 	if err := r.command(ctx, "migrate", "up"); err != nil {
 		return err
 	}
+	if r.neighbour.waiting {
+		if err := r.addNeighbour(); err != nil {
+			return err
+		}
+	}
+	if r.neighbour.reshard > 0 {
+		if err := r.command(ctx, "reshard", "--yes", "--shards", fmt.Sprint(r.neighbour.reshard)); err != nil {
+			return err
+		}
+	}
 	var output bytes.Buffer
 	relay := exec.CommandContext(ctx, r.contender.program, "relay", "--config", r.configFile)
 	relay.Stderr = &output

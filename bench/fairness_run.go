@@ -58,6 +58,9 @@ func (r *fairRun) run(ctx context.Context) (got fairResult, err error) {
 	if err := start(ctx); err != nil {
 		return got, err
 	}
+	if n.waiting {
+		return r.measure(ctx, 0)
+	}
 	early := max(n.quietIn(min(warmUp, r.span)), 1)
 	if _, err := commitSteadily(ctx, 0, early, n.quietRate, r.commitQuiet); err != nil {
 		return got, err
