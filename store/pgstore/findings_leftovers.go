@@ -34,7 +34,7 @@ const (
 
 	// recoverSQL enqueues what was written since the restore. An older message is either in the restored tables, or
 	// belongs to a transaction that the restore has undone.
-	recoverSQL = `SELECT count(%s) AS recovered FROM (SELECT m.* FROM (%s) AS m, (%s) AS restore ` +
+	recoverSQL = `PERFORM count(%s) FROM (SELECT m.* FROM (%s) AS m, (%s) AS restore ` +
 		`WHERE age(m.xmin) <= restore.age ORDER BY m.tableoid, m.seq) AS new`
 )
 
@@ -54,7 +54,8 @@ func readLeftovers(ctx context.Context, db rowQuerier, schema Schema) (l leftove
 func (l leftovers) exist() bool { return len(l.shards) > 0 || len(l.types) > 0 }
 
 // repair returns a script that recovers the messages, and drops the leftovers. If the outbox uses these tables again
-// by then, the view messages depends on them, and the script changes nothing.
+// by then, the view messages depends on them, and the script changes nothing. The steps are one statement,
+// because psql can go on after an error.
 func (l leftovers) repair(schema Schema) string {
 	var tables, rows, types []string
 	for _, shard := range l.shards {
@@ -64,15 +65,16 @@ func (l leftovers) repair(schema Schema) string {
 	for _, name := range l.types {
 		types = append(types, schema.Table(name))
 	}
-	script := []string{pgtx.BeginScript, "SET LOCAL lock_timeout = '2s'"}
+	var steps []string
 	if len(tables) > 0 {
 		recovery := fmt.Sprintf(recoverSQL, schema.sql(enqueueAgainSQL), strings.Join(rows, " UNION ALL "), schema.sql(restoreAgeSQL))
-		script = append(script, "LOCK TABLE "+strings.Join(tables, ", "), recovery, "DROP TABLE "+strings.Join(tables, ", "))
+		steps = append(steps, "LOCK TABLE "+strings.Join(tables, ", "), recovery, "DROP TABLE "+strings.Join(tables, ", "))
 	}
 	if len(types) > 0 {
-		script = append(script, "DROP DOMAIN "+strings.Join(types, ", "))
+		steps = append(steps, "DROP DOMAIN "+strings.Join(types, ", "))
 	}
-	return strings.Join(append(script, "COMMIT"), "; ")
+	block := "BEGIN " + strings.Join(steps, "; ") + "; END"
+	return pgtx.BeginScript + "; SET LOCAL lock_timeout = '2s'; DO " + Literal(block) + "; COMMIT"
 }
 
 func findLeftovers(ctx context.Context, tx pgx.Tx, schema Schema, _ admin.StatusOptions, s *admin.Status) error {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/postrider/postrider/admin"
@@ -176,4 +177,19 @@ func TestMigratorsTakeTheNumberOfShardsFromMeta(t *testing.T) {
 			t.Errorf("after the repair: %v", found)
 		}
 	})
+}
+
+func TestTheRepairOfLeftoversLeavesAnApplicationsTableAlone(t *testing.T) {
+	t.Parallel()
+	const schema = pgstore.Schema("It's \"ä\" \\ %s $$ \n {s}")
+	pool := migrated(t, pgstore.Options{Schema: schema, Shards: 1})
+	exec(t, pool, `CREATE TABLE `+schema.Log(1)+` (LIKE `+schema.Log(0)+` INCLUDING ALL); CREATE TABLE `+schema.Log(2)+` (line text);
+		INSERT INTO `+schema.Log(1)+` (id, topic, payload) VALUES (gen_random_uuid(), 't', '')`, pgx.QueryExecModeSimpleProtocol)
+	status := mustAnswer[admin.Status](t)(pgstore.NewAdmin(pool, schema).Status(t.Context(), admin.StatusOptions{}))
+	if len(status.Found) != 1 || !strings.HasSuffix(status.Found[0].Title, "the table of shard 1") {
+		t.Fatalf("%v", status.Found)
+	}
+	exec(t, pool, status.Found[0].Mend)
+	wantPlaced(t, pool, schema, 1, 1)
+	exec(t, pool, `TABLE `+schema.Log(2))
 }

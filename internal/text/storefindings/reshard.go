@@ -57,7 +57,7 @@ func LeftoverShards(shards []int, types []string, statement string) admin.Findin
 	for _, name := range types {
 		objects = append(objects, "the type "+name)
 	}
-	f := bad(admin.KindLog, "a restore has left "+phrase.List(objects)+" behind",
+	f := bad(admin.KindLog, "left over from before a restore: "+phrase.List(objects),
 		"The dump had fewer shards. A Go producer that still uses the higher number writes messages that no relay reads. "+
 			"The repair enqueues those from after the restore again, behind newer messages of their keys. "+
 			"It deletes the older ones, which the restore has either brought back or undone.",
