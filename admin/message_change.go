@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/backoff"
@@ -184,6 +185,8 @@ func (a Action) refuses(item *Item, now time.Time) string {
 		return "its call has succeeded"
 	case a == Retry && stored.IsLeftCall(item.Error) && item.DueAt.After(now):
 		return "its call may still be running, so a retry could run it twice at once"
+	case a == Retry && strings.Contains(item.Error, stored.PartlyCommitted):
+		return "its handler has committed only a part of its work, and the inbox keeps it from running again: complete the work by hand, and discard the message"
 	case a == Retry && pendingUnparked(*item):
 		return "it is pending, so a relay will send it without a retry"
 	case a == Retry && endedUnrouted(item):

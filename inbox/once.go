@@ -29,7 +29,7 @@ import (
 // unclassified error, the Handler writes a test record to the store and rolls it back.
 //
 // effect should neither commit nor roll back tx. With pgx, a Commit is deferred until effect returns
-// nil. A *sql.Tx commits at once, so the message is done, and a later error is only logged.
+// nil. A *sql.Tx commits at once, so the message cannot be handled again. A later error is then permanent.
 //
 // A message whose payload has not been fetched from S3 also causes an unavailable error. See package
 // largepayload.
@@ -70,6 +70,10 @@ func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) error {
 		o.warnOfCommit(ctx, "a handler called Commit; the transaction commits only when the handler returns nil")
 	}
 	if t.EndedByHandler && o.committedByHandler(ctx, newRecord(t), err) {
+		if hasFailed(err) {
+			return outbox.Permanent(fmt.Errorf("%w (%w)", contract.ErrIncomplete, err))
+		}
+		o.warnOfCommit(ctx, "a handler committed its transaction itself, so a later error cannot roll it back")
 		return nil
 	}
 	if err == nil || errors.Is(err, errAbandoned) {
@@ -156,27 +160,20 @@ func (o *once[Tx]) classify(ctx context.Context, reached stage, err error) error
 	return err
 }
 
-// committedByHandler reports whether a handler that ended its transaction has committed it. The message
-// is then done and never comes again, so the log is the only place for a later error.
+// hasFailed reports whether the error of a transaction that its handler has ended is the handler's own.
+func hasFailed(err error) bool { return err != nil && !errors.Is(err, contract.ErrRolledBack) }
+
+// committedByHandler reports whether a handler that ended its transaction has committed it. It logs the error
+// of one that may have, because a broker's next delivery would count as a duplicate.
 func (o *once[Tx]) committedByHandler(ctx context.Context, id uuid.UUID, err error) bool {
 	look, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 	defer cancel()
 	committed, lookErr := contract.Recorded(look, o.store, o.consumer, id)
-	if lookErr == nil && !committed {
-		return false
+	if (committed || lookErr != nil) && hasFailed(err) {
+		o.log(ctx).ErrorContext(ctx, "a handler ended its transaction itself and then failed; if it committed, the effect may be incomplete",
+			"consumer", o.consumer, "message_id", id, "error", err,
+			"fix", "check this message's effect, and remove the commit or rollback from the handler")
 	}
-	if err == nil || errors.Is(err, contract.ErrRolledBack) {
-		if committed {
-			o.warnOfCommit(ctx, "a handler committed its transaction itself, so a later error cannot roll it back")
-		}
-		return committed
-	}
-	text := "a handler committed its transaction itself and then failed; the message is done, and its effect may be incomplete"
-	if !committed {
-		text = "a handler ended its transaction itself and then failed; if it committed, the effect may be incomplete"
-	}
-	o.log(ctx).ErrorContext(ctx, text, "consumer", o.consumer, "message_id", id, "error", err,
-		"fix", "check this message's effect, and remove the commit or rollback from the handler")
 	return committed
 }
 

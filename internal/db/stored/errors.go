@@ -8,6 +8,10 @@ import "regexp"
 // Snoozed is part of the error of outbox.Snooze, whose package imports no internal one.
 const Snoozed = "snoozed for "
 
+// PartlyCommitted is part of the error of a handler that has committed its inbox record without all of its work.
+// The packages for Node.js and Python have the same words.
+const PartlyCommitted = "a retry will skip it"
+
 // Relays store these in place of an error, for messages that they have postponed.
 const (
 	Waits             = "waits for " // begins all of them

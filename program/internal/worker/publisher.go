@@ -48,7 +48,7 @@ type publisher struct {
 	lease          time.Duration
 	detached       <-chan struct{} // once closed, calls return without cancelling their handlers
 
-	incomplete     incomplete
+	incomplete     contract.Incomplete
 	warnedOfDenial sync.Once
 }
 
@@ -102,7 +102,7 @@ func (p *publisher) Publish(ctx context.Context, msgs []outbox.Message) []outbox
 }
 
 func (p *publisher) handle(ctx context.Context, msgs []outbox.Message) error {
-	if err := p.incomplete.check(msgs); err != nil {
+	if err := p.incomplete.Check(msgs); err != nil {
 		return err
 	}
 	if !permitStart(ctx) {
@@ -120,7 +120,7 @@ func (p *publisher) handle(ctx context.Context, msgs []outbox.Message) error {
 	}
 	err := errors.New(cmp.Or(d.result.Error, "the handler gave no reason"))
 	if len(msgs) > 1 {
-		p.incomplete.add(d.result.Incomplete, err)
+		p.incomplete.Add(d.result.Incomplete, err)
 	}
 	if len(msgs) > 1 && d.result.Outcome != "unavailable" && ctx.Err() == nil {
 		return outbox.Retryable(err) // the relay splits the batch, and learns the cause from single messages
@@ -344,40 +344,4 @@ func (p *publisher) isDetached() bool {
 	default:
 		return false
 	}
-}
-
-// incomplete has the messages of batches that their handler committed halfway. The inbox has their records, so
-// they would count as done when the relay splits the batch. Instead, each fails once it is alone. The zero value
-// is empty. It is safe for concurrent use.
-type incomplete struct {
-	mu     sync.Mutex
-	errors map[uuid.UUID]error
-}
-
-func (in *incomplete) add(ids []uuid.UUID, err error) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if in.errors == nil {
-		in.errors = map[uuid.UUID]error{}
-	}
-	for _, id := range ids {
-		in.errors[id] = err
-	}
-}
-
-// check returns the error of a call that has one of the messages, or nil.
-func (in *incomplete) check(msgs []outbox.Message) error {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	for i := range msgs {
-		err := in.errors[msgs[i].ID]
-		if err == nil {
-			continue
-		}
-		if len(msgs) == 1 {
-			delete(in.errors, msgs[i].ID)
-		}
-		return outbox.Permanent(err)
-	}
-	return nil
 }

@@ -17,9 +17,7 @@ func TestBatches(t *testing.T) {
 			handler{Name: "hung", Concurrency: 4, TimeoutMS: 1000, MaxAttempts: 2},
 			handler{Name: "halfway"})
 		w.part(db, "a hung batch is abandoned", testHungBatchIsAbandoned)
-		if v.lang != golang { // it logs such a commit
-			w.part(db, "a batch that commits halfway fails", testBatchThatCommitsHalfwayFails)
-		}
+		w.part(db, "a batch that commits halfway fails", testBatchThatCommitsHalfwayFails)
 	})
 }
 

@@ -3,9 +3,11 @@
 package contract
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/test/internal/programs"
 )
 
@@ -13,12 +15,32 @@ func TestCommitFollowedByAnErrorIsNotSent(t *testing.T) {
 	each(t, withTransaction, func(t *testing.T, v variant) {
 		db := v.postgres(t)
 		half := message("billing", "half", insert, commit, fail("card declined"))
-		db.enqueue(half)
-		v.start(db, description{Handlers: []handler{{Name: "billing", MaxAttempts: 2}}})
-		db.await(1, "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
+		// No driver can refuse this form. The handler is another, so that the two share no batch.
+		inSQL := message("mail", "in SQL", insert, execute("SELECT 1; COMMIT"), fail("card declined"), insert)
+		db.enqueue(half, inSQL)
+		v.start(db, description{Handlers: []handler{{Name: "billing", MaxAttempts: 2}, {Name: "mail", MaxAttempts: 2}}})
+		db.await(2, "SELECT count(*) FROM @messages WHERE state IN ('sent', 'failed')")
 		check(t, db.hasState(half, "failed"))
-		check(t, db.has(true, "SELECT count(*) <= 1 FROM effects"))
+		check(t, db.hasState(inSQL, "failed"))
+		check(t, db.has(true, "SELECT count(*) <= 1 FROM effects WHERE handler = 'billing'"))
+
+		expectRetryRefused(db, inSQL, "failed", inSQL.ID.String())
+		expectRetryRefused(db, inSQL, "failed", "--route", db.route("mail"), "--state", "failed")
+		db.operate("discard", inSQL.ID.String(), "--yes")
+		expectRetryRefused(db, inSQL, "discarded", inSQL.ID.String())
+		db.expectEffects(1, inSQL)
 	})
+}
+
+// expectRetryRefused checks that a retry with this filter says why it leaves a partly committed message in its state.
+func expectRetryRefused(db *database, m outbox.Message, state string, filter ...string) {
+	db.t.Helper()
+	env := programs.Environment(db.t, "POSTRIDER_DB="+db.url)
+	_, stdout, stderr := programs.Run(db.t, env, binary(), append([]string{"retry", "--yes"}, filter...)...)
+	if !strings.Contains(stdout+stderr, "its handler has committed only a part of its work") {
+		db.t.Errorf("retry %v does not say why it cannot help:\n%s%s", filter, stdout, stderr)
+	}
+	check(db.t, db.hasState(m, state))
 }
 
 func TestFirstErrorIsLoggedAndRepeatsAreLimited(t *testing.T) {

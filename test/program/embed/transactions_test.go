@@ -219,9 +219,10 @@ func TestHandlerEndsItsOwnTransaction(t *testing.T) {
 			f.wantEffects(t, 1)
 			return
 		}
-		must(t, err)
+		if outbox.ClassOf(err) != outbox.ClassPermanent || !strings.Contains(err.Error(), "second half") {
+			t.Errorf("got %v (%v), want a permanent error with the handler's", err, outbox.ClassOf(err))
+		}
 		f.wantEffects(t, 2)
-		has(t, f.log, "its effect may be incomplete", "second half")
 	})
 }
 

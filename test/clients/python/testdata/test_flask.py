@@ -5,6 +5,7 @@ import itertools
 import logging
 import os
 import socket
+import subprocess
 import threading
 import unittest
 from contextlib import contextmanager, suppress
@@ -258,6 +259,9 @@ class InFlask(Case):
             self.assertRegex(
                 "\n".join(self.lines), "messages failed.*Complete its work by hand.*transaction=db.session"
             )
+            retry = ["postrider", "retry", "--route", self.name, "--state", "failed", "--yes"]
+            answer = subprocess.run(retry, env=os.environ | {"POSTRIDER_DB": URL}, capture_output=True, text=True)
+            self.assertIn("its handler has committed only a part of its work", answer.stdout + answer.stderr)
 
     def test_the_applications_transaction_may_discard_another_session(self):
         @contextmanager
