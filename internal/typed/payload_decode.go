@@ -30,6 +30,9 @@ func DecodePayload[T any](payload []byte) (T, error) {
 		}
 		return zero, explainDecode(target, payload)
 	}
+	if err := checkIntegers(target, payload); err != nil {
+		return zero, err
+	}
 	if string(bytes.TrimSpace(payload)) == "null" && !acceptsNull(target) {
 		return zero, fmt.Errorf("the payload is null, want %s", target)
 	}

@@ -51,7 +51,8 @@ func CheckPayloadType[T any]() error {
 
 // search looks for a value that JSON cannot represent.
 type search struct {
-	parents map[reference]bool // of the current value
+	parents      map[reference]bool // of the current value
+	findsRounded bool               // the value was decoded with UseNumber; see checkIntegers
 }
 
 type reference struct {
@@ -61,6 +62,9 @@ type reference struct {
 }
 
 func (s search) check(v reflect.Value, path string) error {
+	if s.findsRounded && v.Kind() == reflect.Interface && isRounded(v.Interface()) {
+		return fmt.Errorf("%s %w", describe(path), errRounded)
+	}
 	if v.CanAddr() && encodesItself(v.Addr().Type()) {
 		v = v.Addr()
 	}

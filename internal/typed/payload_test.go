@@ -124,3 +124,28 @@ func TestValidateSeesWhatIsOnTheWire(t *testing.T) {
 		t.Errorf("a pointer: %v", err)
 	}
 }
+
+func TestIntegerThatAnInterfaceWouldChangeIsRefused(t *testing.T) {
+	const advice = " has an integer that would be rounded in an `any`: declare it as int64 or json.Number to keep it, or as float64 to round it"
+	for payload, want := range map[string]string{
+		`{"Extra":9007199254740993}`:                                                                       "field Extra" + advice,
+		`{"next":{"Extra":[1, -1234567890123456789]}}`:                                                     "field next.Extra[1]" + advice,
+		`{"Extra":{"secret":{"id":99999999999999999999999999}}}`:                                           "field Extra.*.*" + advice,
+		`{"Extra":[9007199254740992,1152921504606847000,1e300,0.33333333333333333333,"9007199254740993"]}`: "<nil>",
+		`{"lines":[{"price":9007199254740993}],"raw":9007199254740993,"unknown":9007199254740993}`:         "<nil>",
+	} {
+		if _, err := DecodePayload[order]([]byte(payload)); fmt.Sprint(err) != want {
+			t.Errorf("%s: got %v, want %s", payload, err, want)
+		}
+	}
+	type exact struct {
+		ID     int64
+		Number json.Number
+	}
+	if _, err := EncodePayload(exact{math.MaxInt64, "9007199254740993"}); err != nil {
+		t.Error(err)
+	}
+	if _, err := EncodePayload(map[string]any{"id": math.MaxInt64}); fmt.Sprint(err) != "field *"+advice {
+		t.Errorf("an integer that its handler cannot read is enqueued: %v", err)
+	}
+}

@@ -42,9 +42,9 @@ const maxOffers = 10;
 const maxWarnings = 20;
 const utf8 = new TextDecoder();
 
-const isRounded =
-  'is rounded, because the integer is too large for a number: ' +
-  'let the schema take a string of its digits, as z.coerce.bigint() does';
+const wouldChange =
+  'is an integer that a number would change: ' +
+  'declare it as z.coerce.bigint() or z.coerce.string() to keep it, or as z.coerce.number() to round it';
 const arrivesAsString =
   'arrives as a string, because the integer is too large for a number, and + would join texts: ' +
   'give the topic a schema that converts it, as z.coerce.bigint() does';
@@ -88,7 +88,7 @@ export class Codec {
 
   private withExactIntegers(text: string, data: unknown): unknown {
     const integers = changedIntegers(text, data);
-    for (const integer of integers) this.warnOnce(integer, arrivesAsString);
+    for (const integer of integers) this.warnOnce(integer);
     return withDigits(data, integers);
   }
 
@@ -111,7 +111,8 @@ export class Codec {
 
   /**
    * Reads the text again, with long numbers as strings wherever the schema takes one. What is a number in `rounded`,
-   * the result of the first reading, stays one, unless it is an integer that has changed.
+   * the result of the first reading, stays one, unless it is an integer that has changed. Throws if the schema takes
+   * such an integer only as a number.
    */
   private async offerDigits(
     schema: StandardSchema,
@@ -128,7 +129,7 @@ export class Codec {
       // A schema can also refuse without an issue, by putting a fallback in the string's place.
       const taken = result.issues
         ? withoutIssues(offered, result.issues)
-        : offered.filter((number) => !staysNumber(number) || String(outputFor(number, result)) === number.digits);
+        : offered.filter((number) => !staysNumber(number) || isMadeOf(number, outputFor(number, result)));
       if (taken.length === offered.length) {
         if (!result.issues || rounded.issues) best = result;
         break;
@@ -136,17 +137,19 @@ export class Codec {
       offered = taken;
     }
     const exact = new Set(best === rounded ? [] : offered);
-    const lost = best.issues ? [] : long.filter((number) => isChangedInteger(number) && !exact.has(number));
-    for (const number of lost) this.warnOnce(number, isRounded);
-    return best;
+    const integers = long.filter(isChangedInteger);
+    const lost = best.issues ? undefined : integers.find((integer) => !exact.has(integer));
+    if (!lost) return best;
+    // A union does not say which string it refuses. It may have been that of a fraction.
+    if (integers.length < long.length) return this.offerDigits(schema, text, integers, rounded);
+    throw this.undecodable(`${fieldOf(lost)} ${wouldChange}`);
   }
 
-  /** The elements of an array count as one field. */
-  private warnOnce({ path }: LongNumber, problem: string): void {
-    const field = path.map((key) => (/^\d+$/.test(key) ? '*' : key)).join('.');
+  private warnOnce(number: LongNumber): void {
+    const field = fieldOf(number);
     if (this.warnedFields.has(field) || this.warnedFields.size >= maxWarnings) return;
     this.warnedFields.add(field);
-    process.emitWarning(`postrider: ${this.subject}: ${field} ${problem}`);
+    process.emitWarning(`postrider: ${this.subject}: ${field} ${arrivesAsString}`);
   }
 
   private validate(schema: StandardSchema, value: unknown): Validated<unknown> | Promise<Validated<unknown>> {
@@ -206,6 +209,13 @@ function withDigits(data: unknown, numbers: LongNumber[]): unknown {
 
 const outputFor = ({ path }: LongNumber, result: Validated<unknown>): unknown =>
   result.issues ? undefined : valueAt({ data: result.value }, path);
+
+/** Whether the output has the number's digits, or is what a schema that rounds makes of them. */
+const isMadeOf = ({ digits }: LongNumber, output: unknown): boolean =>
+  String(output) === digits || output === Number(digits);
+
+/** The elements of an array count as one field. */
+const fieldOf = ({ path }: LongNumber): string => path.map((key) => (/^\d+$/.test(key) ? '*' : key)).join('.');
 
 /** Leaves out the numbers that have an issue, or are inside a value that has one. */
 function withoutIssues(numbers: LongNumber[], issues: readonly Issue[]): LongNumber[] {

@@ -66,22 +66,38 @@ describe('long numbers', () => {
     assert.deepEqual(warnings(), []);
   });
 
-  test('a schema that refuses the string gets a number, with one warning', async (t) => {
-    const warnings = warningsOf(t);
+  test('a schema that would get a changed integer fails, and the error names what keeps or rounds it', async () => {
     const Row = z.object({ id: z.number() });
-    const schemas = [
+    const advice = /rows: data\.id is an integer that a number would change.*z\.coerce\.bigint\(\).*z\.coerce\.number\(\)\D*$/;
+    for (const schema of [
       Row,
       z.object({ id: z.number().catch(0) }),
+      z.object({ id: z.number().transform(String) }),
+      z.object({ other: z.coerce.bigint(), id: z.number() }),
       z.union([z.object({ name: z.string() }), Row]),
       z.any().refine((row) => typeof row.id === 'number', { path: ['elsewhere'] }),
       z.any().refine((row) => row.id.toFixed()),
-    ];
-    for (const schema of schemas) {
-      const rows = topic('rows', schema);
-      for (let i = 0; i < 2; i++) assert.deepEqual(await rows.decode({ payload: `{"id":${big}}` }), { id: 2 ** 53 });
+    ]) {
+      for (const id of [big, `-${big}`, '1234567890123456789']) {
+        await assert.rejects(decode(schema, `{"id":${id},"other":${big},"ratio":${third}}`), advice);
+      }
+      await decode(schema, `{"id":${2 ** 53},"other":1}`);
     }
-    assert.equal(warnings().length, schemas.length);
-    for (const warning of warnings()) assert.match(warning, /^postrider: topic rows: data\.id is rounded\D*$/);
+    const Exact = z.object({ exact: z.coerce.bigint(), ids: z.array(z.number()) });
+    await assert.rejects(decode(Exact, `{"exact":${big},"ids":[1,${big}]}`), /rows: data\.ids\.\* is an integer/);
+  });
+
+  test('a schema can round an integer, or leave it out', async (t) => {
+    const warnings = warningsOf(t);
+    const ratio = z.number().transform((n) => n.toFixed(2));
+    for (const [schema, data] of [
+      [z.object({ id: z.coerce.number() }), { id: 2 ** 53 }],
+      [z.object({ id: z.coerce.number() }).transform(({ id }) => [id]), [2 ** 53]],
+      [z.object({ ratio }), { ratio: '0.33' }],
+      [z.union([z.object({ name: z.string() }), z.object({ ratio })]), { ratio: '0.33' }],
+      [z.union([z.object({ name: z.string() }), z.object({ id: z.coerce.bigint(), ratio })]), { id: BigInt(big), ratio: '0.33' }],
+    ]) assert.deepEqual(await decode(schema, `{"id":${big},"ratio":${third}}`), data);
+    assert.deepEqual(warnings(), []);
   });
 
   test('an error names the field that is wrong in either form', async () => {

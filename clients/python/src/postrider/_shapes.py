@@ -18,6 +18,7 @@ from . import _json, _pydantic
 from ._invalid import ANY_KEY, Invalid, TooDeep, at, check_portable, expected, step_of_key
 
 _dumps_with_floats = json.JSONEncoder(default=float).encode
+_FIRST_INEXACT_FLOAT = 2**53  # from here on, several integers share a float
 
 
 class Shape(Protocol):
@@ -54,8 +55,10 @@ class Integer:
     def decode(self, value: Any) -> Any:
         if type(value) is int:
             return value
-        if isinstance(value, float | Decimal) and float(value).is_integer():  # JSON has one kind of number
-            return round(value)
+        if isinstance(value, float) and abs(value) >= _FIRST_INEXACT_FLOAT:
+            raise Invalid("has a point or an exponent, and too many digits to be read as an int: declare it as Decimal")
+        if isinstance(value, float | Decimal) and float(value).is_integer() and value == round(value):
+            return round(value)  # JSON has one kind of number
         return self.encode(value)
 
 

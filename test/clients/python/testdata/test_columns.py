@@ -86,6 +86,15 @@ class Columns(unittest.TestCase):
         ]
         self.assert_reads([model], cases)
 
+    def test_an_int_is_exact_or_refused(self):
+        cases = [(int, "9007199254740993", 2**53 + 1), (Any, "9007199254740993", 2**53 + 1), (int, "7.0", 7)]
+        self.assert_reads([holding, model], cases)
+        topic = Topic("t", holding(int))
+        for text in "9007199254740993.0", "-1.234567890123456789e18":
+            message = received(topic, f'{{"value":{text}}}'.encode())
+            self.assertRaisesRegex(ValueError, "field value .* declare it as Decimal", topic.decode, message)
+        self.assert_reads([holding], [(Decimal | int, "9007199254740993.5", Decimal("9007199254740993.5"))])
+
     def test_a_bool_is_no_decimal(self):
         topic = Topic("t", Priced)
         self.assertRaisesRegex(ValueError, "field price must be", topic.decode, received(topic, {"price": True}))
