@@ -147,6 +147,37 @@ describe('recipes', () => {
     await until(async () => assert.deepEqual(await column('TABLE orders'), ['7']));
   });
 
+  // After its own timeout, Prisma sends ROLLBACK, and then the rest of a nested create: https://github.com/prisma/orm/issues/29762
+  test('with Prisma, a nested create that waits for a lock commits once or not at all', async (t) => {
+    const { prisma, transaction } = await import('./prisma.mjs');
+    await pool.query('CREATE TABLE items (id serial PRIMARY KEY, order_id text)');
+    const { setTimeout } = globalThis;
+    const expiries = []; // only this timer of Prisma runs faster, so that a minute takes 600 ms
+    t.mock.method(globalThis, 'setTimeout', (run, ms, ...more) => {
+      if (!String(run).includes('timed_out')) return setTimeout(run, ms, ...more);
+      expiries.push(ms);
+      return setTimeout(run, ms / 100, ...more);
+    });
+    const create = (tx, { key }) => tx.order.create({ data: { id: key, items: { create: {} } } });
+    const handlers = [topic('nested').handle('patient', create), topic('late').handle('limited', create, { timeoutSeconds: 1, maxAttempts: 1 })];
+    const worker = await work({ databaseUrl, transaction, handlers, log() {} });
+    const blocker = await pool.connect();
+    t.after(() => pool.query("DELETE FROM orders WHERE id = 'patient'"));
+    t.after(() => worker.stop().then(() => prisma.$disconnect()));
+    try {
+      await blocker.query('BEGIN; LOCK TABLE orders');
+      await send({ topic: 'nested', key: 'patient' });
+      await until(async () => assert.deepEqual(await column("SELECT count(*) FROM pg_locks WHERE relation = 'orders'::regclass AND NOT granted"), ['1']));
+      await send({ topic: 'late', key: 'limited' });
+      await until(async () => assert.deepEqual(await column("SELECT state FROM postrider.messages WHERE route = 'limited' AND topic = 'late'"), ['failed']));
+    } finally {
+      await blocker.query('ROLLBACK').finally(() => blocker.release());
+    }
+    await until(async () => assert.ok((await column('TABLE orders')).includes('patient')));
+    assert.deepEqual(await column('SELECT order_id FROM items'), ['patient']);
+    assert.ok(expiries.length > 0 && expiries.every((ms) => ms < 2 ** 31), 'Node.js runs a longer timer at once');
+  });
+
   test('BullMQ gets one job, although the first handover seems to fail', async (t) => {
     const { Queue, Worker } = require('bullmq');
     const [connection, jobs] = [{ url: process.env.REDIS_URL }, []];
