@@ -396,3 +396,26 @@ func TestKeepRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestPathOfSQLiteMayHaveTheSignsOfAURL(t *testing.T) {
+	for _, name := range []string{"C#", "why?", "a?b=c#d", "100% %41"} {
+		dir := filepath.Join(t.TempDir(), name)
+		path := filepath.Join(dir, "shop.db")
+		if _, err := ParseDatabase("sqlite:" + path); (err != nil) != strings.ContainsAny(name, "?#") {
+			t.Errorf("%s, before its folder exists: %v", path, err)
+		}
+		if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(dir+".db", nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range []string{path, dir + ".db"} {
+			if d, err := ParseDatabase("sqlite:" + path); err != nil || d.Path != path {
+				t.Errorf("%s: got %q, %v", path, d.Path, err)
+			}
+		}
+		for _, parameters := range []string{"?mode=ro", "#main", "?modeof=/var/other.db"} {
+			if _, err := ParseDatabase("sqlite:" + path + parameters); err == nil {
+				t.Errorf("%s was taken as a path", path+parameters)
+			}
+		}
+	}
+}

@@ -224,7 +224,7 @@ func parseSQLite(rest, exact string) (d Database, what, mend string) {
 	switch {
 	case path == "" || strings.HasSuffix(path, "/"):
 		return d, "names no file", "write sqlite:PATH or sqlite:///absolute/path"
-	case strings.HasPrefix(path, ":") || strings.ContainsAny(path, "?#\x00"):
+	case strings.HasPrefix(path, ":") || strings.Contains(path, "\x00") || hasParameters(path):
 		return d, "has parameters or is not a plain file", "write sqlite:PATH: a file that other processes can open too"
 	}
 	path = filepath.Clean(path)
@@ -232,6 +232,17 @@ func parseSQLite(rest, exact string) (d Database, what, mend string) {
 		return d, what, mend
 	}
 	return Database{Kind: SQLite, Path: path, shown: "sqlite:" + path}, "", ""
+}
+
+// hasParameters reports whether a ? or # in the path is meant as in a URL. In the name of a file or folder that exists, it is not.
+func hasParameters(path string) bool {
+	for ; strings.ContainsAny(path, "?#"); path = filepath.Dir(path) {
+		if strings.ContainsAny(filepath.Base(path), "?#") {
+			_, err := os.Stat(path)
+			return err != nil
+		}
+	}
+	return false
 }
 
 func isFile(path string) bool {

@@ -129,6 +129,17 @@ func TestDjangoOnSQLiteFollowsARecreatedFile(t *testing.T) {
 	p.awaitInSQLite(t, "(SELECT group_concat(text) FROM store_note) IS 'second'")
 }
 
+func TestDjangoOnSQLiteInAFolderWithTheSignsOfAURL(t *testing.T) {
+	t.Parallel()
+	p := sqliteProject(t)
+	const folder = "C# why? 100% %41"
+	must(0, os.Mkdir(filepath.Join(p.dir, folder), 0o700))
+	addPiece(filepath.Join(p.dir, "project.py"), fmt.Sprintf("DATABASES['default']['NAME'] = %q\n", folder+"/db.sqlite3"))
+	p.sh(t, "python manage.py migrate --run-syncdb; "+placeOrder)
+	stopAfter(t, p.start(t, "python manage.py postrider_work handlers.BILLING"), "billing got 7")
+	p.says(t, "python manage.py postrider status", folder)
+}
+
 func TestDjangoOnSQLiteAdvice(t *testing.T) {
 	t.Parallel()
 	const old = "python manage.py %s --settings old"
