@@ -5,8 +5,8 @@ import { Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import pg from 'pg';
-import { cancel, enqueue, enqueued, lockKeys, schedule } from 'postrider';
-import { never, refused, rollBack } from './calls.js';
+import { cancel, enqueue, enqueued, lockKeys, schedule, transaction } from 'postrider';
+import { failure, never, refused, rollBack } from './calls.js';
 import { drivers } from './drivers.js';
 
 const url = process.env.DATABASE_URL;
@@ -106,6 +106,77 @@ for (const [driver, connect] of Object.entries(drivers)) {
     }
   });
 }
+
+/** Yields each order in which calls can start and end. A number stands first for its call's start, and then for its end. */
+function* orders(count, started = 0, running = []) {
+  if (started === count && running.length === 0) yield [];
+  if (started < count) for (const rest of orders(count, started + 1, [...running, started])) yield [started, ...rest];
+  for (const ended of running) {
+    for (const rest of orders(count, started, running.filter((call) => call !== ended))) yield [ended, ...rest];
+  }
+}
+
+/** Enqueues, but keeps the answer of the call's first statement until `end`. With `fails`, the call gets an error instead. */
+function slowCall(tx, client, fails = false) {
+  const { query } = client;
+  let sql, answer;
+  const isAnswered = new Promise((resolve) => (answer = resolve));
+  client.query = async (...args) => {
+    client.query = query;
+    sql = args[0];
+    const [result] = await Promise.all([query.apply(client, args), isAnswered]);
+    if (fails) throw failure;
+    return result;
+  };
+  const done = enqueue(tx, never).catch((error) => assert.equal(error, failure));
+  return { writesAtOnce: sql.includes('.enqueue('), end: () => (answer(), done) };
+}
+
+describe('calls that start and end in any order', () => {
+  const pool = new pg.Pool({ connectionString: url, max: 1 });
+  let client;
+  pool.on('connect', (connected) => (client = connected));
+  after(() => pool.end());
+
+  test('a call writes with its first statement only if no other is running', () => rollBack({ transaction: (run) => transaction(pool, run) }, async (tx) => {
+    await tx.query(insert);
+    for (const [n, order] of [...orders(4)].entries()) {
+      const running = new Map();
+      for (const i of order) {
+        if (running.has(i)) {
+          await running.get(i).end();
+          running.delete(i);
+        } else {
+          running.set(i, slowCall(tx, client, i === n % 5));
+          if (running.get(i).writesAtOnce !== (running.size === 1)) {
+            await Promise.all([...running.values()].map((call) => call.end()));
+            assert.fail(`call ${i} of the order ${order}`);
+          }
+        }
+        await nextTurn();
+      }
+    }
+  }));
+
+  test('a transaction waits for the last of the calls that were not awaited', async () => {
+    for (const order of [[0, 1, 2], [1, 2, 0], [2, 0, 1]]) {
+      const calls = [];
+      let onStarted;
+      const started = new Promise((resolve) => (onStarted = resolve));
+      const ended = assert.rejects(transaction(pool, async (tx) => {
+        await tx.query(insert);
+        for (const i of [0, 1, 2]) calls.push(slowCall(tx, client, i === order[2]));
+        onStarted();
+      }), failure);
+      await started;
+      for (const i of order) {
+        calls[i].end();
+        for (let trip = 0; trip < 3; trip++) await client.query('SELECT 1'); // time for a COMMIT that comes too early
+      }
+      await ended;
+    }
+  });
+});
 
 describe('round trips on a client of pg', () => {
   const client = new pg.Client(url);
