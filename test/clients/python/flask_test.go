@@ -20,6 +20,7 @@ import (
 	"github.com/postrider/postrider/test/internal/pgbouncer"
 	"github.com/postrider/postrider/test/internal/programs"
 	"github.com/postrider/postrider/test/internal/pyclient"
+	"github.com/postrider/postrider/test/internal/pypi"
 )
 
 // onEachDatabase runs a module of testdata on PostgreSQL, which also has a PgBouncer, and perhaps on MySQL.
@@ -46,6 +47,23 @@ func TestAmbientSessions(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
 	onEachDatabase(t, "test_flask", testsize.Full())
+}
+
+// The package does not take these sessions as a transaction, but must leave them working.
+func TestSessionsOfAnOldSQLAlchemy(t *testing.T) {
+	testsize.Slow(t)
+	for _, version := range []string{"1.3.24", "1.4.54"} {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			python, dir := pyclient.Python(t), t.TempDir()
+			old := must(pypi.Install(t.Context(), "sqlalchemy", []byte("sqlalchemy=="+version)))
+			folder := run(t, dir, nil, old, "-c", "import sysconfig; print(sysconfig.get_path('purelib'), end='')")
+			env := []string{"DATABASE_URL=" + pgtest.Database(t), "PYTHONPATH=" + folder, searchPath(python), keepBytecode}
+			if out := run(t, dir, env, python, must(filepath.Abs("testdata/old_sqlalchemy.py"))); !strings.Contains(out, version+" 3") {
+				t.Errorf("want three commits:\n%s", out)
+			}
+		})
+	}
 }
 
 func TestTheWorkersOwnPool(t *testing.T) {

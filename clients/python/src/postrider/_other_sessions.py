@@ -6,14 +6,16 @@ https://docs.sqlalchemy.org/en/20/orm/session_events.html#transaction-events
 """
 
 import re
+import sys
+import threading
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import cache
 from typing import Any
 from weakref import WeakSet
 
 from . import _uncommitted
-from ._after_import import after_import
 from ._drivers import is_instance
 
 _KEY = "postrider_transaction"
@@ -40,11 +42,15 @@ class Transaction:
 
 
 _begun: "ContextVar[WeakSet[Any] | None]" = ContextVar("postrider_sessions", default=None)
+_listen_lock = threading.Lock()
 
 
 @contextmanager
 def watching() -> Iterator["WeakSet[Any]"]:
     """Collect the sessions that begin a transaction."""
+    if "sqlalchemy.orm" in sys.modules:
+        with _listen_lock:
+            _listen_once()
     sessions: WeakSet[Any] = WeakSet()
     token = _begun.set(sessions)
     try:
@@ -102,16 +108,17 @@ def _after_transaction_end(session: Any, transaction: Any) -> None:
         watched.is_ended = True
 
 
-def _listen() -> None:
+@cache
+def _listen_once() -> None:
     try:
         from sqlalchemy import event
+        from sqlalchemy.engine import Connection
         from sqlalchemy.orm import Session
     except Exception:  # a blocked or mocked SQLAlchemy must not affect users of other drivers
+        return
+    if not hasattr(Connection, "_is_autocommit_isolation"):  # the newest name that the listeners use; 1.3 lacks it
         return
     event.listen(Session, "after_transaction_create", _after_transaction_create)
     event.listen(Session, "after_begin", _after_begin)
     event.listen(Session, "after_commit", _after_commit)
     event.listen(Session, "after_transaction_end", _after_transaction_end)
-
-
-after_import("sqlalchemy.orm", _listen)

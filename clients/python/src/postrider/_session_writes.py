@@ -33,7 +33,8 @@ def _listen() -> None:
         from sqlalchemy.orm import Session
     except Exception:  # a blocked or mocked SQLAlchemy must not affect users of other drivers
         return
-    event.listen(Session, "after_begin", _after_begin)
+    if hasattr(Session, "in_transaction"):  # the package cannot use a session of SQLAlchemy 1.3
+        event.listen(Session, "after_begin", _after_begin)
 
 
 def has_several_binds(session: Any) -> bool:

@@ -31,6 +31,12 @@ for statement in prices.select(), prices.insert():
         never_committed.rollback()
 """
 
+# Prints the events of a Session that have a listener.
+LISTENERS = """
+events = sqlalchemy.orm.Session().dispatch
+print(*(name for name in events._event_names if getattr(events, name)))
+"""
+
 
 def run(program):
     """Return the words that the program prints in a new interpreter."""
@@ -45,6 +51,9 @@ class Import(unittest.TestCase):
     def test_an_enqueue_does_not_look_for_opentelemetry(self):
         program = "import sys, postrider._message as m; m.trace_headers(); print(*sys.modules)"
         self.assertNotIn("opentelemetry", run(program))
+
+    def test_the_only_listener_is_that_for_several_binds(self):
+        self.assertEqual(run("import sqlalchemy.orm, postrider, postrider.aio" + LISTENERS), ["after_begin"])
 
     def test_sessions_are_watched_in_either_order(self):
         for imports in [
