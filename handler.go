@@ -103,7 +103,7 @@ func (t *Topic[T]) Handle(name string, handle func(ctx context.Context, tx pgx.T
 
 // HandleSQL is [Topic.Handle] with a *sql.Tx, for GORM, sqlc and other libraries on database/sql. Its
 // connection comes from the worker's pool. Unlike with pgx, a call of tx.Commit commits at once. The message
-// is then done, and a later error is only logged.
+// then cannot be handled again, and a later error fails it at once.
 func (t *Topic[T]) HandleSQL(name string, handle func(ctx context.Context, tx *sql.Tx, m Received[T]) error, options ...HandlerOptions) Handler {
 	return inTransaction(t, t.define(typed.HandleSQL, name, options), single(handle))
 }
