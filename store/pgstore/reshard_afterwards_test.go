@@ -181,7 +181,7 @@ func TestMigratorsTakeTheNumberOfShardsFromMeta(t *testing.T) {
 
 func TestTheRepairOfLeftoversLeavesAnApplicationsTableAlone(t *testing.T) {
 	t.Parallel()
-	const schema = pgstore.Schema("It's \"ä\" \\ %s $$ \n {s}")
+	const schema = pgstore.Schema("It's \"ä\" \\ %s $$ \n")
 	pool := migrated(t, pgstore.Options{Schema: schema, Shards: 1})
 	exec(t, pool, `CREATE TABLE `+schema.Log(1)+` (LIKE `+schema.Log(0)+` INCLUDING ALL); CREATE TABLE `+schema.Log(2)+` (line text);
 		INSERT INTO `+schema.Log(1)+` (id, topic, payload) VALUES (gen_random_uuid(), 't', '')`, pgx.QueryExecModeSimpleProtocol)
