@@ -20,8 +20,21 @@ const anyKey = "*"
 
 type validator interface{ Validate() error }
 
-// DecodePayload reads a payload, and calls the Validate method of the result if it has one.
+// DecodePayload reads a payload, and calls the Validate method of the result if it has one. It fails instead
+// of rounding an integer.
 func DecodePayload[T any](payload []byte) (T, error) {
+	data, err := decodeValid[T](payload)
+	if err == nil {
+		err = checkIntegers(reflect.TypeFor[T](), payload)
+	}
+	if err != nil {
+		var zero T
+		return zero, err
+	}
+	return data, nil
+}
+
+func decodeValid[T any](payload []byte) (T, error) {
 	var data, zero T
 	target := reflect.TypeFor[T]()
 	if err := json.Unmarshal(payload, &data); err != nil {
@@ -29,9 +42,6 @@ func DecodePayload[T any](payload []byte) (T, error) {
 			return zero, explainSyntax(syntax)
 		}
 		return zero, explainDecode(target, payload)
-	}
-	if err := checkIntegers(target, payload); err != nil {
-		return zero, err
 	}
 	if string(bytes.TrimSpace(payload)) == "null" && !acceptsNull(target) {
 		return zero, fmt.Errorf("the payload is null, want %s", target)

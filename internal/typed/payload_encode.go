@@ -16,7 +16,8 @@ import (
 // replacement is what encoding/json writes for bytes that are not UTF-8.
 var replacement = []byte(`\ufffd`)
 
-// EncodePayload returns the payload for data. It fails unless DecodePayload accepts that payload.
+// EncodePayload returns the payload for data. It fails unless that payload can be read, and is valid. A long
+// integer in an `any` is written exactly, and other consumers may read it so.
 func EncodePayload[T any](data T) ([]byte, error) {
 	payload, err := json.Marshal(&data)
 	if err != nil || bytes.Contains(payload, replacement) || !utf8.Valid(payload) {
@@ -28,7 +29,7 @@ func EncodePayload[T any](data T) ([]byte, error) {
 	if err != nil {
 		return nil, errors.New("the data cannot be written as JSON")
 	}
-	if _, err := DecodePayload[T](payload); err != nil {
+	if _, err := decodeValid[T](payload); err != nil {
 		return nil, err
 	}
 	return payload, nil

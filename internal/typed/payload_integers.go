@@ -17,7 +17,7 @@ var errRounded = errors.New("has an integer that would be rounded in an `any`: d
 // checkIntegers fails if encoding/json rounds an integer of the payload, because it makes a float64 of each number
 // in an `any`. Different ids would then be equal. The payload must fit the target.
 func checkIntegers(target reflect.Type, payload []byte) error {
-	if !hasLongNumber(payload) {
+	if !hasLongNumber(payload) || !holdsAny(target, map[reflect.Type]bool{}) {
 		return nil
 	}
 	exact := reflect.New(target)
@@ -29,6 +29,25 @@ func checkIntegers(target reflect.Type, payload []byte) error {
 		return err
 	}
 	return nil
+}
+
+// holdsAny reports whether a value of the type can contain an interface. It skips the types that it has seen.
+func holdsAny(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return holdsAny(t.Elem(), seen)
+	case reflect.Struct:
+		for field := range t.Fields() {
+			if holdsAny(field.Type, seen) {
+				return true
+			}
+		}
+	}
+	return t.Kind() == reflect.Interface
 }
 
 func hasLongNumber(payload []byte) bool {
