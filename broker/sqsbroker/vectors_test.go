@@ -92,9 +92,11 @@ func TestVectors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	add("event of EventBridge", sent{id: sqsID, foreign: true, cfg: ConsumerConfig{EventBridge: true},
+	event := sent{id: sqsID, foreign: true, cfg: ConsumerConfig{EventBridge: true},
 		Encoded: awsmsg.Encoded{Body: `{"id":"` + snsID + `","source":"shop","detail-type":"order.created","detail":` + detail + `}`},
-		refuse:  "the packages do not open events, and with the id of SQS the inbox would miss copies"})
+		refuse:  "the packages do not open events, and with the id of SQS the inbox would miss copies"}
+	add("event of EventBridge", event)
+	add("event of EventBridge, in the envelope of SNS", event.inEnvelope(t))
 	vectors.Section(t, "sqs", cases)
 }
 

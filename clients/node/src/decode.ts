@@ -84,13 +84,18 @@ export function fromSqs(message: SqsMessage, options: { foreign?: boolean; queue
 /** Returns the message in an envelope of SNS, or else the delivery. */
 function unwrap(delivery: Delivery): Delivery {
   if (delivery.attributes?.['postrider-id']) return delivery;
-  const e = parseJson(delivery.body ?? '') as
-    (Envelope & { detail?: { metadata?: { postrider_id?: string } } }) | undefined;
-  if (e?.detail?.metadata?.postrider_id)
-    refuse('the body is an event of EventBridge: take the id from detail.metadata.postrider_id');
+  const e = parseJson(delivery.body ?? '') as Envelope | undefined;
+  refuseEvent(e);
   if (!e?.TopicArn || !e.MessageId || typeof e.Message !== 'string') return delivery;
   if (e.Type !== 'Notification') refuse(`the body is SNS's ${e.Type}, not a message`);
+  if (!e.MessageAttributes?.['postrider-id']) refuseEvent(parseJson(e.Message));
   return { id: e.MessageId, body: e.Message, attributes: e.MessageAttributes, system: delivery.system };
+}
+
+function refuseEvent(body: unknown): void {
+  const event = body as { detail?: { metadata?: { postrider_id?: string } } } | undefined;
+  if (event?.detail?.metadata?.postrider_id)
+    refuse('the body is an event of EventBridge: take the id from detail.metadata.postrider_id');
 }
 
 /** What `eachMessage` gets, in KafkaJS and in Confluent's client. */

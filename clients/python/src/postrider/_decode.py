@@ -33,6 +33,8 @@ def from_sqs(message: Any, /, *, foreign: bool = False, queue: str = "") -> Rece
         raise ValueError("this is not one message of SQS or SNS: it has no body")
     if ID not in values and (envelope := _envelope(body)):
         body, values, aws_id = envelope["Message"], _attributes(envelope), envelope["MessageId"]
+    if ID not in values:
+        _refuse_event(body)
     fields: dict[str, Any] = {field: values.get(name, "") for field, name in FIELDS.items()}
     fields["topic"] = fields["topic"] or queue
     if ID in values:
@@ -55,19 +57,26 @@ def from_sqs(message: Any, /, *, foreign: bool = False, queue: str = "") -> Rece
     return Received(id=id, payload=payload, headers=_headers(values, _OURS), **fields)
 
 
-def _envelope(body: str) -> Mapping[str, Any] | None:
+def _json_or_none(body: str) -> Any:
     try:
-        found = json.loads(body)
+        return json.loads(body)
     except (ValueError, RecursionError):
         return None
-    match found:
+
+
+def _envelope(body: str) -> Mapping[str, Any] | None:
+    match found := _json_or_none(body):
         case {"Type": "Notification", "TopicArn": str(), "MessageId": str(), "Message": str()}:
             return dict(found)
         case {"Type": str(kind), "TopicArn": str()} if kind.endswith("Confirmation"):
             raise ValueError(f"this is the {kind} of SNS, not a message")
+    return None
+
+
+def _refuse_event(body: str) -> None:
+    match _json_or_none(body):
         case {"detail": {"metadata": {"postrider_id": str()}}}:
             raise ValueError("this is an event of EventBridge, which from_sqs does not open")
-    return None
 
 
 def _attributes(message: Mapping[str, Any]) -> dict[str, str]:
