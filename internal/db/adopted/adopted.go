@@ -74,8 +74,12 @@ type Table struct {
 	Columns []string `json:"columns,omitempty"`
 	// Options belong to package adopt. The first records lack them.
 	Options json.RawMessage `json:"options,omitempty"`
+	// Partitioned means that the trigger recognizes a row that an UPDATE moves to another partition.
+	Partitioned bool `json:"partitioned,omitempty"`
 	// Repaired means that a move takes only the rows that the trigger has missed.
 	Repaired bool `json:"repaired,omitempty"`
+	// Rebuilt means that the repair has replaced the functions.
+	Rebuilt bool `json:"rebuilt,omitempty"`
 	// TriggerStayed means that the repair replaces functions under a trigger that has seen each row. A stored
 	// message then belongs to the row with its id, even if the new functions read other values.
 	TriggerStayed bool `json:"trigger_stayed,omitempty"`
@@ -92,18 +96,6 @@ func (t *Table) Trigger() string { return "postrider_" + t.Name }
 // Command returns the words after "postrider" of a command about this table.
 func (t *Table) Command(flags string) string {
 	return "adopt --table " + cmdline.Quote(t.Source) + " " + flags
-}
-
-// EnqueueSQL returns a statement for rows of the table, or of a partition, that the trigger has missed.
-func (t *Table) EnqueueSQL(table string) phrase.Step {
-	statement := fmt.Sprintf("SELECT %s(t.*) FROM %s AS t", cmdline.SQL(t.Object("take")), cmdline.SQL(table))
-	return phrase.SQL(statement, "enqueues those rows. Run it only once, or they can be sent twice. You can add WHERE and ORDER BY")
-}
-
-// CountUnsentSQL returns a query that counts the rows that EnqueueSQL would enqueue.
-func (t *Table) CountUnsentSQL(table string) phrase.Step {
-	statement := fmt.Sprintf("SELECT count(*) FROM %s AS t WHERE (%s(t.*)).state IN ('sent', 'failed') IS NOT TRUE", cmdline.SQL(table), cmdline.SQL(t.Object("read")))
-	return phrase.SQL(statement, "counts the rows that are not marked as sent or failed")
 }
 
 // RemoveSQL returns the statements that remove the trigger, the functions and the record.

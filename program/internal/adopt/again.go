@@ -201,7 +201,7 @@ func (a *Adopter) PlanRepair(ctx context.Context, t *Table, o Options, m MoveOpt
 			return nil, 0, err
 		}
 	}
-	p.TriggerStayed = fault.Rebuild && enabled
+	p.Rebuilt, p.TriggerStayed = fault.Rebuild, fault.Rebuild && enabled
 	// In the overlap the old relay sends the missed rows, and the switch waits for that.
 	if p.Stage, p.Repaired = old.Stage, old.Stage == adopted.Switched; p.Repaired {
 		p.Stage = adopted.Moving
@@ -237,6 +237,16 @@ func (a *Adopter) Repair(ctx context.Context, p *Plan) error {
 	})
 }
 
+// These conditions explain why the row r differs from its message m.
+const (
+	// updatedSQL holds if the trigger has rejected an UPDATE of the transaction that wrote the row.
+	updatedSQL = `r.xmin IN (SELECT xmin FROM %s WHERE id IS NULL)`
+
+	// olderSQL holds if both are older than the function read, so an earlier one made the message.
+	// A GRANT would change the function's row in pg_proc.
+	olderSQL = `least(age(r.xmin), age(m.xmin)) > (SELECT max(age(xmin)) FROM pg_depend WHERE classid = 'pg_proc'::regclass AND objid = %s::regproc)`
+)
+
 // missedRows leaves out of e the rows that have a message or were refused.
 func (a *Adopter) missedRows(ctx context.Context, tx pgx.Tx, e earlierRows) (earlierRows, error) {
 	same, err := sameRowSQL(ctx, tx, e.Table)
@@ -246,9 +256,14 @@ func (a *Adopter) missedRows(ctx context.Context, tx pgx.Tx, e earlierRows) (ear
 	if e.Salted && !e.TriggerStayed { // another row may have taken the id meanwhile
 		const content = "(%[1]s.topic, %[1]s.key, %[1]s.type, %[1]s.payload, %[2]s)"
 		read := "(" + e.Object("read") + "(r.*))"
-		same += " AND " + fmt.Sprintf(content, "m", headersSQL("m")) + " IS NOT DISTINCT FROM " + fmt.Sprintf(content, read, headersSQL(read))
+		keptID := fmt.Sprintf(content, "m", headersSQL("m")) + " IS NOT DISTINCT FROM " + fmt.Sprintf(content, read, headersSQL(read))
+		keptID += " OR " + fmt.Sprintf(updatedSQL, e.Object("refused"))
+		if !e.Rebuilt {
+			keptID += " OR " + fmt.Sprintf(olderSQL, literal(e.Object("read")))
+		}
+		same += " AND (" + keptID + ")"
 	}
-	const columns = "SELECT id, topic, key, type, payload, headers FROM "
+	const columns = "SELECT id, topic, key, type, payload, headers, xmin FROM "
 	stored := []string{columns + a.Schema.Table("parked")}
 	for shard := range a.Shards {
 		stored = append(stored, a.Schema.LogSQL(columns+"{log}", shard))

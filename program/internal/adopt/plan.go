@@ -66,6 +66,7 @@ func (a *Adopter) newPlan(ctx context.Context, t *Table, o Options, old *previou
 	record := adopted.Table{
 		Schema: a.Schema.Name(), Name: adopted.RecordName(a.Schema.Name(), t.Name, t.bare), Source: t.Name, Watched: t.Name,
 		Route: cmp.Or(o.Route, adopted.Word(t.bare)), Stage: adopted.Overlap, AtCommit: o.AtCommit, Version: adopted.Version,
+		Partitioned: t.partitioned,
 	}
 	if t.Adopted != nil { // the table may have been renamed
 		record.Name = t.Adopted.Name

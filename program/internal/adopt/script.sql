@@ -272,10 +272,22 @@ CREATE TRIGGER {{.Trigger}} AFTER INSERT ON {{.Source}}
 	FOR EACH ROW EXECUTE FUNCTION {{.Object "trigger"}}();
 ALTER TABLE {{.Source}} ENABLE ALWAYS TRIGGER {{.Trigger}};
 {{- if .SQL.Renewed}}
--- The old relay would send such a row. Consumers would drop a second message with its id.
+-- The old relay would send such a row. A second message would be a duplicate.
 CREATE TRIGGER {{.Trigger}}_update AFTER UPDATE ON {{.Source}} FOR EACH ROW
 	WHEN ({{.SQL.Renewed}})
 	EXECUTE FUNCTION {{.Object "trigger"}}();
+{{- end}}
+{{- if .Partitioned}}
+-- An UPDATE that moves a row to another partition fires the triggers of a DELETE and an INSERT. Only
+-- such a DELETE removes the row version that an UPDATE has begun to change. The first trigger never
+-- fires: its condition records that version.
+CREATE TRIGGER {{.Trigger}}_before BEFORE UPDATE ON {{.Source}} FOR EACH ROW
+	WHEN (set_config('postrider.updating', OLD.tableoid::text || OLD.ctid::text, true) IS NULL)
+	EXECUTE FUNCTION {{.Object "trigger"}}();
+CREATE CONSTRAINT TRIGGER {{.Trigger}}_moved AFTER DELETE ON {{.Source}}{{if .AtCommit}} DEFERRABLE INITIALLY DEFERRED{{end}} FOR EACH ROW
+	WHEN (current_setting('postrider.updating', true) = OLD.tableoid::text || OLD.ctid::text)
+	EXECUTE FUNCTION {{.Object "trigger"}}();
+ALTER TABLE {{.Source}} ENABLE ALWAYS TRIGGER {{.Trigger}}_before, ENABLE ALWAYS TRIGGER {{.Trigger}}_moved;
 {{- end}}
 {{- end}}
 
@@ -298,6 +310,8 @@ DROP FUNCTION IF EXISTS {{.Object "trigger"}} CASCADE;
 {{- end}}
 {{template "repair functions" .}}
 DROP TRIGGER IF EXISTS {{.Trigger}} ON {{.Source}};
+DROP TRIGGER IF EXISTS {{.Trigger}}_before ON {{.Source}};
+DROP TRIGGER IF EXISTS {{.Trigger}}_moved ON {{.Source}};
 {{template "triggers" .}}
 DO $body$
 DECLARE
@@ -339,6 +353,12 @@ DECLARE
 	computed record;
 	failed boolean;
 {{- end}}
+{{- if .Partitioned}}
+	setting text := 'postrider.{{.Name}}_' || pg_trigger_depth(); -- other triggers may write rows in between
+	was jsonb := nullif(current_setting(setting, true), '');
+	m {{.Object "message"}};
+	moved boolean;
+{{- end}}
 BEGIN
 	-- The messages may arrive with the rows: by a subscription, or from a copy that has not yet set its sequences.
 	IF current_setting('session_replication_role') = 'replica' THEN
@@ -346,6 +366,22 @@ BEGIN
 			RETURN NULL;
 		END IF;
 	END IF;
+{{- if .Partitioned}}
+	IF TG_OP = 'DELETE' THEN -- the next call is for the same row in its new partition
+		m := {{.Object "read"}}(OLD);
+		PERFORM set_config(setting, jsonb_build_object('id', m.id, 'state', m.state, 'payload', sha256(m.payload))::text, true);
+		RETURN NULL;
+	ELSIF was IS NOT NULL THEN
+		PERFORM set_config(setting, '', true);
+		m := {{.Object "read"}}(NEW);
+		moved := m.id = (was ->> 'id')::uuid;
+		-- This goes on only where the trigger for UPDATEs would fire.
+		IF moved AND NOT (m.state = 'pending' AND (was ->> 'state' IN ('sent', 'failed')
+			{{- if and .HasStatus (not .AtCommit)}} OR was -> 'payload' <> to_jsonb(sha256(m.payload)){{end}})) THEN
+			RETURN NULL;
+		END IF;
+	END IF;
+{{- end}}
 {{- if .Version}}
 	IF pg_sequence_last_value({{literal (.Object "last")}}) IS NULL THEN
 		IF (current_setting('session_replication_role') = 'replica' AND NOT EXISTS (SELECT FROM pg_subscription_rel)) OR current_setting('check_function_bodies') = 'off' THEN
@@ -358,7 +394,7 @@ BEGIN
 	EXCEPTION WHEN object_not_in_prerequisite_state OR insufficient_privilege THEN
 	END;
 {{- end}}
-	IF TG_OP = 'UPDATE' THEN
+	IF TG_OP = 'UPDATE'{{if .Partitioned}} OR moved{{end}} THEN
 		INSERT INTO {{.Object "refused"}} (reason, content) VALUES ('an UPDATE changed a pending row or made it pending again, but only an INSERT makes a message', NEW::text);
 	ELSE
 {{- if .Virtual}}

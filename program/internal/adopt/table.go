@@ -25,6 +25,7 @@ type Table struct {
 	oid           uint32
 	bare          string // the name without schema and quotes
 	schema, owner string // as names in SQL
+	partitioned   bool
 	columns       []*column
 }
 
@@ -47,7 +48,7 @@ type column struct {
 const (
 	// findTableSQL looks in all schemas if the name has none, because the application's search_path
 	// is unknown. It takes the name as SQL reads it. If there is no such table, it takes it literally.
-	findTableSQL = `SELECT c.oid, format('%I.%I', nspname, relname), relname::text, quote_ident(nspname), relowner::regrole::text
+	findTableSQL = `SELECT c.oid, format('%I.%I', nspname, relname), relname::text, quote_ident(nspname), relowner::regrole::text, relkind = 'p'
 		FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace,
 			LATERAL (SELECT replace($1, '"', ''), ARRAY[relname::text, nspname || '.' || relname]) AS x (given, names)
 		WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND nspname !~ '^pg_'
@@ -99,7 +100,7 @@ func (a *Adopter) Find(ctx context.Context, name string) (t *Table, err error) {
 		rows, _ := tx.Query(ctx, findTableSQL, name)
 		found, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (*Table, error) {
 			t := &Table{}
-			return t, row.Scan(&t.oid, &t.Name, &t.bare, &t.schema, &t.owner)
+			return t, row.Scan(&t.oid, &t.Name, &t.bare, &t.schema, &t.owner, &t.partitioned)
 		})
 		switch {
 		case err != nil:

@@ -66,8 +66,8 @@ func checkAdopted(f *facts) (found []Finding) {
 		}
 		for _, partition := range t.attached.is {
 			found = append(found, warning(fmt.Sprintf("partition %s had rows when it was attached to %s. They were not enqueued, so they are not sent.", partition, t.Source),
-				phrase.Say("If they are history that was already delivered, do nothing. Otherwise count them, and then enqueue them:"),
-				t.CountUnsentSQL(partition), t.EnqueueSQL(partition))...)
+				phrase.Say("If they are history that was already delivered, do nothing. Otherwise enqueue them:"),
+				f.run(t.Command("--repair"), "counts the table's unsent rows that have no message; add --yes to enqueue them"))...)
 		}
 	}
 	return found

@@ -74,5 +74,5 @@ func TestAdoptAgain(t *testing.T) {
 	<-done
 	b.gets(r.query(`SELECT payload FROM events ORDER BY id`))
 	r.await(`SELECT DISTINCT status FROM events`, "sent")
-	r.await(`SELECT DISTINCT tgdeferrable FROM pg_trigger WHERE tgname ~ 'adopted' AND tgname !~ 'update'`, "t")
+	r.await(`SELECT DISTINCT tgdeferrable FROM pg_trigger WHERE tgname ~ 'adopted' AND tgname !~ 'update|before'`, "t")
 }

@@ -97,7 +97,7 @@ func TestUpdatesAreNotMissedInSilence(t *testing.T) {
 	r.run(1, "2 rows of table", "status", "--check")
 }
 
-// doctor names each way around the trigger, and the SQL that it prints sends the rows.
+// doctor names each way around the trigger, and the command that it prints sends the rows.
 func TestDoctorFindsMissedRows(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, partitioned)
@@ -109,23 +109,24 @@ func TestDoctorFindsMissedRows(t *testing.T) {
 		if !strings.Contains(out, says) {
 			t.Fatalf("doctor does not say %q:\n%s", says, out)
 		}
-		for _, sql := range regexp.MustCompile(`(ALTER TABLE public|SELECT "postrider"|SELECT count|DROP FUNCTION).*;`).FindAllString(out, -1) {
-			r.exec(sql)
-		}
-		if command := regexp.MustCompile(`adopt --table .* --repair --yes`).FindString(out); command != "" {
-			r.run(0, "Repaired the trigger", strings.Fields(command)...)
+		if command := regexp.MustCompile(`adopt --table .* --repair`).FindString(out); command != "" {
+			r.run(0, "Repaired the trigger", append(strings.Fields(command), "--yes")...)
 		}
 	}
 	mend("route outbox sends the rows of public.outbox")
 	b := r.relay()
 	b.gets("a")
 	r.exec(`CREATE TABLE day3 (LIKE outbox INCLUDING ALL); INSERT INTO day3 (payload, day) VALUES ('b', 3); ALTER TABLE outbox ATTACH PARTITION day3 FOR VALUES IN (3)`)
+	b.stop()
+	r.exec(`INSERT INTO outbox (payload, day) VALUES ('after', 3)`)
 	mend("partition public.day3 had rows")
-	b.gets("a b")
+	mend("partition public.day3 had rows")
+	b = r.relay()
+	b.gets("after b")
 	r.exec(`ALTER TABLE day1 DISABLE TRIGGER ALL; INSERT INTO outbox (payload) VALUES ('c')`)
 	mend("has a disabled trigger")
 	r.exec(`INSERT INTO outbox (payload) VALUES ('d')`)
-	b.gets("a b c d")
+	b.gets("after b c d")
 	if _, err := r.pool.Exec(t.Context(), `ALTER TABLE outbox DROP key`); err == nil {
 		t.Fatal("a mapped column can be dropped")
 	}
