@@ -88,7 +88,8 @@ func expectHealthyTriggers(t *testing.T, db string) {
 			got = append(got, p.Title)
 		}
 	}
-	want := []string{"public.products is captured", "public.suppliers is captured", "1 row of table public.invoices cannot be sent"}
+	want := []string{"public.products is captured", "public.suppliers is captured", "1 row of table public.invoices cannot be sent",
+		"table public.invoices has an older trigger, which can repeat message ids", "table public.shipments has an older trigger, which can repeat message ids"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("status (-want +got):\n%s", diff)
 	}
