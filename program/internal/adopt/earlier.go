@@ -91,11 +91,16 @@ func (e earlierRows) where(condition string) string {
 
 func (e earlierRows) state() string { return "(" + e.Object("read") + "(r.*)).state" }
 
+// prepareScan sets tx up for queries with where. The operator's condition may name other tables.
+// Without nested loops, wrong statistics cannot make the time quadratic.
+func (e earlierRows) prepareScan(ctx context.Context, tx pgx.Tx) error {
+	_, err := tx.Exec(ctx, "SET LOCAL enable_nestloop = off; SET LOCAL jit = off; SET LOCAL search_path = pg_catalog, "+e.home+", pg_temp")
+	return err
+}
+
 // count returns how many earlier rows are unsent. It refuses to guess if the table does not tell.
 func (e earlierRows) count(ctx context.Context, tx pgx.Tx) (n int64, err error) {
-	// The operator's condition may name other tables. Without nested loops, wrong statistics cannot
-	// make the time quadratic.
-	if _, err := tx.Exec(ctx, "SET LOCAL enable_nestloop = off; SET LOCAL jit = off; SET LOCAL search_path = pg_catalog, "+e.home+", pg_temp"); err != nil {
+	if err := e.prepareScan(ctx, tx); err != nil {
 		return 0, err
 	}
 	var other int64

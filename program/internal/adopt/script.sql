@@ -284,7 +284,7 @@ CREATE TRIGGER {{.Trigger}}_update AFTER UPDATE ON {{.Source}} FOR EACH ROW
 CREATE TRIGGER {{.Trigger}}_before BEFORE UPDATE ON {{.Source}} FOR EACH ROW
 	WHEN (set_config('postrider.updating', OLD.tableoid::text || OLD.ctid::text, true) IS NULL)
 	EXECUTE FUNCTION {{.Object "trigger"}}();
-CREATE CONSTRAINT TRIGGER {{.Trigger}}_moved AFTER DELETE ON {{.Source}}{{if .AtCommit}} DEFERRABLE INITIALLY DEFERRED{{end}} FOR EACH ROW
+CREATE {{if .AtCommit}}CONSTRAINT {{end}}TRIGGER {{.Trigger}}_moved AFTER DELETE ON {{.Source}}{{if .AtCommit}} DEFERRABLE INITIALLY DEFERRED{{end}} FOR EACH ROW
 	WHEN (current_setting('postrider.updating', true) = OLD.tableoid::text || OLD.ctid::text)
 	EXECUTE FUNCTION {{.Object "trigger"}}();
 ALTER TABLE {{.Source}} ENABLE ALWAYS TRIGGER {{.Trigger}}_before, ENABLE ALWAYS TRIGGER {{.Trigger}}_moved;

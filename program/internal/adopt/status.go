@@ -138,6 +138,9 @@ func (p *Plan) setRenewed(status, payload *column) {
 	p.sql.Renewed = state("NEW") + " = 'pending'\n\t\tAND (" + changed + ")"
 }
 
+// disabledBeforeSQL finds the trigger if it was disabled before the row r was written.
+const disabledBeforeSQL = `SELECT FROM pg_trigger AS t WHERE t.tgrelid = r.tableoid AND t.tgname = %s AND t.tgenabled = 'D' AND age(t.xmin) >= age(r.xmin)`
+
 // planMark plans the function that relays call. Each change has a condition and a statement.
 func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string) error {
 	var noIdentity bool
@@ -156,6 +159,9 @@ func (p *Plan) planMark(ctx context.Context, tx pgx.Tx, changes [][2]string) err
 	// Any other status is one that the application has written, and it stays.
 	open := fmt.Sprintf("(%[1]s IN ('pending', 'failed') OR %[1]s = 'other' AND EXISTS (SELECT FROM %[2]s AS o\n\t\t\t\tWHERE o.id = %[4]s::text AND o.status = coalesce(%[3]s, '')))",
 		p.sql.State, p.Object("moved"), cmp.Or(p.sql.Status, "NULL"), p.id.sql())
+	if !p.id.is("uuid") { // a row that a disabled trigger has missed may have taken the id of the message's row
+		open += "\n\t\t\tAND NOT EXISTS (" + fmt.Sprintf(disabledBeforeSQL, literal(p.Trigger())) + ")"
+	}
 	for _, change := range changes {
 		_, err := tx.Exec(ctx, "EXPLAIN "+change[1])
 		if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "22") { // data exception

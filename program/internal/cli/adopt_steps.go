@@ -224,8 +224,7 @@ func (a *adoption) repair(ctx context.Context, t *adopt.Table) error {
 	if err != nil {
 		return err
 	}
-	rebuilds := plan.Parts != nil
-	if rebuilds {
+	if plan.Parts != nil {
 		err = a.sayPlan(plan)
 	} else if plan.Notes != nil {
 		err = a.say(plan.Notes...)
@@ -247,7 +246,7 @@ func (a *adoption) repair(ctx context.Context, t *adopt.Table) error {
 	if missed, err = a.Move(ctx, t, a.moveOptions()); err != nil {
 		return err
 	}
-	if rebuilds && plan.RelayMarks {
+	if plan.RelayMarks {
 		if err := a.MarkStored(ctx, t.Adopted); err != nil {
 			return err
 		}

@@ -92,7 +92,8 @@ func TestRepairSendsNoRowOfTheBacklogAgain(t *testing.T) {
 		"no fault":       {"", "a b"},
 		"swapped column": {swapColumn("payload", "text DEFAULT 'new'"), "a b"},
 		"dropped column": {`ALTER TABLE outbox DROP key CASCADE`, "a b"},
-		"reused ids":     {disable + `TRUNCATE outbox RESTART IDENTITY; INSERT INTO outbox (payload, type) VALUES ('a', 'other'), ('c', '')`, "a b a c"},
+		"two faults":     {disable + swapColumn("payload", "text") + `INSERT INTO outbox (payload) VALUES ('c'); DELETE FROM outbox WHERE id < 3`, "a b c"},
+		"reused ids":     {disable + `TRUNCATE outbox RESTART IDENTITY; INSERT INTO outbox (payload, type) VALUES ('b', 'other'), ('c', '')`, "a b b c"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, plainTable+`ALTER TABLE outbox ADD type text`)
@@ -149,6 +150,26 @@ func TestTheBacklogOfAReplacedTableMarksNoMissedRow(t *testing.T) {
 	}
 	r.await(`SELECT id FROM outbox`, "")
 	r.hasNoFault()
+}
+
+// The relay sends the backlog while the trigger is disabled, and a missed row has the id of one of its messages.
+func TestTheBacklogMarksNoRowThatADisabledTriggerHasMissed(t *testing.T) {
+	t.Parallel()
+	for name, flags := range map[string][]string{"marked": nil, "deleted": {"--delete-sent"}} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, plainTable+`ALTER TABLE outbox ADD note text`)
+			r.adopt(append(flags, "--move")...)
+			r.exec(`INSERT INTO outbox (payload) VALUES ('replaced'), ('updated'), ('untouched')`)
+			r.exec(`ALTER TABLE outbox DISABLE TRIGGER USER`)
+			r.exec(`DELETE FROM outbox WHERE id = 1; INSERT INTO outbox (id, payload) VALUES (1, 'missed'); UPDATE outbox SET note = 'seen' WHERE id = 2`)
+			b := r.relay()
+			b.gets("replaced updated untouched")
+			r.await(`SELECT payload FROM outbox WHERE status = 'pending' ORDER BY id`, "missed updated")
+			r.run(0, "Enqueued 1 missed row", adoptArgs("--repair")...)
+			b.gets("replaced updated untouched missed")
+			r.await(`SELECT payload FROM outbox WHERE status = 'pending'`, "")
+		})
+	}
 }
 
 func TestATableIsReplacedByOneWithUUIDs(t *testing.T) {

@@ -107,3 +107,42 @@ func TestRepairSendsAnOldRowWithAUsedID(t *testing.T) {
 	r.exec(`INSERT INTO outbox (id, payload) VALUES (1, 'a'); DELETE FROM outbox; ALTER TABLE outbox ATTACH PARTITION day2 FOR VALUES IN (2)`)
 	r.run(0, "Enqueued 1 missed row", adoptArgs("--repair")...)
 }
+
+// Nothing shows whether such a row was updated, or is another row with a reused id.
+func TestRepairAsksAboutARowWithThePayloadOfItsMessage(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ change, unsent, want string }{
+		"updated key":     {`UPDATE outbox SET key = 'other' WHERE id = 1`, "false", "a b missed"},
+		"updated headers": {`UPDATE outbox SET headers = '{"attempt": "2"}'`, "false", "a b missed"},
+		"reused id":       {`DELETE FROM outbox WHERE id = 1; INSERT INTO outbox (id, payload, key) VALUES (1, 'a', 'other')`, "true", "a a b missed"},
+		"both":            {`UPDATE outbox SET key = payload`, "key = 'b'", "a b b missed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, plainTable+`ALTER TABLE outbox ADD headers jsonb`)
+			r.adopt("--move")
+			r.exec(`INSERT INTO outbox (payload) VALUES ('a'), ('b')`)
+			r.exec(`ALTER TABLE outbox DISABLE TRIGGER USER; INSERT INTO outbox (payload) VALUES ('missed');` + c.change)
+			r.refuses("the id and the payload of a stored message", "--repair")
+			r.refuses("--unsent: column", "--repair", "--unsent", "nonsense")
+			r.adopt("--repair", "--unsent", c.unsent)
+			if got := r.query(storedPayloads); got != c.want {
+				t.Errorf("enqueued %q, want %q", got, c.want)
+			}
+			if c.unsent == "true" {
+				r.run(0, "Enqueued 0 missed rows", adoptArgs("--repair")...)
+			}
+		})
+	}
+}
+
+func TestAnAdoptedTableTakesAForeignPartition(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, `CREATE FOREIGN DATA WRAPPER none; CREATE SERVER archive FOREIGN DATA WRAPPER none;
+		CREATE TABLE outbox (id bigserial, payload text, status text DEFAULT 'pending') PARTITION BY LIST (status);
+		CREATE TABLE rest PARTITION OF outbox DEFAULT`)
+	r.adopt("--move")
+	r.exec(`CREATE FOREIGN TABLE archived PARTITION OF outbox FOR VALUES IN ('archived') SERVER archive; INSERT INTO outbox (payload) VALUES ('a')`)
+	if got := r.query(storedPayloads); got != "a" {
+		t.Errorf("enqueued %q", got)
+	}
+}
