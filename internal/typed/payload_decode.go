@@ -25,7 +25,7 @@ type validator interface{ Validate() error }
 func DecodePayload[T any](payload []byte) (T, error) {
 	data, err := decodeValid[T](payload)
 	if err == nil {
-		err = checkIntegers(reflect.TypeFor[T](), payload)
+		err = checkIntegers(reflect.ValueOf(&data).Elem(), payload)
 	}
 	if err != nil {
 		var zero T

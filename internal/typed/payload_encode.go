@@ -52,8 +52,7 @@ func CheckPayloadType[T any]() error {
 
 // search looks for a value that JSON cannot represent.
 type search struct {
-	parents      map[reference]bool // of the current value
-	findsRounded bool               // the value was decoded with UseNumber; see checkIntegers
+	parents map[reference]bool // of the current value
 }
 
 type reference struct {
@@ -63,9 +62,6 @@ type reference struct {
 }
 
 func (s search) check(v reflect.Value, path string) error {
-	if s.findsRounded && v.Kind() == reflect.Interface && isRounded(v.Interface()) {
-		return fmt.Errorf("%s %w", describe(path), errRounded)
-	}
 	if v.CanAddr() && encodesItself(v.Addr().Type()) {
 		v = v.Addr()
 	}

@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -132,6 +133,8 @@ func TestIntegerThatAnInterfaceWouldChangeIsRefused(t *testing.T) {
 		`{"next":{"Extra":[1, -1234567890123456789]}}`:                                                     "field next.Extra[1]" + advice,
 		`{"Extra":{"secret":{"id":99999999999999999999999999}}}`:                                           "field Extra.*.*" + advice,
 		`{"Extra":[9007199254740992,1152921504606847000,1e300,0.33333333333333333333,"9007199254740993"]}`: "<nil>",
+		`{"note":"\\\"9007199254740993\\","Extra":[true,9007199254740992,9007199254740993.0]}`:             "<nil>",
+		`{"note":"\\","Extra":[false,9007199254740993]}`:                                                   "field Extra[1]" + advice,
 		`{"lines":[{"price":9007199254740993}],"raw":9007199254740993,"unknown":9007199254740993}`:         "<nil>",
 	} {
 		if _, err := DecodePayload[order]([]byte(payload)); fmt.Sprint(err) != want {
@@ -147,5 +150,40 @@ func TestIntegerThatAnInterfaceWouldChangeIsRefused(t *testing.T) {
 	}
 	if got, err := EncodePayload(map[string]any{"id": math.MaxInt64}); string(got) != `{"id":9223372036854775807}` {
 		t.Errorf("a producer writes %s: %v", got, err)
+	}
+}
+
+type keepsDigits map[string]any
+
+func (k *keepsDigits) UnmarshalJSON(text []byte) error {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return decoder.Decode((*map[string]any)(k))
+}
+
+type writesItself map[string]any
+
+func (w writesItself) MarshalJSON() ([]byte, error) { return json.Marshal(map[string]any(w)) }
+
+type containsItself map[string]any
+
+func (c *containsItself) UnmarshalJSON([]byte) error {
+	*c = containsItself{"self": c}
+	return nil
+}
+
+func TestIntegersInTypesWithTheirOwnJSON(t *testing.T) {
+	payload := []byte(`{"id":1767225600123456789}`)
+	if got, err := DecodePayload[keepsDigits](payload); got["id"] != json.Number("1767225600123456789") {
+		t.Errorf("got %v, %v", got, err)
+	}
+	if got, err := DecodePayload[writesItself](payload); err == nil {
+		t.Errorf("accepted %v", got)
+	}
+	if _, err := DecodePayload[containsItself](payload); err != nil {
+		t.Error(err)
+	}
+	if got, err := DecodePayload[any]([]byte(`1767225600123456789`)); err == nil {
+		t.Errorf("accepted %v", got)
 	}
 }
