@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 
@@ -57,7 +58,7 @@ const (
 	handling
 )
 
-func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) error {
+func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) (err error) {
 	if err := checkMessage(&m); err != nil {
 		return err
 	}
@@ -65,13 +66,17 @@ func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) error {
 	if c := callOf(ctx); o.inRelay && c != nil {
 		t.Batch = c.batch
 	}
+	if o.inRelay {
+		defer o.recoverIfCommitted(ctx, t, &err)
+	}
 	reached, err := o.transact(ctx, t, m)
 	if t.CommitDeferred {
 		o.warnOfCommit(ctx, "a handler called Commit; the transaction commits only when the handler returns nil")
 	}
-	if t.EndedByHandler && o.committedByHandler(ctx, newRecord(t), err) {
+	mayHaveCommitted := t.EndedByHandler || t.HidesCommit && reached == handling && err != nil && !errors.Is(err, errAbandoned)
+	if mayHaveCommitted && o.committedByHandler(ctx, t, err) {
 		if hasFailed(err) {
-			return outbox.Permanent(fmt.Errorf("%w (%w)", contract.ErrIncomplete, err))
+			return incomplete(err)
 		}
 		o.warnOfCommit(ctx, "a handler committed its transaction itself, so a later error cannot roll it back")
 		return nil
@@ -80,6 +85,23 @@ func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) error {
 		return err
 	}
 	return o.classify(ctx, reached, err)
+}
+
+// recoverIfCommitted turns a panic after the handler's own commit into an error. Any other panic continues.
+func (o *once[Tx]) recoverIfCommitted(ctx context.Context, t *contract.Transaction, err *error) {
+	p := recover()
+	if p == nil {
+		return
+	}
+	panicked := &PanicError{p, debug.Stack()}
+	if !o.committedByHandler(ctx, t, panicked) {
+		panic(p)
+	}
+	*err = incomplete(panicked)
+}
+
+func incomplete(err error) error {
+	return outbox.Permanent(fmt.Errorf("%w (%w)", contract.ErrIncomplete, err))
 }
 
 // checkMessage returns an error if the message must not reach a handler.
@@ -163,13 +185,14 @@ func (o *once[Tx]) classify(ctx context.Context, reached stage, err error) error
 // hasFailed reports whether the error of a transaction that its handler has ended is the handler's own.
 func hasFailed(err error) bool { return err != nil && !errors.Is(err, contract.ErrRolledBack) }
 
-// committedByHandler reports whether a handler that ended its transaction has committed it. It logs the error
-// of one that may have, because a broker's next delivery would count as a duplicate.
-func (o *once[Tx]) committedByHandler(ctx context.Context, id uuid.UUID, err error) bool {
+// committedByHandler reports whether a handler has committed its transaction. It also logs the error of one
+// that has ended it in an unknown way, because a broker's next delivery would count as a duplicate.
+func (o *once[Tx]) committedByHandler(ctx context.Context, t *contract.Transaction, err error) bool {
+	id := newRecord(t)
 	look, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 	defer cancel()
 	committed, lookErr := contract.Recorded(look, o.store, o.consumer, id)
-	if (committed || lookErr != nil) && hasFailed(err) {
+	if (committed || lookErr != nil && t.EndedByHandler) && hasFailed(err) {
 		o.log(ctx).ErrorContext(ctx, "a handler ended its transaction itself and then failed; if it committed, the effect may be incomplete",
 			"consumer", o.consumer, "message_id", id, "error", err,
 			"fix", "check this message's effect, and remove the commit or rollback from the handler")

@@ -29,6 +29,8 @@ type Transaction struct {
 	CommitDeferred bool
 	// EndedByHandler is set by the store if the handler may have committed the transaction itself.
 	EndedByHandler bool
+	// HidesCommit is set by the store if it does not notice each commit, such as one by a statement.
+	HidesCommit bool
 }
 
 // Batch is the messages of one transaction.

@@ -99,7 +99,7 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 	var lock sessionLock
 	message := contract.TransactionOf(ctx)
 	if message != nil && message.InRelay {
-		lock = newSessionLock()
+		lock, message.HidesCommit = newSessionLock(), true
 	}
 	defer func() {
 		discardConn(conn)

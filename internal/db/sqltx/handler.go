@@ -83,7 +83,7 @@ func (h Handler) begin(ctx context.Context) (conn *sql.Conn, tx *sql.Tx, err err
 			break
 		}
 		if message := contract.TransactionOf(ctx); message != nil && message.InRelay {
-			message.Abandon = h.abandoner(conn)
+			message.Abandon, message.HidesCommit = h.abandoner(conn), true
 		}
 		if tx, err = conn.BeginTx(ctx, nil); err == nil {
 			break

@@ -226,6 +226,28 @@ func TestHandlerEndsItsOwnTransaction(t *testing.T) {
 	})
 }
 
+// The next attempt would find the inbox record, and count the message as done.
+func TestHandlerFailsAfterACommitThatItsTxDoesNotShow(t *testing.T) {
+	eachDriver(t, false, func(t *testing.T, f driverFixture) {
+		handlers := map[string]anyHandler{
+			"statement": func(ctx context.Context, tx anyTx) error {
+				return errors.Join(tx.exec(ctx, "COMMIT"), errors.New("second half"))
+			},
+			"panic": func(ctx context.Context, tx anyTx) error {
+				_ = tx.exec(ctx, "COMMIT")
+				panic("second half")
+			},
+		}
+		for name, h := range handlers {
+			err := deliver(t, f.publisher(h), uuid.New())
+			if outbox.ClassOf(err) != outbox.ClassPermanent || !strings.Contains(err.Error(), "second half") || !strings.Contains(err.Error(), "a retry will skip it") {
+				t.Errorf("%s: got %v (%v), want a permanent error with the handler's", name, err, outbox.ClassOf(err))
+			}
+		}
+		wantAttemptSpent(t, deliver(t, f.publisher(func(context.Context, anyTx) error { panic("no commit") }), uuid.New()), "no commit")
+	})
+}
+
 func TestHungHandlerIsAbandoned(t *testing.T) {
 	eachDriver(t, false, func(t *testing.T, f driverFixture) {
 		for _, hang := range []string{"outside the database", "in a statement", "in a statement with its context"} {
