@@ -28,7 +28,7 @@ type ConsumerConfig struct {
 	Queue string
 	// Envelope means that the queue is subscribed to an SNS topic without raw message delivery.
 	// Then the body is SNS's JSON envelope that contains the payload and the attributes. A message
-	// with another body cannot be decoded.
+	// with another body is used as it is, so other programs can also send to the queue directly.
 	//
 	// Without this option, a message in an envelope fails, and the handler is not called. The
 	// Consumer does not open envelopes unasked, since anybody who can choose a payload could forge

@@ -153,14 +153,14 @@ func TestNoEnvelope(t *testing.T) {
 	without := func(name string) string {
 		return enveloped(t, "m", nil, func(object map[string]any) { delete(object, name) })
 	}
+	// Other programs may send to the same queue.
+	for _, body := range []string{"hello", "[]", `{"orderId":"1"}`, without("Type"), without("MessageId"), without("TopicArn"), without("Message")} {
+		got, err := consumer(true).decode(&types.Message{Body: &body, MessageId: aws.String(snsID)})
+		if err != nil || string(got.Payload) != body {
+			t.Errorf("%s: got %s, %v", body, got.Payload, err)
+		}
+	}
 	for body, says := range map[string]string{
-		"hello":              "not the envelope",
-		"[]":                 "not the envelope",
-		`{"orderId":"1"}`:    "not the envelope",
-		without("Type"):      "not the envelope",
-		without("MessageId"): "not the envelope",
-		without("TopicArn"):  "not the envelope",
-		without("Message"):   "not the envelope",
 		enveloped(t, "m", nil, func(object map[string]any) { object["Type"] = "SubscriptionConfirmation" }):       "SubscriptionConfirmation",
 		enveloped(t, "m", map[string]any{"a": map[string]any{"Type": "Binary", "Value": "!"}}, nil):               "attribute a",
 		enveloped(t, "m", map[string]any{"postrider-id": text("no id")}, nil):                                     "postrider-id",

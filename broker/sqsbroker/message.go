@@ -34,11 +34,11 @@ func (c *Consumer) decode(in *types.Message) (outbox.Message, error) {
 		return outbox.Message{}, errors.New("body: it does not match the checksum from SQS")
 	}
 	if _, raw := attrs[awsmsg.AttrID]; c.cfg.Envelope && !raw {
-		e, err := openEnvelope(body)
-		if err != nil {
+		if e, err := openEnvelope(body); err == nil {
+			body, attrs, id = e.message, e.attrs, e.id
+		} else if !errors.Is(err, errNoEnvelope) {
 			return outbox.Message{}, err
 		}
-		body, attrs, id = e.message, e.attrs, e.id
 	}
 	if _, direct := attrs[awsmsg.AttrID]; c.cfg.EventBridge && !direct {
 		return awsmsg.DecodeEvent(body)
@@ -112,13 +112,13 @@ func openEnvelope(body string) (envelope, error) {
 		MessageAttributes         map[string]struct{ Type, Value string }
 	}
 	if err := json.Unmarshal([]byte(body), &in); err != nil {
-		return envelope{}, fmt.Errorf("%w: %w", errNoEnvelope, err)
+		return envelope{}, errNoEnvelope
 	}
 	switch {
 	case in.TopicArn != "" && strings.HasSuffix(in.Type, "Confirmation"):
 		return envelope{}, fmt.Errorf("body: it is SNS's %s for topic %s, not a message", in.Type, in.TopicArn)
 	case in.Type != notification || in.MessageId == "" || in.TopicArn == "" || in.Message == nil:
-		return envelope{}, fmt.Errorf("%w: it lacks Type %q, MessageId, TopicArn or Message", errNoEnvelope, notification)
+		return envelope{}, errNoEnvelope
 	}
 	e := envelope{id: in.MessageId, message: *in.Message, attrs: make(map[string]awsmsg.Attribute, len(in.MessageAttributes))}
 	for name, a := range in.MessageAttributes {
