@@ -212,10 +212,11 @@ func (p *Publisher) Check(ctx context.Context) (outbox.Checked, error) {
 			return unknown(found, err)
 		}
 		if !kept {
-			found.Warnings = append(found.Warnings, outbox.Warning{
-				Problem: fmt.Sprintf("messages are dropped until a consumer subscribes to them: stream %q has none, and its retention is interest", name),
-				Mend:    "nats consumer add " + name,
-			})
+			problem := fmt.Sprintf("messages are dropped until a consumer subscribes to them: stream %q has none, and its retention is interest", name)
+			if found.Partly && p.cfg.Stream == "" {
+				problem = "if they reach this stream, " + problem + ". If they go to another, name that with ?stream="
+			}
+			found.Warnings = append(found.Warnings, outbox.Warning{Problem: problem, Mend: "nats consumer add " + name})
 		}
 	}
 	return found, nil

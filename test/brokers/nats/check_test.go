@@ -74,6 +74,9 @@ func TestCheckFindsTheStreamsOfAPlaceholder(t *testing.T) {
 		var streams []string
 		for _, w := range brokertest.Check(t, r.to(subject)).Warnings {
 			streams = append(streams, strings.TrimPrefix(w.Mend, "nats consumer add "))
+			if !strings.HasPrefix(w.Problem, "if they reach this stream") || !strings.Contains(w.Problem, "?stream=") {
+				t.Errorf("%s: the warning takes the stream for certain: %s", subject, w.Problem)
+			}
 		}
 		if slices.Sort(streams); strings.Join(streams, " ") != want {
 			t.Errorf("%s: warnings of %q, want %q", subject, streams, want)
