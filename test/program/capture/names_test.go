@@ -65,8 +65,8 @@ func TestAdviceForAnAdoptedTableWithOddNames(t *testing.T) {
 	f.exec(`ALTER TABLE ` + table + ` ATTACH PARTITION ` + partition + ` DEFAULT`)
 	_, stdout, _ := programs.Run(f, f.env, programs.Postrider, "doctor")
 	for line := range strings.Lines(stdout) {
-		if strings.Contains(line, "SELECT") && strings.Contains(line, "adopted_") {
-			f.exec(line)
+		if strings.Contains(line, "--repair") {
+			f.shell(strings.Replace(line, "--repair", "--repair --yes", 1))
 		}
 	}
 	f.expect(lastMessage, "k attached")
