@@ -66,6 +66,16 @@ func TestSessionsOfAnOldSQLAlchemy(t *testing.T) {
 	}
 }
 
+func TestTheFirstHandlerCallDoesNotDisturbACommit(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	python := pyclient.Python(t)
+	env := []string{"DATABASE_URL=" + pgtest.Database(t), searchPath(python), keepBytecode}
+	if out := run(t, t.TempDir(), env, python, must(filepath.Abs("testdata/first_call.py"))); !strings.Contains(out, "billed\ncommitted") {
+		t.Errorf("want the handler's call, and then the end of the commit:\n%s", out)
+	}
+}
+
 func TestTheWorkersOwnPool(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()

@@ -6,16 +6,14 @@ https://docs.sqlalchemy.org/en/20/orm/session_events.html#transaction-events
 """
 
 import re
-import sys
-import threading
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import cache
 from typing import Any
 from weakref import WeakSet
 
 from . import _uncommitted
+from ._after_import import after_import
 from ._drivers import is_instance
 
 _KEY = "postrider_transaction"
@@ -42,15 +40,11 @@ class Transaction:
 
 
 _begun: "ContextVar[WeakSet[Any] | None]" = ContextVar("postrider_sessions", default=None)
-_listen_lock = threading.Lock()
 
 
 @contextmanager
 def watching() -> Iterator["WeakSet[Any]"]:
     """Collect the sessions that begin a transaction."""
-    if "sqlalchemy.orm" in sys.modules:
-        with _listen_lock:
-            _listen_once()
     sessions: WeakSet[Any] = WeakSet()
     token = _begun.set(sessions)
     try:
@@ -108,8 +102,7 @@ def _after_transaction_end(session: Any, transaction: Any) -> None:
         watched.is_ended = True
 
 
-@cache
-def _listen_once() -> None:
+def _listen() -> None:
     try:
         from sqlalchemy import event
         from sqlalchemy.engine import Connection
@@ -122,3 +115,7 @@ def _listen_once() -> None:
     event.listen(Session, "after_begin", _after_begin)
     event.listen(Session, "after_commit", _after_commit)
     event.listen(Session, "after_transaction_end", _after_transaction_end)
+
+
+# Not at the first call of a handler: adding a listener makes a commit raise that is running its own in another thread.
+after_import("sqlalchemy.orm", _listen)

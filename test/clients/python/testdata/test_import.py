@@ -31,10 +31,11 @@ for statement in prices.select(), prices.insert():
         never_committed.rollback()
 """
 
-# Prints the events of a Session that have a listener.
-LISTENERS = """
-events = sqlalchemy.orm.Session().dispatch
-print(*(name for name in events._event_names if getattr(events, name)))
+# Prints what a transaction has added to its session and its connection.
+OUTSIDE = """
+with sqlalchemy.orm.Session(sqlalchemy.create_engine("sqlite://")) as session, session.begin():
+    events = session.connection().dispatch
+    print(session.info, len(events.after_cursor_execute), len(events.commit))
 """
 
 
@@ -52,8 +53,8 @@ class Import(unittest.TestCase):
         program = "import sys, postrider._message as m; m.trace_headers(); print(*sys.modules)"
         self.assertNotIn("opentelemetry", run(program))
 
-    def test_the_only_listener_is_that_for_several_binds(self):
-        self.assertEqual(run("import sqlalchemy.orm, postrider, postrider.aio" + LISTENERS), ["after_begin"])
+    def test_a_session_outside_a_handler_is_left_alone(self):
+        self.assertEqual(run("import sqlalchemy.orm, postrider, postrider.aio" + OUTSIDE), ["{}", "0", "0"])
 
     def test_sessions_are_watched_in_either_order(self):
         for imports in [
