@@ -127,9 +127,10 @@ export class Codec {
       const result = await this.read(schema, withDigits(JSON.parse(text), offered)).catch(() => undefined);
       if (!result) break;
       // A schema can also refuse without an issue, by putting a fallback in the string's place.
-      const taken = result.issues
-        ? withoutIssues(offered, result.issues)
-        : offered.filter((number) => !staysNumber(number) || isMadeOf(number, outputFor(number, result)));
+      const isAltered = (number: LongNumber): boolean =>
+        staysNumber(number) && !isMadeOf(number, outputFor(number, result));
+      const replaced = await this.fallbacks(schema, text, result.issues ? [] : offered.filter(isAltered), result);
+      const taken = result.issues ? withoutIssues(offered, result.issues) : offered.filter((n) => !replaced.has(n));
       if (taken.length === offered.length) {
         if (!result.issues || rounded.issues) best = result;
         break;
@@ -143,6 +144,30 @@ export class Codec {
     // A union does not say which string it refuses. It may have been that of a fraction.
     if (integers.length < long.length) return this.offerDigits(schema, text, integers, rounded);
     throw this.undecodable(`${fieldOf(lost)} ${wouldChange}`);
+  }
+
+  /**
+   * Tells a fallback in `result` from a number that was computed from the digits. The schema gets an object in their
+   * place. If it converts that, or reports an issue for it, it has no fallback for a string.
+   */
+  private async fallbacks(
+    schema: StandardSchema,
+    text: string,
+    altered: LongNumber[],
+    result: Validated<unknown>,
+  ): Promise<Set<LongNumber>> {
+    const replaced = new Set(altered);
+    const unclear = altered.filter((number) => typeof outputFor(number, result) === 'number');
+    if (unclear.length === 0) return replaced;
+    const data = withDigits(JSON.parse(text), unclear, (number) => ({
+      toString(): string {
+        replaced.delete(number);
+        return number.digits;
+      },
+    }));
+    const places = placesOf((await this.read(schema, data).catch(() => undefined))?.issues ?? []);
+    for (const number of unclear) if (places.has(JSON.stringify(number.path))) replaced.delete(number);
+    return replaced;
   }
 
   private warnOnce(number: LongNumber): void {
@@ -198,11 +223,11 @@ function valueAt(root: unknown, path: PropertyKey[]): unknown {
 }
 
 /** Replaces the numbers with their digits, in place. */
-function withDigits(data: unknown, numbers: LongNumber[]): unknown {
+function withDigits(data: unknown, numbers: LongNumber[], form = (n: LongNumber): unknown => n.digits): unknown {
   const document = { data };
-  for (const { path, digits } of numbers) {
-    const parent = valueAt(document, path.slice(0, -1)) as Container;
-    parent[path.at(-1) as string] = digits;
+  for (const number of numbers) {
+    const parent = valueAt(document, number.path.slice(0, -1)) as Container;
+    parent[number.path.at(-1) as string] = form(number);
   }
   return document.data;
 }
@@ -217,9 +242,12 @@ const isMadeOf = ({ digits }: LongNumber, output: unknown): boolean =>
 /** The elements of an array count as one field. */
 const fieldOf = ({ path }: LongNumber): string => path.map((key) => (/^\d+$/.test(key) ? '*' : key)).join('.');
 
+const placesOf = (issues: readonly Issue[]): Set<string> =>
+  new Set(issues.map((issue) => JSON.stringify(['data', ...pathOf(issue).map(String)])));
+
 /** Leaves out the numbers that have an issue, or are inside a value that has one. */
 function withoutIssues(numbers: LongNumber[], issues: readonly Issue[]): LongNumber[] {
-  const places = new Set(issues.map((issue) => JSON.stringify(['data', ...pathOf(issue).map(String)])));
+  const places = placesOf(issues);
   return numbers.filter(({ path }) => !path.some((_, i) => places.has(JSON.stringify(path.slice(0, i + 1)))));
 }
 

@@ -72,6 +72,10 @@ describe('long numbers', () => {
     for (const schema of [
       Row,
       z.object({ id: z.number().catch(0) }),
+      z.object({ id: z.number().catch(0).transform((n) => n % 16) }),
+      z.object({ id: z.number().optional().catch(undefined) }),
+      z.object({ id: z.number() }).catch({ id: 0 }),
+      z.union([z.string(), z.object({ other: z.coerce.number().transform((n) => n / 2), id: z.number().catch(0) })]),
       z.object({ id: z.number().transform(String) }),
       z.object({ other: z.coerce.bigint(), id: z.number() }),
       z.union([z.object({ name: z.string() }), Row]),
@@ -98,6 +102,29 @@ describe('long numbers', () => {
       [z.union([z.object({ name: z.string() }), z.object({ id: z.coerce.bigint(), ratio })]), { id: BigInt(big), ratio: '0.33' }],
     ]) assert.deepEqual(await decode(schema, `{"id":${big},"ratio":${third}}`), data);
     assert.deepEqual(warnings(), []);
+  });
+
+  test('a schema that takes the digits can compute a number from them', async () => {
+    const ns = 1767225600123999999n; // its double is in the next millisecond
+    const toMs = (n) => Number(BigInt(n) / 1_000_000n);
+    const ms = z.coerce.bigint().transform(toMs);
+    for (const [field, value] of [
+      [ms, 1767225600123],
+      [z.coerce.bigint().catch(0n).transform(toMs), 1767225600123],
+      [z.union([z.string(), z.number()]).transform(toMs), 1767225600123],
+      [z.coerce.string().transform((digits) => Number(digits.slice(-3))), 999],
+      [z.coerce.number().transform((n) => n / 1e6), Number(ns) / 1e6],
+      [z.coerce.number().transform((n) => Math.min(n, 100)), 100],
+    ]) assert.deepEqual(await decode(z.object({ field }), `{"field":${ns}}`), { field: value });
+
+    const ratio = z.number().transform((n) => n.toFixed(2));
+    for (const [schema, data] of [
+      [z.object({ a: z.coerce.bigint() }).transform(({ a }) => ({ a: toMs(a) })), { a: 1767225600123 }],
+      [z.union([z.string(), z.object({ a: ms, b: ms })]), { a: 1767225600123, b: 9007199254 }],
+      [z.object({ a: ms, ratio }).catch(null), { a: 1767225600123, ratio: '0.33' }],
+    ]) assert.deepEqual(await decode(schema, `{"a":${ns},"b":${big},"ratio":${third}}`), data);
+    const sorted = z.array(z.coerce.number()).transform((all) => all.sort((a, b) => a - b));
+    assert.deepEqual(await decode(sorted, `[${ns},5,${big},6]`), [5, 6, Number(big), Number(ns)]);
   });
 
   test('an error names the field that is wrong in either form', async () => {
