@@ -72,3 +72,8 @@ def check_portable(value: object) -> None:
         raise Invalid("must be a finite number")
     elif isinstance(value, datetime) and value.utcoffset() is None:
         raise Invalid("has no time zone: use datetime.now(UTC), for example")
+
+
+def check_exact_int(number: float) -> None:
+    if abs(number) >= 2**53:  # from here on, several integers share a float
+        raise Invalid("has a point or an exponent, and too many digits to be read as an int: declare it as Decimal")

@@ -1,13 +1,14 @@
 """The shape of a pydantic model, which validates and converts itself. This does not import pydantic."""
 
 import json
+import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any, get_args
 
-from ._invalid import ANY_KEY, Invalid, Missing, TooDeep, at, check_portable, expected
+from ._invalid import ANY_KEY, Invalid, Missing, TooDeep, at, check_exact_int, check_portable, expected
 
 _EMPTY: dict[str, Callable[[], object]] = {
     "list_type": list,
@@ -17,6 +18,9 @@ _EMPTY: dict[str, Callable[[], object]] = {
     "dict_type": dict,
 }
 _MASKED_SECRET = '"**********"'
+# How `json` writes a float of 16 digits, and a larger one. A search is fast if its pattern begins with a literal.
+_LONG_FLOAT = re.compile(r"\.0(?<=\d{16}\.0)")
+_LARGER_FLOAT = re.compile(r"\+(?<=\de\+)\d+\b")
 
 
 def is_model(kind: type) -> bool:
@@ -90,6 +94,8 @@ class Model:
         """pydantic makes a float of a number before it makes a Decimal. So it gets those numbers again, as strings."""
         text, is_exact = _rounded(value)
         data = self.validate(text, value)
+        if _LONG_FLOAT.search(text) or _LARGER_FLOAT.search(text):
+            self.check_ints(value, data)
         if is_exact or not self.has_decimals:
             return data
         with suppress(Invalid):  # a validator may insist on a number
@@ -98,6 +104,24 @@ class Model:
             kept = _quote_decimals(value, exact)  # `str | Decimal` has read its string as a str
             return exact if kept == quoted else self.validate(_rounded(kept)[0], kept)
         return data
+
+    def check_ints(self, value: Any, data: Any) -> None:
+        """Refuse an int in the data that pydantic has made of a rounded number of the JSON value."""
+        if getattr(data, "__pydantic_root_model__", False):
+            data = data.root
+        if isinstance(value, float | Decimal) and isinstance(data, int) and data == float(value):
+            check_exact_int(data)
+        elif isinstance(value, list) and isinstance(data, set | frozenset):
+            own = {member: member for member in data}
+            numbers = [float(item) if isinstance(item, float | Decimal) else None for item in value]
+            self.check_ints(numbers, [own.get(number) for number in numbers])
+        elif isinstance(value, list) and isinstance(data, Sequence):
+            for index, (item, member) in enumerate(zip(value, data, strict=False)):
+                at(f"[{index}]", partial(self.check_ints, item), member)
+        elif isinstance(value, dict):
+            members = _members(data)
+            for key, item in value.items():
+                at(self.step(key), partial(self.check_ints, item), members.get(key))
 
     def validate(self, text: str, value: Any) -> Any:
         """`text` is the rounded JSON of `value`."""
@@ -139,7 +163,7 @@ def _rounded(value: Any) -> tuple[str, bool]:
         is_exact = is_exact and repr(rounded) == str(number)
         return rounded
 
-    return json.dumps(value, default=to_float), is_exact
+    return json.dumps(value, default=to_float, check_circular=False), is_exact
 
 
 def _quote_decimals(value: Any, data: Any) -> Any:

@@ -15,10 +15,9 @@ from typing import Any, Protocol
 from uuid import UUID
 
 from . import _json, _pydantic
-from ._invalid import ANY_KEY, Invalid, TooDeep, at, check_portable, expected, step_of_key
+from ._invalid import ANY_KEY, Invalid, TooDeep, at, check_exact_int, check_portable, expected, step_of_key
 
 _dumps_with_floats = json.JSONEncoder(default=float).encode
-_FIRST_INEXACT_FLOAT = 2**53  # from here on, several integers share a float
 
 
 class Shape(Protocol):
@@ -55,8 +54,8 @@ class Integer:
     def decode(self, value: Any) -> Any:
         if type(value) is int:
             return value
-        if isinstance(value, float) and abs(value) >= _FIRST_INEXACT_FLOAT:
-            raise Invalid("has a point or an exponent, and too many digits to be read as an int: declare it as Decimal")
+        if isinstance(value, float):
+            check_exact_int(value)
         if isinstance(value, float | Decimal) and float(value).is_integer() and value == round(value):
             return round(value)  # JSON has one kind of number
         return self.encode(value)

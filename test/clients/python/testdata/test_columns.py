@@ -89,11 +89,34 @@ class Columns(unittest.TestCase):
     def test_an_int_is_exact_or_refused(self):
         cases = [(int, "9007199254740993", 2**53 + 1), (Any, "9007199254740993", 2**53 + 1), (int, "7.0", 7)]
         self.assert_reads([holding, model], cases)
-        topic = Topic("t", holding(int))
-        for text in "9007199254740993.0", "-1.234567890123456789e18":
-            message = received(topic, f'{{"value":{text}}}'.encode())
-            self.assertRaisesRegex(ValueError, "field value .* declare it as Decimal", topic.decode, message)
+        for topic in Topic("t", holding(int)), Topic("t", model(int)):
+            for text in "9007199254740993.0", "-1.234567890123456789e18":
+                message = received(topic, f'{{"value":{text}}}'.encode())
+                self.assertRaisesRegex(ValueError, "field value .* declare it as Decimal", topic.decode, message)
         self.assert_reads([holding], [(Decimal | int, "9007199254740993.5", Decimal("9007199254740993.5"))])
+
+    def test_pydantic_rounds_only_into_a_float(self):
+        large = "1767225600123456789.0"
+        for annotation, text, field in [
+            (int | None, large, "value"),
+            (RootModel[set[int]], f"[1,{large}]", "value[1]"),
+            (tuple[Decimal, int], f"[1.10,{large}]", "value[1]"),
+            (list[model(int)], f'[{{"value":{large}}}]', "value[0].value"),
+        ]:
+            with self.subTest(annotation):
+                topic = Topic("t", model(annotation))
+                with self.assertRaises(ValueError) as caught:
+                    topic.decode(received(topic, f'{{"value":{text}}}'.encode()))
+                self.assertIn(f"field {field} has a point", str(caught.exception))
+        cases = [
+            (float, large, float(large)),
+            (int | float, large, float(large)),
+            (Any, large, float(large)),
+            (Decimal, large, Decimal(large)),
+            (tuple[int, int, float], f"[{10**18},7.0,1e18]", (10**18, 7, 1e18)),
+            (Annotated[int, BeforeValidator(lambda ns: ns // 1e9)], large, 1767225600),
+        ]
+        self.assert_reads([model], cases)
 
     def test_a_bool_is_no_decimal(self):
         topic = Topic("t", Priced)
