@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"sync"
 	"time"
@@ -52,6 +53,7 @@ func (r *storeRig[Tx]) discardUnrouted() {
 	later := junk
 	later.NotBefore = r.now().Add(time.Hour)
 	r.enqueue(junk, message("k", "order"), later, outbox.Message{Topic: "sms", Key: "k", Type: "kept"}, junk)
+	r.tick() // an action selects only older messages
 	changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Type: "junk", States: []outbox.State{admin.NoRoute}}})
 	if len(changed) != 3 {
 		r.tb.Fatalf("discarded %q, want three messages", changed)
@@ -68,6 +70,71 @@ func (r *storeRig[Tx]) narrowAtOnce(name, topic string) {
 		c.Subscribe(narrow, tail)
 		c.Expire(tail)
 	}))
+}
+
+// discardDebt leaves the route mail behind two messages of the topic sms, which it has lost. The route texts has
+// sent the first, but lost the topic before the second. Both are discarded on mail.
+func (r *storeRig[Tx]) discardDebt() {
+	r.tb.Helper()
+	if r.coverage() == nil {
+		r.t.Skip("only the stores of this module have unrouted messages")
+	}
+	r.relaySends("mail", []string{"orders", "sms"})
+	r.enqueue(outbox.Message{Topic: "sms", Type: "moved"})
+	r.relaySends("texts", []string{"sms"}, "moved")
+	r.narrowAtOnce("texts", "fax")
+	r.enqueue(outbox.Message{Topic: "sms", Type: "junk"})
+	r.lists(admin.Filter{Route: "mail"}, "moved", "junk") // MySQL gives it its number now
+	r.narrowAtOnce("mail", "orders")
+	r.tick()
+	changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Route: "mail", States: []outbox.State{admin.NoRoute}}})
+	if len(changed) != 2 {
+		r.tb.Fatalf("discarded %q, want two messages", changed)
+	}
+}
+
+// storeDiscardsAsV070 leaves only the fields that releases up to v0.7.0 have stored of a discard.
+func (r *storeRig[Tx]) storeDiscardsAsV070() {
+	r.tb.Helper()
+	r.ok("rewrite the discards", r.coverage().Write(r.ctx, func(w coverage.Writer) error {
+		row, err := w.Shard(r.ctx, 0)
+		if err != nil {
+			return err
+		}
+		var record struct {
+			Removed   json.RawMessage `json:"removed,omitempty"`
+			Discarded []struct {
+				Topic   string       `json:"topic"`
+				Numbers coverage.Set `json:"numbers"`
+				At      int64        `json:"at"`
+			} `json:"discarded"`
+		}
+		if err := json.Unmarshal([]byte(row.Stored), &record); err != nil {
+			return err
+		}
+		stored, err := json.Marshal(record)
+		if err != nil {
+			return err
+		}
+		return w.SaveShard(r.ctx, 0, string(stored))
+	}))
+}
+
+// laterRoutesSend adds several routes, one after the other, and removes some in between.
+func (r *storeRig[Tx]) laterRoutesSend(want ...string) {
+	r.tb.Helper()
+	r.relaySends("first", []string{"**"}, want...)
+	r.relaySends("second", []string{"**"}, want...)
+	r.removeRoutes("first", "second")
+	r.relaySends("third", []string{"**"}, want...)
+}
+
+func (r *storeRig[Tx]) removeRoutes(names ...string) {
+	r.tb.Helper()
+	for _, name := range names {
+		_, err := r.admin().RemoveRoute(r.ctx, name, true, "anna", "")
+		r.ok("remove a route", err)
+	}
 }
 
 func adminUnroutedTests[Tx any]() []storeTest[Tx] {
@@ -109,6 +176,32 @@ func adminUnroutedTests[Tx any]() []storeTest[Tx] {
 				r.tb.Errorf("after the retry: %+v", d)
 			}
 		}},
+		{name: "no later route sends them", run: func(r *storeRig[Tx]) {
+			r.discardUnrouted()
+			r.laterRoutesSend("order", "kept")
+		}},
+		{name: "no later route sends those of an earlier release", run: func(r *storeRig[Tx]) {
+			r.discardUnrouted()
+			r.storeDiscardsAsV070()
+			r.laterRoutesSend("order", "kept")
+		}},
+		{name: "what another route took is discarded only where it was owed", run: func(r *storeRig[Tx]) {
+			r.discardDebt()
+			r.laterRoutesSend("moved")
+			r.relaySends("mail", both)
+		}},
+		{name: "the same holds for a discard of an earlier release", run: func(r *storeRig[Tx]) {
+			r.discardDebt()
+			r.storeDiscardsAsV070()
+			r.relaySends("mail", both)
+			r.laterRoutesSend("moved")
+		}},
+		{name: "the same holds if both routes are removed", run: func(r *storeRig[Tx]) {
+			r.discardDebt()
+			r.removeRoutes("mail", "texts")
+			r.storeDiscardsAsV070()
+			r.laterRoutesSend("moved")
+		}},
 		{name: "a route that had the topic already sends them", run: func(r *storeRig[Tx]) {
 			if r.coverage() == nil {
 				r.t.Skip("only the stores of this module have unrouted messages")
@@ -118,6 +211,7 @@ func adminUnroutedTests[Tx any]() []storeTest[Tx] {
 			r.enqueue(outbox.Message{Topic: "sms", Type: "owed"})
 			r.lists(admin.Filter{Route: "behind"}, "owed") // MySQL gives it its number now
 			r.narrowAtOnce("mail", "orders")
+			r.tick()
 			changed, _ := r.act(admin.Request{Action: admin.Discard, Filter: admin.Filter{Topic: "sms", States: []outbox.State{admin.NoRoute}}})
 			if len(changed) != 1 {
 				r.tb.Fatalf("discarded %q, want one message", changed)

@@ -26,7 +26,7 @@ type leaseTopics struct {
 	readsMore bool     // reads includes topics that this relay lacks
 	ordered   []string // the topics that are not removed; see coverage.Cursor.Ordered
 
-	discarded map[string]coverage.Set // see coverage.Request
+	discarded coverage.Inherited // see coverage.Request
 }
 
 // set stores what the store has answered to the lease's request.
@@ -120,7 +120,7 @@ func (t *leaseTopics) lacks(d *Delivery) bool {
 // markDiscarded changes the state of a message that an operator discarded before the route gained its topic.
 // A parked one has been retried or replayed since.
 func (t *leaseTopics) markDiscarded(d *Delivery) {
-	if !d.Parked && t.discarded[d.Message.Topic].Has(d.Seq) {
+	if !d.Parked && t.discarded.Has(d.Message.Topic, d.Seq, d.Message.CreatedAt.UnixMicro()) {
 		d.State = outbox.StateDiscarded
 	}
 }

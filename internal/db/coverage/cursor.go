@@ -49,7 +49,7 @@ type record struct {
 	Owed     spans `json:"owed,omitempty"`      // to subscriptions that have ended
 	Late     spans `json:"late,omitempty"`      // not sent before At; they have no topics
 
-	Discarded map[string]Set `json:"discarded,omitempty"` // by topic; see discarded.go
+	Discarded Inherited `json:"discarded,omitempty"`
 
 	Subscriptions []*Subscription `json:"subscriptions,omitempty"`
 	Retention     time.Duration   `json:"retention_ns,omitempty"` // see Subscriber

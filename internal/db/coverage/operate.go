@@ -25,13 +25,13 @@ func (s Selection) byTopic() map[string][]int64 {
 }
 
 // spanOf returns a span that includes exactly these messages. To stay small, it also has the numbers
-// between them, if those are among seen and belong to other topics.
-func spanOf(ctx context.Context, r Reader, shard int, topic string, seqs []int64, seen Set) (span, error) {
+// between them, if those are among seen and belong to other topics. newest is the latest time of enqueueing.
+func spanOf(ctx context.Context, r Reader, shard int, topic string, seqs []int64, seen Set) (s span, newest int64, err error) {
 	s, previous := span{Topic: topic}, int64(0)
 	if len(seqs) == 0 {
-		return s, nil
+		return s, 0, nil
 	}
-	err := r.Messages(ctx, shard, Range{seqs[0], seqs[len(seqs)-1]}, topic, func(m Message) {
+	err = r.Messages(ctx, shard, Range{seqs[0], seqs[len(seqs)-1]}, topic, func(m Message) {
 		if _, selected := slices.BinarySearch(seqs, m.Seq); !selected {
 			previous = 0
 			return
@@ -41,8 +41,9 @@ func spanOf(ctx context.Context, r Reader, shard int, topic string, seqs []int64
 			first = previous
 		}
 		s.Numbers, previous = s.Numbers.extend(Range{first, m.Seq}, 1), m.Seq
+		newest = max(newest, m.CreatedAt)
 	})
-	return s, err
+	return s, newest, err
 }
 
 // Replay divides messages that are not parked into those that the route sends again, and those that it
@@ -78,7 +79,7 @@ func Replay(ctx context.Context, w Writer, shard int, route string, selected Sel
 		}
 		first = append(first, inherited...)
 		slices.Sort(first[n:])
-		s, err := spanOf(ctx, w, shard, topic, first[n:], Between(0, End).Minus(c.open))
+		s, _, err := spanOf(ctx, w, shard, topic, first[n:], Between(0, End).Minus(c.open))
 		if err != nil {
 			return nil, nil, err
 		}
@@ -100,11 +101,12 @@ func Discard(ctx context.Context, w Writer, shard int, selected Selection) (chan
 	err = changeShard(ctx, w, shard, func(s *Shard) error {
 		for topic, seqs := range selected.byTopic() {
 			seqs = slices.DeleteFunc(seqs, s.Resolved(topic).Has)
-			discarded, err := spanOf(ctx, w, shard, topic, seqs, s.seen())
+			discarded, newest, err := spanOf(ctx, w, shard, topic, seqs, s.seen())
 			if err != nil {
 				return err
 			}
 			discarded.At = s.Now - s.Now%time.Second.Microseconds() // the transactions of one command share spans
+			s.describeDiscard(&discarded, newest)
 			s.record.Discarded, changed = s.record.Discarded.with(discarded), append(changed, seqs...)
 		}
 		return nil

@@ -117,6 +117,11 @@ type span struct {
 	Topic   string   `json:"topic,omitempty"`  // or one literal topic, which may contain a star
 	Numbers Set      `json:"numbers"`
 	At      int64    `json:"at,omitempty"` // when retention began for them
+
+	// Only discards have these; see discarded.go.
+	Newest  int64    `json:"newest,omitempty"`  // none of the messages was enqueued later
+	Taken   Set      `json:"taken,omitempty"`   // some route had sent them, or was going to
+	Debtors []string `json:"debtors,omitempty"` // the routes that owed some of Taken
 }
 
 type spans []span
@@ -155,7 +160,9 @@ func (all spans) with(more ...span) spans {
 	for _, s := range more {
 		i := slices.IndexFunc(all, func(o span) bool { return o.Topic == s.Topic && o.At == s.At && slices.Equal(o.Topics, s.Topics) })
 		if i >= 0 {
-			all[i].Numbers = all[i].Numbers.Union(s.Numbers)
+			o := &all[i]
+			o.Numbers, o.Taken, o.Newest = o.Numbers.Union(s.Numbers), o.Taken.Union(s.Taken), max(o.Newest, s.Newest)
+			o.Debtors = slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.Debtors, s.Debtors))))
 		} else if len(s.Numbers) > 0 {
 			all = append(all, s)
 		}

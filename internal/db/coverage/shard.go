@@ -88,6 +88,7 @@ func changeShard(ctx context.Context, w Writer, shard int, change func(*Shard) e
 	if err != nil {
 		return err
 	}
+	s.completeDiscards()
 	if err := change(s); err != nil {
 		return err
 	}

@@ -149,7 +149,7 @@ type Request struct {
 	Reads   []string // set by the store: the topics of the lease
 	Ordered []string // set by the store: those of them that are not removed
 
-	Discarded map[string]Set // set by the store: the numbers that the lease parks as discarded, by topic
+	Discarded Inherited // set by the store: the messages that the lease parks as discarded
 }
 
 // RequestOf returns the value of contract.WithSubscription, or nil.

@@ -79,7 +79,7 @@ func Effects(action admin.Action, c admin.Counts) (sentences []string) {
 	case admin.Discard:
 		add(all > unrouted, "Discarded messages are not sent, unless they are already in flight. Later messages of their keys continue.")
 		add(all > unrouted, "To undo this, retry the discarded messages before retention deletes them. That does not restore the order of their keys.")
-		add(unrouted > 0, "Unrouted messages are not sent by a route that gets their topic later.")
+		add(unrouted > 0, "Unrouted messages are not sent by a route that gets their topic later, unless another route has taken them.")
 		add(unrouted > 0, "To undo this before retention deletes them, add their topic to a route. "+
 			"Then replay those that it lists as skipped, and retry those that it lists as discarded.")
 	case admin.Replay:

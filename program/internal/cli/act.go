@@ -72,7 +72,7 @@ func (*discardCommand) Help() string {
 
 Without --route, it discards on all routes. If a message has failed on one route and another would still send it, the command asks first. Scripts then need --route or --yes.
 
-To undo it, run retry --state discarded before retention deletes the messages. That does not restore their order. Unrouted messages stay discarded for routes that get their topic later. To undo that, add the topic to a route, and run both replay --state skipped and retry --state discarded.
+To undo it, run retry --state discarded before retention deletes the messages. That does not restore their order. Messages that no route has taken stay discarded for routes that get their topic later. To undo that, add the topic to a route, and run both replay --state skipped and retry --state discarded.
 
 Timers are selected only with --state timer. Discarding deletes them, and cannot be undone.
 

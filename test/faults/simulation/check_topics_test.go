@@ -146,15 +146,43 @@ func (m *message) discarded() bool {
 }
 
 // mustInheritDiscard reports whether the message was discarded as unrouted before any relay of the route took its topic.
+// It does not tell if one route may have owed the message, and another taken it.
 func (c *checker) mustInheritDiscard(index int, m *message) bool {
-	return m.unroutedDiscard != nil && !c.anyRelay(index, span{0, m.unroutedDiscard.to}, func(r route) bool { return r.takes(m.topic) })
+	if m.unroutedDiscard == nil || c.tookBeforeDiscard(index, m) {
+		return false
+	}
+	routes := 0
+	for i, r := range c.past.routes {
+		if c.tookBeforeDiscard(i, m) {
+			if routes++; r.recreated || len(r.renamed) > 0 {
+				routes++
+			}
+		}
+	}
+	return routes < 2
 }
 
-// mayInheritDiscard reports whether the route may have gained the message's topic after such a discard.
+func (c *checker) tookBeforeDiscard(index int, m *message) bool {
+	return c.anyRelay(index, span{0, m.unroutedDiscard.to}, func(r route) bool { return r.takes(m.topic) })
+}
+
+// sentBeforeDiscard reports whether the store knew that some route had sent the message.
+func (c *checker) sentBeforeDiscard(m *message) bool {
+	for i, r := range c.past.routes {
+		d := &m.on[i]
+		if d.recorded() && d.first != nil && d.first.to < m.unroutedDiscard.from && !r.retired && !r.recreated && !c.mayKeepPrinted(i) && !c.topicChanged(i, m.topic) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayInheritDiscard reports whether the route may have gained the message's topic after such a discard. If
+// another route had sent the message, the discard holds only for routes that owed it.
 //
 // Guarantee 1: "your own choices: a discard".
 func (c *checker) mayInheritDiscard(index int, m *message) bool {
-	if m.unroutedDiscard == nil {
+	if m.unroutedDiscard == nil || c.sentBeforeDiscard(m) && !c.tookBeforeDiscard(index, m) {
 		return false
 	}
 	r := c.past.routes[index]

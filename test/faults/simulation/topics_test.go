@@ -80,6 +80,16 @@ var topicPlans = []directed{
 		{12 * time.Second, deploy{Change: "Topics", Overlap: 6 * time.Second}},
 		{22 * time.Second, kill{}},
 	}}},
+	{name: "new-route-meets-a-discarded-debt", plan: plan{Relays: 2, Shards: 2, Routes: append(twoTopics(relay.Route{}, receiver{}),
+		route{Settings: relay.Route{Name: "heir", Topics: []string{"a"}}},
+		route{Settings: relay.Route{Name: "later", Topics: []string{"a"}}, Off: true},
+	), Steps: []step{
+		{time.Second, pause{For: 130 * time.Second}},
+		{5 * time.Second, sharedKeys(5*time.Second, bothTopics...)},
+		{12 * time.Second, deploy{Change: "Topics/remove"}},
+		{140 * time.Second, discardUnrouted{Key: "k1"}},
+		{145 * time.Second, deploy{Route: 2, Change: "Name", Overlap: time.Second}},
+	}}},
 	{name: "topic-moves", plan: movePlan(route{Settings: relay.Route{Name: "heir", Topics: []string{"c"}}})},
 	{name: "topic-moves-to-a-new-route", plan: movePlan(route{Settings: relay.Route{Name: "heir", Topics: []string{"c"}, Start: relay.StartNow}, Off: true})},
 }

@@ -43,3 +43,17 @@ func TestADiscardOfUnroutedMessagesOutlastsAReshard(t *testing.T) {
 	d.Run(0, "reshard --shards 8 --yes")
 	expectDiscardHolds(d, discarded)
 }
+
+func TestADiscardSparesNewMessagesThatGetTheSameNumbers(t *testing.T) {
+	t.Parallel()
+	d := deployment.New(t, pgtest.Database(t))
+	d.Run(0, "migrate up --shards 1")
+	d.Enqueue(2*n, plain, "sms")
+	d.Run(0, once+d.Config("notify: mail"))
+	d.Run(0, "discard --state unrouted --topic sms --yes")
+	d.Exec("TRUNCATE @log_0 RESTART IDENTITY")
+	d.Enqueue(n, plain, "sms")
+	d.Run(0, once+d.Config("texts: sms"))
+	expect(d, "sent by the new route", d.Arrived("texts"), n)
+	expect(d, "discarded", d.Count("--state discarded"), 0)
+}
