@@ -153,20 +153,53 @@ func TestEachMessageBetweenHolesIsSettledOnce(t *testing.T) {
 	w.wantAtMost(0, `SELECT count(*) FROM postrider.messages WHERE shard = 0 AND state <> 'sent'`)
 }
 
-// The numbers up to the recorded one are given out again, so one that is missing may still appear.
-func TestAnEmptiedTableHasNoHoles(t *testing.T) {
+// Fair scheduling can send the last messages first. The cleanup then deletes them, and the backlog stays.
+func TestAReshardedBacklogHasNoGapsAfterItsLastMessagesAreDeleted(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.enqueueBacklog(50, 0)
-	w.reshard(2)
-	w.exec(`TRUNCATE postrider.log_0, postrider.log_1 RESTART IDENTITY`)
-	late := w.openWriter()
-	w.exec(`INSERT INTO postrider.log_0 (id, topic, payload) SELECT gen_random_uuid(), 't', '' FROM generate_series(1, 100)`)
+	w.enqueueBacklog(4000, 1000)
+	w.reshard(4)
+	w.exec(`DELETE FROM postrider.log_0 WHERE seq > 3980`)
+	w.openWriter()
 	lease := w.acquire()
-	w.receiveSome(lease, 100)
+	w.receiveSome(lease, len(w.storedNumbers()))
 	w.settle(lease)
-	w.commit(late)
-	if got := w.receiveSome(lease, 1)[0]; got.Seq != 1 {
-		t.Errorf("after the commit: %+v", got)
+	w.wantAtMost(15, `SELECT count(*) FROM (SELECT unnest(unsettled) FROM postrider.cursor UNION ALL SELECT unnest(numbers) FROM postrider.gap) AS ranges`)
+}
+
+// The numbers up to the recorded one are given out again, so one that is missing may still appear.
+func TestNumbersThatAreGivenOutAgainAreNoHoles(t *testing.T) {
+	t.Parallel()
+	const (
+		truncate = `TRUNCATE postrider.log_0, postrider.log_1 RESTART IDENTITY;`
+		rewind   = `SELECT setval('postrider.log_0_seq', 1, false);`
+		insert   = `INSERT INTO postrider.log_0 (id, topic, payload) SELECT gen_random_uuid(), 't', '' FROM generate_series(1, 100);`
+		passAll  = `SELECT setval('postrider.log_0_seq', 100);`
+	)
+	for name, c := range map[string]struct{ beforeWriter, afterWriter string }{
+		"an emptied table":       {truncate, insert},
+		"and an earlier clock":   {truncate, insert + `UPDATE postrider.log_0 SET created_at = created_at - interval '1 day'`},
+		"and another cluster":    {truncate, insert + `UPDATE postrider.log_0 SET xid = '3'`},
+		"a cleaned table":        {`DELETE FROM postrider.log_0;` + rewind, insert},
+		"a rewound sequence":     {`DELETE FROM postrider.log_0 WHERE seq NOT BETWEEN 10 AND 20;` + rewind, `SELECT setval('postrider.log_0_seq', 25)`},
+		"new rows above the old": {`DELETE FROM postrider.log_0 WHERE seq NOT BETWEEN 10 AND 20;` + rewind, `SELECT setval('postrider.log_0_seq', 25);` + insert},
+		"an earlier dump":        {`DELETE FROM postrider.log_0 WHERE seq > 20; SELECT setval('postrider.log_0_seq', 20)`, passAll},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t)
+			w.enqueueBacklog(50, 0)
+			w.reshard(2)
+			w.exec(c.beforeWriter)
+			late := w.openWriter()
+			w.exec(c.afterWriter)
+			lease := w.acquire()
+			w.receiveSome(lease, len(w.storedNumbers()))
+			w.settle(lease)
+			w.commit(late)
+			if got := w.receiveSome(lease, 1)[0]; string(got.Message.Payload) != "late" {
+				t.Errorf("after the commit: %+v", got)
+			}
+		})
 	}
 }
