@@ -92,7 +92,7 @@ func (s *Status) Findings(maxAge time.Duration) []Finding {
 	if slow := s.slowFigures(); len(slow) > 0 {
 		add(slowDatabase(slow))
 	}
-	for _, f := range slices.Concat(s.Found, s.duplicates(), s.fairnessLimits(maxAge)) {
+	for _, f := range slices.Concat(s.Found, s.fullDisk(), s.duplicates(), s.fairnessLimits(maxAge)) {
 		if !namesTimerHolder(f) {
 			add(f)
 		}

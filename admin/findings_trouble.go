@@ -128,20 +128,35 @@ func (r routeCheck) stalledShards() []Finding {
 		numbers = append(numbers, strconv.Itoa(shard))
 	}
 	first := slices.MinFunc(troubles, olderTrouble)
-	advice := "Fix the error in the database."
-	if full := slices.IndexFunc(troubles, func(t Trouble) bool { return t.Alarm }); full >= 0 {
-		first.Alarm, first.Error = true, troubles[full].Error
-		advice = "Free space on the database's disk, or enlarge it. Do not delete messages by hand."
-	}
-	f := Finding{Kind: KindStopped, Bad: first.Alarm || r.tooOld(first.Since), Since: first.Since, Error: first.Error}
+	f := Finding{Kind: KindStopped, Bad: r.tooOld(first.Since), Since: first.Since, Error: first.Error}
 	f.Title = "a database error has stalled " + phrase.Choose(len(numbers), "shard ", "shards ") + phrase.List(numbers) + " for " + r.age(first.Since)
 	effect := " cannot send the messages in that part of the outbox."
 	if first.Recording {
 		effect = " cannot record which messages it has sent, so some may be sent again."
 	}
 	f.describe(r.waiting(), keptUnlessExpired, phrase.About(first.Relay, phrase.Capital(r.sender())+" "+first.Relay+effect))
-	f.advise(phrase.Say(advice+" Delivery then resumes automatically, without a restart."),
+	f.advise(phrase.Say("Fix the error in the database. Delivery then resumes automatically, without a restart."),
 		phrase.Run("doctor", "as the "+r.sender()+"'s database user: checks privileges, tables and the server"))
+	return []Finding{f}
+}
+
+// fullDisk returns one Finding for the latest error about a full disk that any relay reports.
+func (s *Status) fullDisk() []Finding {
+	var last Trouble
+	for i := range s.Routes {
+		for _, t := range s.Routes[i].Troubles {
+			if t.Class == stored.ClassDisk && t.LastAt.After(last.LastAt) {
+				last = t
+			}
+		}
+	}
+	if last.Class == "" {
+		return nil
+	}
+	f := Finding{Kind: KindDisk, Bad: true, Since: last.LastAt, Error: last.Error}
+	f.Title = "the database had no space left " + Short(Age(last.LastAt, s.At)) + " ago"
+	f.describe(phrase.Fact("Enqueues can fail, even while other writes succeed. This is reported for " + Short(stored.ReportDiskFor) + " after a relay's last such error."))
+	f.advise(phrase.Say("Free space on the database's disk, or enlarge it. If the error names shared memory, enlarge the server's /dev/shm instead. Do not delete messages by hand."))
 	return []Finding{f}
 }
 

@@ -25,8 +25,9 @@ type Trouble struct {
 	//   - "retryable" and "permanent": the destination rejects messages.
 	//   - "intermittent": the destination has had several outages, at most a minute apart.
 	//   - "store": the database rejects the relay's requests.
+	//   - "disk": the database had no space left at LastAt. A relay reports this for five minutes.
 	Class string `json:"class"`
-	// Alarm means that an operator must act. Waiting does not help. For a shard, the database has no space left.
+	// Alarm means that an operator must act. Waiting does not help.
 	Alarm bool `json:"alarm"`
 	// Error is the text of the last error.
 	Error string `json:"error"`

@@ -60,9 +60,10 @@ type Trouble struct {
 	// read the shard, or get or renew its lease.
 	Recording bool `json:"recording,omitempty"`
 	// Class is the class of the last error: the text of an outbox.Class, or ClassStore. Repeated
-	// outages of a destination have an additional Trouble of the class "intermittent".
+	// outages of a destination have an additional Trouble of the class "intermittent". The class
+	// "disk" repeats for five minutes the last error that said that the database has no space left.
 	Class string `json:"class"`
-	// Alarm means that an operator must act. Waiting does not help. For a shard, the database has no space left.
+	// Alarm means that an operator must act. Waiting does not help.
 	Alarm bool `json:"alarm,omitempty"`
 	// Error is the text of the last error, without passwords.
 	Error string `json:"error"`
@@ -96,9 +97,11 @@ const (
 func (r *route) currentTroubles(now time.Time) (all []Trouble) {
 	for _, f := range r.failing.list() {
 		all = append(all, Trouble{
-			Route: r.Name, Shard: &f.Shard, Recording: f.recording, Class: ClassStore, Alarm: f.diskFull,
-			Error: f.Error, Since: f.Since, Last: f.last, Count: f.count,
+			Route: r.Name, Shard: &f.Shard, Recording: f.recording, Class: ClassStore, Error: f.Error, Since: f.Since, Last: f.last, Count: f.count,
 		})
+	}
+	if t, ok := r.failing.recentDiskFull(now); ok {
+		all = append(all, t)
 	}
 	if _, paused := r.share.state(); !r.share.works() {
 		if s := r.choice.Status(); s.Yielded && !paused {

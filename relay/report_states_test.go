@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -174,6 +175,47 @@ func TestTroubleOfTheStoreSaysWhetherRecordingFailed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// fullStore fails the next Acquire while full is set, and then works again.
+type fullStore struct {
+	*memstore.Store
+	full *atomic.Bool
+}
+
+const noSharedMemory = `could not resize shared memory segment "/PostgreSQL.1" to 8388608 bytes: No space left on device`
+
+func (s fullStore) Acquire(ctx context.Context, claim relay.Claim) (relay.Lease, error) {
+	if s.full.Swap(false) {
+		return nil, fmt.Errorf("%w: %s", contract.ErrDiskFull, noSharedMemory)
+	}
+	return s.Store.Acquire(ctx, claim)
+}
+
+func TestAFullDiskStaysInTheStatusAfterOtherWritesSucceed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, broker := fullStore{memstore.New(memstore.Options{Shards: 1}), &atomic.Bool{}}, membroker.New()
+		store.full.Store(true)
+		numbers(t, store.Store, 1, "")
+		_, stop := start(t, relay.Config{Store: store, Routes: []relay.Route{picky(broker, func(context.Context, int) error { return nil })}})
+		defer stop()
+		findings := func() []admin.Finding {
+			s := admin.Status{At: time.Now(), Routes: []admin.RouteStatus{reportedStatus(t, store.Store)}}
+			return s.Findings(0)
+		}
+		time.Sleep(4 * time.Minute)
+		got := findings()
+		if len(got) != 1 || got[0].Kind != admin.KindDisk || !got[0].Bad {
+			t.Fatalf("after 4m: %+v", got)
+		}
+		if text := got[0].Text; !strings.Contains(text, "4m ago") || !strings.Contains(text, noSharedMemory) {
+			t.Errorf("the text lacks the time or the server's words: %s", text)
+		}
+		time.Sleep(90 * time.Second)
+		if got := findings(); len(got) != 0 {
+			t.Errorf("after 5m30s: %+v", got)
+		}
+	})
 }
 
 // byTopic gives each topic a destination of its own.

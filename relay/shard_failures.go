@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/postrider/postrider/internal/contract"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
 )
@@ -55,8 +56,9 @@ type shardFailures struct {
 	log      *slog.Logger
 	counters *counters
 
-	mu      sync.Mutex
-	byShard map[int]ShardFailure
+	mu       sync.Mutex
+	byShard  map[int]ShardFailure
+	diskFull Trouble // the last contract.ErrDiskFull; zero: there was none
 }
 
 // add notes an error of the store about a shard. text is what the log says.
@@ -65,6 +67,9 @@ func (f *shardFailures) add(shard int, text string, err error) {
 	defer f.mu.Unlock()
 	now := time.Now()
 	description := f.counters.noteError(err, now)
+	if errors.Is(err, contract.ErrDiskFull) {
+		f.diskFull = Trouble{Route: f.route, Class: stored.ClassDisk, Error: description, Since: now, Last: now, Count: 1}
+	}
 	failure, ok := f.byShard[shard]
 	if !ok {
 		failure = ShardFailure{Shard: shard, Since: now}
@@ -82,7 +87,6 @@ func (f *shardFailures) add(shard int, text string, err error) {
 	}
 	failure.Error, failure.last = description, now
 	_, failure.recording = errors.AsType[recordingError](err)
-	failure.diskFull = errors.Is(err, contract.ErrDiskFull)
 	failure.count++
 	if f.byShard == nil {
 		f.byShard = make(map[int]ShardFailure)
@@ -120,6 +124,13 @@ func (f *shardFailures) list() (all []ShardFailure) {
 		all = append(all, f.byShard[shard])
 	}
 	return all
+}
+
+// recentDiskFull returns the last error about a full disk, if it is still to be reported.
+func (f *shardFailures) recentDiskFull(now time.Time) (Trouble, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.diskFull, now.Sub(f.diskFull.Last) < stored.ReportDiskFor
 }
 
 // reportLost counts and logs the lease as lost, after run has returned the error.

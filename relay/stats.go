@@ -155,7 +155,6 @@ type ShardFailure struct {
 	count    int       // errors in the series
 
 	recording bool // see Trouble.Recording
-	diskFull  bool
 }
 
 // Stats returns the relay's current statistics. It is safe for concurrent use, before and

@@ -180,6 +180,7 @@ func (c *storeCollector) Collect(ch chan<- prometheus.Metric) {
 			longest[t.Class] = max(longest[t.Class], admin.Age(t.Since, status.At))
 		}
 		delete(longest, stored.ClassIntermittent) // it grows while messages are on time, which must fire no alert
+		delete(longest, stored.ClassDisk)         // a single error, which has no duration
 		for class, age := range longest {
 			gauge(trouble, age.Seconds(), r.Name, class)
 		}

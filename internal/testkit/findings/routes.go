@@ -33,7 +33,8 @@ func outageExamples() []Example {
 		example("a database error has just stalled a shard", route("ledger", pending(3, 15*time.Second), stalled(1, 15*time.Second, "canceling statement due to statement timeout"))),
 		example("a database error stalls shards", route("audit", pending(2400, 6*time.Minute), stalled(1, 6*time.Minute, permissionDenied), stalled(3, 5*time.Minute, permissionDenied))),
 		example("a relay cannot record its results", route("tickets", pending(3, 2*time.Minute),
-			trouble(admin.Trouble{Class: "store", Shard: new(1), Recording: true, Alarm: true, Error: "ERROR: could not extend file: No space left on device"}, 2*time.Minute))),
+			trouble(admin.Trouble{Class: "store", Shard: new(1), Recording: true, Error: "ERROR: could not extend file: No space left on device"}, 2*time.Minute),
+			trouble(admin.Trouble{Class: "disk", Error: "ERROR: could not extend file: No space left on device"}, 0))),
 		example("a worker is stalled", route("make-pdf", handler, pending(64, 3*time.Minute), func(r *admin.RouteStatus) {
 			r.Traffic = []admin.Traffic{{Relay: "relay-1", Stalled: "the handler has had no database connection for 3m; enlarge the connection pool"}}
 		})),
