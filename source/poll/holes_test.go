@@ -183,7 +183,7 @@ func TestNumbersThatAreGivenOutAgainAreNoHoles(t *testing.T) {
 		"a cleaned table":        {`DELETE FROM postrider.log_0;` + rewind, insert},
 		"a rewound sequence":     {`DELETE FROM postrider.log_0 WHERE seq NOT BETWEEN 10 AND 20;` + rewind, `SELECT setval('postrider.log_0_seq', 25)`},
 		"new rows above the old": {`DELETE FROM postrider.log_0 WHERE seq NOT BETWEEN 10 AND 20;` + rewind, `SELECT setval('postrider.log_0_seq', 25);` + insert},
-		"an earlier dump":        {`DELETE FROM postrider.log_0 WHERE seq > 20; SELECT setval('postrider.log_0_seq', 20)`, passAll},
+		"an earlier dump":        {`DELETE FROM postrider.log_0 WHERE seq > 20; SELECT setval('postrider.log_0_seq', 20)`, passAll + insert},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
