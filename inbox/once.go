@@ -73,7 +73,8 @@ func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) (err error) {
 	if t.CommitDeferred {
 		o.warnOfCommit(ctx, "a handler called Commit; the transaction commits only when the handler returns nil")
 	}
-	mayHaveCommitted := t.EndedByHandler || t.HidesCommit && reached == handling && err != nil && !errors.Is(err, errAbandoned)
+	// Outside a relay, the record may be that of a copy of the message, which has waited for the rollback.
+	mayHaveCommitted := t.EndedByHandler || o.inRelay && t.RolledBackBlindly && reached == handling && !errors.Is(err, errAbandoned)
 	if mayHaveCommitted && o.committedByHandler(ctx, t, err) {
 		if hasFailed(err) {
 			return incomplete(err)

@@ -29,8 +29,9 @@ type Transaction struct {
 	CommitDeferred bool
 	// EndedByHandler is set by the store if the handler may have committed the transaction itself.
 	EndedByHandler bool
-	// HidesCommit is set by the store if it does not notice each commit, such as one by a statement.
-	HidesCommit bool
+	// RolledBackBlindly is set by a store that rolls back after an error, but would not have noticed a COMMIT
+	// statement of the handler. It is not set if the store's own commit fails.
+	RolledBackBlindly bool
 }
 
 // Batch is the messages of one transaction.

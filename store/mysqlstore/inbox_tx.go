@@ -99,7 +99,7 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 	var lock sessionLock
 	message := contract.TransactionOf(ctx)
 	if message != nil && message.InRelay {
-		lock, message.HidesCommit = newSessionLock(), true
+		lock = newSessionLock()
 	}
 	defer func() {
 		discardConn(conn)
@@ -141,7 +141,7 @@ func runHandler(ctx context.Context, db *sql.DB, fn func(*sql.Tx) error) (broke 
 	})
 	if err != nil {
 		endErr = rollBack()
-		if sqltx.NoteEnded(ctx, endErr) && !handlerFailed {
+		if sqltx.NoteRollback(ctx, endErr) && !handlerFailed {
 			err = contract.ErrRolledBack
 		}
 	} else if endErr = tx.Commit(); endErr != nil {

@@ -40,8 +40,8 @@ func (h Handler) Run(ctx context.Context, fn func(*sql.Tx) error) (rollbackErr, 
 	defer func() { _ = tx.Rollback() }() // for a panic
 	if err := fn(tx); err != nil {
 		rollbackErr = tx.Rollback()
+		NoteRollback(ctx, rollbackErr)
 		if errors.Is(rollbackErr, sql.ErrTxDone) {
-			NoteEnded(ctx, rollbackErr)
 			rollbackErr = nil
 		}
 		return rollbackErr, err
@@ -49,7 +49,7 @@ func (h Handler) Run(ctx context.Context, fn func(*sql.Tx) error) (rollbackErr, 
 	if err = h.commit(conn, tx); err == nil {
 		return nil, nil
 	}
-	if NoteEnded(ctx, err) {
+	if noteEnded(ctx, err) {
 		return nil, contract.ErrRolledBack
 	}
 	return nil, fmt.Errorf("%s: commit: %w", h.Who, err)
@@ -83,7 +83,7 @@ func (h Handler) begin(ctx context.Context) (conn *sql.Conn, tx *sql.Tx, err err
 			break
 		}
 		if message := contract.TransactionOf(ctx); message != nil && message.InRelay {
-			message.Abandon, message.HidesCommit = h.abandoner(conn), true
+			message.Abandon = h.abandoner(conn)
 		}
 		if tx, err = conn.BeginTx(ctx, nil); err == nil {
 			break
@@ -115,9 +115,18 @@ func (h Handler) abandoner(conn *sql.Conn) func() bool {
 	}
 }
 
-// NoteEnded reports whether the error of a Commit or Rollback means that the handler has called one of
+// NoteRollback notes a rollback after an error in the contract.Transaction of ctx. It reports whether the
+// handler had called Commit or Rollback before.
+func NoteRollback(ctx context.Context, rollbackErr error) bool {
+	if message := contract.TransactionOf(ctx); message != nil {
+		message.RolledBackBlindly = true
+	}
+	return noteEnded(ctx, rollbackErr)
+}
+
+// noteEnded reports whether the error of a Commit or Rollback means that the handler has called one of
 // them before. If so, it notes that in the contract.Transaction of ctx.
-func NoteEnded(ctx context.Context, endErr error) bool {
+func noteEnded(ctx context.Context, endErr error) bool {
 	message := contract.TransactionOf(ctx)
 	if message == nil || !errors.Is(endErr, sql.ErrTxDone) || ctx.Err() != nil {
 		return false
