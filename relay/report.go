@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/internal/db/stored"
@@ -14,7 +13,6 @@ import (
 	"github.com/postrider/postrider/internal/text/clean"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay/internal/incident"
-	"github.com/postrider/postrider/relay/internal/spill"
 )
 
 // Reporter is an optional interface of a Store that keeps each relay's report of its current
@@ -295,120 +293,6 @@ func (m *trafficMeter) woke(routes []*route) bool {
 		}
 	}
 	return false
-}
-
-// Backlog names the keys and tenants of a route that have the most unsent messages. It counts what one
-// relay has read of its shards, so the numbers are lower bounds.
-type Backlog struct {
-	Route string `json:"route"`
-	// Keys and Tenants have up to five entries each, the largest first.
-	Keys    []BacklogEntry `json:"keys,omitempty"`
-	Tenants []BacklogEntry `json:"tenants,omitempty"`
-	// TenantHeader is Route.TenantHeader.
-	TenantHeader string `json:"tenant_header,omitempty"`
-	// LimitReached means that the relay cannot spill more messages, so newer ones wait behind
-	// the backlog. See Limits.ParkedPending.
-	LimitReached bool `json:"limit_reached,omitempty"`
-}
-
-// BacklogEntry is the backlog of one key or tenant.
-type BacklogEntry struct {
-	// Name is empty for the messages without the tenant header.
-	Name     string `json:"name"`
-	Messages int    `json:"messages"`
-}
-
-const (
-	// minBacklog is the number of messages from which a key or tenant is reported.
-	minBacklog        = 100
-	maxBacklogEntries = 5
-)
-
-// backlogs returns the backlogs of the routes that have one.
-func backlogs(routes []*route) (all []Backlog) {
-	for _, r := range routes {
-		b := r.backlog()
-		hasBacklog := b.LimitReached || len(b.Keys)+len(b.Tenants) > 0
-		if hasBacklog && len(all) < mostTraffic {
-			all = append(all, b)
-		}
-	}
-	return all
-}
-
-func (r *route) backlog() Backlog {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	keys, tenants := map[string]int{}, map[string]int{}
-	for _, w := range r.workers {
-		w.countKeys(keys)
-		if r.TenantHeader != "" {
-			w.countTenants(tenants)
-		}
-	}
-	return Backlog{Route: r.Name, Keys: largest(keys), Tenants: largest(tenants), TenantHeader: r.TenantHeader, LimitReached: !r.spill.StoppedAt().IsZero() && len(r.workers) > 0}
-}
-
-// backlogOf counts the messages of a key, except those that are deferred with their flow. Requires route.mu.
-func (w *worker) backlogOf(key string) int {
-	return w.order.length(key) + w.spill.Deferred.Lists()[spill.Owner{Key: key}].Len()
-}
-
-// countKeys adds the backlog of each key that has deferred messages, or at least minBacklog others. Requires route.mu.
-func (w *worker) countKeys(into map[string]int) {
-	for key := range w.order.keysWith(minBacklog) {
-		into[key] = w.backlogOf(key)
-	}
-	for owner := range w.spill.Deferred.Lists() {
-		if owner.Key != "" {
-			into[owner.Key] = w.backlogOf(owner.Key)
-		}
-	}
-}
-
-// countTenants adds the worker's backlog by tenant. All messages of a key count for the tenant of its first one.
-// Requires route.mu.
-func (w *worker) countTenants(into map[string]int) {
-	count := func(heads []*item) {
-		for _, it := range heads {
-			n := it.lineLength()
-			if w.order.heads[it.key] == it {
-				n = w.backlogOf(it.key)
-			}
-			into[w.r.tenantOf(&it.delivery.Message)] += n
-		}
-	}
-	for _, q := range w.queues {
-		for _, l := range q.lines.Lines() {
-			count(l.Items())
-		}
-		for _, c := range q.to.calls {
-			if c.queue == q {
-				count(c.heads())
-			}
-		}
-	}
-	for g := range w.spill.Recallable() {
-		if g.Flow != spill.AnyFlow && g.Flow != suspects {
-			into[g.Flow.Tenant] += g.Count(spill.Parked)
-		}
-	}
-	for owner, l := range w.spill.Deferred.Lists() {
-		if owner.Key == "" && owner.Flow != suspects {
-			into[owner.Tenant] += l.Len()
-		}
-	}
-}
-
-// largest returns up to maxBacklogEntries of the counts that reach minBacklog, the largest first.
-func largest(counts map[string]int) (top []BacklogEntry) {
-	for name, n := range counts {
-		if n >= minBacklog {
-			top = append(top, BacklogEntry{Name: strings.ReplaceAll(name, "\x00", "\uFFFD"), Messages: n}) // jsonb has no NUL
-		}
-	}
-	slices.SortFunc(top, func(a, b BacklogEntry) int { return cmp.Or(b.Messages-a.Messages, cmp.Compare(a.Name, b.Name)) })
-	return top[:min(len(top), maxBacklogEntries)]
 }
 
 // nextTimerState returns the value of Report.Timers after a pass. timerReport overrides it if the pass has failed.
