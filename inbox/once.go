@@ -73,9 +73,7 @@ func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) (err error) {
 	if t.CommitDeferred {
 		o.warnOfCommit(ctx, "a handler called Commit; the transaction commits only when the handler returns nil")
 	}
-	// Outside a relay, the record may be that of a copy of the message, which has waited for the rollback.
-	mayHaveCommitted := t.EndedByHandler || o.inRelay && t.RolledBackBlindly && reached == handling && !errors.Is(err, errAbandoned)
-	if mayHaveCommitted && o.committedByHandler(ctx, t, err) {
+	if o.mayHaveCommitted(t, reached, err) && o.committedByHandler(ctx, t, err) {
 		if hasFailed(err) {
 			return incomplete(err)
 		}
@@ -86,6 +84,17 @@ func (o *once[Tx]) handle(ctx context.Context, m outbox.Message) (err error) {
 		return err
 	}
 	return o.classify(ctx, reached, err)
+}
+
+// mayHaveCommitted reports whether a record in the inbox would prove the handler's own commit.
+func (o *once[Tx]) mayHaveCommitted(t *contract.Transaction, reached stage, err error) bool {
+	switch {
+	case t.EndedByHandler:
+		return true
+	case !o.inRelay: // the record may be that of a copy of the message, which has waited for the rollback
+		return false
+	}
+	return t.RolledBackBlindly && reached == handling && !errors.Is(err, errAbandoned)
 }
 
 // recoverIfCommitted turns a panic after the handler's own commit into an error. Any other panic continues.
@@ -193,7 +202,8 @@ func (o *once[Tx]) committedByHandler(ctx context.Context, t *contract.Transacti
 	look, cancel := context.WithTimeout(context.WithoutCancel(ctx), probeTimeout)
 	defer cancel()
 	committed, lookErr := contract.Recorded(look, o.store, o.consumer, id)
-	if (committed || lookErr != nil && t.EndedByHandler) && hasFailed(err) {
+	endUnknown := t.EndedByHandler && lookErr != nil
+	if (committed || endUnknown) && hasFailed(err) {
 		o.log(ctx).ErrorContext(ctx, "a handler ended its transaction itself and then failed; if it committed, the effect may be incomplete",
 			"consumer", o.consumer, "message_id", id, "error", err,
 			"fix", "check this message's effect, and remove the commit or rollback from the handler")

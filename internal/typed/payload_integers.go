@@ -59,7 +59,7 @@ func roundedIntegers(payload []byte) map[float64]bool {
 		case b == '"':
 			inString = !inString
 		case inString:
-		case '0' <= b && b <= '9' || b == '-' || b == '+' || b == '.' || b == 'e' || b == 'E':
+		case '0' <= b && b <= '9', b == '-', b == '+', b == '.', b == 'e', b == 'E':
 			continue
 		case i-start > exactDigits && !bytes.ContainsAny(payload[start:i], ".eE"):
 			digits := string(payload[start:i])
