@@ -119,7 +119,7 @@ class Model:
             for index, (item, member) in enumerate(zip(value, data, strict=False)):
                 at(f"[{index}]", partial(self.check_ints, item), member)
         elif isinstance(value, dict):
-            members = _members(data)
+            members = _members(value, data)
             for key, item in value.items():
                 at(self.step(key), partial(self.check_ints, item), members.get(key))
 
@@ -177,23 +177,44 @@ def _quote_decimals(value: Any, data: Any) -> Any:
     if isinstance(value, list) and isinstance(data, Sequence) and len(data) == len(value):
         return list(map(_quote_decimals, value, data))
     if isinstance(value, dict):
-        members = _members(data)
+        members = _members(value, data)
         return {key: _quote_decimals(item, members.get(key)) for key, item in value.items()}
     return value
 
 
-def _members(data: Any) -> Mapping[str, Any]:
-    """Return the parts of a dict, a model or a dataclass by their names in JSON."""
+def _members(value: dict[str, Any], data: Any) -> dict[str, Any]:
+    """Return the parts of a dict, a model or a dataclass by their names in the JSON value that it was read from."""
     if isinstance(data, Mapping):
         return {str(key): item for key, item in data.items()}
-    if not is_model(type(data)):
-        return {name: getattr(data, name, None) for name in getattr(data, "__dataclass_fields__", ())}
-    members = dict(vars(data))
-    for name, declared in type(data).model_fields.items():
+    if is_model(type(data)):
+        own, fields = vars(data), type(data).model_fields
+    else:
+        own = {name: getattr(data, name, None) for name in getattr(data, "__dataclass_fields__", ())}
+        fields = getattr(data, "__pydantic_fields__", {})
+    members = dict(own)
+    for name, declared in fields.items():
         for alias in getattr(declared.validation_alias, "choices", [declared.validation_alias]):
             if isinstance(alias, str):
-                members[alias] = vars(data).get(name)
+                members[alias] = own.get(name)
+            elif alias is not None:
+                members = _with_field(value, members, alias.path, own.get(name))
     return members
+
+
+def _with_field(value: Any, data: Any, path: Sequence[str | int], field: object) -> Any:
+    """Return the parts of the data with the field at the place where its AliasPath finds it in the JSON value."""
+    if not path:
+        return field
+    step, rest = path[0], path[1:]
+    if isinstance(value, dict) and isinstance(step, str) and step in value:
+        members = _members(value, data)
+        members[step] = _with_field(value[step], members.get(step), rest, field)
+        return members
+    if isinstance(value, list) and isinstance(step, int) and -len(value) <= step < len(value):
+        items = list(data) if isinstance(data, Sequence) and len(data) == len(value) else [None] * len(value)
+        items[step] = _with_field(value[step], items[step], rest, field)
+        return items
+    return data
 
 
 def _repair(document: Any, exact: Any, problem: Mapping[str, Any], names: set[str]) -> bool:

@@ -6,7 +6,8 @@ from datetime import datetime
 from decimal import Decimal
 from typing import Annotated, Any, TypedDict
 
-from pydantic import AliasChoices, BaseModel, BeforeValidator, Field, RootModel, create_model
+import pydantic.dataclasses
+from pydantic import AliasChoices, AliasPath, BaseModel, BeforeValidator, Field, RootModel, create_model
 from test_topics import holding, received
 
 from postrider import Topic
@@ -117,6 +118,30 @@ class Columns(unittest.TestCase):
             (Annotated[int, BeforeValidator(lambda ns: ns // 1e9)], large, 1767225600),
         ]
         self.assert_reads([model], cases)
+
+    def test_a_field_with_an_alias_path_keeps_its_digits(self):
+        class Flat(BaseModel):
+            order: model(Decimal)
+            id: int = Field(validation_alias=AliasPath("order", "id"))
+            first: Decimal = Field(validation_alias=AliasPath("prices", 0))
+            last: Decimal = Field(validation_alias=AliasChoices(AliasPath("prices", 9), AliasPath("prices", -1)))
+
+        topic = Topic("t", Flat)
+        text = f'{{"order":{{"id":7.0,"value":{LONG}}},"prices":[1.10,2,{LONG}]}}'
+        data = topic.decode(received(topic, text.encode()))
+        values = [data.order.value, data.id, data.first, data.last]
+        self.assertEqual([LONG, "7", "1.10", LONG], [str(value) for value in values])
+        message = received(topic, text.replace("7.0,", "9007199254740993.0,").encode())
+        self.assertRaisesRegex(ValueError, "field order.id has a point", topic.decode, message)
+
+    def test_an_aliased_field_of_a_pydantic_dataclass_keeps_its_digits(self):
+        @pydantic.dataclasses.dataclass
+        class Line:
+            net: Decimal = Field(alias="Net")
+
+        topic = Topic("t", model(Line))
+        data = topic.decode(received(topic, f'{{"value":{{"Net":{LONG}}}}}'.encode()))
+        self.assertEqual(LONG, str(data.value.net))
 
     def test_a_bool_is_no_decimal(self):
         topic = Topic("t", Priced)
