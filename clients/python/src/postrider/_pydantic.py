@@ -9,6 +9,7 @@ from functools import cached_property, partial
 from typing import Any, get_args
 
 from ._invalid import ANY_KEY, Invalid, Missing, TooDeep, at, check_exact_int, check_portable, expected
+from ._pydantic_aliases import Aliases
 
 _EMPTY: dict[str, Callable[[], object]] = {
     "list_type": list,
@@ -40,7 +41,11 @@ class Model:
     @cached_property
     def has_decimals(self) -> bool:
         # Unlike the annotations, the core schema has all aliases and forward references resolved.
-        return "'type': 'decimal'" in repr(self.kind.__pydantic_core_schema__)
+        return "decimal" in repr(self.kind.__pydantic_core_schema__).lower()
+
+    @cached_property
+    def aliases(self) -> Aliases:
+        return Aliases(self.kind.__pydantic_core_schema__)
 
     def collect_names(self, annotation: Any, seen: set[type]) -> None:
         parts = list(get_args(annotation))
@@ -99,9 +104,9 @@ class Model:
         if is_exact or not self.has_decimals:
             return data
         with suppress(Invalid):  # a validator may insist on a number
-            quoted = _quote_decimals(value, data)
+            quoted = _quote_decimals(value, data, self.aliases)
             exact = self.validate(_rounded(quoted)[0], quoted)
-            kept = _quote_decimals(value, exact)  # `str | Decimal` has read its string as a str
+            kept = _quote_decimals(value, exact, self.aliases)  # `str | Decimal` has read its string as a str
             return exact if kept == quoted else self.validate(_rounded(kept)[0], kept)
         return data
 
@@ -119,7 +124,7 @@ class Model:
             for index, (item, member) in enumerate(zip(value, data, strict=False)):
                 at(f"[{index}]", partial(self.check_ints, item), member)
         elif isinstance(value, dict):
-            members = _members(value, data)
+            members = self.aliases.members(value, data)
             for key, item in value.items():
                 at(self.step(key), partial(self.check_ints, item), members.get(key))
 
@@ -166,7 +171,7 @@ def _rounded(value: Any) -> tuple[str, bool]:
     return json.dumps(value, default=to_float, check_circular=False), is_exact
 
 
-def _quote_decimals(value: Any, data: Any) -> Any:
+def _quote_decimals(value: Any, data: Any, aliases: Aliases) -> Any:
     """Return the JSON value with a string for each number that is a Decimal in the data that was read from it."""
     if getattr(data, "__pydantic_root_model__", False):
         data = data.root
@@ -175,46 +180,11 @@ def _quote_decimals(value: Any, data: Any) -> Any:
     if isinstance(value, list) and isinstance(data, set | frozenset) and data:
         data = [next(iter(data))] * len(value)
     if isinstance(value, list) and isinstance(data, Sequence) and len(data) == len(value):
-        return list(map(_quote_decimals, value, data))
+        return [_quote_decimals(item, member, aliases) for item, member in zip(value, data, strict=True)]
     if isinstance(value, dict):
-        members = _members(value, data)
-        return {key: _quote_decimals(item, members.get(key)) for key, item in value.items()}
+        members = aliases.members(value, data)
+        return {key: _quote_decimals(item, members.get(key), aliases) for key, item in value.items()}
     return value
-
-
-def _members(value: dict[str, Any], data: Any) -> dict[str, Any]:
-    """Return the parts of a dict, a model or a dataclass by their names in the JSON value that it was read from."""
-    if isinstance(data, Mapping):
-        return {str(key): item for key, item in data.items()}
-    if is_model(type(data)):
-        own, fields = vars(data), type(data).model_fields
-    else:
-        own = {name: getattr(data, name, None) for name in getattr(data, "__dataclass_fields__", ())}
-        fields = getattr(data, "__pydantic_fields__", {})
-    members = dict(own)
-    for name, declared in fields.items():
-        for alias in getattr(declared.validation_alias, "choices", [declared.validation_alias]):
-            if isinstance(alias, str):
-                members[alias] = own.get(name)
-            elif alias is not None:
-                members = _with_field(value, members, alias.path, own.get(name))
-    return members
-
-
-def _with_field(value: Any, data: Any, path: Sequence[str | int], field: object) -> Any:
-    """Return the parts of the data with the field at the place where its AliasPath finds it in the JSON value."""
-    if not path:
-        return field
-    step, rest = path[0], path[1:]
-    if isinstance(value, dict) and isinstance(step, str) and step in value:
-        members = _members(value, data)
-        members[step] = _with_field(value[step], members.get(step), rest, field)
-        return members
-    if isinstance(value, list) and isinstance(step, int) and -len(value) <= step < len(value):
-        items = list(data) if isinstance(data, Sequence) and len(data) == len(value) else [None] * len(value)
-        items[step] = _with_field(value[step], items[step], rest, field)
-        return items
-    return data
 
 
 def _repair(document: Any, exact: Any, problem: Mapping[str, Any], names: set[str]) -> bool:

@@ -1,12 +1,13 @@
 """How a Topic reads the numbers and times that PostgreSQL writes."""
 
 import unittest
-from dataclasses import dataclass
+from dataclasses import dataclass, make_dataclass
 from datetime import datetime
 from decimal import Decimal
 from typing import Annotated, Any, TypedDict
 
 import pydantic.dataclasses
+import typing_extensions
 from pydantic import AliasChoices, AliasPath, BaseModel, BeforeValidator, Field, RootModel, create_model
 from test_topics import holding, received
 
@@ -121,27 +122,39 @@ class Columns(unittest.TestCase):
 
     def test_a_field_with_an_alias_path_keeps_its_digits(self):
         class Flat(BaseModel):
-            order: model(Decimal)
             id: int = Field(validation_alias=AliasPath("order", "id"))
+            net: Decimal = Field(validation_alias=AliasChoices(AliasPath("net", "amount"), "net"))
             first: Decimal = Field(validation_alias=AliasPath("prices", 0))
             last: Decimal = Field(validation_alias=AliasChoices(AliasPath("prices", 9), AliasPath("prices", -1)))
 
         topic = Topic("t", Flat)
-        text = f'{{"order":{{"id":7.0,"value":{LONG}}},"prices":[1.10,2,{LONG}]}}'
+        text = f'{{"order":{{"id":7.0}},"net":{{"amount":{LONG}}},"prices":[1.10,2,{LONG}]}}'
         data = topic.decode(received(topic, text.encode()))
-        values = [data.order.value, data.id, data.first, data.last]
-        self.assertEqual([LONG, "7", "1.10", LONG], [str(value) for value in values])
-        message = received(topic, text.replace("7.0,", "9007199254740993.0,").encode())
-        self.assertRaisesRegex(ValueError, "field order.id has a point", topic.decode, message)
+        self.assertEqual(["7", LONG, "1.10", LONG], [str(value) for value in vars(data).values()])
+        message = received(topic, text.replace("7.0}", "9007199254740993.0}").encode())
+        self.assertRaisesRegex(ValueError, "id has a point", topic.decode, message)
 
-    def test_an_aliased_field_of_a_pydantic_dataclass_keeps_its_digits(self):
-        @pydantic.dataclasses.dataclass
-        class Line:
-            net: Decimal = Field(alias="Net")
+    def test_an_alias_path_does_not_change_a_field_that_reads_the_same_place(self):
+        for annotation, part, want in [
+            (list[Any], Decimal, "[19.9, 1.1]"),
+            (list[Decimal], float, "[Decimal('19.90'), Decimal('1.10')]"),
+            (RootModel[list[Decimal]], Decimal, "[Decimal('19.90'), Decimal('1.10')]"),
+        ]:
+            with self.subTest(annotation):
+                first = (part, Field(validation_alias=AliasPath("value", 0)))
+                topic = Topic("t", create_model("Model", value=(annotation, ...), first=first))
+                data = topic.decode(received(topic, b'{"value":[19.90,1.10]}'))
+                self.assertIn(want, repr(data.value))
 
-        topic = Topic("t", model(Line))
-        data = topic.decode(received(topic, f'{{"value":{{"Net":{LONG}}}}}'.encode()))
-        self.assertEqual(LONG, str(data.value.net))
+    def test_an_aliased_field_of_a_dataclass_or_a_typed_dict_keeps_its_digits(self):
+        fields = {"net": Annotated[Decimal, Field(alias="Net")]}
+        line = make_dataclass("Line", fields.items())
+        checked = pydantic.dataclasses.dataclass(make_dataclass("Checked", fields.items()))
+        for annotation in line, checked, typing_extensions.TypedDict("Line", fields):
+            with self.subTest(annotation):
+                topic = Topic("t", model(annotation))
+                data = topic.decode(received(topic, f'{{"value":{{"Net":{LONG}}}}}'.encode()))
+                self.assertIn(repr(Decimal(LONG)), repr(data.value))
 
     def test_a_bool_is_no_decimal(self):
         topic = Topic("t", Priced)
