@@ -41,7 +41,8 @@ class Model:
     @cached_property
     def has_decimals(self) -> bool:
         # Unlike the annotations, the core schema has all aliases and forward references resolved.
-        return "decimal" in repr(self.kind.__pydantic_core_schema__).lower()
+        schema = repr(self.kind.__pydantic_core_schema__)
+        return "'type': 'decimal'" in schema or "DecimalValidator" in schema  # the latter in early pydantic 2
 
     @cached_property
     def aliases(self) -> Aliases:

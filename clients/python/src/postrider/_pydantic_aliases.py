@@ -18,8 +18,10 @@ class Aliases:
     def members(self, value: dict[str, Any], data: Any) -> Mapping[str, Any]:
         """Return the parts of a dict, a model or a dataclass, arranged like the JSON value that it was read from."""
         fields = _fields(data)
-        choices = self.choices.get(type(data))
-        if choices is None:
+        choices = self.choices_of(type(data))
+        if isinstance(data, dict):  # nothing says which TypedDict it is, if any: only a renamed key can have an alias
+            choices = {name: choices[name] for name in fields.keys() - value.keys() if name in choices}
+        if not choices:
             return fields
         named: list[tuple[_Path, Any]] = []
         aliased: list[tuple[_Path, Any]] = []
@@ -29,8 +31,13 @@ class Aliases:
                 named.append(([name], field))
             else:
                 aliased.append((path, field))
-        members: Mapping[str, Any] = _arrange(value, named + aliased)
-        return members
+        return {**fields, **_arrange(value, named + aliased)}
+
+    def choices_of(self, kind: type) -> dict[str, list[_Path]]:
+        if kind not in self.choices:  # a validator may return a model that the schema does not name
+            own = Aliases(getattr(kind, "__pydantic_core_schema__", None))
+            self.choices[kind] = own.choices.get(kind, {})
+        return self.choices[kind]
 
 
 def _declared(node: Any, owner: type, key: Any = None) -> Iterator[tuple[type, str, Any]]:
@@ -42,10 +49,12 @@ def _declared(node: Any, owner: type, key: Any = None) -> Iterator[tuple[type, s
         kind = node.get("type")
         if kind in ("model", "dataclass", "typed-dict"):
             owner = dict if kind == "typed-dict" else node.get("cls", owner)
-        if kind in ("model-field", "dataclass-field", "typed-dict-field") and node.get("validation_alias"):
-            yield owner, node.get("name", key), node["validation_alias"]
+        alias = node.get("validation_alias")
+        if kind in ("model-field", "dataclass-field", "typed-dict-field") and alias is not None:
+            yield owner, node.get("name", key), alias
         for name, item in node.items():
-            yield from _declared(item, owner, name)
+            if not kind == name == "default":  # a default value is no schema
+                yield from _declared(item, owner, name)
 
 
 def _paths(alias: Any) -> list[_Path]:
@@ -59,12 +68,12 @@ def _fields(data: Any) -> Mapping[str, Any]:
     if isinstance(data, Mapping):
         return {str(key): item for key, item in data.items()}
     if hasattr(data, "model_validate_json"):
-        return vars(data)
+        return dict(vars(data))
     return {name: getattr(data, name, None) for name in getattr(data, "__dataclass_fields__", ())}
 
 
 def _find(value: Any, path: _Path) -> _Path | None:
-    """Return the path without negative indexes, or None if the JSON value has nothing there."""
+    """Return the path without negative indexes, or None if the JSON value has nothing or null there."""
     steps: list[str | int] = []
     for step in path:
         if isinstance(value, dict) and step in value:
@@ -74,7 +83,7 @@ def _find(value: Any, path: _Path) -> _Path | None:
         else:
             return None
         value = value[step]
-    return steps
+    return None if value is None else steps
 
 
 def _arrange(value: Any, fields: list[tuple[_Path, Any]]) -> Any:

@@ -156,6 +156,21 @@ class Columns(unittest.TestCase):
                 data = topic.decode(received(topic, f'{{"value":{{"Net":{LONG}}}}}'.encode()))
                 self.assertIn(repr(Decimal(LONG)), repr(data.value))
 
+    def test_a_model_that_a_validator_returns_keeps_its_digits(self):
+        class Card(Aliased, frozen=True):
+            pass
+
+        picked = Annotated[Aliased, BeforeValidator(Card.model_validate)]
+        self.assert_reads([model], [(picked, f'{{"Net":{LONG},"Gross":1.10}}', Card(Net=LONG, Gross="1.10"))])
+
+    def test_the_alias_of_a_typed_dict_does_not_apply_to_another_dict(self):
+        class Line(typing_extensions.TypedDict):
+            net: Annotated[Decimal, Field(alias="total")]
+
+        text = f'[{{"total":1.10}},{{"net":{LONG},"total":2.50}}]'
+        want = ({"net": Decimal("1.10")}, {"net": Decimal(LONG), "total": Decimal("2.50")})
+        self.assert_reads([model], [(tuple[Line, dict[str, Decimal]], text, want)])
+
     def test_a_bool_is_no_decimal(self):
         topic = Topic("t", Priced)
         self.assertRaisesRegex(ValueError, "field price must be", topic.decode, received(topic, {"price": True}))
