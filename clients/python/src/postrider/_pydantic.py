@@ -125,7 +125,7 @@ class Model:
             for index, (item, member) in enumerate(zip(value, data, strict=False)):
                 at(f"[{index}]", partial(self.check_ints, item), member)
         elif isinstance(value, dict):
-            members = self.aliases.members(value, data)
+            members = self.aliases.members(value, type(data), _fields(data))
             for key, item in value.items():
                 at(self.step(key), partial(self.check_ints, item), members.get(key))
 
@@ -183,9 +183,19 @@ def _quote_decimals(value: Any, data: Any, aliases: Aliases) -> Any:
     if isinstance(value, list) and isinstance(data, Sequence) and len(data) == len(value):
         return [_quote_decimals(item, member, aliases) for item, member in zip(value, data, strict=True)]
     if isinstance(value, dict):
-        members = aliases.members(value, data)
+        members = aliases.members(value, type(data), _fields(data))
         return {key: _quote_decimals(item, members.get(key), aliases) for key, item in value.items()}
     return value
+
+
+def _fields(data: Any) -> Mapping[str, Any]:
+    """Return the parts of a dict, a model or a dataclass by their names in Python."""
+    if isinstance(data, Mapping):
+        return {str(key): item for key, item in data.items()}
+    if is_model(type(data)):
+        fields: Mapping[str, Any] = vars(data)
+        return fields
+    return {name: getattr(data, name, None) for name in getattr(data, "__dataclass_fields__", ())}
 
 
 def _repair(document: Any, exact: Any, problem: Mapping[str, Any], names: set[str]) -> bool:

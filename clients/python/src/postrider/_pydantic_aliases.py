@@ -15,11 +15,10 @@ class Aliases:
         for owner, name, alias in _declared(schema, dict):
             self.choices.setdefault(owner, {}).setdefault(name, []).extend(_paths(alias))
 
-    def members(self, value: dict[str, Any], data: Any) -> Mapping[str, Any]:
-        """Return the parts of a dict, a model or a dataclass, arranged like the JSON value that it was read from."""
-        fields = _fields(data)
-        choices = self.choices_of(type(data))
-        if isinstance(data, dict):  # nothing says which TypedDict it is, if any: only a renamed key can have an alias
+    def members(self, value: dict[str, Any], kind: type, fields: Mapping[str, Any]) -> Mapping[str, Any]:
+        """Return the fields of an instance of `kind`, arranged like the JSON value that it was read from."""
+        choices = self.choices_of(kind)
+        if issubclass(kind, dict):  # nothing says which TypedDict it is, if any: only a renamed key can have an alias
             choices = {name: choices[name] for name in fields.keys() - value.keys() if name in choices}
         if not choices:
             return fields
@@ -53,7 +52,8 @@ def _declared(node: Any, owner: type, key: Any = None) -> Iterator[tuple[type, s
         if kind in ("model-field", "dataclass-field", "typed-dict-field") and alias is not None:
             yield owner, node.get("name", key), alias
         for name, item in node.items():
-            if not kind == name == "default":  # a default value is no schema
+            is_default_value = kind == "default" and name == "default"
+            if not is_default_value:
                 yield from _declared(item, owner, name)
 
 
@@ -62,14 +62,6 @@ def _paths(alias: Any) -> list[_Path]:
     if isinstance(alias, str):
         return [[alias]]
     return list(alias) if isinstance(alias[0], list) else [alias]
-
-
-def _fields(data: Any) -> Mapping[str, Any]:
-    if isinstance(data, Mapping):
-        return {str(key): item for key, item in data.items()}
-    if hasattr(data, "model_validate_json"):
-        return dict(vars(data))
-    return {name: getattr(data, name, None) for name in getattr(data, "__dataclass_fields__", ())}
 
 
 def _find(value: Any, path: _Path) -> _Path | None:
