@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -115,21 +116,35 @@ func spanExporter(ctx context.Context, ownsGlobals bool) (sdk.SpanExporter, erro
 	}
 	protocolName, protocol := otlpVariable("PROTOCOL")
 	protocol = strings.ToLower(protocol)
+	forHTTP := []otlptracehttp.Option{otlptracehttp.WithProxy(beforeRequest(contract.IsSingleRun(ctx)))}
 	var forGRPC []otlptracegrpc.Option
-	if address, ok := grpcURL(endpoint); ok && (protocol == "" || protocol == "grpc") {
+	address, isAddress := grpcURL(endpoint)
+	switch u, err := url.Parse(endpoint); {
+	case endpoint == "":
+	case isAddress && (protocol == "" || protocol == "grpc"):
 		protocol, forGRPC = "grpc", append(forGRPC, otlptracegrpc.WithEndpointURL(address))
-	} else if u, err := url.Parse(endpoint); endpoint != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
+	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
 		return nil, fmt.Errorf("%s must be a URL such as http://collector:4318, or host:port for grpc, without quotation marks", name)
+	case u.User != nil: // the exporters would drop it
+		return nil, fmt.Errorf("%s must have no user or password: put the login into OTEL_EXPORTER_OTLP_HEADERS", name)
+	case u.Scheme == "https": // the exporters would let INSECURE win, against OpenTelemetry's specification
+		if name == "OTEL_EXPORTER_OTLP_ENDPOINT" {
+			u = u.JoinPath("v1/traces")
+		}
+		forHTTP = append(forHTTP, otlptracehttp.WithEndpointURL(u.String()))
+		forGRPC = append(forGRPC, otlptracegrpc.WithEndpointURL(endpoint))
+	}
+	if name, file := otlpVariable("CERTIFICATE"); file != "" { // the exporters would fall back to the system's CAs
+		if pem, err := os.ReadFile(file); err != nil || !x509.NewCertPool().AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("%s must name a readable PEM file with CA certificates", name)
+		}
 	}
 	if ownsGlobals {
 		otel.SetLogger(logr.Discard()) // it would print malformed headers, which hold secrets
 	}
 	switch cmp.Or(protocol, "http/protobuf") {
 	case "http/protobuf":
-		if contract.IsSingleRun(ctx) {
-			return orNone(otlptracehttp.New(ctx, otlptracehttp.WithProxy(withoutKeepAlive)))
-		}
-		return orNone(otlptracehttp.New(ctx))
+		return orNone(otlptracehttp.New(ctx, forHTTP...))
 	case "grpc":
 		return orNone(otlptracegrpc.New(ctx, forGRPC...))
 	}
@@ -149,11 +164,16 @@ func grpcURL(endpoint string) (address string, ok bool) {
 	return u.String(), true
 }
 
-// withoutKeepAlive chooses the usual proxy, and has the request's connection closed afterwards. The
-// exporter never closes idle connections, and with another client it would ignore the variables for TLS.
-func withoutKeepAlive(r *http.Request) (*url.URL, error) {
-	r.Close = true
-	return http.ProxyFromEnvironment(r)
+// beforeRequest returns the function that chooses the usual proxy. It is the only hook into the
+// exporter's requests: with another client, the exporter would ignore the variables for TLS.
+func beforeRequest(singleRun bool) otlptracehttp.HTTPTransportProxyFunc {
+	return func(r *http.Request) (*url.URL, error) {
+		if r.Response != nil { // spans and API keys would go to another address, perhaps without TLS
+			return nil, errors.New("a redirect is never followed: set the endpoint to the collector's own address")
+		}
+		r.Close = singleRun // the exporter never closes idle connections
+		return http.ProxyFromEnvironment(r)
+	}
 }
 
 // orNone keeps a nil pointer out of the interface.

@@ -5,12 +5,14 @@ package traces
 import (
 	"context"
 	"encoding/hex"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -49,7 +51,8 @@ func (s span) linksTo(id string) bool {
 // collector takes spans over HTTP and gRPC.
 type collector struct {
 	service.UnimplementedTraceServiceServer
-	http, grpc string // its URLs
+	http, https, grpc string // its URLs
+	authority         string // the file with the certificate of https
 
 	mu    sync.Mutex
 	spans []span
@@ -59,17 +62,25 @@ func newCollector(t *testing.T) *collector {
 	c := &collector{}
 	web := httptest.NewServer(c)
 	t.Cleanup(web.Close)
+	secure := httptest.NewTLSServer(c)
+	t.Cleanup(secure.Close)
+	c.authority = filepath.Join(t.TempDir(), "ca.pem")
+	must(t, os.WriteFile(c.authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o600))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	server := grpc.NewServer()
 	service.RegisterTraceServiceServer(server, c)
 	go func() { _ = server.Serve(l) }() // it returns nil after Stop
 	t.Cleanup(server.Stop)
-	c.http, c.grpc = web.URL, "http://"+l.Addr().String()
+	c.http, c.https, c.grpc = web.URL, secure.URL, "http://"+l.Addr().String()
 	return c
 }
 
 func (c *collector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/moved/v1/traces" {
+		http.Redirect(w, r, c.http+"/v1/traces", http.StatusTemporaryRedirect)
+		return
+	}
 	var request service.ExportTraceServiceRequest
 	body, err := io.ReadAll(r.Body)
 	if err != nil || r.URL.Path != "/v1/traces" || proto.Unmarshal(body, &request) != nil {

@@ -210,23 +210,30 @@ func TestVariables(t *testing.T) {
 	closed, err := reserve.Ports(1)
 	must(t, err)
 	for name, c := range map[string]struct {
-		env   string // HTTP and GRPC stand for the collector's URLs, and ADDRESS for the host:port of GRPC
+		env   string // HTTP, SECURE and GRPC stand for the collector's URLs, ADDRESS for the host:port of GRPC, and AUTHORITY for the CA of SECURE
 		spans bool
 		says  string
 	}{
-		"grpc":              {env: "EXPORTER_OTLP_TRACES_ENDPOINT=GRPC EXPORTER_OTLP_PROTOCOL=grpc SERVICE_NAME=outbox", spans: true},
-		"a line end":        {env: "EXPORTER_OTLP_ENDPOINT=HTTP\n SERVICE_NAME=outbox EXPORTER_OTLP_HEADERS=key=hunter2%zz", spans: true},
-		"host and port":     {env: "EXPORTER_OTLP_ENDPOINT=ADDRESS EXPORTER_OTLP_INSECURE=true EXPORTER_OTLP_PROTOCOL=grpc SERVICE_NAME=outbox", spans: true},
-		"that implies gRPC": {env: "EXPORTER_OTLP_TRACES_ENDPOINT=ADDRESS EXPORTER_OTLP_TRACES_INSECURE=True SERVICE_NAME=outbox", spans: true},
-		"that implies TLS":  {env: "EXPORTER_OTLP_ENDPOINT=HTTP EXPORTER_OTLP_TRACES_ENDPOINT=ADDRESS EXPORTER_OTLP_TIMEOUT=500", says: "cannot send traces"},
-		"that is not HTTP":  {env: "EXPORTER_OTLP_ENDPOINT=ADDRESS EXPORTER_OTLP_PROTOCOL=http/protobuf", says: "host:port for grpc"},
-		"none":              {},
-		"disabled":          {env: "EXPORTER_OTLP_ENDPOINT=HTTP SDK_DISABLED=True"},
-		"no exporter":       {env: "EXPORTER_OTLP_ENDPOINT=HTTP TRACES_EXPORTER=none"},
-		"another exporter":  {env: "EXPORTER_OTLP_ENDPOINT=HTTP TRACES_EXPORTER=zipkin", says: "must be otlp or none"},
-		"another protocol":  {env: "EXPORTER_OTLP_ENDPOINT=HTTP EXPORTER_OTLP_PROTOCOL=http/json", says: "OTEL_EXPORTER_OTLP_PROTOCOL must be"},
-		"quotation marks":   {env: `EXPORTER_OTLP_ENDPOINT="HTTP"`, says: "OTEL_EXPORTER_OTLP_ENDPOINT must be a URL"},
-		"collector away":    {env: fmt.Sprint("EXPORTER_OTLP_ENDPOINT=http://user:hunter2@127.0.0.1:", closed[0]), says: "cannot send traces"},
+		"grpc":               {env: "EXPORTER_OTLP_TRACES_ENDPOINT=GRPC EXPORTER_OTLP_PROTOCOL=grpc SERVICE_NAME=outbox", spans: true},
+		"a line end":         {env: "EXPORTER_OTLP_ENDPOINT=HTTP\n SERVICE_NAME=outbox EXPORTER_OTLP_HEADERS=key=hunter2%zz", spans: true},
+		"host and port":      {env: "EXPORTER_OTLP_ENDPOINT=ADDRESS EXPORTER_OTLP_INSECURE=true EXPORTER_OTLP_PROTOCOL=grpc SERVICE_NAME=outbox", spans: true},
+		"that implies gRPC":  {env: "EXPORTER_OTLP_TRACES_ENDPOINT=ADDRESS EXPORTER_OTLP_TRACES_INSECURE=True SERVICE_NAME=outbox", spans: true},
+		"that implies TLS":   {env: "EXPORTER_OTLP_ENDPOINT=HTTP EXPORTER_OTLP_TRACES_ENDPOINT=ADDRESS EXPORTER_OTLP_TIMEOUT=500", says: "cannot send traces"},
+		"that is not HTTP":   {env: "EXPORTER_OTLP_ENDPOINT=ADDRESS EXPORTER_OTLP_PROTOCOL=http/protobuf", says: "host:port for grpc"},
+		"none":               {},
+		"disabled":           {env: "EXPORTER_OTLP_ENDPOINT=HTTP SDK_DISABLED=True"},
+		"no exporter":        {env: "EXPORTER_OTLP_ENDPOINT=HTTP TRACES_EXPORTER=none"},
+		"another exporter":   {env: "EXPORTER_OTLP_ENDPOINT=HTTP TRACES_EXPORTER=zipkin", says: "must be otlp or none"},
+		"another protocol":   {env: "EXPORTER_OTLP_ENDPOINT=HTTP EXPORTER_OTLP_PROTOCOL=http/json", says: "OTEL_EXPORTER_OTLP_PROTOCOL must be"},
+		"quotation marks":    {env: `EXPORTER_OTLP_ENDPOINT="HTTP"`, says: "OTEL_EXPORTER_OTLP_ENDPOINT must be a URL"},
+		"collector away":     {env: fmt.Sprint("EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:", closed[0]), says: "cannot send traces"},
+		"a login in the URL": {env: fmt.Sprint("EXPORTER_OTLP_ENDPOINT=http://user:hunter2@127.0.0.1:", closed[0]), says: "into OTEL_EXPORTER_OTLP_HEADERS"},
+
+		"https wins":          {env: "EXPORTER_OTLP_ENDPOINT=SECURE EXPORTER_OTLP_CERTIFICATE=AUTHORITY EXPORTER_OTLP_INSECURE=true SERVICE_NAME=outbox", spans: true},
+		"https with a path":   {env: "EXPORTER_OTLP_TRACES_ENDPOINT=SECURE/v1/traces EXPORTER_OTLP_CERTIFICATE=AUTHORITY SERVICE_NAME=outbox", spans: true},
+		"https wins for gRPC": {env: "EXPORTER_OTLP_ENDPOINT=https://ADDRESS EXPORTER_OTLP_INSECURE=true EXPORTER_OTLP_PROTOCOL=grpc EXPORTER_OTLP_TIMEOUT=500", says: "cannot send traces"},
+		"no CA in the file":   {env: "EXPORTER_OTLP_ENDPOINT=SECURE EXPORTER_OTLP_CERTIFICATE=/dev/null", says: "OTEL_EXPORTER_OTLP_CERTIFICATE must"},
+		"a redirect":          {env: "EXPORTER_OTLP_ENDPOINT=SECURE/moved EXPORTER_OTLP_CERTIFICATE=AUTHORITY", says: "redirect is never followed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, got, messages := newShop(t), newCollector(t), 1
@@ -236,7 +243,7 @@ func TestVariables(t *testing.T) {
 			ctx, _ := got.provider(t).Tracer("shop").Start(t.Context(), "import")
 			s.enqueue(t, ctx, slices.Repeat([]outbox.Message{{Topic: "orders"}}, messages)...)
 			env := []string{"OTEL_BSP_SCHEDULE_DELAY=50"}
-			for v := range strings.SplitSeq(strings.NewReplacer("HTTP", got.http, "GRPC", got.grpc, "ADDRESS", strings.TrimPrefix(got.grpc, "http://")).Replace(c.env), " ") {
+			for v := range strings.SplitSeq(strings.NewReplacer("=SECURE", "="+got.https, "AUTHORITY", got.authority, "HTTP", got.http, "GRPC", got.grpc, "ADDRESS", strings.TrimPrefix(got.grpc, "http://")).Replace(c.env), " ") {
 				env = append(env, "OTEL_"+v)
 			}
 			relay := s.relay(t, "stdout:", env...)
