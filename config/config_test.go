@@ -262,6 +262,22 @@ func TestWarnsOfNearMisses(t *testing.T) {
 	}
 }
 
+// Without the setting, the dashboard would show more, or allow more, than was asked for.
+func TestRefusesMisspelledDashboardSettings(t *testing.T) {
+	for want, in := range map[string]Input{
+		"did you mean POSTRIDER_DASHBOARD_READ_ONLY?":     {Environ: []string{"POSTRIDER_DASHBOARD_READONLY=true"}},
+		"did you mean POSTRIDER_DASHBOARD_HIDE_PAYLOADS?": {Environ: []string{"POSTRIDER_DASHBOARD_HIDE_PAYLOAD=payouts"}},
+		`Flags["dashboard.read-only"]: is not a setting`:  {Flags: map[string]string{"dashboard.read-only": "true"}},
+	} {
+		in.File = os.DevNull
+		if _, err := Load(in); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+	// Kubernetes makes these for a service named postrider-dashboard.
+	load(t, "database: sqlite:x\n", "POSTRIDER_DASHBOARD_PORT=tcp://10.0.0.1:80", "POSTRIDER_DASHBOARD_SERVICE_HOST=10.0.0.1")
+}
+
 func TestWarnsOfUnknownFlags(t *testing.T) {
 	c, err := Load(Input{File: os.DevNull, Flags: map[string]string{"to": "stdout:", "route": "a", "lease": "9s", "retention-sent": "keep"}})
 	if err != nil {

@@ -282,15 +282,23 @@ func (l *loader) http(v value, fallback, orOff string) string {
 // strangers returns warnings about unknown keys of Input.Flags, and about variables that are
 // probably misspelled settings. It ignores all other variables with the prefix POSTRIDER_,
 // because orchestrators create such variables from the names of services.
+//
+// A misspelled setting of the dashboard is an error, because these limit what people see and do.
 func (l *loader) strangers() []Problem {
 	known := []string{"POSTRIDER_CONFIG", "POSTRIDER_TO", "POSTRIDER_ROUTE", login.CommandVariable}
 	for _, key := range scalars {
 		known = append(known, variables(key)...)
 	}
 	var found problems
+	listFor := func(setting string) *problems {
+		if strings.Contains(strings.ToLower(setting), "dashboard") {
+			return &l.problems
+		}
+		return &found
+	}
 	for key := range l.in.Flags {
 		if key != "to" && key != "route" && !slices.Contains(scalars, key) {
-			found.add(origin{source: fmt.Sprintf("Flags[%q]", key)}, "", "is not a setting", "use the key of the configuration file, such as database or retention.sent")
+			listFor(key).add(origin{source: fmt.Sprintf("Flags[%q]", key)}, "", "is not a setting", "use the key of the configuration file, such as database or retention.sent")
 		}
 	}
 	for name := range l.env {
@@ -305,7 +313,7 @@ func (l *loader) strangers() []Problem {
 			}
 		}
 		if best > 0 && best <= min(2, len(short)/3) {
-			found.add(origin{source: name}, "", "is not a setting", fmt.Sprintf("did you mean %s?", nearest))
+			listFor(nearest).add(origin{source: name}, "", "is not a setting", fmt.Sprintf("did you mean %s?", nearest))
 		}
 	}
 	return found

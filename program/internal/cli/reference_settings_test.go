@@ -117,7 +117,11 @@ func overridesOf(key string, relayFlags []*kong.Flag) [][]string {
 	for _, name := range names {
 		// config.Load suggests a variable that it knows in place of a misspelled one.
 		variable := "POSTRIDER_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
-		if c, _ := loadText("", variable+"X=1"); len(c.Warnings) == 1 && strings.Contains(c.Warnings[0].Mend, variable+"?") {
+		c, problems := loadText("", variable+"X=1")
+		if c != nil {
+			problems = c.Warnings
+		}
+		if len(problems) == 1 && strings.Contains(problems[0].Mend, variable+"?") {
 			variables = append(variables, variable)
 		}
 	}
