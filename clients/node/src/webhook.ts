@@ -2,6 +2,7 @@
 
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { decode, derivedId, fieldNames, parseId } from './decode.js';
+import { checkNames } from './handler-options.js';
 import { type Message, refuse } from './message.js';
 
 export interface WebhookOptions {
@@ -81,11 +82,9 @@ export const tooLarge = (maxBytes: number): WebhookError =>
   new WebhookError(413, `the body has more than ${maxBytes} bytes`);
 
 /** No error contains a secret. */
-export function settingsOf({ secrets, toleranceSeconds = 300, maxBytes = 16 << 20 }: WebhookOptions): {
-  keys: Buffer[];
-  toleranceSeconds: number;
-  maxBytes: number;
-} {
+export function settingsOf(options: WebhookOptions): { keys: Buffer[]; toleranceSeconds: number; maxBytes: number } {
+  checkNames('a webhook receiver', options, ['secrets', 'toleranceSeconds', 'maxBytes', 'onError']);
+  const { secrets, toleranceSeconds = 300, maxBytes = 16 << 20 } = options;
   if (!(toleranceSeconds > 0 && maxBytes > 0)) refuse('toleranceSeconds and maxBytes must be positive numbers');
   const lines = [secrets]
     .flat()

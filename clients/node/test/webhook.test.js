@@ -62,6 +62,8 @@ for (const c of [
 test('wrong settings and a parsed body are refused', () => {
   assert.throws(() => webhookReceiver({ secrets: undefined }, () => {}), /no secret/);
   assert.throws(() => webhookReceiver({ secrets: good.secrets, toleranceSeconds: NaN }, () => {}), /positive/);
+  assert.throws(() => webhookReceiver({ secrets: good.secrets, tolerance: 30 }, () => {}), /no option tolerance;.*toleranceSeconds/);
+  assert.throws(() => verifyWebhook(good.headers, bytes(good.body), { secrets: good.secrets, limit: 1 }), /no option limit;/);
   assert.throws(() => verifyWebhook(good.headers, JSON.parse(good.body), { secrets: good.secrets }), /bytes of the body/);
 });
 
