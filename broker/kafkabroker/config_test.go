@@ -2,6 +2,8 @@ package kafkabroker_test
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"strings"
 	"testing"
@@ -94,6 +96,8 @@ func TestOpenConnectsToNothing(t *testing.T) {
 func TestURLs(t *testing.T) {
 	const oauth = "kafka://u:s3cret@host/orders?sasl=oauthbearer&oauth_url="
 	for text, want := range map[string]string{
+		"kafka://host/orders?tls":                        `"tls" has no value`,
+		"kafka://host/orders?ca_file=":                   `"ca_file" has no value`,
 		"amqp://host/x":                                  "kafka://",
 		"kafka:///orders":                                "no host",
 		"kafka://host":                                   "a topic is required (in a URL: kafka://HOST/TOPIC)",
@@ -129,6 +133,21 @@ func TestURLs(t *testing.T) {
 	wants(t, err, `group=a is not the "c"`, `dead_letters=b is not the "d"`, "topics: name them in the URL")
 	if _, _, err = kafkabroker.OpenConsumer("kafka://host", kafkabroker.ConsumerConfig{Group: "c", Topics: []string{"e"}}); err != nil {
 		t.Error(err)
+	}
+}
+
+// The URL's TLS would replace that of the configuration, and so trust other certificates.
+func TestTLSInURLAndConfiguration(t *testing.T) {
+	private := []kgo.Opt{kgo.DialTLSConfig(&tls.Config{RootCAs: x509.NewCertPool()})}
+	_, _, err := kafkabroker.OpenConsumer("kafka://host/orders?group=a&tls=true", kafkabroker.ConsumerConfig{Client: private})
+	wants(t, err, "TLS: set it in the URL or in the configuration")
+	for url, client := range map[string][]kgo.Opt{
+		"kafka://host/orders?group=a":          private,
+		"kafka://host/orders?group=a&tls=true": {kgo.InstanceID("mail-1")},
+	} {
+		if _, _, err := kafkabroker.OpenConsumer(url, kafkabroker.ConsumerConfig{Client: client}); err != nil {
+			t.Errorf("%s: %v", url, err)
+		}
 	}
 }
 

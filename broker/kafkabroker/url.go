@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -111,7 +112,7 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 //	dead_letters  the topic for failed messages
 //	id_header     the header with the id, in records of other programs
 //
-// The topics and these three may be in the URL or in cfg. All other settings come from cfg.
+// The topics, TLS and these three may be in the URL or in cfg. All other settings come from cfg.
 func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, error) {
 	u, opts, err := parseURL(text, paramGroup, paramDeadLetters, paramIDHeader)
 	if err != nil {
@@ -124,6 +125,9 @@ func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, err
 	case u.Path != "":
 		cfg.Topics = strings.Split(u.Path, ",")
 	}
+	if u.TLS && setsTLS(cfg.Client) {
+		errs = append(errs, errors.New("TLS: set it in the URL or in the configuration, not in both; for the configuration's, write tls=false in the URL"))
+	}
 	cfg.Client = append(cfg.Client[:len(cfg.Client):len(cfg.Client)], opts...)
 	if err := errors.Join(errs...); err != nil {
 		return nil, nil, fmt.Errorf("kafkabroker: consumer: %w", err)
@@ -133,6 +137,12 @@ func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, err
 		return nil, nil, err
 	}
 	return c, func() error { return nil }, nil // each Consume closes its own client
+}
+
+// setsTLS reports whether the options configure TLS. Only then does the client refuse a dialer.
+func setsTLS(opts []kgo.Opt) bool {
+	dialer := kgo.Dialer(new(net.Dialer).DialContext)
+	return kgo.ValidateOpts(opts...) == nil && kgo.ValidateOpts(append(slices.Clip(opts), dialer)...) != nil
 }
 
 // OpenClient creates a client from a URL. The URL has the same form as for OpenPublisher. Use the

@@ -119,6 +119,9 @@ func TestConsumerURLs(t *testing.T) {
 	wants(t, err, "stream=ORDERS", "group=mail", `subject "orders"`)
 	_, _, err = natsbroker.OpenConsumer("nats://localhost?stream=ORDERS", natsbroker.ConsumerConfig{})
 	wants(t, err, "group is required")
+	secure := natsbroker.Server{Options: []nats.Option{nats.Secure()}}
+	_, _, err = natsbroker.OpenConsumer("nats://localhost?stream=ORDERS&group=mail", natsbroker.ConsumerConfig{Server: secure})
+	wants(t, err, "either a URL or a server")
 }
 
 func ExampleNewPublisher() {

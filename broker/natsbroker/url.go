@@ -45,13 +45,16 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	return p, p.Close, nil
 }
 
-// OpenConsumer creates a Consumer from a URL and cfg. The URL names the server. It may also name
-// the subject, stream, group and dead-letter subject. All other settings come from cfg. The
-// returned function does nothing, since Consume closes what it opens.
+// OpenConsumer creates a Consumer from a URL and cfg. The URL names the server, so cfg.Server must
+// be empty. It may also name the subject, stream, group and dead-letter subject. All other settings
+// come from cfg. The returned function does nothing, since Consume closes what it opens.
 func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, error) {
 	u, server, err := parse(text, paramStream, paramGroup, paramDeadLetters)
 	if err != nil {
 		return nil, nil, fmt.Errorf("natsbroker: consumer: %w", err)
+	}
+	if cfg.Server.URLs != "" || len(cfg.Server.Options) > 0 {
+		return nil, nil, errors.New("natsbroker: consumer: give either a URL or a server in the configuration, not both; NewConsumer takes the server")
 	}
 	cfg.Server = server
 	if cfg.Subject == "" {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"strconv"
 	"time"
 
@@ -64,13 +65,16 @@ func OpenPublisher(text string) (*Publisher, func() error, error) {
 	return p, p.Close, nil
 }
 
-// OpenConsumer creates a Consumer from a URL and cfg. The URL names the server, and it may name the
-// queue. All other settings come from cfg. The returned function does nothing, since Consume closes
-// what it opens.
+// OpenConsumer creates a Consumer from a URL and cfg. The URL names the server, so cfg.Server must
+// be empty. It may also name the queue. All other settings come from cfg. The returned function does
+// nothing, since Consume closes what it opens.
 func OpenConsumer(text string, cfg ConsumerConfig) (*Consumer, func() error, error) {
 	u, server, err := parse(text, paramQueue)
 	if err != nil {
 		return nil, nil, fmt.Errorf("rabbitbroker: consumer: %w", err)
+	}
+	if !reflect.ValueOf(cfg.Server).IsZero() {
+		return nil, nil, errors.New("rabbitbroker: consumer: give either a URL or a server in the configuration, not both; NewConsumer takes the server")
 	}
 	cfg.Server = server
 	if err := u.Fill(paramQueue, &cfg.Queue); err != nil {

@@ -1,6 +1,7 @@
 package rabbitbroker
 
 import (
+	"crypto/tls"
 	"slices"
 	"strings"
 	"testing"
@@ -78,6 +79,11 @@ func TestURLsThatAreWrong(t *testing.T) {
 	}
 	if _, _, err := OpenConsumer("amqp://h?queue=x", ConsumerConfig{Queue: "y"}); err == nil || !strings.Contains(err.Error(), `"y"`) {
 		t.Error(err)
+	}
+	for _, server := range []Server{{TLS: &tls.Config{}}, {User: "mail"}} {
+		if _, _, err := OpenConsumer("amqp://h?queue=x", ConsumerConfig{Server: server}); err == nil || !strings.Contains(err.Error(), "either a URL or a server") {
+			t.Errorf("%+v: %v", server, err)
+		}
 	}
 	if c, _, err := OpenConsumer("amqp://h?queue=x", ConsumerConfig{Handlers: 3}); err != nil || c.cfg.Queue != "x" || c.cfg.Handlers != 3 || !slices.Equal(c.cfg.Server.Addrs, []string{"h:5672"}) {
 		t.Error(err)

@@ -108,6 +108,9 @@ func TestURLs(t *testing.T) {
 		{"redis://localhost?stream=orders&ca_file=x", "ca_file=x needs rediss://"},
 		{"redis://relay@localhost?stream=orders", "a user and no password"},
 		{"redis://relay:s3cret@localhost?stream=orders&password_file=" + file, "both a password and"},
+		{"redis://relay:@localhost?stream=orders", "a user and an empty password"},
+		{"redis://default:@localhost?stream=orders", ""},
+		{"redis://:@localhost?stream=orders", ""},
 	} {
 		_, end, err := redisbroker.OpenPublisher(c.url)
 		if c.text == "" {

@@ -122,6 +122,9 @@ func parse(text string, params ...string) (*brokerurl.URL, *redis.Options, error
 	}
 	password, err := u.Password()
 	errs = append(errs, err)
+	if u.User != "" && u.User != "default" && u.HasEmptyPassword() { // go-redis would not log in at all
+		errs = append(errs, errors.New("the URL has a user and an empty password, so it would connect as the default user: write the password, or any text for a user with nopass"))
+	}
 	if password != nil {
 		options.CredentialsProviderContext = func(context.Context) (string, string, error) {
 			text, err := password()

@@ -39,7 +39,7 @@ type PublisherConfig struct {
 	Timeout time.Duration
 	// MaxCalls is the maximum number of concurrent requests to one path. The default is 16.
 	MaxCalls int
-	// TLS is the configuration of TLS. The default trusts the system's certificates.
+	// TLS is the configuration of TLS, and needs https://. The default trusts the system's certificates.
 	TLS *tls.Config
 	// Resolver looks up the host. The default is net.DefaultResolver.
 	Resolver *net.Resolver

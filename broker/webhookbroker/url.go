@@ -43,7 +43,7 @@ func (cfg *PublisherConfig) readURL() (*brokerurl.Webhook, error) {
 	if err != nil {
 		return nil, err
 	}
-	if name := w.ParameterInQuery(paramSecretFile); name != "" {
+	if name := w.ParameterInQuery(paramSecretFile, paramHeadersFile, paramProxyLogin); name != "" {
 		return nil, fmt.Errorf("the URL's %s would be sent to the receiver: write # instead of ? before Postrider's parameters", name)
 	}
 	signed := !cfg.Unsigned
@@ -58,6 +58,8 @@ func (cfg *PublisherConfig) readURL() (*brokerurl.Webhook, error) {
 	if cfg.TLS == nil {
 		cfg.TLS, err = w.TLSConfig()
 		errs = append(errs, err)
+	} else if !w.TLS {
+		errs = append(errs, errors.New("TLS: the configuration's TLS needs https://: change the URL, or leave TLS nil"))
 	} else if w.HasTLSParameters() {
 		errs = append(errs, errors.New("TLS: the URL has parameters for it, and the configuration has its own"))
 	}

@@ -2,6 +2,7 @@ package webhookbroker
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,6 +23,9 @@ func TestWrongURLs(t *testing.T) {
 		"https://h/x":                                                     "openssl rand",
 		"https://h/x?secret_file=k":                                       "write # instead of ?",
 		"https://h/x?a=1&ca_file=k#signed=false":                          "write # instead of ?",
+		"https://h/x?headers_file=k#signed=false":                         "write # instead of ?",
+		"https://h/x?proxy_login_file=k#signed=false":                     "write # instead of ?",
+		"https://h/x#signed=false&proxy=":                                 `"proxy" has no value`,
 		"https://h/x#secret=SECRET":                                       `"secret" is not known`,
 		"https://h/x#secret_file=/no/such/file":                           "cannot be read",
 		"https://h/x#secret_file=whsec_SECRET":                            "the name of a file",
@@ -57,6 +61,16 @@ func TestWrongURLs(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error()+brokerurl.ShownWebhook(url), "SECRET") {
 			t.Errorf("%q: %v, want %q; it is shown as %s", url, err, want, brokerurl.ShownWebhook(url))
 		}
+	}
+}
+
+func TestTLSNeedsHTTPS(t *testing.T) {
+	_, err := NewPublisher(PublisherConfig{URL: "http://h/x", Unsigned: true, TLS: &tls.Config{}})
+	if err == nil || !strings.Contains(err.Error(), "needs https://") {
+		t.Error(err)
+	}
+	if _, err := NewPublisher(PublisherConfig{URL: "https://h/x", Unsigned: true, TLS: &tls.Config{}}); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -33,6 +33,9 @@ func (u *URL) Password() (func() (string, error), error) {
 // HasPassword reports whether the URL has a password or a password_file.
 func (u *URL) HasPassword() bool { return u.hasPassword || u.Value(passwordFile) != "" }
 
+// HasEmptyPassword reports whether nothing follows the colon after the URL's user.
+func (u *URL) HasEmptyPassword() bool { return u.hasPassword && u.password == "" }
+
 // readPassword returns the only line of a file, without blanks at its ends.
 func readPassword(file string) (string, error) {
 	data, err := clean.ReadFile(file)

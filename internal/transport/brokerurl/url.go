@@ -226,9 +226,17 @@ func (u *URL) known(names []string) error {
 			errs = append(errs, fmt.Errorf("the URL's parameter %q is not known: there are %s", name, strings.Join(names, ", ")))
 		case len(values) > 1:
 			errs = append(errs, fmt.Errorf("the URL has the parameter %q %d times", name, len(values)))
+		case values[0] == "" && protects(name):
+			errs = append(errs, fmt.Errorf("the URL's parameter %q has no value: write one, or remove the parameter", name))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// protects reports whether a connection would be less safe without the parameter. Such a parameter
+// must not be empty, as it is after a shell has expanded an unset variable.
+func protects(name string) bool {
+	return name == "tls" || name == "proxy" || strings.HasSuffix(name, "_file")
 }
 
 // addrs parses the hosts. Its errors never quote a port: in "user:password" without a host,

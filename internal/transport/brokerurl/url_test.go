@@ -102,6 +102,8 @@ func TestURLsThatAreWrong(t *testing.T) {
 		"amqp://hunter2@h":                       "a user and no password",
 		"amqp://h?ca_file=ca.pem":                "ca_file=ca.pem needs amqps://",
 		"amqp://h?server_name=x&key_file=y":      "server_name=x needs amqps://",
+		"amqps://h?ca_file=":                     `"ca_file" has no value`,
+		"amqp://h?password_file= ":               `"password_file" has no value`,
 		"amqps://h?ca_file=/none":                "ca_file: open /none",
 		"amqps://h?ca_file=" + empty:             "no certificate",
 		"amqps://h?cert_file=/none":              "key_file=",
