@@ -183,6 +183,9 @@ type Options struct {
 // It returns the audit entry, which counts both, also after an error. The entry has no ID if nothing was changed.
 func (p *Plan) Run(ctx context.Context, o Options) (admin.Entry, error) {
 	entry := admin.Entry{By: o.By, Action: "erase", Note: o.Note, Filter: p.recorded()}
+	if err := p.timers.checkDeletable(ctx, &entry); err != nil {
+		return entry, err
+	}
 	if err := p.emptyTimerEntries(ctx, &entry); err != nil { // a second run would not know the keys of deleted timers
 		return entry, err
 	}

@@ -20,8 +20,6 @@ import (
 //
 // Find them before the messages. A timer that fires in between is then in both sets, instead of in neither.
 type Timers struct {
-	// Denied means that the role may not read or delete timers, so some may remain.
-	Denied bool
 	// Deleted counts those that Plan.Run has deleted.
 	Deleted int64
 
@@ -50,9 +48,6 @@ func FindTimers(ctx context.Context, store admin.Store, layout admin.Layout, f a
 		t.counted[name] = id
 		t.byTopic[name.Topic]++
 	})
-	if errors.Is(err, timers.ErrDenied) {
-		t.Denied, err = true, nil
-	}
 	if err != nil {
 		return nil, fmt.Errorf("find the timers: %w", err)
 	}
@@ -91,6 +86,16 @@ func (t *Timers) hasID(id uuid.UUID) bool {
 	return false
 }
 
+// checkDeletable fails if the role may read the timers, but not delete them. It tries one that does not exist.
+func (t *Timers) checkDeletable(ctx context.Context, entry *admin.Entry) error {
+	if t.Count() == 0 {
+		return nil
+	}
+	absent := timers.Timer{Timer: outbox.Timer{Message: outbox.Message{ID: uuid.New()}}}
+	_, err := full.ResolveAdmin(t.store).TimerTable().Delete(ctx, []timers.Timer{absent}, entry)
+	return err
+}
+
 // eraseTimers deletes the timers, and adds the messages of those that have fired to the plan.
 func (p *Plan) eraseTimers(ctx context.Context, o *Options, entry *admin.Entry) error {
 	t := p.timers
@@ -99,9 +104,7 @@ func (p *Plan) eraseTimers(ctx context.Context, o *Options, entry *admin.Entry) 
 	}
 	clear(t.byTopic)
 	missed, err := t.delete(ctx, t.counted, o, entry)
-	if errors.Is(err, timers.ErrDenied) {
-		t.Denied, err = true, nil
-	} else if err == nil {
+	if err == nil {
 		err = t.deleteReplacements(ctx, missed, o, entry)
 	}
 	if err != nil && !errors.Is(err, errReplaced) {

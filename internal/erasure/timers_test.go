@@ -179,20 +179,12 @@ func TestATimerCannotEscapeAfterTheCount(t *testing.T) {
 	}
 }
 
-func TestMessagesAreErasedIfTimersCannotBe(t *testing.T) {
+func TestMessagesAreErasedIfATimerKeepsBeingReplaced(t *testing.T) {
 	prepare := func(f *fixture) *Plan {
 		f.schedule("anna", "timer")
 		f.enqueue("anna", "message")
 		return f.plan(admin.Filter{Key: new("anna")})
 	}
-	withFixture(t, func(f *fixture) {
-		plan := prepare(f)
-		f.beforeDelete = func() error { return timers.ErrDenied }
-		if _, err := f.run(plan); err != nil || !plan.timers.Denied {
-			f.t.Errorf("without privileges: %v, denied: %t", err, plan.timers.Denied)
-		}
-		f.expect("message", "timer")
-	})
 	withFixture(t, func(f *fixture) {
 		plan := prepare(f)
 		f.beforeDelete = func() error { f.schedule("anna", "again"); return nil }

@@ -70,8 +70,7 @@ type eraseResult struct {
 	TimersMatched int   `json:"timers_matched"`
 	TimersErased  int64 `json:"timers_erased"`
 	// TimersKept match all filters except --state.
-	TimersKept      int  `json:"timers_kept,omitempty"`
-	TimersUnchecked bool `json:"timers_unchecked,omitempty"`
+	TimersKept int `json:"timers_kept,omitempty"`
 
 	Topics        []erasure.TopicCount `json:"topics"`
 	TopicsOmitted int                  `json:"topics_omitted,omitempty"`
@@ -107,10 +106,6 @@ func (e *eraseCommand) Run(p *process, ctx context.Context) error {
 				return err
 			}
 		}
-		if result.timers.Denied {
-			result.TimersUnchecked = true
-			result.NotReached = append(result.NotReached, "timers")
-		}
 		if err := result.print(o); err != nil || len(result.NotFound) == 0 {
 			return err
 		}
@@ -132,15 +127,17 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	if err != nil {
 		return nil, advice.Usage(err, "select its messages by ID or key")
 	}
-	if result.timers, err = erasure.FindTimers(ctx, o.store, layout, f); err != nil {
+	onlyTimers := f.Only(admin.Timer)
+	erasesTimers := len(f.States) == 0 || onlyTimers
+	result.timers, err = erasure.FindTimers(ctx, o.store, layout, f)
+	if errors.Is(err, timers.ErrDenied) && !erasesTimers { // they would only be counted
+		result.timers, err = &erasure.Timers{}, nil
+	}
+	if err != nil {
 		return nil, err
 	}
 	shards := layout.Shards
-	onlyTimers := f.Only(admin.Timer)
 	if onlyTimers {
-		if result.timers.Denied { // there is nothing else to erase
-			return nil, timers.ErrDenied
-		}
 		shards = 0
 	}
 	plan, err := erasure.NewPlan(ctx, store, erasure.Selection{
@@ -152,7 +149,7 @@ func (e *eraseCommand) plan(ctx context.Context, o *office, store erasure.Store,
 	if result.Counts, err = plan.Narrow(ctx, o.store, &layout, &f); err != nil {
 		return nil, err
 	}
-	if len(f.States) == 0 || onlyTimers {
+	if erasesTimers {
 		plan.Include(result.timers)
 		result.TimersMatched = result.timers.Count()
 	} else {
@@ -301,10 +298,6 @@ func (r *eraseResult) details(preview bool) []string {
 	}
 	if r.TimersKept > 0 {
 		lines = append(lines, "--state leaves out "+phrase.Count(r.TimersKept, "matching timer")+". To erase timers, use --state timer.")
-	}
-	if r.timers.Denied {
-		lines = append(lines, "Timers were not checked, because "+timers.ErrDenied.Error()+".",
-			"To erase them, "+adminview.GrantTimers+". Then repeat this command.")
 	}
 	return lines
 }

@@ -133,17 +133,25 @@ func TestOperatorsListDiscardAndEraseTimers(t *testing.T) {
 	})
 }
 
-func TestEraseSaysThatItCouldNotCheckTimers(t *testing.T) {
+func TestEraseWithoutPrivilegesOnTimersChangesNothing(t *testing.T) {
 	testsize.Slow(t)
 	db, as := withRoles(t)
 	owner, operator := idleOutbox{t, db, 2}, idleOutbox{t, as("operator"), 2}
 	id := owner.schedule("anna", "a", time.Hour)
 	owner.fill([]outbox.Message{{Topic: "orders", Key: "anna"}})
 	_, role, _ := strings.Cut(operator.db, "role=")
-	exec(t, connect(t, db), "REVOKE ALL ON postrider.timer FROM "+strings.TrimSuffix(role, "operator")+"viewer, "+role)
-
-	operator.run(0, "erase --key anna --yes", "erased 1 message", "Timers were not checked", "migrate print --roles")
-	operator.run(0, "erase --key anna --dry-run --json", `"timers_unchecked": true`)
+	owner.schedule("anna", "b", time.Hour)
+	owner.run(0, "discard --state timer --note asked-by-anna --yes --key anna --type b", "changed 1 timer")
+	for _, privilege := range []string{"DELETE", "ALL"} {
+		exec(t, connect(t, db), "REVOKE "+privilege+" ON postrider.timer FROM "+strings.TrimSuffix(role, "operator")+"viewer, "+role)
+		operator.run(1, "erase --key anna --yes", "no privileges on the table of timers", "migrate print --roles")
+		owner.run(0, "audit", "asked-by-anna")
+		if audit := must(t, "", "audit", "--db", db); strings.Contains(audit, "erase") {
+			t.Errorf("without %s, something was erased: %s", privilege, audit)
+		}
+	}
+	operator.run(1, "erase --key anna --dry-run", "migrate print --roles")
+	operator.run(0, "erase --key ben --state sent --yes", "no messages match")
 	operator.run(1, "erase --key anna --state timer --yes", "migrate print --roles")
 	operator.run(1, "list --state timer", "no privileges on the table of timers", "migrate print --roles")
 	operator.run(1, "show "+id, "timers were not checked")
@@ -153,7 +161,7 @@ func TestEraseSaysThatItCouldNotCheckTimers(t *testing.T) {
 
 	script := must(t, "", "migrate", "print", "--roles", "--shards", "2", "--db", db)
 	exec(t, connect(t, db), strings.ReplaceAll(script, "postrider_", strings.TrimSuffix(role, "operator")))
-	operator.run(0, "erase --key anna --yes", "and 1 timer")
+	operator.run(0, "erase --key anna --yes", "erased 1 message and 1 timer", "lose their filter and note")
 }
 
 func TestListAndShowMarkAnOverdueTimer(t *testing.T) {
