@@ -128,7 +128,6 @@ func (l *loader) inbox(v value, text string) (url Secret, kind string) {
 		l.bad(v, what, strings.NewReplacer(databaseForms, inboxForms, "--db-file", "inbox_file").Replace(mend))
 		return Secret{}, ""
 	}
-	l.warnOfTLS(v.at, v.setting, d)
 	return NewSecret(text), d.Kind
 }
 

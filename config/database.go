@@ -18,7 +18,6 @@ import (
 	"github.com/postrider/postrider/internal/db/dburl"
 	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/db/pgurl"
-	"github.com/postrider/postrider/internal/db/tlscheck"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/text/clean"
 )
@@ -315,7 +314,6 @@ func (l *loader) databaseURL(v value, text string) Database {
 	if what != "" {
 		l.bad(v, what, mend)
 	}
-	l.warnOfTLS(v.at, v.setting, d)
 	return d
 }
 
@@ -343,19 +341,4 @@ const maxIdentifier = 63
 
 func unprintable(name string) bool {
 	return strings.ContainsFunc(name, func(r rune) bool { return r < ' ' || r == 0x7f || r == '"' })
-}
-
-// warnOfTLS warns if other libraries verify the server with this URL, and Postrider does not. It
-// cannot start to verify by itself, because a URL that connects must continue to do so.
-func (l *loader) warnOfTLS(at origin, setting string, d Database) {
-	if d.Kind != Postgres && d.Kind != MySQL {
-		return
-	}
-	url := d.URL.Reveal()
-	if implied, parameter := tlscheck.Implied(url); tlscheck.Below(url, implied) {
-		l.odd.add(at, setting, parameter+" "+tlscheck.Unverified, tlscheck.Advice(url))
-	}
-	if tlscheck.LacksCA(url) {
-		l.odd.add(at, setting, "sslmode=verify-ca without sslrootcert "+tlscheck.AnyPublicCertificate, tlscheck.Advice(url))
-	}
 }

@@ -76,28 +76,13 @@ func TestParametersThatCannotBeHonored(t *testing.T) {
 	}
 }
 
-func TestAURLThatOtherLibrariesVerifyCausesAWarning(t *testing.T) {
-	t.Setenv("PGSSLMODE", "")
+func TestTheModeInAVariableIsReadAsInTheURL(t *testing.T) {
 	t.Setenv("PGSSLROOTCERT", "")
-	for url, want := range map[string]int{
-		"jdbc:postgresql://db/orders?ssl=true":                      1,
-		"postgres://db/orders?sslmode=require":                      0,
-		"postgres:///orders?host=/run&ssl=true":                     0,
-		"postgres://db/orders?sslmode=verify-ca":                    1,
-		"postgres://db/orders?ssl=verify-ca":                        1,
-		"postgres://db/orders?sslmode=verify-ca&sslrootcert=system": 0,
-		"postgres:///orders?host=/run&sslmode=verify-ca":            0,
-		"mysql://db/orders?ssl-mode=VERIFY_CA":                      0,
-		"jdbc:mariadb://db/orders?useSSL=true":                      1,
-		"jdbc:mariadb://db/orders?useSSL=true&sslMode=verify-full":  0,
-		"jdbc:mysql://db/orders?useSSL=true":                        0,
-	} {
-		c, err := config.Load(config.Input{Flags: map[string]string{"database": url}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(c.Warnings) != want {
-			t.Errorf("%s: got the warnings %v, want %d", url, c.Warnings, want)
+	t.Setenv("HOME", t.TempDir())
+	for mode, want := range map[string]string{"verify-ca": "?sslmode=verify-full", "no-verify": "?sslmode=require", "require": ""} {
+		t.Setenv("PGSSLMODE", mode)
+		if d, err := config.ParseDatabase("postgres://db/orders"); err != nil || d.URL.Reveal() != "postgres://db/orders"+want {
+			t.Errorf("%s: got %s, %v", mode, d.URL.Reveal(), err)
 		}
 	}
 }

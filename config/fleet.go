@@ -114,7 +114,6 @@ func (l *loader) namedDatabases(f *Fleet) {
 			l.bad(v, what, mend)
 			continue
 		}
-		l.warnOfTLS(v.at, v.setting, d)
 		f.Databases[name] = d
 	}
 }
@@ -144,7 +143,6 @@ func (l *loader) databasesFolder(f *Fleet, v value) {
 		if what != "" {
 			l.odd.add(origin{file: path}, "", what, mend)
 		}
-		l.warnOfTLS(origin{file: path}, "", d)
 		if _, taken := f.Databases[name]; !taken {
 			f.Databases[name] = d
 		}

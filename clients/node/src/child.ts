@@ -53,7 +53,10 @@ function incomingOf(given: LineMessage): Incoming {
 /** The fields of the line `start`. */
 export interface Start {
   handlers: HandlerStart[];
-  tls?: object;
+  database_url: string;
+  /** With false, the URL alone decides. */
+  tls?: object | false;
+  hold?: boolean;
   wait?: boolean;
   /** Whether the handlers rely on that feature. It is not sent. */
   attempts?: boolean;
@@ -131,7 +134,7 @@ export function startChild(binary: string, start: Start, parent: Parent): Child 
     const served = handlers.length === 1 && !attempts ? handlers[0] : { handlers };
     const probes = progress && features.includes('probes');
     const used = { progress: progress || undefined, probes: probes || undefined, replace_calls: true };
-    send({ type: 'start', protocol, ...rest, ...served, ...used });
+    send({ type: 'start', protocol, ...rest, tls: start.tls || undefined, ...served, ...used });
   }
 
   function deliver(line: Extract<Line, { type: 'deliver' }>): void {

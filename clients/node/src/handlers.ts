@@ -50,7 +50,7 @@ export class Handlers {
   check(): Promise<Findings> {
     const [first] = this.transactional;
     if (!first) return Promise.resolve((this.findings = {}));
-    this.checking ??= checkTransactions(this.source, first.runner.name, this.checked.databaseUrl).then(
+    this.checking ??= checkTransactions(this.source, first.runner.name).then(
       (findings) => this.adopt(findings),
       (error: unknown) => {
         this.checking = undefined;

@@ -3,13 +3,13 @@
 import { randomUUID } from 'node:crypto';
 import { Call } from './call.js';
 import { deliver, type Delivered, type Source } from './delivery.js';
+import { type DriverSsl, sslOfTransaction } from './driver-ssl.js';
 import { loanOf } from './loan.js';
 import { type Message, refuse } from './message.js';
 import { mysqlDriverOf } from './mysql-drivers.js';
 import { type OrmPool, ormPoolOf } from './orm-pools.js';
 import { canClaimByFunction } from './postgres.js';
 import { type IdleLimit, idleLimitOf, prepareForTermination } from './session.js';
-import { applicationVerifies } from './tls.js';
 import { isUnmigrated } from './transaction.js';
 
 /** What a transaction reveals. */
@@ -18,8 +18,8 @@ export interface Findings {
   pool?: object;
   /** Otherwise, what its library tells of the pool. */
   ormPool?: OrmPool;
-  /** What the driver verifies of the server. */
-  verifies?: string;
+  /** The driver's TLS options, if they are visible. */
+  ssl?: DriverSsl | false;
   idleLimit?: IdleLimit;
   claimsByFunction?: boolean;
   /** Set if a session must not be terminated under a handler. Says how to change that. */
@@ -27,7 +27,7 @@ export interface Findings {
 }
 
 /** Records a random id and rolls back. A wrong transaction function, schema or privilege thus fails at startup. */
-export async function checkTransactions(source: Source, name: string, databaseUrl: string): Promise<Findings> {
+export async function checkTransactions(source: Source, name: string): Promise<Findings> {
   const rollback = new Error('postrider: rolling back the startup check');
   const message = { id: randomUUID() } as Message;
   let findings: Findings | undefined;
@@ -36,7 +36,7 @@ export async function checkTransactions(source: Source, name: string, databaseUr
     findings ??= {
       pool,
       ormPool: pool ? undefined : ormPoolOf(tx),
-      verifies: applicationVerifies(tx, databaseUrl),
+      ssl: await sslOfTransaction(tx),
       idleLimit: await idleLimitOf(tx),
       claimsByFunction: !mysqlDriverOf(tx) && (await canClaimByFunction(tx, source)),
       terminationAdvice: prepareForTermination(tx, source.pool),

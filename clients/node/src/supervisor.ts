@@ -9,6 +9,7 @@ import type { Incoming } from './message.js';
 import type { Result } from './outcomes.js';
 import { isMistake } from './startup.js';
 import { sleep } from './timers.js';
+import { tlsOfDriver } from './tls.js';
 
 const restartMs = { first: 100, longest: 5000 };
 
@@ -21,6 +22,8 @@ export class Supervisor {
   /** Identifies the leases of the last child that became ready. */
   private owner?: string;
   private child?: Child;
+  /** Whether that child only answers health checks. */
+  private holds = false;
   private mistake?: unknown;
   private readonly stopping = new AbortController();
   private readonly deliveries = new Set<Promise<unknown>>();
@@ -40,11 +43,16 @@ export class Supervisor {
     try {
       while (!signal.aborted) {
         const began = performance.now();
+        const { findings } = this.handlers;
         // With `progress`, the relay terminates the sessions of abandoned handlers.
-        const progress = this.handlers.findings?.terminationAdvice === undefined;
-        this.child = startChild(binary, { ...start, progress, owner: this.owner }, parent);
+        const progress = findings?.terminationAdvice === undefined;
+        // The relay must not log in before it knows what the application verifies.
+        const tls = start.tls ?? (findings && tlsOfDriver(findings.ssl, start.database_url));
+        this.holds = tls === undefined;
+        this.child = startChild(binary, { ...start, progress, tls, hold: this.holds, owner: this.owner }, parent);
         const { error, retryable } = await this.child.exited;
         if (signal.aborted) break;
+        if (this.holds && this.started && this.handlers.findings) continue;
         if (!this.started || !retryable) throw new Error(`postrider: ${error}`);
         if (performance.now() - began > restartMs.longest) delay = restartMs.first;
         this.log({ level: 'warn', message: 'restarting the relay', fields: { route, error, delay_ms: delay } });
@@ -65,6 +73,7 @@ export class Supervisor {
   private readonly waiting = (): void => {
     this.started = true;
     this.onStarted();
+    if (this.holds) void this.checkLate();
   };
 
   private readonly ready = (owner: string): void => {
@@ -80,7 +89,7 @@ export class Supervisor {
     while (!stopping.signal.aborted && child === this.child) {
       try {
         const { terminationAdvice } = await this.handlers.check();
-        if (terminationAdvice) child?.stop(); // the next child starts without `progress`
+        if (terminationAdvice || this.holds) child?.stop(); // the next child starts with the findings
         return;
       } catch (error) {
         if (isMistake(error)) {

@@ -3,9 +3,9 @@
 import { createPrivateKey } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
-import { has } from './drivers.js';
+import { type DriverSsl, sslOfConnection, sslOfPgConfig, sslOfPool } from './driver-ssl.js';
 import { refuse } from './message.js';
-import { type Pool, poolKind, transaction } from './pool.js';
+import { type Pool, transaction } from './pool.js';
 
 type Pem = string | Uint8Array;
 
@@ -24,9 +24,6 @@ export interface SslOptions {
   /** `false` accepts any host name in a trusted certificate. */
   verifyIdentity?: boolean;
 }
-
-/** What a driver holds: it may have any option of tls.connect. */
-type DriverSsl = SslOptions & { checkServerIdentity?: unknown };
 
 type Verification = 'none' | 'ca' | 'full';
 
@@ -55,14 +52,16 @@ const supported = [
 /** Options of a pool that do not affect what it verifies. */
 const harmless = ['require', 'requestCert', 'maxVersion'];
 
-/** Returns the settings for the relay, or undefined if its URL alone decides. */
-export async function relayTls({
+const replaceAdvice = 'give work the option ssl, which replaces the settings of the driver';
+
+/** Returns the settings that the options give, false if they leave it to the URL, and undefined if they say nothing. */
+export async function tlsOfOptions({
   ssl,
   pool,
 }: {
   ssl?: true | SslOptions;
   pool?: object;
-}): Promise<RelayTls | undefined> {
+}): Promise<RelayTls | false | undefined> {
   if (ssl !== undefined) {
     if (ssl !== true && (typeof ssl !== 'object' || ssl === null))
       refuse('ssl must be true or an object, such as { ca }; to use no TLS, omit it');
@@ -74,50 +73,13 @@ export async function relayTls({
     (await transaction(pool as Pool<unknown>, (connection) => Promise.resolve(sslOfConnection(connection))));
   if (ofPool === undefined)
     refuse('pool must be a pool of pg or mysql2/promise: with another library, use the option ssl');
-  return ofPool ? translate(ofPool, 'give work the option ssl, which replaces the settings of the pool') : undefined;
+  return ofPool && translate(ofPool, replaceAdvice);
 }
 
-/** Returns the settings that the pool's connections will have. It does not connect, because the database may be down. */
-function sslOfPool(pool: object): DriverSsl | false | undefined {
-  const known = pool as {
-    Client?: new (options: object) => unknown;
-    options?: object;
-    escapeId?: unknown;
-    pool?: { config?: { connectionConfig?: object } };
-  };
-  if (poolKind(pool) === 'mysql2')
-    return sslOfConnection({ escapeId: known.escapeId, config: known.pool?.config?.connectionConfig });
-  // pg calls a function in `stream` at once, which may open a socket.
-  return known.Client && sslOfConnection(new known.Client({ ...known.options, stream: undefined }));
-}
-
-/** Returns what the driver behind a transaction verifies. If that is hidden, it guesses from the URL. */
-export function applicationVerifies(tx: unknown, databaseUrl: string): Verification | undefined {
-  const { session, connection, queryRunner } = (tx ?? {}) as Record<string, Record<string, unknown> | undefined>;
-  const candidates = [tx, session?.client, connection, queryRunner?.databaseConnection]; // itself, Drizzle, Sequelize, TypeORM
-  const ssl = candidates.map(sslOfConnection).find((found) => found !== undefined);
-  if (ssl !== undefined) return ssl ? verificationOf(ssl) : undefined;
-
-  // Most libraries use pg, which takes these modes for verify-full (index.js of pg-connection-string).
-  const isPostgresJs = has((tx as { unsafe?: unknown } | undefined)?.unsafe);
-  const pgVerifies =
-    /^postgres.*[?&]sslmode=(prefer|require|verify-ca)(&|$)/.test(databaseUrl) &&
-    !databaseUrl.includes('uselibpqcompat=true');
-  return pgVerifies && !isPostgresJs ? 'full' : undefined;
-}
-
-/** Returns the effective settings of a connection of pg or mysql2, false without TLS, and undefined for anything else. */
-function sslOfConnection(candidate: unknown): DriverSsl | false | undefined {
-  const { connectionParameters, config, escapeId } = (candidate ?? {}) as Record<
-    string,
-    { ssl?: boolean | DriverSsl } | undefined
-  >;
-  const isMysql = has(escapeId);
-  const ssl = (isMysql ? config : connectionParameters)?.ssl;
-  if (!ssl) return ssl === undefined ? undefined : false;
-  const options = typeof ssl === 'object' ? ssl : {};
-  // pg hides the key from enumeration. mysql2 checks the host name only on request (startTLS in its base/connection.js).
-  return { ...options, key: options.key, verifyIdentity: isMysql ? Boolean(options.verifyIdentity) : true };
+/** Returns the settings of the driver behind the transactions. A hidden driver counts as pg, which verifies the most. */
+export function tlsOfDriver(ssl: DriverSsl | false | undefined, databaseUrl: string): RelayTls | false {
+  const effective = ssl ?? sslOfPgConfig({ connectionString: databaseUrl });
+  return effective && translate(effective, replaceAdvice);
 }
 
 function verificationOf(ssl: DriverSsl): Verification {

@@ -29,7 +29,7 @@ export type TransactionFunction<Tx> = (run: (tx: Tx) => Promise<void>) => Promis
 interface WorkerSettings extends Options, HandlerOptions {
   /** The relay's database and user. The default is that of `pool`. Undefined is refused, as an unset variable. */
   databaseUrl?: string | undefined;
-  /** TLS settings for the relay, instead of those of `pool`. `true` verifies the certificate and the host name. */
+  /** TLS settings for the relay, instead of those of the driver. `true` verifies the certificate and the host name. */
   ssl?: true | SslOptions;
   /** If the database is unreachable or not migrated, `work` resolves, and the worker logs why and keeps trying. */
   waitForDatabase?: boolean;
@@ -178,7 +178,10 @@ function withDefaults(runner: Runner, defaults: HandlerOptions): CheckedHandler 
 }
 
 /** Returns the fields of the protocol's `start` that all handlers share. */
-export function sharedStart(o: AnyOptions, { databaseUrl, schema }: Checked): object {
+export function sharedStart(
+  o: AnyOptions,
+  { databaseUrl, schema }: Checked,
+): { database_url: string } & Record<string, unknown> {
   return {
     database_url: databaseUrl,
     drain_ms: milliseconds(o.drainSeconds),

@@ -11,7 +11,7 @@ import { stopOn } from './signals.js';
 import { isMistake } from './startup.js';
 import { Supervisor } from './supervisor.js';
 import { sleep } from './timers.js';
-import { relayTls } from './tls.js';
+import { tlsOfOptions } from './tls.js';
 import {
   type AnyOptions,
   type CallOptions,
@@ -72,8 +72,7 @@ export async function work(given: object): Promise<Worker> {
       attempts: checked.handlers.some(({ runner }) => runner.typed),
       prefetch: handlers.canPrefetch || undefined,
       wait: options.waitForDatabase || undefined,
-      tls: await relayTls(options),
-      application_verifies: handlers.findings?.verifies,
+      tls: await tlsOfOptions(options),
     };
     return await supervise(options, checked, binary, start, handlers, log);
   } catch (error) {

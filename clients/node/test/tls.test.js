@@ -1,11 +1,12 @@
 // What the relay verifies, on the empty PostgreSQL or MySQL database in DATABASE_URL. Its user needs TLS, and
 // that of CERTIFICATE_URL a certificate. The server's certificate has the address 127.0.0.1, but not "localhost".
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createPrivateKey } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
-import { enqueue, migrate, transaction, work } from 'postrider';
+import { enqueue, migrate, topic, transaction, work } from 'postrider';
 
 const { DATABASE_URL: databaseUrl, CERTIFICATE_URL: certificateUrl } = process.env;
 const files = JSON.parse(process.env.FILES);
@@ -28,7 +29,7 @@ function poolOf(ssl, url = databaseUrl) {
 const verifying = poolOf({ ca, verifyIdentity: true });
 before(() => migrate(verifying, { shards: 1 }));
 
-/** Starts and stops a worker, and returns its warnings. */
+/** Starts and stops a worker, which must have nothing to say about its settings. */
 async function run(options, whileRunning = () => {}) {
   const warnings = [];
   const worker = await work({
@@ -40,39 +41,109 @@ async function run(options, whileRunning = () => {}) {
   } finally {
     await worker.stop();
   }
-  return warnings;
+  assert.deepEqual(warnings, []);
 }
 
-test('a relay that verifies less than the application connects, and warns', async () => {
-  assert.match((await run({})).join(), /does not verify.*option pool or ssl.*(verify-full|VERIFY_IDENTITY)/);
-  assert.deepEqual(await run({ databaseUrl: `${databaseUrl}?${caParameter}=${files.CA}&${verifyFull}` }), []);
-  const trusting = poolOf({ rejectUnauthorized: false });
-  assert.deepEqual(await run({ transaction: (body) => transaction(trusting, body) }), []);
+/** Each returns a transaction function with these TLS options, and perhaps a function that closes it. */
+const libraries = {
+  async driver(ssl) {
+    const pool = poolOf({ ...ssl, verifyIdentity: true });
+    return [(body) => transaction(pool, body)];
+  },
+  async Drizzle(ssl) {
+    const db = (await import('drizzle-orm/node-postgres')).drizzle(poolOf(ssl));
+    return [(body) => db.transaction(body)];
+  },
+  async Knex(ssl) {
+    const db = (await import('knex')).default({ client: 'pg', connection: { connectionString: databaseUrl, ssl } });
+    return [(body) => db.transaction(body), () => db.destroy()];
+  },
+  async 'postgres.js'(ssl) {
+    const sql = (await import('postgres')).default(databaseUrl, { ssl });
+    return [(body) => sql.begin(body), () => sql.end()];
+  },
+  async Sequelize(ssl) {
+    const db = new (await import('sequelize')).Sequelize(databaseUrl, { dialectOptions: { ssl }, logging: false });
+    return [(body) => db.transaction(body), () => db.close()];
+  },
+  async TypeORM(ssl) {
+    const db = await new (await import('typeorm')).DataSource({ type: 'postgres', url: databaseUrl, ssl }).initialize();
+    return [(body) => db.transaction(body), () => db.destroy()];
+  },
+  async MikroORM(ssl) {
+    const { MikroORM } = await import('@mikro-orm/postgresql');
+    const orm = await MikroORM.init({ clientUrl: databaseUrl, driverOptions: { connection: { ssl } }, entities: [], discovery: { warnWhenNoEntities: false } });
+    return [(body) => orm.em.fork().transactional(body), () => orm.close()];
+  },
+  async Prisma(ssl) {
+    const [{ PrismaPg }, { PrismaClient }] = await Promise.all([import('@prisma/adapter-pg'), import('./generated/index.js')]);
+    const prisma = new PrismaClient({ adapter: new PrismaPg({ connectionString: databaseUrl, ssl }) });
+    return [(body) => prisma.$transaction(body, { maxWait: 60_000, timeout: 2 ** 31 - 1 }), () => prisma.$disconnect()];
+  },
+};
+
+const quick = isMysql ? ['driver'] : ['driver', 'Drizzle', 'Knex', 'postgres.js', 'Prisma'];
+for (const name of process.env.FULL === 'true' && !isMysql ? Object.keys(libraries) : quick) {
+  test(`the relay verifies as the driver behind a transaction does: ${name}`, async (t) => {
+    const [strict, closeStrict] = await libraries[name]({ ca });
+    const [trusting, closeTrusting] = await libraries[name]({ rejectUnauthorized: false });
+    t.after(() => Promise.all([closeStrict?.(), closeTrusting?.()]));
+    await run({ transaction: strict });
+    await assert.rejects(run({ transaction: strict, databaseUrl: otherName }), /not localhost.*ssl: \{ rejectUnauthorized: false \}/s);
+    // Heroku hands out no parameter, and RDS and Supabase this one.
+    await run({ transaction: trusting, databaseUrl: otherName });
+    await run({ transaction: trusting, databaseUrl: `${otherName}?${isMysql ? 'ssl-mode=REQUIRED' : 'sslmode=require'}` });
+  });
+}
+
+test('postgres.js and its relay accept any certificate with sslmode=require', { skip: isMysql }, async (t) => {
+  const sql = (await import('postgres')).default(`${databaseUrl}?sslmode=require`);
+  t.after(() => sql.end());
+  await run({ transaction: (body) => sql.begin(body), databaseUrl: `${otherName}?sslmode=require` });
 });
 
-test('the warning also comes through an ORM', { skip: isMysql }, async () => {
-  const db = (await import('drizzle-orm/node-postgres')).drizzle(verifying);
-  assert.match((await run({ transaction: (body) => db.transaction(body) })).join(), /does not verify/);
-
-  const knex = (await import('knex')).default({ client: 'pg', connection: { connectionString: databaseUrl, ssl: { ca } } });
-  const hidden = { transaction: (body) => knex.transaction(body) };
-  try {
-    assert.match((await run({ ...hidden, databaseUrl: `${databaseUrl}?sslmode=require` })).join(), /does not verify/);
-    assert.deepEqual(await run({ ...hidden, databaseUrl: `${databaseUrl}?sslmode=require&uselibpqcompat=true` }), []);
-  } finally {
-    await knex.destroy();
+test('if the driver is hidden, the URL means what it does in pg', { skip: isMysql }, async () => {
+  const { Kysely, PostgresDialect } = await import('kysely');
+  const db = new Kysely({ dialect: new PostgresDialect({ pool: verifying }) });
+  const withoutTx = { name: undefined, topics: undefined, handler: undefined, transaction: undefined, handlers: [topic('tls').handleWithoutTx('tls', () => {})] };
+  for (const hidden of [{ transaction: (body) => db.transaction().execute(body) }, withoutTx]) {
+    for (const mode of ['require', 'prefer']) await assert.rejects(run({ ...hidden, databaseUrl: `${databaseUrl}?sslmode=${mode}` }), /unknown authority/);
+    await assert.rejects(run({ ...hidden, databaseUrl: `${otherName}?sslmode=require&sslrootcert=${files.CA}` }), /not localhost/);
+    for (const query of ['', 'sslmode=no-verify', 'sslmode=require&uselibpqcompat=true', `sslmode=require&sslrootcert=${files.CA}`]) {
+      await run({ ...hidden, databaseUrl: `${databaseUrl}?${query}` });
+    }
+    await run({ ...hidden, databaseUrl: `${databaseUrl}?sslmode=require`, ssl: { rejectUnauthorized: false } });
   }
 });
 
-test('the warning also comes through Sequelize and TypeORM', { skip: isMysql || process.env.FULL !== 'true' }, async (t) => {
-  const sequelize = new (await import('sequelize')).Sequelize(databaseUrl, { dialectOptions: { ssl: { ca } }, logging: false });
-  const typeorm = await new (await import('typeorm')).DataSource({ type: 'postgres', url: databaseUrl, ssl: { ca } }).initialize();
-  t.after(() => Promise.all([sequelize.close(), typeorm.destroy()]));
-  for (const db of [sequelize, typeorm]) assert.match((await run({ transaction: (body) => db.transaction(body) })).join(), /does not verify/);
+test("the relay trusts Node's CAs", { skip: isMysql }, () => {
+  function start(options) {
+    const program = `import { topic, work } from 'postrider';
+      const handlers = [topic('tls').handleWithoutTx('tls', () => {})];
+      await (await work({ ...${JSON.stringify(options)}, handlers })).stop();`;
+    execFileSync(process.execPath, ['--input-type=module'], { input: program, stdio: 'pipe', env: { ...process.env, NODE_EXTRA_CA_CERTS: files.CA } });
+  }
+  start({ databaseUrl: `${databaseUrl}?sslmode=require` });
+  // They sign for everybody, so the name counts too.
+  assert.throws(() => start({ databaseUrl: otherName, ssl: { verifyIdentity: false } }), /not localhost/);
+  start({ databaseUrl: `${otherName}?sslrootcert=${files.CA}`, ssl: { verifyIdentity: false } });
+});
+
+test('a worker that waits for its database connects only when it has seen the driver', async () => {
+  for (const [url, outcome] of [[otherName, /not localhost/], [databaseUrl, /^handled$/]]) {
+    let tries = 0;
+    let report;
+    const reported = new Promise((resolve) => { report = resolve; });
+    await transaction(verifying, (tx) => enqueue(tx, { topic: 'late', payload: {} }));
+    const late = (body) => (tries++ === 0 ? Promise.reject(new Error('down')) : transaction(verifying, body));
+    const log = ({ fields }) => fields?.error && report(fields.error);
+    const options = { name: 'late', topics: ['late'], waitForDatabase: true, databaseUrl: url, transaction: late, log, handler: () => report('handled') };
+    await run(options, async () => assert.match(await reported, outcome));
+  }
 });
 
 test('the option ssl verifies the CA and the host name', async () => {
-  assert.deepEqual(await run({ ssl: { ca: [otherCa, ca.toString()] } }), []);
+  await run({ ssl: { ca: [otherCa, ca.toString()] } });
   await assert.rejects(run({ ssl: true }), /unknown authority/);
   await assert.rejects(run({ ssl: { ca: otherCa } }), /unknown authority/);
   await assert.rejects(run({ ssl: { ca }, databaseUrl: otherName }), /not localhost/);
@@ -81,21 +152,13 @@ test('the option ssl verifies the CA and the host name', async () => {
   await run({ ssl: { rejectUnauthorized: false } });
 });
 
-test('the relay warns if it would accept any publicly trusted certificate', async () => {
-  const problems = [];
-  const log = (record) => problems.push(record.fields?.problem);
-  await assert.rejects(run({ ssl: { verifyIdentity: false }, log }), /unknown authority/);
-  assert.match(problems.join(), /any publicly trusted certificate/);
-  assert.deepEqual(await run({ ssl: { ca, verifyIdentity: false } }), []);
-});
-
 test('the option ssl never weakens the URL', async () => {
   await assert.rejects(run({ ssl: { rejectUnauthorized: false }, databaseUrl: `${databaseUrl}?${verifyFull}` }), /unknown authority/);
   await assert.rejects(run({ ssl: { ca }, databaseUrl: `${databaseUrl}?${caParameter}=${files.OtherCA}` }), /unknown authority/);
 });
 
 test('with the pool, the relay verifies as the pool does', async () => {
-  assert.deepEqual(await run({ pool: verifying }), []);
+  await run({ pool: verifying });
   await assert.rejects(run({ pool: verifying, databaseUrl: otherName }), /not localhost/);
   const anyName = isMysql ? poolOf({ ca }) : poolOf(undefined, `${databaseUrl}?uselibpqcompat=true&sslmode=verify-ca&sslrootcert=${files.CA}`);
   await run({ pool: anyName, databaseUrl: otherName });

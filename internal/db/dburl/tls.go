@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"strings"
 	"sync"
 )
 
@@ -38,6 +39,14 @@ func TLSLevelOf(c *tls.Config) TLSLevel {
 // TLSParameter is the URL parameter that names registered TLSSettings. It makes TLS mandatory. The URL
 // can only hold paths, and a client's key must not be written to a file for that.
 const TLSParameter = "postrider_tls"
+
+// SkipAdvice says how to connect without verifying the server. parameter does that in the URL's dialect.
+func SkipAdvice(url, parameter string) string {
+	if strings.Contains(url, TLSParameter+"=") { // only a Node.js worker has such settings
+		return "To accept any certificate, give work the option ssl: { rejectUnauthorized: false }, and a databaseUrl without TLS parameters"
+	}
+	return "To accept any certificate, replace the URL's TLS parameters by " + parameter
+}
 
 // TLSSettings add to what a URL says about TLS. Zero fields change nothing.
 type TLSSettings struct {

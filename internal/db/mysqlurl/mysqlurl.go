@@ -41,6 +41,9 @@ var errBroken = &Error{"is not a valid MySQL URL", "write " + Form + ", encode s
 
 var scheme = regexp.MustCompile(`(?i)^(jdbc:(aws-wrapper:)?)?(mysql[2i]?|pdo-mysql|mariadb|trilogy)(\+\w+)?:`)
 
+// mariaDBDriver matches the URLs of MariaDB's JDBC driver.
+var mariaDBDriver = regexp.MustCompile(`(?i)^jdbc:(aws-wrapper:)?mariadb:`)
+
 // Is reports whether the text is meant for MySQL. It may still be wrong.
 func Is(text string) bool {
 	return scheme.MatchString(text) || goDSN.MatchString(text) && !strings.Contains(text, "://")
@@ -96,6 +99,7 @@ func Read(text string) (URL, error) {
 		return URL{}, &Error{"has a port that is not between 1 and 65535", "write " + Form}
 	}
 	r := reader{URL: URL{Config: mysql.NewConfig()}, secretQuery: strings.Contains(strings.ToLower(at.RawQuery), "password=")}
+	r.security = security{byName: map[string]mode{}, mariaDBDriver: mariaDBDriver.MatchString(text)}
 	r.Logger, r.MaxAllowedPacket, r.Timeout = &mysql.NopLogger{}, 0, defaultTimeout
 	r.Net, r.Addr, r.User, r.DBName = "tcp", net.JoinHostPort(host, port), at.User.Username(), strings.TrimPrefix(at.Path, "/")
 	r.Passwd, _ = at.User.Password()

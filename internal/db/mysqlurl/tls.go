@@ -47,6 +47,8 @@ var modes = map[string]map[string]mode{
 // security collects the parameters about TLS. If they disagree, the safest mode wins.
 type security struct {
 	mode          mode
+	byName        map[string]mode // what each parameter has chosen, by its plain name
+	mariaDBDriver bool
 	ca, cert, key string // paths
 	prisma        bool   // cert is spelled as Prisma spells the file with the CA
 	registered    *dburl.TLSSettings
@@ -74,7 +76,7 @@ func (s *security) parameter(name, value string) (known bool, _ error) {
 		if !ok {
 			return true, wrongValue(name, "write ssl-mode= and one of DISABLED, PREFERRED, REQUIRED, VERIFY_CA and VERIFY_IDENTITY")
 		}
-		s.mode = max(s.mode, m)
+		s.mode, s.byName[key] = max(s.mode, m), m
 	}
 	if value == "" {
 		return true, wrongValue(name, "give the path of a PEM file")
@@ -86,6 +88,10 @@ func (s *security) parameter(name, value string) (known bool, _ error) {
 func (s security) apply(c *mysql.Config, host string) error {
 	if s.prisma && s.key == "" && s.ca == "" {
 		s.ca, s.cert = s.cert, ""
+	}
+	// Unlike MySQL's JDBC driver: https://mariadb.com/kb/en/using-tls-ssl-with-mariadb-java-connector/
+	if s.mariaDBDriver && s.byName["usessl"] == required && s.byName["sslmode"] == unset {
+		s.mode = verifyIdentity
 	}
 	if s.mode == unset && s.ca != "" {
 		s.mode = verifyIdentity

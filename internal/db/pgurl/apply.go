@@ -52,9 +52,7 @@ func Apply(c *pgconn.Config) error {
 		}
 		// pgx finds the client's certificate by this pointer, so it must stay the same.
 		h.TLSConfig.MinVersion, h.TLSConfig.MaxVersion = lowest, highest
-		if registered {
-			settings.Apply(h.TLSConfig, h.Host)
-		}
+		settings.Apply(h.TLSConfig, h.Host)
 	}
 	return nil
 }
@@ -117,8 +115,8 @@ func Level(c *pgconn.Config) dburl.TLSLevel {
 	return level
 }
 
-// HasCA reports whether the configuration has CAs that replace those of the system.
-func HasCA(c *pgconn.Config) bool {
+// hasCA reports whether the configuration has CAs that replace those of the system.
+func hasCA(c *pgconn.Config) bool {
 	return slices.ContainsFunc(hosts(c), func(h *pgconn.FallbackConfig) bool { return h.TLSConfig != nil && h.TLSConfig.RootCAs != nil })
 }
 

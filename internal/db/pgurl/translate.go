@@ -9,6 +9,7 @@ package pgurl
 import (
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -30,6 +31,9 @@ var (
 	verify  = action{atLeast: dburl.TLSVerifyFull}
 )
 
+// nonValidatingFactory makes JDBC accept any certificate.
+const nonValidatingFactory = "org.postgresql.ssl.NonValidatingFactory"
+
 // actions is keyed by name=value, or by the name for all values. What it lacks is kept.
 var actions = map[string]action{
 	// libpq: https://www.postgresql.org/docs/current/libpq-connect.html#LIBPQ-PARAMKEYWORDS
@@ -44,7 +48,7 @@ var actions = map[string]action{
 	"gssencmode=prefer":         ignore, // the default
 	"gssdelegation=0":           ignore,
 
-	// node-postgres (pg-connection-string), postgres.js and asyncpg. pgx itself reads ssl=true.
+	// node-postgres (pg-connection-string), postgres.js and asyncpg. For ssl=true, see levelOfSSLTrue.
 	"uselibpqcompat":    ignore,
 	"sslmode=no-verify": {replace: "sslmode=require"},
 	"ssl=false":         ignore,
@@ -78,7 +82,7 @@ var actions = map[string]action{
 	"connectTimeout":           {rename: "connect_timeout"},
 	"channelBinding":           {rename: "channel_binding"},
 
-	"sslfactory=org.postgresql.ssl.NonValidatingFactory": ignore,
+	"sslfactory=" + nonValidatingFactory: ignore,
 
 	// Prisma
 	"schema":                         ignore,
@@ -113,11 +117,12 @@ var sslModes = map[dburl.TLSLevel]string{dburl.TLSEncrypted: "require", dburl.TL
 func Translate(text string) string {
 	base, query, _ := strings.Cut(text, "?")
 	var kept []string
-	var least dburl.TLSLevel
+	values, _ := url.ParseQuery(query) // pgx reports what is malformed
+	least := levelOfSSLTrue(values)
 	for parameter := range strings.SplitSeq(query, "&") {
 		name, value, _ := strings.Cut(parameter, "=")
 		a := actionFor(name, value)
-		if name == HostAddress && !namesHost(base, query) {
+		if name == HostAddress && !namesHost(base, values) {
 			a = action{rename: "host"} // as in libpq
 		}
 		least = max(least, a.atLeast)
@@ -130,15 +135,39 @@ func Translate(text string) string {
 			kept = append(kept, a.replace)
 		}
 	}
+	if os.Getenv("PGSSLMODE") == "no-verify" && !values.Has("sslmode") { // Heroku's advice for node-postgres
+		kept = append(kept, "sslmode=require")
+	}
 	text = join(base, kept)
-	if least == dburl.TLSOptional {
+	c, err := pgconn.ParseConfig(text) // the mode and the CA can also come from variables and files
+	if err != nil {
 		return text
 	}
-	// The mode can also come from PGSSLMODE or a service file, and must not be lowered.
-	if c, err := pgconn.ParseConfig(text); err == nil && Level(c) < least {
-		return join(base, append(kept, "sslmode="+sslModes[least]))
+	level := max(least, Level(c))
+	if level == dburl.TLSVerifyCA && !hasCA(c) { // a public CA signs for everybody
+		level = dburl.TLSVerifyFull
+	}
+	if level > Level(c) {
+		return join(base, append(kept, "sslmode="+sslModes[level]))
 	}
 	return text
+}
+
+// levelOfSSLTrue returns what ssl=true asks for in JDBC and Node.js: everything, unless another parameter says how
+// much (https://jdbc.postgresql.org/documentation/ssl/). pgx takes it for sslmode=require, even after a stricter mode.
+func levelOfSSLTrue(values url.Values) dburl.TLSLevel {
+	modes := values["sslmode"]
+	switch {
+	case !slices.Contains(values["ssl"], "true"):
+		return dburl.TLSOptional
+	case slices.Contains(modes, "verify-full"):
+		return dburl.TLSVerifyFull
+	case slices.Contains(modes, "verify-ca"):
+		return dburl.TLSVerifyCA
+	case len(modes) > 0, values.Get("sslfactory") == nonValidatingFactory, values.Get("sslaccept") == "accept_invalid_certs":
+		return dburl.TLSOptional
+	}
+	return dburl.TLSVerifyFull
 }
 
 func actionFor(name, encoded string) action {
@@ -157,14 +186,13 @@ func actionFor(name, encoded string) action {
 }
 
 // namesHost reports whether the URL has a host, or may get one from the environment.
-func namesHost(base, query string) bool {
+func namesHost(base string, values url.Values) bool {
 	_, rest, _ := strings.Cut(base, "://")
 	authority, _, _ := strings.Cut(rest, "/")
 	host := authority[strings.LastIndex(authority, "@")+1:]
 	if host != "" && !strings.HasPrefix(host, ":") {
 		return true
 	}
-	values, _ := url.ParseQuery(query) // pgx reports what is malformed
 	return values.Get("host")+values.Get("service")+os.Getenv("PGHOST")+os.Getenv("PGSERVICE") != ""
 }
 

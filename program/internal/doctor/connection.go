@@ -4,8 +4,6 @@ import (
 	"errors"
 
 	"github.com/postrider/postrider/config"
-	"github.com/postrider/postrider/internal/db/dburl"
-	"github.com/postrider/postrider/internal/db/tlscheck"
 	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/internal/text/phrase"
 	"github.com/postrider/postrider/program/internal/display"
@@ -76,35 +74,4 @@ func checkPooler(f *facts) []Finding {
 			phrase.SQL("ALTER ROLE "+role+" SET default_transaction_isolation = 'read committed'"))...)
 	}
 	return found
-}
-
-// checkTLS says what is verified of a server's certificate. It is silent if the URL does not ask for TLS.
-func checkTLS(f *facts) []Finding {
-	return append(tlsOf("the database connection", f.Config.Database), tlsOf("the direct_database connection", f.Config.DirectDatabase)...)
-}
-
-func tlsOf(connection string, d config.Database) []Finding {
-	if d.Kind != config.Postgres && d.Kind != config.MySQL {
-		return nil
-	}
-	url := d.URL.Reveal()
-	level, local := tlscheck.Level(url)
-	implied, parameter := tlscheck.Implied(url)
-	const impersonation = "An attacker on the network could impersonate the database."
-	advice := "To verify the server, " + tlscheck.Advice(url) + "."
-	switch {
-	case local:
-		return nil
-	case level < implied:
-		return warning("for "+connection+", "+parameter+" "+tlscheck.Unverified+". "+impersonation, phrase.Say(advice))
-	case level == dburl.TLSEncrypted:
-		return warning(connection+" is encrypted, but accepts any certificate. "+impersonation, phrase.Say(advice))
-	case tlscheck.LacksCA(url):
-		return warning("for "+connection+", sslmode=verify-ca without sslrootcert "+tlscheck.AnyPublicCertificate+". "+impersonation, phrase.Say(advice))
-	case level == dburl.TLSVerifyCA:
-		return fine(connection + " verifies the server's certificate, but not its host name")
-	case level == dburl.TLSVerifyFull:
-		return fine(connection + " verifies the server's certificate and host name")
-	}
-	return nil
 }

@@ -31,7 +31,7 @@ func connectionExamples() []example {
 			f.Unreachable = adviceError{"cannot connect to the database: dial tcp 10.0.1.5:5432: connect: connection refused", "Check the host, the port and that the server is running."}
 		}},
 		{onPostgres.at(postgresURL + "?sslmode=require"), "tls", unchanged},
-		{onPostgres.at(postgresURL + "?ssl=true"), "tls", unchanged},
+		{onMySQL.at("mysql://relay@db.example/shop?ssl-mode=REQUIRED"), "tls", unchanged},
 		{onPostgres.at(postgresURL + "?sslmode=verify-ca").with("direct_database: postgres://relay@primary.example/shop?sslmode=verify-ca&sslrootcert=testdata/ca.pem"), "tls", unchanged},
 		{direct, "tls", unchanged},
 		{onPostgres, "pooler", pooled},

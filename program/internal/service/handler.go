@@ -158,6 +158,9 @@ func (s *HandlerServer) notReady(metrics prometheus.Gatherer, reason string) {
 	s.paths.Store(healthAndMetrics(metrics, ready, s.logger))
 }
 
+// Waiting fails /readyz, until the next call of RunHandlers.
+func (s *HandlerServer) Waiting() { s.notReady(processRegistry(), "waiting for the database") }
+
 // Fail answers every request with the reason, until the next call of RunHandlers. So a liveness probe fails too.
 func (s *HandlerServer) Fail(reason string) {
 	paths := http.NewServeMux()

@@ -36,8 +36,8 @@ type start struct {
 	Handlers []handler `json:"handlers"`
 
 	TLS *tlsOptions `json:"tls"`
-	// ApplicationVerifies is what the application's driver verifies, as in tlsOptions.Verify. It only causes a warning.
-	ApplicationVerifies string `json:"application_verifies"`
+	// Hold means that the parent does not know its TLS settings yet. The child then never connects.
+	Hold bool `json:"hold"`
 }
 
 // handler describes a handler of the parent, and its route.

@@ -102,6 +102,9 @@ func serve(p *parent, process Process) (err error) {
 		return advice.Usage(err, httpAdvice)
 	}
 	defer w.server.Close()
+	if w.start.Hold {
+		return w.hold()
+	}
 	for {
 		if err := w.supervise(w.startRelay()); !errors.Is(err, errUnresponsive) {
 			return err
@@ -111,6 +114,18 @@ func serve(p *parent, process Process) (err error) {
 		case <-p.alive.Done():
 			return context.Cause(p.alive)
 		}
+	}
+}
+
+// hold answers health checks until the parent stops the child.
+func (w *worker) hold() error {
+	w.server.Waiting()
+	w.parent.send(output{Type: "waiting"})
+	select {
+	case <-w.parent.stopping.Done():
+		return nil
+	case <-w.parent.alive.Done():
+		return context.Cause(w.parent.alive)
 	}
 }
 

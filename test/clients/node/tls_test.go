@@ -24,7 +24,7 @@ func TestTheWorkerVerifiesTheServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		as := func(user string) string { return u.Scheme + "://" + user + "@" + u.Host + u.Path }
-		shell(t, installedProject(t), `exec node --test-reporter=spec tls.test.js`,
+		shell(t, installedProject(t), `case $DATABASE_URL in postgres*) ../node_modules/.bin/prisma generate; esac; exec node --test-reporter=spec tls.test.js`,
 			"DATABASE_URL="+as(certs.TLSRole), "CERTIFICATE_URL="+as(certs.ClientName), "FILES="+string(paths), "FULL="+fmt.Sprint(testsize.Full()), binaryOnPath())
 	}
 	t.Run("PostgreSQL", func(t *testing.T) {

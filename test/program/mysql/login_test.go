@@ -21,6 +21,13 @@ func TestOnAServerWithTLSAndBinlog(t *testing.T) {
 			t.Fatal(err)
 		}
 		server := mysqltest.Server(t, f, "--log-bin=binlog", "--performance-schema=ON", "--ssl-ca="+files.CA, "--ssl-cert="+files.ServerCert, "--ssl-key="+files.ServerKey)
+		t.Run("the manual's table", func(t *testing.T) {
+			servers := certs.Servers{TLS: mysqltest.URL(server.Database(t))}
+			if f == mysqltest.MariaDB { // MySQL makes certificates by itself
+				servers.Plain = mysqltest.URL(mysqltest.Server(t, f, "--skip-ssl").Database(t))
+			}
+			certs.CheckTable(t, "MySQL", servers, files)
+		})
 		for name, test := range map[string]func(shop){
 			"certificates": func(s shop) { certificatesAreChecked(s, files) },
 			"passwords":    aNewPasswordNeedsNoRestart,

@@ -176,6 +176,11 @@ def open_for(url: str, *, is_async: bool) -> Connections:
     if url.startswith(_MYSQL_SCHEMES):
         return _for_mysql(url, is_async=is_async)
     url = _without_relay_parameters(url)
+    if re.search(r"[?&]ssl=true(&|$)", url):  # libpq takes it for sslmode=require, even after a stricter mode
+        raise TypeError(
+            "with ssl=true in database_url, Python's drivers do not verify the server: replace it by "
+            "sslmode=verify-full and sslrootcert=FILE, or by sslmode=require to accept any certificate"
+        )
     driver = importlib.import_module(_choose(["psycopg", "asyncpg"] if is_async else ["psycopg", "psycopg2"]))
     if driver.__name__ == "asyncpg":
         return _Async(partial(_pooler.connect_asyncpg, driver, url))

@@ -12,6 +12,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/db/dburl"
 	"github.com/postrider/postrider/internal/db/mysqlurl"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/tokens"
@@ -104,13 +105,13 @@ func CannotConnect(c *config.Config, err error) error {
 	}
 	failure := &advice.Failure{Code: advice.ExitConnect, Err: fmt.Errorf("cannot connect to the database %s: %s", c.Database, reason)}
 	if u, unread := mysqlurl.Read(c.Database.URL.Reveal()); unread == nil {
-		failure.Next = connectAdvice(u, err)
+		failure.Next = connectAdvice(c.Database.URL.Reveal(), u, err)
 	}
 	return failure
 }
 
 // connectAdvice returns what to do after a connect has failed.
-func connectAdvice(u mysqlurl.URL, err error) string {
+func connectAdvice(text string, u mysqlurl.URL, err error) string {
 	_, noToken := errors.AsType[*netconn.NoPassword](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	switch code := codeOf(err); {
@@ -127,7 +128,8 @@ func connectAdvice(u mysqlurl.URL, err error) string {
 	case isFull(err):
 		return "close other connections, or raise max_connections or the user's MAX_USER_CONNECTIONS"
 	case untrusted:
-		return "add ssl-ca=FILE with the CA that has signed the server's certificate. If that certificate lacks the host's name, use ssl-mode=VERIFY_CA"
+		return "add ssl-ca=FILE with the CA that has signed the server's certificate. If that certificate lacks the host's name, use ssl-mode=VERIFY_CA. " +
+			dburl.SkipAdvice(text, "ssl-mode=REQUIRED")
 	case code == codeNeedsTLS, errors.Is(err, mysql.ErrCleartextPassword):
 		return "this login needs TLS: add ssl-mode=VERIFY_IDENTITY, and perhaps ssl-ca=FILE"
 	case errors.Is(err, mysql.ErrNoTLS):

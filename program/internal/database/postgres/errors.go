@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/internal/db/dburl"
 	"github.com/postrider/postrider/internal/db/pgtx"
 	"github.com/postrider/postrider/internal/login"
 	"github.com/postrider/postrider/internal/login/tokens"
@@ -131,7 +132,8 @@ func connectAdvice(d config.Database, err error) string {
 		return "remove or correct the URL's parameter " + refusedParameter(d, pgErr) +
 			": the server gets each parameter that is not libpq's as a setting. For TLS, write sslmode=verify-full and sslrootcert=FILE"
 	case isUntrusted(err):
-		return "add sslrootcert=FILE with the CA that has signed the server's certificate, and use a host name that is in the certificate"
+		return "add sslrootcert=FILE with the CA that has signed the server's certificate, and use a host name that is in the certificate. " +
+			dburl.SkipAdvice(d.URL.Reveal(), "sslmode=require")
 	case pgtx.IsFull(err):
 		return pgtx.FullAdvice
 	case errors.Is(err, syscall.ECONNREFUSED):

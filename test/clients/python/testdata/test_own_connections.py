@@ -105,3 +105,9 @@ class OwnConnections(unittest.TestCase):
         with self.assertRaisesRegex(TypeError, "database_url.*pass transaction=") as caught:
             postrider.work(handler, database_url=url)
         self.assertNotIn("hunter2", str(caught.exception))
+
+    def test_a_url_that_the_driver_would_not_verify_is_refused(self):
+        handler = postrider.Topic("none", dict).handle("none")(lambda tx, message: None)
+        for query in ("ssl=true", "sslmode=verify-full&ssl=true&connect_timeout=5"):
+            with self.assertRaisesRegex(TypeError, "ssl=true.*sslmode=verify-full"):
+                postrider.work(handler, database_url=f"{URL.partition('?')[0]}?{query}")

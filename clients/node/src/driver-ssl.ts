@@ -1,0 +1,93 @@
+// Finds the TLS options of the application's driver. Few libraries document these properties, so each is optional.
+// Each function returns false if the driver asks for no more than the URL does, and undefined if it is hidden.
+
+import { has } from './drivers.js';
+import { poolKind } from './pool.js';
+import { behindDrizzle } from './session.js';
+import type { SslOptions } from './tls.js';
+
+/** What a driver holds: it may have any option of tls.connect. */
+export type DriverSsl = SslOptions & { checkServerIdentity?: unknown };
+
+interface PgConfig {
+  connectionString?: string;
+  ssl?: boolean | DriverSsl;
+}
+
+interface Shapes {
+  $queryRawUnsafe?: unknown;
+  _engineConfig?: { adapter?: { adapterName?: string; externalPool?: object | null; config?: PgConfig } };
+  getTransactionContext?(): unknown;
+  client?: { transacting?: boolean; acquireConnection(): Promise<unknown> };
+  connection?: unknown;
+  queryRunner?: { databaseConnection?: unknown };
+  unsafe?(sql: string): { handler?: { options?: { ssl?: boolean | string | DriverSsl } } };
+}
+
+/** Returns the options that the pool's connections will have. It does not connect, because the database may be down. */
+export function sslOfPool(pool: object): DriverSsl | false | undefined {
+  const known = pool as {
+    Client?: new (options: object) => unknown;
+    options?: object;
+    escapeId?: unknown;
+    pool?: { config?: { connectionConfig?: object } };
+  };
+  if (poolKind(pool) === 'mysql2')
+    return sslOfConnection({ escapeId: known.escapeId, config: known.pool?.config?.connectionConfig });
+  // pg calls a function in `stream` at once, which may open a socket.
+  return known.Client && sslOfConnection(new known.Client({ ...known.options, stream: undefined }));
+}
+
+/** Returns the options of a connection of pg or mysql2. */
+export function sslOfConnection(candidate: unknown): DriverSsl | false | undefined {
+  const { connectionParameters, config, escapeId } = (candidate ?? {}) as Record<string, PgConfig | undefined>;
+  const isMysql = has(escapeId);
+  const ssl = (isMysql ? config : connectionParameters)?.ssl;
+  if (!ssl) return ssl === undefined ? undefined : false;
+  const options = typeof ssl === 'object' ? ssl : {};
+  // pg hides the key from enumeration. mysql2 checks the host name only on request (startTLS in its base/connection.js).
+  return { ...options, key: options.key, verifyIdentity: isMysql ? Boolean(options.verifyIdentity) : true };
+}
+
+/** Returns the options of the driver behind a transaction. Kysely and pg-promise hide it. */
+export async function sslOfTransaction(tx: unknown): Promise<DriverSsl | false | undefined> {
+  const shape = tx as Shapes;
+  // Prisma comes first: it has a property for each model, and a model can have any name.
+  if (has(shape.$queryRawUnsafe)) return sslOfPrisma(shape);
+  if (shape.getTransactionContext) return sslOfTransaction(shape.getTransactionContext() ?? {}); // MikroORM 6
+  if (shape.client?.transacting) return sslOfConnection(await shape.client.acquireConnection()); // Knex
+  const driver = (behindDrizzle(tx) ?? shape.queryRunner?.databaseConnection ?? tx) as Shapes; // or behind TypeORM
+  if (has(driver.unsafe)) return sslOfSqlTag(driver);
+  return sslOfConnection(driver) ?? sslOfConnection(driver.connection); // Sequelize
+}
+
+function sslOfPrisma({ _engineConfig }: Shapes): DriverSsl | false | undefined {
+  const adapter = _engineConfig?.adapter;
+  if (!adapter) return false; // Prisma's own engine has only the URL
+  if (adapter.externalPool) return sslOfPool(adapter.externalPool);
+  return adapter.adapterName === '@prisma/adapter-pg' && adapter.config ? sslOfPgConfig(adapter.config) : undefined;
+}
+
+/** postgres.js 4 has its options on a query, which runs only if it is awaited (`secureOptions` in its src/socket.js). */
+function sslOfSqlTag(sql: Shapes): DriverSsl | false {
+  const ssl = sql.unsafe?.('SELECT 1').handler?.options?.ssl;
+  if (!ssl || ssl === 'disable' || ssl === 'allow' || ssl === 'prefer') return false;
+  if (ssl === 'require') return { rejectUnauthorized: false };
+  return typeof ssl === 'object' ? ssl : {};
+}
+
+/**
+ * Returns what pg makes of these settings: the URL comes first, then the option, then PGSSLMODE (index.js of
+ * pg-connection-string, and lib/connection-parameters.js). The relay itself reads the files that the URL names.
+ */
+export function sslOfPgConfig({ connectionString = 'postgres:', ssl }: PgConfig): DriverSsl | false {
+  if (!connectionString.startsWith('postgres')) return false;
+  const query = new URLSearchParams(connectionString.split('?')[1]);
+  const inUrl = query.get('sslmode') ?? query.get('ssl');
+  if (!inUrl && ssl !== undefined) return ssl === true ? {} : ssl;
+  const mode = inUrl ?? process.env.PGSSLMODE ?? '';
+  if (mode === 'no-verify') return { rejectUnauthorized: false };
+  const isLikeLibpq = query.get('uselibpqcompat') === 'true';
+  const verifying = ['verify-full', 'true', '1', ...(isLikeLibpq ? [] : ['prefer', 'require', 'verify-ca'])];
+  return verifying.includes(mode) ? {} : false;
+}
