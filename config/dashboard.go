@@ -22,7 +22,7 @@ const minToken = 16
 type Dashboard struct {
 	// HTTP is the address of `postrider dashboard`. A relay serves the dashboard on Config.HTTP.
 	HTTP string
-	// InRelay means that relays serve the dashboard. The default is true.
+	// InRelay means that relays serve the dashboard if it is Guarded. The default is true.
 	InRelay            bool
 	ReadOnly           bool
 	MaxAge             time.Duration
@@ -33,7 +33,7 @@ type Dashboard struct {
 	Operators          []string
 }
 
-// Guarded reports whether users must authenticate.
+// Guarded reports whether the settings have a login, without which no dashboard is served.
 func (d *Dashboard) Guarded() bool {
 	return !d.Token.IsZero() || !d.ViewerToken.IsZero() || d.UserHeader != ""
 }
@@ -151,9 +151,13 @@ func (l *loader) each(key, example string, add func(v value, text string)) {
 	if !ok {
 		return
 	}
-	for text := range strings.SplitSeq(l.str(v, "", example), ",") {
+	list := l.str(v, "", example)
+	for text := range strings.SplitSeq(list, ",") {
 		if text = clean.Trim(text); text != "" {
 			add(v, text)
+		} else if list != "" { // as from "$A,$B", where a route that should be hidden is missing
+			l.bad(v, "has an empty entry", "write "+example+", with one comma between two of them")
+			return
 		}
 	}
 }

@@ -40,6 +40,7 @@ func TestWrongDashboardSettings(t *testing.T) {
 		"user_header: 'X-User: a', proxies: '::1'": "not the name of a header",
 		"user_header: X-User, proxies: [nginx]":    "not an address",
 		"operators: [anna]":                        "user_header: is missing",
+		"hide_payloads: 'payouts,'":                "has an empty entry",
 		"read_only: perhaps":                       "true or false",
 		"http: off":                                "in_relay",
 	} {
