@@ -84,6 +84,14 @@ func TestTheGoPageRuns(t *testing.T) {
 	}
 	awaitPage(t, address+"/readyz")
 	awaitPage(t, address+"/metrics", `postrider_outcomes_total{route="redis",state="sent"} 3`, "postrider_store_up 1")
+	debug, err := http.Get(address + "/debug/vars")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer debug.Body.Close()
+	if debug.StatusCode != http.StatusNotFound {
+		t.Errorf("the service publishes its command line in /debug/vars: %s", debug.Status)
+	}
 	service.Stop()
 
 	runIn(t, dir, []string{"TEST_DATABASE_URL=" + pgtest.Database(t)}, "go", "test", "-count=1", "-vet=off", "-ldflags=-s", "main.go", "serve.go", "broker.go", "main_test.go")

@@ -76,12 +76,13 @@ func main() {
 	s := newService()
 	listener, err := net.Listen("tcp", description.HTTP)
 	check(err)
-	http.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if err := errors.Join(ctx.Err(), s.ready(ctx)); err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	})
-	go func() { check(http.Serve(listener, nil)) }()
+	go func() { check(http.Serve(listener, mux)) }()
 
 	results := make(chan error)
 	for _, run := range s.runs {
