@@ -2,23 +2,13 @@ package dashboard
 
 import (
 	"cmp"
-	"crypto/hmac"
-	"crypto/sha256"
 	"crypto/subtle"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
-	"unicode/utf8"
-
-	"github.com/postrider/postrider/internal/text/clean"
 )
 
 // MinToken is the minimum length of a token, in bytes.
@@ -36,9 +26,7 @@ type User struct {
 	Operator bool
 }
 
-// Access says who may use the dashboard. Without Identify, a token or UserHeader, only requests from
-// this machine to a loopback address are served, and they have operator rights. With any of them,
-// requests from this machine must authenticate, too.
+// Access says who may use the dashboard. It needs Identify, a token, UserHeader or NoLogin.
 type Access struct {
 	// Identify returns the user whom your own authentication has found. ok is false if there is none.
 	Identify func(*http.Request) (user User, ok bool)
@@ -55,12 +43,21 @@ type Access struct {
 	// others are viewers.
 	Operators []string
 
-	// LocalName is the name of users who need no authentication. The default is "dashboard".
+	// NoLogin makes everybody who can reach the dashboard an operator. Set it only if your own server
+	// checks each request first. It excludes the fields above.
+	NoLogin bool
+	// LocalName is the name of all users with NoLogin. The default is "dashboard".
 	LocalName string
 }
 
 func (a *Access) validate() error {
 	var errs []error
+	switch hasLogin := a.Identify != nil || a.hasTokens() || a.UserHeader != ""; {
+	case !hasLogin && !a.NoLogin:
+		errs = append(errs, errors.New("no login is configured: set Access.Identify, Token or UserHeader, or NoLogin if your own server checks each request"))
+	case hasLogin && a.NoLogin:
+		errs = append(errs, errors.New("NoLogin would let everybody in despite the login: remove one of the two"))
+	}
 	if a.Token != "" && len(a.Token) < MinToken || a.ViewerToken != "" && len(a.ViewerToken) < MinToken {
 		errs = append(errs, fmt.Errorf("a token needs at least %d bytes", MinToken))
 	}
@@ -107,14 +104,12 @@ func (d *Dashboard) identify(r *http.Request) (User, error) {
 		}
 	}
 	switch {
+	case a.NoLogin:
+		return User{cmp.Or(r.Header.Get(nameHeader), a.LocalName, "dashboard"), true}, nil
 	case a.hasTokens():
 		return User{}, errNoToken
-	case a.Identify != nil || a.UserHeader != "":
-		return User{}, refuse(http.StatusForbidden, "you are not logged in: open the dashboard through the site that logs you in")
-	case !isLocal(r):
-		return User{}, refuse(http.StatusForbidden, "this dashboard has no token, so it responds only on its own machine, as localhost or 127.0.0.1, and not through a proxy")
 	}
-	return User{cmp.Or(r.Header.Get(nameHeader), a.LocalName, "dashboard"), true}, nil
+	return User{}, refuse(http.StatusForbidden, "you are not logged in: open the dashboard through the site that logs you in")
 }
 
 // fromProxy accepts only one name. With two, the proxy may have added its header to the client's.
@@ -147,89 +142,4 @@ func itself(token string) string { return token }
 func peer(r *http.Request) netip.Addr {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	return from.Addr().Unmap().WithZone("")
-}
-
-// isLocal reports whether somebody on this machine has made the request. The peer alone does not
-// show that. It may be a proxy, or a browser with a foreign page whose name resolves to loopback.
-func isLocal(r *http.Request) bool {
-	for _, header := range []string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip"} {
-		if r.Header.Get(header) != "" {
-			return false
-		}
-	}
-	host := (&url.URL{Host: r.Host}).Hostname()
-	address, _ := netip.ParseAddr(host)
-	return peer(r).IsLoopback() && (address.IsLoopback() || strings.EqualFold(host, "localhost"))
-}
-
-// A login is a cookie of the form SIGNATURE.END.NAME, signed with the token. So it does not contain
-// the token, works after a restart, and ends when the token changes.
-
-const (
-	loginLasts = 12 * time.Hour
-	maxName    = 100
-)
-
-func sign(token, text string) string {
-	mac := hmac.New(sha256.New, []byte(token))
-	mac.Write([]byte(text))
-	return hex.EncodeToString(mac.Sum(nil))
-}
-
-// cookieName differs between outboxes, because browsers share cookies between the ports of a host.
-func (d *Dashboard) cookieName() string {
-	return fmt.Sprintf("postrider_%08x", crc32.ChecksumIEEE([]byte(d.config.Name)))
-}
-
-// setCookie gives no path, so the browser takes the dashboard's folder (RFC 6265, section 5.1.4).
-func (d *Dashboard) setCookie(w http.ResponseWriter, r *http.Request, value string, lasts time.Duration) {
-	http.SetCookie(w, &http.Cookie{
-		Name: d.cookieName(), Value: value, MaxAge: int(lasts.Seconds()), HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:"),
-	})
-}
-
-func (d *Dashboard) fromCookie(r *http.Request) (User, bool) {
-	cookie, err := r.Cookie(d.cookieName())
-	if err != nil {
-		return User{}, false
-	}
-	signature, signed, _ := strings.Cut(cookie.Value, ".")
-	operator, ok := d.config.Access.match(signature, func(token string) string { return sign(token, signed) })
-	endText, nameText, _ := strings.Cut(signed, ".")
-	end, _ := strconv.ParseInt(endText, 10, 64)
-	name, _ := hex.DecodeString(nameText)
-	return User{string(name), operator}, ok && time.Now().Unix() < end
-}
-
-func (d *Dashboard) login(w http.ResponseWriter, r *http.Request) {
-	name, token := clean.Trim(r.PostFormValue("name")), clean.Trim(r.PostFormValue("token"))
-	form := loginForm{Name: name, Next: ownPage(r.PostFormValue("next"))}
-	switch _, ok := d.config.Access.match(token, itself); {
-	case !ok:
-		form.Error = "Invalid token."
-	case name == "" || utf8.RuneCountInString(name) > maxName:
-		form.Error = fmt.Sprintf("Enter your name, with at most %d characters.", maxName)
-	default:
-		signed := fmt.Sprintf("%d.%x", time.Now().Add(loginLasts).Unix(), name)
-		d.setCookie(w, r, sign(token, signed)+"."+signed, loginLasts)
-		redirect(w, form.Next)
-		return
-	}
-	writePage(w, http.StatusUnauthorized, "login", form)
-}
-
-func (d *Dashboard) logout(w http.ResponseWriter, r *http.Request) {
-	d.setCookie(w, r, "", -time.Second)
-	redirect(w, "")
-}
-
-type loginForm struct{ Name, Next, Error string }
-
-// ownPage returns the address if it is one of our pages, and that of the overview otherwise.
-func ownPage(address string) string {
-	if path, _, _ := strings.Cut(address, "?"); pages[path].Title == "" {
-		return ""
-	}
-	return address
 }

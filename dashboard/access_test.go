@@ -1,16 +1,20 @@
 package dashboard
 
 import (
+	"context"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
 var (
+	open   = Access{NoLogin: true}
 	tokens = Access{Token: "token-of-operators", ViewerToken: "token-of-the-viewers"}
 	proxy  = Access{UserHeader: "X-User", Proxies: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/28")}, Operators: []string{"anna"}}
 	hosted = Access{Identify: func(r *http.Request) (User, bool) { return User{"anna", true}, r.Header.Get("Session") != "" }}
@@ -49,14 +53,11 @@ func TestAccess(t *testing.T) {
 		access        Access
 		headers, want string
 	}{
-		{Access{}, "Peer|[::1]|Host|[::1]:80", "GET POST"},
-		{Access{}, "Peer|192.0.2.1", ""},
-		{Access{}, "Host|localhost.example", ""},
-		{Access{}, "X-Forwarded-For|127.0.0.1", ""},
-		{Access{}, "Peer|192.0.2.1|Authorization|Bearer ", ""},
-		{Access{}, "Origin|http://other.example", "GET"},
-		{Access{}, "Sec-Fetch-Site|same-site", "GET"},
+		{open, "Peer|192.0.2.1", "GET POST"},
+		{open, "Origin|http://other.example", "GET"},
+		{open, "Sec-Fetch-Site|same-site", "GET"},
 		{tokens, "Peer|127.0.0.1", ""},
+		{Access{Token: tokens.Token}, "Authorization|Bearer ", ""},
 		{tokens, "Peer|192.0.2.1|Authorization|Bearer token-of-operator", ""},
 		{tokens, "Peer|192.0.2.1|Authorization|Bearer token-of-operators", "GET POST"},
 		{tokens, "Peer|192.0.2.1|Authorization|bearer token-of-the-viewers", "GET"},
@@ -107,6 +108,61 @@ func TestLogin(t *testing.T) {
 		ask(d, "GET /", "Cookie", anna, "Accept", "text/event-stream") // it ends with the login
 		check(d, anna, "")
 	})
+}
+
+// logIn returns the cookie of a login, as a browser would send it.
+func logIn(d *Dashboard, token string, headers ...string) string {
+	cookie, _, _ := strings.Cut(ask(d, "POST /login name=anna&token="+token, headers...).Header().Get("Set-Cookie"), ";")
+	return cookie
+}
+
+func TestALoginEndsInAllTabs(t *testing.T) {
+	// The browser forgets the cookie in both cases, so no later logout could end it.
+	for _, line := range []string{"POST /logout", "POST /login name=anna&token=" + tokens.Token} {
+		synctest.Test(t, func(t *testing.T) {
+			d := start(t, Config{Access: tokens})
+			cookie, otherBrowser := logIn(d, tokens.Token), logIn(d, tokens.Token)
+			ctx, closeTab := context.WithTimeout(t.Context(), time.Minute)
+			defer closeTab()
+			var secondTab sync.WaitGroup
+			secondTab.Go(func() {
+				d.ServeHTTP(httptest.NewRecorder(), request("GET /", "Cookie", cookie, "Accept", "text/event-stream").WithContext(ctx))
+			})
+			time.Sleep(5 * time.Second)
+
+			ask(d, line, "Cookie", cookie)
+			ended := time.Now()
+			secondTab.Wait()
+			if lasted := time.Since(ended); lasted > streamEvery {
+				t.Errorf("%s: the live page went on for %v", line, lasted)
+			}
+			ask(d, "POST /logout", "Cookie", logIn(d, tokens.Token))
+			if got := rights(t, d, "Cookie", cookie); got != "" {
+				t.Errorf("%s: the old cookie may %s", line, got)
+			}
+			if got := rights(t, d, "Cookie", otherBrowser); got != "GET POST" {
+				t.Errorf("%s: another login of the same user may %q", line, got)
+			}
+		})
+	}
+}
+
+func TestDashboardsOnOneHostKeepTheirLogins(t *testing.T) {
+	one, other := start(t, Config{Access: tokens}), start(t, Config{Access: Access{Token: "another-long-token"}})
+	cookies := logIn(one, tokens.Token, "Host", "localhost:8090") + "; " + logIn(other, "another-long-token", "Host", "localhost:8091")
+	for host, d := range map[string]*Dashboard{"localhost:8090": one, "localhost:8091": other} {
+		if got := rights(t, d, "Host", host, "Cookie", cookies); got != "GET POST" {
+			t.Errorf("%s: may %q", host, got)
+		}
+	}
+}
+
+func TestNewNeedsAChoiceOfLogin(t *testing.T) {
+	for _, access := range []Access{{}, {LocalName: "anna"}, {NoLogin: true, Token: tokens.Token}} {
+		if _, err := New(Config{Store: untouchable{}, Access: access}); err == nil || !strings.Contains(err.Error(), "NoLogin") {
+			t.Errorf("%+v: %v", access, err)
+		}
+	}
 }
 
 func TestNewReportsAllProblems(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 var passedOn = map[string]bool{
 	"Contents":    true, // hidingStore.Contents leaves out hidden messages
 	"Timers":      true, // hidingTimers.Scan removes hidden content
-	"History":     true, // readMessage hides the answers in attempts
+	"History":     true, // readMessage hides the errors of attempts, hidingStore.History those in actions
 	"Keys":        true, // the heads come from Scan
 	"Unrouted":    true, // no receiver has answered to these messages
 	"Tails":       true, // only numbers
@@ -34,7 +34,7 @@ type untouchable struct {
 func (untouchable) Timers() any { return struct{ timers.Table[admin.Entry] }{} }
 
 func TestEachCapabilityIsPassedOnOrWithheldDeliberately(t *testing.T) {
-	d, err := New(Config{Store: untouchable{}})
+	d, err := New(Config{Store: untouchable{}, Access: open})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestEachCapabilityIsPassedOnOrWithheldDeliberately(t *testing.T) {
 }
 
 func TestEveryCallOfTheStoreWaitsForItsTurn(t *testing.T) {
-	d, err := New(Config{Store: untouchable{}, Connections: 1})
+	d, err := New(Config{Store: untouchable{}, Access: open, Connections: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

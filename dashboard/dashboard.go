@@ -27,6 +27,7 @@ import (
 // A request goes through these files:
 //
 //	access.go  who asks, and what they may do
+//	login.go   logs people in and out
 //	api.go     the JSON API, which openapi.yaml describes
 //	pages.go   renders a page, once or as a stream of server-sent events
 //	view.go    what the templates can ask for
@@ -36,20 +37,20 @@ import (
 //	action.go  counts messages, waits for a confirmation, and changes them
 //	fleet.go   the page that lists the databases of a fleet
 
-// Config describes a Dashboard. Only Store is required.
+// Config describes a Dashboard. Store and Access are required.
 type Config struct {
 	// Store is the outbox, such as the result of pgstore.NewAdmin.
 	Store admin.Store
 	// Name is shown at the top of each page, so that people can tell outboxes apart.
 	Name string
-	// Access says who may view the dashboard and who may perform actions. By default only this
-	// machine may.
+	// Access says who may view the dashboard and who may perform actions.
 	Access Access
 	// ReadOnly makes every user a viewer.
 	ReadOnly bool
 	// HidePayloads names routes, or is "*" for all messages. The dashboard shows neither the payload
-	// nor the header values of a message with a topic of these routes, nor what a webhook's receiver
-	// answered to it. A message stays hidden when its topic is later removed from the route.
+	// nor the header values of a message with a topic of these routes, nor a handler's error or a webhook's
+	// response for it. A message stays hidden when its topic is later removed from the route. With any
+	// route, the payloads and header values of all timers are hidden.
 	HidePayloads []string
 	// MaxAge is how long a message may wait before that is a problem. The default is
 	// admin.DefaultMaxAge, 1 minute.
@@ -58,7 +59,8 @@ type Config struct {
 	Status admin.StatusOptions
 	// Connections is the maximum number of concurrent calls to Store. The default is 2.
 	Connections int
-	// Doctor checks the setup. Without it there is no page for that.
+	// Doctor checks the setup. Without it there is no page for that. With HidePayloads, its texts
+	// must not quote the errors of handlers.
 	Doctor func(context.Context) ([]Check, error)
 	// Steps returns the commands that help with a finding. By default only its SQL is shown.
 	Steps func(admin.Finding) []string
@@ -92,6 +94,7 @@ type Dashboard struct {
 	actions actions
 	samples samples
 	looks   looks
+	ended   sync.Map     // the cookies of logins that were ended, until they expire
 	ahead   atomic.Int64 // how far the database's clock is ahead of ours, in nanoseconds
 	// lastRead is the time of the last Status that could be read.
 	lastRead atomic.Pointer[time.Time]

@@ -9,7 +9,7 @@ info:
 servers:
   - {url: /api/v1, description: postrider dashboard}
   - {url: /dashboard/api/v1, description: postrider relay}
-security: [{token: []}, {}]
+security: [{token: []}, {}]  # {} is for a proxy or a Go program that logs users in
 
 paths:
   /status:

@@ -74,7 +74,7 @@ func (d *Dashboard) addPages(mux *http.ServeMux) {
 func (d *Dashboard) addCommon(mux *http.ServeMux) {
 	mux.HandleFunc("POST /login", d.login)
 	mux.HandleFunc("POST /logout", d.logout)
-	mux.HandleFunc("GET /login", func(w http.ResponseWriter, _ *http.Request) { redirect(w, "") })
+	mux.HandleFunc("GET /login", d.login)
 	mux.HandleFunc("GET /assets/{name}", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "max-age=300")
 		http.ServeFileFS(w, r, files, r.URL.Path)

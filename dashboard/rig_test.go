@@ -23,6 +23,9 @@ func start(t *testing.T, c Config) *Dashboard {
 	if c.Store == nil {
 		c.Store = memstore.NewAdmin(memstore.New(memstore.Options{}))
 	}
+	if a := &c.Access; a.Identify == nil && !a.hasTokens() && a.UserHeader == "" {
+		a.NoLogin = true
+	}
 	d, err := New(c)
 	if err != nil {
 		t.Fatal(err)

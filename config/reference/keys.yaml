@@ -227,7 +227,7 @@ dashboard:
     description: Listen address (`--http`) of `postrider dashboard`.
   - key: dashboard.in_relay
     default: '`true`'
-    description: Whether relays serve the dashboard, under `/dashboard/`.
+    description: Whether relays serve the dashboard, under `/dashboard/`. They do so only with a token or a user header.
   - key: dashboard.read_only
     default: '`false`'
     description: Makes every user a viewer.
@@ -236,7 +236,7 @@ dashboard:
     description: A longer wait is shown as a problem.
   - key: dashboard.hide_payloads
     values: routes, or `"*"`
-    description: '[Hides the payloads](../operate/dashboard.md#hide-payloads) of these routes'' topics.'
+    description: '[Hides the payloads](../operate/dashboard.md#hide-payloads) and handlers'' errors of these routes'' topics.'
   - key: dashboard.token
     values: '16 characters or more'
     description: The operator token.

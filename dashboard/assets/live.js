@@ -25,7 +25,14 @@ function connect() {
   if (!more || frozen || document.hidden) return;
   source = new EventSource(location.pathname + location.search);
   source.onmessage = (event) => show(JSON.parse(event.data));
+  source.onerror = (event) => event.target.readyState === EventSource.CLOSED && leaveIfLoggedOut();
   expectEvent();
+}
+
+// An EventSource does not say why the server has refused it.
+async function leaveIfLoggedOut() {
+  const answer = await fetch(location.href, { method: "HEAD" }).catch(() => null);
+  if (answer?.status === 401) location.reload();
 }
 
 function expectEvent() {

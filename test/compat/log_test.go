@@ -27,7 +27,7 @@ func TestDocumentedLogAttributes(t *testing.T) {
 	if err := os.WriteFile(key, []byte("whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	relay := programs.Start(t, programs.Environment(t), programs.Postrider, "relay", "--db", db, "--http", "127.0.0.1:0",
+	relay := programs.Start(t, programs.Environment(t, programs.WithToken), programs.Postrider, "relay", "--db", db, "--http", "127.0.0.1:0",
 		"--log-format", "json", "--to", receiver.URL+"#allow=127.0.0.1&secret_file="+key)
 
 	for message, attributes := range map[string][]string{

@@ -33,7 +33,7 @@ func TestCommandsOnTablesThatLackMigrations(t *testing.T) {
 			commands = append(commands, "adopt --table invoices")
 		}
 		for _, command := range commands {
-			code, _, said := programs.Run(t, programs.Environment(t), programs.Postrider, append(strings.Fields(command), "--db", db)...)
+			code, _, said := programs.Run(t, programs.Environment(t, programs.WithToken), programs.Postrider, append(strings.Fields(command), "--db", db)...)
 			if code != 2 || !strings.Contains(said, lack) || !strings.Contains(said, "update them with: postrider migrate up") {
 				t.Errorf("%s: exit code %d: %s", command, code, said)
 			}

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/postrider/postrider/outbox"
+	"github.com/postrider/postrider/test/internal/programs"
 )
 
 // Each dashboard starts, after the lines that prepare it. It listens on a free port of this machine alone.
+// There is no terminal here, so a command without a login of its own gets a token.
 func TestDashboardsStart(t *testing.T) {
 	install(t, "openssl")
 	s := newShop(t)
@@ -21,6 +23,9 @@ func TestDashboardsStart(t *testing.T) {
 		preparation, _, _ := strings.Cut(b.text, "postrider dashboard")
 		s.run(preparation)
 		for _, command := range commandsOf(b.text) {
+			if !strings.Contains(command, "--token-file") && !strings.Contains(command, "--user-header") {
+				command = "env " + programs.WithToken + " " + command
+			}
 			dashboard := s.start(command + " --http 127.0.0.1:0")
 			dashboard.Said("the dashboard is ready")
 			dashboard.Stop()
@@ -34,11 +39,12 @@ func TestRequestsToTheAPI(t *testing.T) {
 	s := newShop(t)
 	s.enqueue(paidOrder)
 	s.settle("orders", "timeout", outbox.StateFailed)
-	dashboard := s.start("postrider dashboard --http 127.0.0.1:0")
+	s.run("echo " + programs.Token + " > token.txt")
+	dashboard := s.start("postrider dashboard --token-file token.txt --http 127.0.0.1:0")
 	address := dashboard.Said("url=")
 	script := strings.NewReplacer("http://127.0.0.1:8090/", address, "curl ", "curl -q --silent --fail-with-body ").Replace(example(t, "sh", "/actions/ID/start"))
 	lines := strings.Split(script, "\n")
-	variable, find, count, start := lines[0]+"\n", lines[1], lines[2], lines[3]
+	variable, find, count, start := lines[0]+"\n"+lines[1]+"\n", lines[2], lines[3], lines[4]
 
 	s.run(variable+find, `"timeout"`)
 	var action struct{ ID string }

@@ -23,8 +23,8 @@ var (
 	runsOn = regexp.MustCompile(`^(postrider (relay|tail)|bin/consume)\b`)
 	// These only read what the running programs do, so they may be too early.
 	onlyReads = regexp.MustCompile(`^postrider (list|status)|^redis-cli|'TABLE `)
-	// varies is what differs between runs: left-out text, ids, ages and the dashboard's port.
-	varies = regexp.MustCompile(`…|[0-9a-f-]{36}|\b\d+(?:\.\d)?s\b|8080`)
+	// varies is what differs between runs: left-out text, ids and ages.
+	varies = regexp.MustCompile(`…|[0-9a-f-]{36}|\b\d+(?:\.\d)?s\b`)
 )
 
 // The commands of the first steps run in their order, and print what the page shows.

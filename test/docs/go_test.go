@@ -116,7 +116,7 @@ func TestGoGetOfTheRootPackageIsEnough(t *testing.T) {
 func awaitPage(t *testing.T, url string, texts ...string) {
 	t.Helper()
 	programs.Eventually(t, url+" is as documented", nil, func() error {
-		response, err := http.Get(url)
+		response, err := programs.Get(url)
 		if err != nil {
 			return err
 		}

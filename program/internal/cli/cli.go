@@ -143,7 +143,7 @@ type relayFlags struct {
 
 	LimitsServerConnections *string `placeholder:"N" group:"fleet" help:"Maximum number of connections per server for the whole fleet; 0 means up to half of max_connections (default: 0)."`
 
-	DashboardInRelay switchFlag     `group:"dashboard" help:"Serve the dashboard; =false disables it (default: true)."`
+	DashboardInRelay switchFlag     `group:"dashboard" help:"Serve the dashboard if it has a login; =false disables it (default: true)."`
 	Dashboard        dashboardFlags `embed:"" prefix:"dashboard-" group:"dashboard"`
 }
 

@@ -2,11 +2,18 @@ package cli
 
 import (
 	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
 	"os"
 	"os/signal"
 	"syscall"
 
 	"github.com/postrider/postrider/config"
+	"github.com/postrider/postrider/program/internal/advice"
+	"github.com/postrider/postrider/program/internal/display"
 	"github.com/postrider/postrider/program/internal/service"
 )
 
@@ -46,11 +53,11 @@ func (d *dashboardCommand) settings(m map[string]string) {
 }
 
 func (*dashboardCommand) Help() string {
-	return `The dashboard needs only the database. Its API is under api/v1. Each relay also serves both under /dashboard/.
+	return `The dashboard needs only the database. Its API is under api/v1. A relay that has a login for them also serves both under /dashboard/.
 
 For a fleet, the first page lists all databases.
 
-A non-loopback address requires authentication: a token (--token-file or POSTRIDER_DASHBOARD_TOKEN) or an authenticating proxy (--user-header and --proxies).
+It always needs a login. On a terminal and a loopback address, it creates a token and prints a link that logs you in. Otherwise give it a token (--token-file or POSTRIDER_DASHBOARD_TOKEN) or an authenticating proxy (--user-header and --proxies).
 
 Examples:
 
@@ -63,9 +70,30 @@ func (d *dashboardCommand) Run(p *process, ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	ready := func(string) {}
+	if !c.Dashboard.Guarded() {
+		if !p.mayPrintToken(c.Dashboard.HTTP) {
+			return advice.Usage(errors.New("the dashboard needs a login, and creates one only on a terminal and for a loopback address"),
+				"create a token with `openssl rand -hex 24 > token.txt`, and add --token-file token.txt. Or set POSTRIDER_DASHBOARD_TOKEN, or --user-header and --proxies")
+		}
+		token := rand.Text()
+		c.Dashboard.Token = config.NewSecret(token)
+		ready = func(address string) {
+			query := url.Values{"name": {display.LocalUser()}, "token": {token}}
+			fmt.Fprintf(p.Stdout, "\nOpen this link to log in. It works until you stop the dashboard:\n\n  %slogin?%s\n\n", address, query.Encode())
+		}
+	}
 	logger := service.NewLogger(p.Stderr, c.Log)
 	service.Warn(logger, c.Warnings)
 	return service.Dashboard(ctx, c, logger, func() (context.Context, context.CancelFunc) {
 		return signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-	})
+	}, ready)
+}
+
+// mayPrintToken reports whether Stdout is read by a person, and not kept in a log. A container's terminal
+// is also its log. A dashboard in a container needs another address than loopback, which tells it apart.
+func (p *process) mayPrintToken(address string) bool {
+	out, isFile := p.Stdout.(*os.File)
+	at, err := net.ResolveTCPAddr("tcp", address)
+	return p.Terminal && isFile && isTerminal(out) && err == nil && at.IP.IsLoopback()
 }

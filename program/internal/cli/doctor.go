@@ -47,7 +47,6 @@ func (d *doctorCommand) Run(p *process, ctx context.Context) error {
 	}
 	service.Warn(service.NewLogger(p.Stderr, c.Log), c.Warnings)
 	if c.Fleet != nil || d.DB != nil && syntax.IsRouteName(*d.DB) {
-		c.Dashboard.InRelay = false // relays of a fleet serve none
 		c.InFleet = true
 	}
 	command := fleetCommand{words: "doctor", json: d.JSON, one: d.one}

@@ -33,7 +33,7 @@ limits:
 
 dashboard:
   http: 127.0.0.1:8090       # for "postrider dashboard"
-  in_relay: true             # relays serve it under /dashboard/
+  in_relay: true             # with a login, under /dashboard/
   read_only: false
   max_age: 1m                # report messages that wait longer
   #hide_payloads: [orders]   # routes, or "*"

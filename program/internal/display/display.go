@@ -66,9 +66,3 @@ func LocalUser() string {
 	}
 	return name + "@" + host
 }
-
-// OpenDashboard and CloseDashboard are about a dashboard without a login.
-const (
-	OpenDashboard  = "everybody on the machine may read messages and act in the dashboard"
-	CloseDashboard = "To restrict that, set dashboard.token_file or dashboard.read_only"
-)

@@ -77,7 +77,6 @@ var checks = []check{
 	{"integrity", sqlite, checkIntegrity},
 
 	{"lease", 0, checkLease},
-	{"dashboard", database, checkDashboard},
 	{"relays", relays, checkRelays},
 	{"routes", relays, checkRoutes},
 	{"timers", relays, checkTimers},

@@ -69,7 +69,6 @@ func (v MySQLVariables) Undurable() (names []string) {
 type mysqlFacts struct {
 	variables      answer[MySQLVariables]
 	user, database string
-	mayNotAct      bool             // as an operator
 	timersSkipped  bool             // by the migration
 	notInnoDB      answer[[]string] // tables
 	lacking        answer[[]string] // privileges of a relay, such as "DELETE ON `shop`.postrider_parked"
@@ -141,8 +140,6 @@ func (f *facts) askMySQL(ctx context.Context) {
 	store, err := f.MySQL.Store(ctx)
 	if f.status.err, f.topics.err = err, err; err == nil {
 		f.status = answered(admin.New(store).StatusWithTrends(ctx, admin.StatusOptions{}))
-		may, err := store.MayAct(ctx)
-		m.mayNotAct = !may && err == nil
 		f.topics = answered(store.Topics(ctx, v.Shards))
 		f.payloads = answered(askSQLPayloads(ctx, db, v.Shards))
 	}

@@ -2,8 +2,6 @@ package doctor
 
 import (
 	"fmt"
-	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/postrider/postrider/config"
@@ -41,16 +39,4 @@ func checkLease(f *facts) []Finding {
 		return fine("if a relay crashes, another one can take over after " + round(c.Lease))
 	}
 	return found
-}
-
-// checkDashboard says if the relay's dashboard needs no login. That is the default, so it is no warning.
-func checkDashboard(f *facts) []Finding {
-	c := f.Config
-	address, err := netip.ParseAddrPort(c.HTTP)
-	local := err == nil && address.Addr().IsLoopback() || strings.HasPrefix(strings.ToLower(c.HTTP), "localhost:")
-	if d := &c.Dashboard; !local || !d.InRelay || d.ReadOnly || f.mysql.mayNotAct || d.Guarded() {
-		return nil
-	}
-	return fine("the relay's dashboard on " + c.HTTP + " needs no login, so every user of that machine can read, retry and discard messages. " +
-		"To restrict that, set dashboard.token_file or dashboard.read_only.")
 }

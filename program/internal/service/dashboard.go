@@ -31,16 +31,10 @@ func rightsAdvice(c *config.Config, err error) string {
 	return "the dashboard's database user needs the role postrider_viewer to read everything, or postrider_operator to act as well"
 }
 
-const guardAdvice = "give a token in POSTRIDER_DASHBOARD_TOKEN or dashboard.token_file, or set dashboard.user_header and dashboard.proxies"
-
-// Dashboard serves only the dashboard. When the database is open, it calls untilStopped, and then
-// runs until that context ends.
-func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, untilStopped func() (context.Context, context.CancelFunc)) (err error) {
+// Dashboard serves only the dashboard, whose settings must have a login. When the database is open, it calls
+// untilStopped and then ready, and runs until that context ends. ready gets the dashboard's URL.
+func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, untilStopped func() (context.Context, context.CancelFunc), ready func(url string)) (err error) {
 	defer login.LogTo(logger)()
-	address, err := net.ResolveTCPAddr("tcp", c.Dashboard.HTTP)
-	if err == nil && !mayServeDashboard(c, address) {
-		return advice.Usage(fmt.Errorf("other machines could use the dashboard on %s without logging in", c.Dashboard.HTTP), guardAdvice)
-	}
 	listener, err := net.Listen("tcp", c.Dashboard.HTTP)
 	if err != nil {
 		return advice.Usage(fmt.Errorf("cannot listen on %s: %w", c.Dashboard.HTTP, err), "choose another address with --http")
@@ -56,7 +50,7 @@ func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, until
 			return err
 		}
 		defer stop()
-		return serveUntil(ctx, listener, handler, logger)
+		return serveUntil(ctx, listener, handler, logger, ready)
 	}
 	c.Limits.Connections = min(c.Limits.Connections, 4)
 	db, _, err := databases.OpenMigrated(ctx, c, database.Opening{})
@@ -78,12 +72,13 @@ func Dashboard(ctx context.Context, c *config.Config, logger *slog.Logger, until
 		return err
 	}
 	defer stop()
-	return serveUntil(ctx, listener, handler, logger)
+	return serveUntil(ctx, listener, handler, logger, ready)
 }
 
-func serveUntil(ctx context.Context, listener net.Listener, handler http.Handler, logger *slog.Logger) error {
+func serveUntil(ctx context.Context, listener net.Listener, handler http.Handler, logger *slog.Logger, ready func(url string)) error {
 	s := serve(listener, handler, logger)
 	defer s.close(ctx)
+	ready("http://" + listener.Addr().String() + "/")
 	select {
 	case <-ctx.Done():
 		return nil
@@ -92,18 +87,17 @@ func serveUntil(ctx context.Context, listener net.Listener, handler http.Handler
 	}
 }
 
-func mayServeDashboard(c *config.Config, address net.Addr) bool {
-	return isLoopback(address) || c.Dashboard.Guarded()
-}
-
 // addDashboard lets a relay serve the dashboard, if the settings allow that. listener may be nil.
 func addDashboard(ctx context.Context, mux *http.ServeMux, listener net.Listener, c *config.Config, db database.Database, delays *consumers.Watch, logger *slog.Logger) (stop func(), err error) {
 	if listener == nil || !c.Dashboard.InRelay {
 		return func() {}, nil
 	}
-	if !mayServeDashboard(c, listener.Addr()) {
+	if !c.Dashboard.Guarded() {
+		const problem = "no dashboard, because it needs a login"
+		const orToken = " in a terminal, or give this relay a token in POSTRIDER_DASHBOARD_TOKEN or dashboard.token_file"
+		logger.Info(problem, "fix", "run "+c.Command("dashboard")+orToken)
 		mux.HandleFunc("/dashboard/", func(w http.ResponseWriter, _ *http.Request) {
-			respond(w, http.StatusForbidden, "no dashboard: other machines could use it without logging in", guardAdvice)
+			respond(w, http.StatusForbidden, problem, "run postrider dashboard"+orToken)
 		})
 		return func() {}, nil
 	}
@@ -130,12 +124,9 @@ func startDashboard(ctx context.Context, c *config.Config, db database.Database,
 }
 
 func announceDashboard(logger *slog.Logger, c *config.Config, url string, readOnly bool) {
-	attrs := []any{"url", url, "login", c.Dashboard.Guarded()}
-	switch {
-	case readOnly && !c.Dashboard.ReadOnly:
+	attrs := []any{"url", url}
+	if readOnly && !c.Dashboard.ReadOnly {
 		attrs = append(attrs, "note", "to act, the database user needs the role postrider_operator")
-	case !readOnly && !c.Dashboard.Guarded():
-		attrs = append(attrs, "note", display.OpenDashboard+". "+display.CloseDashboard)
 	}
 	logger.Info("the dashboard is ready", append(attrs, "read_only", readOnly)...)
 }
@@ -150,7 +141,7 @@ func runDashboard(ctx context.Context, d *dashboard.Dashboard) (stop func()) {
 func accessOf(s *config.Dashboard) dashboard.Access {
 	return dashboard.Access{
 		Token: s.Token.Reveal(), ViewerToken: s.ViewerToken.Reveal(),
-		UserHeader: s.UserHeader, Proxies: s.Proxies, Operators: s.Operators, LocalName: display.LocalUser(),
+		UserHeader: s.UserHeader, Proxies: s.Proxies, Operators: s.Operators,
 	}
 }
 
@@ -193,7 +184,7 @@ func checker(c *config.Config, inRelay bool) func(context.Context) ([]dashboard.
 			return nil, err
 		}
 		for _, f := range report.Findings {
-			if inRelay || f.HidesRows || !slices.Contains([]string{"role", "rights", "replication", "dashboard"}, f.Name) {
+			if inRelay || f.HidesRows || !slices.Contains([]string{"role", "rights", "replication"}, f.Name) {
 				checks = append(checks, dashboard.Check{Name: f.Name, Level: f.Level, Text: f.Text, Mend: f.Mend})
 			}
 		}

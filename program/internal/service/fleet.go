@@ -66,7 +66,7 @@ func (s *shared) relayFleet(ctx context.Context, c *config.Config) error {
 	f.registry.MustRegister(telemetry.NewFleetCollector(f.stats))
 	mux := healthAndMetrics(f.registry, f.readiness, logger)
 	mux.HandleFunc("/dashboard/", func(w http.ResponseWriter, _ *http.Request) {
-		respond(w, http.StatusNotFound, "no dashboard: this relay serves several databases", "run "+c.Command("dashboard"))
+		respond(w, http.StatusNotFound, "no dashboard: this relay serves several databases", "run postrider dashboard with its settings")
 	})
 	defer serve(listener, mux, logger).close(ctx)
 

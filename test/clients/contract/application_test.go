@@ -18,7 +18,7 @@ func testOneChildAndOnePort(t *testing.T, db *database, w *worker) {
 			t.Errorf("/metrics lacks the route %s", h.Name)
 		}
 	}
-	if status, body := w.get("/dashboard/"); status != http.StatusOK {
+	if status, body := w.get("/dashboard/"); status != http.StatusForbidden || !strings.Contains(body, "needs a login") {
 		t.Errorf("/dashboard/ returns %d: %s", status, body)
 	}
 	if children := w.children(); len(children) != 1 {

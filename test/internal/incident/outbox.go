@@ -153,10 +153,12 @@ func (o *Outbox) Relay(name string) (stop func()) {
 }
 
 // Dashboard serves a dashboard under a prefix, and returns its address with the last slash.
+// It needs no login unless c has a token.
 func (o *Outbox) Dashboard(c dashboard.Config) string {
 	if c.Store == nil {
 		c.Store = o.Admin
 	}
+	c.Access.NoLogin = c.Access.Token == ""
 	d, err := dashboard.New(c)
 	o.ok(err)
 	server := httptest.NewServer(http.StripPrefix("/ops/outbox", d))

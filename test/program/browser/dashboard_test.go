@@ -130,9 +130,9 @@ func TestDashboardNamesABrokenBroker(t *testing.T) {
 	t.Parallel()
 	redis := redisserver.ForTest(t, redisserver.Options{})
 	o := incident.Postgres(t, pgtest.Database(t))
-	env := programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_TO="+redis.URL()+"?stream=orders")
+	env := programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_TO="+redis.URL()+"?stream=orders", programs.WithToken)
 	b := newTab(t, desktop)
-	b.visit(programs.Start(t, env, programs.Postrider, "relay", "--route", "orders", "--http", "127.0.0.1:0").Said("url="))
+	b.visit(programs.Start(t, env, programs.Postrider, "relay", "--route", "orders", "--http", "127.0.0.1:0").Said("url=") + "login?name=anna&token=" + programs.Token)
 	o.Await(4, "cursor")
 	b.sees("All routes are healthy")
 	redis.Kill()
@@ -179,7 +179,7 @@ func TestDashboardPauseOutlastsARestart(t *testing.T) {
 
 		o.Enqueue(incident.Order("k"))
 		relay = start()
-		b.visit(relay.Said("url="))
+		b.visit(relay.Said("url=") + "login?name=anna&token=" + token) // it has another port
 		b.until(`document.querySelector(".problem[data-key^='paused orders']")`)
 		b.until(figureIs("pending", "1"))
 		b.follow("Resume", "anna")
@@ -192,6 +192,17 @@ func TestDashboardPauseOutlastsARestart(t *testing.T) {
 		b.follow("Log out", "")
 		b.sees("Access token")
 	})
+}
+
+func TestLivePageLeavesAfterALogoutElsewhere(t *testing.T) {
+	t.Parallel()
+	b := newTab(t, desktop)
+	b.expect("Failed to load resource") // the stream and the page need a login
+	b.visit(incident.SQLite(t).Dashboard(dashboard.Config{Access: dashboard.Access{Token: programs.Token}}) + "login?name=anna&token=" + programs.Token)
+	b.sees("anna · operator")
+	b.until(`!location.search`)
+	eval[bool](b, `!!fetch("logout", {method: "POST"})`)
+	b.sees("Access token")
 }
 
 // The answer to a confirmation does not arrive, so the operator presses the button again. A replay

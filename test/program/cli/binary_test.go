@@ -81,6 +81,9 @@ type world struct {
 	stdout *os.File
 }
 
+// withToken is the world of a dashboard.
+var withToken = world{env: []string{programs.WithToken}}
+
 // start runs postrider; the test's end ends it.
 func (w world) start(t *testing.T, args ...string) *process {
 	t.Helper()

@@ -1,6 +1,8 @@
 package cli_test
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
@@ -15,7 +17,11 @@ func TestReadyzNamesHiddenMessages(t *testing.T) {
 	w := newWard(t)
 	s := newShop(t, w.owner)
 	s.db = w.db
-	p, monitor := s.relay()
+	token := filepath.Join(t.TempDir(), "token.txt")
+	if err := os.WriteFile(token, []byte(programs.Token), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p, monitor := s.relay("--dashboard-token-file", token)
 	await(t, monitor+"/readyz", 200, "ready\n")
 	// A relay is ready with its first shard, and a list leaves out a shard that the route has never read.
 	programs.Eventually(t, "the route reads both shards", nil, func() error {
@@ -62,7 +68,7 @@ func TestDashboardThatCannotStartNamesRowLevelSecurity(t *testing.T) {
 	t.Parallel()
 	w := newWard(t)
 	w.exec(`ALTER TABLE postrider.meta ENABLE ROW LEVEL SECURITY`)
-	world{}.run(t, "dashboard", "--db", w.db, "--http", "127.0.0.1:0").wantExit(1, "switch row level security off", "postrider status")
+	withToken.run(t, "dashboard", "--db", w.db, "--http", "127.0.0.1:0").wantExit(1, "switch row level security off", "postrider status")
 }
 
 // Outside a relay, the doctor's page leaves out the rights that only a relay needs. Row level
@@ -71,7 +77,7 @@ func TestDashboardsDoctorNamesRowLevelSecurity(t *testing.T) {
 	t.Parallel()
 	w := newWard(t)
 	w.exec(`ALTER TABLE postrider.parked ENABLE ROW LEVEL SECURITY`)
-	p := world{}.start(t, "dashboard", "--db", w.db, "--http", "127.0.0.1:0")
+	p := withToken.start(t, "dashboard", "--db", w.db, "--http", "127.0.0.1:0")
 	p.awaitLog("the dashboard is ready")
 	url := regexp.MustCompile(`url=(\S+)`).FindStringSubmatch(p.stderr.String())[1]
 	await(t, url+"doctor", 200, "DISABLE ROW LEVEL SECURITY")

@@ -129,7 +129,7 @@ func TestToDoesNotWidenARouteOrEndItsHold(t *testing.T) {
 		}
 		s.fails(0, []string{"route", "list"}, "ON FAILURE", "hold", to)
 
-		dashboard := s.world().start(t, "dashboard", "--db", db, "--http", "127.0.0.1:0")
+		dashboard := withToken.start(t, "dashboard", "--db", db, "--http", "127.0.0.1:0")
 		address := regexp.MustCompile(`url=(\S+)`).FindStringSubmatch(dashboard.awaitLog("url="))[1]
 		await(t, address, http.StatusOK, "no relay is running for it")
 		_, page := get(t, address)

@@ -218,7 +218,7 @@ func TestRolesWithFewerRights(t *testing.T) {
 	o.Exec(`CREATE ROLE older; GRANT USAGE ON SCHEMA postrider TO older; GRANT ALL ON ALL FUNCTIONS IN SCHEMA postrider TO older;
 		GRANT ALL ON ALL SEQUENCES IN SCHEMA postrider TO older; GRANT ALL ON ALL TABLES IN SCHEMA postrider TO older; REVOKE ALL ON @receipt, @audit_part FROM older`)
 	start := func() *client {
-		p := programs.Start(t, programs.Environment(t, "POSTRIDER_DB="+o.URL+"&role=older"), programs.Postrider, "dashboard", "--http", "127.0.0.1:0")
+		p := programs.Start(t, programs.Environment(t, "POSTRIDER_DB="+o.URL+"&role=older", programs.WithToken), programs.Postrider, "dashboard", "--http", "127.0.0.1:0")
 		return newClient(t, p.Said("url="))
 	}
 	c := start()

@@ -35,11 +35,15 @@ var description = sync.OnceValues(func() (*openapi3.T, error) {
 
 type client struct {
 	testing.TB
-	url    string
-	worked map[string]bool // the operations that have answered with 200
+	url     string
+	token   string // empty: it sends none
+	browser *http.Client
+	worked  map[string]bool // the operations that have answered with 200
 }
 
-func newClient(t testing.TB, url string) *client { return &client{t, url, map[string]bool{}} }
+func newClient(t testing.TB, url string) *client {
+	return &client{t, url, programs.Token, http.DefaultClient, map[string]bool{}}
+}
 
 func (c *client) ok(err error) {
 	c.Helper()
@@ -53,7 +57,10 @@ func (c *client) do(method, path, body string) (code int, answer string) {
 	r, err := http.NewRequestWithContext(c.Context(), method, c.url+path, strings.NewReader(body))
 	c.ok(err)
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded") // as forms and curl send it
-	response, err := http.DefaultClient.Do(r)
+	if c.token != "" {
+		r.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	response, err := c.browser.Do(r)
 	c.ok(err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)

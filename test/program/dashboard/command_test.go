@@ -15,7 +15,7 @@ import (
 
 func TestCommandsServeTheDashboard(t *testing.T) {
 	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
-		env := programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_TO=stdout:")
+		env := programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_TO=stdout:", programs.WithToken)
 		start := func(args ...string) *programs.Process {
 			return programs.Start(t, env, programs.Postrider, append(args, "--http", "127.0.0.1:0")...)
 		}
@@ -36,14 +36,6 @@ func TestCommandsServeTheDashboard(t *testing.T) {
 
 		p = start("relay", "--dashboard-in-relay=false")
 		newClient(t, "http://"+p.Said("http=")).page("/dashboard/", 404)
-
-		if code, _, said := programs.Run(t, env, programs.Postrider, "dashboard", "--http", ":0"); code != 2 || !strings.Contains(said, "POSTRIDER_DASHBOARD_TOKEN") {
-			t.Errorf("on all addresses without a token: %d %s", code, said)
-		}
-		env = append(env, "POSTRIDER_DASHBOARD_TOKEN=sixteen-characters")
-		c = newClient(t, "http://"+start("relay").Said("http="))
-		c.page("/dashboard/", 401, "Log in")
-		c.page("/healthz", 200)
 	})
 }
 

@@ -20,7 +20,7 @@ import (
 func withConsumers(t *testing.T, o *incident.Outbox, list string) []string {
 	file := filepath.Join(t.TempDir(), "postrider.yaml")
 	newClient(t, "").ok(os.WriteFile(file, fmt.Appendf(nil, "routes: [{name: orders, topics: [orders, returns], to: 'stdout:', consumers: [%s]}]", list), 0o600))
-	return programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_CONFIG="+file)
+	return programs.Environment(t, "POSTRIDER_DB="+o.URL, "POSTRIDER_CONFIG="+file, programs.WithToken)
 }
 
 // send enqueues a message, and waits until the relay behind the client has sent it.

@@ -38,7 +38,7 @@ func TestPayloadsStayHiddenAfterATopicChange(t *testing.T) {
 		enqueue("new-topic", "transfers")
 		enqueue("visible-after-change", "payouts")
 
-		server := programs.Start(d.T, programs.Environment(d.T, "POSTRIDER_DB="+d.URL), d.Binary, "dashboard", "--http", "127.0.0.1:0", "--hide-payloads", "payouts")
+		server := programs.Start(d.T, programs.Environment(d.T, "POSTRIDER_DB="+d.URL, programs.WithToken), d.Binary, "dashboard", "--http", "127.0.0.1:0", "--hide-payloads", "payouts")
 		c := newClient(d.T, server.Said("url="))
 		var page admin.Page
 		c.ok(json.Unmarshal([]byte(c.api("GET /messages?route=audit&preview=true", "", 200)), &page))

@@ -81,7 +81,7 @@ func has(t *testing.T, o *programs.Output, texts ...string) {
 
 // settings reads a settings file with one route, and with more lines.
 func settings(to, more string) (*config.Config, error) {
-	text := fmt.Sprintf("http: 127.0.0.1:0\nroutes: [{name: orders, topics: [orders], to: %q}]\n%s", to, more)
+	text := fmt.Sprintf("http: 127.0.0.1:0\nroutes: [{name: orders, topics: [orders], to: %q}]\ndashboard: {token: %s}\n%s", to, programs.Token, more)
 	return config.Load(config.Input{Database: true, Routes: true, Fleet: true, ReadFile: func(string) ([]byte, error) { return []byte(text), nil }})
 }
 
@@ -121,10 +121,8 @@ func start(t *testing.T, to, more string, o program.Options) embedded {
 	return e
 }
 
-var client = http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-
 func (e embedded) get(path string) (string, error) {
-	r, err := client.Get(e.url + path)
+	r, err := programs.Get(e.url + path)
 	if err != nil {
 		return "", err
 	}

@@ -36,17 +36,6 @@ func TestCommandsForAFleet(t *testing.T) {
 	wantLines(t, r.command(0, "migrate", "status"), `team000  version \d+, up to date`, `team001  version \d+, up to date`)
 	wantLines(t, r.command(0, "doctor"), `team000  0 errors`, `team001  0 errors`, `ok +server 127.0.0.1:\d+  the fleet needs 4 connections for 2 databases and 1 relay`)
 
-	// Only the doctor of a relay that serves a dashboard speaks of it. That is no warning.
-	const open = "needs no login"
-	doctor := func(args ...string) string {
-		_, out, _ := programs.Run(t, programs.Environment(t, "POSTRIDER_DATABASE="+r.server.URL("team000")), programs.Postrider, append([]string{"doctor"}, args...)...)
-		return out
-	}
-	wantLines(t, doctor(), `ok +dashboard +.* `+open)
-	if said := doctor("--dashboard-read-only") + r.command(0, "doctor", "--db", "team000"); strings.Contains(said, open) {
-		t.Errorf("doctor says:\n%s", said)
-	}
-
 	r.write("broken", "postgres://user:hunter2/x@host")
 	r.write("gone", r.server.URL("gone"))
 	wantLines(t, r.command(1, "pause", "all"), `team000  route all paused`, `team001  route all paused`, `broken   ERROR: its file`, `gone     ERROR: cannot connect`,

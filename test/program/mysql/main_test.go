@@ -108,7 +108,7 @@ func (s shop) check(said string, wanted ...string) {
 }
 
 func (s shop) start(command string) *programs.Process {
-	p := programs.Start(s, s.environment(), programs.Postrider, strings.Fields(command)...)
+	p := programs.Start(s, append(s.environment(), programs.WithToken), programs.Postrider, strings.Fields(command)...)
 	s.Cleanup(func() { s.check(p.Output.String()) })
 	return p
 }
@@ -123,7 +123,7 @@ func (s shop) send(key string) string {
 func (s shop) awaitPage(url, text string) {
 	s.Helper()
 	programs.Eventually(s, url, nil, func() error {
-		response, err := http.Get(url)
+		response, err := programs.Get(url)
 		if err != nil {
 			return err
 		}
