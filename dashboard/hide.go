@@ -3,14 +3,15 @@ package dashboard
 import (
 	"context"
 	"errors"
-	"math"
 	"net/http"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/internal/contract"
-	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/db/timers"
+	"github.com/postrider/postrider/internal/text/adminview"
 	"github.com/postrider/postrider/relay"
 )
 
@@ -38,7 +39,7 @@ func (s hidingStore) rule(ctx context.Context) whyHidden {
 	why := func(route string) string {
 		return "This dashboard is configured to hide the payloads of route " + route + "."
 	}
-	status, err := s.limitedStore.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1, RoutesOnly: true})
+	status, err := s.readRoutes(ctx)
 	takes := make([]contract.TopicHistory, len(s.routes))
 	for i, name := range s.routes {
 		route := status.Route(name)
@@ -76,47 +77,59 @@ func (s hidingStore) topicsOf(ctx context.Context, route *admin.RouteStatus) (co
 	}, nil
 }
 
-// hideAnswer removes the words of a webhook's receiver from an error. The status stays.
-// Receivers often repeat the payload.
-func hideAnswer(text *string) { *text = stored.HideReceiversWords(*text) }
+// readRoutes returns a Status with only the routes.
+func (s hidingStore) readRoutes(ctx context.Context) (admin.Status, error) {
+	return s.limitedStore.Status(ctx, admin.StatusOptions{CountUpTo: 1, LookBack: 1, RoutesOnly: true})
+}
 
 func (s hidingStore) Scan(ctx context.Context, scan admin.Scan) (admin.Window, error) {
 	w, err := s.limitedStore.Scan(ctx, scan)
-	if len(s.routes) > 0 && slices.ContainsFunc(w.Items, func(m admin.Item) bool { return stored.QuotesReceiver(m.Error) }) {
-		hidden := s.rule(ctx)
-		for i := range w.Items {
-			if m := &w.Items[i]; hidden(m.Place, m.Topic, m.Route) != "" {
-				hideAnswer(&m.Error)
-			}
+	if err != nil || len(s.routes) == 0 || !slices.ContainsFunc(w.Items, func(m admin.Item) bool { return m.Error != "" }) {
+		return w, err
+	}
+	status, err := s.readRoutes(ctx)
+	hidden := s.rule(ctx)
+	for i := range w.Items {
+		if m := &w.Items[i]; hidden(m.Place, m.Topic, m.Route) != "" {
+			m.Error = adminview.HideError(status.Route(m.Route), m.Error)
 		}
 	}
 	return w, err
 }
 
-// Status hides answers and tenants on all routes, because it does not say which messages they are about.
 func (s hidingStore) Status(ctx context.Context, o admin.StatusOptions) (admin.Status, error) {
 	status, err := s.limitedStore.Status(ctx, o)
-	if len(s.routes) == 0 {
-		return status, err
-	}
-	for _, b := range status.Backlogs {
-		for i := range b.Tenants {
-			if b.Tenants[i].Name != "" { // it is the value of a header
-				b.Tenants[i].Name = "(hidden)"
-			}
-		}
-	}
-	for i := range status.Routes {
-		r := &status.Routes[i]
-		hideAnswer(&r.LastError)
-		for j := range r.Parked {
-			hideAnswer(&r.Parked[j].LastError)
-		}
-		for j := range r.Troubles {
-			hideAnswer(&r.Troubles[j].Error)
-		}
+	if len(s.routes) > 0 {
+		adminview.HideInStatus(&status)
 	}
 	return status, err
+}
+
+func (s hidingStore) Audit(ctx context.Context, before int64, limit int) ([]admin.Entry, error) {
+	entries, err := s.limitedStore.Audit(ctx, before, limit)
+	s.hideInAudit(entries)
+	return entries, err
+}
+
+// History leaves the attempts to readMessage, which knows whether their message is hidden.
+func (s hidingStore) History(ctx context.Context, at admin.Place, id uuid.UUID) (admin.History, error) {
+	history, err := s.limitedStore.History(ctx, at, id)
+	s.hideInAudit(history.Actions)
+	return history, err
+}
+
+// hideInAudit hides the errors that filters quote. An entry does not say which topics they are about.
+func (s hidingStore) hideInAudit(entries []admin.Entry) {
+	for i := range entries {
+		if len(s.routes) == 0 || entries[i].Filter == nil {
+			continue
+		}
+		f := *entries[i].Filter
+		if f.CauseText = ""; f.Error != "" {
+			f.Error = adminview.Hidden
+		}
+		entries[i].Filter = &f
+	}
 }
 
 // Contents leaves out hidden messages, so that no filter on headers or payloads finds them.
@@ -130,21 +143,18 @@ func (s hidingStore) Contents(ctx context.Context, items []admin.Item, most int,
 	return s.limitedStore.Contents(ctx, slices.DeleteFunc(slices.Clone(items), func(m admin.Item) bool { return hidden[m.Seq] }), most, each)
 }
 
-// hidesAll reports whether all payloads of a route are hidden, or those of all routes if route is empty.
-func (s hidingStore) hidesAll(route string) bool {
-	return slices.Contains(s.routes, "*") || slices.Contains(s.routes, route)
+// hidesAll reports whether all payloads of this kind are hidden on a route, or on all routes if route is empty.
+func (s hidingStore) hidesAll(route string, kind adminview.Kind) bool {
+	return slices.Contains(s.routes, "*") || slices.Contains(s.routes, route) || len(s.routes) > 0 && kind == adminview.KindOf(admin.Timer)
 }
 
 // maySearch refuses a search that could find nothing, because all that it would read is hidden.
 func (s hidingStore) maySearch(f *admin.Filter) error {
-	if f.Header+f.Payload != "" && s.hidesAll(f.Route) {
+	if f.Header+f.Payload != "" && s.hidesAll(f.Route, adminview.KindOf(f.States...)) {
 		return refuse(http.StatusForbidden, "this dashboard is configured to hide these payloads and headers, so they cannot be searched: search by key, type or time")
 	}
 	return nil
 }
-
-// timerPlace stands for the place that a timer gets when it fires: after all stored messages.
-var timerPlace = admin.Place{Seq: math.MaxInt64}
 
 // Timers returns the store's timers, with its limits and without hidden content. It is nil if there are none.
 func (s hidingStore) Timers() any {
@@ -168,15 +178,15 @@ func (t hidingTimers) Delete(ctx context.Context, list []timers.Timer, entry *ad
 	return inTurn(ctx, t.store.limitedStore, func() ([]timers.Name, error) { return t.table.Delete(ctx, list, entry) })
 }
 
+// timersHidden says why a dashboard that hides any route shows the content of no timer. A timer belongs to no
+// route until it fires, and nothing records which routes had its topic when it was set.
+const timersHidden = "This dashboard is configured to hide payloads, which includes those of all timers."
+
 // Scan leaves out hidden payloads and headers, so that no filter on them finds the timer.
 func (t hidingTimers) Scan(ctx context.Context, q timers.Query) ([]timers.Timer, error) {
 	rows, err := inTurn(ctx, t.store.limitedStore, func() ([]timers.Timer, error) { return t.table.Scan(ctx, q) })
-	if !q.Payloads || len(rows) == 0 {
-		return rows, err
-	}
-	hidden := t.store.rule(ctx)
-	for i := range rows {
-		if hidden(timerPlace, rows[i].Topic) != "" {
+	if len(t.store.routes) > 0 {
+		for i := range rows {
 			rows[i].Payload, rows[i].Headers = nil, nil
 		}
 	}

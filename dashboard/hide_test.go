@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/postrider/postrider/admin"
 	"github.com/postrider/postrider/outbox"
 	"github.com/postrider/postrider/relay"
 	"github.com/postrider/postrider/store/sqlitestore"
@@ -28,26 +29,29 @@ const (
 	inTimer        = "TIMER-MARK"
 	inTimersHeader = "TIMERS-HEADER"
 	inAnswer       = "ANSWER-MARK"
+	inError        = "ERROR-MARK"
 
 	markedAnswer = "the receiver answered 422 Unprocessable Entity: " + inAnswer
 )
 
 var markers = []string{
-	inPayload, inHeader, inTenant, inTimer, inTimersHeader, inAnswer,
+	inPayload, inHeader, inTenant, inTimer, inTimersHeader, inAnswer, inError,
 	base64.StdEncoding.EncodeToString([]byte(inPayload)), base64.StdEncoding.EncodeToString([]byte(inTimer)),
 }
 
-type refusingReceiver struct{}
+// refusing fails each message with this error.
+type refusing string
 
-func (refusingReceiver) Publish(_ context.Context, msgs []outbox.Message) []outbox.Result {
+func (text refusing) Publish(_ context.Context, msgs []outbox.Message) []outbox.Result {
 	results := make([]outbox.Result, len(msgs))
 	for i := range results {
-		results[i].Err = outbox.Retryable(errors.New(markedAnswer))
+		results[i].Err = outbox.Retryable(errors.New(string(text)))
 	}
 	return results
 }
 
 // withMarkers starts a dashboard whose route r has a failed message, a blocked one, a tenant's backlog and a timer.
+// The handler of route h has failed on the same messages.
 func withMarkers(t *testing.T, hide []string) (d *Dashboard, timerID string) {
 	check := func(err error) {
 		t.Helper()
@@ -70,16 +74,36 @@ func withMarkers(t *testing.T, hide []string) (d *Dashboard, timerID string) {
 	check(err)
 	check(errors.Join(writer.Enqueue(ctx, tx, m, m), writer.Schedule(ctx, tx, timer), tx.Commit()))
 
-	route := relay.Route{Name: "r", Topics: []string{"orders"}, Publisher: refusingReceiver{}, OnFailure: relay.Hold, Retry: relay.RetryPolicy{MaxAttempts: 1}}
-	r, err := relay.New(relay.Config{Store: store, Routes: []relay.Route{route}, Logger: slog.New(slog.DiscardHandler)})
+	route := relay.Route{
+		Name: "r", Topics: []string{"orders"}, To: "https://hooks.example", Publisher: refusing(markedAnswer),
+		OnFailure: relay.Hold, Retry: relay.RetryPolicy{MaxAttempts: 1},
+	}
+	handler := route
+	handler.Name, handler.To, handler.Publisher = "h", "handler:h", refusing("no such customer: "+inError)
+	r, err := relay.New(relay.Config{Store: store, Routes: []relay.Route{route, handler}, Logger: slog.New(slog.DiscardHandler)})
 	check(err)
 	untilEnd(t, r.Run)
 	_, err = store.Look(ctx, relay.Member{Owner: "other", Routes: []string{"another"}}, time.Hour)
 	check(err)
 	check(store.Report(ctx, "other", relay.Report{
-		Troubles: []relay.Trouble{{Route: "r", Class: "unavailable", Alarm: true, Error: markedAnswer, Count: 1}},
+		Troubles: []relay.Trouble{
+			{Route: "r", Class: "unavailable", Alarm: true, Error: markedAnswer, Count: 1},
+			{Route: "h", Class: "unavailable", Alarm: true, Error: inError, Count: 1},
+		},
 		Backlogs: []relay.Backlog{{Route: "r", TenantHeader: "tenant", Tenants: []relay.BacklogEntry{{Name: inTenant, Messages: 700}}}},
 	}))
+	time.Sleep(2 * time.Second)
+
+	// An operator at the command line sees all errors, and the audit log quotes them.
+	unhidden := admin.New(sqlitestore.NewAdmin(store.DB()))
+	groups, err := unhidden.Groups(ctx, admin.Filter{}, nil)
+	check(err)
+	for _, g := range groups.Groups {
+		filter := g.Filter()
+		filter.Error = g.Error
+		_, err = unhidden.Act(ctx, admin.Request{Action: admin.Retry, Filter: filter, By: "anna"})
+		check(err)
+	}
 	time.Sleep(2 * time.Second)
 
 	doctor := func(context.Context) ([]Check, error) {
@@ -96,7 +120,7 @@ func askEverything(t *testing.T, d *Dashboard, timerID string, each func(line, b
 	retry := prepare("state=failed action=retry")
 	ask(d, "POST /action?id="+retry+" step=start")
 	time.Sleep(2 * time.Second)
-	ids := []string{"1", retry, prepare("route=r action=discard"), prepare("state=timer action=discard")}
+	ids := []string{"1", "2", retry, prepare("route=r action=discard"), prepare("state=timer action=discard")}
 
 	queries := []string{
 		"", "route=r", "state=failed", "state=timer", "preview=true", "state=timer&preview=true", "payload=mark", "q=k",
@@ -152,6 +176,16 @@ func TestNoPageOrEndpointShowsHiddenContent(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNoSearchFindsAHiddenError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := withMarkers(t, []string{"r"})
+		for _, search := range []string{"messages?error=", "failures?error="} {
+			lacks(t, d, "GET /api/v1/"+search+inError, `"route":"h"`)
+			shows(t, d, "GET /api/v1/"+search+"422", `"route":"r"`)
+		}
+	})
 }
 
 func TestMarkersAreShownUnlessHidden(t *testing.T) {

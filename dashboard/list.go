@@ -183,7 +183,7 @@ func (d *Dashboard) searchable(q url.Values, text string) []searchField {
 		case "key", "key_prefix":
 			return q.Get("no_key") != ""
 		case "payload":
-			return d.store.hidesAll(clean.Trim(q.Get("route")))
+			return d.store.hidesAll(clean.Trim(q.Get("route")), kindOf(q))
 		}
 		return false
 	})

@@ -53,16 +53,17 @@ func (d *Dashboard) readMessage(ctx context.Context, q url.Values) (m message, e
 	for _, r := range m.Routes {
 		on = append(on, r.Route)
 	}
-	at := detail.Place
-	if detail.Timer != nil { // Show returns either timers or messages
-		at = timerPlace
-	} else {
+	if detail.Timer == nil { // Show returns either timers or messages
+		m.Hidden = d.store.rule(ctx)(detail.Place, m.Topic, on...)
 		for _, other := range all[1:] {
 			m.SameID = append(m.SameID, other.Place)
 		}
+	} else if len(d.config.HidePayloads) > 0 {
+		m.Hidden = timersHidden
 	}
-	if m.Hidden = d.store.rule(ctx)(at, m.Topic, on...); m.Hidden != "" {
-		m.hide()
+	if m.Hidden != "" {
+		routes, _ := d.store.readRoutes(ctx) // the errors of an unknown route are hidden completely
+		m.hide(&routes)
 	}
 	return m, nil
 }
@@ -76,18 +77,21 @@ func (m message) Erased() bool { return m.Expires.Equal(stored.ErasedExpires) }
 // ReplaceInOrder is the advice for a message that blocks its key.
 func (message) ReplaceInOrder() string { return adminview.ReplaceInOrder }
 
-// hide removes the payload, the header values and the answers of receivers.
-func (m *message) hide() {
+// hide removes the payload, the header values and what errors could quote of them.
+func (m *message) hide(routes *admin.Status) {
 	names := map[string]string{}
 	for name := range m.Headers {
 		names[name] = ""
 	}
 	m.Payload, m.PayloadText, m.Headers = []byte{}, nil, names
 	for i := range m.Routes {
-		hideAnswer(&m.Routes[i].Error)
+		if r := &m.Routes[i]; r.State != admin.Timer {
+			r.Error = adminview.HideError(routes.Route(r.Route), r.Error)
+		}
 	}
 	for i := range m.History.Attempts {
-		hideAnswer(&m.History.Attempts[i].Error)
+		a := &m.History.Attempts[i]
+		a.Error = adminview.HideError(routes.Route(a.Route), a.Error)
 	}
 }
 

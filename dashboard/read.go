@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/postrider/postrider/admin"
+	"github.com/postrider/postrider/internal/db/stored"
 	"github.com/postrider/postrider/internal/text/adminview"
 )
 
@@ -89,7 +90,7 @@ func (d *Dashboard) readChecks(ctx context.Context, _ url.Values) (checkList, er
 	if len(d.config.HidePayloads) > 0 {
 		checks = slices.Clone(checks)
 		for i := range checks {
-			hideAnswer(&checks[i].Text)
+			checks[i].Text = stored.HideReceiversWords(checks[i].Text)
 		}
 	}
 	return checkList{checks}, err

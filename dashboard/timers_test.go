@@ -113,18 +113,22 @@ func TestDiscardingATimerSaysThatThereIsNoUndo(t *testing.T) {
 	})
 }
 
+// No route has the topic of ben's timer now, but the hidden route may have had it when the timer was set.
 func TestHiddenPayloadsIncludeThoseOfTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, anna, ben := withTimers(t, Config{HidePayloads: []string{"payouts"}})
-		for _, page := range []string{"/messages?state=timer", "/api/v1/messages?state=timer&preview=true", "/message?id=" + anna, "/api/v1/message?id=" + anna} {
-			lacks(t, d, "GET "+page, "-of-anna")
-		}
-		for _, search := range []string{"payload=secret", "header=iban"} {
-			lacks(t, d, "GET /api/v1/messages?state=timer&"+search, anna)
-			shows(t, d, "GET /api/v1/messages?state=timer&"+search, ben)
-		}
-		if w := ask(d, "GET /api/v1/payload?id="+anna); w.Code != http.StatusForbidden {
-			t.Errorf("the download has status %d", w.Code)
+		for _, id := range []string{anna, ben} {
+			for _, page := range []string{"/messages?state=timer", "/api/v1/messages?state=timer&preview=true", "/message?id=" + id, "/api/v1/message?id=" + id} {
+				shows(t, d, "GET "+page, id)
+				lacks(t, d, "GET "+page, "secret-of-")
+				lacks(t, d, "GET "+page, "number-of-")
+			}
+			lacks(t, d, "GET /messages?state=timer&q=secret", id)
+			for _, line := range []string{"payload?id=" + id, "messages?state=timer&payload=secret", "messages?state=timer&header=iban"} {
+				if w := ask(d, "GET /api/v1/"+line); w.Code != http.StatusForbidden {
+					t.Errorf("%s has status %d", line, w.Code)
+				}
+			}
 		}
 	})
 }

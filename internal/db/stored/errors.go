@@ -50,10 +50,8 @@ var (
 	whoAndAnswer = regexp.MustCompile(`(?s)^(.*?)(?:: )?` + receiverAnswered + `(\d{3} .*)$`)
 )
 
-// QuotesReceiver reports whether an error has the body of a WebhookAnswer or the location of a WebhookRedirect.
-func QuotesReceiver(err string) bool { return receiversWords.MatchString(err) }
-
-// HideReceiversWords removes these from an error, with all that follows them. The status stays.
+// HideReceiversWords removes the body of a WebhookAnswer or the location of a WebhookRedirect from an error,
+// with all that follows. The status stays.
 func HideReceiversWords(err string) string {
 	return receiversWords.ReplaceAllString(err, "$1: (hidden)")
 }

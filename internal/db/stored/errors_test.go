@@ -21,7 +21,7 @@ func TestAnswersAreReadAsTheyAreWritten(t *testing.T) {
 		if err != start+c.stored {
 			t.Errorf("the format has changed: %s", err)
 		}
-		if got := HideReceiversWords(err); got != start+c.hidden || QuotesReceiver(err) != (got != err) {
+		if got := HideReceiversWords(err); got != start+c.hidden {
 			t.Errorf("%s is hidden as %s", err, got)
 		}
 		if before, answer, found := CutWebhookAnswer(err); !found || before != who || answer != c.stored {

@@ -10,6 +10,7 @@ import (
 	"github.com/postrider/postrider/internal/text/syntax"
 	"github.com/postrider/postrider/program/internal/advice"
 	"github.com/postrider/postrider/program/internal/display"
+	"github.com/postrider/postrider/program/internal/doctor"
 	"github.com/postrider/postrider/program/internal/publishers"
 	"github.com/postrider/postrider/program/internal/service"
 )
@@ -65,7 +66,7 @@ func (d *doctorCommand) Run(p *process, ctx context.Context) error {
 }
 
 func (d *doctorCommand) one(p *process, ctx context.Context, c *config.Config) (line string, err error) {
-	report, unreachable := service.Examine(ctx, *c, d.MaxTransaction, d.ChangeRoute, d.TestUpload)
+	report, unreachable := service.Examine(ctx, *c, doctor.Patient{MaxTransaction: d.MaxTransaction, ChangeRoute: d.ChangeRoute}, d.TestUpload)
 	if report == nil {
 		return "", unreachable
 	}

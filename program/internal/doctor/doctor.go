@@ -28,6 +28,8 @@ type Patient struct {
 	MaxTransaction time.Duration
 	// ChangeRoute means that the settings may change a stored route.
 	ChangeRoute bool
+	// HidePayloads means that the report must not quote the errors of handlers, or anything else from a message.
+	HidePayloads bool
 
 	// Unreachable says why the database does not answer. If it is set, Postgres, MySQL and SQLite are
 	// nil, and Examine checks only the settings and the destinations.
@@ -103,7 +105,11 @@ type Report struct {
 // Examine runs all checks.
 func Examine(ctx context.Context, p Patient) *Report {
 	at := time.Now().UTC()
-	return ask(ctx, p).report(at)
+	f := ask(ctx, p)
+	if p.HidePayloads {
+		adminview.HideInStatus(&f.status.is)
+	}
+	return f.report(at)
 }
 
 func (f *facts) report(at time.Time) *Report {

@@ -21,6 +21,7 @@ import (
 	"github.com/postrider/postrider/program/internal/database"
 	"github.com/postrider/postrider/program/internal/databases"
 	"github.com/postrider/postrider/program/internal/display"
+	"github.com/postrider/postrider/program/internal/doctor"
 )
 
 // rightsAdvice says what to do if the database has denied something to the dashboard.
@@ -179,7 +180,7 @@ func checker(c *config.Config, inRelay bool) func(context.Context) ([]dashboard.
 	return func(ctx context.Context) (checks []dashboard.Check, err error) {
 		mu.Lock()
 		defer mu.Unlock()
-		report, err := Examine(ctx, *c, 10*time.Minute, false, false)
+		report, err := Examine(ctx, *c, doctor.Patient{MaxTransaction: 10 * time.Minute, HidePayloads: len(c.Dashboard.HidePayloads) > 0}, false)
 		if report == nil {
 			return nil, err
 		}

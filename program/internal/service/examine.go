@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/postrider/postrider/config"
 	"github.com/postrider/postrider/program/internal/advice"
@@ -18,13 +17,13 @@ import (
 )
 
 // Examine runs the checks on connections of its own. If the database cannot be reached, it returns a
-// report and an error.
-func Examine(ctx context.Context, settings config.Config, maxTransaction time.Duration, changeRoute, testUpload bool) (*doctor.Report, error) {
+// report and an error. patient has the options of the examination, and Examine fills in the rest.
+func Examine(ctx context.Context, settings config.Config, patient doctor.Patient, testUpload bool) (*doctor.Report, error) {
 	c := &settings
 	own := settings
 	own.Limits.Connections = min(c.Limits.Connections, 2)
 	var known publishers.Set
-	patient := doctor.Patient{Config: c, MaxTransaction: maxTransaction, ChangeRoute: changeRoute, Open: known.Open, QueueKeeps: known.QueueKeeps, Close: known.Close}
+	patient.Config, patient.Open, patient.QueueKeeps, patient.Close = c, known.Open, known.QueueKeeps, known.Close
 	if testUpload {
 		patient.Upload = known.CheckUpload
 	}

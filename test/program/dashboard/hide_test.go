@@ -63,6 +63,27 @@ func TestHiddenAnswers(t *testing.T) {
 	}
 }
 
+// The doctor of the program reads the status itself.
+func TestHiddenErrorsOfAHandler(t *testing.T) {
+	incident.OnBoth(t, func(t *testing.T, o *incident.Outbox) {
+		const secret = "Lovelace"
+		stop := o.Relay("one")
+		m := incident.Order("k")
+		o.Poison(m, "no customer "+secret)
+		stop()
+		o.Exec("UPDATE @cursor SET destination = 'handler:orders'")
+		for route, hidden := range map[string]bool{"orders": true, "": false} {
+			env := programs.Environment(t, "POSTRIDER_DB="+o.URL, programs.WithToken, "POSTRIDER_DASHBOARD_HIDE_PAYLOADS="+route)
+			c := newClient(t, programs.Start(t, env, programs.Postrider, "dashboard", "--http", "127.0.0.1:0").Said("url="))
+			for _, path := range []string{"doctor", "status", "failures", "keys", "messages", "message?id=" + m.ID.String()} {
+				if answer := c.api("GET /"+path, "", 200); strings.Contains(answer, secret) == hidden {
+					t.Errorf("hide %q: %s: %s", route, path, answer)
+				}
+			}
+		}
+	})
+}
+
 func TestPayloadIsEscapedOnlyOnATerminal(t *testing.T) {
 	t.Parallel()
 	o := incident.SQLite(t)
