@@ -35,9 +35,11 @@ func withTimers(t *testing.T, c Config) (d *Dashboard, anna, ben string) {
 		return m.ID.String()
 	}
 	anna, ben = schedule("payouts", "anna"), schedule("mail", "ben")
-	lease, err := store.Acquire(ctx, relay.Claim{Route: "payouts", Owner: "o", TTL: time.Hour, Topics: []string{"payouts"}})
-	check(err)
-	check(lease.Close(ctx))
+	for _, topics := range [][]string{{"payouts", "mail"}, {"payouts"}} {
+		lease, err := store.Acquire(ctx, relay.Claim{Route: "payouts", Owner: "o", TTL: time.Hour, Topics: topics})
+		check(err)
+		check(lease.Close(ctx))
+	}
 	time.Sleep(time.Second)
 	c.Store = memstore.NewAdmin(store)
 	return start(t, c), anna, ben
@@ -113,7 +115,7 @@ func TestDiscardingATimerSaysThatThereIsNoUndo(t *testing.T) {
 	})
 }
 
-// No route has the topic of ben's timer now, but the hidden route may have had it when the timer was set.
+// The topic of ben's timer has left the hidden route.
 func TestHiddenPayloadsIncludeThoseOfTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, anna, ben := withTimers(t, Config{HidePayloads: []string{"payouts"}})
