@@ -74,7 +74,7 @@ func (d *dashboardCommand) Run(p *process, ctx context.Context) error {
 	if !c.Dashboard.Guarded() {
 		if !p.mayPrintToken(c.Dashboard.HTTP) {
 			return advice.Usage(errors.New("the dashboard needs a login, and creates one only on a terminal and for a loopback address"),
-				"create a token with `openssl rand -hex 24 > token.txt`, and add --token-file token.txt. Or set POSTRIDER_DASHBOARD_TOKEN, or --user-header and --proxies")
+				"create a token with (umask 077; openssl rand -hex 24 > token.txt), and add --token-file token.txt. Or set POSTRIDER_DASHBOARD_TOKEN, or --user-header and --proxies")
 		}
 		token := rand.Text()
 		c.Dashboard.Token = config.NewSecret(token)
