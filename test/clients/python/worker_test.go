@@ -34,6 +34,7 @@ func TestMigrateAndWork(t *testing.T) {
 		"hangs":       {"test_hangs"},
 		"application": {"test_application", "test_threads"},
 		"topics":      {"test_topic_handlers", "test_timer_worker"},
+		"tls":         {"test_pool_tls"},
 		"no Django":   {"test_own_connections"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -176,7 +176,8 @@ def open_for(url: str, *, is_async: bool) -> Connections:
     if url.startswith(_MYSQL_SCHEMES):
         return _for_mysql(url, is_async=is_async)
     url = _without_relay_parameters(url)
-    if re.search(r"[?&]ssl=true(&|$)", url):  # libpq takes it for sslmode=require, even after a stricter mode
+    # libpq takes ssl=true for sslmode=require, even after a stricter mode.
+    if re.search(r"[?&]ssl=true(&|$)", url) and "sslmode=require" not in url:
         raise TypeError(
             "with ssl=true in database_url, Python's drivers do not verify the server: replace it by "
             "sslmode=verify-full and sslrootcert=FILE, or by sslmode=require to accept any certificate"

@@ -14,7 +14,7 @@ from types import FrameType
 from typing import Any, NoReturn
 from uuid import UUID
 
-from . import _awaited, _binary, _budget, _connections, _loans, _outcome, _sqlite_writer
+from . import _awaited, _binary, _budget, _connections, _loans, _outcome, _pool_tls, _sqlite_writer
 from ._attempt import Attempt, State
 from ._claim import ClaimFunction
 from ._errors import WorkerError
@@ -180,6 +180,7 @@ class Worker:
     @contextmanager
     def registered(self) -> Iterator[None]:
         pool = self.known_pool = self.pool()
+        _pool_tls.check(self.transaction, self.config.database_url)
         with ExitStack() as stack:
             for handler in self.config.handlers:
                 stack.enter_context(_using_name(self.config, handler.name))

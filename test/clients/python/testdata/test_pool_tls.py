@@ -1,0 +1,59 @@
+"""A worker must not start if its pool verifies the server, and its relay would not."""
+
+import asyncio
+import json
+import os
+import ssl
+import unittest
+
+import asyncpg
+import psycopg_pool
+import sqlalchemy
+from sqlalchemy.orm import sessionmaker
+
+import postrider
+import postrider.aio
+
+URL = json.loads(os.environ["URLS"])["admin"].partition("?")[0]
+HANDLER = postrider.Topic("tls", dict).handle("tls")(lambda tx, message: None)
+REFUSED = "the relay would not: add (sslmode=verify-full|ssl-mode=VERIFY_IDENTITY)"
+
+
+def engine(url, **arguments):
+    return sqlalchemy.create_engine(url, connect_args=arguments)
+
+
+class PoolTLS(unittest.TestCase):
+    def test_a_pool_that_verifies_more_than_the_url_is_refused(self):
+        with_psycopg = URL.replace("postgres:", "postgresql:").replace("postgresql:", "postgresql+psycopg:")
+        mysql = "mysql+pymysql://shop@127.0.0.1:1/shop"
+        for url, transaction in [
+            (URL, psycopg_pool.ConnectionPool(URL, kwargs={"sslmode": "verify-full"}, open=False).connection),
+            (URL, psycopg_pool.ConnectionPool(f"{URL}?sslmode=verify-ca", open=False).connection),
+            (URL, engine(with_psycopg, sslmode="verify-full").begin),
+            (URL, sessionmaker(engine(f"{with_psycopg}?sslmode=verify-ca")).begin),
+            (mysql, engine(mysql, ssl={"ca": "ca.pem"}).begin),
+            (mysql, engine(mysql, ssl_ca="ca.pem").begin),
+            (mysql, engine(mysql, ssl=ssl.create_default_context()).begin),
+        ]:
+            with self.subTest(transaction), self.assertRaisesRegex(TypeError, REFUSED):
+                postrider.work(HANDLER, database_url=url, transaction=transaction, once=True)
+
+    def test_with_asyncpg(self):
+        @postrider.Topic("tls", dict).handle("tls")
+        async def handler(tx, message):
+            pass
+
+        async def start(option, query=""):
+            pool = asyncpg.create_pool(URL, ssl=option)
+            await postrider.aio.work(handler, database_url=URL + query, transaction=pool.acquire, once=True)
+
+        for option in (True, "verify-full", ssl.create_default_context()):
+            with self.assertRaisesRegex(TypeError, REFUSED):
+                asyncio.run(start(option))
+
+        trusting = ssl.create_default_context()
+        trusting.check_hostname, trusting.verify_mode = False, ssl.CERT_NONE
+        for option, query in [(trusting, ""), ("require", ""), (None, ""), (True, "?sslmode=disable")]:
+            with self.assertRaisesRegex(postrider.WorkerError, "tables are missing"):  # the relay has connected
+                asyncio.run(start(option, query))
