@@ -252,10 +252,10 @@ class CommittedEarly extends PermanentError {
   readonly ids: string[];
 
   constructor(claim: Claim, cause?: unknown) {
-    super(
-      'the handler committed its own transaction, so its work may be incomplete and a retry will skip it: remove the COMMIT (on MySQL, also DDL)',
-      { cause },
-    );
+    // These words come first, so that a long cause cannot push them out of the stored text.
+    const text =
+      'the handler committed its own transaction, so its work may be incomplete and a retry will skip it: remove the COMMIT (on MySQL, also DDL)';
+    super(cause === undefined ? text : `${text} (${errorText(cause)})`);
     this.ids = [...claim.ids];
   }
 }

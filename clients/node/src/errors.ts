@@ -6,7 +6,9 @@ interface DriverError {
   name?: string;
   message?: string;
   stack?: string;
-  fatal?: boolean; // mysql2
+  fatal?: boolean; // mysql2, like the next one
+  sqlMessage?: string;
+  severity?: string; // an error of PostgreSQL's server
   code?: unknown;
   errno?: number;
   syscall?: string; // Node.js, like the next three
@@ -17,8 +19,9 @@ interface DriverError {
   errors?: unknown[]; // one for each address of a host
   original?: unknown; // Sequelize
   driverError?: unknown; // TypeORM
-  meta?: { driverAdapterError?: unknown }; // Prisma, like the next two
+  meta?: { driverAdapterError?: unknown }; // Prisma, like the next three
   originalCode?: string;
+  originalMessage?: string;
   kind?: string;
 }
 
@@ -44,15 +47,33 @@ export const errorCode = (error: unknown): number =>
 export const hasSqlState = (error: unknown, ...states: string[]): boolean =>
   causesOf(error).some((e) => states.includes(String(e.originalCode ?? e.code)));
 
-/** Returns a text for operators. It includes the causes, since "fetch failed" alone explains nothing. */
+/**
+ * Returns a text for operators: the innermost cause, followed by each error that wraps it in parentheses. An ORM's
+ * wrapper is left out, because it adds only the statement and its parameters. See clients/PROTOCOL.md.
+ */
 export function errorText(error: unknown): string {
-  const parts = causesOf(error).map((e) =>
-    String(e.message || e.code || '')
-      .trim()
-      .slice(0, 2000),
-  );
-  const text = parts.reduce((all, part) => (all.includes(part) ? all : `${all}${all && ': '}${part}`), '');
-  return text || (typeof error === 'string' && error) || inspect(error);
+  const parts = causesOf(error).map((e, i, chain) => {
+    const cause = chain[i + 1];
+    return cause && isOrmError(e) ? '' : ownText(e, cause?.message).trim().slice(0, 2000);
+  });
+  const [innermost, ...wrappers] = parts.filter((part) => part && part !== '…').reverse();
+  if (innermost) return [innermost, ...wrappers.map((part) => `(${part})`)].join(' ');
+  return (typeof error === 'string' && error) || inspect(error);
+}
+
+/** Drizzle, MikroORM and MariaDB's driver append the parameters or the failing row in lines with these labels. */
+const appendix = /\n(?:params|sql| - detail): /;
+
+/** Knex and MikroORM write "statement - " before the server's message. A dash in quotes is part of a value. */
+const statementAndDash = /^(?:'[^']*'|"[^"]*"|[^'"])* - /;
+const statementWord = /\b(?:select|insert|update|delete|call)\b/i;
+
+/** Returns the error's message without a statement and its parameters, and with "…" where it repeats its cause. */
+function ownText(e: DriverError, repeated: string | undefined): string {
+  const message = String(e.sqlMessage || e.originalMessage || e.message || e.code || '');
+  if (/^PrismaClient/.test(e.name ?? '')) return message.trim().split('\n\n').at(-1) as string; // after the arguments
+  const [text = ''] = (repeated ? message.replaceAll(repeated, '…') : message).split(appendix);
+  return e.severity ? text.replace(statementAndDash, (head) => (statementWord.test(head) ? '' : head)) : text;
 }
 
 // The server is unreachable, shutting down, full or read-only, or rejects the login. See "PostgreSQL

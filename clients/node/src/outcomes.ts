@@ -1,5 +1,6 @@
 // Errors with which a handler chooses what happens to its message.
 
+import { errorText } from './errors.js';
 import { refuse } from './message.js';
 
 /** The outcome of a delivery. clients/PROTOCOL.md defines the values. */
@@ -56,5 +57,5 @@ export class UnavailableError extends Error {
 /** Returns the outcome that the error asks for, if any. */
 export function requestedBy(error: unknown): Result | undefined {
   const result = (error as { [mark]?: Result } | undefined)?.[mark];
-  return result && { ...result, error: (error as Error).message };
+  return result && { ...result, error: errorText(error) };
 }

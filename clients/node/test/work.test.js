@@ -1,5 +1,6 @@
 // Handlers with a real relay, on the empty PostgreSQL or MySQL database in DATABASE_URL.
 import assert from 'node:assert/strict';
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -61,6 +62,22 @@ test('drain follows patterns, follow-ups and times', async () => {
   await send('d.b', 'b', 'c');
   assert.equal(await transaction(pool, (tx) => drain(tx, handlers, { committed: true })), 4);
   assert.deepEqual(await effects('e.f.g'), ['a', 'later', 'b', 'c']);
+});
+
+test('drain starts each call with the context of the test', async () => {
+  const tenant = new AsyncLocalStorage();
+  const seen = [];
+  async function handler() {
+    seen.push(tenant.getStore());
+    tenant.enterWith('leaked');
+  }
+  await assert.rejects(transaction(pool, (tx) => tenant.run('test', async () => {
+    await enqueue(tx, [{ topic: 'tenants', payload: '' }, { topic: 'tenants', payload: '' }]);
+    await drain(tx, { name: 'tenants', topics: ['tenants'], handler });
+    seen.push(tenant.getStore());
+    throw failure;
+  })), failure);
+  assert.deepEqual(seen, ['test', 'test', 'test']);
 });
 
 test('drain gives the handlers of work the same messages as the relay does', async (t) => {
@@ -128,7 +145,7 @@ test('each way to fail rolls back, and only some spend the single attempt', asyn
     },
   });
   await expect('ways', ['snooze', 'unavailable', 'disconnected', 'committed', 'ok', 'last']);
-  await listed('ways', 'failed', /outer: inner/, /the cache has reset/, /no such customer/, /committed its own/, /rolled back during|did not await a failed query/);
+  await listed('ways', 'failed', /inner \(outer\)/, /the cache has reset/, /no such customer/, /committed its own/, /rolled back during|did not await a failed query/);
   await assert.rejects(leaked.query('SELECT 1'), refused);
 });
 

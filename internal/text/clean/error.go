@@ -10,12 +10,31 @@ const MaxErrorText = 1000
 
 var userInfo = regexp.MustCompile(`(://[^\s/@:]*):[^\s/@]*@`)
 
-// ErrorText returns an error's text. The text has a limited length, is valid in every database, and has
-// no passwords in URLs.
+// quotedValues find where a database server's error repeats a value of the statement, which may have been cut
+// off. Their groups are the text around the value. Most errors lack the marker, which spares them the pattern.
+var quotedValues = []struct {
+	marker, replacement string
+	pattern             *regexp.Regexp
+}{
+	// PostgreSQL. What follows is pgx's SQLSTATE, or a client's wrapping error.
+	{`: "`, `$1"…"$2`, regexp.MustCompile(
+		`(?s)((?:invalid input (?:syntax|value) for [^:]+|malformed \w+ literal|value out of range): )".*?(?:"( \()|$)`)},
+	// MySQL and MariaDB.
+	{` '`, `$1'…'$2`, regexp.MustCompile(
+		`(?s)(Duplicate entry |[Ii]ncorrect \w+ value: |syntax to use near )'.*?(?:'( for key | for column | at line | \()|$)`)},
+}
+
+// ErrorText returns an error's text. The text has a limited length, and is valid in every database. It has
+// no passwords in URLs, and none of the values that the usual errors of PostgreSQL and MySQL quote.
 func ErrorText(err error) string {
 	text := strings.ReplaceAll(strings.ToValidUTF8(err.Error(), "\uFFFD"), "\x00", "\uFFFD")
 	if strings.Contains(text, "://") {
 		text = userInfo.ReplaceAllString(text, "$1:xxxxx@")
+	}
+	for _, v := range quotedValues {
+		if strings.Contains(text, v.marker) {
+			text = v.pattern.ReplaceAllString(text, v.replacement)
+		}
 	}
 	return Cut(text, MaxErrorText)
 }

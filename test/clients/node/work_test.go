@@ -102,6 +102,17 @@ func TestHandlersThatCouldFillTheirLibrarysPool(t *testing.T) {
 	})
 }
 
+func TestStoredErrorsOfEachLibrary(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	dir := installedProject(t)
+	shell(t, dir, `../node_modules/.bin/prisma generate`)
+	t.Run("PostgreSQL", func(t *testing.T) { runOn(t, dir, "stored-errors.test.js", pgtest.Database(t)) })
+	mysqltest.One(t, func(t *testing.T, f mysqltest.Flavor) {
+		runOn(t, dir, "stored-errors.test.js", mysqltest.URL(mysqltest.Database(t, f)))
+	})
+}
+
 func TestBunSQL(t *testing.T) {
 	testsize.Soak(t)
 	_, application, relay := leastRoles(t) // Bun refuses the cheap password hash of the server's superuser

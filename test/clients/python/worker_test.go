@@ -35,6 +35,7 @@ func TestMigrateAndWork(t *testing.T) {
 		"application": {"test_application", "test_threads"},
 		"topics":      {"test_topic_handlers", "test_timer_worker"},
 		"tls":         {"test_pool_tls"},
+		"errors":      {"test_stored_errors"},
 		"no Django":   {"test_own_connections"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -20,7 +20,7 @@ _SETTING_BY_TEXT = {
 
 def is_outage(error: BaseException | None) -> bool:
     """Whether the database cannot be reached or takes no writes. Django and SQLAlchemy keep the driver's error."""
-    for cause in _chain(error):
+    for cause in causes_of(error):
         if code := _mysql.code(cause):
             return code in _mysql.OUTAGES
         if state := getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None):
@@ -35,7 +35,7 @@ def is_outage(error: BaseException | None) -> bool:
 
 def is_lock_conflict(error: BaseException) -> bool:
     """Whether PostgreSQL has stopped waiting for a lock."""
-    states = (getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None) for cause in _chain(error))
+    states = (getattr(cause, "sqlstate", None) or getattr(cause, "pgcode", None) for cause in causes_of(error))
     return any(state in (_LOCK_NOT_AVAILABLE, _DEADLOCK_DETECTED) for state in states)
 
 
@@ -45,13 +45,13 @@ def is_pool_timeout(error: BaseException) -> bool:
         is_instance(cause, "psycopg_pool", "PoolTimeout")
         or is_instance(cause, "psycopg_pool", "TooManyRequests")
         or is_instance(cause, "sqlalchemy.exc", "TimeoutError")
-        for cause in _chain(error)
+        for cause in causes_of(error)
     )
 
 
 def exceeded_setting(error: BaseException) -> str | None:
     """Return the name of the time limit for which the server has ended the transaction, if any."""
-    for cause in _chain(error):
+    for cause in causes_of(error):
         if _mysql.code(cause) == _mysql.IDLE_TIMEOUT:
             return "wait_timeout"
         if not type(cause).__module__.startswith(("psycopg", "asyncpg")):
@@ -66,7 +66,8 @@ def exceeded_setting(error: BaseException) -> str | None:
     return None
 
 
-def _chain(error: BaseException | None) -> Iterator[BaseException]:
+def causes_of(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield the error, and then those that it wraps."""
     for _ in range(10):  # causes can form a ring
         if error is None:
             return

@@ -1,16 +1,21 @@
 """Turns the error of an attempt into the protocol's `result`."""
 
+import re
 import traceback
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
-from ._drivers import is_instance
 from ._errors import PermanentError, Snooze, UnavailableError
-from ._outage import exceeded_setting, is_lock_conflict, is_outage, is_pool_timeout
+from ._outage import causes_of, exceeded_setting, is_lock_conflict, is_outage, is_pool_timeout
 
 _MAX_ERROR_LENGTH = 2000
 _MAX_SNOOZE = timedelta(days=3650)
+
+# Drivers and ORMs append the statement, its parameters or the failing row in lines with these labels.
+_APPENDIX = re.compile(r"(\n|\\n)(\[SQL|\[parameters|DETAIL|CONTEXT|QUERY|LINE \d+): ")
+# The errors with which these wrap another add only the statement and its parameters.
+_WRAPPING_MODULES = ("sqlalchemy.", "asyncpg.", "django.db.utils")
 
 Result = dict[str, Any]
 
@@ -87,6 +92,17 @@ def _result(outcome: str, text: str) -> Result:
 
 
 def _describe(error: BaseException) -> str:
-    if is_instance(error, "sqlalchemy.exc", "StatementError"):  # its text includes the statement's parameters
-        error = getattr(error, "orig", None) or error
-    return "".join(traceback.format_exception_only(error)).strip().removeprefix("postrider._errors.")
+    """Return the innermost cause, followed by each error that wraps it in parentheses. See clients/PROTOCOL.md."""
+    parts: list[str] = []
+    inner_message = ""
+    for cause in reversed(list(causes_of(error))):
+        text = "".join(traceback.format_exception_only(cause)).strip().removeprefix("postrider._errors.")
+        name, colon, message = text.partition(": ")
+        own = message.replace(inner_message, "…") if inner_message else message
+        own = name + colon + _APPENDIX.split(own)[0]
+        if not parts:
+            parts.append(own)
+        elif not type(cause).__module__.startswith(_WRAPPING_MODULES):
+            parts.append(f"({own})")
+        inner_message = message
+    return " ".join(parts)
