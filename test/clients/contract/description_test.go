@@ -33,6 +33,9 @@ type description struct {
 	Psycopg2 bool `json:"psycopg2"`
 	// RelayPool gives Go's relay a pool of its own, as a child always has.
 	RelayPool bool `json:"relay_pool"`
+	// Framework starts the worker with threads in an application context of Flask, and that for asyncio in one of
+	// Quart. Django gets its default connections: no pool, and CONN_MAX_AGE 0.
+	Framework bool `json:"framework"`
 	// CallerTrace is the id of a trace that is current when the worker is started.
 	CallerTrace string `json:"caller_trace"`
 	DatabaseURL string `json:"database_url"` // the URL of the scenario's database
@@ -112,7 +115,8 @@ var (
 	// killProcess ends the worker with SIGKILL.
 	killProcess = step{Do: "kill"}
 	// reportContext prints "context KEY TRACE VALUE", and then changes the value. The caller of the
-	// worker has set it to "caller", in the language's kind of context.
+	// worker has set it to "caller", in the language's kind of context. With Framework, the value is also in
+	// g, or in a setting of Django's connection.
 	reportContext = step{Do: "context"}
 )
 

@@ -11,6 +11,7 @@
 //  7. A long call delays only its own key, also during a deploy.
 //  8. A hung call or a dead connection does not stop a worker.
 //  9. A deploy changes no call's result, and a worker that joins gets its share.
+//  10. Each call starts as a request would, without what an earlier call has left in its context.
 //
 // Each scenario is written once, and has a subtest for each variant: a worker of testdata (go, node,
 // threads, asyncio, django) with a kind of handler (untyped, handle, call, batch, and Django's task).

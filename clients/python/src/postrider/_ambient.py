@@ -1,5 +1,6 @@
 """Looks after what a call uses besides its `tx`: Flask's application context, and other SQLAlchemy sessions."""
 
+import asyncio
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -33,8 +34,8 @@ class Ambient:
     def __init__(self, handler: HandlerConfig) -> None:
         self.handler = handler
         self.error: BaseException | None = None  # for teardown, even if the transaction swallows it
-        self.has_callers_context = True  # a copy of its context variables
-        self.flask = FlaskContext()
+        self.teardowns: list[asyncio.Task[None]] = []  # the async worker awaits them
+        self.flask = FlaskContext(self.teardowns)
         self.may_tear_down_early = True  # before the transaction ends
         self.uncommitted: list[_other_sessions.Transaction] = []  # when the handler returned
         self.has_lost_writes = False  # in a teardown after the transaction
@@ -42,10 +43,9 @@ class Ambient:
     @contextmanager
     def app_context(self) -> Iterator[None]:
         """Enter this before `transaction`, which may use the context's session."""
-        context = self.flask = FlaskContext()
+        context = self.flask = FlaskContext(self.teardowns)
         self.error = None
-        if self.has_callers_context:
-            context.push()
+        context.push()
         try:
             yield
         except BaseException as error:

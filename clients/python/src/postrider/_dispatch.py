@@ -18,7 +18,6 @@ class Untyped:
     """The one function of a handler that is given as a mapping."""
 
     kind = Kind.HANDLE
-    runs_tasks = False
 
     def __init__(self, function: Callable[..., Any]) -> None:
         self.functions = [function]
@@ -39,7 +38,6 @@ class Typed:
         self.by_event: dict[tuple[str, str], Declaration] = {}
         self.declared_types: dict[str, set[str]] = {}  # by topic
         self.for_any_type = next((other for other in declarations if other.event.has_any_type), None)
-        self.runs_tasks = self.for_any_type is not None
         self.options: dict[str, Any] = {}
         for declaration in declarations:
             self.add(declaration)

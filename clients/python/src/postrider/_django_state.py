@@ -2,7 +2,6 @@
 
 import sys
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
@@ -13,14 +12,12 @@ def _is_configured() -> bool:
     return "django.db" in sys.modules and bool(sys.modules["django.conf"].settings.configured)
 
 
-def release_connections(*, exiting: bool = False, after_task: bool = False) -> None:
-    """Close this thread's connections like Django after a request. After a handler, CONN_MAX_AGE = 0 is unlimited."""
+def release_connections(*, exiting: bool = False) -> None:
+    """Close this thread's connections like Django after a request."""
     if not _is_configured():
         return
     for connection in sys.modules["django.db"].connections.all(initialized_only=True):
         connection.queries_log.clear()
-        if connection.settings_dict["CONN_MAX_AGE"] == 0:
-            connection.close_at = time.monotonic() if after_task else None
         with suppress(Exception):  # Django drops the connection even if closing it fails
             if exiting or connection.settings_dict["OPTIONS"].get("pool"):
                 connection.close()
@@ -40,19 +37,6 @@ def checking_health() -> Iterator[None]:
     finally:
         for connection in kept:
             connection.health_check_enabled = connection.settings_dict["CONN_HEALTH_CHECKS"]
-
-
-@contextmanager
-def resetting_locale() -> Iterator[None]:
-    """Keep the language and the time zone that a handler activates from the next message in the same context."""
-    try:
-        yield
-    finally:
-        if _is_configured():
-            from django.utils import timezone, translation
-
-            translation.deactivate()
-            timezone.deactivate()
 
 
 @contextmanager

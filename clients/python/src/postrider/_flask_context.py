@@ -1,4 +1,4 @@
-"""Gives a call its own Flask application context.
+"""Gives a call its own application context of Flask or Quart.
 
 A copy of the caller's context variables still refers to the caller's application context. Flask-SQLAlchemy has one
 session for each of those, so concurrent calls would commit and roll back each other's writes. See
@@ -8,6 +8,8 @@ https://flask-sqlalchemy.readthedocs.io/en/stable/contexts/
 import asyncio
 import inspect
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
@@ -18,6 +20,7 @@ from ._relay import log
 
 # Flask-SQLAlchemy-Lite keeps its sessions in `g`, under these names (its module _extension.py).
 _SESSIONS = ("_sqlalchemy_sessions", "_sqlalchemy_async_sessions")
+_TEARDOWN_FAILED = "a teardown function of the application failed after a handler"
 _CALLERS_CHANGES = (
     "the db.session of the code that called work() has uncommitted changes, which no handler's commit can save: "
     "commit before work(), and let handlers load the objects that they change (see docs/guide/flask.md)"
@@ -27,22 +30,23 @@ _CALLERS_CHANGES = (
 class FlaskContext:
     """It does nothing if the caller has no application context."""
 
-    def __init__(self) -> None:
+    def __init__(self, teardowns: list[asyncio.Task[None]]) -> None:
+        self.teardowns = teardowns  # gets the task of a teardown that runs in the event loop
+        self.callers = _current()
         self.context: Any = None
         self.inherited: dict[str, object] = {}
 
     def push(self) -> None:
-        flask: Any = sys.modules.get("flask")
-        if not hasattr(flask, "has_app_context") or not flask.has_app_context():
+        if self.callers is None:
             return
-        context = flask.current_app.app_context()
-        if not _can_push_and_pop(context):
-            return
-        callers = vars(flask.g).copy()
-        self.inherited = {name: value for name, value in callers.items() if name not in _SESSIONS}
+        context = self.callers.app.app_context()
+        self.inherited = {name: value for name, value in vars(self.callers.g).copy().items() if name not in _SESSIONS}
         vars(context.g).update(self.inherited)
         callers_session = _db_session(context.app)
-        context.push()
+        if _must_await(context):
+            _make_current(context)
+        else:
+            context.push()
         self.context = context
         if callers_session is not None:
             from sqlalchemy import event
@@ -53,7 +57,7 @@ class FlaskContext:
 
     def is_current(self) -> bool:
         """Whether it is pushed, and the application has not pushed another."""
-        return self.context is not None and sys.modules["flask"].g._get_current_object() is self.context.g
+        return self.context is not None and _current() is self.context
 
     def pop(self, error: BaseException | None) -> None:
         """Run the application's teardown functions, unless they have run. This only logs their errors."""
@@ -64,15 +68,67 @@ class FlaskContext:
         for name, value in self.inherited.items():
             if name in own and own[name] is value:
                 del own[name]  # or a teardown function would close the caller's g.db
-        if current := getattr(sys.modules["flask.globals"], "_cv_app", None):  # since Flask 2.2
-            current.set(context)  # the handler may have pushed another, and left it
+        _make_current(context)  # the handler may have pushed another, and left it
+        if _must_await(context):
+            if asyncio._get_running_loop():
+                self.teardowns.append(asyncio.create_task(_tear_down(context, error)))
+            else:
+                asyncio.run(_tear_down(context, error))
+            _make_current(self.callers)
+            return
         db_session = _db_session(context.app)
         try:
             context.pop(error)
         except Exception:  # the handler's work is done, so it must not be repeated
-            log.exception("a teardown function of the Flask application failed after a handler")
+            log.exception(_TEARDOWN_FAILED)
             if db_session is not None:
                 db_session.close()  # Flask skips the remaining functions, such as that of Flask-SQLAlchemy
+
+
+@contextmanager
+def restoring_globals() -> Iterator[None]:
+    """Undo a call's changes of `g`. This is for tests, whose calls need the test's context, because of its session."""
+    values = vars(context.g) if (context := _current()) else {}
+    before = values.copy()
+    try:
+        yield
+    finally:
+        sessions = {name: values[name] for name in _SESSIONS if name in values}
+        values.clear()
+        values.update(before | sessions)
+
+
+async def _tear_down(context: Any, error: BaseException | None) -> None:
+    try:
+        if _is_quart(context):
+            await context.app.do_teardown_appcontext(error)
+        else:
+            for function in reversed(context.app.teardown_appcontext_funcs):
+                if inspect.isawaitable(result := function(error)):
+                    await result
+    except Exception:
+        log.exception(_TEARDOWN_FAILED)
+
+
+def _current() -> Any:
+    """Return the current application context, or None."""
+    for name in "flask.globals", "quart.globals":
+        module: Any = sys.modules.get(name)
+        if hasattr(module, "_cv_app"):  # since Flask 2.2 and Quart 0.18
+            if context := module._cv_app.get(None):
+                return context
+        elif name == "flask.globals" and hasattr(module, "_app_ctx_stack"):
+            return module._app_ctx_stack.top
+    return None
+
+
+def _make_current(context: Any) -> None:
+    if variable := getattr(sys.modules["quart.globals" if _is_quart(context) else "flask.globals"], "_cv_app", None):
+        variable.set(context)
+
+
+def _is_quart(context: Any) -> bool:
+    return inspect.iscoroutinefunction(context.push)
 
 
 def _refuse_if_changed(callers_session: Any, _: object) -> None:
@@ -83,12 +139,11 @@ def _refuse_if_changed(callers_session: Any, _: object) -> None:
         raise UnavailableError(_CALLERS_CHANGES)
 
 
-def _can_push_and_pop(context: Any) -> bool:
-    if inspect.iscoroutinefunction(context.push):  # quart-flask-patch has replaced Flask
-        return False
+def _must_await(context: Any) -> bool:
+    """Whether the context's own `push` and `pop` cannot be called here."""
     # Flask runs an async teardown function with asgiref's async_to_sync, which refuses a thread with an event loop.
     has_async_teardown = any(inspect.iscoroutinefunction(f) for f in context.app.teardown_appcontext_funcs)
-    return not has_async_teardown or asyncio._get_running_loop() is None
+    return _is_quart(context) or (has_async_teardown and asyncio._get_running_loop() is not None)
 
 
 def _db_session(app: Any) -> Any:

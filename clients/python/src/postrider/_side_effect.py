@@ -41,7 +41,7 @@ class SideEffect(Attempt):
                     call(function, message)
         except BaseException as error:
             self.fail(error)
-        _django_state.release_connections(after_task=self.handler.dispatch.runs_tasks)
+        _django_state.release_connections()
 
     async def run_async(self) -> None:
         try:

@@ -6,7 +6,6 @@ thread lasts as long as the worker: nothing would return its connection to the a
 
 import threading
 from collections.abc import Callable
-from contextvars import Context
 from queue import SimpleQueue
 
 from . import _django_state
@@ -32,10 +31,10 @@ class Threads:
         self.start(job)
 
     def start(self, job: Job) -> None:
-        """Run the job in a new thread. Its context is empty, also where Python lets threads inherit one."""
+        """Run the job in a new thread."""
         jobs: SimpleQueue[Job | None] = SimpleQueue()
         jobs.put(job)
-        thread = threading.Thread(target=Context().run, args=(self.serve, jobs), name=self.name, daemon=True)
+        thread = threading.Thread(target=self.serve, args=(jobs,), name=self.name, daemon=True)
         with self.lock:
             thread.start()
             self.alive.add(thread)

@@ -43,13 +43,12 @@ def work(
 
     Handlers leave part of a pool free for the application. For that, the worker recognizes psycopg's and asyncpg's
     pools, SQLAlchemy's engines and session makers, and Django's `pool` option, also inside a functools.partial.
-    Each call of a positional handler gets its own copy of the caller's context variables, and its own Flask
-    application context if the caller has one.
+    Each call gets its own copy of the caller's context variables, and its own application context of Flask or Quart
+    if the caller has one.
 
     A handler for raw messages is a mapping with `name`, `topics` and `handler`, and optionally its own `concurrency`,
     `timeout` (a timedelta) and `route`. Its `route` replaces single keys of the worker's. A single mapping can be given
-    as keywords instead. Its calls then run in their thread's own context, which starts empty and lasts, so it can keep
-    a connection.
+    as keywords instead.
 
     This blocks until `stop` is set or, without `stop`, until SIGINT or SIGTERM. It then lets running
     handlers finish. With `once`, it returns when nothing is due.
@@ -58,7 +57,7 @@ def work(
     if transaction is None:
         transaction = _django_settings.transaction_for(database_url)
     config = configure(handlers, name, topics, handler, database_url, transaction, options)
-    _ThreadWorker(config, transaction, copies_context=bool(handlers)).run(stop)
+    _ThreadWorker(config, transaction).run(stop)
 
 
 def run(
@@ -70,31 +69,21 @@ def run(
     handler: Callable[[Any, Received], None] | None = None,
     stop: threading.Event | None = None,
     exit_when_stuck: bool = False,
-    copies_context: bool = True,
     **options: Unpack[Options],
 ) -> None:
     """Like `work`, for a command whose process does nothing else.
 
     With `exit_when_stuck` it stops gracefully and raises WorkerError once a handler has too many abandoned calls.
-    Without `copies_context`, calls run in their thread's own context.
     """
     if transaction is None:
         transaction = _django_settings.transaction_for(database_url)
     config = configure(handlers, name, topics, handler, database_url, transaction, options)
-    _ThreadWorker(config, transaction, copies_context=copies_context, exit_when_stuck=exit_when_stuck).run(stop)
+    _ThreadWorker(config, transaction, exit_when_stuck=exit_when_stuck).run(stop)
 
 
 class _ThreadWorker(Worker):
-    def __init__(
-        self,
-        config: Config,
-        transaction: Callable[[], Any] | None,
-        *,
-        copies_context: bool,
-        exit_when_stuck: bool = False,
-    ) -> None:
+    def __init__(self, config: Config, transaction: Callable[[], Any] | None, *, exit_when_stuck: bool = False) -> None:
         super().__init__(config, transaction, is_async=False, exit_when_stuck=exit_when_stuck)
-        self.copies_context = copies_context
         self.threads = Threads(f"{self.relay.name}-handler")
         self.thread_of: dict[Attempt, threading.Thread] = {}
 
@@ -135,15 +124,14 @@ class _ThreadWorker(Worker):
         function()
 
     def in_context(self, job: Job) -> Job:
-        return partial(self.context.copy().run, job) if self.copies_context else job
+        return partial(self.context.copy().run, job)
 
     def start(self, route: Route, attempt: Attempt) -> None:
-        attempt.ambient.has_callers_context = self.copies_context
         self.threads.submit(self.in_context(partial(self.serve, route, attempt)))
 
     def serve(self, route: Route, attempt: Attempt) -> Callable[[], None] | None:
         self.thread_of[attempt] = threading.current_thread()
-        with _django_state.thread_caches() if self.copies_context else _django_state.resetting_locale():
+        with _django_state.thread_caches():
             attempt.run()
         del self.thread_of[attempt]
         if attempt.state is State.ABANDONED:

@@ -107,6 +107,7 @@ class _TaskWorker(Worker):
 
     async def serve(self, route: Route, attempt: Attempt) -> None:
         await attempt.run_async()
+        await asyncio.gather(*attempt.ambient.teardowns)
         if attempt.state is State.ABANDONED:
             route.abandoned.discard(attempt)
         else:

@@ -1,15 +1,18 @@
 """Runs handlers in tests, without the binary and without a commit."""
 
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterable, Mapping
 from contextlib import AsyncExitStack, ExitStack, nullcontext
+from contextvars import copy_context
 from datetime import datetime
 from functools import partial
-from typing import Any
+from types import coroutine
+from typing import Any, cast
 
 from . import _constraints, _sql, _timers, aio
 from ._backlog import Backlog, Clock, Delivery
 from ._driver_choice import driver_of
 from ._drivers import AsyncTx, Driver, Tx
+from ._flask_context import restoring_globals
 from ._handler import Handler, Kind, call, call_async
 from ._message import Received, continue_trace
 from ._options import handler_list
@@ -41,6 +44,7 @@ def drain(
     A handler's exception undoes its transaction and propagates. With `failures` it is retried instead, and the
     exception of its last attempt is appended to that list. With `clock`, retries and snoozes wait until they are due.
 
+    Each call starts with the test's context variables and Flask's or Quart's `g`, and its changes of them are undone.
     Deferred constraints are checked after each call, except those that were violated before it.
     """
     given = handler_list(handlers, name, topics, handler)
@@ -55,8 +59,8 @@ def drain(
                 _fire(driver, timer, backlog.schema)
             _constraints.run(driver, _constraints.NOTE)
             for delivery in backlog.deliveries():
-                with backlog.settling(delivery), continue_trace(delivery.trace_headers):
-                    handled += _deliver(driver, tx, delivery, backlog.schema)
+                with backlog.settling(delivery), continue_trace(delivery.trace_headers), restoring_globals():
+                    handled += copy_context().run(_deliver, driver, tx, delivery, backlog.schema)
                 if delivery.handler.kind is Kind.WITHOUT_TX:  # its rows stay, so a retry could not succeed
                     _constraints.run(driver, _constraints.CHECK)
     return handled
@@ -89,11 +93,28 @@ async def adrain(
                 await _fire_async(driver, timer, schema)
             await _constraints.run_async(driver, _constraints.NOTE)
             for delivery in backlog.deliveries():
-                with backlog.settling(delivery), continue_trace(delivery.trace_headers):
-                    handled += await _deliver_async(driver, tx, delivery, schema)
+                with backlog.settling(delivery), continue_trace(delivery.trace_headers), restoring_globals():
+                    handled += await _in_copied_context(_deliver_async(driver, tx, delivery, schema))
                 if delivery.handler.kind is Kind.WITHOUT_TX:
                     await _constraints.run_async(driver, _constraints.CHECK)
     return handled
+
+
+@coroutine
+def _in_copied_context(steps: Coroutine[Any, Any, int]) -> Generator[Any, None, int]:
+    """Await the coroutine. A new task would have a copy too, but not the test's async_scoped_session."""
+    context = copy_context()
+    try:
+        awaited = context.run(steps.send, None)
+        while True:
+            try:
+                yield awaited
+            except BaseException as error:  # such as the task's cancellation
+                awaited = context.run(steps.throw, error)
+            else:
+                awaited = context.run(steps.send, None)
+    except StopIteration as end:
+        return cast(int, end.value)
 
 
 def _scheduled(driver: Driver, schema: str) -> list[_timers.Timer]:

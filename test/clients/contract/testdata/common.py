@@ -27,6 +27,7 @@ POLL_SECONDS = 0.05
 WAIT = {"wait_for_database": True} if DESCRIPTION["wait"] else {}
 
 value: ContextVar[str] = ContextVar("value", default="unset")
+framework_globals: list[Any] = []  # the g of Flask or Quart, if the worker runs in its application context
 
 
 @dataclass
@@ -223,9 +224,18 @@ def take_step(do: str, arg: str, message: postrider.Received) -> None:
             raise ValueError(f"unknown step {do}")
 
 
+def use_globals(g: Any) -> None:
+    g.value = "caller"
+    framework_globals.append(g)
+
+
 def report_context(message: postrider.Received, seen: str) -> None:
     from opentelemetry import trace
 
+    for g in framework_globals:
+        if g.value != "caller":
+            seen = f"g.value={g.value}"
+        g.value = "leaked"
     say("context", message.key, f"{trace.get_current_span().get_span_context().trace_id:032x}", seen)
     value.set("leaked")
 

@@ -99,6 +99,11 @@ async def obey(transaction: Transaction, held: AsyncExitStack, command: str) -> 
 
 
 async def main() -> None:
+    if DESCRIPTION["framework"]:
+        import quart
+
+        await quart.Quart(__name__).app_context().push()
+        common.use_globals(quart.g)
     transaction = await open_pool()
     loop, held = asyncio.get_running_loop(), AsyncExitStack()
     common.on_command(lambda command: asyncio.run_coroutine_threadsafe(obey(transaction, held, command), loop).result())

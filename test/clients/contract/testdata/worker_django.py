@@ -22,6 +22,7 @@ import postrider
 
 def database() -> dict[str, Any]:
     url = urlsplit(common.URL)
+    pool = {} if DESCRIPTION["framework"] else {"pool": {"min_size": 0, "max_size": DESCRIPTION["pool"]}}
     return {
         "ENGINE": "django.db.backends." + ("mysql" if MYSQL else "postgresql"),
         "NAME": url.path[1:],
@@ -30,7 +31,7 @@ def database() -> dict[str, Any]:
         "HOST": url.hostname,
         "PORT": url.port,
         "CONN_HEALTH_CHECKS": DESCRIPTION["pings"],
-        "OPTIONS": {} if MYSQL else {"sslmode": "disable", "pool": {"min_size": 0, "max_size": DESCRIPTION["pool"]}},
+        "OPTIONS": {} if MYSQL else {"sslmode": "disable", **pool},
     }
 
 
@@ -55,7 +56,13 @@ def borrow() -> Any:
 def report_context(message: postrider.Received) -> None:
     """Django keeps its language and time zone outside the context of sync code."""
     active = (translation.get_language(), timezone.get_current_timezone_name())
-    common.report_context(message, common.value.get() if active == ("en-us", "UTC") else "/".join(active))
+    seen = common.value.get() if active == ("en-us", "UTC") else "/".join(active)
+    if DESCRIPTION["framework"]:
+        with connection.cursor() as cursor:
+            cursor.execute("SELECT current_setting('shop.tenant', true)")
+            seen = cursor.fetchone()[0] or seen
+            cursor.execute("SET shop.tenant = 'leaked by SET'")
+    common.report_context(message, seen)
     translation.activate("de")
     timezone.activate("Europe/Berlin")
 

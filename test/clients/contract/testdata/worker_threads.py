@@ -74,6 +74,11 @@ def take_steps(name: str, tx: Any, message: postrider.Received) -> None:
 
 
 with common.application():
+    if DESCRIPTION["framework"]:
+        import flask
+
+        flask.Flask(__name__).app_context().push()
+        common.use_globals(flask.g)
     common.obey_commands(transaction, query)
     work = partial(postrider.work, database_url=URL, transaction=transaction, **common.WAIT)
     handlers = common.handlers(handle)

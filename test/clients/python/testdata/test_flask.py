@@ -9,9 +9,12 @@ import subprocess
 import threading
 import unittest
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from functools import partial
 from uuid import uuid4
 
 import flask_sqlalchemy_lite
+import quart
 import sqlalchemy
 from flask import Flask, current_app, g
 from flask_sqlalchemy import SQLAlchemy
@@ -22,6 +25,7 @@ from test_own_connections import MYSQL, URL, engine
 import postrider
 import postrider.aio
 from postrider import _pools
+from postrider.testing import adrain, drain
 
 PATIENCE = int(os.environ["PATIENCE_SECONDS"])
 ASYNC_URL = engine.url.set(drivername="mysql+aiomysql") if MYSQL else engine.url
@@ -356,6 +360,90 @@ class InFlask(Case):
             self.lines.clear()
             self.work_async(self.topic.handle(self.name + "async")(job))  # it has an async teardown function
             self.assertEqual(self.lines, [])
+
+
+class Isolation(Case):
+    """Each call notes the tenant that it finds, and then sets its own."""
+
+    def setUp(self):
+        super().setUp()
+        self.tenant, self.g = ContextVar("tenant", default=None), g
+        self.seen, self.torn_down = [], []
+
+    def note(self):
+        self.seen.append((self.tenant.get(), self.g.get("tenant"), self.g.get("shared")))
+
+    def job(self, message):
+        self.note()
+        self.tenant.set(message.key)
+        self.g.tenant = message.key
+
+    async def async_job(self, *arguments):
+        self.job(arguments[-1])
+
+    async def tear_down(self, error):
+        await asyncio.sleep(0)
+        self.torn_down.append((self.g.get("tenant"), self.g.get("shared")))
+
+    def expect_isolation(self):
+        self.note()
+        self.assertEqual((self.seen, self.lines), ([(None, None, "caller's")] * 3, []))
+
+    def expect_teardown(self):
+        self.expect_isolation()
+        self.assertEqual(sorted(self.torn_down), [("0", None), ("1", None)])
+
+    def in_quart(self, work):
+        async def main():
+            async with app.app_context():
+                self.g.shared = "caller's"
+                await work(database_url=URL, once=True, concurrency=1)
+                self.expect_teardown()
+
+        app, self.g = quart.Quart(__name__), quart.g
+        app.teardown_appcontext(self.tear_down)
+        self.send(2)
+        asyncio.run(main())
+
+    def test_quart(self):
+        self.in_quart(partial(postrider.aio.work, self.topic.handle(self.name)(self.async_job)))
+
+    def test_quart_with_a_worker_in_a_thread(self):
+        self.in_quart(partial(asyncio.to_thread, postrider.work, self.handler("handle", self.job)))
+
+    def test_flask_with_an_async_teardown_function(self):
+        app = Flask(__name__)
+        app.teardown_appcontext(self.tear_down)
+        self.send(2)
+        with app.app_context():
+            g.shared = "caller's"
+            self.work_async(self.topic.handle(self.name)(self.async_job), concurrency=1)
+            self.expect_teardown()
+
+    def test_drain(self):
+        for kind in "handle", "handle_without_tx":
+            self.seen.clear()
+            with Flask(__name__).app_context(), engine.connect() as connection, connection.begin() as transaction:
+                g.shared = "caller's"
+                for n in range(2):
+                    self.topic.enqueue(connection, n, {})
+                drain(connection, self.handler(kind, self.job))
+                self.expect_isolation()
+                transaction.rollback()
+
+    def test_adrain_with_a_session_of_the_tests_task(self):
+        async def main():
+            async with quart.Quart(__name__).app_context(), session.begin() as transaction:
+                self.g.shared = "caller's"
+                for n in range(2):
+                    await postrider.aio.enqueue(session, postrider.Message(self.name, {}, key=n))
+                await adrain(session, self.topic.handle(self.name)(self.async_job))
+                self.expect_isolation()
+                await transaction.rollback()
+
+        async_engine = create_async_engine(ASYNC_URL, poolclass=sqlalchemy.NullPool)
+        session, self.g = async_scoped_session(async_sessionmaker(async_engine), asyncio.current_task), quart.g
+        asyncio.run(main())
 
 
 class WithoutFlask(Case):

@@ -248,6 +248,7 @@ class Calls(unittest.TestCase):
             w.until(lambda: w.inbox() == 2)
 
     def test_django_connects_only_on_use_commits_at_once_and_replaces_a_stale_connection(self):
+        self.enterContext(mock.patch.dict(connections.settings["admin"], CONN_MAX_AGE=None))
         topic, seen = new_topic(), []
 
         @topic.handle_without_tx(topic.name, concurrency=1, max_attempts=1)

@@ -338,6 +338,7 @@ class Lifecycle(unittest.TestCase):
             self.assertEqual((w.handled(), w.interrupted), ([], True))
 
     def test_django_keeps_connections_and_replaces_stale_ones(self):
+        self.enterContext(mock.patch.dict(connections.settings["admin"], CONN_MAX_AGE=None))
         pids = []
         with Worker(
             "django", "ab", concurrency=1, handler=lambda tx, m: pids.append(tx.connection.info.backend_pid)

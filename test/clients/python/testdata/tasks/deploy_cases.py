@@ -121,10 +121,10 @@ class Worker(TransactionTestCase):
         with mock.patch.dict(connection.settings_dict, CONN_MAX_AGE=None):
             self.assertEqual(work("--queue", "default"), ["changed", "new"])
 
-    def test_a_handler_keeps_its_connection(self):
+    def test_a_handler_inherits_no_session(self):
         for _ in range(2):
             publish(orders, 1)
-        self.assertEqual(work(f"{__name__}.change_session_in_handler"), ["changed", "new"])
+        self.assertEqual(work(f"{__name__}.change_session_in_handler"), ["new", "new"])
 
 
 class InATestCase(TestCase):

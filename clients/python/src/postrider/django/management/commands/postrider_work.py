@@ -70,8 +70,6 @@ class Command(BaseCommand):
         try:
             entries = _handlers.select(paths, queues, database)
             handlers, options = _handlers.arguments(entries)
-            # The path of a single dict stands for work(**that_dict).
-            is_one_dict = len(entries) == 1 and entries[0][0] in paths and isinstance(handlers[0], Mapping)
             with ExitStack() as stack:
                 if "database_url" not in options and _handlers.own_schema(options) is None:
                     stack.enter_context(_variables(_django_advice.environment(database, flags)))
@@ -86,7 +84,7 @@ class Command(BaseCommand):
                 routes = (str(given.name if isinstance(given, Handler) else given.get("name")) for given in handlers)
                 names = paths if paths and not queues else dict.fromkeys(routes)
                 self.stdout.write(f"Starting {', '.join(names)}. Stop it with Ctrl-C.")
-                _work.run(*handlers, **options, exit_when_stuck=True, copies_context=not is_one_dict)
+                _work.run(*handlers, **options, exit_when_stuck=True)
         except (ImportError, ImproperlyConfigured, TypeError, ValueError, WorkerError) as error:
             raise CommandError(_describe(error, paths)) from error
 
